@@ -1,13 +1,24 @@
+import { reasonTable } from '#base';
 import { failureReasons, voidReasons } from '#health/pure';
 import { weightReasons } from '#weight';
 
-/** docs/reference/reasons.md: the reasons of probes and weights, in the words that the program prints. */
+/** docs/reference/reasons.md, from the tables that the program reads. */
 export function renderReasonsReference(): string {
-  return `<!-- Generated from src/balancing/health and src/balancing/weight by "npm run generate". Do not edit. -->
+  return `<!-- Generated from src/lib/base/reasons and src/balancing by "npm run generate". Do not edit. -->
 
-# Reasons of probes and weights
+# Reasons
 
-The reasons of conditions are in [troubleshooting](../guides/troubleshooting.md).
+Search this page for the reason that \`kubectl describe\` or \`lvs-operator status\` prints.
+
+- An **error** keeps the object that has it, or a part of that, from being served. If other ports, servers or directors
+  still serve, the VirtualService stays [ready](concepts.md#what-ready-means).
+- A **warning** is a partial fault. A VirtualService that is ready despite an error or warning is \`Degraded\`.
+- **Advice** is about a setting that may not do what you meant. It does not change \`Ready\`.
+
+The condition is the usual place of the reason. A VirtualService repeats the problems of its RealServers and backup
+directors in its condition \`Warnings\`. Reasons without a condition appear only in events and in the output of commands.
+
+${Object.entries(reasonTable).map(renderSection).join('\n\n')}
 
 ## Failed probes
 
@@ -36,4 +47,16 @@ ${renderTable(weightReasons)}
 function renderTable(reasons: Readonly<Record<string, string>>): string {
   const rows = Object.entries(reasons).map(([reason, meaning]) => `| \`${reason}\` | ${meaning} |`);
   return ['| Reason | Meaning |', '| --- | --- |', ...rows].join('\n');
+}
+
+function renderSection([title, groups]: [string, (typeof reasonTable)[keyof typeof reasonTable]]): string {
+  const lines = groups.flatMap((group) =>
+    group.rows.map(([names, meaning, remedy = 'Follow the message.']) => {
+      const reasons = names.map((name) => `\`${name}\``).join(', ');
+      const condition = 'condition' in group ? `\`${group.condition}\`` : '';
+      return `| ${reasons} | ${group.severity} | ${condition} | ${meaning} | ${remedy} |`;
+    }),
+  );
+  const head = ['| Reason | Severity | Condition | Meaning | Remedy |', '| --- | --- | --- | --- | --- |'];
+  return [`## ${title}`, '', ...head, ...lines].join('\n');
 }

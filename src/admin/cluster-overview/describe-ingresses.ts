@@ -101,7 +101,7 @@ function examine(
     );
   const explained = stateOf(problems, { reason: 'Accepted', message: '' });
   if (!isOut || explained.state === 'NotReady') return { explained, problems };
-  const cause =
+  const cause: Problem =
     routes.length === 0
       ? { reason: 'NoRules', message: 'None of its rules gets requests.' }
       : { reason: 'Pending', message: `It has no address from Gateway ${gateway}.` };
@@ -126,7 +126,7 @@ function ofOtherClass(
   found: IngressClassRecord | undefined,
 ): StateAndProblems {
   const missing = className === '' ? 'default IngressClass' : `IngressClass ${className}`;
-  const cause = found
+  const cause: Problem = found
     ? {
         reason: 'OtherClass',
         message: `Its IngressClass ${found.name} belongs to ${found.controller}.`,

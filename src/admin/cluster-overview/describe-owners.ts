@@ -1,6 +1,6 @@
 /** Services and Gateways. Each is shown with what its generated VirtualService says, if it has one. */
 import type { ObjectRef } from '#api';
-import { objectKey } from '#base';
+import { objectKey, type Reason } from '#base';
 import {
   gatewayController,
   type GatewayClassRecord,
@@ -18,7 +18,7 @@ import { conditionOf, stateOf, notReconciled, problemOf } from './findings.ts';
 import { isWithoutPods, problemsOfGateway } from './gateway-problems.ts';
 import type { RouteRecord } from './records.ts';
 
-const served = { reason: 'Ready', message: 'Clients are served.' };
+const served = { reason: 'Ready', message: 'No problem is known.' } as const;
 
 export function describeService(
   record: ServiceRecord,
@@ -185,7 +185,7 @@ function unserved(
     object,
     virtualServices: [],
     state: 'Unknown',
-    reason: '',
+    reason: 'NoReport',
     message: '',
     requested: { addresses, ports: ports.map(formatPort) },
     addresses: [],
@@ -199,7 +199,7 @@ function unserved(
 function ofAnother(
   base: ServiceOverview,
   isServed: boolean,
-  reason: string,
+  reason: Reason,
   message: string,
 ): DescribedService {
   return {

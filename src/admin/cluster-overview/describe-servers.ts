@@ -68,7 +68,7 @@ export function problemsOfChecks(
     ({ reason, cause }) => `${reason} ${cause}`,
   );
   return [...byReason.values()].map((failed) => {
-    const { reason = '', cause = reason } = failed[0] ?? {};
+    const { reason = 'Failing', cause = reason } = failed[0] ?? {};
     const servers = [...new Set(failed.map((one) => one.realServer))];
     const directors = [...new Set(failed.map(({ director }) => director))];
     const message = `The health check of ${listSome(servers)} fails on ${listSome(directors)}: ${cause}.`;

@@ -1,6 +1,5 @@
-import { formatCount, objectKey } from '#base';
+import { formatCount, lookUpReason, objectKey } from '#base';
 import { conntrackFull, isEvidenceReason, notObserved, type DirectorStatus } from '#director';
-import { remedyOf } from '#overview';
 import { error, ok, skipped, warning, type Outcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
 import type { Subject } from './subject.ts';
@@ -19,7 +18,7 @@ function describeClients({ virtualServices, problems, conditions }: DirectorStat
     ...conditions
       .filter(({ reason }) => reason === conntrackFull || reason === notObserved)
       .map(({ reason, message }) =>
-        (reason === notObserved ? warning : error)(message, remedyOf(reason) ?? ''),
+        (reason === notObserved ? warning : error)(message, lookUpReason(reason).remedy ?? ''),
       ),
     ...problems
       .filter(
@@ -28,7 +27,7 @@ function describeClients({ virtualServices, problems, conditions }: DirectorStat
       .map(({ severity, object, reason, message }) =>
         (severity === 'error' ? error : warning)(
           `${object}: ${message}`,
-          remedyOf(reason) ?? 'Do what the message says.',
+          lookUpReason(reason).remedy ?? 'Do what the message says.',
         ),
       ),
   ];

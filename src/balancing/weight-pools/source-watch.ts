@@ -1,5 +1,5 @@
 import { firstOf, metricsOf, type WeightPolicySpec } from '#api';
-import type { Problem } from '#base';
+import type { Problem, Reason } from '#base';
 import type { MissingInputs, UnreportedServer } from '#weight';
 
 /** The present state of everything that the weights of a pool are computed from. */
@@ -63,7 +63,7 @@ function listFaults(
 ): readonly Problem[] {
   const { servers, metricsFailure, countersFailure, samples = [] } = state;
   const faults: Problem[] = [];
-  const add = (reason: string, message: string) => faults.push({ reason, message });
+  const add = (reason: Reason, message: string) => faults.push({ reason, message });
   if ((state.connections === true || countersFailure !== undefined) && hasLasted('connections'))
     add('NoConnectionReadings', `The weights lack connection counts. ${countersFailure ?? notCounted}`);
   const isFailing = metricsFailure !== undefined && hasLasted('metrics');

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { formatObjectRef } from '#api';
-import { formatTime, LvsError, objectKey } from '#base';
+import { formatTime, LvsError, objectKey, type Problem } from '#base';
 import { describeStatus, statusFormat, type DirectorStatus } from '#director';
 import { systemTimers } from '#kube';
 import {
@@ -140,7 +140,7 @@ function readStatusFile(stateDirectory: string): Parts | undefined {
   const writtenMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const age = ageOfStatus(status, systemClock.wallMs() - writtenMs, stateDirectory);
   if (age.kind === 'current') return parts;
-  const cause =
+  const cause: Problem =
     age.kind === 'ended'
       ? { reason: 'NotRunning', message: 'The director is not running. All else is its last status.' }
       : {

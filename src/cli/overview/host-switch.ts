@@ -1,4 +1,5 @@
 import { formatObjectRef, parseObjectRef, type ObjectRef } from '#api';
+import type { Reason } from '#base';
 import { shadowedAdvice } from '#gateway/pure';
 import {
   compareStates,
@@ -151,7 +152,7 @@ function listFailing({ object: service, realServers = [] }: ServiceOverview): re
       severity: 'warning',
       object,
       service,
-      reason,
+      reason: reason as Reason,
       message: `${address} fails the health check of the L7 switch: ${message}.`,
     }));
 }

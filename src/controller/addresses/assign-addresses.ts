@@ -1,5 +1,13 @@
 import { apiGroup, formatWeightRange, isIntercepting, type VirtualServiceResource } from '#api';
-import { isEqualJson, keepIfEqual, memoize, objectKey, type IpAddress, type ObjectKey } from '#base';
+import {
+  isEqualJson,
+  keepIfEqual,
+  memoize,
+  objectKey,
+  type IpAddress,
+  type ObjectKey,
+  type Reason,
+} from '#base';
 import {
   AddressWishes,
   compilePools,
@@ -29,8 +37,8 @@ import { storedStatus } from './stored-status.ts';
 export type Acceptance =
   | { readonly kind: 'accepted' }
   /** The spec is valid, but an address that it requests is not free yet. */
-  | { readonly kind: 'waiting'; readonly reason: string; readonly message: string }
-  | { readonly kind: 'refused'; readonly reason: string; readonly message: string };
+  | { readonly kind: 'waiting'; readonly reason: Reason; readonly message: string }
+  | { readonly kind: 'refused'; readonly reason: Reason; readonly message: string };
 
 export interface ServiceAssignment {
   readonly acceptance: Acceptance;

@@ -5,7 +5,7 @@ import {
   type UndatedCondition,
   type DirectorResource,
 } from '#api';
-import { objectKey } from '#base';
+import { objectKey, type Reason } from '#base';
 import { directorLabel, type DirectorPodRecord, type DirectorPodTrouble } from '#cluster';
 
 /** Why a node has no working director. */
@@ -69,7 +69,7 @@ export function describeTrouble(node: string, { kind, pod, detail = '' }: Direct
 /** Returns the conditions of an absent director. Its last report may be stale, so all but Ready become Unknown. */
 export function absentConditions(
   stored: readonly Condition[],
-  { reason, message }: { readonly reason: string; readonly message: string },
+  { reason, message }: { readonly reason: Reason; readonly message: string },
 ): readonly UndatedCondition[] {
   const isKnown = reason !== 'NodeNotReady' && reason !== 'Silent';
   // A director of 0.3.0 could not remove a condition of which the controller owns a part, so these two are dropped.

@@ -1,4 +1,5 @@
 import { findUnannouncedVip, type VirtualServiceStatusAddress } from '#api';
+import type { Reason } from '#base';
 import type { AbsentDirector } from './absent-directors.ts';
 import { compareVersions, hasProgrammed, type LiveDirector, type ProgrammedKind } from './live-directors.ts';
 
@@ -25,7 +26,7 @@ export type ProgrammingState =
   | {
       readonly kind: 'refused';
       readonly director: string;
-      readonly reason: string;
+      readonly reason: Reason;
       readonly message: string;
     };
 

@@ -5,7 +5,7 @@ import {
   type RealServerResource,
   type VirtualServiceResource,
 } from '#api';
-import { compareText, ipFamily, type IpAddress, type Problem } from '#base';
+import { compareText, ipFamily, type IpAddress, type Problem, type Reason } from '#base';
 import type {
   EndpointRecord,
   EndpointSliceRecord,
@@ -54,7 +54,7 @@ export interface ResolvedEndpoint {
 /** An endpoint that exists and must not be used. */
 export interface RejectedEndpoint {
   readonly address: IpAddress;
-  readonly reason: string;
+  readonly reason: Reason;
   /** The explanation, worded to follow the address in a sentence. */
   readonly why: string;
   readonly podName: string | undefined;
@@ -270,7 +270,7 @@ function gatherEndpoint(
   const { ports, lacksTargetPort, namespace, serviceName, service, world, gathering } = context;
   const { address, target, nodeName } = endpoint;
   const podName = target?.kind === 'Pod' ? target.name : undefined;
-  const reject = (reason: string, why: string): void => {
+  const reject = (reason: Reason, why: string): void => {
     gathering.refused.push({ address, reason, why, podName, nodeName });
   };
   if (ports === undefined) {

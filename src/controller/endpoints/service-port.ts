@@ -1,11 +1,12 @@
 import type { RealServerResource } from '#api';
+import type { Reason } from '#base';
 import type { ServicePort, ServicePortsRecord } from '#cluster';
 import type { JoinablePort } from './join-slice-ports.ts';
 
 /** The port of a Service that a RealServer names, and the virtual port that it serves. */
 export type ServicePortChoice =
   | { readonly kind: 'found'; readonly port: ServicePort; readonly virtualPort: JoinablePort }
-  | { readonly kind: 'absent'; readonly absence: { readonly reason: string; readonly message: string } };
+  | { readonly kind: 'absent'; readonly absence: { readonly reason: Reason; readonly message: string } };
 
 /**
  * Finds the port that `serviceRef.port` refers to. TCP and UDP ports may share a number, so the virtual port's protocol
@@ -20,7 +21,7 @@ export function findServicePort(
 ): ServicePortChoice | undefined {
   const { name = '', namespace = metadata.namespace, port: desired } = spec.serviceRef ?? {};
   if (desired === undefined) return undefined;
-  const absent = (reason: string, message: string): ServicePortChoice => ({
+  const absent = (reason: Reason, message: string): ServicePortChoice => ({
     kind: 'absent',
     absence: { reason, message },
   });

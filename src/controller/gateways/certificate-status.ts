@@ -1,4 +1,4 @@
-import { objectKey } from '#base';
+import { objectKey, type Reason } from '#base';
 import {
   caCertificatesName,
   lastGoodName,
@@ -99,7 +99,7 @@ export function clientCertificateConditions(
 function checkReported(
   object: string,
   problem: string | undefined,
-  reason: string,
+  reason: Reason,
 ): Omit<CertificateTrouble, 'isWithout'> | undefined {
   if (problem === '') return undefined;
   return problem === undefined

@@ -6,7 +6,7 @@ import {
   type VirtualServiceStatus,
   type Obstacle,
 } from '#api';
-import { isEqualJson, type Problem } from '#base';
+import { isEqualJson, type Problem, type Reason } from '#base';
 import type {
   GatewayAddress,
   GatewayListener,
@@ -237,7 +237,7 @@ const notAssignedYet: ReadonlySet<string> = new Set([
 ]);
 
 /** Maps a rejection to the Gateway API's reasons, which distinguish an unassigned address from an unusable one. */
-function reasonOfRejection(reason: string, { addresses }: GatewayRecord): string {
+function reasonOfRejection(reason: Reason, { addresses }: GatewayRecord): Reason {
   if (notAssignedYet.has(reason)) return 'AddressNotAssigned';
   const isNamed = addresses.some(({ value }) => value !== '');
   if (reason === 'NamespaceNotAdmitted' && !isNamed) return 'AddressNotAssigned';

@@ -126,7 +126,7 @@ export class IngressReconciler {
     if (report === undefined) return undefined;
     const ofSecrets = report.secrets.flatMap((secret) => {
       const message = certificateReport(kinds).get(secret);
-      return message ? [{ reason: 'InvalidCertificateRef', message }] : [];
+      return message ? [{ reason: 'InvalidCertificateRef' as const, message }] : [];
     });
     const ofPasswords = listPasswordSecrets(routes)
       .flatMap((secret) => certificateReport(kinds).get(passwordsName(secret)) || [])

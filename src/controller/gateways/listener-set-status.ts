@@ -40,7 +40,10 @@ export function listenerSetStatuses(
       ofValid.find(({ status }) => status === 'True') ??
       ofValid[0];
     if (programmed === undefined) {
-      const problem = { reason: 'ListenersNotValid', message: 'no listener is valid; see their conditions.' };
+      const problem: Problem = {
+        reason: 'ListenersNotValid',
+        message: 'no listener is valid; see their conditions.',
+      };
       return { ...rejected(set, problem, now), listeners };
     }
     const { type, status, reason, message } = programmed;
@@ -58,7 +61,10 @@ export function listenerSetStatuses(
 
 /** Returns the status of a ListenerSet whose Gateway does not exist, or undefined if we have never written one. */
 export function withoutParent(set: ListenerSetRecord, now: string): ListenerSetStatus | undefined {
-  const problem = { reason: 'ParentNotAccepted', message: 'its parentRef names no Gateway that exists.' };
+  const problem: Problem = {
+    reason: 'ParentNotAccepted',
+    message: 'its parentRef names no Gateway that exists.',
+  };
   return isOurListenerSet(set) ? rejected(set, problem, now) : undefined;
 }
 

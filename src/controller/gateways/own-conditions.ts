@@ -1,4 +1,5 @@
 import { mergeCondition, type Condition, type UndatedCondition } from '#api';
+import type { Reason } from '#base';
 
 /** A condition of the Gateway API, about the present spec. */
 export type DesiredCondition = Pick<UndatedCondition, 'type' | 'status' | 'reason' | 'message'>;
@@ -16,10 +17,10 @@ export function withConditions(
   );
 }
 
-export function holds(type: string, reason: string, message: string): DesiredCondition {
+export function holds(type: string, reason: Reason, message: string): DesiredCondition {
   return { type, status: 'True', reason, message };
 }
 
-export function fails(type: string, reason: string, message: string): DesiredCondition {
+export function fails(type: string, reason: Reason, message: string): DesiredCondition {
   return { type, status: 'False', reason, message };
 }

@@ -5,7 +5,7 @@ import {
   readVirtualServiceStatus,
   type VirtualServiceResource,
 } from '#api';
-import { objectKey, type Clock, type ObjectKey, type Problem } from '#base';
+import { objectKey, type Clock, type ObjectKey, type Problem, type Reason } from '#base';
 import type { GatewayListener, GatewayRecord } from '#cluster';
 import { needsSwitch, type AttachedListener } from '#gateway';
 import {
@@ -114,7 +114,7 @@ export class SwitchPorts {
   #portsInStatus(
     gateway: GatewayRecord,
     listeners: readonly AttachedListener[],
-    reason: string,
+    reason: Reason,
   ): readonly number[] {
     const hasReason = ({ name, origin }: GatewayListener): boolean => {
       // `origin.set` lacks the statuses of its listeners.

@@ -1,4 +1,4 @@
-import { objectKey, type Clock, type ObjectKey, type Problem } from '#base';
+import { objectKey, type Clock, type ObjectKey, type Problem, type Reason } from '#base';
 import type { EventRecorder, ObjectReference, WorkResult } from '#kube';
 
 /** Events expire after an hour. */
@@ -69,7 +69,7 @@ export class RepeatedWarnings {
   }
 }
 
-interface RecordedEvent extends Problem {
+interface RecordedEvent extends Problem<string> {
   readonly type: string;
   /** RFC 3339 */
   readonly at: string;
@@ -87,5 +87,9 @@ export function findLastingWarnings(events: readonly RecordedEvent[], nowMs: num
     (event) =>
       event.type === 'Warning' && nowMs - Date.parse(event.at) < repeatMs + 60_000 && !hasEnded(event),
   );
-  return [...new Map(lasting.map(({ reason, message }) => [message, { reason, message }])).values()];
+  return [
+    ...new Map(
+      lasting.map(({ reason, message }) => [message, { reason: reason as Reason, message }]),
+    ).values(),
+  ];
 }

@@ -16,7 +16,7 @@ import {
   type RealServerStatusEndpoint,
   type VirtualServiceResource,
 } from '#api';
-import { formatCount } from '#base';
+import { formatCount, type Reason } from '#base';
 import type { RealServerSummary, Rejection } from '#plan';
 import type { RealServerHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
@@ -157,7 +157,7 @@ export const endpointsRefused = 'EndpointsRefused';
 
 interface ConditionDraft {
   readonly holds: boolean;
-  readonly reason: string;
+  readonly reason: Reason;
   readonly message: string;
 }
 

@@ -1,4 +1,5 @@
 import type { DirectorConfiguration, ScriptSpec, TrackedScriptSpec } from '#api';
+import type { Reason } from '#base';
 import type { DesiredState, HealthMemory } from '#plan';
 import { findScriptProblem } from '#runtime';
 import type { ProblemStatus } from '../source/desired-source.ts';
@@ -149,6 +150,6 @@ function describeTracked({ spec, fault }: TrackedScript): readonly string[] {
   return [`The script ${spec.script} ${fault}, so this director ${effect}.`];
 }
 
-function warn(where: string, reason: string, messages: readonly string[]): readonly ProblemStatus[] {
+function warn(where: string, reason: Reason, messages: readonly string[]): readonly ProblemStatus[] {
   return messages.map((message) => ({ where, object: undefined, severity: 'warning', reason, message }));
 }

@@ -1,4 +1,4 @@
-import { formatTime, unreachable, type Logger } from '#base';
+import { formatTime, unreachable, type Logger, type Reason } from '#base';
 import { bgpPeerType, serviceCidrType } from '#cluster';
 import type { ReflectorHealth, ResourceType } from '#kube';
 import type { DesiredView } from './desired-source.ts';
@@ -86,7 +86,7 @@ type DegradedCode = Extract<ReflectorHealth, { kind: 'degraded' }>['code'];
 function adviseOn(
   code: DegradedCode,
   type: ResourceType,
-): { readonly reason: string; readonly advice: string } {
+): { readonly reason: Reason; readonly advice: string } {
   if (code === 'LVS_KUBE_DENIED') {
     const advice =
       `Give this director permission to get, list and watch ${groupedName(type)}, or renew its credentials. ` +

@@ -7,6 +7,7 @@ import {
   isSameList,
   type Clock,
   type Logger,
+  type Reason,
   type Timers,
 } from '#base';
 import {
@@ -206,7 +207,7 @@ function conditionOfReading(
 /** A problem, or a note that is only logged. */
 export type FolderProblem = Omit<ProblemStatus, 'severity'> & { readonly severity: Severity };
 
-const moreProblems = 'MoreProblems';
+const moreProblems: Reason = 'MoreProblems';
 const logLevels = { error: 'error', warning: 'warn', note: 'info' } as const;
 
 function listProblems(
@@ -221,7 +222,7 @@ function listProblems(
       where: formatPosition(position),
       object: undefined,
       severity: 'warning' as const,
-      reason: 'ConfigurationUnused',
+      reason: 'ConfigurationUnused' as const,
       message: 'this DirectorConfiguration is not in effect; start the director with --config and its file',
     })),
     ...formatOmitted({ error, warning }).map((message) => ({

@@ -1,5 +1,5 @@
 import { isSplitBrain, isTrouble, formatObjectRef, parseObjectRef, type ObjectRef } from '#api';
-import { objectKey } from '#base';
+import { objectKey, type Reason } from '#base';
 import { failureReasons } from '#health/pure';
 import { parseAddressKey } from '#ipvs';
 import type {
@@ -341,7 +341,7 @@ function describeFailing(
     severity: 'warning',
     object,
     service,
-    reason,
+    reason: reason as Reason,
     message:
       reason === 'Flapping'
         ? `${list} failed the health check too often, and must pass it for a minute.`

@@ -1,5 +1,5 @@
 import type { UndatedCondition, DirectorConditionType } from '#api';
-import { formatErrorForPeople } from '#base';
+import { formatErrorForPeople, type Reason } from '#base';
 import type { Isolation } from '#health/pure';
 import type { Change } from '#plan';
 import { noEvidence } from '../evidence/evidence.ts';
@@ -16,8 +16,8 @@ type ConditionState = Omit<UndatedCondition, 'type'>;
 /** @returns undefined if the director does not have the condition now */
 type Rule = (pass: ReconcileResult, answersForObjects: boolean) => ConditionState | undefined;
 
-const yes = (reason: string, message: string): ConditionState => ({ status: 'True', reason, message });
-const no = (reason: string, message: string): ConditionState => ({ status: 'False', reason, message });
+const yes = (reason: Reason, message: string): ConditionState => ({ status: 'True', reason, message });
+const no = (reason: Reason, message: string): ConditionState => ({ status: 'False', reason, message });
 
 const deprecated = 'Deprecated: use the condition ConflictingWriter.';
 

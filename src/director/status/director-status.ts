@@ -1,4 +1,5 @@
 import type { BgpSessionStatus, Condition, DirectorConditionType, ObjectRef } from '#api';
+import type { Reason } from '#base';
 import type { State } from '#overview';
 import type { Proof } from '../evidence/evidence.ts';
 import type { ProblemStatus, SourceStatus } from '../source/desired-source.ts';
@@ -57,7 +58,7 @@ export interface PeerReport {
   readonly name: string;
   readonly version: string;
   readonly state: State;
-  readonly reason: string;
+  readonly reason: Reason;
   readonly role?: 'Master' | 'Backup' | undefined;
   readonly addresses?: readonly string[] | undefined;
   readonly drainedServers?: readonly string[] | undefined;
@@ -77,7 +78,7 @@ export interface VirtualServiceStatus {
   readonly scheduler: string;
   readonly ready: boolean;
   /** Stable CamelCase reason: `Serving`, `NoRealServers`, or the reason for a rejection. */
-  readonly reason: string;
+  readonly reason: Reason;
   readonly message: string;
   readonly realServers: { readonly serving: number; readonly quiesced: number; readonly failing: number };
   /** What has shown that it serves clients here. Undefined in a status of version 0.2.0 or earlier. */
@@ -90,7 +91,7 @@ export interface WeightsStatus {
   /** The type of the weightPolicy. */
   readonly policy: string;
   readonly isFromLoad: boolean;
-  readonly reason: string;
+  readonly reason: Reason;
   readonly message: string;
   /** The number of servers, of which `servers` has the first `listCap`. */
   readonly count: number;
@@ -125,7 +126,7 @@ export interface FailingStatus {
   readonly realServer: string;
   /** `RealServer namespace/name`, or the VirtualService in the case of a sorry server. */
   readonly object: string;
-  readonly reason: string;
+  readonly reason: Reason;
   /** The check and its result, such as `GET /healthz: 404, expected 200-399`. */
   readonly cause?: string | undefined;
   /** RFC 3339. */

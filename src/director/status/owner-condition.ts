@@ -1,10 +1,10 @@
 import type { UndatedCondition } from '#api';
-import { formatErrorForPeople, type IpAddress } from '#base';
+import { formatErrorForPeople, type IpAddress, type Reason } from '#base';
 import { formatVips } from '#failover';
 import type { SharingState } from '../host/shared-connections.ts';
 import { listContestedGateways, type ReconcileResult } from './status-parts.ts';
 
-type ReasonAndMessage = readonly [reason: string, message: string];
+type ReasonAndMessage = readonly [reason: Reason, message: string];
 
 const mayBeDirector =
   'No other director responds on the VRRP interface, so that host may be one (split brain). Repair the network ' +

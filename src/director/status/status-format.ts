@@ -20,7 +20,7 @@ const { flag, list, name, number, object, oneOf, optional, text } = stored;
 const condition = object<DirectorCondition>({
   type: name(),
   status: oneOf('True', 'False', 'Unknown'),
-  reason: text,
+  reason: name(),
   message: text,
   lastTransitionTime: text,
   observedGeneration: optional(number),
@@ -29,7 +29,7 @@ const condition = object<DirectorCondition>({
 const weights = object<WeightsStatus>({
   policy: text,
   isFromLoad: flag,
-  reason: text,
+  reason: name(),
   message: text,
   count: number,
   servers: list(object({ address: text, configuredWeight: number, effectiveWeight: number })),
@@ -41,7 +41,7 @@ const virtualService = object<VirtualServiceStatus>({
   ports: list(text),
   scheduler: text,
   ready: flag,
-  reason: text,
+  reason: name(),
   message: text,
   realServers: object({ serving: number, quiesced: number, failing: number }),
   provenBy: optional(oneOf('Traffic', 'Probe', 'None')),
@@ -65,7 +65,7 @@ const problem = object<ProblemStatus & Attributed>({
   where: text,
   object: optional(text),
   severity: oneOf('error', 'warning'),
-  reason: text,
+  reason: name(),
   message: text,
 });
 
@@ -73,7 +73,7 @@ export const peerReportSchema = object<PeerReport>({
   name: text,
   version: text,
   state: oneOf('Ready', 'Degraded', 'NotReady', 'Unknown'),
-  reason: text,
+  reason: name(),
   role: optional(oneOf('Master', 'Backup')),
   addresses: optional(list(text)),
   drainedServers: optional(list(text)),
@@ -122,7 +122,7 @@ export const statusFormat: StoredFormat<DirectorStatus> = {
         service: text,
         realServer: text,
         object: text,
-        reason: text,
+        reason: name(),
         cause: optional(text),
         since: text,
       }),

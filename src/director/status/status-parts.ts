@@ -88,7 +88,7 @@ export function collectProblems(
     where: 'failover.gatewayAddresses',
     object: undefined,
     severity: 'warning' as const,
-    reason: 'AddressInUse',
+    reason: 'AddressInUse' as const,
     message:
       `${ip} is claimed by the host with the hardware address ${hardwareAddress} as well, ` +
       'so some replies from real servers go to that host. Remove the address from one of the two.',

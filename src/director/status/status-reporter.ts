@@ -7,6 +7,7 @@ import {
   parseObjectKey,
   type Clock,
   type Problem,
+  type Reason,
 } from '#base';
 import type { OverviewEvent } from '#overview';
 import type { ObservedVirtualService } from '#ipvs/pure';
@@ -208,7 +209,7 @@ export class StatusReporter {
     return sinceMs === Infinity ? firstDelayMs : Math.max(pauseMs, leastIntervalMs - sinceMs);
   }
 
-  #set(type: DirectorConditionType, status: 'True' | 'False', reason: string, message: string): void {
+  #set(type: DirectorConditionType, status: 'True' | 'False', reason: Reason, message: string): void {
     this.#setCondition({ type, status, reason, message });
   }
 

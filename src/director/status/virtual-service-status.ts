@@ -6,7 +6,7 @@ import {
   type ObjectRef,
   type VirtualServiceResource,
 } from '#api';
-import { formatErrorForPeople, type IpAddress } from '#base';
+import { formatErrorForPeople, type IpAddress, type Problem } from '#base';
 import { vipsByMark, type TroubledService } from '#plan';
 import type { WeightsExplanation } from '#weight-pools';
 import { describeTrouble, isWorse } from '../health/describe-trouble.ts';
@@ -53,7 +53,7 @@ interface OwnedParts {
   quiesced: number;
   failing: number;
   trouble: TroubledService | undefined;
-  problem: { readonly reason: string; readonly message: string } | undefined;
+  problem: Problem | undefined;
 }
 
 function gatherOwnedParts(
@@ -139,7 +139,7 @@ function findNetworkProblem(
   return isUnheld ? { reason: 'NoElection', message: formatErrorForPeople(failover.problem) } : undefined;
 }
 
-const inMaintenance = {
+const inMaintenance: Problem = {
   reason: 'Maintenance',
   message: 'This director is in maintenance and refuses new clients.',
 };

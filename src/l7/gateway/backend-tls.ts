@@ -1,4 +1,4 @@
-import { objectKey, type Problem } from '#base';
+import { objectKey, type Problem, type Reason } from '#base';
 import { configMapType, serviceType, type BackendTlsPolicyRecord, type ServicePort } from '#cluster';
 import { findPolicyOf } from './tls-targets.ts';
 
@@ -47,7 +47,7 @@ export function validateTlsPolicy(
 ): ValidatedTlsPolicy {
   const { namespace, hostname, caCertificateRefs, wellKnown } = policy;
   const resolved = resolveCaCertificates(policy, problemOf);
-  const reject = (reason: string, message: string): ValidatedTlsPolicy => ({
+  const reject = (reason: Reason, message: string): ValidatedTlsPolicy => ({
     accepted: { status: 'False', reason, message: `${message} Its servers get no requests.` },
     resolved,
     tls: undefined,

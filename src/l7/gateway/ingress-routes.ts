@@ -1,6 +1,6 @@
 /** Translates an Ingress into the internal rules of the L7 switch. `joinIngresses` then ranks those of each host. */
 import type { HttpRouteFilter, HttpRouteMatch, HttpRouteRule } from '#api';
-import { isEqualJson, memoizeWith, parseObjectKey, type Problem } from '#base';
+import { isEqualJson, memoizeWith, parseObjectKey, type Problem, type Reason } from '#base';
 import {
   gatewayType,
   listRefs,
@@ -132,7 +132,7 @@ class IngressTranslator {
     };
   }
 
-  #report(reason: string, message: string, source: 'spec' | 'annotations' = 'spec'): void {
+  #report(reason: Reason, message: string, source: 'spec' | 'annotations' = 'spec'): void {
     const problem = { reason, message };
     this.#problems.set(message, problem);
     if (source === 'annotations') this.#ofAnnotations.add(problem);

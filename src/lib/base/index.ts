@@ -57,3 +57,4 @@ export {
   networksOfRange,
   overlapsNetworks,
 } from './networks.ts';
+export { lookUpReason, reasonTable, type Reason } from './reasons/reasons.ts';

@@ -13,7 +13,7 @@ export function conditionsOf(status: unknown): readonly Condition[] {
       {
         type,
         status: holds,
-        reason: textOf(condition.reason) ?? '',
+        reason: (textOf(condition.reason) ?? '') as Condition['reason'],
         message: textOf(condition.message) ?? '',
         lastTransitionTime: textOf(condition.lastTransitionTime) ?? '',
         ...(typeof observedGeneration === 'number' ? { observedGeneration } : {}),

@@ -1,5 +1,5 @@
 import { formatFieldPath, type FieldPath, type FieldProblem } from '#api';
-import { isRecord } from '#base';
+import { isRecord, type Reason } from '#base';
 import type { AmbiguousScalar } from './yaml-value.ts';
 
 type Result = { readonly ok: true } | { readonly ok: false; readonly problems: readonly FieldProblem[] };
@@ -54,7 +54,7 @@ function convert(
 function isIgnoredMetadata(
   field: string,
   { name, namespace }: Readonly<Record<string, unknown>>,
-  reason: string,
+  reason: Reason,
 ): boolean {
   if (field === 'metadata.generateName') return name !== undefined;
   return field === 'metadata.namespace' && (reason === 'UnknownField' || namespace === '');

@@ -1,6 +1,6 @@
+import { lookUpReason } from '#base';
 import { keyOf } from './objects.ts';
 import type { Overview, ReportedProblem } from './overview.ts';
-import { remedyOf } from './remedies.ts';
 
 /** The last step of a source. It joins what several directors report alike, adds remedies, and sorts the lists. */
 export function finishOverview(overview: Overview): Overview {
@@ -21,6 +21,6 @@ function joinProblems(alike: readonly ReportedProblem[]): readonly ReportedProbl
   return alike.slice(0, 1).map((first) => ({
     ...first,
     directors: directors.length === 0 ? undefined : directors,
-    remedy: first.remedy ?? remedyOf(first.reason),
+    remedy: first.remedy ?? lookUpReason(first.reason).remedy,
   }));
 }

@@ -47,7 +47,6 @@ export {
 } from './responses.ts';
 export { compareStates, sumRealServers, sumTraffic, type SummedRealServer } from './sums.ts';
 export { describeForwarding, describeProof } from './describe-service.ts';
-export { remedyOf } from './remedies.ts';
 export { ipOf, withStats } from './with-stats.ts';
 export {
   joinConnections,

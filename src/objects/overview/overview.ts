@@ -3,7 +3,7 @@
  * are only added. Times are RFC 3339. An absent field is unknown or does not apply.
  */
 import type { BgpSessionStatus, Condition, ObjectRef, RequestDescription } from '#api';
-import type { Problem } from '#base';
+import type { Problem, Reason } from '#base';
 
 export interface Overview {
   /** Both have this shape. With 1, `status` on a host prints its status file instead. */
@@ -36,7 +36,7 @@ export type State = 'Ready' | 'Degraded' | 'NotReady' | 'Unknown';
 /** A state with its cause. `reason` is a stable word in CamelCase, and `message` is for users and may be empty. */
 export interface ExplainedState {
   readonly state: State;
-  readonly reason: string;
+  readonly reason: Reason;
   readonly message: string;
 }
 

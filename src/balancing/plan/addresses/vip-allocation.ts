@@ -1,4 +1,4 @@
-import { ipFamily, objectKey, type IpAddress, type IpFamily } from '#base';
+import { ipFamily, objectKey, type IpAddress, type IpFamily, type Reason } from '#base';
 import {
   objectRefOf,
   requestedAddresses,
@@ -373,7 +373,7 @@ class VipAllocator {
   #reject(
     resource: VirtualServiceResource,
     index: number,
-    reason: string,
+    reason: Reason,
     message: string,
     field?: string,
   ): undefined {

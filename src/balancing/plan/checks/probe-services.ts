@@ -9,6 +9,7 @@ import {
   type Cidr,
   type IpAddress,
   type IpFamily,
+  type Reason,
 } from '#base';
 import {
   formatRealServerKey,
@@ -187,7 +188,7 @@ function findRoute(
   const { rip } = server.key;
   const vip = server.check?.probe.target.ip ?? rip;
   const family = ipFamily(vip);
-  const warn = (reason: string, what: string): undefined => {
+  const warn = (reason: Reason, what: string): undefined => {
     warnings.warn({
       object: server.owner,
       path: ['spec'],

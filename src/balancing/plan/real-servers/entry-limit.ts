@@ -185,7 +185,7 @@ function cutGroup(
       fitting === 0 ? 'It is not served' : `Only ${fitting} of its ${addresses.length} servers are served`;
     // From files, an error of the whole object restores its last accepted version. Slices have no such version.
     const endpoint = hasSlices && fitting > 0 ? addresses[fitting] : undefined;
-    const finding = { object: objectRefOf(resource), path: ['spec'], reason: 'TooManyEntries' };
+    const finding = { object: objectRefOf(resource), path: ['spec'], reason: 'TooManyEntries' } as const;
     refusals.reject({ ...finding, message: `${served}: ${cause}`, ...(endpoint && { endpoint }) });
   }
   const count = realServers.length + sum(slices.map(({ spec }) => spec.endpoints.length));

@@ -7,7 +7,7 @@ import {
 } from '#api';
 import { emptyMap, isSameList, objectKey, type Caches } from '#base';
 import type { RealServerGroup } from './enter-real-servers.ts';
-import type { PlanInput, Rejection, VirtualServiceDraft } from '../types.ts';
+import type { ObjectProblem, PlanInput, Rejection, VirtualServiceDraft } from '../types.ts';
 import { isGenerated } from './generated-server.ts';
 
 /** An accepted VirtualService with its RealServers. */
@@ -99,7 +99,7 @@ function rejectOrphans(
     });
 }
 
-function missingVirtualService(resource: RealServerResource, name: string, exists: boolean) {
+function missingVirtualService(resource: RealServerResource, name: string, exists: boolean): ObjectProblem {
   return {
     object: objectRefOf(resource),
     path: ['spec', 'virtualServiceRef', 'name'],

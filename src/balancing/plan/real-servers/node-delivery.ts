@@ -1,4 +1,4 @@
-import { ipFamily, type IpAddress } from '#base';
+import { ipFamily, type IpAddress, type Reason } from '#base';
 import type { Endpoint, VirtualServiceSpec } from '#api';
 import type { ForwardingMethod, RealServerConfig } from '#ipvs/pure';
 import type { NodePaths } from '#host-network/pure';
@@ -35,7 +35,7 @@ export function findNode(
   method: ForwardingMethod,
   { nodes = {}, nodePaths, isNear, ownAddresses }: NodeRules,
 ): Destination | Pick<Rejection, 'reason' | 'message'> {
-  const reject = (reason: string, message: string) => ({ reason, message: `${address} ${message}` });
+  const reject = (reason: Reason, message: string) => ({ reason, message: `${address} ${message}` });
   const node = Object.hasOwn(nodes, nodeName) ? nodes[nodeName] : undefined;
   if (node === undefined) {
     return reject(

@@ -1,4 +1,5 @@
 import type { FieldProblem, RealServerSpec, VirtualPort } from '#api';
+import type { Reason } from '#base';
 import type { ForwardingMethod } from '#ipvs/pure';
 
 /** A virtual port and the port that a RealServer serves it on. */
@@ -109,6 +110,6 @@ function describe({ name, protocol, port, endPort }: VirtualPort): string {
   return name === undefined ? `${range}/${protocol} (without a name)` : `${name} (${range}/${protocol})`;
 }
 
-function refused(index: number, field: string, reason: string, message: string): PortJoin {
+function refused(index: number, field: string, reason: Reason, message: string): PortJoin {
   return { kind: 'refused', problem: { path: ['spec', 'ports', index, field], reason, message } };
 }

@@ -1,5 +1,5 @@
 import type { AddressPoolResource } from '#api';
-import type { IpAddress } from '#base';
+import type { IpAddress, Reason } from '#base';
 import { createAddressPolicy, type AddressPolicy } from '../addresses/address-policy.ts';
 import { compilePools, type Pools } from '../addresses/pools.ts';
 import type { DirectorFacts, NamespaceLabels } from '../types.ts';
@@ -15,7 +15,7 @@ export interface ServerCandidate {
 }
 
 export interface ServerRejection {
-  readonly reason: string;
+  readonly reason: Reason;
   /** The rest of a sentence about the address. */
   readonly why: string;
   /**

@@ -1,4 +1,4 @@
-import { ipFamily, type IpAddress } from '#base';
+import { ipFamily, type IpAddress, type Reason } from '#base';
 import { objectRefOf, type FieldPath, type SorryServerSpec, type VirtualServiceResource } from '#api';
 import { formatRealServerKey } from '#ipvs/pure';
 import type { RejectionList } from '../rejections.ts';
@@ -25,7 +25,7 @@ export function rejectSorryServer(
 ): ObjectProblem | undefined {
   const { sorryServer, forwarding, ports } = resource.spec;
   if (sorryServer === undefined) return undefined;
-  const reject = (path: FieldPath, reason: string, message: string): ObjectProblem => ({
+  const reject = (path: FieldPath, reason: Reason, message: string): ObjectProblem => ({
     object: objectRefOf(resource),
     path: ['spec', 'sorryServer', ...path],
     reason,

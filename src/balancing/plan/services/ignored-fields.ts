@@ -11,7 +11,7 @@ import {
   type SchedulerTraits,
   type VirtualServiceSpec,
 } from '#api';
-import { ipBits, ipFamily } from '#base';
+import { ipBits, ipFamily, type Reason } from '#base';
 import {
   defaultDrainSettings,
   type DesiredRealServer,
@@ -34,7 +34,7 @@ interface Settings {
 
 interface Row {
   /** @default FieldIgnored */
-  readonly reason?: string;
+  readonly reason?: Reason;
   readonly path: FieldPath;
   applies(settings: Settings): boolean;
   /** What happens, and the remedy. */

@@ -1,4 +1,4 @@
-import { formatCidr, ipFamily, type IpAddress } from '#base';
+import { formatCidr, ipFamily, type IpAddress, type Reason } from '#base';
 import {
   controlPorts,
   healthCheckTypes,
@@ -162,7 +162,7 @@ export function rejectSourceRanges(
 function finding(
   resource: VirtualServiceResource,
   path: FieldPath,
-  reason: string,
+  reason: Reason,
   message: string,
 ): ObjectProblem {
   return { object: objectRefOf(resource), path, reason, message };

@@ -94,7 +94,7 @@ function checkClientCertificates(
     .flatMap((listener) => findClientCaRefs(gateway, listener, world))
     .map((ref) =>
       typeof ref === 'string'
-        ? { reason: 'InvalidCACertificateRef', message: world.problemOfCaCertificates(ref) ?? '' }
+        ? { reason: 'InvalidCACertificateRef' as const, message: world.problemOfCaCertificates(ref) ?? '' }
         : ref,
     )
     .flatMap((problem) => (problem.message === '' ? [] : [{ ...problem, path: ['frontend'] }]));

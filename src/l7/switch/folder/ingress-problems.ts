@@ -45,7 +45,7 @@ export function findIngressProblems(
       const message = rejected
         ? describeRejectedCertificate(secret, rejected)
         : `There is no Secret ${secret} with a valid certificate.`;
-      return [{ reason: 'InvalidCertificateRef', message }];
+      return [{ reason: 'InvalidCertificateRef' as const, message }];
     });
     const ofPasswords = listPasswordSecrets(routes)
       .map((secret) => world.passwords?.(secret))

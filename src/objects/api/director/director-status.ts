@@ -14,6 +14,7 @@ import {
   words,
 } from '../schema/fields.ts';
 import {
+  asReason,
   commonStatus,
   count,
   readStatus,
@@ -171,7 +172,7 @@ export const directorStatusSchema = lenientFields({
       ),
       realServer: words('a real server', 128).describe('The real server, such as 198.51.100.11:8080.'),
       object: words('an object', 600).describe('The RealServer, or the VirtualService for a sorry server.'),
-      reason: words('a word in CamelCase', 64).describe(
+      reason: asReason(words('a word in CamelCase', 64)).describe(
         'Reason for the last failure, such as ConnectTimeout. NotAskedYet means that it has not been probed yet, ' +
           'and Flapping that it failed too often.',
       ),
@@ -207,7 +208,7 @@ export const directorStatusSchema = lenientFields({
       service: words('a virtual service', 128).describe(
         'The IPVS virtual service, such as TCP 192.0.2.10:80.',
       ),
-      reason: words('a word in CamelCase', 64).describe(
+      reason: asReason(words('a word in CamelCase', 64)).describe(
         'Degraded: some real servers fail, but the quorum is met. QuorumLost: too few are up. SorryServer: the ' +
           'sorry server is in use. HealthIgnored: fewer than panicThresholdPercent are up. NoneUp: all real ' +
           'servers fail.',
@@ -226,7 +227,7 @@ export const directorStatusSchema = lenientFields({
   unservedServices: list(
     lenientFields({
       object: words('an object', 600).describe('The VirtualService.'),
-      reason: words('a word in CamelCase', 64).describe(
+      reason: asReason(words('a word in CamelCase', 64)).describe(
         'NoResponse, ConnectionsRefused, HandshakeIncomplete, EmptyResponses, ResponsesStalled, VipProbeFailed or ' +
           'RealServersFull.',
       ),
@@ -243,7 +244,7 @@ export const directorStatusSchema = lenientFields({
   refused: list(
     lenientFields({
       object: words('an object', 600).describe('The object, such as RealServer default/web.'),
-      reason: words('a word in CamelCase', 128).describe('Machine-readable reason in CamelCase.'),
+      reason: asReason(words('a word in CamelCase', 128)).describe('Machine-readable reason in CamelCase.'),
       message: words('a sentence', 1024).describe('Human-readable cause and remedy.'),
     }),
     0,

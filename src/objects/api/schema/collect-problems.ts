@@ -1,4 +1,5 @@
 import type * as z from 'zod';
+import type { Reason } from '#base';
 import { compiled } from './compiled.ts';
 import { formatFieldPath, type FieldPath, type ObjectRule, type FieldProblem } from './problem.ts';
 
@@ -57,7 +58,7 @@ export function checkRules<Spec>(
 }
 
 /** Creates a problem with a message that begins with the field path. */
-export function problem(path: FieldPath, message: string, reason: string): FieldProblem {
+export function problem(path: FieldPath, message: string, reason: Reason): FieldProblem {
   return {
     path,
     message: `${path.length === 0 ? 'the object' : formatFieldPath(path)} ${message}`,

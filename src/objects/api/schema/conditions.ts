@@ -1,9 +1,11 @@
+import type { Reason } from '#base';
+
 /** The shape that Kubernetes tools expect of a condition (metav1.Condition). */
 export interface Condition<Type extends string = string> {
   readonly type: Type;
   readonly status: 'True' | 'False' | 'Unknown';
   /** CamelCase, stable, never empty. */
-  readonly reason: string;
+  readonly reason: Reason;
   /** A human-readable explanation. */
   readonly message: string;
   /** An RFC 3339 time that changes only when `status` changes. */

@@ -1,4 +1,4 @@
-import type { Problem } from '#base';
+import type { Problem, Reason } from '#base';
 import type { CelRule } from './cel.ts';
 
 /** Where a value sits inside an object: `['spec', 'ports', 0, 'port']`. */
@@ -36,7 +36,7 @@ export function formatProblemAt(field: string, { complaint, message }: FieldProb
  */
 export interface ObjectRule<Spec> {
   /** The `reason` of its problems. */
-  readonly name: string;
+  readonly name: Reason;
   /** What holds for every valid spec, in one sentence, for the documentation. */
   readonly promise: string;
   /** Returns an empty list if the rule holds. Paths are relative to the object, and messages do not repeat them. */

@@ -1,5 +1,5 @@
 /** Reconciling and Stalled, for every kind. Tools that wait (kstatus) go on waiting for the first, and fail at the second. */
-import type { Problem } from '#base';
+import type { Problem, Reason } from '#base';
 import type { Condition } from './conditions.ts';
 
 /** What keeps an object from being ready. */
@@ -14,7 +14,7 @@ const applyMs = 15_000;
 /** A pod that is about to start looks like one that never will. This is the default progress deadline of a Deployment. */
 const startMs = 600_000;
 
-const patience: readonly (readonly [ms: number, reasons: readonly string[]])[] = [
+const patience: readonly (readonly [ms: number, reasons: readonly Reason[]])[] = [
   [0, ['Invalid', 'DirectorsInMaintenance', 'Uninstalled', 'VirtualServiceMissing']],
   [0, ['Maintenance', 'Retired', 'Withdrawn']],
   [
@@ -71,6 +71,6 @@ export function againAtDeadline(
   return Number.isFinite(atMs) ? { kind: 'again', afterMs: atMs - Date.parse(now) } : { kind: 'done' };
 }
 
-function deadlineMs(reason: string, since: string): number {
+function deadlineMs(reason: Reason, since: string): number {
   return Date.parse(since) + (patience.find(([, reasons]) => reasons.includes(reason))?.[0] ?? applyMs);
 }

@@ -1,5 +1,5 @@
 import type * as z from 'zod';
-import { isRecord } from '#base';
+import { isRecord, type Reason } from '#base';
 import { compiled } from './compiled.ts';
 import type { Condition } from './conditions.ts';
 import { choice, integer, keyedList, lenientFields, text, timestamp, words } from './fields.ts';
@@ -13,7 +13,7 @@ const conditionSchema = lenientFields({
     'Type of the condition, such as Ready.',
   ),
   status: choice(['True', 'False', 'Unknown']).describe('Status of the condition.'),
-  reason: text('a word in CamelCase', /^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$/, 1024).describe(
+  reason: asReason(text('a word in CamelCase', /^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$/, 1024)).describe(
     'Machine-readable reason in CamelCase.',
   ),
   message: words('a sentence', 32768).describe('Human-readable explanation.'),
@@ -22,6 +22,11 @@ const conditionSchema = lenientFields({
 });
 
 conditionSchema satisfies z.ZodType<Condition>;
+
+/** Another release may have written a reason that the table lacks. It is passed on, and has no remedy. */
+export function asReason(schema: z.ZodType<string>): z.ZodType<Reason> {
+  return schema as z.ZodType<Reason>;
+}
 
 /** A non-negative integer. */
 export function count() {

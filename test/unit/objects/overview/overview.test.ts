@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { globSync, readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { failureReasons } from '#health/pure';
 import {
   finishOverview,
   formatPrintableJson,
@@ -11,7 +9,6 @@ import {
   sumRealServers,
   withStats,
 } from '#overview';
-import { reasonsWithRemedy } from '../../../../src/objects/overview/remedies.ts';
 import { directorOf, overviewOf, refOf, serviceOf, statsOf } from './samples.ts';
 
 const traffic = (activeConnections: number) => ({ activeConnections, inactiveConnections: 0 });
@@ -170,24 +167,6 @@ describe('live figures in an overview of statuses', () => {
     assert.equal(parseDirectorStats(line)?.director.name, 'a');
     for (const bad of [line.slice(0, -1), 'null', '{"schemaVersion":1}', line.replace(':1,', ':2,')])
       assert.equal(parseDirectorStats(bad), undefined);
-  });
-});
-
-describe('remedies', () => {
-  it('exist for every failed probe', () => {
-    assert.deepEqual(
-      Object.keys(failureReasons).filter((reason) => !reasonsWithRemedy.includes(reason)),
-      [],
-    );
-  });
-
-  it('are for reasons that the code gives', () => {
-    const files = globSync('src/**/*.ts').filter((file) => !file.endsWith('remedies.ts'));
-    const words = new Set(files.flatMap((file) => readFileSync(file, 'utf8').match(/\b[A-Z]\w+/g) ?? []));
-    assert.deepEqual(
-      reasonsWithRemedy.filter((reason) => !words.has(reason)),
-      [],
-    );
   });
 });
 

@@ -1,0 +1,184 @@
+import type { ReasonGroup } from './reason-group.ts';
+
+export const addressReasons = [
+  {
+    severity: 'error',
+    condition: 'Accepted',
+    rows: [
+      [
+        ['NoDefaultPool', 'NamespaceNotAdmitted'],
+        'No AddressPool serves this namespace.',
+        'Name an AddressPool that admits the namespace, or add the namespace to a pool with "default: ' +
+          'true". Create a pool if there is none.',
+      ],
+      [
+        ['PoolNotFound'],
+        'The named AddressPool does not exist.',
+        'Correct the name of the AddressPool, or create it.',
+      ],
+      [['PoolExhausted'], 'The pool has no free address.', 'Add addresses to the pool.'],
+      [
+        ['NamespaceLimitReached'],
+        'The namespace has as many addresses as the pool allows.',
+        'Share a VIP, or raise maxAddressesPerNamespace of the pool.',
+      ],
+      [
+        ['AddressNotInPool', 'AddressNotKept'],
+        'The requested VIP, or the one in the status of the Service, is in no pool for this namespace.',
+        'Add the address to a pool that admits the namespace, or ask for another VIP.',
+      ],
+      [
+        ['AddressNotFree'],
+        'The VIP is reserved for its previous owner, or a director still serves it.',
+        'Wait until the previous owner has released the address, or ask for another VIP.',
+      ],
+      [
+        ['AddressTaken'],
+        'Another namespace owns the VIP.',
+        'Ask for another VIP, or have its owner set shareAddressesWith.',
+      ],
+      [['AddressFull'], 'Too many VirtualServices share the VIP.', 'Ask for another VIP.'],
+      [
+        [
+          'AddressReserved',
+          'AddressOfNode',
+          'AddressOfDirector',
+          'AddressOfRouter',
+          'AddressOfSubnet',
+          'AddressOfApiServer',
+          'AddressOfServiceNetwork',
+        ],
+        'The address already has another role in the network or the cluster.',
+        'Use another address.',
+      ],
+      [
+        ['AddressDuplicate', 'AddressNamedTwice', 'AddressFamiliesUnused'],
+        'The requests for addresses repeat or contradict each other.',
+        'Keep one of the requests that the message names.',
+      ],
+      [
+        ['Conflicted'],
+        'An older object has the same address and port, hostname or real server.',
+        'Change the address, port or hostname of one of the two.',
+      ],
+      [
+        ['TooManyEntries', 'MarksExhausted'],
+        'The service needs more entries in the kernel than the limits allow.',
+        'Use fewer VIPs, ports or servers, or endPort with "portGrouping: Together".',
+      ],
+      [
+        ['InterceptNotAllowed', 'InterceptConflict'],
+        'No pool allows these destination networks, or another service has them.',
+        'Narrow the networks and ports, or have them allowed in spec.intercept of an AddressPool.',
+      ],
+      [
+        ['SourceRangeFamilyMismatch', 'AddressClosed'],
+        'The source ranges are invalid or lack an IP family, so its clients are refused.',
+        'Correct the source ranges. They need a network of each family of the VIPs.',
+      ],
+      [
+        ['NameTaken'],
+        'A hand-written object has the name of a generated one.',
+        'Delete the hand-written object of that name, or rename this one.',
+      ],
+      [
+        ['PolicyNotFound'],
+        'The named BalancingPolicy does not exist.',
+        'Create the BalancingPolicy in this namespace, or correct its name.',
+      ],
+      [
+        ['UnknownAnnotation'],
+        'An annotation with our prefix is misspelt.',
+        'Use one of the annotations that the message lists.',
+      ],
+    ],
+  },
+  {
+    severity: 'error',
+    condition: 'AddressAssigned',
+    rows: [
+      [
+        ['AddressNotStored'],
+        'The API server does not store the VirtualAddress.',
+        'Remove what blocks the controller: a quota, an admission policy, a webhook or a missing permission.',
+      ],
+    ],
+  },
+  {
+    severity: 'warning',
+    condition: 'AddressAssigned',
+    rows: [
+      [
+        ['OutsidePool'],
+        'No pool has the VIP any more. It is still served.',
+        'Add the address to a pool that admits the namespace, or ask for another VIP.',
+      ],
+    ],
+  },
+  {
+    severity: 'error',
+    condition: 'AddressInUse',
+    rows: [
+      [
+        ['AddressInUse', 'ClaimedByAnotherHost', 'HeldByAnotherHost'],
+        'Another host replies to ARP or neighbour discovery for the VIP.',
+        'On a DR or TUN server, keep the VIP on lo, with arp_ignore=1 and arp_announce=2. Remove it from ' +
+          'any other host, or ask for another VIP. Behind proxy ARP, set "addressCheck: Off".',
+      ],
+    ],
+  },
+  {
+    severity: 'error',
+    condition: 'Programmed',
+    rows: [
+      [['NoAddress'], 'The VirtualService has no VIP yet.', 'Correct what the condition Accepted names.'],
+      [
+        ['AddressNotHeld'],
+        'No director has the VIP.',
+        'Give the VRRP master the same objects and networks, or let allowedNodes select a director.',
+      ],
+      [
+        ['NoUplinkForAddress'],
+        'The director knows no interface on which to announce the VIP.',
+        "Add the VIP's network to uplinks[].cidrs in the director's configuration.",
+      ],
+    ],
+  },
+  {
+    severity: 'warning',
+    rows: [
+      [
+        ['NoClass'],
+        'The Service has no loadBalancerClass.',
+        'Set our loadBalancerClass by changing the type to ClusterIP and back, or set the chart value ' +
+          'services.withoutClass.',
+      ],
+      [
+        ['OtherClass'],
+        'The class belongs to another controller.',
+        'If lvs-operator should serve it, create it again with our class.',
+      ],
+      [
+        ['AddressCaptured'],
+        'Another Service lists the VIP in externalIPs, so nodes send it the clients.',
+        'Remove the VIP from the externalIPs of the other Service.',
+      ],
+      [
+        ['PortTaken'],
+        'Another VirtualService has a port of this Service at the same VIP.',
+        'Change the port or the VIP of one of the two.',
+      ],
+      [
+        ['TakenByCilium'],
+        'Cilium may take the clients of a Local Service before the director.',
+        'Change the setting that the message names.',
+      ],
+      [
+        ['AnnotationIgnored', 'AddressLost'],
+        'The object has another address than an annotation or its former status names.',
+        'Ask for the address with the annotation networking.lvs-operator.io/addresses, or remove the ' +
+          'ignored annotation.',
+      ],
+    ],
+  },
+] as const satisfies readonly ReasonGroup[];

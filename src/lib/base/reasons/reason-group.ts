@@ -1,0 +1,13 @@
+/**
+ * An `error` keeps its object or a part of it from being served. A `warning` is a partial fault. Both make a service
+ * that is ready `Degraded`, which `advice` does not.
+ */
+export type ReasonSeverity = 'error' | 'warning' | 'advice';
+
+export interface ReasonGroup {
+  readonly severity: ReasonSeverity;
+  /** The type of the condition that carries these reasons. Absent if only events and commands report them. */
+  readonly condition?: string;
+  /** A row has no remedy if each message says what to write, as those of invalid fields do. */
+  readonly rows: readonly (readonly [reasons: readonly string[], meaning: string, remedy?: string])[];
+}
