@@ -157,13 +157,25 @@ suite('evidence from traffic and from probes through the VIP', () => {
         );
       }
     };
-    const services = [site.service('nat4'), site.service('nat6')];
+    // Behind SNAT, a client can lose its own packets, for example by a wrong checksum.
+    const spoil = (verb: string) =>
+      site.network.director.check(
+        `iptables-legacy -t mangle ${verb} POSTROUTING -s ${client.ip4} -p tcp --dport 8002 -j DROP`.split(
+          ' ',
+        ),
+      );
+    const services = ['nat4', 'nat6', 'snat4'].map((name) => site.service(name));
     await ban('-A');
+    await spoil('-A');
     await site.knock(services, 30);
     const troubles = site.troublesAtEnd;
     await ban('-D');
+    await spoil('-D');
     await site.knock(services, 20);
-    assert.deepEqual([troubles, site.troublesAtEnd], [{ nat4: 'Degraded', nat6: 'Degraded' }, {}]);
+    assert.deepEqual(
+      [troubles, site.troublesAtEnd],
+      [{ nat4: 'Degraded', nat6: 'Degraded', snat4: 'Degraded' }, {}],
+    );
   });
 
   test('servers whose gateway reaches the VIP by the uplink are not ready', async () => {

@@ -122,7 +122,7 @@ test('a DR server that answers ARP for its VIP is named, and keeps the VIP', asy
     messageOf('flat'),
     /^The real server 192\.0\.2\.101 .* answers ARP .* Keep the VIP .*arp_ignore=1/,
   );
-  assert.match(messageOf('tun4'), /Most likely it is a DR or TUN server/);
+  assert.match(messageOf('tun4'), /Check whether it is a DR or TUN server/);
 });
 
 test('the kernel replaces the largest filter of the sample within 20 KiB of option memory', () => {

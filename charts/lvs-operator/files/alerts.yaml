@@ -10,13 +10,13 @@
   for: 1m
   severity: critical
   summary: 'Clients of VirtualService {{ $labels.virtual_service }} reach director {{ $labels.instance }} and are not served'
-  description: 'The real servers get connections and serve none. "lvs-operator status" names the likely cause and the remedy.'
+  description: 'The real servers get connections and serve none. "lvs-operator status" says what the director has seen, and what to check.'
 - alert: LvsClientsFailing
   expr: max by (virtual_service, instance) (lvs_director_virtual_service_outage) == 0
   for: 2m
   severity: warning
   summary: 'Some clients of VirtualService {{ $labels.virtual_service }} fail on director {{ $labels.instance }}'
-  description: 'A real server gets connections and does not serve them. "lvs-operator status" names it, the likely cause and the remedy.'
+  description: 'A real server gets connections and does not serve them. "lvs-operator status" names it, and says what to check.'
 - alert: LvsConntrackFull
   expr: lvs_director_conntrack_full == 1
   for: 1m

@@ -131,12 +131,13 @@ function provideLoadFaults(metrics: DirectorMetrics, director: DirectorMetricsSo
 function provideEvidence(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
   const evidence = () => director()?.snapshot().lastReconcile?.evidence;
   metrics.provideSeries('lvs_director_real_server_clients_failing', function* (): Series {
-    for (const { object, service, realServer, reason } of evidence()?.servers ?? [])
-      yield [withLabels(serviceLabels(object, service), { real_server: realServer, reason }), 1];
+    for (const { object, service, realServer, reason, extent } of evidence()?.servers ?? [])
+      if (extent?.mayBeBan !== true)
+        yield [withLabels(serviceLabels(object, service), { real_server: realServer, reason }), 1];
   });
   metrics.provideSeries('lvs_director_virtual_service_outage', function* (): Series {
-    for (const { object, service, isOutage } of evidence()?.services.values() ?? [])
-      yield [serviceLabels(object, service), Number(isOutage)];
+    for (const { object, service, isOutage, mayBeBan } of evidence()?.services.values() ?? [])
+      if (mayBeBan !== true) yield [serviceLabels(object, service), Number(isOutage)];
   });
   metrics.provideValue('lvs_director_conntrack_full', () => {
     const isFull = evidence()?.isConntrackFull;

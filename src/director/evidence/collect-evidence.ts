@@ -11,7 +11,7 @@ import type { VipProber } from './vip-prober.ts';
 
 export interface Witnesses {
   readonly index: ServiceIndex;
-  readonly traffic: Pick<TrafficWatch, 'recordOf' | 'obstacle' | 'counters'>;
+  readonly traffic: Pick<TrafficWatch, 'recordOf' | 'obstacle'>;
   readonly prober: Pick<VipProber, 'resultOf' | 'portOf' | 'standInOf'>;
   readonly listNeighbours: () => readonly { readonly ip: IpAddress; readonly linkIndex: number }[];
   readonly isUnresolved: (rip: IpAddress) => boolean;
@@ -80,8 +80,6 @@ function listFaults(
   const { index, traffic, prober, reported } = witnesses;
   const { findings, servedAtMs = -Infinity, hasLostClients = false } = traffic.recordOf(key) ?? {};
   const serving = [...service.realServers].filter(([, server]) => getsClients(server));
-  const doOthersServe =
-    nowMs - servedAtMs < servedMs && serving.some(([name]) => findings?.has(name) === false);
   const areStandInsLost = serving
     .slice(0, mostStandIns)
     .every(([name]) => (prober.standInOf(key, name) ?? 'open') !== 'open');
@@ -91,18 +89,7 @@ function listFaults(
     const reason =
       finding?.fault ?? (isProbeFailed && nowMs - servedAtMs > servedMs ? 'VipProbeFailed' : undefined);
     if (reason === undefined || service.ignoredClientFaults?.includes(reason)) return [];
-    const isStranger =
-      finding?.clientCount === 1 &&
-      servedAtMs > -Infinity &&
-      !hasLostClients &&
-      !doOthersServe &&
-      !isProbeFailed;
-    const facts: Facts = {
-      reason,
-      doOthersServe,
-      ...gatherFacts({ key, service, realServer, server }, witnesses),
-      ...(isStranger && { failing: 'certain' }),
-    };
+    const facts: Facts = { reason, ...gatherFacts({ key, service, realServer, server }, witnesses) };
     const isConfirmed =
       isProbeFailed ||
       (!index.hasPortRange(service) &&
@@ -159,15 +146,14 @@ function planStandIn(
  * neither their failures nor those of the director prove an outage, but both together do.
  */
 function isNatFaultConfirmed(
-  { reason, method, port, isHeldHere, isFiltered }: Facts,
+  { reason, method, port, isFiltered }: Facts,
   seen: { readonly hasLostClients: boolean; readonly areStandInsLost: boolean; readonly servedAtMs: number },
 ): boolean {
-  const isLostToAll = seen.hasLostClients && (seen.areStandInsLost || isHeldHere || method === 'SNAT');
-  if (reason === 'ConnectionsRefused')
-    return (
-      isLostToAll || (port === 'closed' && !isFiltered && seen.servedAtMs === -Infinity) || method === 'SNAT'
-    );
-  return reason === 'NoResponse' && (isLostToAll || (port === 'silent' && method === 'SNAT'));
+  if (reason !== 'ConnectionsRefused' && reason !== 'NoResponse') return false;
+  // Behind SNAT a server cannot tell clients from the director, and a stranger cannot make it refuse them.
+  if (method === 'SNAT') return reason === 'NoResponse' ? port === 'silent' : port !== 'open';
+  if (seen.hasLostClients && seen.areStandInsLost) return true;
+  return reason === 'ConnectionsRefused' && port === 'closed' && !isFiltered && seen.servedAtMs === -Infinity;
 }
 
 function gatherFacts(
@@ -183,32 +169,18 @@ function gatherFacts(
     readonly server: DesiredRealServer;
   },
   { index, traffic, prober, isUnresolved }: Witnesses,
-): Omit<Facts, 'reason' | 'doOthersServe'> {
-  const {
-    share = 1,
-    clients = [],
-    isRepeated = true,
-    isHeldHere = false,
-    isFiltered = false,
-  } = traffic.recordOf(key)?.findings.get(realServer) ?? {};
+): Omit<Facts, 'reason'> {
+  const { isHeldHere = false, isFiltered = false } = traffic.recordOf(key)?.findings.get(realServer) ?? {};
   const { forwarding } = server.config;
-  const throughVip = prober.resultOf(key, realServer);
-  const partly = clients.length > 0 ? 'certain' : 'some';
   return {
     method: forwarding === 'NAT' && index.hasSourceNat(service) ? 'SNAT' : forwarding,
     family: familyOf(service),
-    protocol: index.protocolOf(service),
     isForNetworks: index.interceptionOf(service) !== undefined,
     isOnePacket: (service.config.flags & serviceFlags.ONEPACKET) !== 0,
-    failing: share === 1 ? 'all' : partly,
     port:
       prober.portOf(key, realServer) ??
       (server.check?.probe.target.port === server.key.port ? 'open' : undefined),
-    isUp: server.check !== undefined,
-    hasVip: share < 1 || throughVip === 'open' || server.check?.goesThroughService === true,
     isUnresolved: isUnresolved(server.key.rip),
-    isRefused: throughVip === 'closed' || (throughVip !== 'silent' && !isRepeated),
-    returnsPackets: (traffic.counters.growthOf(key).get(realServer)?.packetsOut ?? 0) > 0,
     isHeldHere,
     isFiltered,
   };
@@ -217,13 +189,14 @@ function gatherFacts(
 /** Keeps the reported figures while they are roughly right, because each change is written to the API server. */
 function steadyExtent(
   before: ServerFault['extent'],
-  { share, clients, clientCount }: Finding,
+  { share, clients, clientCount, mayBeBan }: Finding,
 ): ServerFault['extent'] {
   const isClose =
     before !== undefined &&
+    before.mayBeBan === mayBeBan &&
     (before.share === 1) === (share === 1) &&
     Math.abs(before.share - share) < 0.2 &&
     Math.abs(Math.log2((before.clientCount ?? 1) / (clientCount ?? 1))) < 1 &&
     String(before.clients) === String(clients);
-  return isClose ? before : { share, clients, clientCount };
+  return isClose ? before : { share, clients, clientCount, mayBeBan };
 }

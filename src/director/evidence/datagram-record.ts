@@ -57,7 +57,7 @@ export class DatagramRecord {
     this.#trials.set(server, trials);
     const run = findTotalRun(trials) ?? (service.responds ? findPartialRun(trials, leastShare) : undefined);
     if (run === undefined) return;
-    const unknown = { clients: [], clientCount: undefined, isRepeated: true, isHeldHere: false };
+    const unknown = { clients: [], clientCount: undefined, isHeldHere: false };
     this.findings.set(server, {
       ...unknown,
       fault: 'NoResponse',

@@ -16,7 +16,7 @@ export interface ServerFault {
   readonly reason: ClientFault;
   readonly facts: Facts;
   /** Undefined if only a probe fails. */
-  readonly extent: Pick<Finding, 'share' | 'clients' | 'clientCount'> | undefined;
+  readonly extent: Pick<Finding, 'share' | 'clients' | 'clientCount' | 'mayBeBan'> | undefined;
   /** The connection that tells a ban of some clients from a failure of all. */
   readonly standIn: Target | undefined;
   /** Whether no stranger can have caused this evidence, and no other server of the service serves. */
@@ -31,6 +31,8 @@ export interface ServiceFault {
   /** Its figures are rounded and lag, so that it changes rarely. */
   readonly message: string;
   readonly isOutage: boolean;
+  /** Whether one banned client may explain it, so that it raises no alert. */
+  readonly mayBeBan?: boolean;
 }
 
 /** How a director knows that a VirtualService has served. */
@@ -73,7 +75,9 @@ export const mostNamed = 3;
 
 /** Sums the faults of servers up for each VirtualService. */
 export function describeFaults(servers: readonly ServerFault[]): Evidence['services'] {
-  const worstFirst = servers.toSorted((a, b) => Number(b.isOutage) - Number(a.isOutage));
+  const rank = ({ isOutage, extent }: ServerFault): number =>
+    Number(isOutage) - Number(extent?.mayBeBan === true);
+  const worstFirst = servers.toSorted((a, b) => rank(b) - rank(a));
   const faults = new Map<string, ServiceFault>();
   for (const [key, own] of Map.groupBy(worstFirst, ({ object }) => formatObjectRef(object))) {
     const [worst] = own;
@@ -88,7 +92,14 @@ export function describeFaults(servers: readonly ServerFault[]): Evidence['servi
     const message = [describeSymptom(worst, subject), ...describeExtent(worst), describeCauses(facts)].join(
       ' ',
     );
-    faults.set(key, { object, service, reason, message, isOutage });
+    faults.set(key, {
+      object,
+      service,
+      reason,
+      message,
+      isOutage,
+      ...(rank(worst) < 0 && { mayBeBan: true }),
+    });
   }
   return faults;
 }
@@ -113,11 +124,13 @@ function describeSymptom({ reason, place, facts }: ServerFault, subject: string)
 
 function describeExtent({ extent }: ServerFault): readonly string[] {
   if (extent === undefined) return [];
-  const { share, clients, clientCount } = extent;
+  const { share, clients, clientCount, mayBeBan } = extent;
   const percent = share === 1 ? '100' : `about ${Math.min(90, 10 * Math.round(10 * share))}`;
   const from = clientCount === undefined ? '' : `, from ${formatCount(clientCount, 'client')}`;
   const named = clients.length === 0 ? '' : ` (${clients.join(', ')})`;
-  return [`That affects ${percent} % of the sampled new connections${from}${named}.`];
+  const doubt =
+    mayBeBan === true ? ['That address may be banned, or a proxy with many clients behind it.'] : [];
+  return [`That affects ${percent} % of the sampled new connections${from}${named}.`, ...doubt];
 }
 
 export function describeObstacle(obstacle: string): string {

@@ -26,8 +26,8 @@ export interface Finding {
   /** The clients that fail, as an address or as networks; empty if they have nothing in common. */
   readonly clients: readonly string[];
   readonly clientCount: number | undefined;
-  /** Whether most of them repeat their SYN, which they do not after a refusal. */
-  readonly isRepeated: boolean;
+  /** Whether only one address fails, on every server, while others are served. */
+  readonly mayBeBan?: boolean | undefined;
   /** Whether the server's replies reach the director and do not leave it. */
   readonly isHeldHere: boolean;
   /** Whether TCP clients get ICMP errors, which a closed port never sends. */
@@ -45,6 +45,8 @@ const leastAfterPartial = 16;
 const floodAttempts = 500;
 /** Clients return to their port. A scanner tries each once or twice. */
 const leastOnPort = 3;
+/** The share of all connections at which the failures of one address are reported, and down to which that lasts. */
+const mainShare = { first: 0.85, lasting: 0.6 };
 
 /**
  * Leaves out failures that say nothing about a server: scans of closed ports, and SYNs from unknown addresses that are
@@ -95,7 +97,8 @@ export function updateFindings(before: Findings, attempts: readonly Attempt[], n
       (inRow?.length ?? 0) < Math.min(leastAfterPartial, settled.length);
     const run =
       (isByChance ? undefined : inRow) ?? findPartialRun(whole, share) ?? findPartialRun(settled, share);
-    const finding = run && isOfServer(run, placed, share) ? describeRun(run) : undefined;
+    const finding =
+      run && (isOfServer(run, placed, share) ? describeRun(run) : describeMainClient(run, placed, old));
     const isGoingOn = inRow !== undefined && finding?.lastMs !== old?.lastMs;
     if (finding !== undefined && (isGoingOn || !isEnding(old, settled))) findings.set(server, finding);
     else if (run !== undefined && finding === undefined) findings.delete(server);
@@ -130,6 +133,22 @@ function isOfServer(run: readonly Attempt[], ofService: readonly Attempt[], shar
   );
 }
 
+/** An address that makes nearly all connections may be a proxy, so its failures count although it has one vote. */
+function describeMainClient(
+  run: readonly Attempt[],
+  ofService: readonly Attempt[],
+  old: Finding | undefined,
+): Finding | undefined {
+  const finding = describeRun(run);
+  const [first] = listFailed(run);
+  if (first === undefined || finding?.clientCount !== 1) return undefined;
+  const since = listSettled(ofService).filter(({ atMs }) => atMs >= first.atMs);
+  const share =
+    listFailed(since).filter(({ flow }) => flow.client === first.flow.client).length / since.length;
+  const least = old?.mayBeBan === true ? mainShare.lasting : mainShare.first;
+  return share >= least && share < 1 ? { ...finding, share, mayBeBan: true } : undefined;
+}
+
 function describeRun(run: readonly Attempt[]): Finding | undefined {
   const failed = listFailed(run);
   const isMostly = (holds: (flow: Flow) => boolean): boolean =>
@@ -149,7 +168,6 @@ function describeRun(run: readonly Attempt[]): Finding | undefined {
     share: failed.length / run.filter(({ atMs }) => atMs <= lastMs).length,
     clients: nameClients(clients, served),
     clientCount: clients.length,
-    isRepeated: isMostly(({ isSynRepeated }) => isSynRepeated),
     isHeldHere: isMostly(({ reply }) => reply === 'arrived'),
     isFiltered: refused.some(({ flow }) => flow.hasError && flow.protocol === 'TCP'),
     lastMs,

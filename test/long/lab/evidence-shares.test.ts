@@ -65,7 +65,7 @@ suite('a fault is reported within 30 s and stays, with its cause first', () => {
       `${onSyn('-s 10.20.2.0/24 -j DROP')}; ip6tables-legacy -A INPUT -s 2001:db8:100:2::/64 -j DROP`,
       'nat4 dr4 tun4 tun6',
       [
-        /real server \S+12\]?:800\d .* about [3-7]0 % .*\((10\.20\.2\.0\/24|2001:db8:100:2::\/64)\)\. Most likely the server's firewall drops/,
+        /real server \S+12\]?:800\d .* about [3-7]0 % .*\((10\.20\.2\.0\/24|2001:db8:100:2::\/64)\)\. .*Check [^.]*firewall/,
       ],
     ],
     [
@@ -80,7 +80,7 @@ suite('a fault is reported within 30 s and stays, with its cause first', () => {
       [1],
       onSyn('-s 10.20.1.0/24 -j REJECT --reject-with tcp-reset'),
       'nat4 dr4',
-      [/server 198\.51\.100\.11:.*Most likely the server's firewall rejects/],
+      [/server 198\.51\.100\.11:.*Check [^.]*firewall/],
     ],
     [
       'one server drops every other connection',
@@ -94,21 +94,21 @@ suite('a fault is reported within 30 s and stays, with its cause first', () => {
       [2],
       onSyn('! -s 198.51.100.1 -j DROP'),
       'nat4 dr4',
-      [/100 % .*Most likely the server's firewall drops/, /Otherwise the server's firewall drops/],
+      [/100 % .*Check [^.]*firewall/, /Check [^.]*firewall/],
     ],
     [
       'a policy drops SNAT clients, and rejects NAT clients',
       [2],
       `${onSyn('--dport 8002 -j DROP')}; ${onSyn('! -s 198.51.100.1 -j REJECT')}`,
       'snat4 nat4',
-      [/Most likely a firewall or NetworkPolicy/, /Most likely the server's firewall rejects [^.]*\.$/],
+      [/Check firewalls and NetworkPolicies/, /The refusals are ICMP errors/],
     ],
     [
       'a tunnel is down',
       [2],
       'ip link set tunl0 down',
       'tun4',
-      [/Most likely the server lacks the VIP or the tunnel/],
+      [/Check [^.]*tunnel/],
       'ip link set tunl0 up',
     ],
     [
@@ -116,14 +116,14 @@ suite('a fault is reported within 30 s and stays, with its cause first', () => {
       [2],
       'ip6tables-legacy -A INPUT -i eth1 -p icmpv6 -j DROP; ip neigh flush dev eth1',
       'dr6',
-      [/Most likely [^.]*neighbour discovery(?!.*(arp_|lacks the VIP))/],
+      [/does not reply to neighbour discovery/],
     ],
     [
       'a route is a black hole',
       [2],
       'ip rule add to 10.20.0.0/16 blackhole priority 1; ip rule add to 192.0.2.200 blackhole priority 1',
       'nat4 dr4',
-      [/Most likely the server's route/, /check its route/],
+      [/Check [^.]*route/, /its route/],
       'ip rule del priority 1; ip rule del priority 1',
     ],
   ];
@@ -139,27 +139,21 @@ suite('a fault is reported within 30 s and stays, with its cause first', () => {
     const elsewhere = 'healthCheck: { tcp: {}, port: 8000 }';
     const tunnel = (settings: string): string => `forwarding: { method: TUN, tunnel: { ${settings} } }`;
     const added = [
-      ['queue-nat', nat, 9001, elsewhere, /12:9001 .*Most likely [^.]*accept queue/],
-      [
-        'queue-dr',
-        dr,
-        9001,
-        `${elsewhere}, forwarding: { method: DR }`,
-        /12:9001 .*Most likely [^.]*accept queue/,
-      ],
+      ['queue-nat', nat, 9001, elsewhere, /12:9001 .*Check [^.]*accept queue/],
+      ['queue-dr', dr, 9001, `${elsewhere}, forwarding: { method: DR }`, /12:9001 .*Check [^.]*accept queue/],
       [
         'own',
         dr,
         9002,
         'healthCheck: { tcp: {} }, forwarding: { method: DR }',
-        /12:9002 .*Most likely the application does not listen on the VIP/,
+        /12:9002 .*Check [^.]*listens on it/,
       ],
       [
         'absent',
         nat,
         9002,
         'healthCheck: { none: {} }',
-        /server 198\.51\.100\.77:9002 .*cannot resolve its address/,
+        /server 198\.51\.100\.77:9002 .*does not reply to ARP/,
       ],
       ['gre', dr, 9003, tunnel('type: GRE, checksum: Checksum'), /servers .*\(TUN\)/],
       ['gue', dr, 9004, tunnel('type: GUE, port: 6080'), /servers .*\(TUN\)/],
@@ -214,7 +208,7 @@ suite('a healthy service', () => {
     await knock(services, 5);
     await onServers([1, 2], onSyn('-s 10.20.9.0/24 -j REJECT'));
     await site.knock(services, 40, { clientOf: () => `10.20.9.${1 + (drawn++ % 50)}`, eachSecond: isReady });
-    assert.match(site.statusOf('nat4').message, /Most likely the server's firewall rejects/);
+    assert.match(site.statusOf('nat4').message, /Check [^.]*firewall/);
     await knock(services, 15);
     await knock(services, 30, () => {
       isQuiet();

@@ -33,7 +33,7 @@ const trials: readonly Trial[] = [
     name: 'second-uplink',
     like: 'nat4',
     make: 'ip rule add to 10.20.0.0/16 sport PORT table 20 priority 2',
-    told: /server \S+\.12:.*Most likely the server's route/,
+    told: /server \S+\.12:.*Check [^.]*route/,
   },
   {
     name: 'bridge-overlaps-clients',
@@ -63,7 +63,7 @@ const trials: readonly Trial[] = [
     like: 'nat4',
     rips: ['198.51.100.131', '198.51.100.132'],
     make: `${input} -s 10.20.1.0/24 -j REJECT --reject-with icmp-host-prohibited`,
-    told: /server \S+\.132:.*Most likely the server's firewall rejects/,
+    told: /server \S+\.132:.*Check [^.]*firewall/,
   },
   {
     name: 'port-range',
@@ -80,7 +80,7 @@ const trials: readonly Trial[] = [
     rips: rips6,
     spec: `${snat}, healthCheck: { tcp: {}, port: 8000 }`,
     make: 'ip6tables-legacy -A INPUT -p tcp --dport PORT -j REJECT --reject-with adm-prohibited',
-    told: /server \S+:12\]:.*Most likely [^.]*firewall/,
+    told: /server \S+:12\]:.*Check [^.]*firewall/,
   },
   {
     name: 'other-target-port',
@@ -94,7 +94,7 @@ const trials: readonly Trial[] = [
     like: 'tun4',
     spec: tun,
     make: `${input} --syn -s 10.20.0.0/16 -m u32 --u32 "0>>22&0x3C@4>>8&1=1" -j DROP`,
-    told: /server \S+\.12:.*\(TUN\).*Most likely packets are lost/,
+    told: /server \S+\.12:.*\(TUN\).*Check /,
   },
   {
     name: 'first-syn-is-lost',

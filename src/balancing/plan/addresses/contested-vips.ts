@@ -76,7 +76,7 @@ export function describeContestedVip({
     ? `${ip} is claimed by ${other} as well, so some clients reach that host.`
     : `${ip} belongs to ${other}, which replies for it. This director leaves it alone and probes again every few seconds.`;
   if (directReturn === true)
-    return `${symptom} Most likely it is a DR or TUN server that answers ${question}. ${silence} Any other host must give the address up.`;
+    return `${symptom} Check whether it is a DR or TUN server that answers ${question}. ${silence} Any other host must give the address up.`;
   return `${symptom} ${isHeld ? 'Remove the address from one of the two.' : 'Choose another address, or remove it from that host.'}`;
 }
 

@@ -120,6 +120,12 @@ describe('the record of a service', () => {
       'a',
       { clients: ['10.0.2.7'] },
     ],
+    [
+      'one address with nine of ten connections',
+      (at) => [...(at % 5 === 0 ? [served] : []), ...[1, 2].map(() => ({ ...lost, ...from(9, 1) }))],
+      'ab',
+      { clients: ['10.0.9.1'], mayBeBan: true },
+    ],
     ['responses that the director drops', () => [{ ...lost, reply: 'arrived' }], 'ab', { isHeldHere: true }],
     [
       'one client in 8 s',
