@@ -1,16 +1,11 @@
-import { isLvsError, keepIfEqual } from '#base';
+import { isLvsError, isSameInputs, keepIfEqual } from '#base';
 import { emptyPacketRules, type Link, type PacketRules } from '#host-network';
 import type { HostOptions, HostState } from './host-state.ts';
 
-const fields = [
-  'packetRules',
-  'denyingChains',
-  'firewalls',
-  'natTables',
-  'needsTrackedPeers',
-  'stateRules',
-] as const;
-type RulesState = Pick<HostState, (typeof fields)[number]>;
+type RulesState = Pick<
+  HostState,
+  'packetRules' | 'denyingChains' | 'firewalls' | 'natTables' | 'needsTrackedPeers' | 'stateRules'
+>;
 
 /** Reads and writes the director's iptables rules, and notices the firewalls of other programs. */
 export class HostRules {
@@ -45,7 +40,7 @@ export class HostRules {
     const needsTrackedPeers = this.#link.netfilter.needsTrackedPeers;
     const stateRules = keepIfEqual(last.stateRules, this.#link.listStateRules());
     this.#state = { packetRules, denyingChains, firewalls, natTables, needsTrackedPeers, stateRules };
-    return fields.some((key) => this.#state[key] !== last[key]);
+    return !isSameInputs(last, this.#state);
   }
 
   /** Rereads the rules in the background. The next `observe`, a second later, sees the result. */

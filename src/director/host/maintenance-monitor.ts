@@ -1,4 +1,4 @@
-import type { IpAddress } from '#base';
+import { keepIfEqual, type IpAddress } from '#base';
 import type { IpvsTable, ProcConnections } from '#ipvs';
 import {
   formatEntry,
@@ -102,7 +102,7 @@ export class MaintenanceMonitor {
         inactive: inactive + (idle?.inactive ?? 0),
       },
     };
-    const progress = last !== undefined && isSame(last.progress, found) ? last.progress : found;
+    const progress = keepIfEqual(last?.progress, found);
     this.#last = { atMs: nowMs, progress };
     return progress;
   }
@@ -156,16 +156,5 @@ export function tableForHealth(
 function areQuiesced(table: IpvsTable, keys: readonly string[]): boolean {
   return keys.every((key) =>
     [...(table.get(key)?.realServers.values() ?? [])].every(({ config }) => config.weight === 0),
-  );
-}
-
-function isSame(a: MaintenanceProgress, b: MaintenanceProgress): boolean {
-  return (
-    a.sinceMs === b.sinceMs &&
-    a.reason === b.reason &&
-    a.isQuiesced === b.isQuiesced &&
-    a.isStillLed === b.isStillLed &&
-    a.connections.active === b.connections.active &&
-    a.connections.inactive === b.connections.inactive
   );
 }

@@ -206,25 +206,7 @@ function followDeadLinks(all: HostState['addresses'], { links }: Pick<HostState,
   return caches.memo(findDeadLinkIn, caches.keep(lastNetwork, network), {});
 }
 
-/** Lists the parts of the state that users see, for comparison. */
-function describe(state: SharingState | undefined): readonly unknown[] | undefined {
-  return (
-    state && [
-      state.groups,
-      state.isAlone,
-      state.hasSplitBrain,
-      state.unheld,
-      state.unassigned,
-      state.deadVrrpDevice,
-      state.unreachable,
-      state.isDecided,
-      state.hasLeft,
-      state.isCordoned,
-      state.heldUnheard,
-      state.knownConnections,
-      state.canServe,
-      state.problem?.message,
-      state.syncProblem?.message,
-    ]
-  );
+/** The message of an error is no enumerable field, so a comparison would miss it. */
+function describe(state: SharingState | undefined) {
+  return state && { ...state, problem: state.problem?.message, syncProblem: state.syncProblem?.message };
 }

@@ -1,7 +1,7 @@
 import { formatObjectRef, objectRefOf, type DirectorConfiguration } from '#api';
-import { diffLists, isSameInputs, type Logger } from '#base';
+import { diffLists, isEqualJson, isSameInputs, keepIfEqual, type Logger } from '#base';
 import { conntrackPath } from '#host-network/pure';
-import { rejectContestedVips, type Rejection } from '#plan';
+import { rejectContestedVips, type DesiredState, type Rejection } from '#plan';
 import type { Host } from '../host/host.ts';
 import { SettingsMonitor } from '../host/settings-monitor.ts';
 import type { DesiredSource } from '../source/desired-source.ts';
@@ -27,6 +27,8 @@ export interface ResultPublisherOptions {
 
 type Outcome = Written & FollowerReport & Pick<ReconcileResult, 'ledger'>;
 
+const noVersions = {};
+
 /** Passes the result of a reconcile to the status, the log and the files for the next process. */
 export class ResultPublisher {
   readonly #options: ResultPublisherOptions;
@@ -34,7 +36,10 @@ export class ResultPublisher {
   readonly #settings: SettingsMonitor;
   #rejections: readonly Rejection[] = [];
   /** What the last status was made from. */
-  #inputs = {};
+  #parts: readonly object[] = [];
+  #findings: Pick<ReconcileResult, 'settings' | 'contested' | 'unfit'> = { contested: [] };
+  #last: { desired: DesiredState; added: readonly Rejection[]; sum: DesiredState } | undefined;
+  readonly #locate: DesiredSource['locate'] = (object, path) => this.#options.source.locate(object, path);
 
   constructor(options: ResultPublisherOptions) {
     this.#options = options;
@@ -42,33 +47,20 @@ export class ResultPublisher {
   }
 
   publish(reconciled: Reconciled, outcome: Outcome): void {
-    const { view, desired, health, progress, host } = reconciled;
-    const { result, failures, problems, ...states } = outcome;
-    const lists = {
-      failures: [...failures.values()],
-      awaited: this.#options.host.conflicts.awaited,
-      problems: JSON.stringify([problems, reconciled.plan.warnings]),
-    };
-    const inputs = {
-      ...states,
-      ...lists,
-      view,
-      desired,
-      health,
-      progress,
-      unfit: reconciled.verdict.unfit?.reason,
-      version: host.version,
-      table: host.table,
-    };
-    // A full check always publishes, so that whatever these inputs miss cannot stay stale.
-    if (!reconciled.isFull && result.applied.length === 0 && isSameInputs(this.#inputs, inputs)) return;
-    this.#inputs = inputs;
+    const pass = this.#describe(reconciled, outcome);
+    const { result, failures, host, ...rest } = pass;
+    // These are made anew in each reconcile, of values that keep their identity.
+    const parts = [rest, host, [...failures.values()]];
+    const isSame = parts.every((part, at) => isSameInputs(this.#parts[at] ?? {}, part));
+    // A full check always publishes, which also repeats the writes that have failed.
+    if (isSame && !reconciled.isFull && result.applied.length === 0) return;
+    this.#parts = parts;
     this.#save(reconciled, outcome);
-    this.#options.statusReporter.update(this.#describe(reconciled, outcome));
+    this.#options.statusReporter.update(pass);
   }
 
   publishFailure(error: unknown): void {
-    this.#inputs = {};
+    this.#parts = [];
     this.#options.statusReporter.recordReconcileFailure(error);
   }
 
@@ -88,11 +80,9 @@ export class ResultPublisher {
     { view, desired, health, progress, verdict, plan }: Reconciled,
     { problems = [], ...outcome }: Outcome,
   ): ReconcileResult {
-    const { host, source } = this.#options;
+    const { host } = this.#options;
     const { contested, awaited } = host.conflicts;
     const ofHost = [...rejectUnreachableVips(desired, outcome.failover), ...plan.warnings];
-    this.#logRejections([...desired.refusals, ...ofHost]);
-    const added = [...rejectContestedVips(desired, contested), ...ofHost];
     const { addressPools } = view.resources;
     const isServing = view.isComplete && desired.services.size > 0 && awaited.length + contested.length === 0;
     const lacksElection = isServing && host.failover?.sharesAddresses !== true;
@@ -100,28 +90,35 @@ export class ResultPublisher {
       host.failover?.synchronizesConnections === true &&
       desired.sysctls.has(conntrackPath) &&
       host.state.stateRules?.includes('DropsUnknown') === true;
+    const facts = { addresses: host.state.addresses, addressPools, lacksElection, dropsMovedConnections };
+    const settings = [...this.#settings.check(facts), ...problems];
+    this.#findings = keepIfEqual(this.#findings, { settings, contested, unfit: verdict.unfit });
     return {
       ...outcome,
       view,
-      programmed: this.#programmed.after(view.cluster?.versions ?? {}, awaited),
-      desired: added.length === 0 ? desired : { ...desired, refusals: [...desired.refusals, ...added] },
-      contested,
+      programmed: this.#programmed.after(view.cluster?.versions ?? noVersions, awaited),
+      desired: this.#addRejections(desired, ofHost, rejectContestedVips(desired, contested)),
+      ...this.#findings,
       health,
       host: host.state,
       announcementProblem: host.announcementProblem,
-      settings: [
-        ...this.#settings.check({
-          addresses: host.state.addresses,
-          addressPools,
-          lacksElection,
-          dropsMovedConnections,
-        }),
-        ...problems,
-      ],
       maintenance: progress,
-      unfit: verdict.unfit,
-      locate: (object, path) => source.locate(object, path),
+      locate: this.#locate,
     };
+  }
+
+  /** The result keeps its identity while nothing changes. @param contested are logged by the host */
+  #addRejections(
+    desired: DesiredState,
+    ofHost: readonly Rejection[],
+    contested: readonly Rejection[],
+  ): DesiredState {
+    const added = [...contested, ...ofHost];
+    if (this.#last?.desired === desired && isEqualJson(this.#last.added, added)) return this.#last.sum;
+    this.#logRejections([...desired.refusals, ...ofHost]);
+    const sum = added.length === 0 ? desired : { ...desired, refusals: [...desired.refusals, ...added] };
+    this.#last = { desired, added, sum };
+    return sum;
   }
 
   #logRejections(rejections: readonly Rejection[]): void {

@@ -318,15 +318,9 @@ function isSynced({ store }: Pick<WatchedKind<unknown>, 'store'>): boolean {
 }
 
 function isSameView(a: DesiredView, b: DesiredView): boolean {
-  return (
-    a.resources === b.resources &&
-    a.cluster?.facts === b.cluster?.facts &&
-    isEqualJson(a.cluster?.versions, b.cluster?.versions) &&
-    isEqualJson(a.cluster?.ownDirector, b.cluster?.ownDirector) &&
-    isEqualJson(a.condition, b.condition) &&
-    isEqualJson(a.problems, b.problems) &&
-    isEqualJson(a.status, b.status)
-  );
+  // The objects are too many to compare, and keep their identity while they are unchanged.
+  const rest = ({ resources: _lists, objects: _maps, ...small }: DesiredView) => small;
+  return a.resources === b.resources && isEqualJson(rest(a), rest(b));
 }
 
 /** Reports objects that cannot be read, and removals that wait for a second list. */

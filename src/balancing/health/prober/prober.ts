@@ -1,4 +1,4 @@
-import type { Timers } from '#base';
+import { isEqualJson, type Timers } from '#base';
 import type { ProbeFunction, Attempt } from '../probes/attempt.ts';
 import type { DropWatch } from './drop-watch.ts';
 import { DueQueue } from './due-queue.ts';
@@ -347,11 +347,7 @@ function turnsBetween(dueMs: number, nextMs: number, intervalMs: number): number
 function isWorthReporting(before: CheckState, after: CheckState): boolean {
   return (
     before !== after &&
-    (before.isUp !== after.isUp ||
-      before.isProven !== after.isProven ||
-      before.reason !== after.reason ||
-      before.status !== after.status ||
-      before.weight !== after.weight ||
-      isSuspect(before) !== isSuspect(after))
+    (isSuspect(before) !== isSuspect(after) ||
+      !isEqualJson({ ...before, contradictions: 0 }, { ...after, contradictions: 0 }))
   );
 }

@@ -1,4 +1,4 @@
-import { Caches, cacheSlot, emptyMap, listEdits, objectKey, withEdits } from '#base';
+import { Caches, cacheSlot, emptyMap, isEqualJson, listEdits, objectKey, withEdits } from '#base';
 import { detectIsolation, type CheckState, type ServiceView } from '#health/pure';
 import { needsHealth } from '../checks/health-policy.ts';
 import type { HealthMemory, HealthView, ServiceHealth } from './health-types.ts';
@@ -105,13 +105,7 @@ function isUnchanged(
 
 /** Ignores probe results that contradict the check state: they count only once there are enough in a row. */
 function isSameCheckState(a: CheckState, b: CheckState): boolean {
-  return (
-    a.isUp === b.isUp &&
-    a.isProven === b.isProven &&
-    a.reason === b.reason &&
-    a.weight === b.weight &&
-    a.sinceMs === b.sinceMs
-  );
+  return isEqualJson({ ...a, contradictions: 0 }, { ...b, contradictions: 0 });
 }
 
 const lastCounts = cacheSlot<

@@ -1,4 +1,5 @@
 import { formatObjectRef } from '#api';
+import { compareText } from '#base';
 import { describeCheck, describeResult, type FailureReason } from '#health/pure';
 import type { HealthMemory, ServerHealth, ServiceHealth } from './health-types.ts';
 import type { DesiredRealServer } from '../types.ts';
@@ -68,7 +69,7 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
   const addresses = new Map<string, { readonly all: Set<string>; readonly down: Set<string> }>();
   let checked = 0;
   for (const [service, health] of services) {
-    let example: string | undefined;
+    const examples: string[] = [];
     for (const [key, server] of health.base.realServers) {
       const known = health.servers.get(key);
       if (server.check === undefined || known === undefined) continue;
@@ -80,11 +81,12 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
       if (isWell) continue;
       const cause = describeFailure(server, known);
       const isOwnPod = server.checksOwnPod === true && server.owner.namespace === health.base.owner.namespace;
-      if (isOwnPod && cause !== undefined) example ??= `${key} fails ${cause}`;
+      if (isOwnPod && cause !== undefined) examples.push(`${key} fails ${cause}`);
       failing.push({ service, realServer: key, object, cause, isOwnPod, ...reasonOf(known) });
     }
     const trouble = troubleOf(health);
     if (trouble === undefined) continue;
+    const [example] = examples.toSorted();
     troubled.push({
       service,
       object: formatObjectRef(health.base.owner),
@@ -93,9 +95,12 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
       ...(example !== undefined && { cause: example }),
     });
   }
+  // The order of the maps depends on the past, and messages name the first entries.
   return {
-    failing,
-    services: troubled,
+    failing: failing.toSorted(
+      (a, b) => compareText(a.service, b.service) || compareText(a.realServer, b.realServer),
+    ),
+    services: troubled.toSorted((a, b) => compareText(a.service, b.service)),
     realServers: [...addresses].flatMap(([object, { all, down }]) =>
       down.size === 0 ? [] : [{ object, failing: down.size, total: all.size }],
     ),
