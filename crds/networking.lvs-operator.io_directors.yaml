@@ -87,9 +87,11 @@ spec:
                     network. ChecksRunning: health checks run on schedule. ClientsServed: clients that arrive
                     are served. Present only while the director sees that they are not, or cannot observe
                     them. CapacityAvailable: conntrack, SNAT's source ports and the IPVS hash table have room.
-                    Present only while one of them is short. Reconciling: the object is not ready, and may
-                    still become so by itself. Present only while true. Stalled: the object needs a correction
-                    by a user. Present only while true."
+                    Present only while one of them is short. Warnings: there are problems that no other
+                    condition names. The message has a line for each, which begins with its reason. Present
+                    only while true. Reconciling: the object is not ready, and may still become so by itself.
+                    Present only while true. Stalled: the object needs a correction by a user. Present only
+                    while true."
                   type: array
                   maxItems: 32
                   items:
@@ -581,7 +583,7 @@ spec:
                         type: string
                         maxLength: 64
                       message:
-                        description: The real servers, the likely cause and the remedy.
+                        description: The real servers, what was observed, and what to check.
                         type: string
                         maxLength: 1024
                       outage:
@@ -616,6 +618,56 @@ spec:
                       - object
                       - reason
                       - message
+                  x-kubernetes-list-type: atomic
+                warnings:
+                  description: Problems of objects that this director has accepted. At most 200.
+                  type: array
+                  maxItems: 200
+                  items:
+                    type: object
+                    properties:
+                      object:
+                        description: The object, such as RealServer default/web.
+                        type: string
+                        maxLength: 600
+                      reason:
+                        description: Machine-readable reason in CamelCase.
+                        type: string
+                        maxLength: 128
+                      message:
+                        description: Human-readable cause and remedy.
+                        type: string
+                        maxLength: 1024
+                    required:
+                      - object
+                      - reason
+                      - message
+                  x-kubernetes-list-type: atomic
+                addressRoles:
+                  description: VIPs for which the role of this director does not follow from their pool and the condition Owner.
+                    At most 1,000.
+                  type: array
+                  maxItems: 1000
+                  items:
+                    type: object
+                    properties:
+                      ip:
+                        description: The VIP.
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self)
+                            message: must be an IP address
+                      role:
+                        description: A Master gets all clients, a Standby none, and a Routed director those that routers send it.
+                        type: string
+                        enum:
+                          - Master
+                          - Standby
+                          - Routed
+                    required:
+                      - ip
+                      - role
                   x-kubernetes-list-type: atomic
                 counts:
                   description: Totals of this director.

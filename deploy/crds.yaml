@@ -2530,18 +2530,21 @@ spec:
                   maximum: 9007199254740991
                   format: int64
                 conditions:
-                  description: "Conditions of the object, one for each type. Ready: every director serves the current spec, and
-                    real servers are available. Accepted: the spec is accepted. AddressAssigned: all requested
-                    VIPs are assigned. Programmed: every director that is not in maintenance has programmed
+                  description: "Conditions of the object, one for each type. Ready: the directors that get its clients have the
+                    current spec, and can serve at least one port. The reason Degraded reports a partial
+                    fault. Accepted: the spec is accepted. AddressAssigned: all requested VIPs are assigned.
+                    Programmed: the directors that get its clients, and all working backups, have programmed
                     the current spec. RealServersAvailable: at least one real server gets new connections, and
                     the quorum is met. ClientsServed: clients that arrive are served. Present only while
                     traffic or a probe through the VIP shows that they are not. AddressInUse: another host on
                     the network uses an address of the VirtualService. Present only while true.
                     WeightsFromLoad: weights are computed according to weightPolicy. Present only with a
                     weightPolicy other than Static. LoadSourcesAvailable: weightPolicy gets all its inputs.
-                    Present only while a source is missing, forbidden, stale or empty. Reconciling: the object
-                    is not ready, and may still become so by itself. Present only while true. Stalled: the
-                    object needs a correction by a user. Present only while true."
+                    Present only while a source is missing, forbidden, stale or empty. Warnings: there are
+                    problems that no other condition names. The message has a line for each, which begins with
+                    its reason. Present only while true. Reconciling: the object is not ready, and may still
+                    become so by itself. Present only while true. Stalled: the object needs a correction by a
+                    user. Present only while true."
                   type: array
                   maxItems: 32
                   items:
@@ -4050,8 +4053,10 @@ spec:
                     ResolvedEndpoints: all its endpoints are resolved and usable. Healthy: all endpoints pass
                     their health checks on every director. Present only with a health check. Misconfigured:
                     the spec is in effect, but probably does not do what was meant. Present only while true.
-                    Reconciling: the object is not ready, and may still become so by itself. Present only
-                    while true. Stalled: the object needs a correction by a user. Present only while true."
+                    Warnings: there are problems that no other condition names. The message has a line for
+                    each, which begins with its reason. Present only while true. Reconciling: the object is
+                    not ready, and may still become so by itself. Present only while true. Stalled: the object
+                    needs a correction by a user. Present only while true."
                   type: array
                   maxItems: 32
                   items:
@@ -4969,7 +4974,8 @@ spec:
                     this version of lvs-operator can parse the pool. Present only while false. Stalled: the
                     pool needs a correction by a user. Present only while true. OutsidePool: VirtualServices
                     keep addresses from this pool that no pool offers to their namespace any more. Present
-                    only while true."
+                    only while true. Warnings: there are problems that no other condition names. The message
+                    has a line for each, which begins with its reason. Present only while true."
                   type: array
                   maxItems: 32
                   items:
@@ -5401,9 +5407,11 @@ spec:
                     network. ChecksRunning: health checks run on schedule. ClientsServed: clients that arrive
                     are served. Present only while the director sees that they are not, or cannot observe
                     them. CapacityAvailable: conntrack, SNAT's source ports and the IPVS hash table have room.
-                    Present only while one of them is short. Reconciling: the object is not ready, and may
-                    still become so by itself. Present only while true. Stalled: the object needs a correction
-                    by a user. Present only while true."
+                    Present only while one of them is short. Warnings: there are problems that no other
+                    condition names. The message has a line for each, which begins with its reason. Present
+                    only while true. Reconciling: the object is not ready, and may still become so by itself.
+                    Present only while true. Stalled: the object needs a correction by a user. Present only
+                    while true."
                   type: array
                   maxItems: 32
                   items:
@@ -5895,7 +5903,7 @@ spec:
                         type: string
                         maxLength: 64
                       message:
-                        description: The real servers, the likely cause and the remedy.
+                        description: The real servers, what was observed, and what to check.
                         type: string
                         maxLength: 1024
                       outage:
@@ -5930,6 +5938,56 @@ spec:
                       - object
                       - reason
                       - message
+                  x-kubernetes-list-type: atomic
+                warnings:
+                  description: Problems of objects that this director has accepted. At most 200.
+                  type: array
+                  maxItems: 200
+                  items:
+                    type: object
+                    properties:
+                      object:
+                        description: The object, such as RealServer default/web.
+                        type: string
+                        maxLength: 600
+                      reason:
+                        description: Machine-readable reason in CamelCase.
+                        type: string
+                        maxLength: 128
+                      message:
+                        description: Human-readable cause and remedy.
+                        type: string
+                        maxLength: 1024
+                    required:
+                      - object
+                      - reason
+                      - message
+                  x-kubernetes-list-type: atomic
+                addressRoles:
+                  description: VIPs for which the role of this director does not follow from their pool and the condition Owner.
+                    At most 1,000.
+                  type: array
+                  maxItems: 1000
+                  items:
+                    type: object
+                    properties:
+                      ip:
+                        description: The VIP.
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self)
+                            message: must be an IP address
+                      role:
+                        description: A Master gets all clients, a Standby none, and a Routed director those that routers send it.
+                        type: string
+                        enum:
+                          - Master
+                          - Standby
+                          - Routed
+                    required:
+                      - ip
+                      - role
                   x-kubernetes-list-type: atomic
                 counts:
                   description: Totals of this director.
@@ -8463,7 +8521,8 @@ spec:
               properties:
                 conditions:
                   description: "Conditions of the object, one for each type. Established: every director that the peer selects
-                    has an established session."
+                    has an established session. Warnings: there are problems that no other condition names.
+                    The message has a line for each, which begins with its reason. Present only while true."
                   type: array
                   maxItems: 32
                   items:

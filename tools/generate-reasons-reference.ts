@@ -11,7 +11,7 @@ export function renderReasonsReference(): string {
 Search this page for the reason that \`kubectl describe\` or \`lvs-operator status\` prints.
 
 - An **error** keeps the object that has it, or a part of that, from being served. If other ports, servers or directors
-  still serve, the VirtualService stays [ready](concepts.md#what-ready-means).
+  still serve, the VirtualService stays [ready](concepts.md#what-ready-means), and \`status\` may print a warning.
 - A **warning** is a partial fault. A VirtualService that is ready despite an error or warning is \`Degraded\`.
 - **Advice** is about a setting that may not do what you meant. It does not change \`Ready\`.
 

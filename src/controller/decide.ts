@@ -7,11 +7,16 @@ import {
 } from '#api';
 import { memoizeWith, objectKey, type ObjectKey } from '#base';
 import type { RealServerSummary } from '#plan';
-import { describePools, type AddressPoolDecision } from './addresses/address-pool-decision.ts';
+import {
+  addPoolWarnings,
+  describePools,
+  type AddressPoolDecision,
+} from './addresses/address-pool-decision.ts';
+import { sumUpReports, type ServiceReports } from './directors/service-reports.ts';
 import type { ClusterView, StoredObject } from './stores/cluster-view.ts';
 import type { AbsentDirector } from './directors/absent-directors.ts';
-import { findUnservedClients, type UnservedClients } from './directors/fleet-clients.ts';
-import { FleetHealth, type ServiceHealth } from './directors/fleet-health.ts';
+import { findClientPaths } from './directors/client-paths.ts';
+import { FleetHealth } from './directors/fleet-health.ts';
 import { reportsByAddress, type AddressInUse } from './addresses/addresses-in-use.ts';
 import { assignAddresses, type ServiceAssignment } from './addresses/assign-addresses.ts';
 import { isServedAlike, type Assignment } from './addresses/assignment.ts';
@@ -31,7 +36,7 @@ import {
 import { storedStatus, type StoredStatus } from './addresses/stored-status.ts';
 
 /** The content of the status of a VirtualService. */
-export interface VirtualServiceDecision extends ServiceAssignment {
+export interface VirtualServiceDecision extends ServiceAssignment, ServiceReports {
   readonly uid: string;
   readonly generation: number | undefined;
   /** The types of its health checks. */
@@ -40,10 +45,6 @@ export interface VirtualServiceDecision extends ServiceAssignment {
   readonly programming: Programming;
   /** Director reports that other hosts use one of its addresses. */
   readonly addressesInUse: readonly AddressInUse[];
-  /** Undefined if no director reports a failing real server. */
-  readonly health: ServiceHealth | undefined;
-  /** Absent if no director sees clients fail. */
-  readonly unserved?: UnservedClients | undefined;
 }
 
 export interface Decisions {
@@ -71,7 +72,9 @@ export function decide(
   const assigned = assignAddresses(view, last, nowMs, (key, server) => health.isDown(key, server));
   const { allocations, releases, claims, realServers, wakeAtMs } = assigned;
   const fleet = new DirectorFleet(view.directors, absent);
-  const unserved = findUnservedClients(workingDirectors(view.directors, absent));
+  const routedPools = new Set(
+    view.addressPools.flatMap(({ entry, specOnly }) => (specOnly.spec.announce?.routed ? entry.key : [])),
+  );
   const inUse = reportsByAddress(view.directors);
   const versions = new NeededVersionsOfServices(view);
   const behind = Map.groupBy(
@@ -91,6 +94,7 @@ export function decide(
     states.set(key, isSame ? before : { uid, assignment, present });
     const wasProgrammed = wasProgrammedBefore(seen, assignment);
     const needed = present && versions.of(seen, present, wasProgrammed);
+    const paths = findClientPaths(fleet.reporting, assignment?.addresses ?? [], routedPools);
     virtualServices.set(key, {
       uid,
       generation: object.metadata.generation,
@@ -101,17 +105,17 @@ export function decide(
         object: `VirtualService ${key}`,
         needed,
         wasProgrammed,
+        paths,
         addresses: assignment?.addresses,
         hasNetworks: assignment?.intercept !== undefined,
       }),
       addressesInUse: assignment?.addresses.flatMap(({ ip }) => inUse.get(ip) ?? []) ?? [],
-      health: health.serviceOf(key),
-      ...(unserved.has(key) && { unserved: unserved.get(key) }),
+      ...sumUpReports(fleet.reporting, key, paths),
     });
   }
   return {
     virtualServices,
-    addressPools: describePools(view, allocations.addresses),
+    addressPools: addPoolWarnings(describePools(view, allocations.addresses), view, fleet.reporting),
     realServers,
     health,
     state: {

@@ -1,7 +1,7 @@
 import { virtualServiceKeyOf } from '#api';
 import { isEqualJson, objectKey, type Logger, type ObjectKey } from '#base';
 import { isOwnerOf, serviceType, type WatchedKind } from '#cluster';
-import type { EventRecorder, KubeClient, StatusWriter, WorkQueue } from '#kube';
+import { sidesOf, type EventRecorder, type KubeClient, type StatusWriter, type WorkQueue } from '#kube';
 import type { PrometheusClient } from '#load-sources';
 import { isGenerated } from '#plan';
 import type { Decisions } from './decide.ts';
@@ -11,6 +11,7 @@ import { RealServerReconciler } from './real-server-reconciler.ts';
 import { openReconcileQueue, splitKey, type ReconcileQueueOptions } from './reconcile-queue.ts';
 import type { Resync } from './resync.ts';
 import type { FailureReports } from './status/failure-reports.ts';
+import { faultsOfRealServer } from './status/server-faults.ts';
 import { recordTransitions } from './status/transition-events.ts';
 import type { ClusterView } from './stores/cluster-view.ts';
 import { relist, type ControllerKinds } from './stores/controller-stores.ts';
@@ -49,6 +50,7 @@ export class EndpointSession {
   readonly weights: WeightLoop;
   readonly #kinds: ControllerKinds;
   readonly #resync: Resync;
+  readonly #leader: Leader;
   readonly #reconciler: RealServerReconciler;
   readonly #policies = new EndpointPolicies();
   /** Rejected slice writes, by RealServer. The VirtualService's status reports them too. */
@@ -58,6 +60,7 @@ export class EndpointSession {
   constructor(options: EndpointSessionOptions, leader: Leader) {
     const { kinds, client, recorder } = options;
     this.#kinds = kinds;
+    this.#leader = leader;
     this.#resync = options.resync;
     const enqueueVirtualServiceOf = (key: ObjectKey): void => {
       const realServer = kinds.realServers.store.get(key);
@@ -88,6 +91,7 @@ export class EndpointSession {
       rejectionsOf: (key) => leader.decisions.realServers.get(key)?.refusals ?? [],
       healthOf: (key) => ({
         health: leader.decisions.health.realServerOf(key),
+        reported: leader.decisions.health.problems.get(key),
         directors: leader.decisions.health.directors,
         changedWeights: leader.decisions.realServers.get(key)?.changedWeights,
         isWithdrawn: leader.isWithdrawn(),
@@ -112,7 +116,18 @@ export class EndpointSession {
   /** Call it after the first decision. */
   start(signal: AbortSignal): void {
     this.#reconciler.begin(signal);
-    this.#unfollow = this.#reconciler.follow((key) => this.#enqueue(key));
+    const ends = [
+      this.#reconciler.follow((key) => this.#enqueue(key)),
+      this.#kinds.realServers.store.subscribe((change) => {
+        // Its VirtualService repeats the faults, and has to drop them again.
+        for (const side of sidesOf(change)) {
+          const key = virtualServiceKeyOf(side);
+          if (key !== undefined && faultsOfRealServer(side).length > 0)
+            this.#leader.enqueueVirtualService(key);
+        }
+      }),
+    ];
+    this.#unfollow = () => ends.forEach((end) => end());
     this.queue.start();
     this.weights.start();
     const resync = (keys: readonly ObjectKey[]): void => {
@@ -178,6 +193,9 @@ function* changedRealServers(
       isEqualJson(known?.changedWeights ?? {}, now?.changedWeights ?? {});
     if (!isSame) yield key;
   }
+
+  for (const key of [...next.health.problems.keys(), ...(last?.health.problems.keys() ?? [])])
+    if (!isEqualJson(last?.health.problems.get(key), next.health.problems.get(key))) yield key;
 
   const { directors } = next.health;
   const before = last?.health.directors ?? directors;

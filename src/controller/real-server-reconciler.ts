@@ -58,7 +58,7 @@ export interface RealServerReconcilerOptions {
   /** The health reports of a RealServer. When they change, the caller enqueues that RealServer. @default unknown */
   readonly healthOf?: (
     key: ObjectKey,
-  ) => Pick<RealServerStatusInput, 'health' | 'directors' | 'changedWeights' | 'isWithdrawn'>;
+  ) => Pick<RealServerStatusInput, 'health' | 'reported' | 'directors' | 'changedWeights' | 'isWithdrawn'>;
   /** Lists pods and EndpointSlices again; resolves when both stores have received another complete list. */
   readonly relist: (signal: AbortSignal) => Promise<void>;
   /** Undefined disables load-based weights. */

@@ -258,7 +258,7 @@ export class ClusterDirector {
       secrets,
       readKeys: secret && (() => secret.read()),
       reporting: {
-        publish: (pass, conditions) => this.#reportReconcile(pass, conditions),
+        publish: (...found) => this.#reportReconcile(...found),
         answersForObjects: false,
       },
     });
@@ -307,13 +307,19 @@ export class ClusterDirector {
     else if (this.#identity !== undefined) this.#publish(retiredReport(this.#identity, clock.wallMs()));
   }
 
-  #reportReconcile(pass: ReportInput['pass'], conditions: ReportInput['conditions']): void {
+  #reportReconcile(
+    pass: ReportInput['pass'],
+    conditions: ReportInput['conditions'],
+    peerProblems: ReportInput['peerProblems'],
+  ): void {
     if (this.#identity === undefined) return;
     const { programmedThrough, ...report } = computeDirectorReport({
       pass,
       conditions,
+      peerProblems,
       identity: this.#identity,
       programmedThrough: this.#programmedThrough,
+      nowMs: this.#options.clock.wallMs(),
     });
     this.#programmedThrough = programmedThrough ?? {};
     this.#publish({ ...report, programmedThrough: this.#programmedThrough });

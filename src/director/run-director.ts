@@ -40,6 +40,8 @@ export interface RunningDirector {
     conditions(): readonly DirectorCondition[];
     /** Whether the VIPs can move, and another director says that it can take them. */
     hasSuccessor(): boolean;
+    /** Says what clients would lose if the others took over now. */
+    warnBeforeDrain(): readonly string[];
     /** @param key `namespace/name` of a VirtualService @returns undefined if the configured weights apply */
     explainWeights(key: string): WeightsExplanation | undefined;
   };
@@ -133,6 +135,8 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
           opened.wake();
         },
         conditions: () => opened.snapshot().conditions,
+        warnBeforeDrain: () =>
+          peers?.listOtherManifests().map(({ reason, message }) => `${reason}: ${message}`) ?? [],
         hasSuccessor: () => peers?.hasSuccessor === true && hasMovableVips(opened),
         explainWeights: (key) => opened.explainWeights(key),
       },
@@ -182,9 +186,12 @@ function openWatches(
     const addresses = lastReconcile?.failover?.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : []));
     return { name: hostname(), version, state, reason, role, addresses, drainedServers: drained.addresses };
   };
+  const findOwn = (): IpAddress | undefined =>
+    director.snapshot().lastReconcile?.host.addresses.find(({ ip }) => directors?.includes(ip))?.ip;
   return {
     roles:
-      directors && new PeerRoles({ ...options, directors, peers: director.peers, describeSelf, onChange }),
+      directors &&
+      new PeerRoles({ ...options, directors, peers: director.peers, describeSelf, findOwn, onChange }),
     edits: file === undefined ? undefined : new ConfigurationMonitor({ ...options, file, onChange }),
   };
 }

@@ -60,6 +60,9 @@ suite('the election', () => {
     site.directors[0].edit('all.yaml', '"rr"', '"wlc"');
     await until('both warn', () => warnings().length === 2);
     for (const { message } of warnings()) assert.match(message, /Compare VirtualService default\/web/);
+    const [, backup] = await findRoles();
+    assert.match((await drain(backup, 'drain')).stderr, /^Warning: ManifestsDiffer: .* default\/web/);
+    await drain(backup, 'undrain');
     site.directors[1].edit('all.yaml', '"rr"', '"wlc"');
     await until('neither warns', () => warnings().length === 0);
   });

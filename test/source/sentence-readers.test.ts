@@ -19,6 +19,9 @@ const allowed = {
   'src/cli/format/format-status.ts': 1,
   'src/admin/cluster-overview/gateway-problems.ts': 2,
   'src/controller/services/repeated-warnings.ts': 1,
+  'src/controller/status/readiness.ts': 1,
+  // The lines of the condition Warnings, whose format that file also writes.
+  'src/objects/api/schema/warnings.ts': 2,
   // Our name as a signature, because the status of a ListenerSet has no field for its controller.
   'src/controller/gateways/listener-set-status.ts': 1,
 };

@@ -9,6 +9,7 @@ import { grounds, outcomeExceptions, surfaceExceptions } from './exceptions.ts';
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'inserted `ACCEPT`': ['an inserted ACCEPT'],
   'node is cordoned': [],
+  'dead backup': [],
   '`affinity: cookie`': [],
   'take all client connections': ['many connections of one TLSRoute'],
   'keeps its share': [],

@@ -1,7 +1,7 @@
 import { findUnannouncedVip, formatObjectRef, isSplitBrain, isTrouble, listDestinations } from '#api';
 import { clientsFailing } from '#director';
 import type { DirectorOverview, ExplainedState, ReportedProblem, ServiceOnDirector } from '#overview';
-import { conditionOf, stateOf, problemOf } from './findings.ts';
+import { conditionOf, stateOf, problemOf, warningsOf } from './findings.ts';
 import type { DirectorRecord, VirtualServiceRecord } from './records.ts';
 
 /** Whether its node is no longer a director. The object stays for a while. */
@@ -51,7 +51,11 @@ export function problemsOfDirector({
   // Incomplete only refers to the other conditions.
   const isReported = ready?.reason === 'Incomplete' && troubles.length > 0;
   const own = ready === undefined || ready.status === 'True' || isReported ? [] : [ready];
-  return [...own, ...troubles].map((condition) => {
+  const warnings = warningsOf({ kind: 'Director', name }, conditions).map((one) => ({
+    ...one,
+    directors: [name],
+  }));
+  const found = [...own, ...troubles].map((condition) => {
     const isError =
       (ready?.status !== 'True' && condition.reason !== 'Maintenance') || isSplitBrain(condition);
     return {
@@ -59,6 +63,7 @@ export function problemsOfDirector({
       directors: [name],
     };
   });
+  return [...found, ...warnings];
 }
 
 /** Says whether one director serves a VirtualService, by the statuses of both. */
@@ -88,6 +93,8 @@ export function serviceOnDirector(
   if (listDestinations(status).length === 0) return as('NotReady', programmed);
   if (programmed.reason === 'DirectorsPending' || status.counts?.programmed === 0)
     return as('Unknown', programmed);
+  const down = report.warnings.find(({ object, reason }) => object === key && reason === 'PortDown');
+  if (down !== undefined) return as('Degraded', down);
   const failing = report.failingServices.find(({ object }) => object === key);
   const unserved = report.unservedServices.find(({ object }) => object === key);
   if (unserved !== undefined && (unserved.outage || failing === undefined))

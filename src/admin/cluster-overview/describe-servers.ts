@@ -1,8 +1,8 @@
-import { formatObjectRef, objectRefOf, type DirectorStatus } from '#api';
+import { explainEndpoints, formatObjectRef, objectRefOf, type DirectorStatus } from '#api';
 import { formatCount } from '#base';
 import { isSwitchServer } from '#cluster';
 import type { ReportedProblem, RealServerOverview } from '#overview';
-import { conditionOf, problemOf } from './findings.ts';
+import { conditionOf, problemOf, warningsOf } from './findings.ts';
 import type { DirectorRecord, RealServerRecord } from './records.ts';
 
 /** The failed health checks that directors report, by `formatObjectRef` of the RealServer. */
@@ -84,22 +84,20 @@ export function problemsOfRealServer(
   const { conditions, endpoints } = realServer.status;
   const failed =
     conditionOf(conditions, 'Ready', 'False') ?? conditionOf(conditions, 'ResolvedEndpoints', 'False');
-  if (failed === undefined) return [];
-  const object = objectRefOf(realServer);
-  // The usual remedy for refused endpoints is about their addresses.
-  if (failed.reason === 'EndpointsRefused' && endpoints[0]?.reason === 'PortNotFound')
-    return [{ ...problemOf(severity, object, failed), remedy: 'Use a port name that the pods declare.' }];
-  if (failed.reason !== 'NoEndpointServes') return [problemOf(severity, object, failed)];
-  // The condition only refers to status.endpoints.
-  const names = endpoints.map(({ podName, address, reason }) => `${podName ?? address} (${reason})`);
-  const reason = endpoints.some((one) => one.reason?.endsWith('NotReady')) ? 'NoReadyPods' : failed.reason;
-  const message = `No endpoint gets new connections: ${listSome(names)}.`;
-  return [problemOf(severity, object, { ...failed, reason, message })];
+  // The failed checks are the cause of NoneUp.
+  if (failed === undefined || failed.reason === 'NoneUp') return [];
+  return [
+    { ...problemOf(severity, objectRefOf(realServer), failed), ...explainEndpoints(failed, endpoints) },
+  ];
 }
 
 export function warningsOfRealServer(realServer: RealServerRecord): readonly ReportedProblem[] {
   const found = conditionOf(realServer.status.conditions, 'Misconfigured', 'True');
-  return found === undefined ? [] : [problemOf('warning', objectRefOf(realServer), found)];
+  const object = objectRefOf(realServer);
+  return [
+    ...(found === undefined ? [] : [problemOf('warning', object, found)]),
+    ...warningsOf(object, realServer.status.conditions),
+  ];
 }
 
 function listSome(names: readonly string[]): string {

@@ -1,4 +1,11 @@
-import { blocksReady, describeRequest, listDestinations, objectRefOf } from '#api';
+import {
+  blocksReady,
+  describeRequest,
+  hasWorkingPort,
+  isOfRealServer,
+  listDestinations,
+  objectRefOf,
+} from '#api';
 import type { ReportedProblem, ServiceOverview } from '#overview';
 import { serviceOnDirector } from './describe-directors.ts';
 import {
@@ -7,7 +14,7 @@ import {
   warningsOfRealServer,
   type FailedChecks,
 } from './describe-servers.ts';
-import { conditionOf, stateOf, notReconciled, problemOf } from './findings.ts';
+import { conditionOf, stateOf, notReconciled, problemOf, warningsOf } from './findings.ts';
 import type { DirectorRecord, RealServerRecord, VirtualServiceRecord } from './records.ts';
 
 /** A service with its problems, causes first. */
@@ -96,6 +103,7 @@ function problemsOf(
     ...problemsOfServers(virtualService, around),
     ...(clients === undefined ? [] : [problemOf(isOutage ? 'error' : 'warning', object, clients)]),
     ...[...outside, ...(blind ? [blind] : [])].map((one) => problemOf('warning', object, one)),
+    ...warningsOf(object, conditions).filter((one) => !isOfRealServer(one)),
   ];
 }
 
@@ -109,14 +117,17 @@ function problemsOfServers(
   virtualService: VirtualServiceRecord,
   { realServers, checks }: ServiceSurroundings,
 ): readonly ReportedProblem[] {
-  const available = conditionOf(virtualService.status.conditions, 'RealServersAvailable');
+  const { conditions } = virtualService.status;
+  const available = conditionOf(conditions, 'RealServersAvailable');
   if (available === undefined) return [];
-  const severity = available.status === 'True' ? 'warning' : 'error';
+  const severity = available.status === 'True' || hasWorkingPort(conditions) ? 'warning' : 'error';
   const causes = realServers.flatMap((realServer) => [
     ...problemsOfChecks(realServer, checks, severity),
     ...problemsOfRealServer(realServer, severity),
   ]);
   const isReported =
-    available.reason === 'Serving' || (causes.length > 0 && withoutEndpoints.has(available.reason));
+    available.reason === 'Serving' ||
+    (available.reason === 'ServingWithWarnings' && conditionOf(conditions, 'Warnings') !== undefined) ||
+    (causes.length > 0 && withoutEndpoints.has(available.reason));
   return isReported ? causes : [...causes, problemOf(severity, objectRefOf(virtualService), available)];
 }

@@ -1,4 +1,4 @@
-import type { Condition, ObjectRef } from '#api';
+import { readWarnings, type Condition, type ObjectRef } from '#api';
 import type { ExplainedState, ReportedProblem } from '#overview';
 
 export function conditionOf(
@@ -18,7 +18,7 @@ export function problemOf(
   return { severity, object, reason, message, since: Date.parse(since ?? '') > 0 ? since : undefined };
 }
 
-/** The first error gives the state, or else the first warning. */
+/** The first error gives the state, or else the first warning. One failed port is an error that leaves others served. */
 export function stateOf(
   problems: readonly ReportedProblem[],
   well: Pick<ExplainedState, 'reason' | 'message'>,
@@ -26,7 +26,11 @@ export function stateOf(
   const worst = problems.find(({ severity }) => severity === 'error') ?? problems[0];
   const { reason, message } = worst ?? well;
   if (worst === undefined) return { state: 'Ready', reason, message };
-  return { state: worst.severity === 'error' ? 'NotReady' : 'Degraded', reason, message };
+  return {
+    state: worst.severity === 'error' && reason !== 'PortDown' ? 'NotReady' : 'Degraded',
+    reason,
+    message,
+  };
 }
 
 export function notReconciled(object: ObjectRef): ReportedProblem {
@@ -34,4 +38,10 @@ export function notReconciled(object: ObjectRef): ReportedProblem {
     reason: 'NotReconciled',
     message: 'The controller has not written a status for the current spec yet.',
   });
+}
+
+export function warningsOf(object: ObjectRef, conditions: readonly Condition[]): readonly ReportedProblem[] {
+  return readWarnings(conditions).map((one) =>
+    problemOf(one.reason === 'PortDown' ? 'error' : 'warning', object, one),
+  );
 }

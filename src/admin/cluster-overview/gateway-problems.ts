@@ -101,7 +101,8 @@ function isEffect(
 ): boolean {
   const isOfSwitches = object !== undefined && isSwitchServer(object);
   const isClosed = hasFailedSwitchListener(listeners, ['UnsupportedProtocol', 'NoResources', 'Pending']);
-  if (isClosed && (isOfSwitches || reason === 'NoneUp' || isWithoutPods.has(reason))) return true;
+  if (isClosed && (isOfSwitches || reason === 'NoneUp' || reason === 'PortDown' || isWithoutPods.has(reason)))
+    return true;
   if (isOfSwitches) return false;
   // The route says whether clients need a backend that has no pods.
   if (isWithoutPods.has(reason))

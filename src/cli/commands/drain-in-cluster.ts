@@ -18,7 +18,7 @@ import type { Subject } from '../flags/subject.ts';
 import type { ClusterTarget } from '../flags/view-flags.ts';
 import { awaitDrained, readDirectorDrain } from './await-drained.ts';
 import { describeResult, parseServerAddress, warnOfUnserved } from './drain-server.ts';
-import { lacksSuccessor, noSuccessorWarning } from './find-successor.ts';
+import { warnBeforeDrain } from './find-successor.ts';
 
 interface ClusterDrain {
   readonly target: ClusterTarget;
@@ -64,12 +64,12 @@ async function drainDirector(
   name: string,
   { target: { connection }, isDrain, reason, waitSignal: signal, io }: ClusterDrain,
 ): Promise<number> {
+  if (isDrain) io.err(await warnBeforeDrain(connection, name));
   const spec = { maintenance: isDrain ? { drain: true, reason: reason === '' ? null : reason } : null };
   const { metadata } = await connection.client.mergePatch(directorType, { name }, { spec }, { fieldManager });
   io.out(
     `Director ${name} ${isDrain ? 'drains: it takes no new connections' : 'takes new connections again'}.\n`,
   );
-  if (isDrain && (await lacksSuccessor(connection))) io.err(noSuccessorWarning);
   if (signal === undefined) return 0;
   const asked = { connection, name, generation: Number(metadata['generation']), signal };
   return awaitDrained(() => readDirectorDrain(asked), { subject: `Director ${name}`, io, signal });

@@ -19,6 +19,7 @@ export interface LocalDrain {
 interface DirectorState {
   readonly conditions: ReadonlyMap<DirectorCondition['type'], DirectorCondition>;
   readonly hasSuccessor: boolean;
+  readonly warnings?: readonly string[];
 }
 
 const intervalMs = 250;
@@ -33,6 +34,10 @@ class DrainFailure extends Error {
 export async function drainLocalDirector(drain: LocalDrain): Promise<number> {
   const { maintenance, waitSignal, io } = drain;
   try {
+    if (maintenance !== null) {
+      const { warnings = [] } = await ask(drain.stateDirectory, { about: 'drain', wantsWarnings: true });
+      for (const warning of warnings) io.err(`Warning: ${warning}\n`);
+    }
     const { hasSuccessor } = await request(drain);
     io.out(
       maintenance === null

@@ -1,19 +1,51 @@
 import { readDirectorStatus } from '#api';
+import { lookUpReason } from '#base';
 import { directorType, type ClusterConnection } from '#cluster';
 import { isKubeError, type KubeObject } from '#kube';
 
 export const noSuccessorWarning =
   'No other director is known to take over, so new clients may be rejected until the undrain.\n';
 
-/** Whether all Directors are drained or not ready. False if the user may not list them. */
-export async function lacksSuccessor({ client }: Pick<ClusterConnection, 'client'>): Promise<boolean> {
+const mostNamed = 5;
+
+/** Says what clients would lose if the others took over from a director. Empty if the user may not list Directors. */
+export async function warnBeforeDrain(
+  { client }: Pick<ClusterConnection, 'client'>,
+  name: string,
+): Promise<string> {
+  let directors: readonly KubeObject[];
   try {
-    const { items } = await client.listPage(directorType, {}, {});
-    return !(items as readonly KubeObject[]).some(canServe);
+    directors = (await client.listPage(directorType, {}, {})).items as readonly KubeObject[];
   } catch (error) {
     if (!isKubeError(error)) throw error;
-    return false;
+    return '';
   }
+  const own = directors.find(({ metadata }) => metadata.name === name);
+  if (own === undefined) return '';
+  const others = directors.filter((one) => one !== own && canServe(one));
+  if (others.length === 0) return noSuccessorWarning;
+  const lostHere = listUnserved(own);
+  const lines = others.flatMap((other) =>
+    [...listUnserved(other)]
+      .filter(([object]) => !lostHere.has(object))
+      .map(
+        ([object, reason]) =>
+          `Warning: Director ${other.metadata.name} cannot serve ${object} (${reason}), so its clients may fail.\n`,
+      ),
+  );
+  return (
+    lines.slice(0, mostNamed).join('') +
+    (lines.length > mostNamed ? '"lvs-operator status" lists more.\n' : '')
+  );
+}
+
+/** The objects that a director rejects or has no working server for, with the reasons. */
+function listUnserved({ status }: KubeObject): ReadonlyMap<string, string> {
+  const { refused, failingServices } = readDirectorStatus({
+    status: status as Readonly<Record<string, unknown>>,
+  });
+  const down = failingServices.filter(({ reason }) => lookUpReason(reason).severity === 'error');
+  return new Map([...down, ...refused].map(({ object, reason }) => [object, reason]));
 }
 
 function canServe({ spec, status }: KubeObject): boolean {

@@ -5,11 +5,17 @@ import type { DirectorCondition, RunningDirector } from '#director';
 export interface DrainRequest {
   readonly about: 'drain';
   readonly maintenance?: DirectorMaintenance | null;
+  /** Whether to compare this director with the others. */
+  readonly wantsWarnings?: boolean;
 }
 
 /** The conditions are those of the last reconcile, which may precede the request. */
 export type DrainResponse =
-  | { readonly conditions: readonly DirectorCondition[]; readonly hasSuccessor: boolean }
+  | {
+      readonly conditions: readonly DirectorCondition[];
+      readonly hasSuccessor: boolean;
+      readonly warnings?: readonly string[];
+    }
   | { readonly problem: string };
 
 /** @returns undefined if the line is another kind of request */
@@ -18,8 +24,13 @@ export function answerDrainRequest(line: string, director: RunningDirector | und
   return request && JSON.stringify(respond(request, director));
 }
 
+interface UncheckedRequest {
+  readonly maintenance: unknown;
+  readonly wantsWarnings: boolean;
+}
+
 function respond(
-  { maintenance }: { readonly maintenance: unknown },
+  { maintenance, wantsWarnings }: UncheckedRequest,
   director: RunningDirector | undefined,
 ): DrainResponse {
   if (director === undefined) return { problem: 'the director is still starting; try again in a moment' };
@@ -33,13 +44,19 @@ function respond(
       return { problem: parsed.problems.map(({ path, message }) => `${path.at(-1)} ${message}`).join('; ') };
     if (parsed.resource.kind === 'Director') director.local.setMaintenance(parsed.resource.spec.maintenance);
   }
-  return { conditions: director.local.conditions(), hasSuccessor: director.local.hasSuccessor() };
+  return {
+    conditions: director.local.conditions(),
+    hasSuccessor: director.local.hasSuccessor(),
+    ...(wantsWarnings && { warnings: director.local.warnBeforeDrain() }),
+  };
 }
 
-function parseRequest(line: string): { readonly maintenance: unknown } | undefined {
+function parseRequest(line: string): UncheckedRequest | undefined {
   try {
     const fields = new Map<string, unknown>(Object.entries(JSON.parse(line) as object));
-    return fields.get('about') === 'drain' ? { maintenance: fields.get('maintenance') } : undefined;
+    return fields.get('about') === 'drain'
+      ? { maintenance: fields.get('maintenance'), wantsWarnings: fields.get('wantsWarnings') === true }
+      : undefined;
   } catch {
     return undefined;
   }

@@ -1,6 +1,12 @@
-import { countPoolAddresses, type AddressPoolResource, type AddressPoolStatus } from '#api';
-import { isEqualJson, objectKey, type IpAddress, type ObjectKey } from '#base';
+import {
+  countPoolAddresses,
+  warnOfEmptySelector,
+  type AddressPoolResource,
+  type AddressPoolStatus,
+} from '#api';
+import { isEqualJson, objectKey, type IpAddress, type ObjectKey, type Problem } from '#base';
 import { compilePools, type AddressRecords } from '#plan';
+import { reportedProblems, type LiveDirector } from '../directors/live-directors.ts';
 import type { ClusterView, StoredObject } from '../stores/cluster-view.ts';
 import { listReleased } from './released-addresses.ts';
 
@@ -16,6 +22,24 @@ export interface AddressPoolDecision {
   readonly releasedAddresses: AddressPoolStatus['quarantined'];
   /** Addresses from this pool that their VirtualService keeps, although no pool allows that any more. */
   readonly outside: readonly { readonly ip: IpAddress; readonly owner: ObjectKey }[];
+  /** @default none */
+  readonly warnings?: readonly Problem[];
+}
+
+export function addPoolWarnings(
+  decisions: ReadonlyMap<string, AddressPoolDecision>,
+  { addressPools }: ClusterView,
+  directors: readonly LiveDirector[],
+): ReadonlyMap<string, AddressPoolDecision> {
+  const all = new Map(decisions);
+  for (const { entry, specOnly } of addressPools) {
+    const decision = all.get(entry.key);
+    const warnings = reportedProblems(directors, `AddressPool ${entry.key}`).concat(
+      warnOfEmptySelector(specOnly.spec) ?? [],
+    );
+    if (decision !== undefined && warnings.length > 0) all.set(entry.key, { ...decision, warnings });
+  }
+  return all;
 }
 
 /** Computes the status content of every AddressPool, by name. */

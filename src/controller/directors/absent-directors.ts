@@ -11,6 +11,8 @@ export interface AbsentDirector {
   readonly reason: DirectorTrouble['kind'];
   /** What is wrong and what to do. The text is stable while the problem lasts. */
   readonly message: string;
+  /** Whether a user has drained it, which it cannot confirm, or it has never run and so has no VIP. */
+  readonly isUnused?: true;
 }
 
 /** Whether lvs-operator is being uninstalled, so that the director pods run the cleanup. */
@@ -95,7 +97,13 @@ export class AbsentDirectors {
       const { trouble, sinceMs, runningSinceMs } = seen;
       const dueMs = sinceMs + patienceFor(trouble, entry !== undefined);
       if (dueMs > nowMs) dues.push(dueMs);
-      else absent.push({ node: name, reason: trouble.kind, message: describeTrouble(name, trouble) });
+      else
+        absent.push({
+          node: name,
+          reason: trouble.kind,
+          message: describeTrouble(name, trouble),
+          ...((entry === undefined || entry.object.spec.maintenance?.drain === true) && { isUnused: true }),
+        });
       if (runningSinceMs !== undefined) dues.push(runningSinceMs + recoveredMs);
     }
     this.#watched = watched;

@@ -39,11 +39,12 @@ export function describeTrouble(node: string, { kind, pod, detail = '' }: Direct
   const log = pod === undefined ? 'its log' : `"kubectl logs -n ${pod.namespace} ${pod.name}"`;
   switch (kind) {
     case 'NodeNotReady':
-      return `Node ${node} is not ready. Repair it, or remove its label ${directorLabel} if it stays away.`;
+      return `Node ${node} is not ready. Repair it, or delete the Node if it stays away.`;
     case 'NoPod':
       return (
         `Node ${node} has the label ${directorLabel} and no director pod. "kubectl describe daemonset" in the ` +
-        'namespace of the directors shows why. Remove the label if the node is not a director.'
+        'namespace of the directors shows why. If the node is not a director, take it out of the chart value ' +
+        'director.nodes, or remove a label that you have set.'
       );
     case 'ImageNotPulled':
       return `The director on node ${node} does not run: pod ${name} cannot pull the image ${detail}. Correct the image or its pull secret.`;
@@ -72,8 +73,8 @@ export function absentConditions(
   { reason, message }: { readonly reason: Reason; readonly message: string },
 ): readonly UndatedCondition[] {
   const isKnown = reason !== 'NodeNotReady' && reason !== 'Silent';
-  // A director of 0.3.0 could not remove a condition of which the controller owns a part, so these two are dropped.
-  const others = stored.filter((one) => one.type !== 'Ready' && !isProgress(one));
+  // A director of 0.3.0 could not remove a condition of which the controller owns a part, so those that come and go are dropped.
+  const others = stored.filter((one) => one.type !== 'Ready' && one.type !== 'Warnings' && !isProgress(one));
   return [
     { type: 'Ready', status: isKnown ? 'False' : 'Unknown', reason, message },
     ...others.map((condition) => ({

@@ -11,19 +11,17 @@ export interface UnservedClients extends Omit<DirectorUnservedService, 'object'>
 /** The worst director counts, because its clients are affected whatever the others do. */
 export function findUnservedClients(
   directors: readonly LiveDirector[],
-): ReadonlyMap<ObjectKey, UnservedClients> {
-  const found = new Map<ObjectKey, UnservedClients>();
-  for (const { name, isServing, isInMaintenance, unservedServices = [] } of directors) {
-    if (!isServing || isInMaintenance) continue;
-    for (const [key, { reason, message, outage }] of unservedServices) {
-      const known = found.get(key);
-      if (known === undefined || (outage && !known.outage))
-        found.set(key, { reason, message, outage, directors: [name] });
-      else if (known.reason === reason && known.outage === outage)
-        found.set(key, { ...known, directors: [...known.directors, name] });
-    }
-  }
-  return found;
+  key: ObjectKey,
+): UnservedClients | undefined {
+  const reports = directors.flatMap(({ name, unservedServices }) => {
+    const report = unservedServices?.get(key);
+    return report === undefined ? [] : { ...report, name };
+  });
+  const worst = reports.find((one) => one.outage) ?? reports[0];
+  if (worst === undefined) return undefined;
+  const { reason, message, outage } = worst;
+  const alike = reports.filter((one) => one.reason === reason && one.outage === outage);
+  return { reason, message, outage, directors: alike.map(({ name }) => name) };
 }
 
 export function describeUnservedClients({

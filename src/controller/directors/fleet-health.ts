@@ -1,6 +1,13 @@
 import type { DirectorTroubledService } from '#api';
-import type { ObjectKey } from '#base';
-import { describeDirectors, severityOf, type FailedCheck, type LiveDirector } from './live-directors.ts';
+import type { ObjectKey, Problem } from '#base';
+import {
+  describeDirectors,
+  nameOf,
+  reportedProblems,
+  worstOf,
+  type FailedCheck,
+  type LiveDirector,
+} from './live-directors.ts';
 
 /** The failing real servers of a VirtualService as directors report them. Only exists if a director reports trouble. */
 export interface ServiceHealth {
@@ -9,6 +16,8 @@ export interface ServiceHealth {
   readonly worst: DirectorTroubledService;
   /** Directors that report this state, by name. */
   readonly directors: readonly string[];
+  /** The reasons of the failed probes. @default unknown */
+  readonly reasons?: readonly string[];
 }
 
 /** The failing addresses of a RealServer as directors report them. Only exists if a director reports trouble. */
@@ -21,11 +30,12 @@ export interface RealServerHealth {
   readonly checks: readonly (FailedCheck & { readonly director: string })[];
 }
 
-/** The health reports of all serving directors, by object. */
+/** The health reports of all serving directors, by RealServer. */
 export class FleetHealth {
   /** The number of directors that serve, are not in maintenance and have reported. */
   readonly directors: number;
-  readonly #services = new Map<ObjectKey, ServiceHealth>();
+  /** What directors have rejected of each RealServer, and what they warn of. */
+  readonly problems = new Map<ObjectKey, readonly Problem[]>();
   readonly #realServers = new Map<ObjectKey, RealServerHealth>();
 
   constructor(directors: readonly LiveDirector[]) {
@@ -33,12 +43,14 @@ export class FleetHealth {
       ({ isServing, isInMaintenance, through }) => isServing && !isInMaintenance && through !== undefined,
     );
     this.directors = serving.length;
-    for (const { name, troubledServices, troubledRealServers, failedChecks } of serving) {
+    for (const object of new Set(serving.flatMap(({ problems }) => [...(problems?.keys() ?? [])])))
+      if (object.startsWith('RealServer '))
+        this.problems.set(nameOf(object), reportedProblems(serving, object));
+    for (const { name, troubledRealServers, failedChecks } of serving) {
       const checks = Map.groupBy(
         [...(failedChecks?.values() ?? [])].flat().map((one) => ({ ...one, director: name })),
         ({ owner }) => owner,
       );
-      for (const [key, troubled] of troubledServices) this.#addService(key, name, troubled);
       for (const [key, failing] of troubledRealServers) {
         const known = this.#realServers.get(key);
         this.#realServers.set(key, {
@@ -48,10 +60,6 @@ export class FleetHealth {
         });
       }
     }
-  }
-
-  serviceOf(key: ObjectKey): ServiceHealth | undefined {
-    return this.#services.get(key);
   }
 
   realServerOf(key: ObjectKey): RealServerHealth | undefined {
@@ -70,25 +78,37 @@ export class FleetHealth {
   realServers(): ReadonlyMap<ObjectKey, RealServerHealth> {
     return this.#realServers;
   }
+}
 
-  #addService(key: ObjectKey, director: string, troubled: DirectorTroubledService): void {
-    const known = this.#services.get(key);
-    const failing = Math.max(troubled.total - troubled.up, known?.failing ?? 0);
-    const step = known === undefined ? 1 : severityOf(troubled) - severityOf(known.worst);
-    if (known === undefined || step > 0)
-      this.#services.set(key, { failing, worst: troubled, directors: [director] });
-    else {
-      const directors = step === 0 ? [...known.directors, director] : known.directors;
-      this.#services.set(key, { ...known, failing, directors });
-    }
-  }
+/** The worst of these directors counts, because its clients are affected whatever the others do. */
+export function findServiceHealth(
+  directors: readonly LiveDirector[],
+  key: ObjectKey,
+): ServiceHealth | undefined {
+  const reports = directors.flatMap(({ troubledServices }) => troubledServices.get(key) ?? []);
+  if (reports.length === 0) return undefined;
+  const worst = reports.reduce(worstOf);
+  return {
+    failing: Math.max(...reports.map(({ total, up }) => total - up)),
+    worst,
+    directors: directors
+      .filter((one) => one.troubledServices.get(key)?.reason === worst.reason)
+      .map(({ name }) => name),
+    reasons: directors
+      .flatMap(({ failedChecks }) => failedChecks?.get(key) ?? [])
+      .map(({ reason }) => reason),
+  };
 }
 
 /** Describes the effect on clients in one sentence. */
-export function describeServiceHealth({ worst, directors }: ServiceHealth): string {
+export function describeServiceHealth({ worst, directors, reasons = [] }: ServiceHealth): string {
   const { up, total, service, reason, cause } = worst;
   const example = cause === undefined ? '' : ` ${cause}.`;
-  return `${up} of ${total} real servers of ${service} are up on ${describeDirectors(directors)}; ${sequelOf(reason)}.${example}`;
+  return `${up} of ${total} real servers of ${service} are up on ${describeDirectors(directors)}; ${sequelOf(reason)}.${example}${describeProbes(reasons)}`;
+}
+
+export function describeProbes(reasons: readonly string[]): string {
+  return reasons.length === 0 ? '' : ` Probes report ${[...new Set(reasons)].toSorted().join(', ')}.`;
 }
 
 function sequelOf(reason: string): string {
@@ -102,6 +122,6 @@ function sequelOf(reason: string): string {
     case 'NoneUp':
       return 'none passes its health check there';
     default:
-      return 'they serve all clients';
+      return 'they get all clients';
   }
 }

@@ -1,5 +1,7 @@
 import {
   readDirectorStatus,
+  type AddressRole,
+  type Condition,
   type DirectorRejection,
   type DirectorResource,
   type DirectorStatus,
@@ -7,13 +9,13 @@ import {
   type DirectorUnservedService,
   type UnannouncedPool,
 } from '#api';
-import { compareText, memoize } from '#base';
+import { compareText, memoize, type Problem, type Reason } from '#base';
 import { isDirectorNode, type NodeRecord } from '#cluster';
 
 /** Ordered from least to most severe for clients. An unknown reason from a newer director ranks lowest. */
 const severities = ['Degraded', 'HealthIgnored', 'QuorumLost', 'SorryServer', 'NoneUp'];
 
-export function severityOf({ reason }: DirectorTroubledService): number {
+function severityOf({ reason }: DirectorTroubledService): number {
   return severities.indexOf(reason);
 }
 
@@ -31,6 +33,7 @@ export interface FailedCheck {
   readonly owner: string;
   /** The address and the port. */
   readonly server: string;
+  readonly reason: Reason;
   readonly cause: string | undefined;
   /** It gets clients all the same, because too few servers are up. */
   readonly isIgnored: boolean;
@@ -67,7 +70,18 @@ export interface LiveDirector {
   readonly unannouncedPools?: readonly UnannouncedPool[] | undefined;
   /** Objects that it does not serve, or only in part, by `formatObjectRef`. */
   readonly refused: ReadonlyMap<string, DirectorRejection>;
+  /** All its errors and warnings about each object, likewise. @default none */
+  readonly problems?: ReadonlyMap<string, readonly Problem[]> | undefined;
+  /** The status of its condition Owner, if it shares VIPs by VRRP. */
+  readonly owner?: Condition['status'] | undefined;
+  /** The exceptions to `usualRole`, by VIP. @default none */
+  readonly roles?: ReadonlyMap<string, AddressRole> | undefined;
+  /** What affects all its services. @default none */
+  readonly faults?: readonly DirectorFault[] | undefined;
 }
+
+/** `Stuck` means that it cannot apply changes, so that its versions do not advance. */
+export type DirectorFault = 'Stuck' | 'NoElection' | 'ConntrackFull';
 
 export type ProgrammedKind = 'virtualServices' | 'realServers' | 'realServerSlices' | 'addressPools';
 
@@ -131,6 +145,8 @@ const readDirector = memoize((director: DirectorResource): ReadDirector => {
     releasing,
     addressesInUse,
     refused,
+    warnings,
+    addressRoles,
     counts,
     conditions,
     maintenance,
@@ -156,9 +172,32 @@ const readDirector = memoize((director: DirectorResource): ReadDirector => {
       unservedServices: new Map(unservedServices.map((one) => [nameOf(one.object), one])),
     }),
     ...(bgp && { unannouncedPools: bgp.unannouncedPools }),
-    refused: new Map(refused.map((rejection) => [rejection.object, rejection])),
+    refused: new Map(refused.toReversed().map((rejection) => [rejection.object, rejection])),
+    problems: Map.groupBy([...refused, ...warnings], ({ object }) => object),
+    owner: conditions.find(({ type }) => type === 'Owner')?.status,
+    roles: new Map(addressRoles.map(({ ip, role }) => [ip, role])),
+    faults: conditions.flatMap(readFault),
   };
 });
+
+function readFault({ type, status, reason }: Condition): readonly DirectorFault[] {
+  if (status !== 'False') return [];
+  if (type === 'PacketRulesApplied' || reason === 'PassFailed') return ['Stuck'];
+  return reason === 'ConntrackFull' || (type === 'Ready' && reason === 'NoElection') ? [reason] : [];
+}
+
+/** Returns what directors report about an object, and each problem once, with the names of those that report it. */
+export function reportedProblems(directors: readonly LiveDirector[], object: string): readonly Problem[] {
+  const all = directors.flatMap(
+    ({ name, problems }) => problems?.get(object)?.map((one) => ({ ...one, name })) ?? [],
+  );
+  return [...Map.groupBy(all, ({ message }) => message).values()].flatMap((alike) =>
+    alike.slice(0, 1).map(({ reason, message }) => ({
+      reason,
+      message: `On ${describeDirectors([...new Set(alike.map(({ name }) => name))])}: ${message}`,
+    })),
+  );
+}
 
 function readHealth({
   failingServices,
@@ -191,6 +230,7 @@ function readFailedChecks({
     const failed = (byService.get(service) ?? []).map((one) => ({
       owner: nameOf(one.object),
       server: one.realServer,
+      reason: one.reason,
       cause: one.reason === 'NotAskedYet' ? 'no probe has completed yet' : one.cause,
       isIgnored: reason === 'HealthIgnored',
     }));
@@ -200,7 +240,7 @@ function readFailedChecks({
 }
 
 /** `namespace/name` of a reference that begins with the kind. */
-function nameOf(object: string): string {
+export function nameOf(object: string): string {
   return object.slice(object.indexOf(' ') + 1);
 }
 

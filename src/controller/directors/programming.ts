@@ -1,6 +1,7 @@
 import { findUnannouncedVip, type VirtualServiceStatusAddress } from '#api';
-import type { Reason } from '#base';
+import type { Problem, Reason } from '#base';
 import type { AbsentDirector } from './absent-directors.ts';
+import { unknownPaths, type ClientPaths } from './client-paths.ts';
 import { compareVersions, hasProgrammed, type LiveDirector, type ProgrammedKind } from './live-directors.ts';
 
 /** How far the directors have programmed one VirtualService. */
@@ -12,12 +13,16 @@ export interface Programming {
   /** Directors in maintenance that would serve it otherwise, by name. `directors` does not count them. */
   readonly inMaintenance: readonly string[];
   readonly verdict: ProgrammingState;
+  /** The directors that do not work, whether they stand in the way or not. @default none */
+  readonly absent?: readonly AbsentDirector[];
+  /** The directors that lack its current version because they cannot apply changes. @default none */
+  readonly stuck?: readonly string[];
 }
 
 export type ProgrammingState =
   | { readonly kind: 'programmed' }
   | { readonly kind: 'noDirectors' }
-  /** At least one node that should serve it has no working director. */
+  /** A node that may get its clients has no working director. */
   | { readonly kind: 'absent'; readonly directors: readonly AbsentDirector[] }
   /** All directors are in maintenance. @property directors by name */
   | { readonly kind: 'inMaintenance'; readonly directors: readonly string[] }
@@ -47,6 +52,8 @@ export interface ProgrammingQuestion {
   readonly addresses?: readonly VirtualServiceStatusAddress[] | undefined;
   /** @default false */
   readonly hasNetworks?: boolean;
+  /** @default every director may get its clients */
+  readonly paths?: ClientPaths;
 }
 
 /**
@@ -84,24 +91,49 @@ export class DirectorFleet {
     };
   }
 
+  /** The directors that work, have reported and are not in maintenance. */
+  get reporting(): readonly LiveDirector[] {
+    return this.#reported;
+  }
+
   ask(question: ProgrammingQuestion): Programming {
+    const { paths = unknownPaths, addresses = [] } = question;
     const answer = { ...this.#askServing(question), inMaintenance: this.#inMaintenance };
-    const unannounced = findUnannouncedVip(this.#unannounced, question.addresses ?? []);
-    if (unannounced !== undefined && answer.verdict.kind !== 'refused')
-      return {
-        ...answer,
-        verdict: { kind: 'refused', director: this.#reported[0]?.name ?? '', ...unannounced },
-      };
-    if (this.#absent.length === 0 || answer.verdict.kind === 'refused') return answer;
-    // The kernels of absent directors go stale, but still receive clients.
+    const unreachable = findUnannouncedVip(this.#unannounced, addresses) ?? this.#findUnelected(paths);
+    const verdict: ProgrammingState =
+      unreachable === undefined || answer.verdict.kind === 'refused'
+        ? answer.verdict
+        : { kind: 'refused', director: this.#reported[0]?.name ?? '', ...unreachable };
+    const absent = this.#absent;
+    if (absent.length === 0) return { ...answer, verdict };
+    const blocking = this.#reported.length === 0 ? absent : absent.filter((one) => mayGetClients(one, paths));
     return {
       ...answer,
-      directors: answer.directors + this.#absent.length,
-      verdict: { kind: 'absent', directors: this.#absent },
+      absent,
+      directors: answer.directors + absent.length,
+      verdict:
+        blocking.length === 0 || verdict.kind === 'refused'
+          ? verdict
+          : { kind: 'absent', directors: blocking },
     };
   }
 
-  #askServing({ object, needed, wasProgrammed, hasNetworks }: ProgrammingQuestion): Answer {
+  #findUnelected({ isOrphaned }: ClientPaths): Problem | undefined {
+    const isBroken = ({ faults }: LiveDirector): boolean => faults?.includes('NoElection') === true;
+    if (!isOrphaned || this.#reported.length === 0 || !this.#reported.every(isBroken)) return undefined;
+    return {
+      reason: 'NoElection',
+      message: 'No director has the VIP, because none takes part in the VRRP election.',
+    };
+  }
+
+  #askServing({
+    object,
+    needed,
+    wasProgrammed,
+    hasNetworks,
+    paths = unknownPaths,
+  }: ProgrammingQuestion): Answer {
     const hasAllReported = this.#reported.length === this.#directors.length;
     const asked = wasProgrammed || hasAllReported ? this.#reported : this.#directors;
     if (asked.length === 0) {
@@ -115,10 +147,11 @@ export class DirectorFleet {
         asked.map((one) => (one.ignoresNetworks ? { ...one, through: undefined } : one)),
         object,
         needed,
+        paths,
       );
     if (asked === this.#reported && !this.#rejecting.has(object) && this.#isBelowFloor(needed))
       return { directors: asked.length, programmed: asked.length, verdict: programmed };
-    return askEach(asked, object, needed);
+    return askEach(asked, object, needed, paths);
   }
 
   #describeAbsence(): ProgrammingState {
@@ -133,6 +166,11 @@ export class DirectorFleet {
       return floor !== undefined && compareVersions(version, floor) <= 0;
     });
   }
+}
+
+/** The kernel of an absent director goes stale, and keeps forwarding whatever reaches it. */
+function mayGetClients({ reason, isUnused }: AbsentDirector, { isHeld }: ClientPaths): boolean {
+  return reason === 'Withdrawn' || !(isHeld || isUnused === true || reason === 'NodeNotReady');
 }
 
 /** Filters out absent directors, because their reports are stale. */
@@ -150,23 +188,34 @@ const programmed: ProgrammingState = { kind: 'programmed' };
 
 const noLink = 'NoLink';
 
-function askEach(asked: readonly LiveDirector[], object: string, needed: NeededVersions): Answer {
-  // Another director takes over from one without a link, by VRRP or BGP, unless none has a link.
+function askEach(
+  asked: readonly LiveDirector[],
+  object: string,
+  needed: NeededVersions,
+  { backups }: ClientPaths,
+): Answer {
+  // Another director takes over from one without a link, by VRRP or BGP. Only a backup can see that a VIP is not held.
+  const isBlocking = ({ name, refused }: LiveDirector): boolean => {
+    const { reason = noLink } = refused.get(object) ?? {};
+    return backups.has(name) ? reason === 'AddressNotHeld' : reason !== noLink;
+  };
   const rejecting =
-    asked.find(({ refused }) => (refused.get(object)?.reason ?? noLink) !== noLink) ??
-    (asked.every(({ refused }) => refused.has(object)) ? asked[0] : undefined);
+    asked.find(isBlocking) ?? (asked.every(({ refused }) => refused.has(object)) ? asked[0] : undefined);
   const behind = asked.filter(
     (director) => !entriesOf(needed).every(([kind, version]) => hasProgrammed(director, kind, version)),
   );
+  const stuck = behind.filter(({ faults }) => faults?.includes('Stuck')).map(({ name }) => name);
+  // A working backup follows within a second, and a user who has waited for Ready may rely on a failover.
+  const awaited = behind.filter(({ name }) => !backups.has(name) || !stuck.includes(name));
   const done = asked.filter((director) => !director.refused.has(object) && !behind.includes(director)).length;
   const rejection = rejecting?.refused.get(object);
   const verdict: ProgrammingState =
     rejecting !== undefined && rejection !== undefined
       ? { kind: 'refused', director: rejecting.name, reason: rejection.reason, message: rejection.message }
-      : behind.length > 0
-        ? pending(behind)
+      : awaited.length > 0
+        ? pending(awaited)
         : programmed;
-  return { directors: asked.length, programmed: done, verdict };
+  return { directors: asked.length, programmed: done, verdict, ...(stuck.length > 0 && { stuck }) };
 }
 
 function pending(directors: readonly LiveDirector[]): ProgrammingState {

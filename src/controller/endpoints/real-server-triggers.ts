@@ -3,7 +3,7 @@ import { isEqualJson, objectKey } from '#base';
 import { labelIndexValue, type EndpointSliceRecord, type NodeRecord, type PodRecord } from '#cluster';
 import { sidesOf } from '#kube';
 import { anyPodOf, type EndpointStores } from '../stores/indexes.ts';
-import { asksTheSame, hasServers } from './virtual-service-needs.ts';
+import { asksTheSame, hasServers, isDown } from './virtual-service-needs.ts';
 
 /**
  * Calls `enqueue` for every RealServer now, and later for each one that a change may affect. The indexes are read for
@@ -32,7 +32,8 @@ export function watchRealServerTriggers(
       const isSame =
         change.kind === 'changed' &&
         asksTheSame(change.before, change.after) &&
-        hasServers(change.before) === hasServers(change.after);
+        hasServers(change.before) === hasServers(change.after) &&
+        isDown(change.before) === isDown(change.after);
       if (!isSame) enqueueAll(keysBehind(stores, change.key));
     }),
     pods.subscribe((change) => {

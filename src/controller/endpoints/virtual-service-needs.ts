@@ -5,7 +5,7 @@ import {
   type RealServerSpec,
   type VirtualServiceResource,
 } from '#api';
-import { ipFamily, isEqualJson, memoize, tryParseCidr, type IpFamily } from '#base';
+import { ipFamily, isCovered, isEqualJson, memoize, tryParseCidr, type IpFamily } from '#base';
 import type { JoinablePort } from './join-slice-ports.ts';
 
 /** What a VirtualService requires of its endpoints. */
@@ -66,4 +66,12 @@ export function neededFamilies(
 /** Whether an endpoint of any of its RealServers gets new connections. */
 export function hasServers(virtualService: VirtualServiceResource): boolean {
   return needsOf(virtualService).hasServers;
+}
+
+/** Whether it is not ready because all its servers fail their health checks. This parses no status, to be quick. */
+export function isDown({ status }: VirtualServiceResource): boolean {
+  const conditions: unknown = status?.['conditions'];
+  return (
+    Array.isArray(conditions) && conditions.some((one) => isCovered({ type: 'Ready', reason: 'NoneUp' }, one))
+  );
 }

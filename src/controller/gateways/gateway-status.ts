@@ -1,6 +1,9 @@
 import {
+  isOfRealServer,
   readVirtualServiceStatus,
   isProgress,
+  readWarnings,
+  warningsCondition,
   withProgress,
   type VirtualServiceResource,
   type VirtualServiceStatus,
@@ -66,6 +69,7 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
     accepted,
     programmed,
     ...clients,
+    ...warningsCondition(readWarnings(served?.conditions ?? []).filter(isOfGateway)),
     ...clientCertificateConditions(gateway, input.certificates),
   ];
   const serving =
@@ -93,6 +97,11 @@ export function listenerStatuses(input: GatewayStatusInput) {
   const ofDirectors = programmedCondition(input, acceptedCondition(input), served);
   return (attached: AttachedListener, set: ListenerSetRecord) =>
     listenerStatus(attached, ofDirectors, input, set);
+}
+
+/** Listeners and routes report the faults of single ports and backends themselves. */
+function isOfGateway(warning: Problem): boolean {
+  return !isOfRealServer(warning) && warning.reason !== 'PortDown' && warning.reason !== 'PortWithoutServers';
 }
 
 function isOwn({ listener }: AttachedListener): boolean {
@@ -126,7 +135,12 @@ export function withoutAddresses(
 }
 
 /** The conditions that exist only while something is unfinished or wrong, or with a setting. */
-const passingTypes: readonly string[] = ['ClientsServed', 'ResolvedRefs', 'InsecureFrontendValidationMode'];
+const passingTypes: readonly string[] = [
+  'ClientsServed',
+  'Warnings',
+  'ResolvedRefs',
+  'InsecureFrontendValidationMode',
+];
 
 /** The reasons of the Gateway API are few. Where the message is that of the VirtualService, its verdict is more exact. */
 function toObstacle({ reason, message }: Problem, served: VirtualServiceStatus | undefined): Obstacle {
@@ -188,7 +202,7 @@ function programmedCondition(
   const unassigned = own.find((condition) => condition.type === 'AddressAssigned');
   if (unassigned?.reason === 'AddressNotStored') return fails(type, 'AddressNotAssigned', unassigned.message);
   if ((status.counts?.programmed ?? 0) > 0)
-    return holds(type, 'Programmed', 'Directors serve its listeners.');
+    return holds(type, 'Programmed', 'Directors have programmed its listeners.');
   const pending = own.find((condition) => condition.type === 'Programmed');
   if (pending?.reason === 'NoDirectors') return fails(type, 'NoResources', pending.message);
   const last = gateway.status.conditions.find((condition) => condition.type === type);

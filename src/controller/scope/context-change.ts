@@ -1,4 +1,5 @@
-import { isEqualJson, isSameList } from '#base';
+import { maxAddressRoles } from '#api';
+import { isEqualJson, isSameList, type IpAddress } from '#base';
 import { selectorAdmissions } from '#plan';
 import { addNetworkFacts } from '../addresses/addresses-in-use.ts';
 import type { AbsentDirector } from '../directors/absent-directors.ts';
@@ -35,15 +36,30 @@ export function affectsAllStatuses(before: DecisionContext, after: DecisionConte
 /** Whether it is the same director in the same role, and has lost nothing that it had programmed. */
 function isContinuedBy(before: LiveDirector, after: LiveDirector | undefined): boolean {
   return (
-    before.name === after?.name &&
-    before.isServing === after.isServing &&
-    before.isInMaintenance === after.isInMaintenance &&
-    isEqualJson(before.unannouncedPools ?? [], after.unannouncedPools ?? []) &&
+    after !== undefined &&
+    isEqualJson(generalPartOf(before), generalPartOf(after)) &&
     (before.through === undefined) === (after.through === undefined) &&
     Object.entries(before.through ?? {}).every(
       ([kind, version]) => version === undefined || hasProgrammed(after, kind as ProgrammedKind, version),
     )
   );
+}
+
+/** Leaves out only what is followed for each object or address, so that a new field cannot be forgotten. */
+function generalPartOf(director: LiveDirector): object {
+  const {
+    through: _a,
+    releasing: _b,
+    isReleasingCut: _c,
+    boundVips: _d,
+    addressesInUse: _e,
+    ...rest
+  } = director;
+  const isGeneral = ([, value]: readonly [string, unknown]): boolean => !(value instanceof Map);
+  return {
+    ...Object.fromEntries(Object.entries(rest).filter(isGeneral)),
+    areRolesCut: rest.roles?.size === maxAddressRoles,
+  };
 }
 
 /** The VirtualServices and addresses about which the same directors report something else than before. */
@@ -55,13 +71,17 @@ export function changedReports(before: readonly LiveDirector[], after: readonly 
       ...changedKeys(a.troubledServices, b.troubledServices),
       ...changedKeys(a.failedChecks ?? none, b.failedChecks ?? none),
       ...changedKeys(a.unservedServices ?? none, b.unservedServices ?? none),
-      ...changedKeys(a.refused, b.refused).flatMap((object) =>
-        object.startsWith(prefix) ? object.slice(prefix.length) : [],
-      ),
+      ...[
+        ...changedKeys(a.refused, b.refused),
+        ...changedKeys(a.problems ?? none, b.problems ?? none),
+      ].flatMap((object) => (object.startsWith(prefix) ? object.slice(prefix.length) : [])),
     ]),
-    addresses: pairs.flatMap(([{ addressesInUse: a }, { addressesInUse: b }]) =>
-      isEqualJson(a, b) ? [] : [...a, ...b].map(({ ip }) => ip),
-    ),
+    addresses: pairs.flatMap(([a, b]) => [
+      ...(isEqualJson(a.addressesInUse, b.addressesInUse)
+        ? []
+        : [...a.addressesInUse, ...b.addressesInUse].map(({ ip }) => ip)),
+      ...(changedKeys(a.roles ?? none, b.roles ?? none) as readonly IpAddress[]),
+    ]),
   };
 }
 

@@ -1,5 +1,6 @@
 import {
   blocksReady,
+  hasWorkingPort,
   readRealServerStatus,
   type Condition,
   type RealServerResource,
@@ -35,12 +36,18 @@ export function outagesOf(
   // Without an address, directors and pods do not matter yet.
   if (address !== undefined) return [{ ...address, isQuiet: address.reason !== 'AddressNotStored' }];
   const programmed = failed('Programmed');
-  const servers = failed('RealServersAvailable');
+  const servers = hasWorkingPort(conditions) ? undefined : failed('RealServersAvailable');
   const clients = failed('ClientsServed');
   const isOutage = clients !== undefined && blocksReady(clients, conditions);
   return [
     ...(programmed === undefined ? [] : ofDirectors(programmed, (counts?.programmed ?? 0) > 0)),
-    ...(servers === undefined ? [] : [ofEndpoints(servers, service, realServer)]),
+    ...(servers === undefined
+      ? []
+      : [
+          (counts?.serving ?? 0) > 0
+            ? { reason: servers.reason, message: servers.message, isQuiet: false }
+            : ofEndpoints(servers, service, realServer),
+        ]),
     ...(isOutage ? [{ reason: clients.reason, message: clients.message, isQuiet: true }] : []),
   ];
 }

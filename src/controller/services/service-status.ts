@@ -3,6 +3,7 @@ import { ipFamily, type Problem } from '#base';
 import { acceptedCondition, readyCondition, type IngressRecord, type ServiceRecord } from '#cluster';
 import { addressNotKept } from '../addresses/assign-addresses.ts';
 import { storedStatus } from '../addresses/stored-status.ts';
+import { withoutRemedy } from '../status/readiness.ts';
 import { uninstalled } from '../status/uninstalled.ts';
 
 /** The part of the status of a Service that is ours. */
@@ -92,12 +93,14 @@ function unservedIngress(
   return ingress.filter(({ ip = '' }) => !hints.assigned.includes(ip));
 }
 
-/** Clients may fail without an outage: at some pods, or by evidence that a stranger could have faked. */
+/** The remedies of a VirtualService are about objects that the user of a Service does not write. */
 function describeServed(conditions: readonly Condition[] = []): ConditionState {
-  const clients = conditions.find(({ type }) => type === 'ClientsServed');
-  return clients === undefined
-    ? { status: 'True', reason: 'Ready', message: 'Clients are served.' }
-    : { status: 'True', reason: 'Degraded', message: clients.message };
+  const fault = conditions.find(
+    ({ type, reason }) => (type === 'Ready' && reason === 'Degraded') || type === 'ClientsServed',
+  );
+  return fault === undefined
+    ? { status: 'True', reason: 'Ready', message: 'The directors have it, and ready pods for it.' }
+    : { status: 'True', reason: 'Degraded', message: withoutRemedy(fault.message) };
 }
 
 /** The first problem gives the reason, and the message names all. */

@@ -1,5 +1,6 @@
 import {
   findObstacle,
+  warningsCondition,
   withProgress,
   type AddressPoolConditionType,
   type AddressPoolStatus,
@@ -23,7 +24,10 @@ export function addressPoolStatus(
 ): AddressPoolStatus {
   const { generation, addresses, allocated, released, releasedAddresses } = decision;
   const observed = generation === undefined ? {} : { observedGeneration: generation };
-  const desired = addressPoolConditions(decision, isWithdrawn).map((desiredCondition) => ({
+  const desired = [
+    ...addressPoolConditions(decision, isWithdrawn),
+    ...warningsCondition(decision.warnings ?? []),
+  ].map((desiredCondition) => ({
     ...desiredCondition,
     ...observed,
   }));

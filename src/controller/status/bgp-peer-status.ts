@@ -1,16 +1,18 @@
 import {
   matchesLabels,
   readBgpPeerStatus,
+  warningsCondition,
   type BgpPeerResource,
   type BgpPeerStatus,
   type DirectorResource,
   type UndatedCondition,
 } from '#api';
-import { compareText, formatCount, formatTime, isEqualJson, type Clock } from '#base';
+import { compareText, formatCount, formatTime, isEqualJson, type Clock, type Problem } from '#base';
 import { bgpPeerType, isDirectorNode, type NodeRecord } from '#cluster';
 import { isKubeError, type KubeClient, type WorkResult } from '#kube';
 import { mergeConditions } from '../conditions.ts';
-import { statusOfDirector } from '../directors/live-directors.ts';
+import { isMarkedAbsent } from '../directors/director-trouble.ts';
+import { liveDirectors, reportedProblems, statusOfDirector } from '../directors/live-directors.ts';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 
 export interface BgpPeerStatusOptions {
@@ -37,7 +39,11 @@ export async function writeBgpPeerStatus(
     const fault = findFault(name, node, kinds.directors.store.get(node.name));
     return fault === undefined ? [] : `${node.name}: ${fault.replace(/\.$/, '')}.`;
   });
-  const status = describe(peer, directors.length, faults, formatTime(clock.wallMs()));
+  const reporting = directors
+    .flatMap((node) => kinds.directors.store.get(node.name) ?? [])
+    .filter((one) => !isMarkedAbsent(one));
+  const warnings = reportedProblems(liveDirectors(reporting, kinds.nodes.store), `BGPPeer ${name}`);
+  const status = describe(peer, { all: directors.length, faults, warnings }, formatTime(clock.wallMs()));
   if (isEqualJson(status, readBgpPeerStatus(peer))) return { kind: 'done' };
   try {
     await client.mergePatch(
@@ -66,7 +72,13 @@ function findFault(
   return session.state === 'Established' ? undefined : (session.error ?? 'no reply yet');
 }
 
-function describe(peer: BgpPeerResource, all: number, faults: readonly string[], now: string): BgpPeerStatus {
+interface Sessions {
+  readonly all: number;
+  readonly faults: readonly string[];
+  readonly warnings: readonly Problem[];
+}
+
+function describe(peer: BgpPeerResource, { all, faults, warnings }: Sessions, now: string): BgpPeerStatus {
   const up = all - faults.length;
   const message = [`${up} of ${formatCount(all, 'session')} up.`, ...faults.slice(0, namedDirectors)].join(
     ' ',
@@ -78,7 +90,11 @@ function describe(peer: BgpPeerResource, all: number, faults: readonly string[],
         ? { status: 'True', reason: 'Established', message }
         : { status: 'False', reason: 'SessionDown', message };
   return {
-    conditions: mergeConditions(readBgpPeerStatus(peer).conditions, [{ type: 'Established', ...state }], now),
+    conditions: mergeConditions(
+      readBgpPeerStatus(peer).conditions,
+      [{ type: 'Established', ...state }, ...warningsCondition(warnings)],
+      now,
+    ),
     established: `${up}/${all}`,
   };
 }

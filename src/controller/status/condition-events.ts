@@ -63,5 +63,5 @@ export class ConditionEvents {
 }
 
 function isOfHealth({ type }: Condition): boolean {
-  return type === 'RealServersAvailable';
+  return type === 'RealServersAvailable' || type === 'Warnings';
 }

@@ -6,6 +6,7 @@ import {
   healthCheckTypeOf,
   readRealServerStatus,
   findObstacle,
+  warningsCondition,
   withProgress,
   type HealthCheckType,
   type Condition,
@@ -16,15 +17,15 @@ import {
   type RealServerStatusEndpoint,
   type VirtualServiceResource,
 } from '#api';
-import { formatCount, type Reason } from '#base';
+import { formatCount, type Problem, type Reason } from '#base';
 import type { RealServerSummary, Rejection } from '#plan';
-import type { RealServerHealth } from '../directors/fleet-health.ts';
+import { describeProbes, type RealServerHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
 import { uninstalled } from './uninstalled.ts';
 import type { RejectedEndpoint, Resolution, ResolvedEndpoint } from '../endpoints/resolve-endpoints.ts';
 import type { EndpointWeight } from '#weight-pools';
 import { mergeConditions } from '../conditions.ts';
-import { hasServers } from '../endpoints/virtual-service-needs.ts';
+import { hasServers, isDown } from '../endpoints/virtual-service-needs.ts';
 
 export interface RealServerStatusInput {
   readonly realServer: RealServerResource;
@@ -39,6 +40,8 @@ export interface RealServerStatusInput {
   readonly refusals: readonly Rejection[];
   /** The health reports of the directors; undefined: none reports trouble. */
   readonly health: RealServerHealth | undefined;
+  /** The other problems that directors report. @default none */
+  readonly reported?: readonly Problem[] | undefined;
   /** Directors that serve and have reported. */
   readonly directors: number;
   /** Whether lvs-operator is being uninstalled. */
@@ -71,6 +74,9 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     desiredCondition('ResolvedEndpoints', resolved, generation),
     ...healthConditions(input).map((healthy) => desiredCondition('Healthy', healthy, generation)),
     ...warningConditions(input).map((warning) => desiredCondition('Misconfigured', warning, generation)),
+    ...warningsCondition(listWarnings(input)).map((one) =>
+      desiredCondition('Warnings', { ...one, holds: true }, generation),
+    ),
   ];
   const stored = lastConditions ?? storedConditions(realServer);
   const conditions = mergeConditions(stored, desired, now);
@@ -215,6 +221,23 @@ function warningConditions({
   return warnings.slice(0, 1).map(({ reason }) => ({ holds: true, reason, message }));
 }
 
+/** Directors repeat what the controller has rejected, and learn of a new VirtualService after it. */
+function listWarnings({ refusals, reported = [] }: RealServerStatusInput): readonly Problem[] {
+  const known = new Set([...refusals.map(({ reason }) => reason), ...followFromService]);
+  return [
+    ...refusals.filter(({ severity }) => severity === 'warning'),
+    ...reported.filter(({ reason }) => !known.has(reason)),
+  ];
+}
+
+/** The reasons of a RealServer that only repeat the state of its VirtualService. */
+export const followFromService: readonly Reason[] = [
+  'VirtualServiceNotFound',
+  'VirtualServiceNotAccepted',
+  'Uninstalled',
+  'NoneUp',
+];
+
 function checkOf({ realServer: { spec }, virtualService }: RealServerStatusInput): HealthCheckType {
   return spec.refuse === undefined
     ? healthCheckTypeOf(spec.healthCheck ?? virtualService?.spec.healthCheck)
@@ -231,7 +254,7 @@ function healthConditions(input: RealServerStatusInput): readonly ConditionDraft
     ];
   const message =
     `The check fails for up to ${formatCount(health.failing, 'endpoint')} on ${describeDirectors(health.troubled)}; ` +
-    'see status.endpoints.';
+    `see status.endpoints.${describeProbes(health.checks.map(({ reason }) => reason))}`;
   return [{ holds: false, reason: 'Failing', message }];
 }
 
@@ -263,11 +286,13 @@ function readyCondition(
       message: 'The directors refuse the clients that are sent here.',
     };
   if (found.serving.length > 0) {
-    const message =
-      health === undefined
-        ? 'Endpoints take new connections.'
-        : 'The directors have its endpoints, but health checks fail; see the condition Healthy.';
-    return { holds: true, reason: 'Serving', message };
+    if (health === undefined)
+      return { holds: true, reason: 'Serving', message: 'Endpoints take new connections.' };
+    const message = 'The directors have its endpoints, but health checks fail; see the condition Healthy.';
+    // While other RealServers serve, this one's failure is a partial fault.
+    return virtualService !== undefined && isDown(virtualService)
+      ? { holds: false, reason: 'NoneUp', message }
+      : { holds: true, reason: 'Degraded', message };
   }
   // Nothing waits for a canary without replicas. A user who waits for the first servers of a service still can.
   const isIdle = resolution.absence?.hasNoPods === true && found.refused.length === 0;

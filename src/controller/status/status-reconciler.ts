@@ -153,6 +153,7 @@ export class StatusReconciler {
     const status = virtualServiceStatus(decision, { conditions }, this.#now, {
       weights,
       sliceRejection: sliceRejection(key),
+      realServers: this.#options.kinds.realServers.store.byIndex('virtualService', key),
     });
     await this.#write(virtualServiceType, entry, { before: conditions, status, signal });
     return againAtDeadline(status.conditions, this.#now);

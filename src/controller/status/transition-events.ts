@@ -1,11 +1,14 @@
 import {
   apiVersion,
+  isOfRealServer,
+  readWarnings,
   type AddressPoolConditionType,
   type Condition,
   type RealServerConditionType,
   type VirtualServiceConditionType,
   type RealServerResource,
 } from '#api';
+import type { Reason } from '#base';
 import type { EventNote, EventRecorder } from '#kube';
 import { storedConditions } from './real-server-status.ts';
 
@@ -21,6 +24,7 @@ export function transitionNotes(
 ): readonly TransitionNote[] {
   return after.flatMap((condition) => {
     const last = before.find(({ type }) => type === condition.type);
+    if (condition.type === 'Warnings') return describeNewWarnings(before, after);
     const isSame = last?.status === condition.status && last.reason === condition.reason;
     return isSame ? [] : describeTurn(condition, last);
   });
@@ -36,6 +40,20 @@ export function recordTransitions(
   const regarding = { apiVersion, kind: realServer.kind, name, namespace, uid };
   const before = storedConditions(realServer);
   for (const note of transitionNotes(before, conditions)) recorder.record({ regarding, ...note });
+}
+
+/** These affect all VirtualServices at once, or come with the event of another condition. */
+const withoutEvent: readonly Reason[] = ['DirectorAbsent', 'ConntrackFull', 'PortDown'];
+
+/** `kubectl describe service` shows events, but no conditions. A RealServer has its own events. */
+function describeNewWarnings(
+  before: readonly Condition[],
+  after: readonly Condition[],
+): readonly TransitionNote[] {
+  const known = new Set([...withoutEvent, ...readWarnings(before).map(({ reason }) => reason)]);
+  return readWarnings(after)
+    .filter((one) => !known.has(one.reason) && !isOfRealServer(one))
+    .map(({ reason, message }) => ({ type: 'Warning', reason, action: 'Check', note: message }));
 }
 
 type ConditionType = AddressPoolConditionType | RealServerConditionType | VirtualServiceConditionType;
@@ -82,6 +100,7 @@ function describeTurn(condition: Condition, last: Condition | undefined): readon
     case 'Stalled':
     case 'ResolvedEndpoints':
     case 'Healthy':
+    case 'Warnings':
       return [];
     default:
       // The compiler asks here whether a new type deserves an event.

@@ -3,21 +3,25 @@ import {
   listDestinations,
   noBgpSession,
   findObstacle,
+  warningsCondition,
   withProgress,
+  type RealServerResource,
   type UndatedCondition,
   type VirtualServiceConditionType,
   type VirtualServiceStatus,
 } from '#api';
+import { compareText } from '#base';
 import { directorLabel } from '#cluster';
 import { describeContestedVip } from '#plan';
 import type { WeightVerdict } from '../weights/weight-loop.ts';
 import { mergeConditions } from '../conditions.ts';
-import { endpointsNotStored } from './real-server-status.ts';
+import { describeReady, listWarnings, withoutRemedy } from './readiness.ts';
+import { faultsOfRealServer } from './server-faults.ts';
+import { notStored, realServersAvailable } from './servers-available.ts';
 import { uninstalled } from './uninstalled.ts';
 import type { VirtualServiceDecision } from '../decide.ts';
 import { areWithdrawn, type AbsentDirector } from '../directors/absent-directors.ts';
 import { describeUnservedClients } from '../directors/fleet-clients.ts';
-import { describeServiceHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
 import type { ProgrammingState } from '../directors/programming.ts';
 
@@ -28,6 +32,8 @@ export interface KnownBeside {
   readonly weights?: WeightVerdict | 'unknown' | undefined;
   /** Why the API server does not store endpoints of a RealServer. */
   readonly sliceRejection?: string | undefined;
+  /** The RealServers that name it, with their statuses. */
+  readonly realServers?: readonly RealServerResource[];
 }
 
 /** @param now RFC 3339, for conditions that change */
@@ -35,23 +41,19 @@ export function virtualServiceStatus(
   decision: VirtualServiceDecision,
   stored: Pick<VirtualServiceStatus, 'conditions'>,
   now: string,
-  { weights, sliceRejection }: KnownBeside = {},
+  { weights, ...ofServers }: KnownBeside = {},
 ): VirtualServiceStatus {
   const { generation, assignment, endpoints, programming, health, check, weightPolicy, weightRange } =
     decision;
   const observed = generation === undefined ? {} : { observedGeneration: generation };
+  const current = stored.conditions.filter((one) => one.observedGeneration === generation);
   const desired = [
-    ...virtualServiceConditions(decision, sliceRejection),
-    ...addressInUse(decision),
+    ...virtualServiceConditions(decision, ofServers, sourceConditions(weights, current)),
     ...weightConditions(weights, stored.conditions),
-    ...sourceConditions(
-      weights,
-      stored.conditions.filter((one) => one.observedGeneration === generation),
-    ),
   ].map((verdict) => ({ ...verdict, ...observed }));
   const conditions = mergeConditions(stored.conditions, desired, now);
   const found = findObstacle(conditions);
-  const obstacle = found && { ...found, isFinal: isRefused(decision) };
+  const obstacle = found && { ...found, message: withoutRemedy(found.message), isFinal: isRefused(decision) };
   return describeVirtualServiceStatus({
     ...observed,
     conditions: withProgress(conditions, obstacle, { stored: stored.conditions, now }),
@@ -71,43 +73,41 @@ export function virtualServiceStatus(
   });
 }
 
-/** The conditions, with `Ready` first. */
+/** The conditions that follow from the decision, with `Ready` first. */
 export function virtualServiceConditions(
   decision: VirtualServiceDecision,
-  sliceRejection?: string,
+  { sliceRejection, realServers = [] }: KnownBeside = {},
+  ofLoad: readonly DesiredCondition[] = [],
 ): readonly DesiredCondition[] {
-  const steps = [
+  const faults = realServers
+    .toSorted((a, b) => compareText(a.metadata.name, b.metadata.name))
+    .flatMap(faultsOfRealServer);
+  const conditions = [
     accepted(decision),
     addressAssigned(decision),
     programmed(decision),
-    sliceRejection === undefined ? realServersAvailable(decision) : notStored(sliceRejection),
+    sliceRejection === undefined
+      ? realServersAvailable(decision, realServers.length === 0 ? undefined : faults)
+      : notStored(sliceRejection),
+    ...(decision.unserved === undefined ? [] : [describeUnservedClients(decision.unserved)]),
+    ...addressInUse(decision),
+    ...ofLoad,
   ];
-  const clients = decision.unserved && describeUnservedClients(decision.unserved);
-  const all = clients === undefined ? steps : [...steps, clients];
-  // Any host can send SYNs, so only evidence that a stranger cannot fake stands in the way of Ready.
-  const obstacle = (decision.unserved?.outage === true ? all : steps).find(({ status }) => status !== 'True');
-  if (obstacle === undefined) {
-    const reason = clients === undefined ? 'Ready' : 'Degraded';
-    return [
-      { type: 'Ready', status: 'True', reason, message: clients?.message ?? describeServed(decision) },
-      ...all,
-    ];
-  }
-  const { reason, message } = obstacle;
-  return [{ type: 'Ready', status: 'False', reason, message }, ...all];
-}
-
-function describeServed({ programming: { inMaintenance } }: VirtualServiceDecision): string {
-  return inMaintenance.length === 0
-    ? 'Clients are served on every director.'
-    : `Clients are served on every director that is not in maintenance, as is ${describeDirectors(inMaintenance)}.`;
+  const warnings = [...listWarnings(decision, conditions), ...faults];
+  return [describeReady(decision, conditions, warnings), ...conditions, ...warningsCondition(warnings)];
 }
 
 /** Whether only a user can solve the problem. */
 function isRefused({ acceptance, assignment, programming: { verdict } }: VirtualServiceDecision): boolean {
   if (acceptance.kind !== 'accepted') return acceptance.kind === 'refused';
-  // A new session takes some seconds.
-  return assignment !== undefined && verdict.kind === 'refused' && verdict.reason !== noBgpSession;
+  // A new session or election takes some seconds, and another program may hold the lock of iptables for as long.
+  return (
+    assignment !== undefined &&
+    verdict.kind === 'refused' &&
+    verdict.reason !== noBgpSession &&
+    verdict.reason !== 'NoElection' &&
+    verdict.reason !== 'LVS_NETFILTER_UNAVAILABLE'
+  );
 }
 
 function accepted({ acceptance }: VirtualServiceDecision): DesiredCondition {
@@ -160,7 +160,7 @@ function programmed({ acceptance, assignment, programming }: VirtualServiceDecis
 function describeProgramming(verdict: ProgrammingState): Omit<DesiredCondition, 'type'> {
   switch (verdict.kind) {
     case 'programmed':
-      return { status: 'True', reason: 'Programmed', message: 'Every director serves it.' };
+      return { status: 'True', reason: 'Programmed', message: 'The directors that get its clients have it.' };
     case 'noDirectors':
       return {
         status: 'False',
@@ -202,61 +202,6 @@ function describeAbsent([first, ...others]: readonly AbsentDirector[]): string {
     `Clients that reach node ${first?.node} may be sent to removed real servers, because no director works there. ` +
     `${first?.message}${more}`
   );
-}
-
-function realServersAvailable({
-  assignment,
-  endpoints,
-  warnings,
-  health,
-}: VirtualServiceDecision): DesiredCondition {
-  const type = 'RealServersAvailable';
-  const { realServers, serving } = endpoints;
-  if (serving > 0 && health !== undefined) {
-    // The worst director counts, because its clients are affected whatever the others do.
-    const isServed = ['Degraded', 'HealthIgnored'].includes(health.worst.reason);
-    return {
-      type,
-      status: isServed ? 'True' : 'False',
-      reason: health.worst.reason,
-      message: describeServiceHealth(health),
-    };
-  }
-  if (serving > 0) {
-    const other = warnings.filter(({ reason }) => reason !== 'OutsidePool').map(({ message }) => message);
-    return {
-      type,
-      status: 'True',
-      reason: other.length === 0 ? 'Serving' : 'ServingWithWarnings',
-      message: ['Real servers take connections.', ...new Set(other)].join(' '),
-    };
-  }
-  return realServers === 0
-    ? {
-        type,
-        status: 'False',
-        reason: 'NoRealServers',
-        message:
-          assignment === undefined
-            ? 'Its real servers are not used until it has an address.'
-            : 'It has no endpoints. Create a RealServer with a virtualServiceRef to it, or check the status of its ' +
-              'RealServers.',
-      }
-    : {
-        type,
-        status: 'False',
-        reason: 'NoneServing',
-        message: 'No endpoint gets new connections: all are not ready, draining or have weight 0.',
-      };
-}
-
-function notStored(why: string): DesiredCondition {
-  return {
-    type: 'RealServersAvailable',
-    status: 'False',
-    reason: endpointsNotStored,
-    message: `The API server does not store its endpoints, so directors keep the previous ones: ${why}`,
-  };
 }
 
 /** A new leader keeps the stored condition until it knows the load. */

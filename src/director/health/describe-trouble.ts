@@ -1,3 +1,4 @@
+import { lookUpReason } from '#base';
 import type { ServiceTrouble, TroubledService } from '#plan';
 
 /** The severity of each problem for clients. A higher number is worse. */
@@ -11,6 +12,10 @@ const ranks: Readonly<Record<ServiceTrouble, number>> = {
 
 export function isWorse(a: TroubledService, b: TroubledService): boolean {
   return ranks[a.trouble] > ranks[b.trouble];
+}
+
+export function canServe(trouble: ServiceTrouble): boolean {
+  return lookUpReason(trouble).severity !== 'error';
 }
 
 /** The reason and message for a service with failing real servers. */

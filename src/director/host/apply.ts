@@ -1,5 +1,5 @@
 import { formatObjectRef, type ObjectRef } from '#api';
-import { isLvsError, unreachable, type LvsError, type Logger } from '#base';
+import { isLvsError, LvsError, unreachable, type Logger } from '#base';
 import {
   formatRealServerKey,
   formatVirtualServiceKey,
@@ -109,8 +109,13 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
 
 /** Attributes a failure of the rules to each service that it keeps closed, so that the status names it. */
 function listClosed(restricted: ReadonlySet<Change>, failures: readonly ChangeFailure[]): ChangeFailure[] {
-  const error = failures.find(({ change }) => change.type === 'setPacketRules')?.error;
-  if (error === undefined) return [];
+  const code = failures.find(({ change }) => change.type === 'setPacketRules')?.error.code;
+  if (code === undefined) return [];
+  // The error of iptables may quote a rule of another tenant.
+  const error = new LvsError(
+    code,
+    'Its servers get no clients until the director can write the iptables rules for its source ranges.',
+  );
   return [...Map.groupBy(restricted, serviceOf).values()].flatMap(([change]) =>
     change?.type === 'ipvs'
       ? { change, error, key: formatChangeKey(change), owner: change.owner, isNew: false }

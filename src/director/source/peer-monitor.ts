@@ -43,6 +43,16 @@ export class PeerMonitor {
     return [...this.#options.peers.heard('settings').values()].some(canTakeOver);
   }
 
+  /** Compares the manifests now, because a drain cannot wait until a difference has lasted. */
+  listOtherManifests(): readonly ProblemStatus[] {
+    const { peers, read, version } = this.#options;
+    const digest = computeDigest(read(), version);
+    return [...peers.heard('manifests')].flatMap(([peer, bytes]) => {
+      const names = findDifferences(digest, bytes);
+      return names === undefined ? [] : describeOtherManifests({ peer, names });
+    });
+  }
+
   /** Sends the settings and the ability to take over. Call it when that changes. @returns the datagram */
   announce(): Buffer {
     const { peers, settings } = this.#options;

@@ -1,22 +1,22 @@
 import {
-  formatObjectRef,
+  maxAddressRoles,
   maxBgpSessions,
   maxDirectorExceptions,
   mergeCondition,
+  usualRole,
+  warningsCondition,
+  type AddressRole,
   type Condition,
-  type DirectorRejection,
   type DirectorStatus as DirectorObjectStatus,
-  type ObjectRef,
 } from '#api';
 import { compareIpAddresses, formatTime, type IpAddress } from '#base';
-import { isOwnAddress } from '#host-network';
-import { findDirectServer, reportVipFaults, type DesiredState } from '#plan';
-import type { ChangeFailure } from '../host/apply.ts';
-import type { ObservedVersions } from '../source/desired-source.ts';
+import { isOwnAddress, withdrawnVipDevice } from '#host-network';
+import { findDirectServer } from '#plan';
+import type { ObservedVersions, ProblemStatus } from '../source/desired-source.ts';
 import type { KernelFacts } from '../host/host-state.ts';
 import { isWorse } from '../health/describe-trouble.ts';
+import { sortProblems } from './object-problems.ts';
 import {
-  collectProblems,
   countRealServers,
   countServices,
   describeDrains,
@@ -24,12 +24,14 @@ import {
   summarizeHealth,
   type ReconcileResult,
 } from './status-parts.ts';
-import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
 import { listUnservedServices } from './evidence-status.ts';
 import type { DirectorCondition } from './director-status.ts';
 
-/** The status of a Director object. */
-export type DirectorReport = DirectorObjectStatus;
+type NewerList = 'warnings' | 'addressRoles';
+
+/** The status of a Director object. The newer lists are absent while empty, because an earlier CRD refuses them. */
+export type DirectorReport = Omit<DirectorObjectStatus, NewerList> &
+  Partial<Pick<DirectorObjectStatus, NewerList>>;
 
 export interface DirectorIdentity {
   readonly version: string;
@@ -43,12 +45,13 @@ export interface DirectorIdentity {
 export interface ReportInput {
   readonly pass: ReconcileResult;
   readonly conditions: readonly DirectorCondition[];
+  /** @default none */
+  readonly peerProblems?: readonly ProblemStatus[] | undefined;
   readonly identity: DirectorIdentity;
   /** `programmedThrough` of the last report. */
   readonly programmedThrough: ObservedVersions;
+  readonly nowMs: number;
 }
-
-const longestMessage = 1024;
 
 /**
  * Computes the status of a Director: the object versions that the kernel has, and all problems. Lists are limited,
@@ -58,7 +61,8 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
   const { pass, conditions, identity } = input;
   const { desired, ledger } = pass;
   const releasing = listReleasing(pass);
-  const refused = listRejected(pass);
+  const { refused, warnings, own } = sortProblems(pass, input.peerProblems ?? []);
+  const addressRoles = listAddressRoles(input).slice(0, maxAddressRoles);
   const observed = pass.view.cluster?.ownDirector?.generation;
   return {
     ...(observed === undefined ? {} : { observedGeneration: observed }),
@@ -67,7 +71,10 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
     kernel: identity.kernel,
     schedulers: identity.schedulers,
     ...(identity.endpoint === undefined ? {} : { endpoint: identity.endpoint }),
-    conditions,
+    conditions: [
+      ...conditions,
+      ...warningsCondition(own).map((one) => ({ ...one, lastTransitionTime: formatTime(input.nowMs) })),
+    ],
     ...describeProgress(pass),
     ...describeSharing(pass),
     ...describeSessions(pass),
@@ -78,6 +85,8 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
     ...describeTroubles(pass),
     unservedServices: listUnservedServices(pass).slice(0, maxDirectorExceptions),
     refused: refused.slice(0, maxDirectorExceptions),
+    ...(warnings.length > 0 && { warnings: warnings.slice(0, maxDirectorExceptions) }),
+    ...(addressRoles.length > 0 && { addressRoles }),
     counts: {
       virtualServices: desired.accepted.virtualServices.length,
       services: countServices(desired),
@@ -231,47 +240,28 @@ function listAddressesInUse({
   ];
 }
 
-/** Problems by object. Problems without an object are in the conditions. */
-function listRejected(pass: ReconcileResult): readonly DirectorRejection[] {
-  const objects = collectProblems(pass).flatMap(({ object, severity, reason, message }) =>
-    object === undefined || severity !== 'error' ? [] : [{ object, reason, message: cut(message) }],
+/** Lists the VIPs whose clients this director gets, or does not get, against what the controller would assume. */
+function listAddressRoles({ pass, conditions }: ReportInput): DirectorObjectStatus['addressRoles'] {
+  const { desired, failover, maintenance } = pass;
+  if (maintenance !== undefined) return [];
+  const owner = conditions.find(({ type }) => type === 'Owner')?.status;
+  const roles = new Map<IpAddress, AddressRole>();
+  for (const { vip, device, announce } of desired.vips)
+    roles.set(
+      vip,
+      device === withdrawnVipDevice || (announce && failover !== undefined) ? 'Standby' : 'Routed',
+    );
+  for (const { isOwner, vips } of failover?.groups ?? [])
+    for (const vip of isOwner ? vips : []) roles.set(vip, 'Master');
+  const routed = new Set(
+    desired.accepted.addressPools.flatMap(({ metadata, spec }) =>
+      spec.announce?.routed ? metadata.name : [],
+    ),
   );
-  const addresses = [...pass.failures.values()].flatMap((failure) =>
-    ownersOfVip(failure, pass.desired).map((owner) => ({
-      object: formatObjectRef(owner),
-      reason: failure.error.code,
-      message: cut(failure.error.message),
-    })),
-  );
-  // The controller counts these only if no director has a link.
-  const withoutLink = reportVipFaults(
-    pass.desired,
-    [...findCutAddresses(pass)].map(([ip, device]) => ({
-      ip,
-      severity: 'error',
-      reason: noLink,
-      message: describeCutAddresses([[ip, device]]),
-    })),
-  ).map(({ object, reason, message }) => ({ object: formatObjectRef(object), reason, message }));
-  const known = new Set([...objects, ...addresses].map(({ object }) => object));
-  return [...objects, ...addresses, ...withoutLink.filter(({ object }) => !known.has(object))];
-}
-
-/** The objects with services on a virtual address that could not be added to its interface. */
-function ownersOfVip({ change }: ChangeFailure, desired: DesiredState): readonly ObjectRef[] {
-  if (change.type !== 'bindVip') return [];
-  const owners = new Map<string, ObjectRef>();
-  const { vip } = change.binding;
-  const marks = new Set(
-    Object.values(desired.allocations.marks).flatMap((mark) => (mark.vip === vip ? [mark.mark] : [])),
-  );
-  for (const { key, owner } of desired.services.values()) {
-    if (key.kind === 'address' ? key.vip === vip : marks.has(key.mark))
-      owners.set(formatObjectRef(owner), owner);
-  }
-  return [...owners.values()];
-}
-
-function cut(text: string): string {
-  return text.length <= longestMessage ? text : `${text.slice(0, longestMessage - 1)}…`;
+  return [...desired.acceptedServices.vips.keys()].flatMap((ip) => {
+    const role = roles.get(ip) ?? 'Routed';
+    return role === usualRole(owner, routed.has(desired.allocations.addresses[ip]?.pool ?? ''))
+      ? []
+      : { ip, role };
+  });
 }

@@ -2,6 +2,7 @@ import { clientFaults, formatObjectRef, type UndatedCondition, type DirectorUnse
 import { conntrackFullMessage, describeObstacle, noEvidence, type Evidence } from '../evidence/evidence.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import type { VirtualServiceStatus } from './director-status.ts';
+import { findDownPorts } from './port-faults.ts';
 import type { ReconcileResult } from './status-parts.ts';
 
 /** The reasons of the director's condition `ClientsServed`. The first only repeats the problems of services. */
@@ -56,15 +57,13 @@ export function listUnservedServices({
 }
 
 /** A cause that the director knows from its own state, such as a rejection, explains more than its effect on clients. */
-export function withEvidence(
-  status: VirtualServiceStatus,
-  { evidence = noEvidence }: ReconcileResult,
-): VirtualServiceStatus {
+export function withEvidence(status: VirtualServiceStatus, pass: ReconcileResult): VirtualServiceStatus {
+  const { evidence = noEvidence } = pass;
   const name = formatObjectRef(status.object);
   const proven = { ...status, provenBy: evidence.proofs.get(name) ?? 'None' };
   const fault = evidence.services.get(name);
   if (!status.ready) return proven;
-  if (fault?.isOutage === true)
+  if (fault?.isOutage === true && !findDownPorts(pass).has(name))
     return { ...proven, ready: false, reason: fault.reason, message: fault.message };
   const message = fault?.message ?? (evidence.isConntrackFull ? conntrackFullMessage : undefined);
   return message === undefined || status.reason !== 'Serving'

@@ -7,7 +7,7 @@
  * ```
  */
 import { formatTime, isEqualJson, type Clock, type IpAddress, type Timers } from '#base';
-import { beatMs, findOwnAddress, messageTags, silentBeats, type Peers } from '#peers';
+import { beatMs, messageTags, silentBeats, type Peers } from '#peers';
 import { checkSchema } from '#runtime';
 import type { DirectorStatus, PeerReport, PeerStatus } from './director-status.ts';
 import { peerReportSchema } from './status-format.ts';
@@ -20,8 +20,8 @@ export interface PeerRolesOptions {
   readonly timers: Timers;
   readonly describeSelf: () => PeerReport;
   readonly onChange: () => void;
-  /** @default the first of `directors` that this host has */
-  readonly findOwn?: () => IpAddress | undefined;
+  /** Returns the entry of `directors` that this host has, also on an interface without a link. */
+  readonly findOwn: () => IpAddress | undefined;
 }
 
 /** A longer list is left out, so that the message fits into one packet. */
@@ -47,8 +47,7 @@ export class PeerRoles {
   }
 
   #beat(): void {
-    const { directors, peers, timers, describeSelf, onChange } = this.#options;
-    const { findOwn = () => findOwnAddress(directors)?.ip } = this.#options;
+    const { directors, peers, timers, describeSelf, findOwn, onChange } = this.#options;
     this.#cancel = timers.after(beatMs, () => this.#beat());
     this.#beats++;
     const { addresses, drainedServers, ...rest } = describeSelf();

@@ -121,6 +121,14 @@ export function attributeProblems(
   });
 }
 
+/** The errors of RealServers, with their VirtualServices. */
+export const listServerErrors = memoize((pass: ReconcileResult): readonly (ProblemStatus & Attributed)[] => {
+  const errors = collectProblems(pass).filter(
+    ({ object, severity }) => severity === 'error' && object?.startsWith('RealServer '),
+  );
+  return attributeProblems(errors, pass);
+});
+
 function describeSync({ failover }: Pick<ReconcileResult, 'failover'>): readonly ProblemStatus[] {
   if (failover?.syncProblem === undefined) return [];
   const message = formatErrorForPeople(failover.syncProblem);

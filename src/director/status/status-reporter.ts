@@ -16,6 +16,7 @@ import type { WeightsExplanation } from '#weight-pools';
 import { noEvidence, type Evidence } from '../evidence/evidence.ts';
 import type { HostState, KernelFacts } from '../host/host-state.ts';
 import { DelayedWriter } from '../state/delayed-writer.ts';
+import { findDownPorts } from './port-faults.ts';
 import {
   attributeProblems,
   collectProblems,
@@ -49,7 +50,11 @@ export interface StatusReporterOptions {
   /** The interval between reconciles when nothing changes. @default 1 */
   readonly reconcileSeconds?: number;
   /** Gets the same data at the same time, to report it in another form. */
-  readonly publish?: (pass: ReconcileResult, conditions: readonly DirectorCondition[]) => void;
+  readonly publish?: (
+    pass: ReconcileResult,
+    conditions: readonly DirectorCondition[],
+    peerProblems: DirectorStatus['problems'],
+  ) => void;
   /**
    * Whether a rejected object sets the director's `Ready` condition to False. With manifests, the director's user wrote
    * the objects. In a cluster, they belong to tenants, who read the status of their own objects.
@@ -199,7 +204,7 @@ export class StatusReporter {
     if (pass === undefined) return true;
     this.#lastWriteMs = this.#options.clock.monotonicMs();
     const isWritten = this.#options.write(this.#compute(pass, listCap, this.#options.explainWeights));
-    this.#options.publish?.(pass, this.#conditions);
+    this.#options.publish?.(pass, this.#conditions, this.#options.listPeerProblems?.() ?? []);
     return isWritten;
   }
 
@@ -245,6 +250,12 @@ export class StatusReporter {
       ...ofHost,
       ...collectProblems(pass),
       ...listEvidenceProblems(pass),
+      ...[...findDownPorts(pass)].map(([object, { owner, ...problem }]) => ({
+        where: pass.locate(owner, []) ?? object,
+        object,
+        severity: 'error' as const,
+        ...problem,
+      })),
       ...[...(this.#options.listLoadFaults?.() ?? [])].map(([key, fault]) =>
         describeLoadFault(key, fault, pass),
       ),

@@ -14,7 +14,8 @@ import { findDeadLinkIn } from '../host/uplink-monitor.ts';
 import { findBgpProblem } from './bgp-status.ts';
 import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
 import { listCap, type VirtualServiceStatus } from './director-status.ts';
-import { summarizeHealth, type ReconcileResult } from './status-parts.ts';
+import { findDownPorts, listRefusedServers, ownersOfVip } from './port-faults.ts';
+import { listServerErrors, summarizeHealth, type ReconcileResult } from './status-parts.ts';
 
 /** Returns the status of each of these VirtualServices after a reconcile. */
 export function describeVirtualServices(
@@ -22,9 +23,7 @@ export function describeVirtualServices(
   resources: readonly VirtualServiceResource[],
 ): readonly VirtualServiceStatus[] {
   const byOwner = gatherOwnedParts(pass, resources);
-  return resources.map((resource) =>
-    describeVirtualService(resource, byOwner, pass.maintenance !== undefined),
-  );
+  return resources.map((resource) => describeVirtualService(resource, byOwner, pass));
 }
 
 /** Adds the load-based weights of a standalone director. */
@@ -54,13 +53,15 @@ interface OwnedParts {
   failing: number;
   trouble: TroubledService | undefined;
   problem: Problem | undefined;
+  /** Describes a partial fault. */
+  warning?: string | undefined;
 }
 
 function gatherOwnedParts(
   pass: ReconcileResult,
   listed: readonly VirtualServiceResource[],
 ): ReadonlyMap<string, OwnedParts> {
-  const { desired, failures, health } = pass;
+  const { desired, health } = pass;
   const byOwner = new Map<string, OwnedParts>(
     listed.map((resource) => [
       formatObjectRef(objectRefOf(resource)),
@@ -105,15 +106,7 @@ function gatherOwnedParts(
     parts.failing += troubled.total - troubled.up;
     if (parts.trouble === undefined || isWorse(troubled, parts.trouble)) parts.trouble = troubled;
   }
-  for (const { object, severity, reason, message } of desired.refusals) {
-    const parts = severity === 'error' ? byOwner.get(formatObjectRef(object)) : undefined;
-    if (parts !== undefined) parts.problem ??= { reason, message };
-  }
-  for (const { owner, error } of failures.values()) {
-    if (owner === undefined) continue;
-    const parts = byOwner.get(formatObjectRef(owner));
-    if (parts !== undefined) parts.problem ??= { reason: error.code, message: formatErrorForPeople(error) };
-  }
+  addRefusals(pass, byOwner);
   const cut = [...findCutAddresses(pass)];
   const { problem, groups = [] } = pass.failover ?? {};
   const unheld = new Set(problem && groups.flatMap(({ isOwner, vips }) => (isOwner ? [] : vips)));
@@ -121,6 +114,26 @@ function gatherOwnedParts(
     parts.problem ??=
       findNetworkProblem(parts, cut, unheld, pass) ?? findBgpProblem(parts.addresses, pass.bgp);
   return byOwner;
+}
+
+/** Adds what the plan or the kernel has refused of each VirtualService and its RealServers. */
+function addRefusals(pass: ReconcileResult, byOwner: ReadonlyMap<string, OwnedParts>): void {
+  const add = (owner: string, { reason, message }: Problem, isFatal: boolean): void => {
+    const parts = byOwner.get(owner);
+    if (parts === undefined) return;
+    if (isFatal) parts.problem ??= { reason, message };
+    else parts.warning ??= message;
+  };
+  for (const one of pass.desired.refusals)
+    if (one.severity === 'error' || one.reason === 'PortWithoutServers')
+      add(formatObjectRef(one.object), one, one.severity === 'error');
+  for (const failure of pass.failures.values()) {
+    const problem = { reason: failure.error.code, message: formatErrorForPeople(failure.error) };
+    for (const owner of failure.owner === undefined ? ownersOfVip(failure, pass.desired) : [failure.owner])
+      add(formatObjectRef(owner), problem, true);
+  }
+  for (const one of listRefusedServers(pass)) add(formatObjectRef(one.owner), one, one.isClosed);
+  for (const one of listServerErrors(pass)) add(`VirtualService ${one.virtualService}`, one, false);
 }
 
 /** Returns why clients cannot be served here although the kernel has the service. */
@@ -147,17 +160,21 @@ const inMaintenance: Problem = {
 function describeVirtualService(
   resource: VirtualServiceResource,
   byOwner: ReadonlyMap<string, OwnedParts>,
-  isInMaintenance: boolean,
+  pass: ReconcileResult,
 ): VirtualServiceStatus {
   const object: ObjectRef = objectRefOf(resource);
   const parts = byOwner.get(formatObjectRef(object));
   const serving = parts?.serving ?? 0;
-  const { reason, message } =
+  const degraded = (text: string | undefined): Problem | undefined =>
+    text === undefined ? undefined : { reason: 'Degraded', message: text };
+  const { reason, message }: Problem =
     parts?.problem ??
-    (isInMaintenance ? inMaintenance : describeTrouble(parts?.trouble)) ??
+    (pass.maintenance && inMaintenance) ??
+    degraded(findDownPorts(pass).get(formatObjectRef(object))?.message) ??
+    describeTrouble(parts?.trouble) ??
     (serving === 0
       ? { reason: 'NoRealServers', message: 'No real server has a weight above 0.' }
-      : { reason: 'Serving', message: '' });
+      : (degraded(parts?.warning) ?? { reason: 'Serving', message: '' }));
   return {
     object,
     addresses: parts?.networks ?? [...(parts?.addresses ?? [])],

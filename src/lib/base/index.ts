@@ -58,3 +58,4 @@ export {
   overlapsNetworks,
 } from './networks.ts';
 export { lookUpReason, reasonTable, type Reason } from './reasons/reasons.ts';
+export { inTurns } from './in-turns.ts';

@@ -84,6 +84,7 @@ export {
 } from './real-server/real-server.ts';
 export {
   describeRealServerStatus,
+  explainEndpoints,
   readRealServerStatus,
   type RealServerConditionType,
   type RealServerStatus,
@@ -218,4 +219,6 @@ export type { OpenApiSchema } from './schema/open-api.ts';
 export { parseChartValues, type ChartValues } from './ingress/chart-values.ts';
 export { validateIngress, type IngressResource } from './ingress/ingress.ts';
 export { readBgpPeerStatus, type BgpPeerStatus } from './bgp-peer/bgp-peer-status.ts';
+export { hasWorkingPort, isOfRealServer, readWarnings, warningsCondition } from './schema/warnings.ts';
+export { maxAddressRoles, usualRole, type AddressRole } from './director/address-roles.ts';
 export { defaultCookieName } from './balancing-policy/requests.ts';

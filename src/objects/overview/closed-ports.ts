@@ -16,13 +16,15 @@ export function isOfPortWithoutCertificate(
   siblings: readonly ReportedProblem[],
   listeners: readonly ListenerOverview[] = [],
 ): boolean {
+  // A listener says itself that it has no route or no backend.
+  if (problem.reason === 'PortWithoutServers') return listeners.length > 0;
   const closed = [...Map.groupBy(listeners, ({ port }) => Number.parseInt(port))].filter(([, own]) =>
     own.every(lacksCertificate),
   );
   const isOfClosed = ({ object }: ReportedProblem): boolean =>
     closed.some(([port]) => object?.name.endsWith(`-${port}.switches`));
   if (problem.reason === 'ConnectionRefused') return isOfClosed(problem);
-  if (problem.reason !== 'NoneUp' || closed.length === 0) return false;
+  if ((problem.reason !== 'NoneUp' && problem.reason !== 'PortDown') || closed.length === 0) return false;
   return siblings.filter(({ object }) => object?.name.endsWith('.switches')).every(isOfClosed);
 }
 

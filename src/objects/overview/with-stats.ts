@@ -78,12 +78,14 @@ function listDeleted(
 }
 
 /**
- * A status lags behind the directors, and lacks some of their problems. As for the controller, the worst director counts.
+ * A status lags behind the directors. As for the controller, the worst director that gets clients counts.
  * @param news the problems of the service that only directors report
  */
 function withNews(service: ServiceOverview, news: readonly ReportedProblem[]): ServiceOverview {
+  const holders = service.directors.filter(({ addresses = [] }) => addresses.length > 0);
+  const active = holders.length > 0 ? holders : service.directors;
   const isOut = ({ reason }: ReportedProblem): boolean =>
-    service.directors.some((one) => one.state === 'NotReady' && one.reason === reason);
+    active.some((one) => one.state === 'NotReady' && one.reason === reason);
   const outage = news.find(isOut);
   const [worst] = outage === undefined ? news : [outage];
   if (worst === undefined) return service;
@@ -97,8 +99,11 @@ function withNews(service: ServiceOverview, news: readonly ReportedProblem[]): S
 }
 
 /** The controller repeats what directors report, in other words. */
-function subjectsOf({ service, object, reason }: ReportedProblem): readonly string[] {
-  return [service, object].flatMap((ref) => (ref === undefined ? [] : [`${keyOf(ref)} ${reason}`]));
+function subjectsOf({ service, object, reason, directors = [] }: ReportedProblem): readonly string[] {
+  const refs = [service, object].filter((ref) => ref !== undefined);
+  return (refs.length > 0 ? refs : directors.map((name) => ({ kind: 'Director', name }))).map(
+    (ref) => `${keyOf(ref)} ${reason}`,
+  );
 }
 
 function joinDirectors(

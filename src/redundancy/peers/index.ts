@@ -13,5 +13,4 @@ export { peersFolder } from './proven-peers.ts';
 export { decodeMessage, encodeMessage, isSameSession } from './sync-messages.ts';
 export { SyncSocket } from './sync-socket.ts';
 export type { Members } from './trust.ts';
-export { findOwnAddress } from './unicast-socket.ts';
 export { messageTags } from './message-kinds.ts';

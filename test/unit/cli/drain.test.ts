@@ -144,6 +144,25 @@ describe('lvs-operator drain', () => {
     assert.equal((await run('undrain', 'director', 'edge-1')).stderr, '');
   });
 
+  it('warns of a service that only the other director cannot serve', async () => {
+    const refuse = (name: string, ...services: string[]) => {
+      const refused = services.map((one) => ({
+        object: `VirtualService shop/${one}`,
+        reason: 'SchedulerUnavailable',
+        message: '',
+      }));
+      return client.mergePatch(directorType, { name }, { status: { refused } }, { subresource: 'status' });
+    };
+    await refuse('edge-1', 'mail');
+    await refuse('edge-2', 'mail', 'web');
+    assert.match(
+      (await run('drain', 'director', 'edge-1')).stderr,
+      /^Warning: Director edge-2 cannot serve VirtualService shop\/web .*\n$/,
+    );
+    await refuse('edge-2');
+    await run('undrain', 'director', 'edge-1');
+  });
+
   it('waits until no connection is left, and ignores a status from before the drain', async () => {
     await say('True', 'NoConnections', 'No connection is left.');
     let told = '';

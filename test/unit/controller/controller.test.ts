@@ -83,7 +83,7 @@ onEveryServer('the controller', (environment) => {
     assert.deepEqual([directors, programmed, inMaintenance], [1, 1, 1]);
     assert.match(
       told.find(({ type }) => type === 'Ready')?.message ?? '',
-      new RegExp(`as is director ${name}`),
+      new RegExp(`In maintenance: director ${name}`),
     );
     await rig.director('a', { maintenance: null });
     await time.until('both are counted', async () => (await rig.status('web')).directorsReady === '2/2');

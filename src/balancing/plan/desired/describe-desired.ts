@@ -51,8 +51,9 @@ export function describeDesired(desired: DesiredState, isDown: IsDown = () => fa
   const { drafts, poolNames } = desired.acceptedServices;
   const virtualServices = new Map<string, VirtualServiceSummary>();
   const realServers = new Map<string, RealServerSummary>();
+  const byOwner = servicesByOwner(desired);
   for (const [name, draft] of drafts) {
-    const services = draft.services.map(({ key, service }) => desired.services.get(key) ?? service);
+    const services = byOwner.get(name) ?? [];
     const described = describe(
       draft,
       poolNames.get(name) ?? [],
@@ -78,6 +79,14 @@ export function describeDesired(desired: DesiredState, isDown: IsDown = () => fa
     if (realServer?.counts === noEndpoints) realServers.set(name, { ...withoutEndpoints, refusals: list });
   }
   return { virtualServices, realServers };
+}
+
+/** The IPVS services for the clients of each VirtualService, by `namespace/name`. */
+function servicesByOwner({
+  services,
+}: DesiredState): ReadonlyMap<ObjectKey, readonly DesiredVirtualService[]> {
+  const forClients = [...services.values()].filter(({ isForProbes }) => isForProbes !== true);
+  return Map.groupBy(forClients, ({ owner }) => objectKey(owner));
 }
 
 const noRejections: readonly Rejection[] = [];

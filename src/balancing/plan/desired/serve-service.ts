@@ -2,6 +2,7 @@ import { ipFamily, type IpAddress } from '#base';
 import { isIntercepting, objectRefOf, type RealServerResource, type VirtualServiceResource } from '#api';
 import { warnOfCheck } from '../checks/server-check.ts';
 import { computePacketRulesPart, smallestTunnelMtu, type PacketRulesPart } from '../host/desired-rules.ts';
+import { warnOfEmptyPorts } from '../real-servers/empty-ports.ts';
 import { enterRealServers } from '../real-servers/enter-real-servers.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
 import { enterLastResorts } from '../real-servers/last-resort.ts';
@@ -61,6 +62,8 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   breakCircles(draft, rules, warnings);
   for (const { service } of draft.services) enterLastResorts(service.realServers);
   for (const { service } of draft.services) shareWeights(service.config.scheduler, service.realServers);
+  // Without a controller, the pods of a RealServer are not known.
+  if (hasSlices || !realServers.some(hasPods)) warnOfEmptyPorts(draft, warnings);
   enterSorryServers(draft, rules, warnings);
   warnOfTunnelMtu(draft, uplinks, warnings);
   for (const warning of warnOfIgnoredFields(draft, served)) warnings.warn(warning);
@@ -177,8 +180,9 @@ function usesSourceNat(
   served: readonly RealServerResource[],
 ): boolean {
   if (forwarding.method !== 'NAT') return false;
-  return (
-    forwarding.sourceNAT ??
-    served.some(({ spec }) => spec.podSelector !== undefined || spec.serviceRef !== undefined)
-  );
+  return forwarding.sourceNAT ?? served.some(hasPods);
+}
+
+function hasPods({ spec }: RealServerResource): boolean {
+  return spec.podSelector !== undefined || spec.serviceRef !== undefined;
 }

@@ -14,12 +14,13 @@ export const directorReasons = [
       [
         ['DirectorAbsent'],
         'A director does not work, so its kernel follows no change.',
-        'Repair its pod or node. If it stays away, run "lvs-operator drain director NODE", or delete the Node.',
+        'Repair its pod or node, or delete a Node that is gone for good. Meanwhile, no service waits for it' +
+          ' after "lvs-operator drain director NODE".',
       ],
       [
         ['DirectorsPending'],
         'The named directors have not programmed the current version.',
-        'If this lasts, run "kubectl describe director" for them, and read their logs.',
+        'If this lasts, run "kubectl describe lvsdir" for them, and read their logs.',
       ],
       [
         ['DirectorsInMaintenance'],
@@ -73,7 +74,8 @@ export const directorReasons = [
       [
         ['Silent', 'NodeNotReady'],
         'The director or its node no longer reports.',
-        'Repair its pod or node. If it stays away, run "lvs-operator drain director NODE", or delete the Node.',
+        'Repair its pod or node, or delete a Node that is gone for good. Meanwhile, no service waits for it' +
+          ' after "lvs-operator drain director NODE".',
       ],
       [
         ['ImageNotPulled'],

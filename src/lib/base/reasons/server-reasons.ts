@@ -112,7 +112,6 @@ export const serverReasons = [
         'A health check cannot go through a VIP with NAT.',
         'Set "through: realServer".',
       ],
-      [['HealthCheckPort'], 'A check that needs TCP has only a UDP or SCTP port.', 'Set healthCheck.port.'],
       [
         ['SchedulerNotSupported'],
         'The scheduler cannot refuse a share of the clients.',
@@ -177,7 +176,7 @@ export const serverReasons = [
     ],
   },
   {
-    severity: 'warning',
+    severity: 'advice',
     condition: 'Misconfigured',
     rows: [
       [
@@ -195,6 +194,11 @@ export const serverReasons = [
         ['PortDown'],
         'No server of a port works, while another port has one that does.',
         'Restore the real servers of that port, or remove the port.',
+      ],
+      [
+        ['NodeOutOfReach', 'NodeIsDirector', 'PodsNotServed'],
+        'Directors cannot send clients to the node of a pod.',
+        'Use a tunnel to nodes that directors cannot reach directly, or move the pod.',
       ],
       [
         ['CheckReferenceDenied'],
@@ -216,11 +220,6 @@ export const serverReasons = [
         ['PortWithoutServers'],
         'A port has no real server, while another has one.',
         'Add the port to the ports of a RealServer that has ready servers of this IP family, or remove the port.',
-      ],
-      [
-        ['NodeOutOfReach', 'NodeIsDirector', 'PodsNotServed'],
-        'Directors cannot send clients to the node of a pod.',
-        'Use a tunnel to nodes that directors cannot reach directly, or move the pod.',
       ],
       [
         ['PersistenceSuspended'],
@@ -253,6 +252,7 @@ export const serverReasons = [
         'The director has no address from which to probe through the VIP.',
         'Give the director an address of that IP family, or set "through: realServer".',
       ],
+      [['HealthCheckPort'], 'A check that needs TCP has only a UDP port.', 'Set healthCheck.port.'],
       [
         ['TunnelMtu'],
         'Full packets do not fit the tunnel.',

@@ -1,3 +1,4 @@
+import { warningsMeaning } from '../schema/warnings.ts';
 import type { AddressPoolResource } from './address-pool.ts';
 import { ipAddress, keyedList, lenientFields, objectName, set, text, timestamp } from '../schema/fields.ts';
 import { commonStatus, count, readStatus, resourceVersion, type StatusOf } from '../schema/status-fields.ts';
@@ -10,6 +11,7 @@ const conditionTypes = {
   OutsidePool:
     'VirtualServices keep addresses from this pool that no pool offers to their namespace any more. Present only ' +
     'while true',
+  Warnings: warningsMeaning,
 } as const;
 export type AddressPoolConditionType = keyof typeof conditionTypes;
 

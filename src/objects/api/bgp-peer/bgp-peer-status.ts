@@ -1,11 +1,13 @@
 import { lenientFields, text } from '../schema/fields.ts';
 import { commonStatus, readStatus, type StatusOf } from '../schema/status-fields.ts';
+import { warningsMeaning } from '../schema/warnings.ts';
 import type { BgpPeerResource } from './bgp-peer.ts';
 
 /** With `Ready` or `observedGeneration`, kstatus would wait forever for a spare router, or after a rollback. */
 export const bgpPeerStatusSchema = lenientFields({
   conditions: commonStatus({
     Established: 'every director that the peer selects has an established session',
+    Warnings: warningsMeaning,
   }).conditions,
   established: text('two numbers, such as 1/2', /^\d+\/\d+$/, 16)
     .optional()

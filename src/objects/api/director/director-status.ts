@@ -1,7 +1,10 @@
 import { ipFamily, type IpAddress, type Problem } from '#base';
+import { warningsMeaning } from '../schema/warnings.ts';
+import { maxAddressRoles } from './address-roles.ts';
 import { directorConditions } from './director-conditions.ts';
 import type { DirectorResource } from './director.ts';
 import {
+  choice,
   flag,
   integer,
   ipAddress,
@@ -43,9 +46,20 @@ const bgpSessionSchema = lenientFields({
   prefixes: list(words('a prefix', 64), 0, maxAnnouncedPrefixes).describe('Announced prefixes. At most 100.'),
 });
 
+const objectProblems = list(
+  lenientFields({
+    object: words('an object', 600).describe('The object, such as RealServer default/web.'),
+    reason: asReason(words('a word in CamelCase', 128)).describe('Machine-readable reason in CamelCase.'),
+    message: words('a sentence', 1024).describe('Human-readable cause and remedy.'),
+  }),
+  0,
+  maxDirectorExceptions,
+).optional();
+
 export const directorStatusSchema = lenientFields({
   ...commonStatus({
     ...Object.fromEntries(Object.entries(directorConditions).map(([type, row]) => [type, row.meaning])),
+    Warnings: warningsMeaning,
     ...progressConditionTypes,
   }),
   version: words('a version', 64).optional().describe('Version of lvs-operator on the node.'),
@@ -231,7 +245,7 @@ export const directorStatusSchema = lenientFields({
         'NoResponse, ConnectionsRefused, HandshakeIncomplete, EmptyResponses, ResponsesStalled, VipProbeFailed or ' +
           'RealServersFull.',
       ),
-      message: words('a sentence', 1024).describe('The real servers, the likely cause and the remedy.'),
+      message: words('a sentence', 1024).describe('The real servers, what was observed, and what to check.'),
       outage: flag().describe(
         'Whether no real server serves one of its ports, by evidence that no stranger can have faked.',
       ),
@@ -241,17 +255,22 @@ export const directorStatusSchema = lenientFields({
   )
     .optional()
     .describe('VirtualServices with real servers that get connections and do not serve them. At most 200.'),
-  refused: list(
+  refused: objectProblems.describe('Objects that this director rejected in whole or in part. At most 200.'),
+  warnings: objectProblems.describe('Problems of objects that this director has accepted. At most 200.'),
+  addressRoles: list(
     lenientFields({
-      object: words('an object', 600).describe('The object, such as RealServer default/web.'),
-      reason: asReason(words('a word in CamelCase', 128)).describe('Machine-readable reason in CamelCase.'),
-      message: words('a sentence', 1024).describe('Human-readable cause and remedy.'),
+      ip: ipAddress().describe('The VIP.'),
+      role: choice(['Master', 'Standby', 'Routed']).describe(
+        'A Master gets all clients, a Standby none, and a Routed director those that routers send it.',
+      ),
     }),
     0,
-    maxDirectorExceptions,
+    maxAddressRoles,
   )
     .optional()
-    .describe('Objects that this director rejected in whole or in part. At most 200.'),
+    .describe(
+      'VIPs for which the role of this director does not follow from their pool and the condition Owner. At most 1,000.',
+    ),
   counts: lenientFields({
     virtualServices: count().describe('Number of VirtualServices on this node.'),
     services: count().describe(

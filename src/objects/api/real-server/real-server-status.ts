@@ -1,5 +1,7 @@
+import { formatCount, lookUpReason, type Problem } from '#base';
 import { choice, integer, ipAddress, lenientFields, list, objectName, words } from '../schema/fields.ts';
 import { weightRange } from '../schema/column-texts.ts';
+import { warningsMeaning } from '../schema/warnings.ts';
 import type { RealServerResource } from './real-server.ts';
 import { maxAdvisedWeight } from './real-server-slice.ts';
 import {
@@ -17,6 +19,7 @@ const conditionTypes = {
   ResolvedEndpoints: 'all its endpoints are resolved and usable',
   Healthy: 'all endpoints pass their health checks on every director. Present only with a health check',
   Misconfigured: 'the spec is in effect, but probably does not do what was meant. Present only while true',
+  Warnings: warningsMeaning,
   ...progressConditionTypes,
 } as const;
 export type RealServerConditionType = keyof typeof conditionTypes;
@@ -108,4 +111,20 @@ export function describeRealServerStatus(status: RealServerStatus): RealServerSt
         ...status,
         endpointsReady: `${Math.max(0, counts.serving - (counts.failing ?? 0))}/${counts.endpoints}`,
       };
+}
+
+/** Adds to a failed condition what only `status.endpoints` says, and the remedy that fits it. */
+export function explainEndpoints(
+  { reason, message }: Problem,
+  endpoints: RealServerStatus['endpoints'],
+): Problem & { readonly remedy?: string | undefined } {
+  if (reason === 'EndpointsRefused')
+    return { reason, message, remedy: lookUpReason(endpoints[0]?.reason ?? reason).remedy };
+  if (reason !== 'NoEndpointServes') return { reason, message };
+  const names = endpoints.slice(0, 3).map((one) => `${one.podName ?? one.address} (${one.reason})`);
+  const more = endpoints.length > 3 ? ` and ${formatCount(endpoints.length - 3, 'other')}` : '';
+  return {
+    reason: endpoints.some((one) => one.reason?.endsWith('NotReady')) ? 'NoReadyPods' : reason,
+    message: `No endpoint gets new connections: ${names.join(', ')}${more}.`,
+  };
 }

@@ -19,6 +19,7 @@ import {
   readStatus,
   type StatusOf,
 } from '../schema/status-fields.ts';
+import { warningsMeaning } from '../schema/warnings.ts';
 import { maxAddresses, type VirtualServiceResource } from './virtual-service.ts';
 
 /** A virtual port that is accepted. */
@@ -31,10 +32,12 @@ export const acceptedPort = lenientFields({
 
 /** The condition types, and what each means when it is True. */
 const conditionTypes = {
-  Ready: 'every director serves the current spec, and real servers are available',
+  Ready:
+    'the directors that get its clients have the current spec, and can serve at least one port. The reason Degraded ' +
+    'reports a partial fault',
   Accepted: 'the spec is accepted',
   AddressAssigned: 'all requested VIPs are assigned',
-  Programmed: 'every director that is not in maintenance has programmed the current spec',
+  Programmed: 'the directors that get its clients, and all working backups, have programmed the current spec',
   RealServersAvailable: 'at least one real server gets new connections, and the quorum is met',
   ClientsServed:
     'clients that arrive are served. Present only while traffic or a probe through the VIP shows that they are not',
@@ -43,6 +46,7 @@ const conditionTypes = {
     'weights are computed according to weightPolicy. Present only with a weightPolicy other than Static',
   LoadSourcesAvailable:
     'weightPolicy gets all its inputs. Present only while a source is missing, forbidden, stale or empty',
+  Warnings: warningsMeaning,
   ...progressConditionTypes,
 } as const;
 export type VirtualServiceConditionType = keyof typeof conditionTypes;

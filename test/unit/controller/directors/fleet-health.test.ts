@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseResource, apiVersion } from '#api';
-import { FleetHealth, describeServiceHealth } from '../../../../src/controller/directors/fleet-health.ts';
+import {
+  FleetHealth,
+  describeServiceHealth,
+  findServiceHealth,
+} from '../../../../src/controller/directors/fleet-health.ts';
 import { liveDirectors } from '../../../../src/controller/directors/live-directors.ts';
 import { computeRealServerStatus } from '../../../../src/controller/status/real-server-status.ts';
 import { transitionNotes } from '../../../../src/controller/status/transition-events.ts';
@@ -15,7 +19,7 @@ function service(name: string, reason: string, up: number, total = 4) {
 }
 
 /** Directors on nodes that are ready, with what they say of health. */
-function fleetOf(statuses: Readonly<Record<string, object>>): FleetHealth {
+function directorsOf(statuses: Readonly<Record<string, object>>) {
   const directors = Object.entries(statuses).map(([name, status]) => {
     const parsed = parseResource({
       apiVersion,
@@ -37,11 +41,11 @@ function fleetOf(statuses: Readonly<Record<string, object>>): FleetHealth {
   });
   const labels = { 'networking.lvs-operator.io/director': '' };
   const node = (name: string) => ({ name, labels, isReady: true }) as never;
-  return new FleetHealth(liveDirectors(directors, { get: node }));
+  return liveDirectors(directors, { get: node });
 }
 
 describe('health, as the directors of a cluster see it', () => {
-  const fleet = fleetOf({
+  const all = directorsOf({
     a: {
       failingServices: [service('web', 'Degraded', 3), service('web', 'QuorumLost', 1)],
       failingRealServers: [{ object: 'RealServer shop/pods', failing: 3, total: 4 }],
@@ -52,9 +56,10 @@ describe('health, as the directors of a cluster see it', () => {
     },
     c: {},
   });
+  const fleet = new FleetHealth(all);
 
   it('is told by who sees the worst', () => {
-    const web = fleet.serviceOf('shop/web');
+    const web = findServiceHealth(all, 'shop/web');
     assert.deepEqual([web?.worst.reason, web?.directors, web?.failing], ['QuorumLost', ['a'], 3]);
     assert.equal(
       web && describeServiceHealth(web),
@@ -65,7 +70,7 @@ describe('health, as the directors of a cluster see it', () => {
     assert.ok(
       web && describeServiceHealth({ ...web, worst: { ...web.worst, cause } }).endsWith(`serving. ${cause}.`),
     );
-    assert.equal(fleet.serviceOf('shop/mail'), undefined);
+    assert.equal(findServiceHealth(all, 'shop/mail'), undefined);
   });
 
   it('counts the directors that see a RealServer whole', () => {
@@ -104,7 +109,7 @@ describe('health, as the directors of a cluster see it', () => {
     endpoints: { realServers: 4, serving: 4, draining: 0 },
     programming: { inMaintenance: [], directors: 1, programmed: 1, verdict: { kind: 'programmed' as const } },
     addressesInUse: [],
-    health: key === undefined ? undefined : fleet.serviceOf(key),
+    health: key === undefined ? undefined : findServiceHealth(all, key),
   });
   const available = (key: string | undefined) =>
     virtualServiceConditions(decision(key)).find(({ type }) => type === 'RealServersAvailable');

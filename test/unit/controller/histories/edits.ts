@@ -366,6 +366,12 @@ const down = (port: number) => ({
 
 /** What the director reports beside its progress. */
 export const anyReport = fc.record({
+  warnings: fc.subarray([
+    { object: 'VirtualService shop/edge.gateway', reason: 'PortDown', message: 'One port fails.' },
+    { object: 'VirtualService team/web', reason: 'TunnelMtu', message: 'Too large.' },
+    { object: 'RealServer shop/own', reason: 'NoProbeSource', message: 'No address.' },
+    { object: 'AddressPool four', reason: 'BGPPeerNotFound', message: 'No peer.' },
+  ]),
   failingServices: pick(
     [],
     [],

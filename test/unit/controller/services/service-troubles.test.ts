@@ -117,7 +117,9 @@ onEveryServer('a Service in trouble', (environment) => {
     await slice('web', { addresses: ['10.8.0.1'], targetRef });
     await time.until('it is ready', async () => {
       await rig.director('a');
-      return (await conditionOf('web', 'Ready')) === 'True Ready: Clients are served.';
+      return (
+        (await conditionOf('web', 'Ready')) === 'True Ready: The directors have it, and ready pods for it.'
+      );
     });
 
     const object = `VirtualService ${rig.namespace}/web`;
@@ -128,7 +130,7 @@ onEveryServer('a Service in trouble', (environment) => {
     await untilItSays('web', 'Ready', /^False NoResponse: On .*: No response returns\.$/);
     await untilWarned('web', 'NoResponse');
     await rig.director('a', { unservedServices: [] });
-    await untilItSays('web', 'Ready', /^True Ready: Clients are served\.$/);
+    await untilItSays('web', 'Ready', /^True Ready: /);
 
     const failing = { object, service: 'TCP 192.0.2.10:80', reason: 'NoneUp', up: 0, total: 1 };
     await rig.director('a', { failingServices: [failing] });

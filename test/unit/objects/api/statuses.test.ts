@@ -29,7 +29,12 @@ describe('a status', () => {
     assert.deepEqual(readAddressPoolStatus({ status: poolStatus }), poolStatus);
   });
   it('of a Director', () => {
-    const status = { ...directorStatus, releasing: ['192.0.2.9'] };
+    const status = {
+      ...directorStatus,
+      releasing: ['192.0.2.9'],
+      warnings: [],
+      addressRoles: [{ ip: '192.0.2.10', role: 'Standby' }],
+    };
     assert.deepEqual(readDirectorStatus({ status }), status);
   });
 

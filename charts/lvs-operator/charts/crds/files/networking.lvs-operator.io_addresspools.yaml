@@ -477,7 +477,8 @@ spec:
                     this version of lvs-operator can parse the pool. Present only while false. Stalled: the
                     pool needs a correction by a user. Present only while true. OutsidePool: VirtualServices
                     keep addresses from this pool that no pool offers to their namespace any more. Present
-                    only while true."
+                    only while true. Warnings: there are problems that no other condition names. The message
+                    has a line for each, which begins with its reason. Present only while true."
                   type: array
                   maxItems: 32
                   items:

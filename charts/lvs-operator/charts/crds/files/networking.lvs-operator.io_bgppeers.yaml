@@ -233,7 +233,8 @@ spec:
               properties:
                 conditions:
                   description: "Conditions of the object, one for each type. Established: every director that the peer selects
-                    has an established session."
+                    has an established session. Warnings: there are problems that no other condition names.
+                    The message has a line for each, which begins with its reason. Present only while true."
                   type: array
                   maxItems: 32
                   items:

@@ -1202,8 +1202,10 @@ spec:
                     ResolvedEndpoints: all its endpoints are resolved and usable. Healthy: all endpoints pass
                     their health checks on every director. Present only with a health check. Misconfigured:
                     the spec is in effect, but probably does not do what was meant. Present only while true.
-                    Reconciling: the object is not ready, and may still become so by itself. Present only
-                    while true. Stalled: the object needs a correction by a user. Present only while true."
+                    Warnings: there are problems that no other condition names. The message has a line for
+                    each, which begins with its reason. Present only while true. Reconciling: the object is
+                    not ready, and may still become so by itself. Present only while true. Stalled: the object
+                    needs a correction by a user. Present only while true."
                   type: array
                   maxItems: 32
                   items:

@@ -2527,18 +2527,21 @@ spec:
                   maximum: 9007199254740991
                   format: int64
                 conditions:
-                  description: "Conditions of the object, one for each type. Ready: every director serves the current spec, and
-                    real servers are available. Accepted: the spec is accepted. AddressAssigned: all requested
-                    VIPs are assigned. Programmed: every director that is not in maintenance has programmed
+                  description: "Conditions of the object, one for each type. Ready: the directors that get its clients have the
+                    current spec, and can serve at least one port. The reason Degraded reports a partial
+                    fault. Accepted: the spec is accepted. AddressAssigned: all requested VIPs are assigned.
+                    Programmed: the directors that get its clients, and all working backups, have programmed
                     the current spec. RealServersAvailable: at least one real server gets new connections, and
                     the quorum is met. ClientsServed: clients that arrive are served. Present only while
                     traffic or a probe through the VIP shows that they are not. AddressInUse: another host on
                     the network uses an address of the VirtualService. Present only while true.
                     WeightsFromLoad: weights are computed according to weightPolicy. Present only with a
                     weightPolicy other than Static. LoadSourcesAvailable: weightPolicy gets all its inputs.
-                    Present only while a source is missing, forbidden, stale or empty. Reconciling: the object
-                    is not ready, and may still become so by itself. Present only while true. Stalled: the
-                    object needs a correction by a user. Present only while true."
+                    Present only while a source is missing, forbidden, stale or empty. Warnings: there are
+                    problems that no other condition names. The message has a line for each, which begins with
+                    its reason. Present only while true. Reconciling: the object is not ready, and may still
+                    become so by itself. Present only while true. Stalled: the object needs a correction by a
+                    user. Present only while true."
                   type: array
                   maxItems: 32
                   items:

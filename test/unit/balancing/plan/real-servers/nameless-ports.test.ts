@@ -28,7 +28,7 @@ describe('port 80 keeps a target port without a name', () => {
       assert.equal(targets.join(' | '), expected);
       assert.deepEqual(
         [...new Set(refusals.map(({ severity, reason }) => `${severity} ${reason}`))],
-        ['warning PortNotFound'],
+        ['warning PortNotFound', ...(targets.includes('') ? ['warning PortWithoutServers'] : [])],
       );
     });
 });

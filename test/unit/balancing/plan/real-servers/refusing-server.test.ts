@@ -46,7 +46,7 @@ describe('a RealServer that refuses its clients', () => {
     const virtualServices = [virtualService('web', { scheduler: 'wrr', ports: twoPorts })];
     const named = refusing({ virtualServiceRef: { name: 'web', port: 'b' } });
     const one = ['TCP 192.0.2.10:443 → 192.0.2.10:1 100 NAT'];
-    assert.deepEqual(told({ virtualServices, realServers: [named] }), one);
+    assert.deepEqual(told({ virtualServices, realServers: [named] }), [...one, 'PortWithoutServers']);
     assert.deepEqual(told({ virtualServices, realServers: [refusing()] }), [
       'TCP 192.0.2.10:80 → 192.0.2.10:1 100 NAT',
       ...one,
@@ -94,9 +94,11 @@ describe('a RealServer for one virtual port', () => {
     const virtualServices = [virtualService('web', { ports: twoPorts })];
     assert.deepEqual(told({ virtualServices, realServers: [only('b')] }), [
       'TCP 192.0.2.10:443 → 10.0.0.7:443 100 NAT',
+      'PortWithoutServers',
     ]);
     assert.deepEqual(told({ virtualServices, realServers: [only('b', { ports: [{ port: 8443 }] })] }), [
       'TCP 192.0.2.10:443 → 10.0.0.7:8443 100 NAT',
+      'PortWithoutServers',
     ]);
     assert.deepEqual(told({ virtualServices, realServers: [only('c')] }), ['PortNotFound']);
   });

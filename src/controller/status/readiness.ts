@@ -1,0 +1,80 @@
+/** What `Ready` of a VirtualService means; docs/reference/concepts.md says it for users. */
+import type { UndatedCondition, VirtualServiceConditionType } from '#api';
+import { lookUpReason, type Problem } from '#base';
+import type { VirtualServiceDecision } from '../decide.ts';
+import { describeDirectors } from '../directors/live-directors.ts';
+import type { ServerFault } from './server-faults.ts';
+
+type Condition = UndatedCondition<VirtualServiceConditionType>;
+
+const beforeRemedy = '\nFix: ';
+
+export function describeReady(
+  decision: VirtualServiceDecision,
+  conditions: readonly Condition[],
+  warnings: readonly ServerFault[],
+): Condition {
+  const type = 'Ready';
+  const obstacle = conditions.find((one) => one.status === 'False' && blocks(one, decision));
+  if (obstacle !== undefined) {
+    // The message may quote the fault of a RealServer, whose remedy is more exact.
+    const cause = warnings.find(({ message }) => obstacle.message.includes(message)) ?? obstacle;
+    return { type, status: 'False', reason: obstacle.reason, message: obstacle.message + remedyOf(cause) };
+  }
+  const faults = [
+    ...conditions.filter((one) => lookUpReason(one.reason).condition !== undefined),
+    ...warnings.filter(({ isIdle }) => isIdle !== true),
+  ].filter(({ reason }) => lookUpReason(reason).severity !== 'advice');
+  const [first] = faults;
+  if (first === undefined) return { type, status: 'True', reason: 'Ready', message: describeWell(decision) };
+  const more = faults.length > 1 ? ' The other conditions name more.' : '';
+  return { type, status: 'True', reason: 'Degraded', message: first.message + more + remedyOf(first) };
+}
+
+function blocks(
+  { type, reason }: Condition,
+  { health, unserved, reported = [] }: VirtualServiceDecision,
+): boolean {
+  if (type === 'LoadSourcesAvailable') return false;
+  const hasWorkingPort = reported.some((one) => one.reason === 'PortDown');
+  // Any host can send SYNs, so only evidence that a stranger cannot fake counts.
+  if (type === 'ClientsServed') return unserved?.outage === true && !hasWorkingPort;
+  return !(hasWorkingPort && reason === health?.worst.reason);
+}
+
+function describeWell({ programming: { inMaintenance } }: VirtualServiceDecision): string {
+  const drained = inMaintenance.length === 0 ? '' : ` In maintenance: ${describeDirectors(inMaintenance)}.`;
+  return `The directors have its current version, and real servers for it.${drained}`;
+}
+
+function remedyOf({ reason, remedy = lookUpReason(reason).remedy }: ServerFault): string {
+  return remedy === undefined ? '' : beforeRemedy + remedy;
+}
+
+export function withoutRemedy(message: string): string {
+  return message.split(beforeRemedy, 1).join('');
+}
+
+/** The problems that the plan and the directors have found, and that these conditions do not name. */
+export function listWarnings(
+  { assignment, programming, warnings, reported = [] }: VirtualServiceDecision,
+  conditions: readonly Condition[],
+): readonly Problem[] {
+  if (assignment === undefined) return [];
+  const { absent = [], stuck = [] } = programming;
+  const named = new Set<string>(conditions.flatMap(({ type, reason }) => [type, reason]));
+  const own: Problem[] = [
+    ...absent
+      .filter(({ reason }) => reason !== 'Withdrawn')
+      .map(({ message }) => ({ reason: 'DirectorAbsent' as const, message })),
+    ...warnings,
+  ];
+  if (stuck.length > 0)
+    own.push({
+      reason: 'Refused',
+      message: `The kernel or iptables refuses the changes of ${describeDirectors(stuck)}.`,
+    });
+  // Directors run the same plan, and so repeat its warnings.
+  const others = reported.filter(({ reason }) => !own.some((one) => one.reason === reason));
+  return [...own, ...others].filter(({ reason }) => !named.has(reason));
+}

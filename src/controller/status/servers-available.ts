@@ -1,0 +1,55 @@
+import type { UndatedCondition } from '#api';
+import { lookUpReason, type Problem } from '#base';
+import type { VirtualServiceDecision } from '../decide.ts';
+import { describeServiceHealth } from '../directors/fleet-health.ts';
+import { describeDirectors } from '../directors/live-directors.ts';
+import { endpointsNotStored } from './real-server-status.ts';
+
+const type = 'RealServersAvailable';
+type Available = UndatedCondition<typeof type>;
+
+/** @param faults those of its RealServers, or undefined if it has no RealServer */
+export function realServersAvailable(
+  decision: VirtualServiceDecision,
+  faults: readonly Problem[] | undefined,
+): Available {
+  const { assignment, endpoints, warnings, health, withoutServers = [] } = decision;
+  const fails = (reason: Problem['reason'], effect: string): Available => {
+    const causes = faults?.slice(0, 3).map(({ message }) => message) ?? [];
+    return { type, status: 'False', reason, message: [effect, ...causes].join(' ') };
+  };
+  if (endpoints.realServers === 0) {
+    if (assignment === undefined)
+      return fails('NoRealServers', 'Its real servers are not used until it has an address.');
+    const stray = ' No RealServer of this namespace names it in virtualServiceRef; see "kubectl get lvsrs".';
+    return fails('NoRealServers', `It has no endpoints.${faults === undefined ? stray : ''}`);
+  }
+  if (endpoints.serving === 0)
+    return fails(
+      'NoneServing',
+      'No endpoint gets new connections: all are not ready, draining or have weight 0.',
+    );
+  if (withoutServers.length > 0)
+    return fails('NoRealServers', `No endpoint is usable on ${describeDirectors(withoutServers)}.`);
+  if (health !== undefined) {
+    const { reason } = health.worst;
+    const status = lookUpReason(reason).severity === 'error' ? 'False' : 'True';
+    return { type, status, reason, message: describeServiceHealth(health) };
+  }
+  const other = warnings.filter(({ reason }) => reason !== 'OutsidePool').map(({ message }) => message);
+  return {
+    type,
+    status: 'True',
+    reason: other.length === 0 ? 'Serving' : 'ServingWithWarnings',
+    message: ['Real servers take connections.', ...new Set(other)].join(' '),
+  };
+}
+
+export function notStored(why: string): Available {
+  return {
+    type,
+    status: 'False',
+    reason: endpointsNotStored,
+    message: `The API server does not store its endpoints, so directors keep the previous ones: ${why}`,
+  };
+}

@@ -1,0 +1,83 @@
+/** The faults of single IPVS services, in terms of their VirtualServices. */
+import { formatObjectRef, type ObjectRef } from '#api';
+import { formatErrorForPeople, memoize, type Problem } from '#base';
+import { formatVirtualServiceKey } from '#ipvs/pure';
+import type { DesiredState } from '#plan';
+import { noEvidence } from '../evidence/evidence.ts';
+import { getsClients } from '../evidence/service-index.ts';
+import { canServe } from '../health/describe-trouble.ts';
+import type { ChangeFailure } from '../host/apply.ts';
+import { summarizeHealth, type ReconcileResult } from './status-parts.ts';
+
+interface PortFault extends Problem {
+  readonly owner: ObjectRef;
+}
+
+const mostNamed = 8;
+
+/** Finds the VirtualServices on which some ports fail as a whole and others do not, by `formatObjectRef`. */
+export const findDownPorts = memoize((pass: ReconcileResult): ReadonlyMap<string, PortFault> => {
+  const { desired, evidence = noEvidence } = pass;
+  const { services, failing } = summarizeHealth(pass);
+  const failed = [
+    ...services.filter(({ trouble }) => !canServe(trouble)),
+    ...evidence.servers.filter(({ isOutage }) => isOutage),
+  ];
+  const down = new Set(failed.map(({ service }) => service));
+  const faults = new Map<string, PortFault>();
+  if (down.size === 0) return faults;
+  // A port that waits for its first probe has not failed, and a deployment should wait for it.
+  const starting = new Set(
+    failing.flatMap(({ service, reason }) => (reason === 'NotAskedYet' ? service : [])),
+  );
+  for (const { service, reason } of failing) if (reason !== 'NotAskedYet') starting.delete(service);
+  const names = new Set([...down].map((key) => desired.services.get(key)?.owner.name));
+  const siblings = [...desired.services].filter(
+    ([, one]) => names.has(one.owner.name) && one.isForProbes !== true,
+  );
+  for (const [object, own] of Map.groupBy(siblings, ([, { owner }]) => formatObjectRef(owner))) {
+    const lost = own.flatMap(([key]) => (down.has(key) ? key : []));
+    const [, working] =
+      own.find(([key, { realServers }]) => !down.has(key) && [...realServers.values()].some(getsClients)) ??
+      [];
+    if (working === undefined || lost.length === 0 || lost.some((key) => starting.has(key))) continue;
+    const list =
+      lost.toSorted().slice(0, mostNamed).join(', ') + (lost.length > mostNamed ? ' and others' : '');
+    const message = `Too few real servers work for ${list}. Another port or address is not affected.`;
+    faults.set(object, { owner: working.owner, reason: 'PortDown', message });
+  }
+  return faults;
+});
+
+/** The changes of real servers that the kernel has refused. `isClosed` means that the port has no server there. */
+export function listRefusedServers({
+  failures,
+  desired,
+  host,
+}: ReconcileResult): readonly (PortFault & { readonly isClosed: boolean })[] {
+  return [...failures.values()].flatMap(({ change, error }) => {
+    if (change.type !== 'ipvs' || change.owner?.kind === 'VirtualService') return [];
+    const key = formatVirtualServiceKey(change.operation.service);
+    const service = desired.services.get(key);
+    if (service === undefined || service.isForProbes === true) return [];
+    const isClosed = [...(host.table.get(key)?.realServers.values() ?? [])].every(
+      ({ config }) => config.weight === 0,
+    );
+    return { owner: service.owner, reason: error.code, message: formatErrorForPeople(error), isClosed };
+  });
+}
+
+/** The objects with services on a virtual address that could not be added to its interface. */
+export function ownersOfVip({ change }: ChangeFailure, desired: DesiredState): readonly ObjectRef[] {
+  if (change.type !== 'bindVip') return [];
+  const owners = new Map<string, ObjectRef>();
+  const { vip } = change.binding;
+  const marks = new Set(
+    Object.values(desired.allocations.marks).flatMap((mark) => (mark.vip === vip ? [mark.mark] : [])),
+  );
+  for (const { key, owner } of desired.services.values()) {
+    if (key.kind === 'address' ? key.vip === vip : marks.has(key.mark))
+      owners.set(formatObjectRef(owner), owner);
+  }
+  return [...owners.values()];
+}
