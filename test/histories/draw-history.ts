@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import {
   directorFaults,
@@ -8,6 +9,7 @@ import {
   type History,
   type SetUp,
 } from './history.ts';
+import { mistakes } from './shop.ts';
 
 type Pick = <T>(choices: readonly T[]) => T;
 
@@ -15,11 +17,7 @@ const stepsPerHistory = 3;
 
 /** The same seed gives the same history, until this file changes. */
 export function drawHistory(seed: number): History {
-  let draws = 0;
-  const pick: Pick = (choices) => {
-    const index = createHash('sha256').update(`${seed} ${draws++}`).digest().readUInt32BE() % choices.length;
-    return choices[index] as (typeof choices)[number];
-  };
+  const pick = pickerOf(seed);
   const world = new World(drawSetUp(pick));
   const next = (): Event => {
     const event = pick(pick(listEvents(world).filter((kind) => kind.length > 0)));
@@ -30,6 +28,33 @@ export function drawHistory(seed: number): History {
   // Until then, one director has all VIPs. The wait doubles the cost of a history, so not all have it.
   if (world.setUp.announce === 'spread' && pick([true, false, false])) steps.unshift([{ wait: 'a minute' }]);
   return { setUp: world.setUp, steps };
+}
+
+/** Mistakes with one service, between the failures of directors that ordinary days bring. */
+export function drawEverydayHistory(seed: number, isCluster: boolean, length = 6): History {
+  const pick = pickerOf(seed);
+  const world = new World({ ...drawSetUp(pick), directors: 2, uplinks: 1, isCluster });
+  const steps = Array.from({ length }, () => {
+    const faults = world.directors.flatMap((one) =>
+      (['off', 'drained', 'unplugged', 'without servers'] as const).map((kind) => ({
+        begin: `director ${one} ${kind}` as const,
+      })),
+    );
+    const toggles = [mistakes, mistakes, [...(world.mistakes ?? [])]].map((list) =>
+      list.map((toggle) => ({ toggle })),
+    );
+    const kinds: Event[][] = [...toggles, world.faults.size === 0 ? faults : listEnds(world)];
+    const event = pick(pick(kinds.filter((kind) => kind.length > 0)));
+    world.apply(event);
+    return [event];
+  });
+  return { setUp: world.setUp, steps };
+}
+
+function pickerOf(seed: number): Pick {
+  let draws = 0;
+  return (choices) =>
+    choices[createHash('sha256').update(`${seed} ${draws++}`).digest().readUInt32BE() % choices.length];
 }
 
 function drawSetUp(pick: Pick): SetUp {
@@ -74,4 +99,14 @@ export function listEnds(world: World): Event[] {
   const isBlocked = (fault: Fault): boolean =>
     world.directors.some((director) => fault === `director ${director} drained` && !world.isAwake(director));
   return [...world.faults].filter((fault) => !isBlocked(fault)).map((end) => ({ end }));
+}
+
+/** `LVS_SEEDS=1-200` or `LVS_SEEDS=7,31-40` replaces the usual seeds. */
+export function readSeeds(usual: string): number[] {
+  return (process.env['LVS_SEEDS'] ?? usual).split(',').flatMap((range) => {
+    const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(range) ?? [];
+    const length = Number(last) - Number(first) + 1;
+    assert.ok(length > 0, `LVS_SEEDS has "${range}". Write numbers or ranges, such as 7,31-40.`);
+    return Array.from({ length }, (_, index) => Number(first) + index);
+  });
 }

@@ -1,4 +1,5 @@
 /** What can happen to a group of directors, and what is true of them afterwards. Nothing here touches the lab. */
+import type { Mistake } from './shop.ts';
 
 export interface SetUp {
   readonly directors: 2 | 3;
@@ -7,6 +8,8 @@ export interface SetUp {
   readonly uplinks: 1 | 2;
   readonly hasFirewall: boolean;
   readonly hasKubeProxy: boolean;
+  /** Whether the objects come from an API server with the controller. @default from files */
+  readonly isCluster?: boolean;
 }
 
 /** What can be wrong with one director. */
@@ -42,6 +45,8 @@ export type Event =
   | { readonly killKeepalived: number }
   /** Adds or removes the service `extra` in the manifests of all directors. */
   | { readonly edit: 'add' | 'remove' }
+  /** Makes a mistake with the service `shop`, or corrects it. The first one adds that service. */
+  | { readonly toggle: Mistake }
   /** Long enough for spread VIPs to reach their preferred directors. */
   | { readonly wait: 'a minute' };
 
@@ -51,7 +56,7 @@ export interface History {
   readonly steps: readonly (readonly Event[])[];
 }
 
-export type ServiceName = 'web' | 'mail' | 'second' | 'extra';
+export type ServiceName = 'web' | 'mail' | 'second' | 'extra' | 'shop';
 
 export const serverNumbers = [1, 2];
 
@@ -59,6 +64,8 @@ export const serverNumbers = [1, 2];
 export class World {
   readonly setUp: SetUp;
   readonly faults = new Set<Fault>();
+  /** Undefined while there is no service `shop`. */
+  mistakes: Set<Mistake> | undefined;
   #hasExtra = false;
 
   constructor(setUp: SetUp) {
@@ -81,6 +88,8 @@ export class World {
   apply(event: Event): void {
     if ('begin' in event) this.faults.add(event.begin);
     if ('end' in event) this.faults.delete(event.end);
+    if ('toggle' in event && !(this.mistakes ??= new Set()).delete(event.toggle))
+      this.mistakes.add(event.toggle);
     if ('edit' in event) this.#hasExtra = event.edit === 'add';
   }
 

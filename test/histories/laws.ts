@@ -34,16 +34,18 @@ export async function findViolations(world: World, site: Site): Promise<string[]
  * A router sends clients to each director whose BGP speaker runs and announces the VIP. Plain NAT has one next hop. The
  * path through a killed director is not tried: it stays for a minute, with a table that follows no change.
  */
-async function askClients(
+export async function askClients(
   world: World,
   site: Site,
   service: ServiceName,
   holders: number[],
+  port = 80,
 ): Promise<string[]> {
-  if (!world.isRouted(service) || site.gatewayAddresses.includes(nextHop)) return site.ask(service);
+  if (!world.isRouted(service) || site.gatewayAddresses.includes(nextHop))
+    return site.ask(service, undefined, port);
   const paths = holders.filter((director) => !world.has(director, 'frozen', 'unplugged', 'killed'));
   if (paths.length === 0) return ['no route'];
-  return (await Promise.all(paths.map((director) => site.ask(service, director)))).flat();
+  return (await Promise.all(paths.map((director) => site.ask(service, director, port)))).flat();
 }
 
 /** If any director can serve a VIP, clients are served. */

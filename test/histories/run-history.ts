@@ -4,6 +4,7 @@ import { until } from '../support/until.ts';
 import { listEnds } from './draw-history.ts';
 import { World, type Event, type History } from './history.ts';
 import { findViolations } from './laws.ts';
+import { judgeConditions, judgeRestart, onceSettled } from './report-laws.ts';
 import { Site } from './site.ts';
 import { slackSeconds, startSeconds, statedSeconds } from './stated-times.ts';
 
@@ -28,6 +29,10 @@ export async function runHistory({ setUp, steps }: History): Promise<void> {
     let violations = await findViolations(world, site);
     if (violations.length > 0 && (await outwaitDamping(world, site)))
       violations = await findViolations(world, site);
+    failAt(violations);
+    failAt(await onceSettled(() => judgeConditions(world, site)));
+  };
+  const failAt = (violations: readonly string[]): void => {
     if (violations.length === 0) return;
     assert.fail(
       [...violations, `after ${JSON.stringify({ setUp, steps: played })}`, ...describe(world, site)].join(
@@ -49,7 +54,9 @@ export async function runHistory({ setUp, steps }: History): Promise<void> {
       }
       await judge();
     }
+    failAt(await judgeRestart(world, site));
     if (world.faults.size === 0) return;
+    dueMs = performance.now() + startSeconds * 1000;
     played.push([]);
     for (let [end] = listEnds(world); end !== undefined; [end] = listEnds(world)) await perform(end);
     await judge();

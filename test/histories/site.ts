@@ -14,6 +14,7 @@ import { LabHost, runInLab } from '../lab/host.ts';
 import { runKubeProxy } from '../lab/kube-proxy.ts';
 import { RealServerHost } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
+import { HistoryCluster } from './cluster.ts';
 import {
   parseFault,
   serverNumbers,
@@ -22,6 +23,7 @@ import {
   type ServiceName,
   type World,
 } from './history.ts';
+import { respond, shopObjects, shopPorts } from './shop.ts';
 import { healthCheck } from './stated-times.ts';
 
 /** The switches, in the order of a director's interfaces, with the first three bytes of their addresses. */
@@ -51,6 +53,7 @@ let sitesSoFar = 0;
 
 export class Site {
   readonly gatewayAddresses: readonly string[];
+  readonly cluster: HistoryCluster | undefined;
   readonly #world: World;
   readonly #prefix = `h${(sitesSoFar += 1)}`;
   readonly #wires = this.#host('switch');
@@ -60,27 +63,21 @@ export class Site {
     host: new RealServerHost(number, `${this.#prefix}-server${number}`),
     sockets: new LabSockets(),
   }));
-  readonly #directors: readonly LabDirector[];
+  #directors: readonly LabDirector[] = [];
   readonly #powered = new Set<number>();
   readonly #late = new Set<number>();
 
   constructor(world: World) {
     this.#world = world;
     const { forwarding, announce } = world.setUp;
-    const gatewayAddresses =
+    this.gatewayAddresses =
       forwarding === 'NAT' ? [pairGateway, ...(announce === 'routed' ? [nextHop] : [])] : [];
-    this.gatewayAddresses = gatewayAddresses;
-    const flags = configFlags({
-      failover: { directors: world.directors.map((number) => `192.0.2.${number}`), gatewayAddresses },
-    });
-    this.#directors = world.directors.map(
-      (number) => new LabDirector(this.#host(`director${number}`), { 'all.yaml': this.#manifest() }, flags),
-    );
+    this.cluster = world.setUp.isCluster === true ? new HistoryCluster() : undefined;
   }
 
   vipOf(service: ServiceName): string {
     if (service === 'second') return '203.0.113.150';
-    const last = { web: 100, mail: 101, extra: 102 }[service];
+    const last = { web: 100, mail: 101, extra: 102, shop: 103 }[service];
     return this.#world.isRouted(service) ? `203.0.113.${last}` : `192.0.2.${last + 50}`;
   }
 
@@ -90,6 +87,9 @@ export class Site {
 
   async start(): Promise<void> {
     await this.#layOut();
+    await this.cluster?.start(this.#world.directors);
+    this.#directors = this.#world.directors.map((number) => this.#createDirector(number));
+    await this.#applyManifest();
     await Promise.all(this.#world.directors.map((number) => this.#boot(number)));
   }
 
@@ -97,6 +97,7 @@ export class Site {
     for (const { sockets } of this.#servers) sockets.close();
     this.#sockets.close();
     for (const number of this.#powered) await this.#cutPower(number);
+    await this.cluster?.remove();
     const hosts = [this.#wires, this.#client, ...this.#servers.map(({ host }) => host)];
     await ipInLab(hosts.map(({ namespace }) => `netns del ${namespace}`));
     for (const { stateDirectory } of this.#directors) rmSync(dirname(stateDirectory), { recursive: true });
@@ -106,8 +107,7 @@ export class Site {
   async perform(event: Event): Promise<void> {
     if ('begin' in event) await this.#setFault(event.begin, true);
     else if ('end' in event) await this.#setFault(event.end, false);
-    else if ('edit' in event)
-      for (const director of this.#directors) director.write('all.yaml', this.#manifest());
+    else if ('edit' in event || 'toggle' in event) await this.#applyManifest();
     else if ('reboot' in event) await this.#reboot(event.reboot, event.hasLatePort);
     else if ('killKeepalived' in event)
       for (const pid of keepalivedPids(this.director(event.killKeepalived))) process.kill(pid, 'SIGKILL');
@@ -135,12 +135,29 @@ export class Site {
    * Opens enough connections to reach each real server twice.
    * @param through the director that a router has chosen for a routed VIP
    */
-  async ask(service: ServiceName, through?: number): Promise<string[]> {
+  async ask(service: ServiceName, through?: number, port = 80): Promise<string[]> {
     const from = through === undefined ? {} : { from: `192.0.2.${200 + through}` };
     // Leaves time for one repeated SYN.
-    const question = { vip: this.vipOf(service), port: 80, timeoutMs: 1500, ...from };
+    const question = { vip: this.vipOf(service), port, timeoutMs: 1500, ...from };
     const answers = await this.#sockets.askMany(this.#client, [question, question, question, question]);
     return answers.map(({ outcome }) => outcome);
+  }
+
+  #createDirector(number: number): LabDirector {
+    const { cluster, gatewayAddresses } = this;
+    const host = this.#host(`director${number}`);
+    const directors = cluster ? undefined : this.#world.directors.map((one) => `192.0.2.${one}`);
+    // The rounding gives each director a warning about its settings.
+    const flags = configFlags({
+      failover: { directors, gatewayAddresses, ...(cluster && { advertMilliseconds: 251 }) },
+    });
+    if (cluster === undefined) return new LabDirector(host, {}, flags);
+    return LabDirector.ofCluster(host, { nodeName: host.name, kubeconfig: cluster.api.kubeconfig }, flags);
+  }
+
+  async #applyManifest(): Promise<void> {
+    if (this.cluster !== undefined) return this.cluster.apply(this.#manifest());
+    for (const director of this.#directors) director.write('all.yaml', this.#manifest());
   }
 
   async #setFault(fault: Fault, isPresent: boolean): Promise<void> {
@@ -151,6 +168,7 @@ export class Site {
     if (kind === 'frozen') return this.director(host).host.killAll(isPresent ? 'SIGSTOP' : 'SIGCONT');
     if (kind !== 'drained')
       return this.#wires.ip([...this.#powered].flatMap((number) => this.#portLines(number)));
+    if (this.cluster !== undefined) return this.cluster.drain(host, isPresent);
     const director = this.director(host);
     const argv = [isPresent ? 'drain' : 'undrain', 'director', '--state-dir', director.stateDirectory];
     const { code, stderr } = await director.command(argv);
@@ -191,6 +209,7 @@ export class Site {
     await this.#wires.ip(this.#switches.map((_, index) => `link del d${number}-eth${index}`));
     host.killAll();
     await director.kill();
+    await this.cluster?.setNode(number, false);
     // The kernel's sync threads would keep the namespace alive.
     await host.run(['sh', '-c', 'ipvsadm --stop-daemon master; ipvsadm --stop-daemon backup']);
     await ipInLab([`netns del ${host.namespace}`]);
@@ -222,6 +241,8 @@ export class Site {
       await runKubeProxy(host, [
         { name: 'app', port: 80, nodePort: 30_080, endpoints: ['10.244.1.2'], endpointPort: 80 },
       ]);
+    await this.cluster?.api.acceptFrom(host);
+    await this.cluster?.setNode(number, true);
     await this.director(number).start();
   }
 
@@ -255,7 +276,7 @@ export class Site {
         `route add ${routedBlock} via 192.0.2.${number} table ${number}`,
       ]),
     ]);
-    const vips = (['web', 'mail', 'second', 'extra'] as const).map((service) => this.vipOf(service));
+    const vips = (['web', 'mail', 'second', 'extra', 'shop'] as const).map((service) => this.vipOf(service));
     for (const { host } of this.#servers) {
       await host.ip([
         ...up,
@@ -270,13 +291,20 @@ export class Site {
     }
   }
 
-  #serve(number: number): Promise<void> {
+  async #serve(number: number): Promise<void> {
     const { host, sockets } = this.#servers[number - 1] ?? assert.fail();
-    return sockets.serve(host, 'TCP', 80);
+    await sockets.serve(host, 'TCP', 80);
+    for (const port of shopPorts)
+      await sockets.serve(host, 'TCP', port, {
+        onConnection: (socket) => respond(socket, port, this.#world.mistakes),
+      });
   }
 
   #manifest(): string {
     const { forwarding, announce } = this.#world.setUp;
+    const { mistakes } = this.#world;
+    const how = forwarding === 'sourceNAT' ? { sourceNAT: true } : { method: forwarding };
+    const rips = this.#servers.map(({ host }) => host.rip4);
     const common = { namespaces: ['default'], realServerCIDRs: ['198.51.100.0/24'] };
     return file(
       objectText('AddressPool', 'near', {
@@ -286,15 +314,10 @@ export class Site {
       }),
       objectText('AddressPool', 'routed', { ...common, addresses: [routedBlock], announce: { routed: {} } }),
       ...this.#world.services.flatMap((service) => [
-        virtualService(service, this.vipOf(service), {
-          forwarding: forwarding === 'sourceNAT' ? { sourceNAT: true } : { method: forwarding },
-          healthCheck,
-        }),
-        realServer(
-          service,
-          this.#servers.map(({ host }) => host.rip4),
-        ),
+        virtualService(service, this.vipOf(service), { forwarding: how, healthCheck }),
+        realServer(service, rips),
       ]),
+      ...(mistakes === undefined ? [] : shopObjects(mistakes, this.vipOf('shop'), rips, how)),
     );
   }
 

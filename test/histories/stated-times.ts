@@ -34,6 +34,7 @@ export function statedSeconds(event: Event, world: World): number {
 function secondsOf(event: Event): number {
   if ('wait' in event) return preemption + move;
   if ('edit' in event) return 3;
+  if ('toggle' in event) return serverDown + 1;
   if ('killKeepalived' in event) return takeover + move;
   if ('reboot' in event) return startSeconds;
   const [fault, index] = 'begin' in event ? [event.begin, 0] : [event.end, 1];
