@@ -139,7 +139,7 @@ describe('a host that restarts', () => {
         (await director.status()).stdout.includes('LVS_NETFILTER_UNAVAILABLE'),
       );
       assert.match((await director.status()).stdout, /VirtualService default\/ranged at /);
-      assert.match((await director.status()).stdout, /^lvsvs\/ranged .*NOT READY/m);
+      assert.match((await director.status()).stdout, /^lvsvs\/ranged +LVS_NETFILTER_UNAVAILABLE/m);
     } finally {
       await unlock();
     }
