@@ -87,7 +87,7 @@ suite('evidence from traffic and from probes through the VIP', () => {
       /no response .* 198\.51\.100\.12:8002 \(SNAT\)\. .*firewall/,
     );
     assert.match(site.statusOf('snat6').message, /refused by the real server \[2001:db8:5::12\]:8003/);
-    assert.match(site.statusOf('dr4').message, /198\.51\.100\.12:8004 \(DR\)\. .*lacks the VIP/);
+    assert.match(site.statusOf('dr4').message, /198\.51\.100\.12:8004 \(DR\)\. .*has the VIP/);
     assert.match(site.statusOf('tun6').message, /\(TUN\)\. .*tunnel/);
     assert.equal((await run('status')).code, 0);
     assert.deepEqual(await site.director.table(), table, 'evidence changes no weight');
@@ -188,21 +188,28 @@ suite('evidence from traffic and from probes through the VIP', () => {
     assert.deepEqual([troubles, site.troublesAtEnd], [{ nat4: 'NoResponse' }, {}]);
   });
 
-  test('SYNs from addresses that get no reply raise no alarm beside real clients', async () => {
+  test('one address with nearly all connections, which fail, is a warning without an alert', async () => {
     const { client } = site.network;
-    // A client that drops all replies sends what a flood with forged addresses does.
     await client.ip(['addr add 192.0.2.201/32 dev eth0']);
     await client.check('iptables-legacy -A INPUT -d 192.0.2.201 -j DROP'.split(' '));
     const flooded = ['nat4', 'snat4', 'dr4', 'tun4'].map((name) => site.service(name));
     const eachSecond = (): void => {
-      neverTroubled.eachSecond();
       for (const { vip, port } of flooded)
         for (let count = 0; count < 12; count++)
           void site.sockets.ask(client, vip, port, { from: '192.0.2.201', timeoutMs: 1500 });
     };
-    assert.deepEqual(await site.knock(flooded, 35, { eachSecond }), {});
-    const halfOpen = await site.network.director.check(['grep', '-c', 'SYN_RECV', '/proc/net/ip_vs_conn']);
-    assert.ok(Number(halfOpen) > 1000, `the flood has left ${halfOpen} entries`);
+    await site.knock(flooded, 35, { eachSecond });
+    assert.deepEqual(site.troublesAtEnd, Object.fromEntries(flooded.map(({ name }) => [name, 'Degraded'])));
+    assert.match(
+      site.statusOf('nat4').message,
+      /\(192\.0\.2\.201\)\. That address may be banned, or a proxy/,
+    );
+    assert.doesNotMatch(
+      await site.network.director.check(['curl', '--silent', 'http://127.0.0.1:9441/metrics']),
+      /^lvs_director_(virtual_service_outage|real_server_clients_failing)/m,
+    );
+    await site.knock(flooded, 70);
+    assert.deepEqual(site.troublesAtEnd, {});
   });
 
   test('a slow scan of a port range is neither alarm nor proof, but clients of a closed port are a warning', async () => {

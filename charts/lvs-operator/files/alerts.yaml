@@ -206,7 +206,7 @@
   expr: max by (instance) (lvs_switch_problems) > 0
   for: 10m
   severity: warning
-  summary: 'L7 switch {{ $labels.instance }} cannot apply all of its configuration'
+  summary: 'L7 switch {{ $labels.instance }} is full, or cannot apply all of its configuration'
   description: 'Run "lvs-operator status" there to list the problems. HAProxy serves the last routes that it accepted.'
 - alert: LvsSwitchCertificateExpires
   expr: >-

@@ -62,7 +62,7 @@ function listChecks({ reason, method, isForNetworks }: Facts): string {
   if (method === 'DR' || method === 'TUN')
     return (
       `that the server has the VIP on ${method === 'DR' ? 'lo' : 'a working tunnel device'} and listens on it, ` +
-      `its firewall, reverse path filter and accept queue, and its route to the clients`
+      `its firewall, DNAT rules, reverse path filter and accept queue, and its route to the clients`
     );
   if (reason === 'HandshakeIncomplete')
     return 'the routes and firewalls toward the clients, and whether the SYNs have forged addresses';

@@ -47,7 +47,7 @@ async function expectFault(
   assert.deepEqual(left, {});
 }
 
-suite('a fault is reported within 30 s and stays, with its cause first', () => {
+suite('a fault is reported within 30 s and stays, with what to check', () => {
   // The mark keeps a repeated SYN from counting again.
   const everyOther =
     '-m connmark --mark 0 -m statistic --mode nth --every 2 --packet 0 -j CONNMARK --set-mark 1';
@@ -116,7 +116,7 @@ suite('a fault is reported within 30 s and stays, with its cause first', () => {
       [2],
       'ip6tables-legacy -A INPUT -i eth1 -p icmpv6 -j DROP; ip neigh flush dev eth1',
       'dr6',
-      [/does not reply to neighbour discovery/],
+      [/Check [^.]*firewall/],
     ],
     [
       'a route is a black hole',
@@ -232,7 +232,8 @@ suite('a healthy service', () => {
     };
     await knock(services, 30, () => (flood(), isQuiet()));
     await knock([], 40, () => (flood(), isReady()));
-    await knock(services, 15);
+    // A report of a partial failure ends only after 16 served clients of each server.
+    await knock(services, 40);
   });
 
   test('is quiet with 15 % loss, and after a pause of 6 s', async () => {

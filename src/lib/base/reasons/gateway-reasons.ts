@@ -158,10 +158,14 @@ export const gatewayReasons = [
         'The Secret with the passwords is missing or broken.',
         'Create or repair the Secret, and let the L7 switch read it.',
       ],
-      [['HostTaken'], 'Another namespace has the host.', 'Use another host, or ask its owner to remove it.'],
+      [
+        ['HostTaken'],
+        'Another namespace has the host.',
+        'Use another host, ask its owner to remove it, or have an administrator set ingress.allowSharedHosts.',
+      ],
       [
         ['HaproxyNotServing', 'SwitchProblem'],
-        'HAProxy does not run, or not with the current routes.',
+        'HAProxy does not run, is full, or lacks the current routes.',
         'Read the log of the L7 switch.',
       ],
       [
