@@ -75,7 +75,7 @@ export function decide(
   const routedPools = new Set(
     view.addressPools.flatMap(({ entry, specOnly }) => (specOnly.spec.announce?.routed ? entry.key : [])),
   );
-  const inUse = reportsByAddress(view.directors);
+  const inUse = reportsByAddress(workingDirectors(view.directors, absent));
   const versions = new NeededVersionsOfServices(view);
   const behind = Map.groupBy(
     view.realServers.map(({ specOnly }) => specOnly),

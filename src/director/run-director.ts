@@ -19,6 +19,7 @@ import { describeState } from './status/director-state.ts';
 import type { DirectorCondition, PeerReport } from './status/director-status.ts';
 import { PeerRoles } from './status/peer-roles.ts';
 import { openActiveDirector, type DirectorOptions, type ActiveDirector } from './loop/active-director.ts';
+import { listUnserved, warnOfSuccessors } from './status/successors.ts';
 
 export interface RunDirectorOptions extends DirectorOptions {
   readonly manifestFolder: string;
@@ -135,8 +136,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
           opened.wake();
         },
         conditions: () => opened.snapshot().conditions,
-        warnBeforeDrain: () =>
-          peers?.listOtherManifests().map(({ reason, message }) => `${reason}: ${message}`) ?? [],
+        warnBeforeDrain: () => warnBeforeDrain(opened, peers, watches.roles),
         hasSuccessor: () => peers?.hasSuccessor === true && hasMovableVips(opened),
         explainWeights: (key) => opened.explainWeights(key),
       },
@@ -184,7 +184,17 @@ function openWatches(
     const { conditions, lastReconcile } = director.snapshot();
     const { state, reason, role } = describeState(conditions);
     const addresses = lastReconcile?.failover?.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : []));
-    return { name: hostname(), version, state, reason, role, addresses, drainedServers: drained.addresses };
+    const unserved = listUnserved(lastReconcile).slice(0, 4);
+    return {
+      name: hostname(),
+      version,
+      state,
+      reason,
+      role,
+      addresses,
+      drainedServers: drained.addresses,
+      ...(unserved.length > 0 && { unserved }),
+    };
   };
   const findOwn = (): IpAddress | undefined =>
     director.snapshot().lastReconcile?.host.addresses.find(({ ip }) => directors?.includes(ip))?.ip;
@@ -194,6 +204,17 @@ function openWatches(
       new PeerRoles({ ...options, directors, peers: director.peers, describeSelf, findOwn, onChange }),
     edits: file === undefined ? undefined : new ConfigurationMonitor({ ...options, file, onChange }),
   };
+}
+
+function warnBeforeDrain(
+  director: ActiveDirector,
+  peers?: PeerMonitor,
+  roles?: PeerRoles,
+): readonly string[] {
+  return [
+    ...(peers?.listOtherManifests() ?? []).map(({ reason, message }) => `${reason}: ${message}`),
+    ...warnOfSuccessors(roles?.current.peers ?? [], director.snapshot().lastReconcile),
+  ];
 }
 
 function hasMovableVips(director: ActiveDirector): boolean {

@@ -18,19 +18,25 @@ export function problemOf(
   return { severity, object, reason, message, since: Date.parse(since ?? '') > 0 ? since : undefined };
 }
 
-/** The first error gives the state, or else the first warning. One failed port is an error that leaves others served. */
+/** The first error gives the state, or else the first warning. */
 export function stateOf(
   problems: readonly ReportedProblem[],
   well: Pick<ExplainedState, 'reason' | 'message'>,
 ): ExplainedState {
-  const worst = problems.find(({ severity }) => severity === 'error') ?? problems[0];
+  const worst =
+    problems.find(isOutage) ?? problems.find(({ severity }) => severity === 'error') ?? problems[0];
   const { reason, message } = worst ?? well;
   if (worst === undefined) return { state: 'Ready', reason, message };
   return {
-    state: worst.severity === 'error' && reason !== 'PortDown' ? 'NotReady' : 'Degraded',
+    state: isOutage(worst) ? 'NotReady' : 'Degraded',
     reason,
     message,
   };
+}
+
+/** These two errors leave other clients served, and the condition Ready true. */
+function isOutage({ severity, reason }: ReportedProblem): boolean {
+  return severity === 'error' && reason !== 'PortDown' && reason !== 'ClaimedByAnotherHost';
 }
 
 export function notReconciled(object: ObjectRef): ReportedProblem {

@@ -25,7 +25,13 @@ export async function warnBeforeDrain(
   const others = directors.filter((one) => one !== own && canServe(one));
   if (others.length === 0) return noSuccessorWarning;
   const lostHere = listUnserved(own);
-  const lines = others.flatMap((other) =>
+  const [ownExcluded = [], first = [], ...rest] = [own, ...others].map(listExcluded);
+  const orphans = first
+    .filter((ip) => !ownExcluded.includes(ip) && rest.every((list) => list.includes(ip)))
+    .map(
+      (ip) => `Warning: allowedNodes lets no other working director take ${ip}, so its clients will fail.\n`,
+    );
+  const unserved = others.flatMap((other) =>
     [...listUnserved(other)]
       .filter(([object]) => !lostHere.has(object))
       .map(
@@ -33,6 +39,7 @@ export async function warnBeforeDrain(
           `Warning: Director ${other.metadata.name} cannot serve ${object} (${reason}), so its clients may fail.\n`,
       ),
   );
+  const lines = [...orphans, ...unserved];
   return (
     lines.slice(0, mostNamed).join('') +
     (lines.length > mostNamed ? '"lvs-operator status" lists more.\n' : '')
@@ -46,6 +53,11 @@ function listUnserved({ status }: KubeObject): ReadonlyMap<string, string> {
   });
   const down = failingServices.filter(({ reason }) => lookUpReason(reason).severity === 'error');
   return new Map([...down, ...refused].map(({ object, reason }) => [object, reason]));
+}
+
+function listExcluded({ status }: KubeObject): readonly string[] {
+  const { addressRoles } = readDirectorStatus({ status: status as Readonly<Record<string, unknown>> });
+  return addressRoles.flatMap(({ ip, role }) => (role === 'Excluded' ? ip : []));
 }
 
 function canServe({ spec, status }: KubeObject): boolean {

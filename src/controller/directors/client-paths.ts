@@ -15,6 +15,8 @@ export interface ClientPaths {
   readonly isHeld: boolean;
   /** Whether a VIP is on none of them. */
   readonly isOrphaned: boolean;
+  /** Whether none of them may take that VIP, so that it depends on a director that is drained or absent. */
+  readonly isForbidden?: boolean;
 }
 
 export const unknownPaths: ClientPaths = { backups: new Set(), isHeld: false, isOrphaned: false };
@@ -27,14 +29,22 @@ export function findClientPaths(
 ): ClientPaths {
   if (addresses.length === 0) return unknownPaths;
   const byVip = addresses.map((address) => directors.map((one) => roleOf(one, address, routedPools)));
-  if (byVip.some((roles) => roles.every((role) => role === 'Standby')))
-    return { ...unknownPaths, isOrphaned: true };
-  const backups = directors.filter((_, at) => byVip.every((roles) => roles[at] === 'Standby'));
+  if (byVip.some((roles) => roles.every(getsNone)))
+    return {
+      ...unknownPaths,
+      isOrphaned: true,
+      isForbidden: byVip.some((roles) => roles.every((role) => role === 'Excluded')),
+    };
+  const backups = directors.filter((_, at) => byVip.every((roles) => getsNone(roles[at])));
   return {
     backups: new Set(backups.map(({ name }) => name)),
     isHeld: byVip.every((roles) => roles.includes('Master')),
     isOrphaned: false,
   };
+}
+
+function getsNone(role: AddressRole | undefined): boolean {
+  return role === 'Standby' || role === 'Excluded';
 }
 
 function roleOf(

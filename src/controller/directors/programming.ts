@@ -100,13 +100,17 @@ export class DirectorFleet {
     const { paths = unknownPaths, addresses = [] } = question;
     const answer = { ...this.#askServing(question), inMaintenance: this.#inMaintenance };
     const unreachable = findUnannouncedVip(this.#unannounced, addresses) ?? this.#findUnelected(paths);
+    const isLeftToOthers = this.#reported.length === 0 || paths.isForbidden === true;
+    const isDrained = isLeftToOthers && this.#reported.length > 0 && this.#inMaintenance.length > 0;
+    const own = isDrained ? this.#describeAbsence() : answer.verdict;
     const verdict: ProgrammingState =
-      unreachable === undefined || answer.verdict.kind === 'refused'
-        ? answer.verdict
+      unreachable === undefined || own.kind === 'refused'
+        ? own
         : { kind: 'refused', director: this.#reported[0]?.name ?? '', ...unreachable };
     const absent = this.#absent;
     if (absent.length === 0) return { ...answer, verdict };
-    const blocking = this.#reported.length === 0 ? absent : absent.filter((one) => mayGetClients(one, paths));
+    const areNeeded = isLeftToOthers && verdict.kind !== 'inMaintenance';
+    const blocking = absent.filter((one) => areNeeded || mayGetClients(one, paths));
     return {
       ...answer,
       absent,

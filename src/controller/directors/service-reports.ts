@@ -40,7 +40,7 @@ export function sumUpReports(
   if (ofBackups !== undefined && ofBackups.failing > (health?.failing ?? 0))
     reported.push({
       reason: ofBackups.worst.reason,
-      message: `On a backup: ${describeServiceHealth(ofBackups)}`,
+      message: `${describeServiceHealth(ofBackups)} Other directors announce the VIP.`,
     });
   if (full.length > 0)
     reported.push({

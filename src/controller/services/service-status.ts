@@ -98,9 +98,10 @@ function describeServed(conditions: readonly Condition[] = []): ConditionState {
   const fault = conditions.find(
     ({ type, reason }) => (type === 'Ready' && reason === 'Degraded') || type === 'ClientsServed',
   );
-  return fault === undefined
-    ? { status: 'True', reason: 'Ready', message: 'The directors have it, and ready pods for it.' }
-    : { status: 'True', reason: 'Degraded', message: withoutRemedy(fault.message) };
+  const first = withoutRemedy(fault?.message ?? 'The directors have it, and ready pods for it.');
+  // A Service has no condition Warnings.
+  const warnings = conditions.flatMap(({ type, message }) => (type === 'Warnings' ? message : []));
+  return { status: 'True', reason: fault ? 'Degraded' : 'Ready', message: [first, ...warnings].join('\n') };
 }
 
 /** The first problem gives the reason, and the message names all. */

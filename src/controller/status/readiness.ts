@@ -27,7 +27,7 @@ export function describeReady(
   ].filter(({ reason }) => lookUpReason(reason).severity !== 'advice');
   const [first] = faults;
   if (first === undefined) return { type, status: 'True', reason: 'Ready', message: describeWell(decision) };
-  const more = faults.length > 1 ? ' The other conditions name more.' : '';
+  const more = faults.length > 1 ? ' There are more problems.' : '';
   return { type, status: 'True', reason: 'Degraded', message: first.message + more + remedyOf(first) };
 }
 

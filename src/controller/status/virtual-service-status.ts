@@ -177,7 +177,7 @@ function describeProgramming(verdict: ProgrammingState): Omit<DesiredCondition, 
         status: 'False',
         reason: 'DirectorsInMaintenance',
         message:
-          `No director takes new clients: ${describeDirectors(verdict.directors)}, all of them, in maintenance. ` +
+          `Every working director that may take its clients is in maintenance: ${describeDirectors(verdict.directors)}. ` +
           'Open connections continue. "lvs-operator undrain director NAME" ends the maintenance of one.',
       };
     case 'pending':

@@ -246,22 +246,18 @@ function listAddressRoles({ pass, conditions }: ReportInput): DirectorObjectStat
   if (maintenance !== undefined) return [];
   const owner = conditions.find(({ type }) => type === 'Owner')?.status;
   const roles = new Map<IpAddress, AddressRole>();
-  for (const { vip, device, announce } of desired.vips)
-    roles.set(
-      vip,
-      device === withdrawnVipDevice || (announce && failover !== undefined) ? 'Standby' : 'Routed',
-    );
+  for (const { vip, device } of desired.vips) if (device === withdrawnVipDevice) roles.set(vip, 'Standby');
   for (const { isOwner, vips } of failover?.groups ?? [])
-    for (const vip of isOwner ? vips : []) roles.set(vip, 'Master');
-  const routed = new Set(
-    desired.accepted.addressPools.flatMap(({ metadata, spec }) =>
-      spec.announce?.routed ? metadata.name : [],
-    ),
+    for (const vip of vips) roles.set(vip, isOwner ? 'Master' : 'Standby');
+  const announcements = new Map(
+    desired.accepted.addressPools.map(({ metadata, spec }) => [metadata.name, spec.announce]),
   );
   return [...desired.acceptedServices.vips.keys()].flatMap((ip) => {
-    const role = roles.get(ip) ?? 'Routed';
-    return role === usualRole(owner, routed.has(desired.allocations.addresses[ip]?.pool ?? ''))
-      ? []
-      : { ip, role };
+    const announce = announcements.get(desired.allocations.addresses[ip]?.pool ?? '');
+    const isExcluded = failover !== undefined && announce?.l2?.allowedNodes !== undefined;
+    // A backup may not have added a new VIP to its election yet.
+    const unelected = owner === 'False' && announce?.l2 !== undefined ? 'Standby' : 'Routed';
+    const role = roles.get(ip) ?? (isExcluded ? 'Excluded' : unelected);
+    return role === usualRole(owner, announce?.routed !== undefined) ? [] : { ip, role };
   });
 }

@@ -62,6 +62,8 @@ export interface PeerReport {
   readonly role?: 'Master' | 'Backup' | undefined;
   readonly addresses?: readonly string[] | undefined;
   readonly drainedServers?: readonly string[] | undefined;
+  /** A few objects that it rejects, or that have a port without working servers there. */
+  readonly unserved?: readonly string[] | undefined;
 }
 
 /** Reason of `PacketRulesApplied` where another firewall may still drop packets of clients. */

@@ -77,6 +77,7 @@ export const peerReportSchema = object<PeerReport>({
   role: optional(oneOf('Master', 'Backup')),
   addresses: optional(list(text)),
   drainedServers: optional(list(text)),
+  unserved: optional(list(text)),
 });
 
 const peer = object<PeerStatus>({

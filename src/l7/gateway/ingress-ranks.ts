@@ -107,6 +107,7 @@ class HostPaths {
           'gets no requests, because an older rule has it; ingress-nginx would reject that',
         );
     }
+    for (const path of paths) this.#noteLostProtection(path, paths);
     this.#overlaps = describeOverlaps(
       paths.map((path) => ({ path, rank: this.#matches.get(path)?.[0]?.rank ?? 0 })),
       this.ignoresCase,
@@ -153,6 +154,23 @@ class HostPaths {
       }
       this.#matches.set(path, [{ ...match, rank }]);
     }
+  }
+
+  /** An open path that wins in both orders takes requests from a protected prefix, which its owner must learn. */
+  #noteLostProtection(path: WrittenPath, oldestFirst: readonly WrittenPath[]): void {
+    const { match } = path;
+    if (!path.isProtected || path.pathType === 'Default' || match?.path.type !== 'PathPrefix') return;
+    const prefix = prefixOf(match);
+    const { owner } = this.#locations.choose(`${prefix}/x`) ?? {};
+    if (owner?.match === undefined || owner.isProtected) return;
+    const longer =
+      (owner.match.prefixLength ?? prefixOf(owner.match).length) - (match.prefixLength ?? prefix.length);
+    if (longer < 0 || (longer === 0 && oldestFirst.indexOf(owner) > oldestFirst.indexOf(path))) return;
+    if (owner.match.path.type !== 'RegularExpression' && prefixOf(owner.match) !== prefix) return;
+    this.#differences.set(
+      path,
+      `loses requests such as ${prefix}/x to the open path ${owner.path}, so its protection does not apply to them`,
+    );
   }
 
   /** nginx may give a path more than its own match takes, such as `/login.php` to `/login`. */

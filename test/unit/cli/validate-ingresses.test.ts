@@ -120,6 +120,22 @@ it('validate names the protection that is lost with a host, unless hosts are sha
   assert.deepEqual(await judge(items, { ingress: { allowSharedHosts: true } }), [0, 'Served', 'Served']);
 });
 
+for (const [open, guarded, isLost] of [
+  ['/admin', '/admin', true],
+  ['/admin', '/admin/', true],
+  ['/admin/', '/admin', true],
+  ['/', '/admin', false],
+  ['/admin/x', '/admin', false],
+] as const)
+  it(`validate says whether an older open ${open} takes the protection of ${guarded}`, async () => {
+    const items = [
+      ingress('app'),
+      ingress('admin', { 'auth-url': 'http://sso/' }, { host: 'app.example.org', year: 2025 }),
+    ];
+    for (const [at, path] of [open, guarded].entries()) items[at].spec.rules[0].http.paths[0].path = path;
+    assert.equal((await validate(items)).stdout.includes('its protection does not apply'), isLost);
+  });
+
 it('validate names the aliases that lose their protection', async () => {
   const warn = async (names: string) => (await validate([ingress('app', { 'server-alias': names })])).stdout;
   assert.match(await warn('a.org, ~^b.+$'), /protection .* does not apply to ~\^b\.\+\$,/);

@@ -70,7 +70,7 @@ onEveryServer('the controller', (environment) => {
     const name = environment.clusterName('a');
     assert.match(
       conditions.find(({ type }) => type === 'Ready')?.message ?? '',
-      new RegExp(`^No director takes new clients: director ${name}, all of them, in maintenance\\.`),
+      new RegExp(`^Every working director .* is in maintenance: director ${name}\\.`),
     );
     await rig.director('b');
     await rig.waitFor('web', 'Ready', 'True Ready');

@@ -80,6 +80,9 @@ export function nextCheckState(
         outcome.weight,
       );
     case 'failed':
+      // Probes of an absent host time out before or after its address resolution fails, and each change is reported.
+      if (!checkState.isUp && checkState.reason === 'HostUnreachable' && outcome.reason === 'ConnectTimeout')
+        return confirmDown(checkState, { ...outcome, reason: checkState.reason });
       return checkState.isUp ? goDown(checkState, outcome, policy, nowMs) : confirmDown(checkState, outcome);
   }
 }

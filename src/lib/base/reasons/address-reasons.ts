@@ -123,7 +123,8 @@ export const addressReasons = [
         ['AddressInUse', 'ClaimedByAnotherHost', 'HeldByAnotherHost'],
         'Another host replies to ARP or neighbour discovery for the VIP.',
         'On a DR or TUN server, keep the VIP on lo, with arp_ignore=1 and arp_announce=2. Remove it from ' +
-          'any other host, or ask for another VIP. Behind proxy ARP, set "addressCheck: Off".',
+          'any other host, or ask for another VIP. If another director has it, set announce.l2 in the pool. ' +
+          'Behind proxy ARP, set "addressCheck: Off".',
       ],
     ],
   },

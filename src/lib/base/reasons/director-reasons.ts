@@ -24,7 +24,7 @@ export const directorReasons = [
       ],
       [
         ['DirectorsInMaintenance'],
-        'All directors are drained.',
+        'All directors that may serve it are drained.',
         'When the work is done, run "lvs-operator undrain director NODE".',
       ],
       [['Uninstalled', 'Withdrawn'], 'The chart was removed.', 'Install the chart again.'],

@@ -219,7 +219,8 @@ export const serverReasons = [
       [
         ['PortWithoutServers'],
         'A port has no real server, while another has one.',
-        'Add the port to the ports of a RealServer that has ready servers of this IP family, or remove the port.',
+        "Give the port ready servers of the VIP's IP family. A RealServer that lists ports must list this " +
+          'one, and a Service needs pods with its targetPort.',
       ],
       [
         ['PersistenceSuspended'],

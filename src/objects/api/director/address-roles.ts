@@ -1,7 +1,10 @@
 import type { Condition } from '../schema/conditions.ts';
 
-/** A `Master` gets all clients of a VIP, a `Standby` none, and a `Routed` director those that routers send it. */
-export type AddressRole = 'Master' | 'Standby' | 'Routed';
+/**
+ * A `Master` gets all clients of a VIP, a `Standby` none, and a `Routed` director those that routers send it. An
+ * `Excluded` one gets none, and `allowedNodes` keeps it from taking over.
+ */
+export type AddressRole = 'Master' | 'Standby' | 'Routed' | 'Excluded';
 
 export const maxAddressRoles = 1000;
 

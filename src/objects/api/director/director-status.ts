@@ -260,8 +260,9 @@ export const directorStatusSchema = lenientFields({
   addressRoles: list(
     lenientFields({
       ip: ipAddress().describe('The VIP.'),
-      role: choice(['Master', 'Standby', 'Routed']).describe(
-        'A Master gets all clients, a Standby none, and a Routed director those that routers send it.',
+      role: choice(['Master', 'Standby', 'Routed', 'Excluded']).describe(
+        'A Master gets all clients, a Standby none, and a Routed director those that routers send it. ' +
+          'An Excluded one is not among the allowedNodes of the pool.',
       ),
     }),
     0,

@@ -8,6 +8,7 @@ import { ClusterRig, notStarted } from '../cluster-rig.ts';
 const condition = (type, status, reason) => ({ ...notStarted, type, status, reason });
 const master = { conditions: [condition('Owner', 'True', 'Elected')] };
 const backup = { conditions: [condition('Owner', 'False', 'Standby')] };
+const excluded = { ...backup, addressRoles: [{ ip: '192.0.2.10', role: 'Excluded' }] };
 const nothing = {
   conditions: [],
   failingServices: [],
@@ -156,6 +157,16 @@ onEveryServer('Ready of a VirtualService with two directors', (environment) => {
     );
   });
 
+  it('is false while the only allowed director is drained', async () => {
+    const maintenance = { since: '2026-01-01T00:00:00Z', active: 0, inactive: 0 };
+    await expect(
+      { a: { ...master, maintenance }, b: excluded },
+      'False DirectorsInMaintenance',
+      'True Ready',
+    );
+    await expect({ a: { ...master, maintenance: null }, b: excluded }, 'True Ready', 'True Ready');
+  });
+
   it('is false if no director takes part in the election', async () => {
     const broken = { conditions: ['Owner', 'Ready'].map((type) => condition(type, 'False', 'NoElection')) };
     await expect({ a: broken, b: broken }, 'False NoElection', 'True Ready');
@@ -173,6 +184,10 @@ onEveryServer('Ready of a VirtualService with two directors', (environment) => {
     await expect({ a: master }, degraded, 'False DirectorAbsent');
     await rig.node('b', false);
     await expect({ a: master }, degraded, degraded);
+    await expect({ a: excluded }, 'False DirectorAbsent', degraded);
+    const maintenance = { since: '2026-01-01T00:00:00Z', active: 0, inactive: 0 };
+    const drained = 'False DirectorsInMaintenance: DirectorAbsent';
+    await expect({ a: { ...master, maintenance } }, drained, drained);
     await rig.node('a', false);
     await expect({}, 'False DirectorAbsent', 'False DirectorAbsent');
   });

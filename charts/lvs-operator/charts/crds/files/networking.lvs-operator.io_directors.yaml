@@ -659,12 +659,14 @@ spec:
                           - rule: isIP(self)
                             message: must be an IP address
                       role:
-                        description: A Master gets all clients, a Standby none, and a Routed director those that routers send it.
+                        description: A Master gets all clients, a Standby none, and a Routed director those that routers send it. An
+                          Excluded one is not among the allowedNodes of the pool.
                         type: string
                         enum:
                           - Master
                           - Standby
                           - Routed
+                          - Excluded
                     required:
                       - ip
                       - role

@@ -181,3 +181,9 @@ describe('false falls of a healthy server, every 2 seconds with thresholds 3 and
     assert.ok(Math.abs(falls - expected) < 5 * Math.sqrt(expected), `${falls} falls, ${expected} expected`);
   });
 });
+
+it('an absent host keeps one reason, although some of its probes time out', () => {
+  const absent = nextCheckState(firstCheckState(newDown, 0), failed('HostUnreachable'), policy, 1);
+  assert.equal(nextCheckState(absent, outcomes.f, policy, 2), absent);
+  assert.equal(nextCheckState(absent, outcomes.r, policy, 2).reason, 'ConnectionRefused');
+});

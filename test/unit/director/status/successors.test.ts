@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { warnOfSuccessors } from '../../../../src/director/status/successors.ts';
+
+it('a drain warns only of what a peer cannot serve and this director can', () => {
+  const refusals = [
+    { severity: 'error', object: { kind: 'VirtualService', namespace: 'shop', name: 'mail' } },
+  ];
+  const pass = { health: { memory: { services: new Map() } }, desired: { refusals } };
+  const report = { unserved: ['VirtualService shop/mail', 'VirtualService shop/web'] };
+  const peers = [true, false].map((isResponding, at) => ({
+    address: `192.0.2.${at + 2}`,
+    isResponding,
+    report,
+  }));
+  assert.deepEqual(warnOfSuccessors(peers, pass), [
+    'The director 192.0.2.2 cannot serve VirtualService shop/web, so its clients may fail.',
+  ]);
+});
