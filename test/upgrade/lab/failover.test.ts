@@ -73,6 +73,11 @@ for (const release of testedReleases(firstWithFailover))
       await until('both are ready', () =>
         directors.every((one) => conditionOf(one, 'Ready').startsWith('True')),
       );
+      // The first master may still lack its servers, and then loses the addresses to the other one.
+      await until('both have their servers', () =>
+        directors.every((one) => readStatus(one).counts.failing === 0),
+      );
+      await sleep(syncMs);
     });
 
     after(async () => {
