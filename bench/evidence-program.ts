@@ -38,7 +38,7 @@ await network.director.ip([
   'route add 10.0.0.0/8 via 198.51.100.11',
   ...services.slice(0, 50).map((at) => `addr add 192.0.2.${hostOf(at)}/32 dev eth0`),
 ]);
-await network.realServers[0]?.check('iptables-legacy -t raw -A PREROUTING -j DROP'.split(' '));
+await network.realServers[0]?.check('iptables -t raw -A PREROUTING -j DROP'.split(' '));
 const client = onDirector(() => IpvsClient.open({ libc }));
 client.apply(
   [...desired.services.values()].flatMap(({ key: service, config, realServers }): IpvsOperation[] => [

@@ -1,6 +1,5 @@
 /** Runs the real kube-proxy in the lab, with its default periods. */
 import { execFileSync, spawn } from 'node:child_process';
-import { mkdtempSync, symlinkSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runInLab, type LabHost } from '../test/lab/host.ts';
 import { ProductProcess } from './product-process.ts';
@@ -31,11 +30,6 @@ export async function startKubeProxy({
   kubeconfig,
   host,
 }: ProxyOptions): Promise<ProductProcess> {
-  // The lab's kernel has NAT only for iptables-legacy.
-  const legacy = mkdtempSync('/tmp/legacy-');
-  for (const command of ['iptables', 'ip6tables'])
-    for (const verb of ['', '-save', '-restore'])
-      symlinkSync('/usr/sbin/xtables-legacy-multi', `${legacy}/${command}${verb}`);
   if (mode === 'ipvs') execFileSync('modprobe', ['-a', 'ip_vs', 'ip_vs_rr', 'nf_conntrack']);
   const flags = [
     `--proxy-mode=${mode}`,
@@ -50,7 +44,7 @@ export async function startKubeProxy({
   ];
   const ipsetRoot = ipset?.root ?? '';
   const env = {
-    PATH: `${legacy}:${ipsetRoot}/sbin:${ipsetRoot}/usr/sbin:${process.env['PATH']}`,
+    PATH: `${ipsetRoot}/sbin:${ipsetRoot}/usr/sbin:${process.env['PATH']}`,
     LD_LIBRARY_PATH: `${ipsetRoot}/usr/lib/x86_64-linux-gnu`,
     // It is linked without the C library, which the lab's preloaded library needs.
     LD_PRELOAD: '',

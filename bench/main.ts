@@ -43,6 +43,7 @@ const separateParts = [
 const partsOnNode: ReadonlySet<string> = new Set(['director', 'cluster', 'forwarding']);
 
 async function main(argv: readonly string[]): Promise<number> {
+  process.env['LVS_IPTABLES'] ??= 'nft';
   const { values, positionals } = parseArgs({
     args: [...argv],
     options: {

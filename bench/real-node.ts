@@ -14,7 +14,7 @@ const rulesFile = '/tmp/kube-proxy.rules';
 export async function makeNode(host: LabHost, options: BenchmarkOptions): Promise<void> {
   if (options.kubeProxy === undefined) return;
   if (!existsSync(rulesFile)) writeFileSync(rulesFile, await recordRules(options.kubeProxy, options));
-  await host.check(['iptables-legacy-restore', '--wait'], { input: readFileSync(rulesFile, 'utf8') });
+  await host.check(['iptables-restore', '--wait'], { input: readFileSync(rulesFile, 'utf8') });
 }
 
 export function onFreshNode<T>(options: BenchmarkOptions, body: (host: LabHost) => Promise<T>): Promise<T> {
@@ -40,7 +40,7 @@ function recordRules(program: string, { services, realServers }: BenchmarkOption
         host,
       });
       await proxy.stop();
-      const rules = await host.check(['iptables-legacy-save']);
+      const rules = await host.check(['iptables-save']);
       const endpoints = rules.split(' -j DNAT ').length - 1;
       if (endpoints < services * realServers)
         throw new Error(`kube-proxy has only ${endpoints} endpoints:\n${proxy.log}`);

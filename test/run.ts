@@ -7,6 +7,8 @@ import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
+import { provideNftModules } from './lab/nft-modules.ts';
+import { chooseBackend } from './runner/backends.ts';
 import { fileItself } from './runner/events.ts';
 import { fastStarts } from './runner/fast-starts.ts';
 import { ProcessRun, type FileResult } from './runner/file-run.ts';
@@ -82,7 +84,9 @@ async function prepareLayer(layer: Layer, queue: readonly TestProcess[]): Promis
     const { runnable, leftOut } = await fitToMachine(queue, print);
     const files = runnable.flatMap((test) => test.files);
     const ofLayer = files.length > 0 ? await layer.prepare?.({ files, progress: print }) : {};
-    const env = { LVS_TEST_LAYER: layer.name, ...ofLayer };
+    const env = { LVS_TEST_LAYER: layer.name, LVS_IPTABLES: chooseBackend(layer), ...ofLayer };
+    if (env.LVS_IPTABLES === 'nft' && runnable.some(({ place }) => place === 'lab'))
+      await provideNftModules(print);
     return isCi
       ? { runnable, env, leftOut: [], failed: leftOut.map(cannotRun) }
       : { runnable, env, leftOut, failed: [] };

@@ -95,7 +95,7 @@ export class Crowd {
       `-A PREROUTING -p tcp --dport ${crowdPort} ${isAnswered ? '! --syn' : ''} -j DROP`,
       `-A OUTPUT -p tcp --sport ${crowdPort} --tcp-flags RST RST -j DROP`,
     ];
-    await server.check(['iptables-legacy-restore'], { input: `*raw\n${rules.join('\n')}\nCOMMIT\n` });
+    await server.check(['iptables-restore'], { input: `*raw\n${rules.join('\n')}\nCOMMIT\n` });
     await client.run(['ping', '-c', '1', '-W', '2', vip]);
     const crowd = new Crowd(client, server, vip);
     for (; crowd.#size < size; crowd.#size += batchSize) {

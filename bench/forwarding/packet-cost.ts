@@ -59,7 +59,7 @@ async function startSender(
   { network, server, vips }: Site,
   { senderProgram }: BenchmarkOptions,
 ): Promise<(packets: Packets) => Promise<number>> {
-  await server.check('iptables-legacy -t raw -A PREROUTING -j DROP'.split(' '));
+  await server.check('iptables -t raw -A PREROUTING -j DROP'.split(' '));
   const child = network.client.spawn([process.execPath, senderProgram, network.client.ip4, ...vips]);
   if (child.stdout === null) throw new Error('the sender has no output');
   child.stderr?.pipe(process.stderr);

@@ -38,7 +38,7 @@ export async function programByHand({ network, server, vips }: Site, method: Met
   await director.check(['ipvsadm', '--restore'], { input: lines.join('') });
   if (method !== 'sourceNAT') return;
   await director.sysctl({ 'net/ipv4/vs/conntrack': 1 });
-  await director.check('iptables-legacy -t nat -A POSTROUTING -m ipvs --ipvs -j MASQUERADE'.split(' '));
+  await director.check('iptables -t nat -A POSTROUTING -m ipvs --ipvs -j MASQUERADE'.split(' '));
 }
 
 /** The director keeps running with its defaults, so packets also pass the socket that samples connections. */

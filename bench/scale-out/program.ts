@@ -111,7 +111,7 @@ async function lose(streams: readonly Stream[]): Promise<string> {
 /** The kernel takes each packet through all directors within the sender's system call. */
 async function timePackets(): Promise<string> {
   const [server] = network.realServers;
-  await server.check('iptables-legacy -t raw -A PREROUTING -p tcp --dport 80 -j DROP'.split(' '));
+  await server.check('iptables -t raw -A PREROUTING -p tcp --dport 80 -j DROP'.split(' '));
   const objects = timed.flatMap(({ vip, scheduler }, index) => [
     virtualServiceObject(`timed${index}`, {
       addresses: [{ ip: vip }],
@@ -139,7 +139,7 @@ async function timePackets(): Promise<string> {
       await sleep(50);
       times[index].push(await send());
     }
-  const received = Number(/\[(\d+):.* -j DROP/.exec(await server.check(['iptables-legacy-save', '-c']))?.[1]);
+  const received = Number(/\[(\d+):.* -j DROP/.exec(await server.check(['iptables-save', '-c']))?.[1]);
   if (!(received >= 250 * batches * timed.length)) {
     process.exitCode = 1;
     return `unknown, because the server received only ${received} packets`;

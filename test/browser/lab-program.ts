@@ -121,10 +121,7 @@ const functions = {
   /** Refuses new connections to one server of shop, and keeps the open ones. @param server from 1 */
   setFailing: async (server: number, isFailing: boolean) => {
     const refuse = '-A INPUT -p tcp --syn --dport 443 -j REJECT --reject-with tcp-reset';
-    await network.realServers[server - 1]?.check([
-      'iptables-legacy',
-      ...(isFailing ? refuse : '-F').split(' '),
-    ]);
+    await network.realServers[server - 1]?.check(['iptables', ...(isFailing ? refuse : '-F').split(' ')]);
   },
   setDrained: (server: number, isDrained: boolean) => {
     if (isDrained) drained.add(server);

@@ -236,7 +236,7 @@ export class Site {
         `addr add ${prefix}.${base + number}/${bits} dev eth${index}`,
       ]),
     ]);
-    if (hasFirewall) await host.check(['iptables-legacy-restore', '--wait'], { input: firewall });
+    if (hasFirewall) await host.check(['iptables-restore', '--wait'], { input: firewall });
     if (hasKubeProxy)
       await runKubeProxy(host, [
         { name: 'app', port: 80, nodePort: 30_080, endpoints: ['10.244.1.2'], endpointPort: 80 },

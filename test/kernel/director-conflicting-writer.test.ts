@@ -53,8 +53,8 @@ function foreignTable(): string {
 /** Everything that is not ours: table, addresses, rules and sysctls, as other programs print them. */
 async function foreignLines(): Promise<string[]> {
   const [rules4, rules6, sysctls] = await Promise.all([
-    network.director.check(['iptables-legacy-save']),
-    network.director.check(['ip6tables-legacy-save']),
+    network.director.check(['iptables-save']),
+    network.director.check(['ip6tables-save']),
     network.director.check([
       'sh',
       '-c',
@@ -89,9 +89,9 @@ before(async () => {
   await host.check([
     'sh',
     '-c',
-    'iptables-legacy -N MINE; iptables-legacy -A MINE -p tcp --dport 22 -j ACCEPT; iptables-legacy -I INPUT -j MINE; ' +
-      'iptables-legacy -t mangle -A PREROUTING -p tcp --dport 4242 -j MARK --set-mark 1002; ' +
-      'ip6tables-legacy -A FORWARD -s 2001:db8:77::/64 -j DROP',
+    'iptables -N MINE; iptables -A MINE -p tcp --dport 22 -j ACCEPT; iptables -I INPUT -j MINE; ' +
+      'iptables -t mangle -A PREROUTING -p tcp --dport 4242 -j MARK --set-mark 1002; ' +
+      'ip6tables -A FORWARD -s 2001:db8:77::/64 -j DROP',
   ]);
   await host.sysctl({ 'net/ipv4/vs/sync_threshold': '5\t60', 'net/ipv4/vs/expire_nodest_conn': 1 });
   eyes = new Eyes(host);
@@ -123,7 +123,7 @@ after(async () => {
 
 /** All of the host, ours included. */
 async function wholeHost(): Promise<string[]> {
-  const rules = await network.director.check(['sh', '-c', 'iptables-legacy-save; ip6tables-legacy-save']);
+  const rules = await network.director.check(['sh', '-c', 'iptables-save; ip6tables-save']);
   const sysctls = await network.director.check([
     'sh',
     '-c',
@@ -220,7 +220,7 @@ describe('a program that keeps changing one entry', () => {
     writer = network.director.spawn([
       'sh',
       '-c',
-      `while :; do ip addr del ${vip}/32 dev lvs0; echo 1 >/proc/sys/${sysctl}; iptables-legacy -F LVS-GUARD; sleep 0.5; done`,
+      `while :; do ip addr del ${vip}/32 dev lvs0; echo 1 >/proc/sys/${sysctl}; iptables -F LVS-GUARD; sleep 0.5; done`,
     ]);
     const message = (): string =>
       readStatus(director).conditions.find(({ type }) => type === 'ConflictingWriter')?.message ?? '';

@@ -86,9 +86,9 @@ describe('a cordon of the master', () => {
       'tcp-reset',
     ];
     await untilHeld('2 2 1');
-    await second.host.check(['iptables-legacy', '--wait', '-I', ...rule]);
+    await second.host.check(['iptables', '--wait', '-I', ...rule]);
     await untilHeld('1 1 1');
-    await second.host.check(['iptables-legacy', '--wait', '-D', ...rule]);
+    await second.host.check(['iptables', '--wait', '-D', ...rule]);
     await untilHeld('2 2 1');
   });
 

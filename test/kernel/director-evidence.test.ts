@@ -50,7 +50,7 @@ suite('evidence from traffic and from probes through the VIP', () => {
       (name) => `addr ${verb} ${site.service(name).vip}/${family === 4 ? '32 dev lo' : '128 dev lo nodad'}`,
     );
   const snatRule = (verb: string, name: string): string[] =>
-    `${name === 'snat4' ? 'iptables' : 'ip6tables'}-legacy ${verb} INPUT -p tcp --dport ${site.service(name).port} -j ${name === 'snat4' ? 'DROP' : 'REJECT --reject-with tcp-reset'}`.split(
+    `${name === 'snat4' ? 'iptables' : 'ip6tables'} ${verb} INPUT -p tcp --dport ${site.service(name).port} -j ${name === 'snat4' ? 'DROP' : 'REJECT --reject-with tcp-reset'}`.split(
       ' ',
     );
 
@@ -149,20 +149,16 @@ suite('evidence from traffic and from probes through the VIP', () => {
     const { client, realServers } = site.network;
     const ban = async (verb: string): Promise<void> => {
       for (const server of realServers) {
-        await server.check(`iptables-legacy ${verb} INPUT -s ${client.ip4} -j DROP`.split(' '));
+        await server.check(`iptables ${verb} INPUT -s ${client.ip4} -j DROP`.split(' '));
         await server.check(
-          `ip6tables-legacy ${verb} INPUT -p tcp -s ${client.ip6} -j REJECT --reject-with tcp-reset`.split(
-            ' ',
-          ),
+          `ip6tables ${verb} INPUT -p tcp -s ${client.ip6} -j REJECT --reject-with tcp-reset`.split(' '),
         );
       }
     };
     // Behind SNAT, a client can lose its own packets, for example by a wrong checksum.
     const spoil = (verb: string) =>
       site.network.director.check(
-        `iptables-legacy -t mangle ${verb} POSTROUTING -s ${client.ip4} -p tcp --dport 8002 -j DROP`.split(
-          ' ',
-        ),
+        `iptables -t mangle ${verb} POSTROUTING -s ${client.ip4} -p tcp --dport 8002 -j DROP`.split(' '),
       );
     const services = ['nat4', 'nat6', 'snat4'].map((name) => site.service(name));
     await ban('-A');
@@ -191,7 +187,7 @@ suite('evidence from traffic and from probes through the VIP', () => {
   test('one address with nearly all connections, which fail, is a warning without an alert', async () => {
     const { client } = site.network;
     await client.ip(['addr add 192.0.2.201/32 dev eth0']);
-    await client.check('iptables-legacy -A INPUT -d 192.0.2.201 -j DROP'.split(' '));
+    await client.check('iptables -A INPUT -d 192.0.2.201 -j DROP'.split(' '));
     const flooded = ['nat4', 'snat4', 'dr4', 'tun4'].map((name) => site.service(name));
     const eachSecond = (): void => {
       for (const { vip, port } of flooded)

@@ -26,7 +26,7 @@ const reasonOf = (host: LabHost) => conditionOf(site.directorOn(host), 'Owner').
 
 async function dropVrrp(verb: '-I' | '-D'): Promise<void> {
   for (const host of site.network.directors)
-    await host.check(['iptables-legacy', verb, 'INPUT', '-p', '112', '-j', 'DROP']);
+    await host.check(['iptables', verb, 'INPUT', '-p', '112', '-j', 'DROP']);
 }
 
 suite('shared addresses', () => {

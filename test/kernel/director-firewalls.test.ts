@@ -106,7 +106,7 @@ async function load(filter: string): Promise<void> {
     ['iptables', 'icmp'],
     ['ip6tables', 'ipv6-icmp'],
   ] as const)
-    await network.director.check([`${command}-legacy-restore`], {
+    await network.director.check([`${command}-restore`], {
       input: `*filter\n${filter.replaceAll('ICMP', icmp)}\nCOMMIT\n`,
     });
 }
@@ -136,7 +136,7 @@ describe('services answer beside', () => {
   it('a firewall that starts while connections are open', async () => {
     await load(':INPUT ACCEPT [0:0]\n:FORWARD ACCEPT [0:0]\n:OUTPUT ACCEPT [0:0]');
     await until('our rules for firewalls are gone', async () => {
-      const rules = await network.director.check(['iptables-legacy-save']);
+      const rules = await network.director.check(['iptables-save']);
       return !rules.includes('LVS-ANSWER');
     });
     const held = await holdConnections(network.client, {
@@ -158,22 +158,22 @@ describe('services answer beside', () => {
       '-i eth0 -m mark --mark 0 -j MARK --set-mark 0x1',
       '-j CONNMARK --save-mark',
     ])
-      await network.director.check(['sh', '-c', `iptables-legacy -t mangle -A PREROUTING ${rule}`]);
+      await network.director.check(['sh', '-c', `iptables -t mangle -A PREROUTING ${rule}`]);
     assert.deepEqual((await ask(network.vip4(2))).failures, {});
   });
 
   it('and would not without our rules', async () => {
     await load(firewalls['everything denied'] ?? assert.fail());
     await until('our rules are there', async () => {
-      const rules = await network.director.check(['iptables-legacy-save']);
+      const rules = await network.director.check(['iptables-save']);
       return rules.includes('LVS-ANSWER') && rules.includes('LVS-OPEN');
     });
     const pid = director.pid ?? assert.fail('no director runs');
     process.kill(pid, 'SIGSTOP');
     try {
-      await network.director.check(['iptables-legacy', '-F', 'LVS-ANSWER']);
+      await network.director.check(['iptables', '-F', 'LVS-ANSWER']);
       assert.deepEqual((await ask(network.vip4(0))).failures, { timeout: 10 });
-      await network.director.check(['iptables-legacy', '-F', 'LVS-OPEN']);
+      await network.director.check(['iptables', '-F', 'LVS-OPEN']);
       assert.deepEqual((await ask(network.vip4(1))).failures, { timeout: 10 });
     } finally {
       process.kill(pid, 'SIGCONT');

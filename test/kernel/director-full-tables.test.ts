@@ -39,7 +39,7 @@ before(async () => {
     `mkdir -p /run/modprobe.d && cp ${packagedOptions}/* /tmp/ip_vs.conf /run/modprobe.d`,
   ]);
   site = await Site.layOut({
-    prepare: (host) => host.check(['iptables-legacy-restore', '--wait'], { input: firewall }),
+    prepare: (host) => host.check(['iptables-restore', '--wait'], { input: firewall }),
   });
   await site.serveEcho();
   const spec = {
@@ -106,7 +106,7 @@ suite('kernel tables', () => {
 
   test('the director raises a low limit, and never lowers one', async () => {
     // Only this process is in the first network namespace, where the limit can be written.
-    await runInLab(['iptables-legacy', '--wait', '-A', 'OUTPUT', '-m', 'conntrack', '--ctstate', 'NEW']);
+    await runInLab(['iptables', '--wait', '-A', 'OUTPUT', '-m', 'conntrack', '--ctstate', 'NEW']);
     await runInLab(['sh', '-c', 'ip link set lo up; ping -c 1 127.0.0.1']);
     const keep = (fitting: number) => {
       new ConntrackLimit(
@@ -148,7 +148,7 @@ suite('kernel tables', () => {
       await until(
         'clients are accepted behind the ban',
         async () =>
-          (await backup.host.check(['iptables-legacy', '--wait', '-S', 'INPUT'])).endsWith('-j LVS-OPEN\n'),
+          (await backup.host.check(['iptables', '--wait', '-S', 'INPUT'])).endsWith('-j LVS-OPEN\n'),
         { intervalMs: 1000 },
       );
     }
@@ -164,7 +164,7 @@ suite('kernel tables', () => {
     // keepalived tolerates a silent director for 15 s.
     signal('SIGSTOP');
     for (const { host } of [master, backup])
-      await host.check(['iptables-legacy-restore', '--wait'], { input: strict });
+      await host.check(['iptables-restore', '--wait'], { input: strict });
     const holders = await holdersUnderPressure(5);
     signal('SIGCONT');
     assert.deepEqual([holders, await holdersUnderPressure(15)], [[master.host.name], [master.host.name]]);

@@ -108,11 +108,11 @@ const handEdits: readonly HandEdit[] = [
   { what: 'a routed VIP goes with its device', command: () => ['ip', 'link', 'del', 'lvs0'] },
   {
     what: 'our chain is flushed',
-    command: () => ['sh', '-c', 'iptables-legacy -S | sed -n "s/^-N /-F /p" | xargs -n 2 iptables-legacy'],
+    command: () => ['sh', '-c', 'iptables -S | sed -n "s/^-N /-F /p" | xargs -n 2 iptables'],
   },
   {
     what: 'the jumps to our chains are deleted',
-    command: () => ['iptables-legacy', '-F', 'INPUT'],
+    command: () => ['iptables', '-F', 'INPUT'],
   },
   { what: 'a sysctl is changed', command: () => ['sh', '-c', `echo 1 >/proc/sys/${sysctl}`] },
   { what: 'the ledger is removed', command: 'remove the ledger' },

@@ -128,7 +128,7 @@ const both = (answer: string): readonly string[] => [answer, answer];
 /** While it runs, a rule of others hides those that lead packets past kube-proxy. */
 async function withoutEvasion(chain: 'PREROUTING' | 'OUTPUT', work: () => Promise<void>): Promise<void> {
   const edit = async (operation: string): Promise<void> => {
-    for (const command of ['iptables-legacy', 'ip6tables-legacy'])
+    for (const command of ['iptables', 'ip6tables'])
       await network.director.check([command, '-t', 'raw', operation, chain, '-j', 'ACCEPT']);
   };
   await edit('-I');
@@ -152,7 +152,7 @@ describe('beside kube-proxy', () => {
     const pid = director.pid ?? assert.fail('no director runs');
     process.kill(pid, 'SIGSTOP');
     try {
-      for (const command of ['iptables-legacy', 'ip6tables-legacy'])
+      for (const command of ['iptables', 'ip6tables'])
         await network.director.check([command, '-t', 'nat', '-I', 'PREROUTING', '-j', 'KUBE-SERVICES']);
       assert.deepEqual(await ask(nat, samePort), both('pod1'), 'negative control');
     } finally {
@@ -169,7 +169,7 @@ describe('beside kube-proxy', () => {
     process.kill(pid, 'SIGSTOP');
     try {
       const drop = async (operation: string): Promise<void> => {
-        for (const command of ['iptables-legacy', 'ip6tables-legacy'])
+        for (const command of ['iptables', 'ip6tables'])
           await network.director.check([command, operation, 'FORWARD', '-j', 'KUBE-FORWARD']);
       };
       await network.director.sysctl({ 'net/ipv4/vs/conntrack': 0 });

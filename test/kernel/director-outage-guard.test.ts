@@ -37,7 +37,7 @@ const isolation = () => conditionOf(director, 'DirectorIsolated');
 function deafness(verb: '-A' | '-D', numbers: readonly number[]): Promise<string> {
   const rule = ['-i', 'eth1', '-s', numbers.map(rip).join(), '-d', network.director.inside.ip4];
   return network.director.check([
-    'iptables-legacy',
+    'iptables',
     '--wait',
     '-t',
     'raw',

@@ -45,7 +45,7 @@ const start = async (host: RealServerHost): Promise<void> =>
   void servers.set(host.number, await startServer(host, { http: [port] }));
 const server = (host: RealServerHost): RunningServer => servers.get(host.number) ?? assert.fail();
 const firewall = (host: RealServerHost, verb: '-I' | '-D', ...rule: readonly string[]) =>
-  host.check(['iptables-legacy', '--wait', verb, 'INPUT', '-i', 'eth0', '-p', 'tcp', ...rule]);
+  host.check(['iptables', '--wait', verb, 'INPUT', '-i', 'eth0', '-p', 'tcp', ...rule]);
 const rejectNew = ['--syn', '-j', 'REJECT', '--reject-with', 'tcp-reset'];
 
 const fates: readonly Fate[] = [

@@ -90,7 +90,7 @@ suite('two directors', () => {
   test('both report a split brain, and so do doctor and status', async () => {
     const backup = directors[1];
     const rule = ['INPUT', '-t', 'mangle', '-p', '112', '-j', 'DROP'];
-    for (const { host } of directors) await host.check(['iptables-legacy', '-I', ...rule]);
+    for (const { host } of directors) await host.check(['iptables', '-I', ...rule]);
     await until(
       'both say so',
       () => directors.every((one) => conditionOf(one, 'Owner') === 'True TwoOwners'),
@@ -103,7 +103,7 @@ suite('two directors', () => {
     const status = await backup.status();
     assert.equal(status.code, 1);
     assert.match(status.stdout, /error.*TwoOwners/i);
-    for (const { host } of directors) await host.check(['iptables-legacy', '-D', ...rule]);
+    for (const { host } of directors) await host.check(['iptables', '-D', ...rule]);
     await until('neither says so', () =>
       directors.every((one) => !conditionOf(one, 'Owner').includes('TwoOwners')),
     );

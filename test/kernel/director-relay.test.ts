@@ -81,7 +81,7 @@ describe('the relay for routed VIPs', () => {
       '--config',
       first.configurationFile,
     ]);
-    assert.match(stdout, /^No changes/m, await first.host.check(['iptables-legacy-save']));
+    assert.match(stdout, /^No changes/m, await first.host.check(['iptables-save']));
   });
 
   it('skips a dead director, and sends a packet that no director knows around only twice', async () => {
@@ -105,7 +105,7 @@ describe('the relay for routed VIPs', () => {
     await moves.leadTo(second);
     assert.equal(await countLost(streams), streams.length);
     assert.doesNotMatch(
-      await second.host.check(['sh', '-c', 'ip rule; ip neigh; iptables-legacy-save']),
+      await second.host.check(['sh', '-c', 'ip rule; ip neigh; iptables-save']),
       /0x60000008|169\.254\.76\.89/,
     );
   });

@@ -95,7 +95,7 @@ suite('routed addresses', () => {
   test('stay on both when the directors do not hear each other', async () => {
     const [{ host }] = await site.roles(keeperMark);
     const change = (how: string) =>
-      host.check(['sh', '-c', `for c in INPUT OUTPUT; do iptables-legacy ${how} $c -p 112 -j DROP; done`]);
+      host.check(['sh', '-c', `for c in INPUT OUTPUT; do iptables ${how} $c -p 112 -j DROP; done`]);
     await unnoticed(async () => {
       await change('-I');
       await until('both keep them', () => site.directors.every((one) => site.holds(one, keeperMark)));

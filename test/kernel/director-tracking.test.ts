@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import type { LabHost } from '../lab/host.ts';
 import { banned, openTrackingSite } from './tracking-law.ts';
 
-/** Firewalls in iptables that use conntrack. test/distribution/native-firewalls.test.ts has those in nftables. */
+/** Firewalls in iptables that use conntrack. test/kernel/native-firewalls.test.ts has those in nftables. */
 
 const isNew = '-m conntrack --ctstate NEW';
 const dropInvalid = '-m conntrack --ctstate INVALID -j DROP';
@@ -25,7 +25,7 @@ const masquerade = '*nat\n-A POSTROUTING -o eth1 -j MASQUERADE\nCOMMIT\n';
 
 async function load(host: LabHost, rules: string): Promise<void> {
   for (const [family, command] of ['iptables', 'ip6tables'].entries())
-    await host.check([`${command}-legacy-restore`, '-w', '--noflush'], {
+    await host.check([`${command}-restore`, '-w', '--noflush'], {
       input: rules.replaceAll('BANNED', banned[family] ?? ''),
     });
 }

@@ -63,8 +63,8 @@ describe('from a director', () => {
 
   test('one that swallows packets is told from one that refuses them', async () => {
     const host = server(1);
-    await host.check(['iptables-legacy', '-A', 'INPUT', '-p', 'tcp', '--dport', '81', '-j', 'DROP']);
-    await host.check(['iptables-legacy', '-A', 'INPUT', '-p', 'icmp', '-j', 'DROP']);
+    await host.check(['iptables', '-A', 'INPUT', '-p', 'tcp', '--dport', '81', '-j', 'DROP']);
+    await host.check(['iptables', '-A', 'INPUT', '-p', 'icmp', '-j', 'DROP']);
     const probes = [
       [tcp, to(host.rip4, 81)],
       [tcp, to(host.rip4, 82)],

@@ -130,12 +130,12 @@ test('the master gets back its addresses, routes, rules and neighbours, and stay
 test('a backup that learns no connections says so, until restarted sync daemons have caught up', async () => {
   // Only the empty datagrams pass, as with a wrong MTU.
   const rule = 'PREROUTING -p udp --dport 8848 -m length --length 50: -j DROP';
-  await shell(backup, `iptables-legacy -t raw -I ${rule}`);
+  await shell(backup, `iptables -t raw -I ${rule}`);
   const known = readNet(backup, 'ip_vs_conn').split('\n').length;
   const held: HeldConnections[] = [];
   while (6 * held.length <= 2 * known) held.push(await services.hold(synchronized));
   await soon('it says so', () => /knows less than half/.test(syncProblemOf(backup) ?? ''), 90_000);
-  await shell(backup, `iptables-legacy -t raw -D ${rule}`);
+  await shell(backup, `iptables -t raw -D ${rule}`);
   await shell(master, 'ipvsadm --stop-daemon master');
   await master.waitForLog(/restored what.*master sync daemon on eth0/, { timeoutMs: 3000 });
   await soon('it has them all', () => held.every(isOnBackup) && !syncProblemOf(backup));

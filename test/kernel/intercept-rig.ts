@@ -68,7 +68,7 @@ export class InterceptRig {
       await cache.check([
         'sh',
         '-ec',
-        `iptables-legacy ${rule} ${cache.rip4}:${cachePort}; ip6tables-legacy ${rule} [${cache.rip6}]:${cachePort}`,
+        `iptables ${rule} ${cache.rip4}:${cachePort}; ip6tables ${rule} [${cache.rip6}]:${cachePort}`,
       ]);
     }
     for (const host of [site.origin, ...site.directors]) await rig.#serve(host, 80);

@@ -71,11 +71,7 @@ describe('a VirtualService for networks', () => {
       '--state-dir',
       director.stateDirectory,
     ]);
-    assert.match(
-      plan.stdout,
-      /no change|nothing/i,
-      await shell('iptables-legacy-save; ip6tables-legacy-save'),
-    );
+    assert.match(plan.stdout, /no change|nothing/i, await shell('iptables-save; ip6tables-save'));
   });
 
   it('routes new connections while all caches fail, and cuts none at either change', async () => {
@@ -161,7 +157,7 @@ describe('a VirtualService for networks', () => {
     assert.equal(routed[0]?.seen, rig.site.director.inside.ip4);
     await assertEchoes([...cached, ...routed]);
     const traces =
-      'ipvsadm -Sn; iptables-legacy-save; ip6tables-legacy-save; ip rule; ip -6 rule; ip route show table all; ip xfrm policy';
+      'ipvsadm -Sn; iptables-save; ip6tables-save; ip rule; ip -6 rule; ip route show table all; ip xfrm policy';
     await until('all is removed', async () => !/^-A -f 16106|0x6000008|19544/m.test(await shell(traces)), {
       timeoutMs: 60_000,
       intervalMs: 3000,

@@ -332,7 +332,7 @@ suite('link in a real kernel', () => {
   test('rules and addresses of others are bit-equal after everything came and went', async (context) => {
     const link = director(context);
     const { director: host } = network;
-    await host.check(['iptables-legacy-restore', '--noflush'], {
+    await host.check(['iptables-restore', '--noflush'], {
       input:
         '*filter\n:OTHERS - [0:0]\n-A INPUT -i lo -j OTHERS\n-A OTHERS -m comment --comment "-j LVS-GUARD" -j RETURN\nCOMMIT\n' +
         '*mangle\n-A PREROUTING -p udp --dport 9 -j MARK --set-xmark 0x9/0xf\nCOMMIT\n' +
@@ -347,7 +347,7 @@ suite('link in a real kernel', () => {
     context.after(async () => host.ip(['link del others', 'addr del 192.0.2.240/32 dev eth0']));
     const withoutTimes = (text: string) => text.replaceAll(/^#.*$/gm, '').replaceAll(/\[\d+:\d+\]/g, '');
     const look = async () => [
-      withoutTimes(await host.check(['iptables-legacy-save'])),
+      withoutTimes(await host.check(['iptables-save'])),
       await host.check(['ip', '-o', 'addr']),
     ];
     const beforehand = await look();
@@ -396,19 +396,13 @@ suite('link in a real kernel', () => {
     link.bindVips([binding]);
     link.applyPacketRules(rules);
     const edits: readonly (readonly [string, readonly string[], 'rules' | 'addresses'])[] = [
-      ['a flush', ['iptables-legacy', '-F'], 'rules'],
-      ['the jump deleted', ['iptables-legacy', '-D', 'INPUT', '-j', 'LVS-GUARD'], 'rules'],
-      ['a rule of ours deleted', ['iptables-legacy', '-D', 'LVS-GUARD-1', '1'], 'rules'],
-      ['a rule put into our chain', ['iptables-legacy', '-I', 'LVS-GUARD', '-j', 'ACCEPT'], 'rules'],
+      ['a flush', ['iptables', '-F'], 'rules'],
+      ['the jump deleted', ['iptables', '-D', 'INPUT', '-j', 'LVS-GUARD'], 'rules'],
+      ['a rule of ours deleted', ['iptables', '-D', 'LVS-GUARD-1', '1'], 'rules'],
+      ['a rule put into our chain', ['iptables', '-I', 'LVS-GUARD', '-j', 'ACCEPT'], 'rules'],
       [
         'a rule replaced by one of the same length',
-        [
-          'iptables-legacy',
-          '-R',
-          'LVS-GUARD-1',
-          '1',
-          ...'-p tcp -m multiport --dports 22 -j RETURN'.split(' '),
-        ],
+        ['iptables', '-R', 'LVS-GUARD-1', '1', ...'-p tcp -m multiport --dports 22 -j RETURN'.split(' ')],
         'rules',
       ],
       ['the VIP deleted', ['ip', 'addr', 'del', `${vip}/32`, 'dev', 'eth0'], 'addresses'],
@@ -462,8 +456,8 @@ suite('link in a real kernel', () => {
     };
     assert.equal(await upload(), `${size}`, 'ICMP teaches the client');
 
-    await network.client.check(['iptables-legacy', '-A', 'INPUT', '-p', 'icmp', '-j', 'DROP']);
-    context.after(async () => network.client.check(['iptables-legacy', '-F']));
+    await network.client.check(['iptables', '-A', 'INPUT', '-p', 'icmp', '-j', 'DROP']);
+    context.after(async () => network.client.check(['iptables', '-F']));
     assert.equal(await upload(), 'stalled', 'a client that hears no ICMP');
 
     // The director as the way back: it must accept packets that come from its own VIP.

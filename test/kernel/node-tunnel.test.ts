@@ -63,9 +63,9 @@ before(async () => {
   ]);
   // The client's firewall drops ICMP errors, so it learns no MTU, and sees each failure as a timeout.
   const { client } = network;
-  await client.check(['iptables-legacy', '-A', 'INPUT', '-p', 'icmp', '-j', 'DROP']);
+  await client.check(['iptables', '-A', 'INPUT', '-p', 'icmp', '-j', 'DROP']);
   const tooBig = ['-p', 'icmpv6', '--icmpv6-type', 'packet-too-big', '-j', 'DROP'];
-  await client.check(['ip6tables-legacy', '-A', 'INPUT', ...tooBig]);
+  await client.check(['ip6tables', '-A', 'INPUT', ...tooBig]);
   pods = await addPods(node, 1, 2);
   for (const pod of pods) await sockets.serve(pod, 'TCP', 8080);
   await runKubeProxy(node, [
@@ -110,7 +110,7 @@ const describeNode = (): Promise<string> =>
   node.check([
     'sh',
     '-c',
-    'ip -brief address show up; for command in iptables ip6tables; do $command-legacy -t mangle -S; done',
+    'ip -brief address show up; for command in iptables ip6tables; do $command -t mangle -S; done',
   ]);
 
 /** Who answers at both addresses, and whom they see. */
@@ -160,8 +160,7 @@ it('clients reach the pod, which sees their addresses', async () => {
 it('an upload arrives although a firewall hides from clients what the tunnel takes', async () => {
   assert.deepEqual(await upload(), [true, true]);
   tunnel.pause();
-  for (const command of ['iptables-legacy', 'ip6tables-legacy'])
-    await node.check([command, '-t', 'mangle', '-F']);
+  for (const command of ['iptables', 'ip6tables']) await node.check([command, '-t', 'mangle', '-F']);
   assert.deepEqual(await upload(), [false, false], 'negative control');
   tunnel.resume();
   await until('its rules are back', () => /repaired.*rules/.test(tunnel.log));

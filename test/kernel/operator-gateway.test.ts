@@ -192,9 +192,7 @@ it('the Gateway says so while its clients get no response, and names the server'
     return status.conditions.find(({ type }) => type === 'ClientsServed');
   };
   const firewall = (verb: string) =>
-    rig.network.realServers[1].check(
-      `iptables-legacy ${verb} INPUT -p tcp --dport ${podPort} -j DROP`.split(' '),
-    );
+    rig.network.realServers[1].check(`iptables ${verb} INPUT -p tcp --dport ${podPort} -j DROP`.split(' '));
   await firewall('-A');
   await until('the Gateway has the condition', async () => (await clientsServed()) !== undefined);
   const { status, reason, message } = await clientsServed();

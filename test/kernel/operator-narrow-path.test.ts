@@ -70,8 +70,8 @@ const whole = [answerBytes, answerBytes];
 it('nothing large arrives while errors are lost (negative control)', async () => {
   const { client: router } = rig.operator.network;
   const rules = [
-    ['iptables-legacy', '-p', 'icmp', '--icmp-type', 'fragmentation-needed'],
-    ['ip6tables-legacy', '-p', 'icmpv6', '--icmpv6-type', 'packet-too-big'],
+    ['iptables', '-p', 'icmp', '--icmp-type', 'fragmentation-needed'],
+    ['ip6tables', '-p', 'icmpv6', '--icmpv6-type', 'packet-too-big'],
   ] as const;
   for (const [command, ...match] of rules)
     await router.check([command, '-A', 'OUTPUT', ...match, '-j', 'DROP']);

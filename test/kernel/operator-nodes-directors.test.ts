@@ -93,7 +93,7 @@ it('serves with all of its pods on directors', async () => {
 it('packets that no Service takes on a director end there, and go in no circles', async () => {
   const { directors } = rig.operator.network;
   const run = (...argv: readonly string[]) =>
-    Promise.all(directors.map((director) => director.check(['iptables-legacy', ...argv])));
+    Promise.all(directors.map((director) => director.check(['iptables', ...argv])));
   const countPasses = async (outcome: string): Promise<number> => {
     const before = await sentToDirectors();
     assert.deepEqual(Object.keys(await rig.ask(4)), [outcome]);

@@ -129,8 +129,8 @@ it('virtual addresses answer ping', async () => {
 it('clients are served while kube-proxy starts again on all nodes', async () => {
   const rule = `INPUT -p tcp --dport ${rig.healthPort} -j REJECT --reject-with tcp-reset`.split(' ');
   const edit = async (operation: string): Promise<void> => {
-    for (const { host } of rig.nodes) await host.check(['iptables-legacy', operation, ...rule]);
-    for (const { host } of rig.nodes) await host.check(['ip6tables-legacy', operation, ...rule]);
+    for (const { host } of rig.nodes) await host.check(['iptables', operation, ...rule]);
+    for (const { host } of rig.nodes) await host.check(['ip6tables', operation, ...rule]);
   };
   const served = new Set(pods().map(({ name }) => name));
   const lost: string[] = [];

@@ -68,7 +68,7 @@ export async function takesWeights(from: LabHost, director: LabHost, ip: string)
   // The master first corrects what an earlier call has left.
   await until('the last message is forgotten', () => !isTaken(), { intervalMs: 200 });
   // A standby applies the last weights once a second, and the master's may arrive just before that every time.
-  const iptables = ip.includes(':') ? 'ip6tables-legacy' : 'iptables-legacy';
+  const iptables = ip.includes(':') ? 'ip6tables' : 'iptables';
   const dropOfMaster = 'INPUT -p udp --sport 8847 -m string --algo bm --string LW{ -j DROP'.split(' ');
   await director.check([iptables, '-t', 'mangle', '-I', ...dropOfMaster]);
   for (let round = 0; round < 100 && !isTaken(); round++) {

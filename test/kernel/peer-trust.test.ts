@@ -39,9 +39,9 @@ suite('directors trust only each other', () => {
   test('without a key, a container on the master cannot set the weights of the standby', async () => {
     assert.deepEqual(reasons(), ['PeerKeyUnusable', 'PeerKeyUnusable']);
     const container = await addHostBehind(master, 'container', '203.0.113.2');
-    await master.check('iptables-legacy -t nat -A POSTROUTING -s 203.0.113.0/24 -j MASQUERADE'.split(' '));
+    await master.check('iptables -t nat -A POSTROUTING -s 203.0.113.0/24 -j MASQUERADE'.split(' '));
     assert.equal(await takesWeights(container, standby, standby.uplink.ip4), false);
-    await master.check('iptables-legacy -t mangle -A FORWARD -p udp -j TTL --ttl-set 255'.split(' '));
+    await master.check('iptables -t mangle -A FORWARD -p udp -j TTL --ttl-set 255'.split(' '));
     assert.equal(
       await takesWeights(container, standby, standby.uplink.ip4),
       true,
@@ -88,7 +88,7 @@ suite('directors trust only each other', () => {
     const clone = await addHostBehind(network.client, 'clone', standby.uplink.ip4);
     const stop = await advertise(clone, standby.uplink.ip4, master.uplink.ip4);
     assert.deepEqual(await watch.ownersDuring(vip, () => sleep(3000)), [master.name]);
-    await network.client.check('iptables-legacy -t mangle -A FORWARD -j TTL --ttl-set 255'.split(' '));
+    await network.client.check('iptables -t mangle -A FORWARD -j TTL --ttl-set 255'.split(' '));
     await until(
       'the control: with the full TTL, the master yields',
       () => !watch.owners(vip).includes(master),

@@ -86,7 +86,7 @@ export const noneLost = [0, 0];
 export const allLost = [connections, connections];
 
 export async function iptables(host: LabHost, line: string): Promise<void> {
-  await host.check(['iptables-legacy', '--wait', ...line.split(' ')]);
+  await host.check(['iptables', '--wait', ...line.split(' ')]);
 }
 
 /** The control: packets that are passed on get the bit that kube-proxy masquerades. */

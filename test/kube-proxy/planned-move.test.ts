@@ -24,7 +24,7 @@ suite('beside a real kube-proxy', () => {
       const proxy = await RealKubeProxy.start({ name, host }, cluster.kubeconfig);
       await until('kube-proxy has written its rules', async () => {
         assert.ok(!proxy.isOver, proxy.log);
-        return /-A KUBE-POSTROUTING .*MASQUERADE/.test(await host.check(['iptables-legacy-save']));
+        return /-A KUBE-POSTROUTING .*MASQUERADE/.test(await host.check(['iptables-save']));
       });
     }
     pair = await MovingPair.start(network);

@@ -22,6 +22,6 @@ export async function layOutCacheSite(network: LabNetwork): Promise<CacheSite> {
 
 /** Runs iptables and ip6tables with each of these arguments. */
 export async function inBothFamilies(host: LabHost, ...rules: readonly string[]): Promise<void> {
-  const commands = rules.flatMap((rule) => [`iptables-legacy -w ${rule}`, `ip6tables-legacy -w ${rule}`]);
+  const commands = rules.flatMap((rule) => [`iptables -w ${rule}`, `ip6tables -w ${rule}`]);
   await host.check(['sh', '-ec', commands.join('\n')]);
 }

@@ -1,7 +1,7 @@
 import type { LabHost } from './host.ts';
 
 const commands = [
-  'for c in iptables-legacy ip6tables-legacy; do for t in raw mangle nat filter; do $c-save -c -t $t; done; done | grep -v "^[:#]\\|\\[0:0\\]"',
+  'for c in iptables ip6tables; do for t in raw mangle nat filter; do $c-save -c -t $t; done; done | grep -v "^[:#]\\|\\[0:0\\]"',
   'ip neigh; ip route; ip -6 route; grep . /proc/sys/net/ipv4/conf/*/rp_filter',
   'head -20 /proc/net/ip_vs_conn',
 ];

@@ -1,9 +1,11 @@
 import { rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { readBackend } from './backend.ts';
 import { compileLibrary } from './compile-library.ts';
 import { explainEarlyDeath, explainRefusedPtrace } from './early-death.ts';
 import { runKernel, type BootOptions, type LabResult } from './kernel-process.ts';
 import { makeLabFolder, type LabProgram } from './lab-folder.ts';
+import { nftModules, provideNftModules } from './nft-modules.ts';
 import { takeProcessor } from './processor.ts';
 import { labCommand, labRoot, provideLabRoot, umlKernel } from './root.ts';
 import { UnfitMachine } from './unavailable.ts';
@@ -43,7 +45,8 @@ export interface LabOptions extends BootOptions {
  * @throws LabUnavailable when this machine cannot boot the lab
  */
 export async function bootLab(program: LabProgram, options: LabOptions = {}): Promise<LabResult> {
-  await provideLabRoot();
+  const hasNftables = readBackend(program.env) === 'nft';
+  await (hasNftables ? provideNftModules() : provideLabRoot());
   const interactive = options.interactive === true;
   const preload = compileLibrary([
     'any-host.c',
@@ -55,7 +58,7 @@ export async function bootLab(program: LabProgram, options: LabOptions = {}): Pr
   };
   const labDir = makeLabFolder(
     { ...program, env: { ...prefault, ...program.env } },
-    umlKernel.modules,
+    hasNftables ? nftModules : umlKernel.modules,
     interactive,
   );
   const { processor, release } = takeProcessor();

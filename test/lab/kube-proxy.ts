@@ -111,7 +111,7 @@ export async function runKubeProxy(node: LabHost, services: readonly ProxiedServ
     const tables = [formatTable('nat', natChains(own, podNetworks[family], isHere), isFirst ? natJumps : [])];
     tables.push(formatTable('filter', filterChains(own, isHere), isFirst ? filterJumps : []));
     // All hosts of the lab share the lock of iptables.
-    await node.check([`${command}-legacy-restore`, '--wait', '--noflush'], { input: tables.join('') });
+    await node.check([`${command}-restore`, '--wait', '--noflush'], { input: tables.join('') });
   }
 }
 

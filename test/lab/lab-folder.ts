@@ -16,7 +16,8 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
-import { labRoot } from './root.ts';
+import { readBackend } from './backend.ts';
+import { labRoot, legacyCommands } from './root.ts';
 import { LabUnavailable } from './unavailable.ts';
 
 export const repository = resolve(import.meta.dirname, '../..');
@@ -35,8 +36,10 @@ export interface LabProgram {
 }
 
 export function environmentOf({ env }: LabProgram): Record<string, string> {
-  const PATH = `/run/bin:${nodeFolder}:/usr/sbin:/usr/bin:/sbin:/bin`;
-  return { PATH, HOME: '/run/home', LANG: 'C.UTF-8', TERM: 'dumb', LAB: '1', ...env };
+  const LVS_IPTABLES = readBackend(env);
+  const first = LVS_IPTABLES === 'legacy' ? `/run/bin:${legacyCommands}` : '/run/bin';
+  const PATH = `${first}:${nodeFolder}:/usr/sbin:/usr/bin:/sbin:/bin`;
+  return { PATH, HOME: '/run/home', LANG: 'C.UTF-8', TERM: 'dumb', LAB: '1', LVS_IPTABLES, ...env };
 }
 
 /** @returns what the program sees of the host under the host's own paths. Each has a mount point in the lab's root. */

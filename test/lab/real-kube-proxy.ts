@@ -24,14 +24,6 @@ export class RealKubeProxy {
     mode: 'iptables' | 'nftables' = 'iptables',
     program = realKubeProxyPath,
   ): Promise<RealKubeProxy> {
-    // It calls `iptables`, and the kernel of the lab has NAT for `iptables-legacy` only.
-    const commands = ['iptables', 'ip6tables'].flatMap((command) => [
-      command,
-      `${command}-save`,
-      `${command}-restore`,
-    ]);
-    const links = commands.map((command) => `ln -sf /usr/sbin/xtables-legacy-multi /tmp/legacy/${command}`);
-    await host.check(['sh', '-c', ['mkdir -p /tmp/legacy', ...links].join(' && ')]);
     const flags = {
       kubeconfig,
       'kube-api-content-type': 'application/json',
@@ -47,7 +39,7 @@ export class RealKubeProxy {
     };
     const argv = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
     // It is linked without the C library, which the lab's preloaded library needs.
-    const env = { PATH: `/tmp/legacy:${process.env['PATH']}`, LD_PRELOAD: '' };
+    const env = { LD_PRELOAD: '' };
     return new RealKubeProxy(name, host.spawn([program ?? '', ...argv], { env }));
   }
 

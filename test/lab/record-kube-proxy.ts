@@ -1,6 +1,6 @@
 /**
- * Writes `test/distribution/kube-proxy-rules`: the rules of a real kube-proxy in `nftables` mode, for the Services of
- * `test/distribution/kube-proxy.test.ts`. The lab's usual kernel has no NAT in nftables, and in the other one a cluster is too
+ * Writes `test/kernel/kube-proxy-rules`: the rules of a real kube-proxy in `nftables` mode, for the Services of
+ * `test/kernel/kube-proxy-nftables.test.ts`. The lab's usual kernel has no NAT in nftables, and in the other one a cluster is too
  * slow. So this uses the kernel of the machine, as root, in a network namespace:
  *
  *      LVS_KUBE_PROXY=/usr/bin/kube-proxy unshare --net --mount node test/lab/record-kube-proxy.ts
@@ -110,7 +110,7 @@ for (const [name, { addresses }] of Object.entries(nodes)) {
     await new Promise((resolve) => setTimeout(resolve, 500));
     rules = await readRules();
   }
-  writeFileSync(`test/distribution/kube-proxy-rules/${name}.nft`, rules);
+  writeFileSync(`test/kernel/kube-proxy-rules/${name}.nft`, rules);
   node.killAll();
   await cluster.close();
   await runInLab(['ip', 'netns', 'del', node.namespace]);

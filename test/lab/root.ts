@@ -49,13 +49,19 @@ const packages = Object.keys(reasons).flatMap((names) => names.split(' '));
 /** Only the scripts of packages need these. */
 const installers = ['adduser', 'debconf', 'dpkg', 'init-system-helpers', 'ucf'];
 
+/** With this folder first in the PATH, `iptables` is iptables-legacy. */
+export const legacyCommands = '/usr/lib/legacy';
+
 /** What `update-alternatives` would link. */
 const links: Readonly<Record<string, string>> = {
   'usr/bin/awk': 'mawk',
   'var/run': '../run',
   ...Object.fromEntries(
     ['iptables', 'ip6tables'].flatMap((family) =>
-      ['', '-save', '-restore'].map((verb) => [`usr/sbin/${family}${verb}`, 'xtables-nft-multi']),
+      ['', '-save', '-restore'].flatMap((verb) => [
+        [`usr/sbin/${family}${verb}`, 'xtables-nft-multi'],
+        [`${legacyCommands}/${family}${verb}`, '../../sbin/xtables-legacy-multi'],
+      ]),
     ),
   ),
 };
@@ -129,10 +135,10 @@ function configure(root: string): void {
     copyFileSync(at(`usr/share/base-passwd/${name}.master`), at(`etc/${name}`));
   copyFileSync(at('usr/share/libc-bin/nsswitch.conf'), at('etc/nsswitch.conf'));
   for (const [file, text] of Object.entries(lines)) writeFileSync(at(file), text, { flag: 'a' });
+  for (const folder of ['host', 'mnt', legacyCommands]) mkdirSync(at(folder));
   for (const [file, target] of Object.entries(links)) {
     rmSync(at(file), { recursive: true, force: true });
     symlinkSync(target, at(file));
   }
-  for (const folder of ['host', 'mnt']) mkdirSync(at(folder));
   run([at('sbin/ldconfig'), '-r', root]);
 }

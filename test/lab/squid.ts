@@ -35,7 +35,7 @@ export async function startSquids({ caches, origin }: CacheSite, sockets: LabSoc
     ];
     writeFileSync(file, `${readFileSync('examples/cache/squid.conf', 'utf8')}${ofLab.join('\n')}\n`);
     for (const program of ['iptables', 'ip6tables'])
-      await cache.check([`${program}-legacy-restore`, '--noflush', resolve('examples/cache/redirect.rules')]);
+      await cache.check([`${program}-restore`, '--noflush', resolve('examples/cache/redirect.rules')]);
     let log = '';
     cache
       .spawn(['squid', '-N', '-d', '1', '-n', cache.name, '-f', file])

@@ -9,18 +9,15 @@ export interface SystemdRoot {
   readonly packages: readonly string[];
   /** The units that their packages enable, and that only a test may start. */
   readonly disabled: readonly string[];
-  readonly iptables: 'legacy' | 'nft';
 }
 
 /** What the package needs. apt would install it, and the lab has no mirror. */
 const needed = ['systemd', 'iptables', 'iproute2', 'kmod', 'libatomic1', 'keepalived'];
 
-/** For User-Mode Linux, which has NAT for iptables-legacy only. */
 export const bareRoot: SystemdRoot = {
-  folder: 'build/systemd-root',
+  folder: 'build/systemd-bare-root',
   packages: [...needed, 'haproxy'],
   disabled: ['keepalived', 'haproxy'],
-  iptables: 'legacy',
 };
 
 /** A host with firewalls and network managers. systemd brings systemd-networkd. */
@@ -28,12 +25,11 @@ export const managedRoot: SystemdRoot = {
   folder: 'build/systemd-managed-root',
   packages: [...needed, 'libstdc++6', 'procps', 'dbus', 'nftables', 'firewalld', 'ufw', 'network-manager'],
   disabled: ['keepalived', 'firewalld', 'ufw', 'NetworkManager'],
-  iptables: 'nft',
 };
 
 /** Bootstraps Debian 13, which stays until `build` is removed. Only root can; for others, the test says so. */
 export function provideSystemdRoot(
-  { folder, packages, disabled, iptables }: SystemdRoot,
+  { folder, packages, disabled }: SystemdRoot,
   progress: (line: string) => void,
 ): void {
   if (existsSync(folder) || process.getuid?.() !== 0) return;
@@ -45,8 +41,6 @@ export function provideSystemdRoot(
     // With namespaces of its own, mmdebstrap leaves no mount and no process behind when it is interrupted.
     const unshare = ['unshare', '--mount', '--pid', '--kill-child', '--mount-proc'];
     run([...unshare, 'mmdebstrap', '--variant=essential', `--include=${packages.join()}`, 'trixie', own]);
-    for (const name of ['iptables', 'ip6tables'])
-      run(['chroot', own, 'update-alternatives', '--set', name, `/usr/sbin/${name}-${iptables}`]);
     run(['chroot', own, 'systemctl', 'disable', ...disabled]);
     renameSync(own, folder);
   } finally {

@@ -14,8 +14,7 @@ const role = 'node-role.kubernetes.io/control-plane';
 
 if (isLab) {
   execSync(`set -e; ip address add ${address}/24 dev eth0; ip link set eth0 up; ip route add default via ${controlPlaneAddress}
-    echo 1 >/proc/sys/net/ipv4/ip_forward; modprobe -a ip_tables ip6_tables
-    for c in iptables ip6tables; do for s in '' -save -restore; do ln -sf /usr/sbin/xtables-legacy-multi /run/bin/$c$s; done; done`);
+    echo 1 >/proc/sys/net/ipv4/ip_forward`);
   // For `ClusterNode.run`.
   createServer((socket) => {
     const shell = spawn('sh');

@@ -1,6 +1,7 @@
 /** A node: a User-Mode Linux on a tap device, with containerd, kubelet and kube-proxy (node/init.sh). */
 import path from 'node:path';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
+import { nftModules } from '../lab/nft-modules.ts';
 import { listProcessors } from '../lab/processor.ts';
 import { umlKernel } from '../lab/root.ts';
 import { compileLibrary } from '../lab/compile-library.ts';
@@ -23,7 +24,7 @@ export async function prepareNodes(sandbox: Sandbox, debianRoot: string, pki: Pk
     debianRoot,
     path.join(import.meta.dirname, 'node'),
     pki.folder,
-    umlKernel.modules,
+    nftModules,
     path.dirname(findKubernetesProgram('kubelet')),
     path.resolve(findKubernetesProgram('cnitool'), '../../lib/cni'),
     preload,

@@ -32,7 +32,7 @@ const include = [...dockerfile.packages, ...Object.keys(packages)].join(',');
 
 /** Where the root is once `provideDebianRoot` has run. A changed list of packages makes a new one. */
 export function locateDebianRoot(): string {
-  const digest = createHash('sha256').update(`${include} ${folders.join()}`).digest('hex').slice(0, 8);
+  const digest = createHash('sha256').update([include, folders].join()).digest('hex').slice(0, 8);
   return path.join(repository, 'build/cluster', `${dockerfile.suite}-${digest}`);
 }
 
@@ -56,9 +56,6 @@ export async function provideDebianRoot(progress: (line: string) => void): Promi
       dockerfile.suite,
       own,
     ]);
-    // User-Mode Linux has NAT for iptables-legacy only.
-    for (const name of ['iptables', 'ip6tables'])
-      await runProgram(['chroot', own, 'update-alternatives', '--set', name, `/usr/sbin/${name}-legacy`]);
     for (const folder of folders) mkdirSync(path.join(own, folder), { recursive: true });
     const files = { hosts: '127.0.0.1 localhost\n', 'resolv.conf': '', hostname: '', 'machine-id': '' };
     for (const [name, text] of Object.entries(files)) {

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
 import { ensureHostPackages } from '../lab/host-packages.ts';
-import { provideLabRoot } from '../lab/root.ts';
+import { provideNftModules } from '../lab/nft-modules.ts';
 import { previousRelease } from '../upgrade/releases.ts';
 import { provideDebianRoot } from './debian-root.ts';
 import { runProgram } from './run-program.ts';
@@ -27,7 +27,7 @@ export async function setUpMachine(progress: (line: string) => void): Promise<vo
   if (!existsSync('/dev/net/tun'))
     throw new Error('The cluster needs /dev/net/tun. As root, run: modprobe tun');
   ensureHostPackages(progress, hostPackages);
-  await provideLabRoot(progress);
+  await provideNftModules(progress);
   const debianRoot = provideDebianRoot(progress);
   for (const name of ['kubectl', 'kubelet', 'cnitool'] as const) findKubernetesProgram(name);
   await debianRoot;

@@ -2,6 +2,7 @@ import { findLaterSuite } from '../lab/distribution/later-kernel.ts';
 import { bootDistribution } from '../lab/distribution/machine.ts';
 import { bootLab, describeLabResult } from '../lab/kernel.ts';
 import { commandInNamespaces } from '../lab/namespaces.ts';
+import { fitToBackend } from './backends.ts';
 import { bundleForLab } from './bundle.ts';
 import type { ProcessEnd, ProcessRun } from './file-run.ts';
 import type { Place } from './layers/layer.ts';
@@ -48,15 +49,12 @@ export async function runInOwnLab(
     const suite = findLaterSuite(run.files[0] ?? '');
     const boot: typeof bootLab =
       place === 'lab' ? bootInOwnTime : (what, how) => bootDistribution(what, { ...how, suite });
-    const result = await boot(
-      { argv, env },
-      {
-        longestSilenceMs: options.longestSilenceMs,
-        signal: options.signal,
-        onStdout: (chunk) => run.stdout(chunk),
-        onStderr: (chunk) => run.stderr(chunk),
-      },
-    );
+    const result = await boot(place === 'lab' ? fitToBackend(run.files[0] ?? '', argv, env) : { argv, env }, {
+      longestSilenceMs: options.longestSilenceMs,
+      signal: options.signal,
+      onStdout: (chunk) => run.stdout(chunk),
+      onStderr: (chunk) => run.stderr(chunk),
+    });
     if (result.outcome === 'exited') {
       return { isClean: result.code === 0, how: describeLabResult(result) };
     }

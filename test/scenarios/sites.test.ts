@@ -32,15 +32,15 @@ test('each part of the law notices its fault: the control', async (t) => {
       'it has read both files',
       async () =>
         readStatus(director).problems.length > 0 &&
-        (await director.host.check(['iptables-legacy-save'])).includes('198.18.0.0/24'),
+        (await director.host.check(['iptables-save'])).includes('198.18.0.0/24'),
     );
     const script = [
-      'iptables-legacy -w -D INPUT -s 198.18.0.11 -m conntrack --ctstate NEW -j DROP',
-      'iptables-legacy -w -t mangle -A INPUT -p udp -j DROP',
+      'iptables -w -D INPUT -s 198.18.0.11 -m conntrack --ctstate NEW -j DROP',
+      'iptables -w -t mangle -A INPUT -p udp -j DROP',
     ];
     await director.host.check(['sh', '-ec', script.join('\n')]);
     const reset = '-w -A FORWARD -p tcp --dport 7 -j REJECT --reject-with tcp-reset';
-    await scenario.site.network.client.check(['iptables-legacy', ...reset.split(' ')]);
+    await scenario.site.network.client.check(['iptables', ...reset.split(' ')]);
   };
   const found = await checkLaw(scenario, [() => [{ name: 'the faults', run, keeps: () => true }]]);
   for (const text of found) assert.match(text, /^after the faults/);

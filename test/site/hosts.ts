@@ -80,7 +80,7 @@ export async function loadFirewall(host: LabHost, row: Row): Promise<void> {
   for (const [family, command] of ['iptables', 'ip6tables'].entries()) {
     const tables = { raw: [], mangle: [], nat: [], filter: [], ...firewalls[row.firewall](row, family) };
     const lines = Object.entries(tables).flatMap(([name, rules]) => [`*${name}`, ...rules, 'COMMIT']);
-    await host.check([`${command}-legacy-restore`, '--wait'], { input: `${lines.join('\n')}\n` });
+    await host.check([`${command}-restore`, '--wait'], { input: `${lines.join('\n')}\n` });
   }
   // For a host that it has not seen, kube-proxy adds its jumps too.
   if (row.kubeProxy) await runKubeProxy(new LabHost(host.name, host.namespace), proxiedServicesOf(row));

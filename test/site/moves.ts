@@ -121,7 +121,7 @@ export class Moves {
   async untilRing(directors = this.site.directors): Promise<void> {
     for (const director of directors) {
       const isComplete = async (): Promise<boolean> => {
-        const rules = await director.host.check(['iptables-legacy-save']);
+        const rules = await director.host.check(['iptables-save']);
         return (
           rules.includes(`--ttl-set ${16 + 2 * directors.length}\n`) && !rules.includes('LVS-ENTER-1 -j DROP')
         );
@@ -159,7 +159,7 @@ export class Moves {
   }
 
   async #holdHandshakes(verb: '-A' | '-D'): Promise<void> {
-    for (const [family, program] of ['iptables-legacy', 'ip6tables-legacy'].entries())
+    for (const [family, program] of ['iptables', 'ip6tables'].entries())
       await this.site.network.client.check(
         `${program} -w ${verb} FORWARD -s ${slowClients[family]} -p tcp ! --syn -j DROP`.split(' '),
       );
@@ -173,7 +173,7 @@ export class Moves {
 export async function countPackets(
   host: LabHost,
 ): Promise<Record<'arrived' | 'relayed' | 'entered', number>> {
-  const rules = await host.check(['iptables-legacy-save', '-c']);
+  const rules = await host.check(['iptables-save', '-c']);
   const sum = (rule: string): number =>
     [...rules.matchAll(new RegExp(`^\\[(\\d+):.*${rule}$`, 'gm'))].reduce(
       (all, [, count]) => all + Number(count),

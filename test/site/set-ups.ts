@@ -148,5 +148,5 @@ export async function addFirewall(host: LabHost): Promise<void> {
   const nat =
     '-A PREROUTING -p tcp --dport 30000:40000 -m addrtype --dst-type LOCAL -j DNAT --to-destination 198.51.100.99';
   const input = `*filter\n${filter}\nCOMMIT\n*nat\n${nat}\nCOMMIT\n`;
-  await host.check(['iptables-legacy-restore', '--wait'], { input });
+  await host.check(['iptables-restore', '--wait'], { input });
 }

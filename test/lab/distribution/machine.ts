@@ -1,6 +1,7 @@
-import { rmSync, writeFileSync } from 'node:fs';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { ensureHostPackages } from '../host-packages.ts';
 import { runKernel, type BootOptions, type LabResult } from '../kernel-process.ts';
 import { makeLabFolder, type LabProgram } from '../lab-folder.ts';
 import { provideDistributionKernel } from './distribution-kernel.ts';
@@ -63,4 +64,16 @@ export function explainEarlyDeath(kernelLog: string): string {
     `Debian's kernel died before the first program ran: ${reason.trim() || 'it said nothing'}. ` +
     'Remove build/distribution-kernel to get the newest one, and report this line if that does not help'
   );
+}
+
+/** Installs what `bootDistribution` needs. */
+export async function provideMachine(progress: (line: string) => void): Promise<void> {
+  ensureHostPackages(progress, {
+    'qemu-system-x86': 'the machine that boots the kernel, without any rights',
+    ...(process.getuid?.() !== 0 && { uidmap: 'lets virtiofsd run without root' }),
+  });
+  // In Debian 12 it comes with QEMU.
+  if (!existsSync('/usr/lib/qemu/virtiofsd'))
+    ensureHostPackages(progress, { virtiofsd: 'shows that machine the files of the host' });
+  await provideDistributionKernel(progress);
 }

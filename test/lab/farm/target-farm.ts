@@ -139,7 +139,7 @@ export class TargetFarm {
   }
 
   async #firewall(rule: readonly string[]): Promise<void> {
-    await this.host.check(['iptables-legacy', '--wait', ...rule]);
+    await this.host.check(['iptables', '--wait', ...rule]);
   }
 }
 

@@ -157,7 +157,7 @@ async function fewestPathsDuring(happening: () => Promise<unknown>): Promise<num
 /** Makes the router refuse new sessions of a director, or accept them again. */
 const refuse = ({ uplink }: DirectorHost, verb: '-A' | '-D') =>
   network.client.check(
-    `iptables-legacy -w ${verb} INPUT -s ${uplink.ip4} -p tcp --syn --dport 179 -j REJECT`.split(' '),
+    `iptables -w ${verb} INPUT -s ${uplink.ip4} -p tcp --syn --dport 179 -j REJECT`.split(' '),
   );
 
 async function replacePod(index: number): Promise<void> {

@@ -61,7 +61,7 @@ async function connect(port: number, from: string = network.client.ip4): Promise
 async function untilRule(text: string): Promise<void> {
   await until(`the director has a rule with ${text}`, async () => {
     await sleep(1000);
-    return (await network.director.check(['iptables-legacy-save'])).includes(text);
+    return (await network.director.check(['iptables-save'])).includes(text);
   });
 }
 

@@ -48,7 +48,7 @@ after(() => site.remove());
 suite('connection sync', () => {
   test('passes the firewall from the other director only', async () => {
     const [master, backup] = await site.roles();
-    const rules = await backup.host.check(['iptables-legacy', '--wait', '-S', 'LVS-PEERS']);
+    const rules = await backup.host.check(['iptables', '--wait', '-S', 'LVS-PEERS']);
     assert.deepEqual(
       [...new Set(rules.match(/(?<=-A LVS-PEERS )\S+ \S+/g))],
       [`-s ${master.host.uplink.ip4}/32`],

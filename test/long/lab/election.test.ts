@@ -102,13 +102,13 @@ test('nothing moves when a real server fails and recovers for all directors', as
   await site.startOne(second);
   await sleep(15_000);
   const owners = await site.watch.ownersDuring(vip, async () => {
-    await server.check(['iptables-legacy', '-I', 'INPUT', '-j', 'DROP']);
+    await server.check(['iptables', '-I', 'INPUT', '-j', 'DROP']);
     await until('both notice', () => site.directors.every((one) => readStatus(one).failing.length > 0));
     await sleep(10_000);
     // Also when the backup comes back with no memory of it.
     await site.startOne(second);
     await sleep(15_000);
-    await server.check(['iptables-legacy', '-D', 'INPUT', '-j', 'DROP']);
+    await server.check(['iptables', '-D', 'INPUT', '-j', 'DROP']);
     await until('both notice', () => site.directors.every((one) => readStatus(one).failing.length === 0));
     await sleep(10_000);
   });

@@ -56,7 +56,7 @@ function matchOf(victims: string, service: SiteService): string {
 }
 
 const ruleOf = (service: SiteService, verb: string, rule: string): string =>
-  `ip${isIpv6(service) ? 6 : ''}tables-legacy ${verb} INPUT -p tcp --syn --dport ${service.port} ${rule}`;
+  `ip${isIpv6(service) ? 6 : ''}tables ${verb} INPUT -p tcp --syn --dport ${service.port} ${rule}`;
 const listServices = (): SiteService[] => site.services.filter(({ protocol }) => protocol === 'TCP');
 
 before(async () => {

@@ -16,7 +16,7 @@ test('a cache that passes its check and takes no intercepted clients is named', 
   await director.start();
   await rig.untilResponds('cache', director);
   await sleep(5000);
-  await rig.site.caches[1].check('iptables-legacy -t nat -F PREROUTING'.split(' '));
+  await rig.site.caches[1].check('iptables -t nat -F PREROUTING'.split(' '));
   for (let count = 0; count < 60; count++) {
     void rig.sockets.ask(rig.site.client, destination4(count % 7), 80);
     await sleep(500);

@@ -16,8 +16,8 @@ after(() => site.close());
 
 const clientOf = drawClients(Number(process.env['LVS_FUZZ_SEED'] ?? 1));
 const pick = (names: string): SiteService[] => names.split(' ').map((name) => site.service(name));
-const flush = 'iptables-legacy -F; ip6tables-legacy -F';
-const onSyn = (rule: string): string => `iptables-legacy -A INPUT -p tcp --syn ${rule}`;
+const flush = 'iptables -F; ip6tables -F';
+const onSyn = (rule: string): string => `iptables -A INPUT -p tcp --syn ${rule}`;
 
 async function onServers(numbers: readonly number[], command: string): Promise<void> {
   for (const number of numbers) await site.network.realServers[number - 1].check(['sh', '-c', command]);
@@ -62,7 +62,7 @@ suite('a fault is reported within 30 s and stays, with what to check', () => {
     [
       'one server drops one of two networks',
       [2],
-      `${onSyn('-s 10.20.2.0/24 -j DROP')}; ip6tables-legacy -A INPUT -s 2001:db8:100:2::/64 -j DROP`,
+      `${onSyn('-s 10.20.2.0/24 -j DROP')}; ip6tables -A INPUT -s 2001:db8:100:2::/64 -j DROP`,
       'nat4 dr4 tun4 tun6',
       [
         /real server \S+12\]?:800\d .* about [3-7]0 % .*\((10\.20\.2\.0\/24|2001:db8:100:2::\/64)\)\. .*Check [^.]*firewall/,
@@ -85,7 +85,7 @@ suite('a fault is reported within 30 s and stays, with what to check', () => {
     [
       'one server drops every other connection',
       [2],
-      `${onSyn(`--dport 8002 ${everyOther}`)}; iptables-legacy -A OUTPUT -m connmark --mark 1 -j DROP`,
+      `${onSyn(`--dport 8002 ${everyOther}`)}; iptables -A OUTPUT -m connmark --mark 1 -j DROP`,
       'snat4',
       [/198\.51\.100\.12:8002 \(SNAT\).* about [3-7]0 %/],
     ],
@@ -114,7 +114,7 @@ suite('a fault is reported within 30 s and stays, with what to check', () => {
     [
       'a server filters neighbour discovery',
       [2],
-      'ip6tables-legacy -A INPUT -i eth1 -p icmpv6 -j DROP; ip neigh flush dev eth1',
+      'ip6tables -A INPUT -i eth1 -p icmpv6 -j DROP; ip neigh flush dev eth1',
       'dr6',
       [/Check [^.]*firewall/],
     ],
@@ -240,7 +240,7 @@ suite('a healthy service', () => {
     const services = pick('nat4 dr4');
     await onServers(
       [1, 2],
-      'iptables-legacy -A INPUT -s 10.20.0.0/16 -m statistic --mode random --probability 0.15 -j DROP',
+      'iptables -A INPUT -s 10.20.0.0/16 -m statistic --mode random --probability 0.15 -j DROP',
     );
     await knock(services, 30, isQuiet);
     await onServers([1, 2], `${flush}; ${onSyn('-s 10.20.0.0/16 -j DROP')}`);
@@ -280,7 +280,7 @@ suite('a healthy service', () => {
       await site.sockets.serve(realServers[0], 'TCP', port, { onConnection: respond });
       await site.add(name, vip, `ports: [{ port: ${port} }]`, [realServers[0].rip4]);
     }
-    await onServers([1, 2], 'iptables-legacy -A INPUT -p udp -m length --length 32 -j DROP');
+    await onServers([1, 2], 'iptables -A INPUT -p udp -m length --length 32 -j DROP');
     assert.deepEqual(await site.knock([...services, udp], 8), {});
     await knock([], 70, () => {
       isQuiet();

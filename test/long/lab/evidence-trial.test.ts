@@ -26,7 +26,7 @@ interface Trial {
 const dr = 'forwarding: { method: DR }';
 const tun = 'forwarding: { method: TUN }';
 const snat = 'forwarding: { method: NAT, sourceNAT: true }';
-const input = 'iptables-legacy -A INPUT -p tcp --dport PORT';
+const input = 'iptables -A INPUT -p tcp --dport PORT';
 const rips6 = ['2001:db8:5::11', '2001:db8:5::12'];
 const trials: readonly Trial[] = [
   {
@@ -46,7 +46,7 @@ const trials: readonly Trial[] = [
     name: 'stale-container-rule',
     like: 'dr4',
     spec: dr,
-    make: 'iptables-legacy -t nat -A PREROUTING -p tcp -d 192.0.2.154 --dport PORT -j DNAT --to 172.17.0.2',
+    make: 'iptables -t nat -A PREROUTING -p tcp -d 192.0.2.154 --dport PORT -j DNAT --to 172.17.0.2',
     told: /server \S+\.12:.*\(DR\).*DNAT rule/,
   },
   {
@@ -54,7 +54,7 @@ const trials: readonly Trial[] = [
     like: 'tun6',
     spec: tun,
     rips: rips6,
-    make: 'ip6tables-legacy -A OUTPUT -p tcp --sport PORT -o eth1 -j DROP',
+    make: 'ip6tables -A OUTPUT -p tcp --sport PORT -o eth1 -j DROP',
     told: /server \S+:12\]:.*\(TUN\)/,
   },
   {
@@ -79,14 +79,14 @@ const trials: readonly Trial[] = [
     like: 'snat6',
     rips: rips6,
     spec: `${snat}, healthCheck: { tcp: {}, port: 8000 }`,
-    make: 'ip6tables-legacy -A INPUT -p tcp --dport PORT -j REJECT --reject-with adm-prohibited',
+    make: 'ip6tables -A INPUT -p tcp --dport PORT -j REJECT --reject-with adm-prohibited',
     told: /server \S+:12\]:.*Check [^.]*firewall/,
   },
   {
     name: 'other-target-port',
     like: 'nat6',
     rips: rips6,
-    make: 'ip6tables-legacy -A INPUT -p tcp --dport 9999 -s 2001:db8:100:1::/64 -j DROP',
+    make: 'ip6tables -A INPUT -p tcp --dport 9999 -s 2001:db8:100:1::/64 -j DROP',
     told: /server \S+:12\]:9999.*\(2001:db8:100:1::\/64\)/,
   },
   {
@@ -106,7 +106,7 @@ const trials: readonly Trial[] = [
     name: 'redirected',
     like: 'dr4',
     spec: dr,
-    make: 'iptables-legacy -t nat -A PREROUTING -p tcp --dport PORT -j REDIRECT --to-ports 8000; ip rule add sport 8000 to 10.20.0.0/16 table 20 priority 2',
+    make: 'iptables -t nat -A PREROUTING -p tcp --dport PORT -j REDIRECT --to-ports 8000; ip rule add sport 8000 to 10.20.0.0/16 table 20 priority 2',
   },
   { name: 'few-are-banned', like: 'nat4', make: `${input} -s 10.20.1.0/28 -j DROP` },
 ];
@@ -167,9 +167,7 @@ before(async () => {
       await site.add(name, vip, `ports: [${fill(ports, port)}], ${check} ${spec}`, rips);
     }),
   );
-  await realServers[0].check(
-    'iptables-legacy -t raw -A PREROUTING -p tcp --dport 7000:7499 -j DROP'.split(' '),
-  );
+  await realServers[0].check('iptables -t raw -A PREROUTING -p tcp --dport 7000:7499 -j DROP'.split(' '));
   site.director.edit(
     'other-target-port.yaml',
     'virtualServiceRef',
@@ -228,7 +226,7 @@ test('a support bundle has the reports', async () => {
 test('connections finds the server and the sticky entry of a client of a port range', async () => {
   clearInterval(load);
   const { vip, port } = services[5];
-  await site.network.realServers[1].check(['iptables-legacy', '-F', 'INPUT']);
+  await site.network.realServers[1].check(['iptables', '-F', 'INPUT']);
   const { server } = await site.sockets.hold(site.network.client, vip, port, { from: '10.20.7.7' });
   const { stdout } = await ask(
     'connections',

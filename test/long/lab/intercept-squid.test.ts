@@ -58,6 +58,6 @@ it('examples/cache stores each page in one Squid, and survives the end of all', 
 
   await director.stop();
   assert.equal((await director.command(['cleanup', '--state-dir', director.stateDirectory])).code, 0);
-  const traces = 'iptables-legacy-save; ip rule; ip -6 rule; ip route show table all; ip xfrm policy';
+  const traces = 'iptables-save; ip rule; ip -6 rule; ip route show table all; ip xfrm policy';
   assert.doesNotMatch(await director.host.check(['sh', '-ec', traces]), /LVS|0x6000008|19544/);
 });

@@ -73,7 +73,7 @@ it('kube-proxy judges a pod by its own address', async () => {
     await setVariant(policy, range);
     for (const { name, host } of rig.nodes)
       await until(`${name} has the rules for ${policy} ${range}`, async () => {
-        const rules = await host.check(['iptables-legacy-save', '-t', 'nat']);
+        const rules = await host.check(['iptables-save', '-t', 'nat']);
         const isLocal = /^-A KUBE-EXT-.*pod traffic for/m.test(rules);
         const [, first] = /^-A KUBE-FW-\S+ -s (\S+)/m.exec(rules) ?? [];
         return rules.includes(`-d ${rig.vip}/32`) && isLocal === (policy === 'Local') && first === range;
@@ -110,7 +110,7 @@ it("clients from outside still pass through IPVS, and past kube-proxy's firewall
   const { socket } = await rig.sockets.hold(client, rig.vip, 80);
   const port = (socket.localPort ?? 0).toString(16).toUpperCase().padStart(4, '0');
   assert.match(await director.check(['cat', '/proc/net/ip_vs_conn']), new RegExp(` ${port} .* ESTABLISHED`));
-  assert.match(await director.check(['iptables-legacy', '-S', 'KUBE-PROXY-FIREWALL']), /-j DROP/);
+  assert.match(await director.check(['iptables', '-S', 'KUBE-PROXY-FIREWALL']), /-j DROP/);
   socket.destroy();
 });
 

@@ -62,7 +62,7 @@ describe('the relay keeps', () => {
   it('own half-closed connections where a firewall drops relayed packets', async () => {
     const firewall = (action: string) =>
       first.host.check(
-        `iptables-legacy -w -t raw ${action} PREROUTING -p tcp -m ttl --ttl-eq 19 -j DROP`.split(' '),
+        `iptables -w -t raw ${action} PREROUTING -p tcp -m ttl --ttl-eq 19 -j DROP`.split(' '),
       );
     const others = await openOn(first);
     await firewall('-I');
@@ -106,7 +106,7 @@ describe('the relay keeps', () => {
     await second.kill();
     assert.equal(await countLost(streams), 0);
     await site.restart(second);
-    for (const { host } of site.directors) await host.check(['sh', '-c', 'iptables-legacy -w -t raw -F']);
+    for (const { host } of site.directors) await host.check(['sh', '-c', 'iptables -w -t raw -F']);
     await sleep(5000);
     assert.equal(await countLost(streams), 0);
     await halfClose(streams);

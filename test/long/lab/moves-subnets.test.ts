@@ -81,7 +81,7 @@ for (const row of ['SNAT DR TUN firewall=ufw kubeProxy sysctls=hardened', 'DR'])
       ];
       const count = async (chain: string) =>
         [
-          ...(await first.host.check(['iptables-legacy-save', '-c'])).matchAll(
+          ...(await first.host.check(['iptables-save', '-c'])).matchAll(
             new RegExp(`^\\[(\\d+):.* ${chain} .*DROP`, 'gm'),
           ),
         ].map(([, packets]) => Number(packets));

@@ -33,7 +33,7 @@ test('directors of 0.3.0 keep their routed connections through an upgrade and a 
     director.program = program;
     await site.restart(director);
     assert.equal(await countLost([...busy, ...idle, ...(await moves.open(1))]), 0);
-    const rules = await director.host.check(['sh', '-c', 'iptables-legacy-save; ip6tables-legacy-save']);
+    const rules = await director.host.check(['sh', '-c', 'iptables-save; ip6tables-save']);
     assert.doesNotMatch(rules, /lvs-open|0x60000008|LVS-PEERS-3/);
   }
 });

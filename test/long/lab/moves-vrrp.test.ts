@@ -60,7 +60,7 @@ for (const { name, row, directors, l2, failover } of [
       const [vip] = moves.vips.toReversed();
       const [old] = await site.roles(vip);
       const silently = async () => {
-        await old.host.check('iptables-legacy -w -t mangle -A OUTPUT -p udp --dport 8848 -j DROP'.split(' '));
+        await old.host.check('iptables -w -t mangle -A OUTPUT -p udp --dport 8848 -j DROP'.split(' '));
         await drain(old);
       };
       assert.ok((await moves.listBroken(silently, 1, [vip])).includes(`opening ${vip}: ECONNRESET`));

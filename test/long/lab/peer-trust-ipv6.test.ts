@@ -18,7 +18,7 @@ suite('directors with IPv6 addresses', () => {
   let clone: Awaited<ReturnType<typeof addHostBehind>>;
 
   const restoreTtl = (verb: string) =>
-    network.client.check(`ip6tables-legacy -t mangle ${verb} FORWARD -j HL --hl-set 255`.split(' '));
+    network.client.check(`ip6tables -t mangle ${verb} FORWARD -j HL --hl-set 255`.split(' '));
 
   before(async () => {
     network = await layOutPair(2);
@@ -36,7 +36,7 @@ suite('directors with IPv6 addresses', () => {
 
   test('elect one master, and admit only each other to the sync daemon', async () => {
     assert.deepEqual(await watch.ownersDuring(vip, () => sleep(10_000)), [master.name]);
-    const rules = await standby.check(['sh', '-c', 'iptables-legacy-save; iptables-nft-save']);
+    const rules = await standby.check(['sh', '-c', 'iptables-save; iptables-nft-save']);
     assert.deepEqual(rules.match(/(?<=^-A LVS-PEERS-1 ).*/gm), [
       `-s ${master.uplink.ip4}/32 -j RETURN`,
       '-j DROP',

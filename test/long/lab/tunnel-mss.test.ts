@@ -27,7 +27,7 @@ it('a client that filters ICMP can upload through a tunnel only with the command
     realServer('web', [server.rip4]),
   );
   await new LabDirector(network.director, { 'web.yaml': manifest }).start();
-  await network.client.check(['iptables-legacy', '-A', 'INPUT', '-p', 'icmp', '-j', 'DROP']);
+  await network.client.check(['iptables', '-A', 'INPUT', '-p', 'icmp', '-j', 'DROP']);
   await sleep(5000);
   const upload = async (): Promise<number> => {
     received = 0;
@@ -40,6 +40,6 @@ it('a client that filters ICMP can upload through a tunnel only with the command
   assert.ok((await upload()) < 60_000);
   const [, words = ''] =
     /^iptables (.* TCPMSS .*)$/m.exec(readFileSync('docs/guides/direct-routing.md', 'utf8')) ?? [];
-  await server.check(['iptables-legacy', ...words.replace('192.0.2.10', vip).split(' ')]);
+  await server.check(['iptables', ...words.replace('192.0.2.10', vip).split(' ')]);
   assert.equal(await upload(), 60_000);
 });

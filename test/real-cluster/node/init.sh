@@ -25,7 +25,7 @@ mount --bind /run/cpuinfo /proc/cpuinfo
 mount --make-rshared /
 
 # What Kubernetes needs. The modules of IPVS load when the director asks for them, as on any node.
-modprobe -a ipv6 overlay br_netfilter veth nf_conntrack ip_tables iptable_nat iptable_filter iptable_mangle
+modprobe -a ipv6 overlay br_netfilter veth nf_conntrack nf_tables
 
 hostname "$name"
 ip link set lo up

@@ -117,7 +117,7 @@ async function rollOut(cluster: Cluster, test: TestContext, router: Router): Pro
   for (const node of cluster.nodes)
     await untilPasses(`${node.name} serves and relays`, async () =>
       /Masq +[1-9][^]*--ttl-set 20/.test(
-        await node.run(`ipvsadm -Ln -t ${relayedVip}:80; iptables-legacy-save -t mangle`),
+        await node.run(`ipvsadm -Ln -t ${relayedVip}:80; iptables-save -t mangle`),
       ),
     );
   const relayed = startTrafficTo(cluster, test, { url: `http://${relayedVip}/`, connections: 12 });
@@ -126,7 +126,7 @@ async function rollOut(cluster: Cluster, test: TestContext, router: Router): Pro
   const traffic = startTrafficTo(cluster, test, { url, connections: 12 });
   await traffic.flows();
   const refusal = `OUTPUT -d ${clientAddress} -p tcp --syn --dport 179 -j REJECT`;
-  for (const node of cluster.nodes) await node.run(`iptables-legacy -w -I ${refusal}`);
+  for (const node of cluster.nodes) await node.run(`iptables -w -I ${refusal}`);
   await cluster.run(`kubectl rollout restart ${directorSet}`);
   await untilPasses('a new pod lacks only its session', async () => {
     const index = (await findPods()).findIndex((pod) => !old.includes(pod?.name));
@@ -140,7 +140,7 @@ async function rollOut(cluster: Cluster, test: TestContext, router: Router): Pro
     pods.map((pod) => `${old.includes(pod?.name) ? 'old' : 'new'} ${pod?.isReady}`).toSorted(),
     ['new false', 'old true'],
   );
-  for (const node of cluster.nodes) await node.run(`iptables-legacy -w -D ${refusal}`);
+  for (const node of cluster.nodes) await node.run(`iptables -w -D ${refusal}`);
   await cluster.waitForRollout(directorSet);
   await router.untilLed(vip, cluster.nodes);
   await untilPeerHas('2/2');

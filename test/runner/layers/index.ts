@@ -2,7 +2,6 @@
 import { apiserver } from './apiserver.ts';
 import { browser } from './browser.ts';
 import { cluster, clusterLong } from './cluster.ts';
-import { distribution } from './distribution.ts';
 import { haproxy, kernel, long, scenarios } from './kernel.ts';
 import type { Layer } from './layer.ts';
 import { release } from './release.ts';
@@ -16,7 +15,6 @@ export const layers: readonly Layer[] = [
   apiserver,
   upgrade,
   cluster,
-  distribution,
   haproxy,
   release,
   browser,

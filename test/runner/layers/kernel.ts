@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { assembleImage } from '../../../tools/assemble-image.ts';
 import { findKubernetesProgram } from '../../../tools/kubernetes-programs.ts';
 import { findLaterSuite, provideLaterKernel } from '../../lab/distribution/later-kernel.ts';
+import { provideMachine } from '../../lab/distribution/machine.ts';
 import { findImageProgram, provideImagePrograms } from '../../lab/image-programs.ts';
 import {
   provideExampleServers,
@@ -18,7 +19,6 @@ import {
   managedRoot,
   provideSystemdRoot,
 } from '../../lab/systemd-root.ts';
-import { distribution } from './distribution.ts';
 import type { Layer, Part, Place, Preparation } from './layer.ts';
 import { buildRelease } from '../../upgrade/releases.ts';
 
@@ -42,6 +42,7 @@ const ofMainFeatures = [
 /** Heavy traffic, many restarts, or a variation of what another file or the real cluster proves. */
 const tooLongForCi = [
   'address-in-use',
+  'bgp-peers-bfd',
   'director-bgp',
   'director-bgp-fencing',
   'director-both-roles',
@@ -76,6 +77,8 @@ const tooLongForCi = [
   'director-young-connections',
   'health-loss',
   'image',
+  'kube-proxy-nftables',
+  'native-firewalls',
   'operator-addresses',
   'operator-narrow-path',
   'operator-neighbour',
@@ -241,8 +244,6 @@ export const haproxy: Layer = {
   },
 };
 
-const slowInQemu = 'test/distribution/{bgp-peers-bfd,kube-proxy,native-firewalls}.test.ts';
-
 /** What is too long for CI. */
 export const long: Layer = {
   name: 'long',
@@ -268,12 +269,12 @@ export const long: Layer = {
       ],
       place: 'own process',
     },
-    { files: [slowInQemu, 'test/long/machine/*.test.ts'], place: 'virtual machine' },
+    { files: ['test/long/machine/*.test.ts'], place: 'virtual machine' },
   ],
   prepare: async (preparation) => {
     const suites = new Set(preparation.files.flatMap((file) => findLaterSuite(file) ?? []));
-    if (suites.size > 0 || preparation.files.some((file) => file.startsWith('test/distribution/')))
-      await distribution.prepare?.(preparation);
+    if (suites.size > 0 || preparation.files.includes('test/long/virtual-machine.test.ts'))
+      await provideMachine(preparation.progress);
     for (const suite of suites) await provideLaterKernel(suite, preparation.progress);
     await prepare(preparation);
     const has = (start: string): boolean => preparation.files.some((file) => file.startsWith(start));

@@ -1,18 +1,14 @@
 import { dirname } from 'node:path';
 import { findKubernetesProgram } from '../../../tools/kubernetes-programs.ts';
 import { provideImagePrograms } from '../../lab/image-programs.ts';
+import { provideNftModules } from '../../lab/nft-modules.ts';
 import { buildRelease } from '../../upgrade/releases.ts';
 import { comparedReleases, testedReleases, type UpgradeFrom } from '../../upgrade/tested-releases.ts';
-import { distribution } from './distribution.ts';
 import type { Layer, Part } from './layer.ts';
 
-const inQemu = 'test/upgrade/outcomes/nftables.test.ts';
 const outcomes: Readonly<Record<UpgradeFrom, readonly Part[]>> = {
   latest: [{ files: ['test/upgrade/outcomes/*.test.ts'], containing: /isInCi/, place: 'lab' }],
-  older: [
-    { files: [inQemu], place: 'virtual machine' },
-    { files: ['test/upgrade/outcomes/*.test.ts'], place: 'lab' },
-  ],
+  older: [{ files: ['test/upgrade/outcomes/*.test.ts'], place: 'lab' }],
 };
 
 const helmLife = 'test/life/helm.test.ts';
@@ -28,6 +24,7 @@ function upgradeLayer(name: string, from: UpgradeFrom): Layer {
       { files: [`test/upgrade/lab/${labTests}.test.ts`], place: 'lab' },
     ],
     prepare: async ({ files, progress }) => {
+      await provideNftModules(progress);
       const isOnlyOutcomes = files.every((file) => file.includes('/outcomes/'));
       for (const release of new Set([
         ...comparedReleases(true, from),
@@ -38,7 +35,6 @@ function upgradeLayer(name: string, from: UpgradeFrom): Layer {
       }
       if (files.includes(helmLife))
         for (const program of ['helm', 'kube-apiserver'] as const) findKubernetesProgram(program);
-      if (files.includes(inQemu)) await distribution.prepare?.({ files, progress });
       if (files.includes('test/upgrade/outcomes/routes.test.ts')) await provideImagePrograms(progress);
       return {
         LVS_UPGRADE_FROM: from,

@@ -30,7 +30,7 @@ for (const release of testedReleases('0579a42')) {
       new LabDirector(network.director, { 'all.yaml': file(labPool, ...services) }),
     );
     const readChains = async () =>
-      (await network.director.check(['iptables-legacy-save'])).match(/^(?:-A |:)LVS-.*/gm).join('\n');
+      (await network.director.check(['iptables-save'])).match(/^(?:-A |:)LVS-.*/gm).join('\n');
     await director.waitUntil('it has noticed the firewall', async () =>
       (await readChains()).includes('LVS-OPEN'),
     );

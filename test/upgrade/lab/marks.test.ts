@@ -22,7 +22,7 @@ async function upgrade(director: LabDirector): Promise<void> {
 }
 
 async function showRules({ host }: LabDirector): Promise<string> {
-  return host.check(['sh', '-c', 'iptables-legacy-save; ip -4 rule; ip -6 rule']);
+  return host.check(['sh', '-c', 'iptables-save; ip -4 rule; ip -6 rule']);
 }
 
 async function upgradeMarks(t: TestContext, release: Release): Promise<void> {

@@ -1,4 +1,3 @@
-/** It runs in Debian's own kernel, because the lab's has no NAT in nftables. */
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import { compareOutcomes } from './compare-outcomes.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { before, it } from 'node:test';
-import { readStatus } from '../kernel/director-eyes.ts';
-import { banned, openTrackingSite } from '../kernel/tracking-law.ts';
+import { readStatus } from './director-eyes.ts';
+import { banned, openTrackingSite } from './tracking-law.ts';
 import type { LabHost } from '../lab/host.ts';
 import { until } from '../support/until.ts';
 

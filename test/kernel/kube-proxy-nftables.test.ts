@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { file, labPool, realServer, virtualService } from '../kernel/director-objects.ts';
+import { file, labPool, realServer, virtualService } from './director-objects.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { addPods, removePods, type LabPod } from '../lab/kube-proxy.ts';
 import { LabNodeTunnel } from '../lab/node-tunnel-process.ts';
@@ -44,7 +44,7 @@ before(async () => {
   await worker.sysctl({ 'net/ipv4/ip_forward': 1, 'net/ipv6/conf/all/forwarding': 1 });
   const hosts = { director: host, worker };
   for (const [name, each] of Object.entries(hosts))
-    await each.check(['nft', '-f', `test/distribution/kube-proxy-rules/${name}.nft`]);
+    await each.check(['nft', '-f', `test/kernel/kube-proxy-rules/${name}.nft`]);
   director = new LabDirector(host, {
     'services.yaml': file(
       labPool,

@@ -7,7 +7,7 @@ import { NativeFirewalls } from '../../src/kernel/host-network/netfilter/native-
 import { NftablesClient } from '../../src/kernel/host-network/netfilter/nftables-client.ts';
 import { RingSets } from '../../src/kernel/host-network/netfilter/ring-sets.ts';
 import { inNetns, loadLibc } from '#netlink';
-import { openLinkOn } from '../kernel/link-hosts.ts';
+import { openLinkOn } from './link-hosts.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { manifestFolder, type ServiceManifest } from '../lab/manifests.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';

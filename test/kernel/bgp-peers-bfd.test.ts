@@ -1,8 +1,8 @@
 /** FRR behind a filter that enforces the source ports of RFC 5881. It needs nftables, and so Debian's own kernel. */
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
-import { FrrRouter, patientBfd, rarely, routerAsn } from '../kernel/bgp-peer-rig.ts';
-import { clusterPool, file, objectText } from '../kernel/director-objects.ts';
+import { FrrRouter, patientBfd, rarely, routerAsn } from './bgp-peer-rig.ts';
+import { clusterPool, file, objectText } from './director-objects.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { until } from '../support/until.ts';
