@@ -7,9 +7,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { NftablesClient } from '../../src/kernel/host-network/netfilter/nftables-client.ts';
 import { openRuleChangeProbe } from '../../src/kernel/host-network/netfilter/rule-change-probe.ts';
 import { formatRealServerKey, IpvsClient } from '#ipvs';
 import { loadLibc } from '#netlink';
+import { readBackend } from '../../test/lab/backend.ts';
 import { serviceKey } from '../content.ts';
 import { startKubeProxy } from '../kube-proxy.ts';
 import { ProductProcess } from '../product-process.ts';
@@ -36,6 +38,7 @@ const questions = connect({ host, port: questionPort, noDelay: true });
 let running: ProductProcess | undefined;
 let probe: ReturnType<typeof openRuleChangeProbe> | undefined;
 let rulesBefore = 0;
+const nftables = readBackend() === 'nft' ? new NftablesClient({ libc: loadLibc() }) : undefined;
 let client: IpvsClient | undefined;
 
 async function start({ proxy, product = '' }: Question): Promise<ProductProcess> {
@@ -48,6 +51,7 @@ async function start({ proxy, product = '' }: Question): Promise<ProductProcess>
 
 /** Listing kube-proxy's rules would take longer than writing them, so their number has to tell. */
 function countRules(): number {
+  if (probe !== undefined) nftables?.takeChanges();
   probe?.fingerprint('legacy');
   return probe?.countLegacyRules() ?? 0;
 }
@@ -61,6 +65,15 @@ function hasNewRules(isNew: boolean): boolean {
   return isNew ? added >= 3 * podsPerService : added % 2 !== 0;
 }
 
+/** kube-proxy has a chain for each Service with pods, with a rule for each pod. A commit too large to report has them all. */
+function hasChangedService(events: NftablesClient): boolean {
+  const changes = events.takeChanges() ?? [];
+  return (
+    changes === 'Lost' ||
+    changes.some(({ name, addedRules }) => name.startsWith('KUBE-SVC-') && addedRules !== 0)
+  );
+}
+
 async function isInKernel({
   vip,
   rip,
@@ -68,7 +81,7 @@ async function isInKernel({
   isBound,
   isNew = false,
 }: NonNullable<Question['awaited']>): Promise<boolean> {
-  if (probe !== undefined) return hasNewRules(isNew);
+  if (probe !== undefined) return nftables === undefined ? hasNewRules(isNew) : hasChangedService(nftables);
   client ??= IpvsClient.open({ libc: loadLibc() });
   const server = client
     .observeRealServers(serviceKey(vip))

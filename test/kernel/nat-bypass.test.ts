@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { parseIpAddress } from '#base';
 import { emptyPacketRules, type PacketRules } from '#host-network';
-import { NatBypass } from '../../src/kernel/host-network/netfilter/nat-bypass.ts';
+import { ServiceTable } from '../../src/kernel/host-network/own-tables/service-table.ts';
 import { NftablesClient } from '../../src/kernel/host-network/netfilter/nftables-client.ts';
 import { inNetns, loadLibc } from '#netlink';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
@@ -12,7 +12,7 @@ import { LabSockets } from '../lab/sockets.ts';
 
 const libc = loadLibc();
 const nftables = new NftablesClient({ libc });
-const bypass = new NatBypass(nftables);
+const bypass = new ServiceTable(nftables);
 const sockets = new LabSockets();
 let network: LabNetwork;
 
@@ -21,7 +21,7 @@ const nft = (input: string): Promise<string> => network.director.check(['nft', '
 
 function apply(addresses: readonly string[], more: Partial<PacketRules> = {}): readonly string[] {
   const rules = { ...emptyPacketRules, vips: addresses.map((text) => parseIpAddress(text)), ...more };
-  return inNetns(libc, network.director.netnsPath, () => bypass.apply(rules, 'nft'));
+  return inNetns(libc, network.director.netnsPath, () => bypass.apply(rules, { backend: 'nft' }));
 }
 
 async function ask(addresses: readonly string[]): Promise<readonly string[]> {

@@ -14,8 +14,8 @@ import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets, type Answer } from '../lab/sockets.ts';
 
 /**
- * Packet rules as every current distribution writes them, by iptables-nft into nf_tables, and proven by traffic. The lab's
- * usual kernel has no nftables NAT. Node.js is slow here: one director, started once, serves every test in turn.
+ * Packet rules as every current distribution writes them, by iptables-nft into nf_tables, and proven by traffic.
+ * One director, started once, serves every test in turn.
  */
 
 const port = 80;
@@ -302,6 +302,7 @@ suite('packet rules in the kernel that people run', () => {
         idleSeconds: 900,
         finSeconds: 120,
         isJoining: false,
+        record: 'Ipsets',
         hasTunnel: true,
         copies: ['IPv6'],
       },

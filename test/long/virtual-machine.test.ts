@@ -7,7 +7,7 @@ import { suite, test } from 'node:test';
 import { explainEarlyDeath } from '../lab/distribution/machine.ts';
 import { until } from '../support/until.ts';
 
-/** What the machine with Debian's own kernel promises to the host. What holds inside is tried in test/distribution. */
+/** What the machine with Debian's own kernel promises to the host. What holds inside is tried in test/long/machine. */
 
 /** Command lines with this text, of processes that have not ended. */
 function findProcesses(text: string): string[] {

@@ -3,8 +3,8 @@ import { readBackend, type Backend } from '../lab/backend.ts';
 import { usualLayers } from './layers/index.ts';
 import type { Layer } from './layers/layer.ts';
 
-/** These are about the xtables lock, or about a kernel without nftables. */
-const onLegacy = /\/(?:director-reboot|doctor)\.test\.ts$|-legacy\.test\.ts$/;
+/** These are about the legacy tables and their lock, or about a kernel without nftables. */
+const onLegacy = /\/(?:director-reboot|doctor|link)\.test\.ts$|-legacy\.test\.ts$/;
 const onBoth = /\/packet-rules\.test\.ts$/;
 
 /** `npm test` needs no compiler, and keeps iptables-legacy tested. */

@@ -1,6 +1,7 @@
 /** What happens to a site, and which open connections the manual promises to keep through it. */
 import { sleep } from '../kernel/director-eyes.ts';
 import { addVlan, configureUplink, loadFirewall, uplinkOf } from './hosts.ts';
+import { clients } from './router.ts';
 import type { Scenario } from './scenario.ts';
 import { otherServiceOf } from './services.ts';
 import type { SiteDirector } from './site.ts';
@@ -19,9 +20,8 @@ export interface Step {
 export type SiteEvent = (scenario: Scenario, directors: readonly SiteDirector[]) => readonly Step[];
 
 const all = () => true;
-/** Without any rule that needs conntrack, the kernel stops translating. See docs/guides/firewalls.md. */
-const lostRules: Step['keeps'] = (method, row) =>
-  method !== 'SNAT' || row.firewall !== 'none' || row.kubeProxy;
+/** Without any rule that needs NAT, the kernel stops translating. See docs/guides/firewalls.md. */
+const lostRules: Step['keeps'] = (method) => method !== 'SNAT' && method !== 'Local';
 const lostNetwork: Step['keeps'] = (method, row) => method !== 'SNAT' || row.announcement === 'BGP';
 const lostHost: Step['keeps'] = (method, row) => lostNetwork(method, row) && row.announcement !== 'single';
 
@@ -51,7 +51,15 @@ export const events: Record<Row['event'], SiteEvent> = {
     { name: 'the drain', run: () => scenario.setState(master, 'drained'), keeps: all },
     { name: 'the undrain', run: () => scenario.setState(master, 'serving'), keeps: all },
   ],
-  'firewall-reload': onEach(lostRules, ({ host }, { row }) => loadFirewall(host, row)),
+  'firewall-reload': onEach(all, ({ host }, { row }) => loadFirewall(host, row)),
+  'inserted-accept': onEach(all, async ({ host }) => {
+    for (const [family, command] of ['iptables', 'ip6tables'].entries())
+      await host.check([command, '-w', '-I', 'INPUT', '!', '-s', clients.banned[family], '-j', 'ACCEPT']);
+  }),
+  'ruleset-flush': onEach(lostRules, async ({ host }, { row }) => {
+    await host.check(['nft', 'flush ruleset']);
+    await loadFirewall(host, row);
+  }),
   flush: onEach(all, async ({ host }, { row }) => {
     const flush = ['route flush table all proto 76', `addr flush dev ${uplinkOf(row)} scope global`];
     await host.ip([...flush, ...configureUplink(host, row)]);

@@ -64,7 +64,7 @@ const zoneOf = (row: Row) => [uplinkOf(row), 'lvs-relay'];
 const firewalls: Record<Row['firewall'], (row: Row, family: number) => Record<string, readonly string[]>> = {
   none: () => ({}),
   ufw: (row, family) => ({ filter: statefulRules(row, family) }),
-  // The lab has no native nftables. As there, nothing that a director accepts can override the table `mangle`.
+  // As in a table of nftables, nothing that a director accepts can override the table `mangle`.
   firewalld: (row, family) => ({
     mangle: [
       ...statefulRules(row, family),

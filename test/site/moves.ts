@@ -123,7 +123,8 @@ export class Moves {
       const isComplete = async (): Promise<boolean> => {
         const rules = await director.host.check(['iptables-save']);
         return (
-          rules.includes(`--ttl-set ${16 + 2 * directors.length}\n`) && !rules.includes('LVS-ENTER-1 -j DROP')
+          rules.includes(`--ttl-set ${16 + 2 * directors.length}\n`) &&
+          !/LVS-ENTER-1 -j DROP| joining"/.test(rules)
         );
       };
       await until('the ring is complete', isComplete, rarely).catch((cause: unknown) => {
@@ -181,7 +182,7 @@ export async function countPackets(
     );
   return {
     arrived: sum('-g LVS-ENTER-1'),
-    relayed: sum('0x60000008 -j LVS-AWAY'),
+    relayed: sum(String.raw`LVS-JUDGE-\d+ -j LVS-AWAY`),
     entered: sum(String.raw`--ttl-set \d+`),
   };
 }

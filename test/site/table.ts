@@ -14,6 +14,8 @@ export const table = {
     'service-removed',
     'drain',
     'firewall-reload',
+    'inserted-accept',
+    'ruleset-flush',
     'flush',
     'new-interface',
     'shutdown',

@@ -1,4 +1,5 @@
 /** Where today's build differs from a release. Any other difference fails a test. */
+import { refuseOpening } from './kept-out.ts';
 import type { Outcome } from './outcomes/compare-outcomes.ts';
 import type { Release } from './releases.ts';
 
@@ -22,6 +23,25 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     ground: 'security fix',
     why: "Opening a port ahead of the director's rules turned the source ranges off.",
   },
+  ...(
+    [
+      [{ NAT: false }, [v020, v030, v040]],
+      [{ DR: false }, [v040]],
+    ] as const
+  ).map(([was, releases]) => ({
+    setUp: 'a closing rule for one interface beside Docker',
+    releases,
+    was,
+    ground: 'corrected result' as const,
+    why: 'Only a bare DROP or REJECT counted as the closing rule.',
+  })),
+  ...['NAT beside an input chain and masquerade', 'NAT on a router that masquerades'].map((setUp) => ({
+    setUp,
+    releases: [v040],
+    was: { seenAs: '198.51.100.1' },
+    ground: 'corrected result' as const,
+    why: "The director turned tracking on, and the host's masquerade then hid the clients.",
+  })),
   {
     setUp: 'a target port of grouped sticky ports',
     releases: [v020, v030, v040],
@@ -32,14 +52,14 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
   {
     setUp: 'bans',
     releases: [v020, v030],
-    was: { bannedLater: 'plain ranged open' },
+    was: { 'bannedLater at plain': true, 'bannedLater at ranged': true, 'bannedLater at open': true },
     ground: 'security fix',
     why: "A ban had no effect if it was appended behind the director's rules.",
   },
   {
     setUp: 'bans',
     releases: [v030],
-    was: { bannedBefore: 'ranged open' },
+    was: { 'bannedBefore at ranged': true, 'bannedBefore at open': true },
     ground: 'security fix',
     why: "Source ranges turned the host's firewall off.",
   },
@@ -217,6 +237,8 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     why: "One tenant's hung server could take all connections of a switch.",
   },
 ];
+
+for (const exception of outcomeExceptions) refuseOpening(exception);
 
 /** An ID is `ENTRY` or `ENTRY: FACT` of the recorded surface, as the failing test prints it. `*` stands for any text. */
 export const surfaceExceptions: readonly (Exception & { readonly ids: readonly string[] })[] = [

@@ -4,10 +4,15 @@ import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { it } from 'node:test';
 import { grounds, outcomeExceptions, surfaceExceptions } from './exceptions.ts';
+import { findProtection, refuseOpening } from './kept-out.ts';
 
 /** Some words of each note, with its set-ups in `outcomes`. A note without any changes nothing for clients. */
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'inserted `ACCEPT`': ['an inserted ACCEPT'],
+  'closing rule': ['a closing rule for one interface beside Docker'],
+  '`masquerade`': ['NAT beside an input chain and masquerade', 'NAT on a router that masquerades'],
+  // test/upgrade/lab/relay.test.ts compares the connections that are lost.
+  'Save the firewall again': [],
   'node is cordoned': [],
   'dead backup': [],
   '`affinity: cookie`': [],
@@ -86,9 +91,31 @@ it('each set-up of a note is compared', () => {
   );
 });
 
-it('no exception serves a client that a release turned away', () => {
-  for (const { why, was } of outcomeExceptions)
-    assert.ok(!Object.values(was).some((status) => status === 401 || status === 403), why);
+it('no exception can serve a client whom a login, a source range or a ban kept out', () => {
+  for (const [setUp, was] of [
+    ['bans', { 'bannedLater at plain': false }],
+    ['bans', { isRefused: true }],
+    ['an inserted ACCEPT', { admitted: false }],
+    ['a Service with source ranges', { pod: false }],
+    ['Ingresses of ingress-nginx', { 'case.org/public': 401 }],
+    ['Ingresses of ingress-nginx', { 'certificate.org/page': 500 }],
+    ['Ingresses of ingress-nginx', { 'snippet.org/private': 500 }],
+    ['Ingresses of ingress-nginx', { 'alias.wild.org/': 302 }],
+  ] as const)
+    assert.throws(() => refuseOpening({ setUp, was }), /kept out by/, JSON.stringify(was));
+});
+
+it('a closing rule or a drop of invalid packets is no ban, and a rule with an address or port is', () => {
+  const isBan = (rule: string) => findProtection('isServed', false, rule) !== undefined;
+  for (const rule of [
+    '-A INPUT -i eth0 -j DROP',
+    '-A INPUT -m state --state INVALID -j DROP',
+    'ct state invalid drop',
+  ])
+    assert.ok(!isBan(rule), rule);
+  for (const match of ['-s 0.0.0.0/1', '-d 192.0.2.1', '-p tcp --dport 1:65535'])
+    assert.ok(isBan(`-A INPUT ${match} -j DROP`), match);
+  assert.ok(isBan('ip saddr 192.0.2.9 counter drop'));
 });
 
 it('each exception has a ground, and each changed outcome a note', () => {

@@ -1,5 +1,5 @@
 import { isLvsError, isSameInputs, keepIfEqual } from '#base';
-import { emptyPacketRules, type Link, type PacketRules } from '#host-network';
+import { conntrackPath, emptyPacketRules, hasTrait, type Link, type PacketRules } from '#host-network';
 import type { HostOptions, HostState } from './host-state.ts';
 
 type RulesState = Pick<
@@ -15,6 +15,9 @@ export class HostRules {
   #state: RulesState = { packetRules: undefined, denyingChains: [], firewalls: [], needsTrackedPeers: false };
   /** The error of the last background read. The next `observe` throws it. */
   #backgroundError: unknown;
+  /** The rules that were last written, or else first found. Our table in nftables must not follow a reload of iptables. */
+  #intended: PacketRules | undefined;
+  #hasEnabledConntrack = false;
 
   constructor({ link, failover, configuration }: HostOptions) {
     this.#link = link;
@@ -36,7 +39,8 @@ export class HostRules {
     const packetRules = this.#read(isFull);
     const denyingChains = keepIfEqual(last.denyingChains, this.#link.netfilter.denyingChains);
     const firewalls = this.#link.listFirewalls();
-    const natTables = packetRules && keepIfEqual(last.natTables, this.#link.bypassForeignNat(packetRules));
+    if (packetRules !== undefined && hasTrait(packetRules, 'vips')) this.#intended ??= packetRules;
+    const natTables = keepIfEqual(last.natTables, this.#keepTable());
     const needsTrackedPeers = this.#link.netfilter.needsTrackedPeers;
     const stateRules = keepIfEqual(last.stateRules, this.#link.listStateRules());
     this.#state = { packetRules, denyingChains, firewalls, natTables, needsTrackedPeers, stateRules };
@@ -52,6 +56,20 @@ export class HostRules {
   async apply(packetRules: PacketRules): Promise<void> {
     if (!this.#isOff) await this.#rules.writePacketRules(packetRules);
     this.#state = { ...this.#state, packetRules };
+    this.#intended = packetRules;
+    this.#keepTable();
+  }
+
+  /** @param before the values of sysctls before a director first wrote them */
+  noteSysctls(before: Readonly<Record<string, string>>): void {
+    if (this.#hasEnabledConntrack || before[conntrackPath] !== '0') return;
+    this.#hasEnabledConntrack = true;
+    this.#keepTable();
+  }
+
+  #keepTable(): readonly string[] {
+    if (this.#isOff || this.#intended === undefined) return [];
+    return this.#link.keepServiceTable(this.#intended, this.#hasEnabledConntrack);
   }
 
   #read(isFull: boolean): PacketRules | undefined {

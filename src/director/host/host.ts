@@ -295,6 +295,11 @@ export class Host implements HostWriter {
     return this.#sysctls.write(profile);
   }
 
+  /** See `HostRules.noteSysctls`. */
+  noteSysctls(before: Readonly<Record<string, string>>): void {
+    this.#rules.noteSysctls(before);
+  }
+
   /** The values of sysctls before this process wrote them for the first time. */
   get sysctlsBefore(): ReadonlyMap<string, string> {
     return this.#sysctls.before;

@@ -52,7 +52,7 @@ export class RoutedTraffic {
    */
   hasNewClients(count: number, nowMs: number): boolean {
     const last = this.#handshakes ?? { count, firstMs: nowMs, grownMs: nowMs };
-    const grownMs = count > last.count ? nowMs : last.grownMs;
+    const grownMs = count > last.count || count === Number.POSITIVE_INFINITY ? nowMs : last.grownMs;
     this.#handshakes = { ...last, count, grownMs };
     return count > 0 && grownMs - last.firstMs >= quietMs;
   }

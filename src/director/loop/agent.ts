@@ -211,6 +211,7 @@ export class DirectorAgent {
     const { host, logger } = this.#options;
     logMaintenance(this.#ledger.current.maintenance, maintenance, logger);
     this.#ledger.record(plan, maintenance, host.sysctlsBefore);
+    host.noteSysctls(this.#ledger.current.sysctlsBefore);
   }
 
   /**

@@ -176,18 +176,26 @@ function listRelayed(desired: DesiredState): readonly string[] {
   );
 }
 
-function describeRelayProblem({ relayProblem }: Failover): NonNullable<FollowerReport['problems']> {
-  if (relayProblem === undefined) return [];
-  const message = formatErrorForPeople(relayProblem);
-  return [
-    {
-      where: 'failover.relay',
-      object: undefined,
-      severity: 'warning',
-      reason: 'ConnectionsNotRelayed',
-      message,
-    },
-  ];
+const ipsetCauses = {
+  Ipsets: 'This kernel cannot record connections in nftables',
+  Both: 'The connections from before the upgrade are still being copied to nftables',
+};
+
+function describeRelayProblem({
+  relayProblem,
+  routedRelay: { record = 'Nftables' },
+}: Failover): NonNullable<FollowerReport['problems']> {
+  const about = { where: 'failover.relay', object: undefined, severity: 'warning' } as const;
+  const problems: NonNullable<FollowerReport['problems']>[number][] = [];
+  if (relayProblem !== undefined)
+    problems.push({ ...about, reason: 'ConnectionsNotRelayed', message: formatErrorForPeople(relayProblem) });
+  if (record !== 'Nftables') {
+    const message =
+      `${ipsetCauses[record]}, so the director's iptables rules name ipsets, and a firewall that is saved with them ` +
+      'does not load after a reboot. Save it with "iptables-save | grep -v LVS-".';
+    problems.push({ ...about, reason: 'RulesNameIpsets', message });
+  }
+  return problems;
 }
 
 const routedAmong = (vips: DesiredState['vips']) => listRoutedVips({ vips });

@@ -31,8 +31,7 @@ export function isTranslatedFirst(text: string, isOwn: (chain: string) => boolea
 }
 
 /**
- * Returns the index of the first of these rules of INPUT that can admit a packet past all later ones, or -1. The rules
- * of Calico and the jumps of kube-router do not count, because these programs would take the first place back.
+ * Returns the index of the first of these rules of INPUT that can admit a packet past all later ones, or -1.
  * @param text output of `iptables-save`
  */
 export function findAdmittingRule(
@@ -43,7 +42,6 @@ export function findAdmittingRule(
   if (rules.length === 0) return -1;
   const chains = readChains(text, 'filter', isOwn);
   return rules.findIndex((rule) => {
-    if (isOfCalico(rule) || rule.includes('-j KUBE-ROUTER-')) return false;
     const leavesToPolicy = /(?:^| )(?:-g \S+|-j RETURN)$/.test(rule);
     return (
       leavesToPolicy ||
@@ -54,51 +52,10 @@ export function findAdmittingRule(
 
 export const isOfCalico = (rule: string): boolean => rule.includes('"cali:') || rule.includes('-j cali-');
 
-/** Matches that select packets by no more than their interface, protocol or state. */
-const broadMatches =
-  /(?:! )?(?:-[iop]|--(?:ct)?state|--comment) \S+ |-m (?:tcp|udp|comment|conntrack|state) /g;
-
-const isSelective = ({ matches }: ForeignRule): boolean => matches.replaceAll(broadMatches, '') !== '';
-
-/**
- * Says of each of these rules of the table `filter`, with the chains behind it, whether it bans some clients, or ends
- * the firewall by denying all that it has not accepted. A chain that does both is a ban if it opens a port of ours,
- * because its author has then thought of our clients.
- * @param text output of `iptables-save`
- */
-export function classifyRules(
-  rules: readonly string[],
-  text: string,
-  isOwn: (chain: string) => boolean,
-): readonly ('Ban' | 'End' | undefined)[] {
-  const parsed = rules.map((rule) => parseRule(rule).filter(({ target }) => !isOwn(target)));
-  if (parsed.flat().length === 0) return [];
-  const chains = readChains(text, 'filter', isOwn);
-  const ours = (text.match(/-A LVS-GUARD-.* --dports \S+/g) ?? []).flatMap(readPorts);
-  const opensOurs = ({ matches, target }: ForeignRule): boolean =>
-    target === 'ACCEPT' && readPorts(matches).some((open) => ours.some((own) => overlap(open, own)));
-  return parsed.map((own) => {
-    const reached = follow(own, chains);
-    if (deniesRest(own, chains) && !reached.some(opensOurs)) return 'End';
-    return reached.some((rule) => isSelective(rule) && follow([rule], chains).some(isDenial))
-      ? 'Ban'
-      : undefined;
-  });
-}
-
-/** The kernel refuses chains that form a loop. */
-function deniesRest(rules: readonly ForeignRule[], chains: ForeignChains): boolean {
-  const exit = rules.findIndex(({ target }) => target === 'RETURN');
-  return rules
-    .slice(0, exit < 0 ? undefined : exit)
-    .filter((rule) => !isSelective(rule) && matchesState(rule, 'NEW') && !rule.matches.includes('icmp'))
-    .some((rule) => isDenial(rule) || deniesRest(chains.get(rule.target) ?? [], chains));
-}
-
 /**
  * Whether a foreign firewall might reject connection sync only because it is untracked: one rule treats NEW packets
- * better, and one denies untracked packets before our rules are reached. Those precede only a policy, or a plain DROP
- * or REJECT in the built-in chain. A match that is not understood is taken to apply.
+ * better, and one denies untracked packets before our rules are reached. Those are sure to precede only a policy or a
+ * plain DROP or REJECT. A match that is not understood is taken to apply.
  * @param text output of `iptables-save`
  */
 export function needsTrackedPeers(text: string, isOwn: (chain: string) => boolean): boolean {
@@ -111,9 +68,7 @@ export function needsTrackedPeers(text: string, isOwn: (chain: string) => boolea
           (rule.target === 'RETURN' ||
             follow([rule], chains).some(({ target }) => /^(?:ACCEPT|MARK)$/.test(target)));
     return ['PREROUTING', 'INPUT', 'OUTPUT', 'POSTROUTING'].some((root) => {
-      const early = (chains.get(root) ?? []).filter(
-        (rule) => table !== 'filter' || rule.matches !== '' || !isDenial(rule),
-      );
+      const early = (chains.get(root) ?? []).filter((rule) => table !== 'filter' || !deniesAll(rule));
       const reached = follow(early, chains);
       return (
         reached.some(prefersNew) && reached.some((rule) => isDenial(rule) && matchesState(rule, 'UNTRACKED'))
@@ -157,15 +112,16 @@ export function findStateRules(text: string, isOwn: (chain: string) => boolean):
   return found;
 }
 
-interface ForeignRule {
+export interface ForeignRule {
   /** Empty, or with a space at its end. */
   readonly matches: string;
   readonly target: string;
 }
 
-type ForeignChains = ReadonlyMap<string, readonly ForeignRule[]>;
+export type ForeignChains = ReadonlyMap<string, readonly ForeignRule[]>;
 
-const isDenial = ({ target }: ForeignRule): boolean => target === 'DROP' || target === 'REJECT';
+export const isDenial = ({ target }: ForeignRule): boolean => target === 'DROP' || target === 'REJECT';
+export const deniesAll = (rule: ForeignRule): boolean => rule.matches === '' && isDenial(rule);
 export const isTranslation = ({ target }: ForeignRule): boolean => /^(?:DNAT|REDIRECT|NETMAP)$/.test(target);
 
 export function parseRule(rule: string): ForeignRule[] {
@@ -178,7 +134,7 @@ function cutTable(text: string, table: string): string {
   return start < 0 ? '' : text.slice(start, text.indexOf('\nCOMMIT', start));
 }
 
-function readChains(
+export function readChains(
   text: string,
   table: string,
   isOwn: (chain: string) => boolean,
@@ -194,7 +150,7 @@ function readChains(
 }
 
 /** Returns these rules, and those of all chains that they lead to. */
-function follow(rules: readonly ForeignRule[], chains: ForeignChains): readonly ForeignRule[] {
+export function follow(rules: readonly ForeignRule[], chains: ForeignChains): readonly ForeignRule[] {
   const names = new Set(rules.map(({ target }) => target));
   for (const name of names) for (const { target } of chains.get(name) ?? []) names.add(target);
   return [...rules, ...[...names].flatMap((name) => chains.get(name) ?? [])];
@@ -211,16 +167,16 @@ function mayMatchSync({ matches }: ForeignRule): boolean {
 
 type PortRange = readonly [first: number, last: number];
 
-const overlap = (a: PortRange, b: PortRange): boolean => a[0] <= b[1] && b[0] <= a[1];
+export const overlap = (a: PortRange, b: PortRange): boolean => a[0] <= b[1] && b[0] <= a[1];
 
-function readPorts(matches: string): readonly PortRange[] {
+export function readPorts(matches: string): readonly PortRange[] {
   return (/(?<!! )--dports? (\S+)/.exec(matches)?.[1]?.split(',') ?? []).map((range) => {
     const [first = 0, last = first] = range.split(':').map(Number);
     return [first, last];
   });
 }
 
-function matchesState({ matches }: ForeignRule, state: 'NEW' | 'UNTRACKED'): boolean {
+export function matchesState({ matches }: ForeignRule, state: 'NEW' | 'UNTRACKED'): boolean {
   const [, not, states] = /(! )?--(?:ct)?state (\S+)/.exec(matches) ?? [];
   // Other properties of a connection, such as its mark, match no untracked packet.
   if (states === undefined) return state === 'NEW' || !matches.includes('-m conn');

@@ -4,8 +4,9 @@ import { Announcer, type StartTimer } from './announcement/announcer.ts';
 import { AnswerQueue } from './netfilter/answer-queue.ts';
 import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
 import { RingSets } from './netfilter/ring-sets.ts';
-import { BfdPorts } from './netfilter/bfd-ports.ts';
-import { NatBypass } from './netfilter/nat-bypass.ts';
+import { BfdPorts } from './own-tables/bfd-ports.ts';
+import { RingTable } from './own-tables/ring-table.ts';
+import { ServiceTable } from './own-tables/service-table.ts';
 import { NativeFirewalls } from './netfilter/native-firewalls.ts';
 import { NftablesClient } from './netfilter/nftables-client.ts';
 import { Netfilter } from './netfilter/netfilter.ts';
@@ -112,14 +113,15 @@ export interface Link {
   /** Lists default-deny firewalls that have their own nftables tables. Returns the same array while nothing changes. */
   listFirewalls(): readonly string[];
   /**
-   * Keeps DNAT in nftables tables of other programs away from the VIPs of these rules. Writing them does it too.
+   * Makes our table in nftables fit these rules; see service-table.ts.
    * Cheap while nothing changes. Does nothing unless this is the director that serves (`holdsAnswers`).
+   * @param hasEnabledConntrack whether it was the director that turned `net.ipv4.vs.conntrack` on
    * @returns the tables that can still translate packets for VIPs
    */
-  bypassForeignNat(rules: PacketRules): readonly string[];
+  keepServiceTable(rules: PacketRules, hasEnabledConntrack: boolean): readonly string[];
   /** Writes the rules, in the background if that can take long. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
   writePacketRules(rules: PacketRules): Promise<void>;
-  /** Like `writePacketRules`, but blocks. Used before the director runs. */
+  /** Like `writePacketRules`, but blocks, and also writes that table. Used before the director runs. */
   applyPacketRules(rules: PacketRules): void;
   /** Creates the missing node paths. @throws LvsError LVS_KERNEL_REFUSED and other netlink errors */
   makeNodePaths(paths: NodePaths): void;
@@ -139,7 +141,8 @@ export interface Link {
   readonly conntrack: ConntrackTable;
   /** Like `keepPassingRoutes`, for `PacketRules.ring`. */
   keepRingRoutes(route: RingRoute | undefined): void;
-  /** The sets that the rules of `PacketRules.ring` need. */
+  /** The two places for the record of `PacketRules.ring`. */
+  readonly ringTable: Pick<RingTable, 'isAvailable' | 'keep' | 'add' | 'count' | 'remove'>;
   readonly ringSets: Pick<RingSets, 'create' | 'count' | 'remove'>;
   /** Removes our chains and the jumps to them, our other devices, and `lvs0` once it is empty. Used by `cleanup`. */
   removeEverything(): void;
@@ -161,7 +164,8 @@ export function openLink(options: LinkOptions = {}): Link {
   const routes = RouteClient.open(socket);
   const nftables = new NftablesClient(socket);
   const probe = openRuleChangeProbe({ ...socket, nftables });
-  const bypass = new NatBypass(nftables);
+  const table = new ServiceTable(nftables);
+  const ringTable = new RingTable(nftables);
   const intercepts = new InterceptRoutes(libc, routes.guard);
   let answers = options.holdsAnswers === true ? AnswerQueue.open(libc) : undefined;
   const netfilter = openNetfilter(options, { probe, nftables }, answers !== undefined);
@@ -195,6 +199,7 @@ export function openLink(options: LinkOptions = {}): Link {
     ...accessRoutes(routes),
     announceVips: (bindings) => announceVips(bindings, true),
     ringSets,
+    ringTable,
     probeDuplicates: (bindings) => announcer.ask(bindings, routes.listLinks()),
     receiveClaims: (isOurs) => {
       const heard = claims.read(isOurs);
@@ -205,16 +210,17 @@ export function openLink(options: LinkOptions = {}): Link {
     sysctls,
     bfdPorts: new BfdPorts(nftables),
     listFirewalls: () => probe.listFirewalls(),
-    ...accessPacketRules({ netfilter, nftables, bypass, intercepts, conntrack, sysctls }, options),
+    ...accessPacketRules({ netfilter, nftables, table, intercepts, conntrack, sysctls }, options),
     makeNodePaths: (paths) => routes.makeNodePaths(paths, (profile) => sysctls.apply(profile)),
     showNodePath: (paths) => announcer.show(...ownNodePath(paths, routes.listLinks())),
     conntrack,
     guard: routes.guard,
     removeEverything: () => {
-      bypass.remove();
+      table.remove();
       routes.keepRingRoutes(undefined);
       netfilter.remove();
       ringSets.remove();
+      ringTable.remove();
       intercepts.removeAll();
       routes.keepPassingRoutes(undefined);
       routes.removeRoutedDevice();
@@ -249,7 +255,7 @@ export function openLink(options: LinkOptions = {}): Link {
 interface RuleKeepers {
   readonly netfilter: Netfilter;
   readonly nftables: NftablesClient;
-  readonly bypass: NatBypass;
+  readonly table: ServiceTable;
   readonly intercepts: InterceptRoutes;
   readonly conntrack: ConntrackTable;
   readonly sysctls: SysctlFolder;
@@ -284,12 +290,19 @@ function accessRoutes(routes: RouteClient) {
 }
 
 function accessPacketRules(
-  { netfilter, nftables, bypass, intercepts, ...kernel }: RuleKeepers,
+  { netfilter, nftables, table, intercepts, ...kernel }: RuleKeepers,
   { holdsAnswers }: LinkOptions,
 ) {
   const native = new NativeFirewalls(nftables);
-  const applyBypass = (rules: PacketRules) =>
-    bypass.apply(rules, netfilter.backend, native.listStateRules().includes('NativeDropsInvalid'));
+  const keepTable = (rules: PacketRules, hasEnabledConntrack = false): readonly string[] => {
+    const hidesInvalid = native.listStateRules().includes('NativeDropsInvalid');
+    return table.apply(rules, {
+      backend: netfilter.backend,
+      hidesInvalid,
+      keepsClientAddresses: hasEnabledConntrack && hidesInvalid && !native.needsTrackedResponses,
+      isBehindPodNetwork: netfilter.isBehindPodNetwork,
+    });
+  };
   const beginWrite = (rules: PacketRules) => {
     const failure = intercepts.add(rules);
     return {
@@ -297,7 +310,6 @@ function accessPacketRules(
       possible: failure === undefined ? rules : { ...rules, interceptions: [] },
       finish: () => {
         intercepts.prune(rules);
-        applyBypass(rules);
         if (failure !== undefined) throw failure;
       },
     };
@@ -318,9 +330,10 @@ function accessPacketRules(
     applyPacketRules: (rules) => {
       const { possible, finish } = beginWrite(rules);
       netfilter.apply(possible);
+      keepTable(rules);
       finish();
     },
-    bypassForeignNat: (rules) => (holdsAnswers === true ? applyBypass(rules) : []),
+    keepServiceTable: holdsAnswers === true ? keepTable : () => [],
   } satisfies Partial<Link>;
 }
 

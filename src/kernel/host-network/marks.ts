@@ -59,6 +59,8 @@ export const ringMarks = {
   onward: 0x60000008,
   /** The packet has left the tunnel, and is not yet known to be for a relayed port. */
   unwrapped: 0x60000009,
+  /** Hands the packet from iptables to the chains of `ring-chains.ts`. */
+  unclassified: 0x6000000a,
 } as const;
 
 /** The marks of services for destination networks, which `intercept-routes.ts` delivers to IPVS. */

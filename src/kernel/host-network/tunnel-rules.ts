@@ -1,7 +1,8 @@
 import { formatCidr, ipFamily, isLvsError, type Cidr, type IpFamily } from '#base';
-import type { Jump, RuleTable, RuleTables } from './rules/chain-parts.ts';
+import type { Jump, RuleTables } from './rules/chain-parts.ts';
 import { noTables, type FamilyTables, type IptablesCommands } from './netfilter/iptables-commands.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './netfilter/rule-change-probe.ts';
+import { toPortableTable } from './rules/older-iptables.ts';
 import { isSameRuleTables } from './rules/saved-rules.ts';
 import { tunnelDevices } from './routes/tunnel-ends.ts';
 
@@ -53,7 +54,7 @@ export function renderTunnelRules({ mtu, directors }: TunnelSettings, family: Ip
     for (const protocol of [4, 41])
       jumps.push({ chain: 'PREROUTING', rule: `-p ${protocol} -j LVS-TUNNEL-FROM` });
   }
-  const mangle: RuleTable = { chains, jumps };
+  const mangle = toPortableTable({ chains, jumps });
   return new Map([['mangle', mangle]]);
 }
 

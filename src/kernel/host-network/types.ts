@@ -224,6 +224,8 @@ export interface Ring {
   /** Whether some members may be unknown yet. Packets of unknown connections are dropped meanwhile. */
   readonly isJoining: boolean;
   readonly hasTunnel: boolean;
+  /** Where connections are recorded. With `Both`, the ipsets decide, while the sets of nftables are being filled. */
+  readonly record: 'Ipsets' | 'Both' | 'Nftables';
   /** The families that this host does not forward. It sends copies instead, so that it need not become a router. */
   readonly copies: readonly IpFamily[];
 }

@@ -157,6 +157,23 @@ export class NetlinkConnection {
     return outcomes;
   }
 
+  /**
+   * Sends any number of requests in one datagram, for a family that executes all or none and acknowledges nothing.
+   * @returns whether the kernel has reported no error
+   * @throws LvsError LVS_NETLINK_SOCKET when nothing could be sent
+   */
+  transaction(requests: readonly NetlinkRequest[]): boolean {
+    return this.#transact(() => {
+      this.#writer.reset();
+      const firstSequence = this.#sequence + 1;
+      for (const request of requests) this.#write(request, 0);
+      this.#send();
+      let isRefused = false;
+      const note = ({ type }: MessageReader): void => void (isRefused ||= type === NLMSG_ERROR);
+      return this.#receiveUntil(this.#sequence, note, firstSequence) !== 'overrun' && !isRefused;
+    });
+  }
+
   #batchOnce(requests: NetlinkRequests, first: number, last: number, outcomes: BatchOutcome[]): void {
     this.#writer.reset();
     const firstSequence = this.#sequence + 1;

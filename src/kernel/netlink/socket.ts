@@ -29,9 +29,9 @@ import {
  */
 export const receiveBufferBytes = 64 * 1024;
 
-/** The requested queue sizes. They hold thousands of unread replies, and batches far larger than ours. */
+/** The requested queue sizes. They hold thousands of unread replies, and a whole table of nftables. */
 const wantedReceiveQueueBytes = 4 * 1024 * 1024;
-const wantedSendQueueBytes = 1024 * 1024;
+const wantedSendQueueBytes = 16 * 1024 * 1024;
 
 export interface NetlinkSocketOptions {
   readonly libc: Libc;

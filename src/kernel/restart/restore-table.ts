@@ -192,7 +192,7 @@ function programHost(
   link.sysctls.apply(sysctls);
   const restricted = programServices();
   if (packetRules !== undefined)
-    applyRules(packetRules, () => makeJoiningRing(uplinks, client.getTimeouts()), link);
+    applyRules(packetRules, (record) => makeJoiningRing(uplinks, client.getTimeouts(), record), link);
   client.apply(restricted);
   const unasked = vips.filter(({ device }) => device === routedVipDevice);
   const bind = (bindings: readonly VipBinding[]): readonly VipBinding[] =>
@@ -202,12 +202,14 @@ function programHost(
 }
 
 /** Without the ring, this host would reset the connections that routers move here as soon as it has its VIPs. */
-function applyRules(rules: PacketRules, makeRing: () => Ring, link: Link): void {
+function applyRules(rules: PacketRules, makeRing: (record: Ring['record']) => Ring, link: Link): void {
   const families = (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
   try {
     if (families.length > 0) {
-      link.ringSets.create(families);
-      link.applyPacketRules(withHostWide(rules, { ring: makeRing() }));
+      const ring = makeRing(link.ringTable.isAvailable ? 'Nftables' : 'Ipsets');
+      if (ring.record === 'Ipsets') link.ringSets.create(families);
+      else for (const family of families) link.ringTable.keep(ring, family);
+      link.applyPacketRules(withHostWide(rules, { ring }));
       return;
     }
   } catch (error) {

@@ -11,6 +11,7 @@ import {
   provideLdirectord,
   provideSquid,
 } from '../../lab/example-servers.ts';
+import { provideOtherIptables } from '../../lab/other-iptables.ts';
 import { labRoot } from '../../lab/root.ts';
 import {
   bareRoot,
@@ -162,7 +163,9 @@ async function prepare({ files, progress }: Preparation): Promise<void> {
   if (files.some((file) => /\/switch-(http|nginx|nginx-seeds|reference|upgrades)\./.test(file)))
     await provideImagePrograms(progress);
   const roots = [
-    ...(files.some((file) => /lab\/(debian-package|bgp-peers-shutdown|saved-firewall)\.test/.test(file))
+    ...(files.some((file) =>
+      /lab\/(debian-package|bgp-peers-shutdown|saved-firewall-legacy)\.test/.test(file),
+    )
       ? [bareRoot]
       : []),
     ...(files.some((file) => file.startsWith('test/long/machine/package.')) ? [managedRoot] : []),
@@ -174,6 +177,7 @@ async function prepare({ files, progress }: Preparation): Promise<void> {
     await provideExampleServers(progress);
   if (files.some((file) => file.includes('/bgp-peers'))) await provideFrr(progress);
   if (files.includes('test/long/lab/import-ldirectord.test.ts')) await provideLdirectord(progress);
+  if (files.includes('test/long/lab/older-iptables.test.ts')) await provideOtherIptables(progress);
   if (files.includes('test/long/lab/intercept-squid.test.ts')) await provideSquid(progress);
   if (files.some((file) => /\/(intercept-cluster|moves-upgrade)\./.test(file))) buildRelease('084eba8');
   if (files.includes('test/kernel/image.test.ts'))

@@ -21,6 +21,7 @@ export const fakeLink = {
   keepLocalRoutes: () => undefined,
   keepPassingRoutes: () => undefined,
   keepRingRoutes: () => undefined,
+  ringTable: { isAvailable: false, remove: () => {} },
   ringSets: { create: () => false, count: () => 0, remove: () => {} },
   observePassing: () => undefined,
   probeDuplicates: () => undefined,
@@ -39,7 +40,7 @@ export const fakeLink = {
   netfilter: { denyingChains: [], needsTrackedPeers: false },
   listStateRules: () => [],
   listFirewalls: () => noFirewalls,
-  bypassForeignNat: () => noFirewalls,
+  keepServiceTable: () => noFirewalls,
   sysctls: {
     isDefending: () => false,
     read: () => new Map(),

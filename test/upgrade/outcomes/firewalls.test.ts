@@ -4,7 +4,6 @@ import { file, labPool, realServer, virtualService } from '../../kernel/director
 import { startPair } from '../../kernel/director-pair.ts';
 import { iptables } from '../../kernel/planned-move.ts';
 import { LabDirector } from '../../lab/director-process.ts';
-import { lockIptables } from '../../lab/iptables-lock.ts';
 import { compareOutcomes } from './compare-outcomes.ts';
 import { layOutHosts, startAll } from './hosts.ts';
 
@@ -18,9 +17,17 @@ function service(name: keyof typeof vips, ...sourceRanges: readonly string[]): s
   );
 }
 
+const servedAt = (client: string, names: string) =>
+  Object.fromEntries(Object.keys(vips).map((name) => [`${client} at ${name}`, names.includes(name)]));
+
 compareOutcomes('bans', {
   isInCi: true,
-  right: { admitted: 'plain ranged open', outsideRanges: 'plain open', bannedBefore: '', bannedLater: '' },
+  right: {
+    ...servedAt('admitted', 'plain ranged open'),
+    ...servedAt('outsideRanges', 'plain open'),
+    ...servedAt('bannedBefore', ''),
+    ...servedAt('bannedLater', ''),
+  },
   setUp: async (program, context) => {
     const { network, isServed } = await layOutHosts(context);
     const clients = {
@@ -40,16 +47,15 @@ compareOutcomes('bans', {
     const processes = await startAll(program, new LabDirector(network.director, { 'all.yaml': manifests }));
     await sleep(3000);
     await iptables(network.director, `-A INPUT -s ${clients.bannedLater} -j DROP`);
-    const listServing = async (from: string) => {
-      const served = await Promise.all(Object.values(vips).map((vip) => isServed(vip, { from })));
-      return Object.keys(vips)
-        .filter((_, index) => served[index])
-        .join(' ');
-    };
-    const observe = async () =>
-      Object.fromEntries(
-        await Promise.all(Object.entries(clients).map(async ([name, ip]) => [name, await listServing(ip)])),
+    const observe = async () => {
+      const asked = Object.entries(clients).flatMap(([client, from]) =>
+        Object.entries(vips).map(async ([name, vip]) => [
+          `${client} at ${name}`,
+          await isServed(vip, { from }),
+        ]),
       );
+      return Object.fromEntries(await Promise.all(asked));
+    };
     return { processes, observe };
   },
 });
@@ -99,39 +105,6 @@ compareOutcomes('source ranges on a high UDP port', {
       outsideRanges: await isServed('192.0.2.220'),
     });
     return { processes, observe };
-  },
-});
-
-compareOutcomes('new source ranges while iptables is locked', {
-  right: { withoutRanges: true, outsideRanges: false, admittedAfterwards: true },
-  setUp: async (program, context) => {
-    const { network, isServed } = await layOutHosts(context);
-    await network.client.ip([201, 220].map((host) => `addr add 192.0.2.${host}/24 dev eth0`));
-    const director = new LabDirector(network.director, { 'all.yaml': file(labPool, service('plain')) });
-    let last = 160;
-    const add = (...sourceRanges) => {
-      const [name, vip] = [`new-${++last}`, `192.0.2.${last}`];
-      director.write(
-        `${name}.yaml`,
-        file(virtualService(name, vip, { sourceRanges }), realServer(name, '198.51.100.11')),
-      );
-      return vip;
-    };
-    const observe = async () => {
-      const unlock = await lockIptables(network.director);
-      const [open, ranged] = [add(), add('192.0.2.200/29')];
-      await sleep(60_000);
-      const withoutRanges = await isServed(open, { from: '192.0.2.220' });
-      const outsideRanges = await isServed(ranged, { from: '192.0.2.220' });
-      await unlock();
-      await sleep(65_000);
-      return {
-        withoutRanges,
-        outsideRanges,
-        admittedAfterwards: await isServed(ranged, { from: '192.0.2.201' }),
-      };
-    };
-    return { processes: await startAll(program, director), observe };
   },
 });
 

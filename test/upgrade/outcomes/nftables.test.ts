@@ -23,27 +23,37 @@ compareOutcomes("a container's published port", {
   },
 });
 
-compareOutcomes('NAT behind a stateful nftables firewall', {
-  releases: ['084eba8'],
-  right: { seenAs: '192.0.2.202' },
-  setUp: async (program, context) => {
-    const { network, sockets } = await layOutHosts(context);
-    const { director, client, realServers } = network;
-    const from = '192.0.2.202';
-    await client.ip([`addr add ${from}/24 dev eth0`]);
-    const input = `table inet filter {
-      chain forward { type filter hook forward priority 0; policy drop; ct state established,related accept; }
-      chain out { type nat hook postrouting priority 100; oifname eth0 masquerade; }; }`;
-    await director.check(['nft', '-f', '-'], { input });
-    const text = file(
-      labPool,
-      virtualService('web', network.vip4(0)),
-      realServer('web', realServers[0].rip4),
-    );
-    const ask = () => sockets.ask(client, network.vip4(0), 80, { from, timeoutMs: 15_000 });
-    return {
-      processes: await startAll(program, new LabDirector(director, { 'all.yaml': text })),
-      observe: async () => ({ seenAs: (await ask()).seen ?? 'nobody' }),
-    };
-  },
-});
+const [from, inside] = ['192.0.2.202', '198.51.100.1'];
+const stateful = (hook: string, more = '') =>
+  `chain ${hook} { type filter hook ${hook} priority 0; policy drop; ct state established,related accept; ${more} }`;
+const inputChain = stateful('input', 'tcp dport 80 accept;');
+
+for (const [name, seenAs, chain, device, conntrack = 0] of [
+  ['NAT behind a stateful nftables firewall', from, stateful('forward'), 'eth0'],
+  ['NAT beside an input chain and masquerade', from, inputChain, 'eth1'],
+  ['NAT on a router that masquerades', from, stateful('forward', 'iifname eth1 accept;'), 'eth1'],
+  ['NAT that the administrator masquerades', inside, inputChain, 'eth1', 1],
+] as const)
+  compareOutcomes(name, {
+    releases: ['084eba8', '4448d51'],
+    right: { seenAs },
+    setUp: async (program, context) => {
+      const { network, sockets } = await layOutHosts(context);
+      const { director: host, realServers } = network;
+      await network.client.ip([`addr add ${from}/24 dev eth0`]);
+      await host.check(['modprobe', 'ip_vs']);
+      await host.sysctl({ 'net/ipv4/vs/conntrack': conntrack });
+      const masquerade = `chain out { type nat hook postrouting priority 100; oifname ${device} masquerade; }`;
+      await host.check(['nft', `table inet filter { ${chain}; ${masquerade}; }`]);
+      const text = file(
+        labPool,
+        virtualService('web', network.vip4(0)),
+        realServer('web', realServers[0].rip4),
+      );
+      const ask = () => sockets.ask(network.client, network.vip4(0), 80, { from, timeoutMs: 5000 });
+      return {
+        processes: await startAll(program, new LabDirector(host, { 'all.yaml': text })),
+        observe: async () => ({ seenAs: (await ask()).seen ?? 'nobody' }),
+      };
+    },
+  });

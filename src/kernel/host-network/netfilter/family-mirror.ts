@@ -74,7 +74,7 @@ export class FamilyMirror {
     }
     if (!movesJumps(want, have)) return;
     this.#jumps = new Map(
-      [...want].map(([name, table]) => [name, { ...have.get(name), earlyGuard: undefined, ...table }]),
+      [...want].map(([name, table]) => [name, { ...have.get(name), extraPlaces: undefined, ...table }]),
     );
     this.#isAnalysed = false;
   }

@@ -1,14 +1,16 @@
 import type { StateRule } from '../types.ts';
-import { bypassTable } from './nat-bypass-codec.ts';
 import {
   decodeNativeRule,
   decodeStateElements,
+  dropsAllInvalid,
   judgeNativeRules,
   resolveSet,
   type NativeRule,
 } from './native-rules.ts';
 import {
+  firewalldTable,
   isNative,
+  isOwnTable,
   kubeProxyTable,
   tableRequest,
   type BaseChain,
@@ -39,7 +41,7 @@ export class NativeFirewalls {
   listStateRules(): readonly StateRule[] {
     const chains = this.#nftables
       .listBaseChains()
-      .filter((chain) => isNative(chain) && chain.table !== bypassTable && chain.table !== kubeProxyTable);
+      .filter((chain) => isNative(chain) && !isOwnTable(chain) && chain.table !== kubeProxyTable);
     const tables = new Map<string, TableCopy>();
     const found = [...Map.groupBy(chains, ({ family, table }) => `${family} ${table}`)].flatMap(
       ([name, own]) => {
@@ -54,6 +56,21 @@ export class NativeFirewalls {
     );
     this.#tables = tables;
     return found;
+  }
+
+  /** Whether a table surely drops the responses of NAT servers unless they are tracked, as of `listStateRules`. */
+  get needsTrackedResponses(): boolean {
+    return this.#nftables.listBaseChains().some(({ family, table, name, isForward, isDenying }) => {
+      const rules = isForward ? this.#tables?.get(`${family} ${table}`)?.rules : undefined;
+      if (rules === undefined) return false;
+      return (
+        table === firewalldTable ||
+        dropsAllInvalid(
+          rules.filter(({ chain }) => chain === name),
+          isDenying,
+        )
+      );
+    });
   }
 
   async #update(copy: TableCopy, chain: BaseChain): Promise<void> {

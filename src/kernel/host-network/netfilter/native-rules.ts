@@ -3,6 +3,7 @@ import type { StateRule } from '../types.ts';
 import { NFGENMSG_LENGTH } from './nftables-events.ts';
 
 // include/uapi/linux/netfilter/nf_tables.h and nf_conntrack_common.h
+const NFTA_RULE_CHAIN = 2;
 const NFTA_RULE_EXPRESSIONS = 4;
 const NFTA_EXPR_NAME = 1;
 const NFTA_EXPR_DATA = 2;
@@ -29,6 +30,7 @@ export interface NativeRule {
   /** The set or map in which it looks the state up. */
   readonly set?: string | undefined;
   readonly verdict: 'Deny' | 'Pass' | undefined;
+  readonly chain?: string | undefined;
 }
 
 /** Returns the attribute at the end of a path of nested ones. */
@@ -56,7 +58,7 @@ function readVerdict(item: Lookup, ...path: readonly number[]): NativeRule['verd
   return code === NF_DROP ? 'Deny' : 'Pass';
 }
 
-/** Returns undefined for a rule that neither uses conntrack nor denies every packet. */
+/** Returns undefined for a rule that neither uses conntrack, nor passes packets, nor denies them all. */
 export function decodeNativeRule(message: MessageReader): NativeRule | undefined {
   let [states, isSelective, isStateLoaded] = [0, false, false];
   let set: string | undefined;
@@ -75,7 +77,9 @@ export function decodeNativeRule(message: MessageReader): NativeRule | undefined
     if (name === 'immediate') verdict = readVerdict(data, NFTA_IMMEDIATE_DATA);
   }
   const deniesAll = verdict === 'Deny' && !isSelective;
-  return states !== 0 || set !== undefined || deniesAll ? { states, set, verdict } : undefined;
+  if (states === 0 && set === undefined && !deniesAll && verdict !== 'Pass') return undefined;
+  const chain = descend(message.attributes(NFGENMSG_LENGTH, 'nf_tables'), NFTA_RULE_CHAIN)?.string('chain');
+  return { states, set, verdict, chain };
 }
 
 /** Decodes the elements of a set of states. Those of a map have their own verdicts. */
@@ -90,8 +94,17 @@ export function decodeStateElements(message: MessageReader): readonly NativeRule
 export function resolveSet(rule: NativeRule, elements: readonly NativeRule[]): readonly NativeRule[] {
   return [...Map.groupBy(elements, ({ verdict }) => verdict ?? rule.verdict)].map(([verdict, alike]) => ({
     verdict,
+    chain: rule.chain,
     states: alike.reduce((all, { states }) => all | states, 0),
   }));
+}
+
+/** Whether a chain surely drops packets that conntrack finds INVALID. */
+export function dropsAllInvalid(rules: readonly NativeRule[], hasDropPolicy: boolean): boolean {
+  const deciding = rules.find(
+    ({ states, verdict }) => verdict !== undefined && (states === 0 || (states & INVALID) !== 0),
+  );
+  return deciding === undefined ? hasDropPolicy : deciding.verdict === 'Deny';
 }
 
 /** @param hasDropPolicy whether a chain of their table has */
@@ -99,7 +112,7 @@ export function judgeNativeRules(rules: readonly NativeRule[], hasDropPolicy: bo
   const onlyFor = (state: number) => rules.filter(({ states }) => (states & (NEW | UNTRACKED)) === state);
   const has = (state: number, wanted: NativeRule['verdict']) =>
     onlyFor(state).some(({ verdict }) => verdict === wanted);
-  const deniesRest = hasDropPolicy || rules.some(({ states }) => states === 0);
+  const deniesRest = hasDropPolicy || rules.some(({ states, verdict }) => states === 0 && verdict === 'Deny');
   const found: StateRule[] = [];
   if (onlyFor(NEW).length + onlyFor(UNTRACKED).length > 0) found.push('TestsNew');
   if (rules.some(({ states }) => (deniesRest ? states : states & INVALID) !== 0))

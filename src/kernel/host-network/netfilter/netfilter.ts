@@ -3,6 +3,7 @@
  * reconcile waits for them, but health checks, metrics and messages between directors continue.
  */
 import { compareText, isLvsError, type IpFamily } from '#base';
+import { withoutFragileMatches } from '../rules/older-iptables.ts';
 import {
   IptablesCommands,
   ipFamilies,
@@ -101,6 +102,11 @@ export class Netfilter {
   /** Whether foreign rules might have rejected connection sync without conntrack at the last read. */
   get needsTrackedPeers(): boolean {
     return this.#openMirror?.needsTrackedPeers === true;
+  }
+
+  get isBehindPodNetwork(): boolean {
+    const tables = this.#openMirror?.tables;
+    return ipFamilies.some((family) => tables?.[family].get('filter')?.isBehindPodNetwork === true);
   }
 
   get stateRules(): readonly StateRule[] {
@@ -218,8 +224,8 @@ export class Netfilter {
   }
 
   /**
-   * A director that serves follows a new ban or ACCEPT at once, and replaces the layout of an earlier release. That is
-   * no repair: none of our rules has changed, and repairs back off and raise an alert.
+   * A director that serves follows a new ban or ACCEPT at once, replaces the layout of an earlier release, and adds the
+   * matches that an older iptables has lost. That is no repair, because repairs back off and raise an alert.
    */
   #interpret(): PacketRules | undefined {
     const isServing = this.#holdsAnswers !== undefined;
@@ -230,7 +236,9 @@ export class Netfilter {
     if (rules !== undefined) {
       const { want, have } = this.#compare();
       if (this.#isSpellingOf({ want, have })) return rules;
-      if (!isSameFamilyTables(want, forgive(have))) rules = undefined;
+      const lasting = (tables: FamilyTables): FamilyTables =>
+        isServing ? byFamily((family) => withoutFragileMatches(tables[family])) : tables;
+      if (!isSameFamilyTables(lasting(want), lasting(forgive(have)))) rules = undefined;
       // Parsing all chains would block, only to find that they need a repair.
       if (rules === undefined && this.#mirror.isLarge && isServing) return undefined;
     }

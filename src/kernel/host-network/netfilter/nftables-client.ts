@@ -40,6 +40,7 @@ const NFTA_HOOK_HOOKNUM = 1;
 const NFTA_HOOK_PRIORITY = 2;
 /** NF_INET_PRE_ROUTING and NF_INET_LOCAL_OUT, where destinations are translated. */
 const dnatHooks: readonly number[] = [0, 3];
+const NF_INET_FORWARD = 2;
 const NF_INET_POST_ROUTING = 4;
 const NF_DROP = 0;
 const NFTA_GEN_ID = 1;
@@ -49,7 +50,14 @@ const families: Readonly<Record<number, IpFamily>> = { 2: 'IPv4', 10: 'IPv6' };
 /** The table of kube-proxy in `nftables` mode, in both families. */
 export const kubeProxyTable = 'kube-proxy';
 /** The chains of firewalld end with a reject rule, whatever their policy is. */
-const firewalldTable = 'firewalld';
+export const firewalldTable = 'firewalld';
+export const ownTables = {
+  services: 'lvs-operator',
+  ring: 'lvs-operator-relay',
+  bfd: 'lvs-operator-bfd',
+} as const;
+
+export const isOwnTable = ({ table }: ChainName): boolean => Object.values<string>(ownTables).includes(table);
 
 /** Holds what a sync of kube-proxy reports at 10,000 Services. It is a limit, and an empty queue takes no memory. */
 const eventQueueBytes = 32 * 1024 * 1024;
@@ -69,6 +77,7 @@ export interface BaseChain extends ChainName {
   readonly canTranslate: boolean;
   /** The same for SNAT. */
   readonly canMasquerade: boolean;
+  readonly isForward: boolean;
 }
 
 export interface NftablesClientOptions {
@@ -163,7 +172,7 @@ export class NftablesClient {
   ): Promise<readonly Item[] | undefined> {
     const items: Item[] = [];
     try {
-      for await (const part of dumpInBackground(this.#socket, request, decode)) items.push(...part);
+      for await (const part of dumpInBackground(this.socketOptions, request, decode)) items.push(...part);
     } catch {
       return undefined;
     }
@@ -191,16 +200,19 @@ export class NftablesClient {
     return this.#firewalls;
   }
 
-  /** Executes all requests or none. The kernel does not acknowledge a transaction, so `listBaseChains` tells which. */
-  commit(requests: readonly NetlinkRequest[]): void {
+  /** Executes all requests or none. @returns whether the kernel has accepted them */
+  commit(requests: readonly NetlinkRequest[]): boolean {
+    // Without nf_tables, this spares the kernel a call of modprobe.
+    if (this.readGeneration() === undefined) return false;
     const mark = (type: number): NetlinkRequest => ({
       operation: 'NFNL_MSG_BATCH',
       type,
       encode: (writer) => writer.raw(Uint8Array.of(0, 0, 0, NFNL_SUBSYS_NFTABLES)),
     });
     const batch = [mark(NFNL_MSG_BATCH_BEGIN), ...requests, mark(NFNL_MSG_BATCH_END)];
-    this.#ask((connection) => connection.batch(batch, batch.length));
+    const isAccepted = this.#ask((connection) => connection.transaction(batch)) === true;
     this.#readEvents(Number.POSITIVE_INFINITY);
+    return isAccepted;
   }
 
   /** Idempotent. */
@@ -213,7 +225,7 @@ export class NftablesClient {
     clearImmediate(this.#nextTurn);
   }
 
-  get #socket() {
+  get socketOptions() {
     return { ...this.#options, protocol: NETLINK_NETFILTER };
   }
 
@@ -222,7 +234,7 @@ export class NftablesClient {
     if (this.#monitor === undefined && this.readGeneration() !== undefined)
       this.#monitor = this.#ask(() =>
         NetlinkMonitor.open({
-          ...this.#socket,
+          ...this.socketOptions,
           groups: [NFNLGRP_NFTABLES],
           receiveQueueBytes: eventQueueBytes,
         }),
@@ -264,7 +276,7 @@ export class NftablesClient {
     const search = ++this.#searches;
     for (const [key, chain] of this.#baseChains ?? []) this.#staleChains.set(key, chain);
     try {
-      for await (const chains of dumpInBackground(this.#socket, chainsRequest, decodeBaseChain)) {
+      for await (const chains of dumpInBackground(this.socketOptions, chainsRequest, decodeBaseChain)) {
         if (search !== this.#searches || this.#monitor === undefined) return;
         for (const chain of chains) this.#staleChains.set(formatChainName(chain), chain);
       }
@@ -282,7 +294,7 @@ export class NftablesClient {
   #ask<Result>(query: (connection: NetlinkConnection) => Result): Result | undefined {
     if (this.#queriesToSkip-- > 0) return undefined;
     try {
-      this.#connection ??= NetlinkConnection.open(this.#socket);
+      this.#connection ??= NetlinkConnection.open(this.socketOptions);
       const result = query(this.#connection);
       this.#hasReplied = true;
       return result;
@@ -372,6 +384,7 @@ export function decodeBaseChain(message: MessageReader): BaseChain | undefined {
     ...chain,
     family,
     canTranslate: isNat && dnatHooks.includes(hook),
+    isForward: hook === NF_INET_FORWARD,
     canMasquerade: isNat && hook === NF_INET_POST_ROUTING,
   };
 }

@@ -10,7 +10,8 @@ import {
   type NetlinkConnectionOptions,
   type NetlinkRequest,
 } from '#netlink';
-import { nameRingSet, ringSets, type RingSet } from '../rules/ring-rules.ts';
+import { nameRingSet } from '../rules/ring-rules.ts';
+import { ringSets, type RingSet } from '../rules/ring-transitions.ts';
 import { ipFamilies } from './iptables-commands.ts';
 
 // include/uapi/linux/netfilter/nfnetlink.h and ipset/ip_set.h

@@ -67,13 +67,14 @@ export function splitByAddress(rules: Partial<AddressRules>): ReadonlyMap<IpAddr
 }
 
 /** What the host-wide rules need to know of an address. The name of a list means that it is not empty. */
-export type Trait = AddressList | 'evading' | 'relayed' | 'tcp';
+export type Trait = AddressList | 'evading' | 'relayed' | 'restricted' | 'tcp';
 
 export function listTraits(rules: AddressRules): readonly Trait[] {
   const traits: Trait[] = addressLists.filter((name) => rules[name].length > 0);
   if (canEvade(rules)) traits.push('evading');
   if (passedPorts(rules).length > 0) traits.push('relayed');
   if (rules.claims.some(({ protocol }) => protocol === 'TCP')) traits.push('tcp');
+  if (rules.claims.some(({ sourceRanges }) => sourceRanges.length > 0)) traits.push('restricted');
   return traits;
 }
 

@@ -13,6 +13,7 @@ import {
   type TableName,
 } from './chain-parts.ts';
 import { renderBranches, renderRoot, type DispatchTree } from './dispatch-tree.ts';
+import { toPortableRule, toPortableTable } from './older-iptables.ts';
 import { emptyPacketRules, indexRules, isTracking } from './packet-rules.ts';
 import { callProxyFirewall } from './proxy-firewall.ts';
 import { dispatches, renderFixedChains } from './rule-tables.ts';
@@ -73,7 +74,7 @@ export class ChainLayout {
       settings,
     );
     const fixed = renderFixedChains(this.#describe(settings));
-    for (const name of tableNames) this.#tables[name].setFixed(fixed[name] ?? emptyTable);
+    for (const name of tableNames) this.#tables[name].setFixed(toPortableTable(fixed[name] ?? emptyTable));
   }
 
   /** Notes that a chain has changed in the kernel. */
@@ -153,7 +154,7 @@ class TableLayout {
 
   replaceBranches(before: Chains, after: Chains): void {
     for (const name of before.keys()) this.#branches.delete(name);
-    for (const [name, rules] of after) this.#branches.set(name, rules);
+    for (const [name, rules] of after) this.#branches.set(name, rules.map(toPortableRule));
     for (const name of [...before.keys(), ...after.keys()]) this.doubted.add(name);
   }
 

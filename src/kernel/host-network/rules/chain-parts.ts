@@ -23,7 +23,7 @@ export interface Jump {
   readonly isLast?: true;
   /** Set only on jumps that were read: it is on the wrong side of a foreign rule, and so counts as missing. */
   readonly isHidden?: true;
-  /** Set only on the guard's jump that was read: it stays, but lacks the jumps of early-guard.ts. */
+  /** Set only on jumps that were read: it stays, but those of extra-jumps.ts are not in their places. */
   readonly isBypassed?: true;
   /** Set only on jumps that were read: it is hidden as soon as a Service must bypass kube-proxy's firewall. */
   readonly isBehindProxy?: true;
@@ -33,14 +33,21 @@ export interface Jump {
 export interface RuleTable {
   readonly chains: Chains;
   readonly jumps: readonly Jump[];
-  /** The position of the first foreign deny-all rule, by chain. */
+  /** By chain, the position of the closing rule for all packets. Positions count from 1, and skip extra jumps. */
   readonly ends?: ReadonlyMap<string, number>;
   /** The rules of INPUT that jump to kube-proxy's firewall, if there are any. */
   readonly proxyJumps?: readonly string[];
-  /** The jumps of early-guard.ts that INPUT has anywhere, and those that it lacks before the rule at `position`. */
-  readonly earlyGuard?:
-    | { readonly present: readonly string[]; readonly missing: readonly string[]; readonly position: number }
-    | undefined;
+  readonly extraPlaces?: ExtraPlaces | undefined;
+  /** Whether a pod network can accept packets before LVS-GUARD. */
+  readonly isBehindPodNetwork?: true;
+}
+
+/** Where the jumps of extra-jumps.ts are, and the foreign rules that need them. */
+export interface ExtraPlaces {
+  readonly present: readonly (Jump & { readonly position: number })[];
+  /** The position of the first rule of INPUT that accepts packets before LVS-GUARD. */
+  readonly admitting: number | undefined;
+  readonly closing: readonly { readonly chain: string; readonly position: number; readonly scope: string }[];
 }
 
 export const emptyTable: RuleTable = { chains: new Map(), jumps: [] };
@@ -184,4 +191,19 @@ export function portLists(ranges: readonly PortRange[]): string[] {
 export function mergeTables(a: RuleTable | undefined, b: RuleTable | undefined): RuleTable | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   return { chains: new Map([...a.chains, ...b.chains]), jumps: [...a.jumps, ...b.jumps] };
+}
+
+export function mapTables(tables: RuleTables, map: (table: RuleTable) => RuleTable): RuleTables {
+  return new Map([...tables].map(([name, table]) => [name, map(table)]));
+}
+
+/** Rewrites each rule and jump. */
+export function mapRules(table: RuleTable, map: (rule: string, chain: string) => string): RuleTable {
+  return {
+    ...table,
+    chains: new Map(
+      [...table.chains].map(([chain, rules]) => [chain, rules.map((rule) => map(rule, chain))]),
+    ),
+    jumps: table.jumps.map((jump) => ({ ...jump, rule: map(jump.rule, jump.chain) })),
+  };
 }

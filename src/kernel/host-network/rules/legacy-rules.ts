@@ -1,5 +1,5 @@
 import { formatMark, legacyMarks, legacyPassingMarks, passingMarks, serviceMarks } from '../marks.ts';
-import type { RuleTables } from './chain-parts.ts';
+import { mapRules, mapTables, type RuleTables } from './chain-parts.ts';
 import { isNotPassedOn, unroutedChain } from './passing-rules.ts';
 
 /** The order matters, because the first pattern contains a mark that a later one replaces. */
@@ -21,16 +21,7 @@ const replacements: readonly (readonly [string, string])[] = [
 export function translateLegacyRules(tables: RuleTables): RuleTables {
   const translate = (rule: string): string =>
     replacements.reduce((text, [from, to]) => text.replace(from, to), rule);
-  return new Map(
-    [...tables].map(([name, table]) => [
-      name,
-      {
-        ...table,
-        chains: new Map([...table.chains].map(([chain, rules]) => [chain, rules.map(translate)])),
-        jumps: table.jumps.map((jump) => ({ ...jump, rule: translate(jump.rule) })),
-      },
-    ]),
-  );
+  return mapTables(tables, (table) => mapRules(table, translate));
 }
 
 /** Version 0.3.0 relays without `unroutedChain`. Its rules must stay known, so the chain is optional when reading. */

@@ -239,7 +239,7 @@ function sortAddresses(addresses: readonly IpAddress[] | undefined): readonly Ip
 }
 
 function normalizeRing(
-  { devices, members, copies, idleSeconds, finSeconds, isJoining, hasTunnel }: Ring,
+  { devices, members, copies, idleSeconds, finSeconds, isJoining, hasTunnel, record }: Ring,
   traits: Traits,
 ): Ring {
   return {
@@ -250,6 +250,7 @@ function normalizeRing(
     finSeconds,
     isJoining,
     hasTunnel,
+    record,
   };
 }
 

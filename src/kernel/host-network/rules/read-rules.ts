@@ -8,6 +8,7 @@ import { evasionTree } from './evasion-rules.ts';
 import { ftpTree } from './ftp-rules.ts';
 import { omitLaterChain, translateLegacyRules } from './legacy-rules.ts';
 import { markTree } from './mark-rules.ts';
+import { toPlainTables } from './older-iptables.ts';
 import { normalizePacketRules, withHostWide } from './packet-rules.ts';
 import {
   answerTree,
@@ -61,16 +62,20 @@ const acceptingChains: Readonly<Record<HostChainName, string>> = {
  * @returns the rules in normal form, or undefined when the chains are not ones that a director writes
  */
 export function readRuleTables(
-  tables: Tables,
+  saved: Tables,
   holdsAnswers?: boolean,
   render = renderRuleTables,
 ): PacketRules | undefined {
+  const tables = { IPv4: toPlainTables(saved.IPv4), IPv6: toPlainTables(saved.IPv6) };
   const read = (observed: Tables): PacketRules | undefined => {
     const rules = normalizePacketRules({ ...readAddresses(observed), ...readHostWide(observed) });
     const isProven = families.every((family) => {
       const there = withTrackedAdverts(observed[family]);
       const hasQueue = holdsAnswers ?? there.get('filter')?.chains.has(heldAnswersChain);
-      const rendered = omitLaterChain(fitToHost(render(rules, family, hasQueue), there), there);
+      const rendered = omitLaterChain(
+        fitToHost(toPlainTables(render(rules, family, hasQueue)), there),
+        there,
+      );
       return isSameRuleTables(rendered, there) || isEarlierLayout(there, rendered);
     });
     return isProven ? rules : undefined;

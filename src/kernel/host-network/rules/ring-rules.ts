@@ -18,6 +18,14 @@ import {
   type TableName,
 } from './chain-parts.ts';
 import { formatHost } from './peer-rules.ts';
+import {
+  firstTtl,
+  listTransitions,
+  ringStages,
+  type RingLanguage,
+  type RingSet,
+  type RingStage,
+} from './ring-transitions.ts';
 
 /**
  * Routers move connections of a routed VIP whenever a director comes or goes. Each director therefore records the TCP
@@ -27,32 +35,16 @@ import { formatHost } from './peer-rules.ts';
  *                     ▲                             ┆ if none knows it
  *                     └┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┘
  *
- * The record is in ipsets, because no rule can ask IPVS, and conntrack does not know DR or TUN connections. It comes
+ * The record is in sets, because no rule can ask IPVS, and conntrack does not know DR or TUN connections. It comes
  * before conntrack, so a packet leaves no state on its way. A SYN is never relayed, so it always meets the source ranges.
  *
- * After a client's FIN, the server may respond much later, or the client may reuse its port through another director.
- * No rule can tell which, so the set `closed` counts only in a second lap. A firewall may drop relayed packets, so that
- * applies only to the VIPs in the set `moved`, for which the ring has lately delivered one.
+ * They are sets of nftables where the kernel allows it, because a saved firewall that names an ipset does not load after a
+ * reboot. Both kinds follow ring-transitions.ts.
  */
-
-/** Each state has its own set, so that a flood of SYNs or of stray packets leaves room for open connections. */
-export const ringStates = ['open', 'new', 'closing', 'closed', 'stray'] as const;
-export type RingState = (typeof ringStates)[number];
-
-export const ringSets = [...ringStates, 'moved'] as const;
-export type RingSet = (typeof ringSets)[number];
 
 export function nameRingSet(set: RingSet, family: IpFamily): string {
   return `lvs-${set}${family.slice(-1)}`;
 }
-
-/** As in IPVS. */
-const handshakeSeconds = 60;
-/** A closed connection counts in the first lap until it has been silent for this long. */
-const closingSeconds = 10;
-/** The first director lowers the TTL so that two laps end at this value. No rule raises it, so no packet can loop. */
-const lastTtl = 16;
-const firstTtl = (members: Ring['members']): number => lastTtl + 2 * (members.length + 1);
 
 // Earlier releases take these names for their own chains, so a rollback removes them.
 const chains = {
@@ -92,6 +84,7 @@ export const ringTree: Dispatch = {
 export function makeJoiningRing(
   uplinks: readonly { readonly name: string }[],
   { tcp, tcpFin }: Readonly<Record<'tcp' | 'tcpFin', number>>,
+  record: Ring['record'],
 ): Ring {
   return {
     devices: uplinks.map(({ name }) => name),
@@ -101,6 +94,7 @@ export function makeJoiningRing(
     finSeconds: tcpFin,
     isJoining: true,
     hasTunnel: false,
+    record,
   };
 }
 
@@ -129,59 +123,44 @@ export function renderRing(rules: FamilyRules): Partial<Record<TableName, RuleTa
   };
 }
 
-function renderClassifying({ members, idleSeconds, finSeconds, isJoining }: Ring, family: IpFamily): Chains {
-  const key = (state: RingSet): string => `${nameRingSet(state, family)} dst,dst`;
-  const isIn = (state: RingSet): string => `-m set --match-set ${key(state)}`;
-  const add = (state: RingSet, seconds: number): string =>
-    `-j SET --add-set ${key(state)} --exist --timeout ${seconds}`;
-  const remove = (state: RingState): string => `-j SET --del-set ${key(state)}`;
-  const isSyn = '-p tcp -m tcp --tcp-flags SYN,ACK SYN';
-  const isPlain = '-p tcp -m tcp --tcp-flags FIN,SYN,RST NONE';
-  const isEnd = '-p tcp -m tcp ! --tcp-flags FIN,RST NONE';
-  const isRelaying = !isJoining && members.length > 0;
-  const isSecondLap = isRelaying ? `${matchTtl(family, 'lt', lastTtl + members.length + 2)} ` : '';
-  const hasLapped = matchTtl(family, 'lt', lastTtl + 1);
-  const unmark = `-j ${setMark(0)}`;
-  // IPVS may know a connection that is older than the sets. Otherwise the host resets it.
-  const adopt = (match: string) => [
-    `${isPlain} ${match}${add('stray', idleSeconds)}`,
-    `${match}${unmark}`,
-    `${match}-j RETURN`,
-  ];
-  // An ICMP error creates no conntrack entry, and needs that of its UDP flow if IPVS takes it in FORWARD.
-  const relay = [...adopt(`${hasLapped} `), '-p tcp -j CT --notrack', `-j ${setMark(ringMarks.onward)}`];
-  // The entries of `moved` have the mark 0.
-  const noteMove = `${matchTtl(family, 'lt', firstTtl(members))} ${add('moved', idleSeconds)}`;
-  const keepUnmoved = [
-    `${isIn('closed')} ${unmark}`,
-    `-m mark --mark 0x0 -m set ! --match-set ${key('moved')} ${hashConnection(family)}`,
-    `${isIn('closed')} -g ${chains.known}`,
-  ];
-  const classify = [
-    hashConnection(family),
-    `${isPlain} ${isIn('open')} -g ${chains.open}`,
-    `${isSyn} ${add('new', handshakeSeconds)}`,
-    `${isSyn} -g ${chains.known}`,
-    ...ringStates.map((state) => `${state === 'closed' ? isSecondLap : ''}${isIn(state)} -g ${chains.known}`),
-    ...(isRelaying ? [...keepUnmoved, ...relay] : isJoining ? ['-j DROP'] : adopt('')),
-  ];
-  const known = [
-    `${isPlain} ${isIn('new')} ${add('open', idleSeconds)}`,
-    `${isPlain} ${remove('new')}`,
-    `${isPlain} ${isIn('stray')} ${add('stray', idleSeconds)}`,
-    `${isPlain} ${isIn('closing')} ${add('closing', closingSeconds)}`,
-    `${isPlain} ${isIn('closed')} ${add('closing', closingSeconds)}`,
-    `${isPlain} ${isIn('closed')} ${add('closed', finSeconds)}`,
-    `${isFin} ${add('closed', finSeconds)}`,
-    `${isEnd} ${add('closing', closingSeconds)}`,
-    ...(['open', 'new', 'stray'] as const).map((state) => `${isEnd} ${remove(state)}`),
-    unmark,
-  ];
-  return new Map([
-    [chains.classify, classify],
-    [chains.open, [add('open', idleSeconds), unmark, noteMove]],
-    [chains.known, known],
-  ]);
+function renderClassifying(ring: Ring, family: IpFamily): Chains {
+  const toNftables = `-j ${setMark(ringMarks.unclassified)}`;
+  if (ring.record === 'Nftables') {
+    // The comment tells the next process what the chains in nftables were made from.
+    const comment = `idle ${ring.idleSeconds} fin ${ring.finSeconds}${ring.isJoining ? ' joining' : ''}`;
+    return new Map([[chains.classify, [`-m comment --comment "${comment}" ${toNftables}`]]]);
+  }
+  const transitions = listTransitions(ring, speakIptables(family));
+  return new Map(
+    ringStages.map((stage) => {
+      const rules = transitions[stage].map((row) => row.join(' '));
+      return [chains[stage], ring.record === 'Both' && stage !== 'classify' ? [...rules, toNftables] : rules];
+    }),
+  );
+}
+
+function speakIptables(family: IpFamily): RingLanguage<string> {
+  const key = (set: RingSet): string => `${nameRingSet(set, family)} dst,dst`;
+  return {
+    isTcp: '-p tcp',
+    isSyn: '-p tcp -m tcp --tcp-flags SYN,ACK SYN',
+    isPlain: '-p tcp -m tcp --tcp-flags FIN,SYN,RST NONE',
+    isFin,
+    isEnd: '-p tcp -m tcp ! --tcp-flags FIN,RST NONE',
+    isUnmarked: '-m mark --mark 0x0',
+    isIn: (set) => `-m set --match-set ${key(set)}`,
+    isNotIn: (set) => `-m set ! --match-set ${key(set)}`,
+    hasTtlBelow: (ttl) => matchTtl(family, 'lt', ttl),
+    hash: hashConnection(family),
+    unmark: `-j ${setMark(0)}`,
+    add: (set, seconds) => `-j SET --add-set ${key(set)} --exist --timeout ${seconds}`,
+    remove: (set) => `-j SET --del-set ${key(set)}`,
+    goto: (stage) => `-g ${chains[stage]}`,
+    untrack: '-j CT --notrack',
+    markForRelay: `-j ${setMark(ringMarks.onward)}`,
+    deliver: '-j RETURN',
+    drop: '-j DROP',
+  };
 }
 
 /** No type of set has both ports. An ICMP error gets the hash of the packet that it quotes (xt_HMARK.c). */
@@ -252,24 +231,44 @@ export function readRing(tables: Readonly<Record<IpFamily, RuleTables>>): Ring |
   const both = [tables.IPv4, tables.IPv6];
   const rulesOf = (table: TableName, chain: string, among = both): readonly string[] =>
     among.flatMap((each) => each.get(table)?.chains.get(chain) ?? []);
-  const idle = / --timeout (\d+)$/.exec(rulesOf('raw', chains.open)[0] ?? '')?.[1];
-  const fin = / --timeout (\d+)$/.exec(
-    rulesOf('raw', chains.known).find((rule) => rule.includes(isFin)) ?? '',
-  )?.[1];
-  if (idle === undefined) return undefined;
+  const record = readRecord((stage) => rulesOf('raw', chains[stage]));
+  if (record === undefined) return undefined;
   return {
+    ...record,
     devices: both
       .flatMap((each) => each.get('raw')?.jumps ?? [])
       .flatMap(({ rule }) => /^-i (\S+) .* -j LVS-PASS$/.exec(rule)?.[1] ?? []),
     members: rulesOf('filter', chains.members).flatMap(
       (rule) => tryParseIpAddress(/^-s ([^/]+)/.exec(rule)?.[1] ?? '') ?? [],
     ),
-    idleSeconds: Number(idle),
-    finSeconds: Number(fin ?? idle),
-    isJoining: rulesOf('raw', chains.classify).includes('-j DROP'),
     hasTunnel: rulesOf('raw', chains.unwrap).length > 0,
     copies: (['IPv4', 'IPv6'] as const).filter((family) =>
       rulesOf('mangle', chains.send, [tables[family]]).includes('-j DROP'),
     ),
+  };
+}
+
+function readRecord(
+  rulesOf: (stage: RingStage) => readonly string[],
+): Pick<Ring, 'record' | 'idleSeconds' | 'finSeconds' | 'isJoining'> | undefined {
+  const [comment, idle, fin, joining] =
+    /"idle (\d+) fin (\d+)( joining)?"/.exec(rulesOf('classify')[0] ?? '') ?? [];
+  if (comment !== undefined)
+    return {
+      record: 'Nftables',
+      idleSeconds: Number(idle),
+      finSeconds: Number(fin),
+      isJoining: joining !== undefined,
+    };
+  const readTimeout = (rule = ''): string | undefined => / --timeout (\d+)$/.exec(rule)?.[1];
+  const open = readTimeout(rulesOf('open')[0]);
+  if (open === undefined) return undefined;
+  return {
+    record: rulesOf('open').some((rule) => rule.endsWith(setMark(ringMarks.unclassified)))
+      ? 'Both'
+      : 'Ipsets',
+    idleSeconds: Number(open),
+    finSeconds: Number(readTimeout(rulesOf('known').find((rule) => rule.includes(isFin))) ?? open),
+    isJoining: rulesOf('classify').includes('-j DROP'),
   };
 }

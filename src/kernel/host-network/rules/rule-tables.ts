@@ -184,7 +184,7 @@ function renderGuard({ family, accepts, enter, uses }: FamilyRules): RuleTable |
 }
 
 /** The default of `net.ipv4.ip_local_port_range`. */
-const clientPorts = { port: 32768, endPort: 60999 };
+export const clientPorts = { port: 32768, endPort: 60999 };
 
 function hasClientPorts({ protocol, port, endPort }: PortSpan): boolean {
   return protocol === 'UDP' && port <= clientPorts.endPort && endPort >= clientPorts.port;

@@ -1,20 +1,16 @@
 import { inParts, isSameList } from '#base';
-import {
-  classifyRules,
-  findAdmittingRule,
-  isOfCalico,
-  isTranslatedFirst,
-  withoutTexts,
-} from '../host-firewall.ts';
+import { isTranslatedFirst, withoutTexts } from '../host-firewall.ts';
 import {
   emptyTable,
   tableNames,
+  type ExtraPlaces,
   type Jump,
   type RuleTable,
   type RuleTables,
   type TableName,
 } from './chain-parts.ts';
-import { earlyGuardJumps, guardJump, placeEarlyGuard, readEarlyGuard } from './early-guard.ts';
+import { areExtraJumpsInPlace, isExtraJump, placeAmongForeignRules } from './extra-jumps.ts';
+import { findJumpPlaces, openJump } from './jump-places.ts';
 import { callProxyFirewall, isProxyJump, moveProxyJumps, proxyBypassChain } from './proxy-firewall.ts';
 import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
 
@@ -22,8 +18,6 @@ import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
  * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. Foreign
  * rules only decide where our jumps go. None is named when writing, except the jumps of proxy-firewall.ts.
  */
-
-const openJump = '-j LVS-OPEN';
 
 /**
  * Our part of each table in the text of `iptables-save`. Tables in which we have nothing are absent.
@@ -41,10 +35,9 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
           : {
               chains: new Map(),
               jumps: [],
-              ends: new Map(),
-              lengths: new Map(),
+              foreign: new Map(),
               proxyFirewalls: new Map(),
-              input: [],
+              extras: [],
             };
       if (name !== undefined && table !== undefined) tables.set(name, table);
     } else if (table !== undefined && line.startsWith(':')) {
@@ -59,23 +52,12 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
     for (const [index, jump] of nat.jumps.entries())
       if (jump.chain === 'PREROUTING') nat.jumps[index] = { ...jump, isHidden: true };
   }
-  const filter = tables.get('filter');
-  if (filter !== undefined) {
-    hideBehindProxy(filter);
-    hideMisplacedOpen(filter, text, own);
-    markBypassedGuard(filter, text, own);
-  }
   const ours = new Map<TableName, RuleTable>();
-  for (const [name, { chains, jumps, ends, input, earlyGuard }] of tables) {
-    const proxyJumps = input.filter(isProxyJump);
-    if (chains.size + jumps.length + ends.size + proxyJumps.length > 0)
-      ours.set(name, {
-        chains,
-        jumps,
-        ...(ends.size > 0 && { ends }),
-        ...(proxyJumps.length > 0 && { proxyJumps }),
-        ...(earlyGuard && { earlyGuard }),
-      });
+  for (const [name, draft] of tables) {
+    const { chains, jumps } = draft;
+    const places = name === 'filter' ? placeJumps(draft, text, own) : {};
+    if (chains.size + jumps.length + Object.keys(places).length > 0)
+      ours.set(name, { chains, jumps, ...places });
   }
   return ours;
 }
@@ -83,39 +65,37 @@ export function parseSavedRules(text: string, own = ownChainPattern): RuleTables
 interface TableDraft {
   readonly chains: Map<string, string[]>;
   readonly jumps: Jump[];
-  readonly ends: Map<string, number>;
-  /** The number of rules so far in each foreign chain. */
-  readonly lengths: Map<string, number>;
+  readonly extras: ExtraPlaces['present'][number][];
+  /** All rules of the chains that are not ours, without the extra jumps. */
+  readonly foreign: Map<string, string[]>;
   /** For each chain that jumps to kube-proxy's firewall, the number of our jumps that the table had before. */
   readonly proxyFirewalls: Map<string, number>;
-  /** All rules of INPUT. */
-  readonly input: string[];
-  earlyGuard?: RuleTable['earlyGuard'];
 }
 
-/** Marks the jump to LVS-OPEN if it accepts clients that a later rule bans, or if kube-proxy drops them before it. */
-function hideMisplacedOpen({ chains, jumps, ends, input }: TableDraft, text: string, own: RegExp): void {
-  const position = input.indexOf(openJump);
-  if (position < 0 || (ends.get('INPUT') ?? Number.POSITIVE_INFINITY) <= position) return;
-  // Calico can be set to keep its rules last, and would undo each move.
-  const later = input.slice(position).map((rule) => (isProxyJump(rule) || isOfCalico(rule) ? '' : rule));
-  const kinds = classifyRules(later, text, (chain) => own.test(chain));
-  const end = kinds.indexOf('End');
-  const skipsBan = kinds.slice(0, end < 0 ? undefined : end).includes('Ban');
-  const isBehindProxy = chains.has(proxyBypassChain) && input.slice(0, position).some(isProxyJump);
-  if (!skipsBan && !isBehindProxy) return;
-  if (end >= 0) ends.set('INPUT', position + end + 1);
-  for (const [index, jump] of jumps.entries())
-    if (jump.rule === openJump) jumps[index] = { ...jump, isHidden: true };
-}
-
-function markBypassedGuard(filter: TableDraft, text: string, own: RegExp): void {
-  filter.earlyGuard = readEarlyGuard(filter.input, (rules) =>
-    findAdmittingRule(rules, text, (chain) => own.test(chain)),
+/** Marks the jumps that are in wrong places. @returns what the right places depend on */
+function placeJumps(filter: TableDraft, text: string, own: RegExp): Omit<RuleTable, 'chains' | 'jumps'> {
+  const { chains, jumps, extras, foreign } = filter;
+  const rulesOf = (chain: string): readonly string[] => foreign.get(chain) ?? [];
+  const { ends, isOpenMisplaced, isBehindPodNetwork, ...places } = findJumpPlaces(
+    rulesOf,
+    text,
+    (chain) => own.test(chain),
+    chains.has(proxyBypassChain),
   );
-  if ((filter.earlyGuard?.missing.length ?? 0) === 0) return;
-  for (const [index, jump] of filter.jumps.entries())
-    if (jump.rule === guardJump) filter.jumps[index] = { ...jump, isBypassed: true };
+  const extraPlaces = { ...places, present: extras };
+  const isBypassed = !areExtraJumpsInPlace(extraPlaces, jumps);
+  hideBehindProxy(filter);
+  for (const [index, jump] of jumps.entries()) {
+    if (isOpenMisplaced && jump.rule === openJump) jumps[index] = { ...jump, isHidden: true };
+    else if (isBypassed && jump.chain === 'INPUT') jumps[index] = { ...jump, isBypassed };
+  }
+  const proxyJumps = rulesOf('INPUT').filter(isProxyJump);
+  return {
+    ...(ends.size > 0 && { ends }),
+    ...(proxyJumps.length > 0 && { proxyJumps }),
+    ...((isBypassed || extras.length + places.closing.length > 0) && { extraPlaces }),
+    ...(isBehindPodNetwork && { isBehindPodNetwork }),
+  };
 }
 
 /** Returns the tables as if our jumps in INPUT were in their right places, or undefined if they are. */
@@ -180,14 +160,16 @@ function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
     own.push(rule);
     return;
   }
-  if (chain === 'INPUT') table.input.push(rule);
-  const position = (table.lengths.get(chain) ?? 0) + 1;
-  table.lengths.set(chain, position);
-  if (/^-j (?:DROP|REJECT)\b/.test(rule) && !table.ends.has(chain)) table.ends.set(chain, position);
+  const foreign = table.foreign.get(chain) ?? [];
+  table.foreign.set(chain, foreign);
+  if (isExtraJump(rule)) {
+    table.extras.push({ chain, rule, position: foreign.length + 1 });
+    return;
+  }
+  foreign.push(rule);
   const target = /(?:^| )-[jg] (\S+)/.exec(withoutTexts(rule))?.[1];
   if (isProxyJump(rule) && !table.proxyFirewalls.has(chain))
     table.proxyFirewalls.set(chain, table.jumps.length);
-  if (chain === 'INPUT' && earlyGuardJumps.includes(rule)) return;
   if (target !== undefined && ownChains.test(target)) table.jumps.push({ chain, rule });
 }
 
@@ -273,12 +255,7 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
   return [
     // With --noflush, declaring a chain empties it, or creates it.
     ...[...changed.keys(), ...stale].map((chain) => `:${chain} - [0:0]`),
-    // These come before any command that shifts the positions of foreign rules.
-    ...last.map(({ chain, rule }) => {
-      const end = have.ends?.get(chain);
-      return end === undefined ? `-A ${chain} ${rule}` : `-I ${chain} ${end} ${rule}`;
-    }),
-    ...placeEarlyGuard(want, have),
+    ...(hasSameJumps(want, have) && want.jumps.length > 0 ? [] : placeAmongForeignRules(want, have, last)),
     ...surplus.map(({ chain, rule }) => `-D ${chain} ${rule}`),
     ...[...changed].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
     ...(missing.length + surplus.length > 0 ? moveProxyJumps(want, have) : []),

@@ -106,6 +106,11 @@ export const failoverReasons = [
         'Follow the message, or set failover.relay to Off to accept the loss.',
       ],
       [
+        ['RulesNameIpsets'],
+        "The relay's iptables rules name ipsets, so a firewall that is saved with them does not load after a reboot.",
+        'Leave the lines with LVS- out of the saved file, or use Linux 5.4 or later with nftables.',
+      ],
+      [
         ['ConnectionSync'],
         "A backup does not know the master's connections.",
         'Let UDP ports 8847 and 8848 pass between the directors, or follow the message.',

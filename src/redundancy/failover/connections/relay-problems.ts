@@ -7,7 +7,7 @@ export const forwardingPaths = { IPv4: 'net/ipv4/ip_forward', IPv6: 'net/ipv6/co
 export function describeRejection(cause: LvsError): LvsError {
   return new LvsError('LVS_SYNC_FAILED', `Connections to routed VIPs are not relayed: ${cause.message}`, {
     cause,
-    hint: 'Install the kernel modules ip_set_hash_ipmark, xt_set, xt_HMARK, xt_hl, xt_HL and xt_TEE, or set failover.relay to Off.',
+    hint: 'Install the kernel modules nft_hash, nft_ct, xt_comment, xt_hl, xt_HL and xt_TEE, without nftables also ip_set_hash_ipmark, xt_set and xt_HMARK, or set failover.relay to Off.',
   });
 }
 

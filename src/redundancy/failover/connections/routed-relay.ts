@@ -26,6 +26,7 @@ import {
   suggestTunnel,
 } from './relay-problems.ts';
 import { RingMembers, type RingMembersOptions } from './ring-members.ts';
+import { listFamilies, RingRecord } from './ring-record.ts';
 import type { RulesLink } from './sync-filter.ts';
 
 export interface RoutedRelayOptions extends RingMembersOptions {
@@ -33,7 +34,13 @@ export interface RoutedRelayOptions extends RingMembersOptions {
   readonly link: RingMembersOptions['link'] &
     Pick<
       Link,
-      'keepRingRoutes' | 'listFirewalls' | 'observeAddresses' | 'observeLinks' | 'sysctls' | 'ringSets'
+      | 'keepRingRoutes'
+      | 'listFirewalls'
+      | 'observeAddresses'
+      | 'observeLinks'
+      | 'sysctls'
+      | 'ringSets'
+      | 'ringTable'
     >;
   readonly syncDaemons: Pick<SyncDaemons, 'getTimeouts'>;
 }
@@ -66,6 +73,7 @@ export class RoutedRelay implements RulesLink {
   readonly #options: RoutedRelayOptions;
   readonly #iptables: RulesLink;
   readonly #members: RingMembers;
+  readonly #record: RingRecord;
   readonly #hasTunnel: boolean;
   readonly #writes = new WriteQueue();
   /** The rules as last read or written, with and without the ring. Undefined if they are unknown or not managed. */
@@ -84,7 +92,13 @@ export class RoutedRelay implements RulesLink {
     this.#options = options;
     this.#iptables = iptables;
     this.#hasTunnel = options.configuration.relay === 'AcrossSubnets';
+    this.#record = new RingRecord(options);
     this.#members = new RingMembers(this.#hasTunnel, options);
+  }
+
+  /** Where the rules in force record connections. */
+  get record(): Ring['record'] | undefined {
+    return this.#last?.whole.ring?.record;
   }
 
   /** Counts the connections for which other directors relay packets to this one. */
@@ -131,10 +145,13 @@ export class RoutedRelay implements RulesLink {
     if (this.#rejection !== undefined || facts.isEmpty || this.#isSolo) this.#members.announce(false);
     else if (last.whole.ring !== undefined) this.#members.announce(true);
     if (place === undefined) this.#limitJoining();
+    // A write under way has already prepared the record for its own ring.
+    const ring = this.#writes.isBusy ? undefined : last.whole.ring;
+    const loss = ring && attempt(() => this.#record.follow(last.whole, ring));
     const problem = this.#rejection?.error ?? (place && this.#join(last.others, place, directors, facts));
     if (!isSamePacketRules(last.whole, this.#addRing(last.others)))
       this.#writes.repair(() => this.#write(last.others));
-    return problem;
+    return loss instanceof LvsError ? describeRejection(loss) : problem;
   }
 
   /** A director that never learns its place must not drop unknown packets for ever. */
@@ -203,6 +220,7 @@ export class RoutedRelay implements RulesLink {
       finSeconds: tcpFin,
       isJoining: !isGuarded || clock.monotonicMs() < this.#joinedAtMs,
       hasTunnel: this.#hasTunnel,
+      record: this.#record.choose(this.#ring?.record),
     };
     this.#hasBegun = true;
   }
@@ -213,7 +231,7 @@ export class RoutedRelay implements RulesLink {
    */
   #begin(families: readonly IpFamily[], facts: RelayFacts): void {
     const { link, clock, syncDaemons } = this.#options;
-    link.ringSets.create(families);
+    if (this.#record.choose() === 'Ipsets') link.ringSets.create(families);
     const { tcp } = syncDaemons.getTimeouts();
     const seconds = link.listFirewalls().length > 0 ? tcp : Math.min(tcp, recordingSeconds);
     if (facts.countConnections() > 0 && this.#count(ringStates, families) === 0)
@@ -229,10 +247,7 @@ export class RoutedRelay implements RulesLink {
   }
 
   #count(states: readonly RingState[], families: readonly IpFamily[]): number {
-    const { ringSets } = this.#options.link;
-    return states
-      .flatMap((state) => families.map((family) => ringSets.count(state, family)))
-      .reduce((a, b) => a + b, 0);
+    return this.#record.count(this.record ?? this.#record.choose(), states, families);
   }
 
   get #isSolo(): boolean {
@@ -244,7 +259,7 @@ export class RoutedRelay implements RulesLink {
     if (this.#hasLeft) this.#members.announce(false);
     if (this.#ring === undefined || this.#last?.whole.ring !== undefined) return;
     this.#removeRoutes();
-    this.#options.link.ringSets.remove();
+    this.#record.remove();
     this.#ring = undefined;
     this.#hasBegun = false;
   }
@@ -260,6 +275,7 @@ export class RoutedRelay implements RulesLink {
       this.#ring = makeJoiningRing(
         computeUplinks(link.observeLinks(), link.observeAddresses()),
         syncDaemons.getTimeouts(),
+        this.#record.choose(),
       );
     const whole = this.#addRing(others);
     // The tunnel must not outlive its filter.
@@ -278,10 +294,7 @@ export class RoutedRelay implements RulesLink {
 
   async #tryRing(whole: PacketRules, others: PacketRules): Promise<LvsError | undefined> {
     try {
-      const before = this.#last?.whole;
-      const inUse = before?.ring === undefined ? [] : listFamilies(before);
-      const added = listFamilies(whole).filter((family) => !inUse.includes(family));
-      if (added.length > 0) this.#options.link.ringSets.create(added);
+      if (whole.ring !== undefined) this.#record.provide(whole.ring, listFamilies(whole), this.#last?.whole);
       await this.#commit(whole, others);
       return undefined;
     } catch (error) {
@@ -305,8 +318,4 @@ export class RoutedRelay implements RulesLink {
     const ring = this.#rejection === undefined ? this.#ring : undefined;
     return ring === undefined ? others : withHostWide(others, { ring });
   }
-}
-
-function listFamilies(rules: PacketRules): readonly IpFamily[] {
-  return (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
 }

@@ -41,6 +41,7 @@ function withEveryTree(rules: PacketRules, hasTunnel = false): PacketRules {
       idleSeconds: 900,
       finSeconds: 120,
       isJoining: false,
+      record: 'Ipsets',
       hasTunnel,
       copies: [],
     },

@@ -23,11 +23,15 @@ const [guard, open] = ['-j LVS-GUARD', '-j LVS-OPEN'];
 const ban = '-s 203.0.113.9/32 -j DROP';
 
 class Host extends FakeIptables {
-  /** Writes the rules, which must then be read back as complete. */
-  apply(rules: object): void {
+  write(rules: object): void {
     const observed = parseSavedRules(this.save());
     const input = formatRestore(fitToHost(renderRuleTables(rules, 'IPv4'), observed), observed);
     if (input !== undefined) assert.equal(this.restore(input), undefined, input);
+  }
+
+  /** Writes the rules, which must then be read back as complete. */
+  apply(rules: object): void {
+    this.write(rules);
     assert.ok(readRuleTables({ IPv4: parseSavedRules(this.save()), IPv6: new Map() }), this.save());
   }
 
@@ -50,7 +54,7 @@ for (const [name, appended, position] of [
   ['a chain with a ban', ['-p tcp -j BANS'], 1],
   ['a ban that is logged', ['-s 203.0.113.0/25 -j LOGDROP'], 1],
   ['a whole firewall', [invalid, '-p icmp -j DROP', ban, '-j DROP'], 3],
-  ['a ban and a denial of the rest', [ban, '-i eth0 -j DROP'], 1],
+  ['a ban and a denial of the rest', [ban, '-m state --state NEW -j DROP'], 1],
   ['only a denial of the rest', ['-j LOGDROP'], 0],
   ['a ban and a chain that denies the rest', [ban, '-j LOGDROP'], 1],
   ['a chain with a ban that opens our port', ['-j PORT-80'], 1],
@@ -99,6 +103,82 @@ for (const [name, inserted, position] of [
     assert.deepEqual(host.input, inserted);
   });
 
+const usual = [
+  '-m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT',
+  '-s 10.0.0.0/8 -p tcp -m tcp --dport 22 -j ACCEPT',
+];
+const syn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
+
+/** @returns the matches of the jumps to LVS-OPEN before the given rule, which must not depend on who came first */
+function listOpenings(rules: readonly string[], before: string, starts = [0, rules.length]): string[] {
+  const found = starts.map((start) => {
+    const host = new Host();
+    host.chain('filter', 'LOGDROP').push('-m limit --limit 5/min -j LOG', '-j DROP');
+    host.chain('filter', 'BANS').push(ban, '-j DROP');
+    for (const some of [rules.slice(0, start), rules.slice(start)]) {
+      host.chain('filter', 'INPUT').push(...some);
+      // The first write tells the next one our ports.
+      host.write(plain);
+      host.apply(plain);
+    }
+    const { input } = host;
+    assert.ok(input.lastIndexOf(ban) < input.indexOf(open));
+    host.apply(emptyPacketRules);
+    assert.deepEqual(host.chain('filter', 'INPUT'), rules);
+    return input
+      .slice(0, input.indexOf(before))
+      .flatMap((rule) => /^(.*?) ?(?:-m comment .*)?-j LVS-OPEN$/.exec(rule)?.[1] ?? []);
+  });
+  assert.deepEqual(found[0], found.at(-1));
+  return found[0];
+}
+
+for (const [closing, scope] of [
+  ['-j REJECT --reject-with icmp-host-prohibited', ''],
+  ['-m comment --comment "999 drop -s all" -j DROP', ''],
+  ['-m state --state INVALID,NEW -j DROP', ''],
+  ['-m conntrack ! --ctstate RELATED,ESTABLISHED -j DROP', ''],
+  ['-m limit --limit 5/min -j REJECT', ''],
+  ['-j LOGDROP', ''],
+  ['-i eth0 -g LOGDROP', '-i eth0'],
+  ['-i eth0 -m conntrack --ctstate NEW -j DROP', '-i eth0'],
+  ['! -i lo -j DROP', '! -i lo'],
+  ['-i en+ -p udp -j REJECT', '-i en+ -p udp'],
+  [`${syn} -j REJECT --reject-with tcp-reset`, '-p tcp'],
+])
+  test(`clients are accepted behind a ban and before ${closing}`, () => {
+    assert.deepEqual(listOpenings([...usual, ban, closing], closing), [scope]);
+  });
+
+for (const rules of [
+  ['-s 0.0.0.0/1 -j DROP'],
+  ['! -s 10.0.0.0/8 -i eth0 -j LOGDROP'],
+  ['-d 192.0.2.0/24 -j DROP'],
+  ['-p tcp -m tcp --dport 1:65535 -j DROP'],
+  ['-p tcp -m connlimit --connlimit-above 9 -j REJECT'],
+  ['-p 112 -j DROP'],
+  [invalid],
+  ['-j BANS'],
+  [`-s 10.0.0.0/8 ${accept}`, '-i eth0 -j DROP'],
+  [`${syn} -m limit --limit 10/sec -j ACCEPT`, `${syn} -j DROP`],
+])
+  test(`no client is accepted before the end of ${rules.join(', ')}`, () => {
+    assert.deepEqual(listOpenings([...usual, ...rules], rules.at(-1), [9]), []);
+  });
+
+test('an interface stays closed if the firewall opens ports only behind its rule', () => {
+  const guests = '-i guests -j DROP';
+  for (const rules of [
+    [guests, ...usual],
+    [...usual, guests, accept],
+  ])
+    assert.deepEqual(listOpenings(rules, guests, [9]), []);
+});
+
+test('a ban behind the closing rule of another protocol applies', () => {
+  assert.deepEqual(listOpenings([...usual, '-p udp -j DROP', ban], ban), ['-p udp']);
+});
+
 test('open connections still meet a ban, however many ports are opened before it', () => {
   const host = new Host();
   host.apply(plain);
@@ -121,7 +201,7 @@ test("kube-proxy's jump moves only while a Service needs that, and its chain sti
   assert.deepEqual(host.chain('filter', 'FORWARD'), ['-j LVS-ANSWER', proxy]);
   assert.deepEqual(host.chain('filter', 'LVS-KEEP-1'), [
     '-s 203.0.113.0/24 ! -i lvs-in -p tcp -m multiport --dports 80 -j RETURN',
-    '! -i lvs-in -p tcp -m tcp --tcp-flags SYN,ACK SYN -m multiport --dports 80 -j REJECT --reject-with tcp-reset',
+    '! -i lvs-in -p tcp -m tcp ! --tcp-option 255 --tcp-flags SYN,ACK SYN -m multiport --dports 80 -j REJECT --reject-with tcp-reset',
     '! -i lvs-in -p tcp -m multiport --dports 80 -j RETURN',
     '-j KUBE-PROXY-FIREWALL',
   ]);

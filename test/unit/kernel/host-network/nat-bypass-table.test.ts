@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ipToBytes, parseIpAddress } from '#base';
 import { emptyPacketRules, type PacketRules } from '#host-network';
-import { NatBypass } from '../../../../src/kernel/host-network/netfilter/nat-bypass.ts';
+import { ServiceTable } from '../../../../src/kernel/host-network/own-tables/service-table.ts';
 import type { BaseChain } from '../../../../src/kernel/host-network/netfilter/nftables-client.ts';
 import { MessageWriter, type NetlinkRequest } from '#netlink';
 import { readAttributes } from '../../../fakes/wire.ts';
@@ -21,15 +21,16 @@ const podman: BaseChain = {
   canTranslate: true,
 };
 
-/** An nftables that accepts every transaction, and keeps the messages that built our tables. It ignores edits. */
+/** An nftables that keeps the messages that built our tables. It rejects edits. */
 class Nftables {
-  readonly bypass = new NatBypass(this);
+  readonly bypass = new ServiceTable(this);
   foreign = [podman];
   messages: { family: string; type: number; chain: string; bytes: Buffer }[] = [];
   commits = 0;
   readonly #setEdits = { ip: 0, ip6: 0 };
 
-  commit(requests: readonly NetlinkRequest[]): void {
+  commit(requests: readonly NetlinkRequest[]): boolean {
+    if (!requests.some(({ type }) => (type & 0xff) === DELTABLE)) return false;
     this.commits++;
     for (const request of requests) {
       const writer = new MessageWriter();
@@ -41,6 +42,11 @@ class Nftables {
       else this.messages.push({ family, type, chain, bytes });
       if (type === DELTABLE) this.#setEdits[family]++;
     }
+    return true;
+  }
+
+  countRuleEdits(family: string): number {
+    return this.#list(NEWRULE, family).length;
   }
 
   countSetEdits(family: string): number {
@@ -62,7 +68,7 @@ class Nftables {
   }
 
   apply(more: Partial<PacketRules> = {}): readonly string[] {
-    return this.bypass.apply({ ...emptyPacketRules, vips, claims, ...more }, 'nft');
+    return this.bypass.apply({ ...emptyPacketRules, vips, claims, ...more }, { backend: 'nft' });
   }
 
   /** The VIPs that are bypassed as a whole or by port, and the interfaces that the rules name. */
@@ -104,7 +110,7 @@ describe('the table that bypasses foreign DNAT', () => {
       assert.equal(nftables.commits, 2, 'one for each family');
     });
 
-  it('is replaced if the kernel does not confirm an edit', () => {
+  it('is replaced if the kernel rejects an edit', () => {
     const nftables = new Nftables();
     nftables.apply();
     nftables.apply({ sharedVips: [own] });
@@ -114,10 +120,10 @@ describe('the table that bypasses foreign DNAT', () => {
   it('is repaired after a flush', () => {
     const nftables = new Nftables();
     const rules = { ...emptyPacketRules, vips };
-    nftables.bypass.apply(rules, 'nft');
+    nftables.bypass.apply(rules, { backend: 'nft' });
     const { messages } = nftables;
     nftables.messages = messages.filter(({ type }) => type !== NEWRULE);
-    nftables.bypass.apply(rules, 'nft');
+    nftables.bypass.apply(rules, { backend: 'nft' });
     assert.deepEqual(nftables.messages, messages);
   });
 
@@ -144,8 +150,12 @@ describe('the table that bypasses foreign DNAT', () => {
 
   it('is reconsidered when the VIPs change and the chains do not', () => {
     const chains = [podman];
-    const bypass = new NatBypass({ listBaseChains: () => chains, countSetEdits: () => 0, commit: () => {} });
-    assert.deepEqual(bypass.apply(emptyPacketRules, 'nft'), []);
-    assert.deepEqual(bypass.apply({ ...emptyPacketRules, vips }, 'nft'), ['inet netavark']);
+    const bypass = new ServiceTable({
+      listBaseChains: () => chains,
+      countSetEdits: () => 0,
+      commit: () => false,
+    });
+    assert.deepEqual(bypass.apply(emptyPacketRules, { backend: 'nft' }), []);
+    assert.deepEqual(bypass.apply({ ...emptyPacketRules, vips }, { backend: 'nft' }), ['inet netavark']);
   });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { parseIpAddress } from '#base';
 import { emptyPacketRules } from '#host-network';
-import { NatBypass } from '../../../../src/kernel/host-network/netfilter/nat-bypass.ts';
+import { ServiceTable } from '../../../../src/kernel/host-network/own-tables/service-table.ts';
 import type { BaseChain } from '../../../../src/kernel/host-network/netfilter/nftables-client.ts';
 
 const rules = { ...emptyPacketRules, vips: [parseIpAddress('192.0.2.10')] };
@@ -16,7 +16,7 @@ const published: BaseChain = {
   canTranslate: true,
 };
 
-/** The kernel here rejects every transaction. test/distribution has one that accepts them. */
+/** The kernel here rejects every transaction. test/kernel has one that accepts them. */
 const table: [scenario: string, chain: Partial<BaseChain>, backend: 'nft' | 'legacy', left: string[]][] = [
   ['a table that cannot be bypassed is named', {}, 'nft', ['inet netavark']],
   ['an empty chain does not enable conntrack', { ruleCount: 0 }, 'nft', []],
@@ -30,12 +30,12 @@ for (const [scenario, chain, backend, left] of table) {
   it(scenario, () => {
     const chains = [{ ...published, ...chain }];
     let commits = 0;
-    const bypass = new NatBypass({
+    const bypass = new ServiceTable({
       listBaseChains: () => chains,
       countSetEdits: () => 0,
       commit: () => void commits++,
     });
-    for (let check = 0; check < 3; check++) assert.deepEqual(bypass.apply(rules, backend), left);
-    assert.equal(commits, left.length);
+    for (let check = 0; check < 3; check++) assert.deepEqual(bypass.apply(rules, { backend }), left);
+    assert.equal(commits, 2 * left.length, 'one attempt, and one trial of the part');
   });
 }

@@ -18,6 +18,7 @@ import {
   type PacketRules,
 } from '#host-network/pure';
 import type { RuleTable, RuleTables } from '../../../../src/kernel/host-network/rules/chain-parts.ts';
+import { toPlainTables } from '../../../../src/kernel/host-network/rules/older-iptables.ts';
 import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';
 
 const ip = parseIpAddress;
@@ -46,7 +47,7 @@ const example: PacketRules = {
 };
 
 function print(tables: RuleTables): string[] {
-  return [...tables].flatMap(([name, { chains, jumps }]) => [
+  return [...toPlainTables(tables)].flatMap(([name, { chains, jumps }]) => [
     `*${name}`,
     ...jumps.map(({ chain, rule }) => `-A ${chain} ${rule}`),
     ...[...chains].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),

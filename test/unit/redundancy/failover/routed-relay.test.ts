@@ -76,6 +76,7 @@ class FakeDirector {
           read: (paths) =>
             new Map(Object.entries(this.sysctls).filter(([path]) => [...paths].includes(path))),
         },
+        ringTable: { isAvailable: false, remove: () => {} },
         ringSets: {
           create: () => this.rules.ring === undefined,
           count: (state) => (state === 'stray' ? this.recorded : 0),

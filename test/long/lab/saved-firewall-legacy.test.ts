@@ -13,10 +13,10 @@ Before=network-pre.target
 [Service]
 Type=oneshot
 RemainAfterExit=yes
-ExecStart=iptables-restore --wait 60 /etc/iptables.rules
+ExecStart=iptables-legacy-restore --wait 60 /etc/iptables.rules
 `;
 
-test('a firewall that was saved with the rules of the relay loads at the next boot', async (t) => {
+test('without nftables, a firewall that was saved with the rules of the relay loads at the next boot', async (t) => {
   const network = await layOutNetwork({ realServers: 1 });
   t.after(() => network.remove());
   const debian = await SystemdHost.boot(network.director);
@@ -26,7 +26,7 @@ test('a firewall that was saved with the rules of the relay loads at the next bo
     '/etc/systemd/system/boot.target',
     '[Unit]\nWants=netfilter-persistent.service lvs-operator-director.service\n',
   );
-  await debian.check(`dpkg --install /packages/first/*.deb; iptables ${ban}`);
+  await debian.check(`dpkg --install /packages/first/*.deb; iptables-legacy ${ban}`);
   const manifests = file(
     objectText('AddressPool', 'lab', { ...clusterPool, announce: { routed: {} } }),
     virtualService('web', network.routedVip4(0)),
@@ -38,13 +38,15 @@ test('a firewall that was saved with the rules of the relay loads at the next bo
     formatConfiguration({ failover: { directors: ['192.0.2.1', '192.0.2.2'] } }),
   );
   await debian.check('systemctl start lvs-operator-director');
-  const save = () => debian.check('iptables-save | tee /etc/iptables.rules');
+  const save = () => debian.check('iptables-legacy-save | tee /etc/iptables.rules');
   await until('the rules name a set', async () => (await save()).includes('lvs-open4'), { intervalMs: 2000 });
-  await debian.check('systemctl stop lvs-operator-director; lvs-operator cleanup; iptables -F');
-  const control = await debian.run('iptables-restore /etc/iptables.rules');
+  const isWarned = async () => (await debian.run('lvs-operator status')).stdout.includes('grep -v LVS-');
+  await until('the status warns', isWarned, { intervalMs: 2000 });
+  await debian.check('systemctl stop lvs-operator-director; lvs-operator cleanup; iptables-legacy -F');
+  const control = await debian.run('iptables-legacy-restore /etc/iptables.rules');
   assert.match(control.stderr, /lvs-open4 doesn't exist/);
 
-  await debian.check('iptables -F; systemctl start boot.target');
+  await debian.check('iptables-legacy -F; systemctl start boot.target');
   assert.equal(
     await debian.check('systemctl show --value --property=Result netfilter-persistent'),
     'success',

@@ -1,0 +1,144 @@
+/**
+ * The expressions of which rules of nftables consist. Each must have a form that `nft list ruleset` prints and `nft -f`
+ * reads again, or a saved firewall would not load.
+ */
+import { ipFamily, ipToBytes, type Cidr, type IpFamily } from '#base';
+
+export type Value = number | bigint | string | Uint8Array | readonly Attribute[];
+export type Attribute = readonly [type: number, value: Value];
+export type Rule = readonly Attribute[];
+
+// include/uapi/linux/netfilter/nf_tables.h. Attributes appear by their numbers in that file.
+const NFT_REG_VERDICT = 0;
+/** NFT_REG32_00. Each register has four bytes, and a longer value continues in the next ones. */
+export const firstRegister = 8;
+const NFT_LOOKUP_F_INV = 1;
+const NFT_CT_DIR_ORIGINAL = Uint8Array.of(0);
+const NFT_JUMP = -3;
+const NFT_GOTO = -4;
+const IPS_DST_NAT = 0x20;
+const IFNAMSIZ = 16;
+const operators = { '==': 0, '!=': 1, '<': 2, '<=': 3, '>=': 5 } as const;
+const headers = { network: 1, transport: 2 } as const;
+const metaKeys = { mark: 3, iifname: 6, oifname: 7, l4proto: 16 } as const;
+const conntrackKeys = { state: 0, status: 2, port: 12, IPv4: 20, IPv6: 22 } as const;
+
+/** `keyType` lets nft print a set. `source`, `destination` and `ttl` are offsets in the IP header. */
+export const families = {
+  IPv4: { name: 'ip', protocol: 2, keyType: 7, length: 4, source: 12, destination: 16, ttl: 8, icmp: 1 },
+  IPv6: { name: 'ip6', protocol: 10, keyType: 8, length: 16, source: 8, destination: 24, ttl: 7, icmp: 58 },
+} as const;
+export const protocolNumbers = { TCP: 6, UDP: 17, SCTP: 132 } as const;
+export const tcpFlags = { FIN: 1, SYN: 2, RST: 4, ACK: 16 } as const;
+
+type Operator = keyof typeof operators;
+
+/** Attributes of the types 1, 2, 3 and so on, without those that are undefined. */
+export function numbered(...values: readonly (Value | undefined)[]): readonly Attribute[] {
+  return values.flatMap((value, index): Attribute[] => (value === undefined ? [] : [[index + 1, value]]));
+}
+
+export function expression(name: string, ...values: readonly (Value | undefined)[]): Attribute {
+  return [1, numbered(name, numbered(...values))];
+}
+
+export const data = (bytes: Uint8Array): Value => numbered(bytes);
+export const hostOrder = (value: number): Uint8Array => new Uint8Array(Uint32Array.of(value).buffer);
+export const twoBytes = (value: number): Uint8Array => Uint8Array.of(value >> 8, value);
+export const registerAfterAddress = (family: IpFamily): number => firstRegister + families[family].length / 4;
+
+export function loadBytes(
+  header: keyof typeof headers,
+  offset: number,
+  length: number,
+  register = firstRegister,
+): Attribute {
+  return expression('payload', register, headers[header], offset, length);
+}
+
+export function loadAddress(family: IpFamily, which: 'source' | 'destination'): Attribute {
+  return loadBytes('network', families[family][which], families[family].length);
+}
+
+export const loadPort = (register = firstRegister): Attribute => loadBytes('transport', 2, 2, register);
+
+export function loadMeta(key: keyof typeof metaKeys, register = firstRegister): Attribute {
+  return expression('meta', register, metaKeys[key]);
+}
+
+/** Loads the address or port to which the client has connected. */
+export function loadOriginal(key: IpFamily | 'port', register = firstRegister): Attribute {
+  return expression('ct', register, conntrackKeys[key], NFT_CT_DIR_ORIGINAL);
+}
+
+export function mask(
+  bits: Uint8Array,
+  register = firstRegister,
+  flipped: Uint8Array = new Uint8Array(bits.length),
+): Attribute {
+  return expression('bitwise', register, register, bits.length, data(bits), data(flipped));
+}
+
+export function compare(operator: Operator, bytes: Uint8Array): Attribute {
+  return expression('cmp', firstRegister, operators[operator], data(bytes));
+}
+
+export const isIn = (set: string): Attribute => expression('lookup', set, firstRegister);
+export const isNotIn = (set: string): Attribute =>
+  expression('lookup', set, firstRegister, undefined, undefined, NFT_LOOKUP_F_INV);
+export const followMap = (set: string): Attribute =>
+  expression('lookup', set, firstRegister, NFT_REG_VERDICT);
+
+export function matchProtocol(protocol: number, operator: Operator = '=='): Rule {
+  return [loadMeta('l4proto'), compare(operator, Uint8Array.of(protocol))];
+}
+
+export const isTcp = matchProtocol(protocolNumbers.TCP);
+
+export function matchFlags(tested: number, operator: Operator, set: number): Rule {
+  return [
+    ...isTcp,
+    loadBytes('transport', 13, 1),
+    mask(Uint8Array.of(tested)),
+    compare(operator, Uint8Array.of(set)),
+  ];
+}
+
+export function matchInterface(key: 'iifname' | 'oifname', operator: Operator, name: string): Rule {
+  const bytes = Buffer.alloc(IFNAMSIZ);
+  bytes.write(name);
+  return [loadMeta(key), compare(operator, bytes)];
+}
+
+export function matchSource({ address, prefixLength }: Cidr): Rule {
+  const network = ipToBytes(address);
+  const bits = network.map((_, index) => 0xff00 >> Math.max(0, Math.min(8, prefixLength - 8 * index)));
+  return [loadAddress(ipFamily(address), 'source'), mask(bits), compare('==', network)];
+}
+
+export function matchConntrack(key: 'state' | 'status', bit: number): Rule {
+  return [
+    expression('ct', firstRegister, conntrackKeys[key]),
+    mask(hostOrder(bit)),
+    compare('!=', hostOrder(0)),
+  ];
+}
+
+/** IPVS alone changes a destination without this status. */
+export const hasDnat = matchConntrack('status', IPS_DST_NAT);
+
+export const matchMark = (mark: number): Rule => [loadMeta('mark'), compare('==', hostOrder(mark))];
+export const storeMark = expression('meta', undefined, metaKeys.mark, firstRegister);
+export const setMark = (mark: number): Rule => [
+  expression('immediate', firstRegister, data(hostOrder(mark))),
+  storeMark,
+];
+
+const verdictData = (code: number, chain?: string): Value => numbered(undefined, numbered(code, chain));
+export const gotoData = (chain: string): Value => verdictData(NFT_GOTO, chain);
+export const goto = (chain: string): Attribute => expression('immediate', NFT_REG_VERDICT, gotoData(chain));
+export const jump = (chain: string): Attribute =>
+  expression('immediate', NFT_REG_VERDICT, verdictData(NFT_JUMP, chain));
+export const drop = expression('immediate', NFT_REG_VERDICT, verdictData(0));
+/** It ends only its own chain and those that have led to it. Other tables still see the packet. */
+export const accept = expression('immediate', NFT_REG_VERDICT, verdictData(1));

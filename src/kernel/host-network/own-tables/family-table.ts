@@ -1,0 +1,141 @@
+import { ipFamily, isSameList, type IpAddress, type IpFamily } from '#base';
+import type { NetlinkRequest } from '#netlink';
+import { ownTables, type NftablesClient } from '../netfilter/nftables-client.ts';
+import { emptyPacketRules, listChangedAddresses, rulesOfVip } from '../rules/packet-rules.ts';
+import type { PacketRules } from '../types.ts';
+import { families } from './expressions.ts';
+import {
+  encodeChainRemoval,
+  encodeChains,
+  encodeElements,
+  encodeRemoval,
+  encodeTable,
+  encodeTrial,
+  type Chain,
+  type SetElement,
+  type Table,
+} from './table-codec.ts';
+import type { TablePart } from './table-part.ts';
+
+export type Nftables = Pick<NftablesClient, 'listBaseChains' | 'countSetEdits' | 'countRuleEdits' | 'commit'>;
+
+const keysOf = (parts: readonly TablePart[]): readonly string[] => parts.map(({ key }) => key);
+
+/**
+ * Writes the table `lvs-operator` of one family. A changed service costs only its elements. A new process, other parts or
+ * a foreign edit replace the table in one transaction.
+ */
+export class FamilyTable {
+  readonly #nftables: Nftables;
+  readonly #table: Table;
+  #written:
+    { readonly keys: readonly string[]; readonly rules: PacketRules; readonly edits: number } | undefined;
+  /** How many elements lead to each chain. */
+  readonly #uses = new Map<string, number>();
+  /** The parts for which the kernel lacks a module. Each attempt would run modprobe. */
+  readonly #refused = new Set<string>();
+
+  constructor(nftables: Nftables, family: IpFamily) {
+    this.#nftables = nftables;
+    this.#table = { family, name: ownTables.services };
+  }
+
+  /** Whether another program has changed the table since our last commit. */
+  get isEdited(): boolean {
+    return this.#written !== undefined && !(this.#exists() && this.#written.edits === this.#countEdits());
+  }
+
+  forgetRefusals(): void {
+    this.#refused.clear();
+  }
+
+  /** @returns the parts that are in place */
+  keep(wanted: readonly TablePart[], rules: PacketRules): readonly TablePart[] {
+    const parts = wanted.filter(({ key }) => !this.#refused.has(key));
+    if (parts.length > 0 && (this.#edit(parts, rules) || this.#replace(parts, rules))) {
+      this.#written = { keys: keysOf(parts), rules, edits: this.#countEdits() };
+      return parts;
+    }
+    this.#written = undefined;
+    const refused = parts.filter((part) => !this.#nftables.commit(encodeTrial(this.#table.family, part)));
+    for (const { key } of refused) this.#refused.add(key);
+    if (refused.length > 0) return this.keep(parts, rules);
+    // An outdated table would reject clients that are now admitted.
+    if (this.#exists()) this.#nftables.commit(encodeRemoval(this.#table));
+    return [];
+  }
+
+  #edit(parts: readonly TablePart[], rules: PacketRules): boolean {
+    const last = this.#written;
+    if (last === undefined || this.isEdited || !isSameList(last.keys, keysOf(parts))) return false;
+    const requests = this.#encodeChanges(parts, last.rules, rules);
+    return requests.length === 0 || this.#nftables.commit(requests);
+  }
+
+  #replace(parts: readonly TablePart[], rules: PacketRules): boolean {
+    this.#uses.clear();
+    const contents = {
+      sets: parts.flatMap(({ sets }) => sets),
+      chains: parts.flatMap(({ chains }) => chains),
+    };
+    return this.#nftables.commit([
+      ...encodeRemoval(this.#table),
+      ...encodeTable(this.#table, contents),
+      ...this.#encodeChanges(parts, emptyPacketRules, rules),
+    ]);
+  }
+
+  #encodeChanges(parts: readonly TablePart[], from: PacketRules, to: PacketRules): readonly NetlinkRequest[] {
+    const table = this.#table;
+    const vips = listChangedAddresses(from, to).filter((vip) => ipFamily(vip) === table.family);
+    const [before, after] = [listElements(parts, from, vips), listElements(parts, to, vips)];
+    const [removed, added] = [without(before, after), without(after, before)];
+    const newChains = listTargets(added).filter((chain) => this.#countUse(chain, 1) === 1);
+    const unusedChains = listTargets(removed).filter((chain) => this.#countUse(chain, -1) === 0);
+    return [
+      ...encodeChains(table, newChains),
+      ...encodeElements(table, 'DELSETELEM', removed),
+      ...encodeElements(table, 'NEWSETELEM', added),
+      ...unusedChains.flatMap(({ name }) => encodeChainRemoval(table, name)),
+    ];
+  }
+
+  #countUse({ name }: Chain, step: number): number {
+    const uses = (this.#uses.get(name) ?? 0) + step;
+    if (uses === 0) this.#uses.delete(name);
+    else this.#uses.set(name, uses);
+    return uses;
+  }
+
+  #exists(): boolean {
+    const { family, name } = this.#table;
+    return this.#nftables
+      .listBaseChains()
+      .some((chain) => chain.table === name && chain.family === families[family].name);
+  }
+
+  #countEdits(): number {
+    const [family, table] = [families[this.#table.family].name, this.#table.name];
+    return this.#nftables.countSetEdits(family, table) + this.#nftables.countRuleEdits(family, table);
+  }
+}
+
+function listElements(
+  parts: readonly TablePart[],
+  rules: PacketRules,
+  vips: readonly IpAddress[],
+): readonly SetElement[] {
+  return vips
+    .map((vip) => rulesOfVip(rules, vip))
+    .flatMap((own) => parts.flatMap((part) => part.listElements(own)));
+}
+
+const listTargets = (elements: readonly SetElement[]): readonly Chain[] =>
+  elements.flatMap(({ target }) => target ?? []);
+
+function without(elements: readonly SetElement[], others: readonly SetElement[]): readonly SetElement[] {
+  if (elements.length === 0 || others.length === 0) return elements;
+  const format = ({ set, key, target }: SetElement): string => `${set} ${key.join()} ${target?.name}`;
+  const excluded = new Set(others.map(format));
+  return elements.filter((element) => !excluded.has(format(element)));
+}

@@ -1,0 +1,108 @@
+/** What LVS-GUARD rejects, once more in our own table, where no ACCEPT and no reload of iptables can turn it off. */
+import { formatCidr, type Cidr, type IpFamily } from '#base';
+import { nameChain } from '../rules/chain-parts.ts';
+import { clientPorts } from '../rules/rule-tables.ts';
+import {
+  accept,
+  compare,
+  expression,
+  families,
+  followMap,
+  goto,
+  isIn,
+  isNotIn,
+  isTcp,
+  loadAddress,
+  loadPort,
+  matchConntrack,
+  matchFlags,
+  matchProtocol,
+  matchSource,
+  protocolNumbers,
+  tcpFlags,
+  twoBytes,
+  type Rule,
+} from './expressions.ts';
+import type { Chain } from './table-codec.ts';
+import {
+  addressElements,
+  addressSet,
+  lookUpPorts,
+  portElements,
+  portSets,
+  type TablePart,
+} from './table-part.ts';
+
+const NFT_REJECT_ICMP_UNREACH = 0;
+const NFT_REJECT_TCP_RST = 1;
+const RELATED = 4;
+const portUnreachable = { IPv4: 3, IPv6: 4 } as const;
+
+/** After the usual firewalls, so that a client whom they drop gets no response, and before IPVS at 99. */
+const base = { type: 'filter', hook: 'input', priority: 90 } as const;
+const acceptOpenTcp = [...matchFlags(tcpFlags.SYN | tcpFlags.ACK, '!=', tcpFlags.SYN), accept];
+
+function rejectAll(family: IpFamily): readonly Rule[] {
+  return [
+    [...isTcp, expression('reject', NFT_REJECT_TCP_RST)],
+    [expression('reject', NFT_REJECT_ICMP_UNREACH, Uint8Array.of(portUnreachable[family]))],
+  ];
+}
+
+/** Ports with the same source ranges share a chain. */
+export function sourceRangesPart(family: IpFamily): TablePart {
+  const stem = 'restricted-';
+  const admit = (ranges: readonly Cidr[]): Chain => ({
+    name: nameChain('admit', ranges.map(formatCidr).join()),
+    rules: [...ranges.map((range) => [...matchSource(range), accept]), [goto('refuse')]],
+  });
+  return {
+    key: 'source ranges',
+    sets: portSets(stem, true),
+    chains: [
+      {
+        name: 'source-ranges',
+        base,
+        rules: [acceptOpenTcp, ...lookUpPorts(stem, family, { lookUp: followMap })],
+      },
+      { name: 'refuse', rules: rejectAll(family) },
+    ],
+    listElements: ({ claims, sharedVips }) =>
+      claims
+        .filter(({ sourceRanges }) => sourceRanges.length > 0 && sharedVips.length === 0)
+        .flatMap((claim) => portElements(stem, claim, admit(claim.sourceRanges))),
+  };
+}
+
+/** Rejects the ports that no service claims, with the exceptions of `guardTree`. */
+export function otherPortsPart(family: IpFamily, hasFtp: boolean): TablePart {
+  const [stem, closed, withUdp] = ['claimed-', 'closed-vips', 'udp-vips'];
+  const destination = loadAddress(family, 'destination');
+  const isClientPort = [
+    ...matchProtocol(protocolNumbers.UDP),
+    loadPort(),
+    compare('>=', twoBytes(clientPorts.port)),
+    compare('<=', twoBytes(clientPorts.endPort)),
+  ];
+  const admitted = [
+    [destination, isNotIn(closed)],
+    ...lookUpPorts(stem, family),
+    matchProtocol(families[family].icmp),
+    [destination, isIn(withUdp), ...isClientPort],
+    ...(hasFtp ? [matchConntrack('state', RELATED)] : []),
+  ];
+  const rules = [acceptOpenTcp, ...admitted.map((match) => [...match, accept]), ...rejectAll(family)];
+  return {
+    key: `other ports ${hasFtp}`,
+    sets: [addressSet(closed), addressSet(withUdp), ...portSets(stem)],
+    chains: [{ name: 'other-ports', base, rules }],
+    listElements: ({ vips, claims, sharedVips, openVips }) =>
+      sharedVips.length + openVips.length > 0
+        ? []
+        : [
+            ...addressElements(closed, vips),
+            ...addressElements(withUdp, claims.some(({ protocol }) => protocol === 'UDP') ? vips : []),
+            ...claims.flatMap((claim) => portElements(stem, claim)),
+          ],
+  };
+}

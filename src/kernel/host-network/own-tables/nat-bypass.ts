@@ -1,0 +1,153 @@
+/**
+ * Keeps NAT in the nftables tables of other programs, such as Podman, Docker or portmap, away from VIPs. An iptables
+ * rule cannot: after its ACCEPT the other tables still follow, and NAT services need conntrack. These chains exist only
+ * beside such a table, because they would otherwise enable conntrack.
+ *
+ * The nat chains translate an address to itself, which changes no packet. But the kernel makes one decision for each
+ * connection, and skips all later nat chains of every table (nf_nat_inet_fn).
+ */
+import type { IpFamily } from '#base';
+import { serviceMarkBase, serviceMarkMask } from '../marks.ts';
+import { nodePathDevices } from '../types.ts';
+import {
+  accept,
+  compare,
+  expression,
+  families,
+  firstRegister,
+  hasDnat,
+  hostOrder,
+  isIn,
+  isNotIn,
+  loadAddress,
+  loadMeta,
+  loadOriginal,
+  mask,
+  matchInterface,
+  type Rule,
+} from './expressions.ts';
+import type { Chain } from './table-codec.ts';
+import {
+  addressElements,
+  addressSet,
+  lookUpPorts,
+  portElements,
+  portSets,
+  type TablePart,
+} from './table-part.ts';
+
+/** The lowest priority that the kernel accepts for a chain of type nat. */
+export const bypassPriority = -199;
+
+export interface Bypass {
+  readonly family: IpFamily;
+  /** Whether another table has DNAT rules. */
+  readonly keepsDestination: boolean;
+  /** Whether another table has SNAT rules, and DR packets may be tracked. */
+  readonly keepsSource: boolean;
+  /** Whether another table drops INVALID packets. */
+  readonly hidesInvalid: boolean;
+  /** Whether some VIPs leave their other ports to the host. */
+  readonly hasPorts: boolean;
+  /** The interfaces on which clients arrive; undefined for all. */
+  readonly uplinks: readonly string[] | undefined;
+}
+
+// include/uapi/linux/netfilter/nf_tables.h
+const NFT_FIB_RESULT_ADDRTYPE = 3;
+const NFTA_FIB_F_DADDR = 2;
+const RTN_LOCAL = 2;
+const natTypes = { source: 0, destination: 1 } as const;
+
+const isHeld = [
+  expression('fib', firstRegister, NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_DADDR),
+  compare('==', hostOrder(RTN_LOCAL)),
+];
+const isProbe = [
+  loadMeta('mark'),
+  mask(hostOrder(serviceMarkMask)),
+  compare('==', hostOrder(serviceMarkBase)),
+];
+
+function keep(family: IpFamily, which: keyof typeof natTypes): Rule {
+  return [
+    loadAddress(family, which),
+    expression('nat', natTypes[which], families[family].protocol, firstRegister),
+  ];
+}
+
+type Base = NonNullable<Chain['base']>;
+
+function firstChain(name: string, type: Base['type'], hook: Base['hook'], rules: readonly Rule[]): Chain {
+  return { name, base: { type, hook, priority: bypassPriority }, rules };
+}
+
+export function bypassPart(bypass: Bypass): TablePart {
+  return {
+    key: JSON.stringify(bypass),
+    sets: [addressSet('vips'), ...(bypass.hasPorts ? portSets('') : [])],
+    chains: listChains(bypass),
+    listElements: ({ vips, claims, sharedVips, openVips }) => {
+      // Addresses that other programs use too keep their DNAT, as in `renderEvasion`.
+      if (sharedVips.length > 0) return [];
+      return openVips.length > 0
+        ? claims.flatMap((claim) => portElements('', claim))
+        : addressElements('vips', vips);
+    },
+  };
+}
+
+/**
+ * The filter chains come after conntrack, where `notrack` changes only INVALID packets (nft_notrack_eval). The firewall
+ * then judges them by address and port. They occur on a port with several methods, and after a failover.
+ */
+function listChains({ family, hasPorts, uplinks, ...wanted }: Bypass): readonly Chain[] {
+  const targets = [
+    [loadAddress(family, 'destination'), isIn('vips')],
+    ...(hasPorts ? lookUpPorts('', family) : []),
+  ];
+  const toVips = (...rest: Rule): readonly Rule[] => targets.map((target) => [...target, ...rest]);
+  const chains: Chain[] = [];
+  if (wanted.keepsDestination) {
+    // What arrives on lvs-in is meant for a service proxy.
+    const arrivals = uplinks?.map((name) => matchInterface('iifname', '==', name)) ?? [
+      matchInterface('iifname', '!=', nodePathDevices.in),
+    ];
+    const rules = arrivals.flatMap((arrival) =>
+      toVips(...arrival, ...isHeld, ...keep(family, 'destination')),
+    );
+    chains.push(
+      firstChain('clients', 'nat', 'prerouting', rules),
+      firstChain('probes', 'nat', 'output', [[...isProbe, ...keep(family, 'destination')]]),
+    );
+  }
+  if (wanted.keepsSource) {
+    const rules = toVips(...matchInterface('oifname', '!=', 'lo'), ...isHeld, ...keep(family, 'source'));
+    chains.push(firstChain('direct', 'nat', 'postrouting', rules));
+  }
+  if (wanted.hidesInvalid) {
+    const untrack = expression('notrack');
+    const fromVips = [loadAddress(family, 'source'), isIn('vips'), untrack];
+    chains.push(
+      firstChain('input', 'filter', 'input', toVips(untrack)),
+      firstChain('forward', 'filter', 'forward', [...toVips(untrack), fromVips]),
+    );
+  }
+  return chains;
+}
+
+/** Keeps the clients' addresses on the way to NAT servers. A host's `masquerade` sees them only because we track them. */
+export function clientAddressesPart(family: IpFamily): TablePart {
+  const set = 'nat-vips';
+  const isTranslated = [loadOriginal(family), isIn(set), loadAddress(family, 'destination'), isNotIn(set)];
+  const rules = [
+    [...hasDnat, accept],
+    [...isTranslated, ...keep(family, 'source')],
+  ];
+  return {
+    key: 'client addresses',
+    sets: [addressSet(set)],
+    chains: [firstChain('client-addresses', 'nat', 'postrouting', rules)],
+    listElements: ({ vips }) => addressElements(set, vips),
+  };
+}

@@ -1,0 +1,139 @@
+/** The transitions of ring-transitions.ts as chains and sets of nftables. */
+import { ipToBytes, type IpAddress, type IpFamily } from '#base';
+import { ringMarks } from '../marks.ts';
+import {
+  listTransitions,
+  ringSets,
+  ringStages,
+  type RingLanguage,
+  type RingSet,
+  type RingState,
+} from '../rules/ring-transitions.ts';
+import type { Ring } from '../types.ts';
+import * as nft from './expressions.ts';
+import { jhash } from './jhash.ts';
+import type { SetElement, TableContents } from './table-codec.ts';
+
+const NFT_DYNSET_OP_UPDATE = 1;
+const NFT_DYNSET_OP_DELETE = 2;
+/** Directly after the table `raw` of iptables, which marks the packets, and before conntrack. */
+const base = { type: 'filter', hook: 'prerouting', priority: -299 } as const;
+/** "LVRL" in ASCII. */
+const seed = 0x4c56524c;
+const modulus = 0xffffffff;
+const icmpHeaderBytes = 8;
+
+/** They bound the memory, at about 100 bytes for each entry. */
+const capacities: Readonly<Record<RingSet, number>> = {
+  open: 2 ** 21,
+  new: 2 ** 19,
+  closing: 2 ** 19,
+  closed: 2 ** 20,
+  stray: 2 ** 19,
+  moved: 2 ** 16,
+};
+
+/** `new` is a keyword of nft. */
+export const nameSet = (set: RingSet): string => `tcp-${set}`;
+
+export function describeRingTable(ring: Ring, family: IpFamily): TableContents {
+  const transitions = listTransitions(ring, speakNftables(family), ring.record === 'Both');
+  return {
+    sets: ringSets.map((set) => ({ name: nameSet(set), keyParts: ['mark'], capacity: capacities[set] })),
+    chains: [
+      { name: 'marked', base, rules: [[...nft.matchMark(ringMarks.unclassified), nft.goto('classify')]] },
+      { name: 'hash-connection', rules: hashConnection(family) },
+      ...ringStages.map((name) => ({ name, rules: transitions[name].map((row) => row.flat()) })),
+    ],
+  };
+}
+
+function speakNftables(family: IpFamily): RingLanguage<nft.Rule> {
+  const { FIN, SYN, RST, ACK } = nft.tcpFlags;
+  const key = [
+    nft.loadAddress(family, 'destination'),
+    nft.loadMeta('mark', nft.registerAfterAddress(family)),
+  ];
+  const change = (set: RingSet, operation: number, timeoutMs?: bigint): nft.Rule => [
+    ...key,
+    nft.expression('dynset', nameSet(set), undefined, operation, nft.firstRegister, undefined, timeoutMs),
+  ];
+  return {
+    isTcp: nft.isTcp,
+    isSyn: nft.matchFlags(SYN | ACK, '==', SYN),
+    isPlain: nft.matchFlags(FIN | SYN | RST, '==', 0),
+    isFin: nft.matchFlags(FIN | RST, '==', FIN),
+    isEnd: nft.matchFlags(FIN | RST, '!=', 0),
+    isUnmarked: nft.matchMark(0),
+    isIn: (set) => [...key, nft.isIn(nameSet(set))],
+    isNotIn: (set) => [...key, nft.isNotIn(nameSet(set))],
+    hasTtlBelow: (ttl) => [
+      nft.loadBytes('network', nft.families[family].ttl, 1),
+      nft.compare('<', Uint8Array.of(ttl)),
+    ],
+    hash: [nft.jump('hash-connection')],
+    unmark: nft.setMark(0),
+    add: (set, seconds) => change(set, NFT_DYNSET_OP_UPDATE, BigInt(1000 * seconds)),
+    remove: (set) => change(set, NFT_DYNSET_OP_DELETE),
+    goto: (stage) => [nft.goto(stage)],
+    untrack: [nft.expression('notrack')],
+    markForRelay: nft.setMark(ringMarks.onward),
+    deliver: [nft.accept],
+    drop: [nft.drop],
+  };
+}
+
+/**
+ * Hashes the client's address, its port and the virtual port. An ICMP error quotes a response, which has them the other
+ * way round. They cannot be the key themselves, because nft refuses to load a lookup of quoted bytes in such a set.
+ */
+function hashConnection(family: IpFamily): readonly nft.Rule[] {
+  const { length, destination } = nft.families[family];
+  const hash = (loadClient: nft.Attribute, ...portOffsets: readonly number[]): nft.Rule => [
+    loadClient,
+    ...portOffsets.map((offset, index) =>
+      nft.loadBytes('transport', offset, 2, nft.registerAfterAddress(family) + index),
+    ),
+    nft.expression('hash', nft.firstRegister, nft.firstRegister, length + 8, modulus, seed),
+    nft.storeMark,
+  ];
+  const quotedClient = icmpHeaderBytes + destination;
+  const quotedPorts = quotedClient + length;
+  return [
+    [...nft.isTcp, ...hash(nft.loadAddress(family, 'source'), 0, 2)],
+    [
+      ...nft.matchProtocol(nft.protocolNumbers.TCP, '!='),
+      ...hash(nft.loadBytes('transport', quotedClient, length), quotedPorts + 2, quotedPorts),
+    ],
+  ];
+}
+
+export interface RingEntry {
+  readonly client: IpAddress;
+  readonly clientPort: number;
+  readonly vip: IpAddress;
+  readonly port: number;
+  readonly state: RingState;
+  readonly expiresSeconds: number;
+}
+
+/** Returns the element that the rules would have added for a connection. */
+export function ringElement({ client, clientPort, vip, port, state, expiresSeconds }: RingEntry): SetElement {
+  const bytes = Uint8Array.of(
+    ...ipToBytes(client),
+    ...nft.twoBytes(clientPort),
+    0,
+    0,
+    ...nft.twoBytes(port),
+    0,
+    0,
+  );
+  // The kernel scales the hash to the modulus (reciprocal_scale).
+  const mark = Number((BigInt(jhash(new Uint32Array(bytes.buffer), seed)) * BigInt(modulus)) >> 32n);
+  // A timeout of 0 would mean none.
+  return {
+    set: nameSet(state),
+    key: Uint8Array.of(...ipToBytes(vip), ...nft.hostOrder(mark)),
+    seconds: expiresSeconds + 1,
+  };
+}

@@ -1,0 +1,133 @@
+/**
+ * The table in which a director records the connections of routed VIPs. It is not `lvs-operator`, which each new process
+ * replaces. It acts only on packets that our iptables rules have marked, so it does nothing after a rollback.
+ */
+import { ipFamily, isEqualJson, LvsError, type IpFamily } from '#base';
+import { NetlinkConnection, type MessageReader } from '#netlink';
+import { ipFamilies } from '../netfilter/iptables-commands.ts';
+import { ownTables, type NftablesClient } from '../netfilter/nftables-client.ts';
+import { NFGENMSG_LENGTH } from '../netfilter/nftables-events.ts';
+import { makeJoiningRing } from '../rules/ring-rules.ts';
+import type { RingState } from '../rules/ring-transitions.ts';
+import type { Ring } from '../types.ts';
+import { expression, families } from './expressions.ts';
+import { describeRingTable, nameSet, ringElement, type RingEntry } from './ring-chains.ts';
+import {
+  encodeElements,
+  encodeRemoval,
+  encodeTable,
+  encodeTrial,
+  request,
+  type Table,
+} from './table-codec.ts';
+
+const NFTA_TABLE_NAME = 1;
+const NFTA_TABLE_HANDLE = 4;
+const NFTA_SET_ELEM_LIST_ELEMENTS = 3;
+/** The kernel tells no size, and lists a set in quadratic time. */
+const countMax = 5000;
+
+const tableOf = (family: IpFamily): Table => ({ family, name: ownTables.ring });
+
+export class RingTable {
+  readonly #nftables: NftablesClient;
+  readonly #written = new Map<
+    IpFamily,
+    { readonly ring: Ring; readonly edits: number; readonly handle: bigint | undefined }
+  >();
+  #isAvailable: boolean | undefined;
+
+  constructor(nftables: NftablesClient) {
+    this.#nftables = nftables;
+  }
+
+  /** Rules can delete elements from Linux 5.4 on. */
+  get isAvailable(): boolean {
+    if (this.#isAvailable !== undefined) return this.#isAvailable;
+    const contents = describeRingTable(makeJoiningRing([], { tcp: 1, tcpFin: 1 }, 'Nftables'), 'IPv4');
+    const untrack = { name: 'untrack', rules: [[expression('notrack')]] };
+    return (this.#isAvailable = this.#nftables.commit(
+      encodeTrial('IPv4', { ...contents, chains: [...contents.chains, untrack] }),
+    ));
+  }
+
+  /**
+   * Creates or repairs the table. Cheap while nothing changes.
+   * @returns whether it is new, or another program has replaced it, so that it may lack connections
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  keep(ring: Ring, family: IpFamily): boolean {
+    const [last, handle] = [this.#written.get(family), this.#readHandle(family)];
+    const isKept = handle !== undefined && handle === (last?.handle ?? handle);
+    const countEdits = (): number => this.#nftables.countRuleEdits(families[family].name, ownTables.ring);
+    if (isKept && last?.edits === countEdits() && isEqualJson(last.ring, ring)) return false;
+    const table = tableOf(family);
+    const requests = encodeTable(table, describeRingTable(ring, family));
+    const isEdited = isKept && this.#nftables.commit(requests);
+    if (!isEdited && !this.#nftables.commit([...encodeRemoval(table), ...requests]))
+      throw new LvsError(
+        'LVS_NETFILTER_UNAVAILABLE',
+        `The kernel has rejected the nftables table ${table.name} for ${family}.`,
+      );
+    this.#written.set(family, { ring, edits: countEdits(), handle: this.#readHandle(family) });
+    return !isEdited;
+  }
+
+  /** @returns whether the kernel has accepted all */
+  add(entries: readonly RingEntry[]): boolean {
+    return [...Map.groupBy(entries, ({ vip }) => ipFamily(vip))].every(([family, own]) =>
+      this.#nftables.commit(encodeElements(tableOf(family), 'NEWSETELEM', own.map(ringElement))),
+    );
+  }
+
+  /** @returns Infinity for more than a few thousand @throws LvsError */
+  count(state: RingState, family: IpFamily): number {
+    if (this.#readHandle(family) === undefined) return 0;
+    const connection = NetlinkConnection.open(this.#nftables.socketOptions);
+    let count = 0;
+    try {
+      const counts = connection.dump(
+        request(tableOf(family), 'GETSETELEM', { 2: nameSet(state) }),
+        (message) => {
+          const own = countElements(message);
+          // Only closing its socket ends a dump.
+          if ((count += own) > countMax) throw new RangeError('too many elements');
+          return own;
+        },
+      );
+      return counts.reduce((a, b) => a + b, 0);
+    } catch (error) {
+      if (count > countMax) return Number.POSITIVE_INFINITY;
+      throw error;
+    } finally {
+      connection.close();
+    }
+  }
+
+  remove(): void {
+    this.#written.clear();
+    for (const family of ipFamilies)
+      if (this.#readHandle(family) !== undefined) this.#nftables.commit(encodeRemoval(tableOf(family)));
+  }
+
+  /** A table that was deleted and loaded again from a file has another handle. */
+  #readHandle(family: IpFamily): bigint | undefined {
+    return this.#nftables.dump(request(tableOf(family), 'GETTABLE'), decodeHandle)?.[0];
+  }
+}
+
+function decodeHandle(message: MessageReader): bigint | undefined {
+  for (const attributes = message.attributes(NFGENMSG_LENGTH, 'NFT_MSG_NEWTABLE'); attributes.next();) {
+    if (attributes.type === NFTA_TABLE_NAME && attributes.string('name') !== ownTables.ring) break;
+    if (attributes.type === NFTA_TABLE_HANDLE) return attributes.u64('handle');
+  }
+  return undefined;
+}
+
+function countElements(message: MessageReader): number {
+  let count = 0;
+  for (const attributes = message.attributes(NFGENMSG_LENGTH, 'NFT_MSG_NEWSETELEM'); attributes.next();)
+    if (attributes.type === NFTA_SET_ELEM_LIST_ELEMENTS)
+      for (const list = attributes.nested('elements'); list.next();) count++;
+  return count;
+}

@@ -1,0 +1,127 @@
+/**
+ * Chooses what the tables `ip lvs-operator` and `ip6 lvs-operator` contain. Releases since 0.3.0 replace or delete tables
+ * of these names, so a rollback leaves no outdated source ranges behind.
+ */
+import { isEqualJson, type IpFamily } from '#base';
+import { ipFamilies } from '../netfilter/iptables-commands.ts';
+import { isNative, isOwnTable, listTables, type BaseChain } from '../netfilter/nftables-client.ts';
+import type { NetfilterBackend } from '../netfilter/rule-change-probe.ts';
+import { emptyPacketRules, hasTrait, indexRules } from '../rules/packet-rules.ts';
+import type { PacketRules } from '../types.ts';
+import { families } from './expressions.ts';
+import { FamilyTable, type Nftables } from './family-table.ts';
+import { otherPortsPart, sourceRangesPart } from './guard-parts.ts';
+import { bypassPart, bypassPriority, clientAddressesPart } from './nat-bypass.ts';
+import { sourceNatPart } from './source-nat-part.ts';
+import type { TablePart } from './table-part.ts';
+
+export interface Surroundings {
+  /** That of our iptables rules, which take care of its own nat table. */
+  readonly backend: NetfilterBackend;
+  /** Whether another table drops INVALID packets. */
+  readonly hidesInvalid?: boolean;
+  /** Whether NAT would work untracked, and so unseen by any `masquerade`, had the director not turned tracking on. */
+  readonly keepsClientAddresses?: boolean;
+  /** Whether a pod network accepts packets before LVS-GUARD, which cannot move ahead of it. */
+  readonly isBehindPodNetwork?: boolean;
+}
+
+export class ServiceTable {
+  readonly #nftables: Nftables;
+  readonly #tables: Readonly<Record<IpFamily, FamilyTable>>;
+  #last:
+    | {
+        readonly rules: PacketRules;
+        readonly chains: readonly BaseChain[];
+        readonly surroundings: Surroundings;
+        readonly left: readonly string[];
+      }
+    | undefined;
+
+  constructor(nftables: Nftables) {
+    this.#nftables = nftables;
+    this.#tables = { IPv4: new FamilyTable(nftables, 'IPv4'), IPv6: new FamilyTable(nftables, 'IPv6') };
+  }
+
+  /**
+   * Creates, repairs or removes our table. A failure does not throw, because iptables serves and guards without it.
+   * @returns the tables that can still translate packets for VIPs
+   */
+  apply(rules: PacketRules, surroundings: Surroundings): readonly string[] {
+    const chains = this.#nftables.listBaseChains();
+    const last = this.#last;
+    const tables = Object.values(this.#tables);
+    const isSame =
+      last?.rules === rules && last.chains === chains && isEqualJson(last.surroundings, surroundings);
+    if (isSame && !tables.some(({ isEdited }) => isEdited)) return last.left;
+    if (last?.chains !== chains) for (const table of tables) table.forgetRefusals();
+    const foreign = chains.filter(
+      (chain) =>
+        chain.ruleCount > 0 && !isOwnTable(chain) && (surroundings.backend !== 'nft' || isNative(chain)),
+    );
+    const left = listTables(
+      ipFamilies.flatMap((family) => {
+        const ofFamily = foreign.filter((chain) => [families[family].name, 'inet'].includes(chain.family));
+        const bypass = chooseBypass(rules, family, ofFamily, surroundings);
+        const parts = [
+          ...(bypass === undefined ? [] : [bypass]),
+          ...chooseParts(rules, family, ofFamily, surroundings),
+        ];
+        const inPlace = this.#tables[family].keep(parts, rules);
+        if (bypass === undefined) return [];
+        return ofFamily.filter(
+          ({ canTranslate, priority }) =>
+            canTranslate && (!inPlace.includes(bypass) || priority <= bypassPriority),
+        );
+      }),
+    );
+    this.#last = { rules, chains, surroundings, left };
+    return left;
+  }
+
+  remove(): void {
+    this.apply(emptyPacketRules, { backend: 'nft' });
+  }
+}
+
+const canMasquerade = (chain: BaseChain): boolean => chain.canMasquerade;
+
+function chooseParts(
+  rules: PacketRules,
+  family: IpFamily,
+  foreign: readonly BaseChain[],
+  { keepsClientAddresses = false, isBehindPodNetwork = false }: Surroundings,
+): readonly TablePart[] {
+  if (!hasTrait(rules, 'vips', family)) return [];
+  const parts: TablePart[] = [];
+  if (hasTrait(rules, 'restricted', family)) parts.push(sourceRangesPart(family));
+  if (isBehindPodNetwork) parts.push(otherPortsPart(family, hasTrait(rules, 'ftp', family)));
+  if (hasTrait(rules, 'sourceNat', family)) parts.push(sourceNatPart(family));
+  // Beside an SNAT service, every release has let the host's own rules translate NAT services.
+  if (keepsClientAddresses && !hasTrait(rules, 'sourceNat') && foreign.some(canMasquerade))
+    parts.push(clientAddressesPart(family));
+  return parts;
+}
+
+function chooseBypass(
+  rules: PacketRules,
+  family: IpFamily,
+  foreign: readonly BaseChain[],
+  { hidesInvalid = false }: Surroundings,
+): TablePart | undefined {
+  const { host } = indexRules(rules);
+  const wanted = {
+    keepsDestination: foreign.some(({ canTranslate }) => canTranslate),
+    keepsSource: rules.directTracking !== undefined && foreign.some(canMasquerade),
+    hidesInvalid,
+  };
+  if (!hasTrait(rules, 'evading', family) || !Object.values(wanted).includes(true)) return undefined;
+  // Beside kube-proxy, the packets of local pods are left to it.
+  const hasProxy = host.acceptIn?.includes(`${family} PREROUTING`) === true;
+  return bypassPart({
+    ...wanted,
+    family,
+    hasPorts: hasTrait(rules, 'openVips', family),
+    uplinks: hasProxy ? (host.uplinks ?? []) : undefined,
+  });
+}

@@ -1,0 +1,70 @@
+import { ipToBytes, type IpAddress, type IpFamily } from '#base';
+import type { AddressRules } from '../rules/address-rules.ts';
+import type { PortSpan } from '../types.ts';
+import {
+  isIn,
+  loadAddress,
+  loadMeta,
+  loadOriginal,
+  loadPort,
+  mask,
+  protocolNumbers,
+  registerAfterAddress,
+  twoBytes,
+  type Rule,
+} from './expressions.ts';
+import type { Chain, SetDefinition, SetElement, TableContents } from './table-codec.ts';
+
+/** One job of `ServiceTable`. Its chains do not depend on the services, which are elements of its sets. */
+export interface TablePart extends TableContents {
+  /** Differs whenever the sets or chains do. */
+  readonly key: string;
+  listElements(rules: AddressRules): readonly SetElement[];
+}
+
+export const addressSet = (name: string): SetDefinition => ({ name, keyParts: [] });
+
+export function addressElements(set: string, vips: readonly IpAddress[]): readonly SetElement[] {
+  return vips.map((vip) => ({ set, key: ipToBytes(vip) }));
+}
+
+const blockSize = 256;
+
+/** A range of ports is stored as whole blocks and single ports, because keys of several parts have ranges only from Linux 5.6. */
+export function portSets(stem: string, isMap = false): readonly SetDefinition[] {
+  return ['ports', 'blocks'].map((kind) => ({ name: stem + kind, keyParts: ['protocol', 'port'], isMap }));
+}
+
+export function portElements(
+  stem: string,
+  { vip, protocol, port, endPort }: PortSpan,
+  target?: Chain,
+): readonly SetElement[] {
+  const elements: SetElement[] = [];
+  // Each part is padded to four bytes.
+  const prefix = [...ipToBytes(vip), protocolNumbers[protocol], 0, 0, 0];
+  for (let next = port; next <= endPort;) {
+    const isBlock = next % blockSize === 0 && next + blockSize - 1 <= endPort;
+    const key = Uint8Array.of(...prefix, next >> 8, next, 0, 0);
+    elements.push({ set: stem + (isBlock ? 'blocks' : 'ports'), key, target });
+    next += isBlock ? blockSize : 1;
+  }
+  return elements;
+}
+
+/** Returns one rule that looks up the destination port, and one for its block. */
+export function lookUpPorts(
+  stem: string,
+  family: IpFamily,
+  { isOriginal = false, lookUp = isIn } = {},
+): readonly Rule[] {
+  const protocol = registerAfterAddress(family);
+  const port = protocol + 1;
+  const key = isOriginal
+    ? [loadOriginal(family), loadMeta('l4proto', protocol), loadOriginal('port', port)]
+    : [loadAddress(family, 'destination'), loadMeta('l4proto', protocol), loadPort(port)];
+  return [
+    [...key, lookUp(`${stem}ports`)],
+    [...key, mask(twoBytes(-blockSize), port), lookUp(`${stem}blocks`)],
+  ];
+}

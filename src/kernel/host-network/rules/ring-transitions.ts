@@ -1,0 +1,114 @@
+/**
+ * How each packet for a routed VIP changes a director's record of its TCP connections, and whether it is relayed. The
+ * key of a connection is its VIP and a hash, which takes the place of the packet's mark meanwhile.
+ *
+ * After a client's FIN, the server may respond much later, or the client may reuse its port through another director.
+ * No rule can tell which, so the set `closed` counts only in a second lap. A firewall may drop relayed packets, so that
+ * applies only to the VIPs in the set `moved`, for which the ring has lately delivered one.
+ */
+import type { Ring } from '../types.ts';
+
+/** Each state has its own set, so that a flood of SYNs or of stray packets leaves room for open connections. */
+export const ringStates = ['open', 'new', 'closing', 'closed', 'stray'] as const;
+export type RingState = (typeof ringStates)[number];
+
+/** The entries of `moved` have the mark 0. */
+export const ringSets = [...ringStates, 'moved'] as const;
+export type RingSet = (typeof ringSets)[number];
+
+export const ringStages = ['classify', 'open', 'known'] as const;
+export type RingStage = (typeof ringStages)[number];
+
+/** The conditions and actions, as iptables or nftables spell them. */
+export interface RingLanguage<Term> {
+  readonly isTcp: Term;
+  readonly isSyn: Term;
+  /** Neither SYN, FIN nor RST. */
+  readonly isPlain: Term;
+  readonly isFin: Term;
+  /** FIN or RST. */
+  readonly isEnd: Term;
+  readonly isUnmarked: Term;
+  readonly isIn: (set: RingSet) => Term;
+  readonly isNotIn: (set: RingSet) => Term;
+  readonly hasTtlBelow: (ttl: number) => Term;
+  /** An ICMP error gets the hash of the connection that it is about. */
+  readonly hash: Term;
+  readonly unmark: Term;
+  readonly add: (set: RingSet, seconds: number) => Term;
+  readonly remove: (set: RingSet) => Term;
+  readonly goto: (stage: RingStage) => Term;
+  readonly untrack: Term;
+  readonly markForRelay: Term;
+  readonly deliver: Term;
+  readonly drop: Term;
+}
+
+/** As in IPVS. */
+const handshakeSeconds = 60;
+/** A closed connection counts in the first lap until it has been silent for this long. */
+const closingSeconds = 10;
+/** The first director lowers the TTL so that two laps end at this value. No rule raises it, so no packet can loop. */
+const lastTtl = 16;
+export const firstTtl = (members: Ring['members']): number => lastTtl + 2 * (members.length + 1);
+
+/**
+ * Each row has conditions and then one action. A packet begins at `classify`.
+ * @param isPassive whether other rules have already chosen the packets of this director
+ */
+export function listTransitions<Term>(
+  { members, idleSeconds, finSeconds, isJoining }: Ring,
+  language: RingLanguage<Term>,
+  isPassive = false,
+): Readonly<Record<RingStage, readonly (readonly Term[])[]>> {
+  const { isTcp, isSyn, isPlain, isFin, isEnd, isUnmarked, isIn, isNotIn, hasTtlBelow } = language;
+  const { hash, unmark, add, remove, goto, untrack, markForRelay, deliver, drop } = language;
+  const isRelaying = !isPassive && !isJoining && members.length > 0;
+  const isSecondLap = isRelaying ? [hasTtlBelow(lastTtl + members.length + 2)] : [];
+  // IPVS may know a connection that is older than the sets. Otherwise the host resets it.
+  const adopt = (...conditions: readonly Term[]): Term[][] => [
+    [isPlain, ...conditions, add('stray', idleSeconds)],
+    [...conditions, unmark],
+    [...conditions, deliver],
+  ];
+  const relay = [
+    // A closed connection stays here, unless its VIP is in `moved`.
+    [isIn('closed'), unmark],
+    [isUnmarked, isNotIn('moved'), hash],
+    [isIn('closed'), goto('known')],
+    ...adopt(hasTtlBelow(lastTtl + 1)),
+    // An ICMP error creates no conntrack entry, and needs that of its UDP flow if IPVS takes it in FORWARD.
+    [isTcp, untrack],
+    [markForRelay],
+  ];
+  const stay = isJoining && !isPassive ? [[drop]] : adopt();
+  return {
+    classify: [
+      [hash],
+      [isPlain, isIn('open'), goto('open')],
+      [isSyn, add('new', handshakeSeconds)],
+      [isSyn, goto('known')],
+      [isIn('open'), goto('known')],
+      [isIn('new'), goto('known')],
+      [isIn('closing'), goto('known')],
+      [...isSecondLap, isIn('closed'), goto('known')],
+      [isIn('stray'), goto('known')],
+      ...(isRelaying ? relay : stay),
+    ],
+    open: [[add('open', idleSeconds)], [unmark], [hasTtlBelow(firstTtl(members)), add('moved', idleSeconds)]],
+    known: [
+      [isPlain, isIn('new'), add('open', idleSeconds)],
+      [isPlain, remove('new')],
+      [isPlain, isIn('stray'), add('stray', idleSeconds)],
+      [isPlain, isIn('closing'), add('closing', closingSeconds)],
+      [isPlain, isIn('closed'), add('closing', closingSeconds)],
+      [isPlain, isIn('closed'), add('closed', finSeconds)],
+      [isFin, add('closed', finSeconds)],
+      [isEnd, add('closing', closingSeconds)],
+      [isEnd, remove('open')],
+      [isEnd, remove('new')],
+      [isEnd, remove('stray')],
+      [unmark],
+    ],
+  };
+}
