@@ -43,6 +43,7 @@ let client: IpvsClient | undefined;
 
 async function start({ proxy, product = '' }: Question): Promise<ProductProcess> {
   await running?.stop();
+  nftables?.close();
   probe = proxy?.mode === 'iptables' ? openRuleChangeProbe({ libc: loadLibc() }) : undefined;
   if (proxy !== undefined) return startKubeProxy({ ...proxy, node: directorNode });
   const argv = [product, 'director', '--node-name', directorNode, '--state-dir', '/tmp/state'];
@@ -51,7 +52,6 @@ async function start({ proxy, product = '' }: Question): Promise<ProductProcess>
 
 /** Listing kube-proxy's rules would take longer than writing them, so their number has to tell. */
 function countRules(): number {
-  if (probe !== undefined) nftables?.takeChanges();
   probe?.fingerprint('legacy');
   return probe?.countLegacyRules() ?? 0;
 }
@@ -114,6 +114,9 @@ for await (const line of createInterface(questions)) {
       // Asking takes the lab's only CPU from the director.
       await sleep(Math.max(3, waitedMs / 20));
     }
+  } else if (probe !== undefined && nftables !== undefined) {
+    // The events of a large commit come in several parts.
+    while ((nftables.takeChanges() ?? []).length > 0) await sleep(10);
   } else rulesBefore = countRules();
   const usage: Usage = {
     cpuMs: running.cpuMs(),

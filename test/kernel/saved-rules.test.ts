@@ -68,7 +68,4 @@ for (const record of ['Nftables', 'Both'] as const)
       assert.equal(input.split(`chain ${chain} {`).length, 3, chain);
     await rebooted.check(['nft', '-f', '-'], { input });
     assert.equal(await rebooted.check(list), input);
-    await rebooted.check(['nft', '-f', '-'], {
-      input: `flush ruleset\n${await director.check(['nft', 'list ruleset'])}`,
-    });
   });

@@ -8,8 +8,9 @@ export const createIpsetsCommand: Command = {
   usage: 'create-ipsets [FLAGS]',
   examples: ['create-ipsets'],
   description: `
-The iptables rules of a director with routed VIPs name ipsets, which a reboot removes. Without them, iptables-restore
-rejects a file that has these rules, so run this command first. Existing sets keep their contents.`,
+Under version 0.4.0, and on a kernel without nftables, the iptables rules for routed VIPs name ipsets. A reboot removes
+them, and iptables-restore then rejects a file that has these rules, so run this command first.
+Existing sets keep their contents.`,
   flags: [],
   takesArguments: false,
   run: () => {
