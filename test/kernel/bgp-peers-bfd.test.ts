@@ -1,4 +1,4 @@
-/** FRR behind a filter that enforces the source ports of RFC 5881. It needs nftables, and so Debian's own kernel. */
+/** FRR behind a filter that enforces the source ports of RFC 5881. */
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { FrrRouter, patientBfd, rarely, routerAsn } from './bgp-peer-rig.ts';

@@ -8,7 +8,7 @@ import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 
 /**
- * A director and a node with kube-proxy in `nftables` mode, which the usual kernel of the lab cannot run. A real one has written
+ * A director and a node with kube-proxy in `nftables` mode. A real one has written
  * their rules, see `test/lab/record-kube-proxy.ts`.
  */
 

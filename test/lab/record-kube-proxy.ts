@@ -1,7 +1,6 @@
 /**
  * Writes `test/kernel/kube-proxy-rules`: the rules of a real kube-proxy in `nftables` mode, for the Services of
- * `test/kernel/kube-proxy-nftables.test.ts`. The lab's usual kernel has no NAT in nftables, and in the other one a cluster is too
- * slow. So this uses the kernel of the machine, as root, in a network namespace:
+ * `test/kernel/kube-proxy-nftables.test.ts`. It uses the kernel of the machine, as root, in a network namespace:
  *
  *      LVS_KUBE_PROXY=/usr/bin/kube-proxy unshare --net --mount node test/lab/record-kube-proxy.ts
  */

@@ -9,7 +9,8 @@ import type { Outcome } from './outcomes/compare-outcomes.ts';
 /** These results are not about who is served. */
 const measures = new Set(['masters', 'hasSync', 'idleSeconds']);
 
-const loginOrRange = /login|auth|sourceRanges|source-range|\bdeny\b/i;
+/** In quotes, `login` is only the name of a backend. */
+const loginOrRange = /(?<!')login|auth|sourceRanges|source-range|\bdeny\b/i;
 
 function isBan(line: string): boolean {
   const rule = /-[AI] \S+ ([^'`]*-j (?:DROP|REJECT))/.exec(line)?.[1];

@@ -229,6 +229,6 @@ it("source ranges hold on the UDP ports that are open for the host's own clients
   assert.deepEqual(chains.get('LVS-GUARD-1').slice(0, 3), [
     '-s 192.0.2.0/24 -p udp -m multiport --dports 51820 -j RETURN',
     '-p udp -m multiport --dports 51820 -j REJECT --reject-with icmp-port-unreachable',
-    '-p udp -m udp --dport 32768:60999 -j RETURN',
+    '-p udp -m udp -m multiport --dports 32768:60999 -j RETURN',
   ]);
 });
