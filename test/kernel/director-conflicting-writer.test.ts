@@ -234,8 +234,8 @@ describe('a program that keeps changing one entry', () => {
     await sleep(8000);
     const during = readStatus(director).counters.driftRepairs - before;
     console.log(`named after ${tookMs} ms: ${message()}; then ${during} repairs in 8 s`);
-    // One a second and entry would be 24.
-    assert.ok(during <= 12, `repairs back off: ${during}`);
+    // One a second and entry would be 24. Only the iptables rules keep that pace.
+    assert.ok(during <= 16, `repairs back off: ${during}`);
     writer.kill('SIGKILL');
     writer = undefined;
     await until('all of it is repaired', () => state() === goal);

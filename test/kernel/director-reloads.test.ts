@@ -150,10 +150,11 @@ test('edited ranges apply, and leave no chain behind', async () => {
   assert.deepEqual(readStatus(director).problems, []);
 });
 
-test('source ranges return after each flush of nftables, also while other repairs back off', async () => {
+test('all rules return at once, however often nftables is flushed', async () => {
   for (let flush = 0; flush < 8; flush++) {
     await director.host.check(['nft', 'flush ruleset']);
     await sleep(2000);
+    assert.equal(await countServed(admitted, [['TCP', 22]]), none);
     assert.deepEqual([await countServed(admitted), await countServed(outsider)], [all, none]);
   }
 });

@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import type { LabHost } from '../lab/host.ts';
 import { banned, openTrackingSite } from './tracking-law.ts';
 
-/** Firewalls in iptables that use conntrack. test/kernel/native-firewalls.test.ts has those in nftables. */
+/** Firewalls in iptables that use conntrack. test/long/machine/native-firewalls.test.ts has those in nftables. */
 
 const isNew = '-m conntrack --ctstate NEW';
 const dropInvalid = '-m conntrack --ctstate INVALID -j DROP';

@@ -24,7 +24,8 @@ export type RuleKind =
 
 const scopeMatches = /(?<=^| )(?:! )?-[iop] \S+ /g;
 const otherBroadMatches =
-  /(?:! )?--(?:(?:ct)?state|comment|limit|limit-burst) \S+ |-m (?:tcp|udp|comment|conntrack|state|limit) |(?<!! )--tcp-flags (?:FIN,)?SYN(?:,RST)?(?:,ACK)? SYN /g;
+  /(?:! )?--(?:(?:ct)?state|comment|limit|limit-burst) \S+ |-m (?:tcp|udp|comment|conntrack|state|limit) |(?<!! )--tcp-flags (?:FIN,)?SYN(?:,RST)?(?:,ACK)? SYN |-m recent --set (?:--(?:name|mask) \S+ |--rsource )*/g;
+const groupMatches = /(?<!! )(?:--\w+-type (?:broad|multi|any)cast|-[sd] (?:224\.0\.0\.0\/4|ff00::\/8)) /i;
 
 const isSelective = ({ matches }: ForeignRule): boolean =>
   matches.replaceAll(scopeMatches, '').replaceAll(otherBroadMatches, '') !== '';
@@ -46,9 +47,14 @@ export function classifyRules(
   const chains = readChains(text, 'filter', isOwn);
   const ours = (text.match(/-A LVS-GUARD-.*(?<!-m udp) -m multiport --dports \S+/g) ?? []).flatMap(readPorts);
   // Until our rules are written, any port may be ours.
-  const opensOurs = (rule: ForeignRule): boolean =>
-    isAccept(rule) &&
-    readPorts(rule.matches).some((open) => ours.length === 0 || ours.some((own) => overlap(open, own)));
+  const namesOurs = ({ matches }: ForeignRule): boolean =>
+    readPorts(matches).some((named) => ours.length === 0 || ours.some((own) => overlap(named, own)));
+  const opensOurs = (rule: ForeignRule): boolean => isAccept(rule) && namesOurs(rule);
+  // Before they log, closing chains often drop noise, such as broadcasts and NetBIOS.
+  const mayHitClients = (rule: ForeignRule): boolean =>
+    isForClients(rule) &&
+    !groupMatches.test(rule.matches) &&
+    (readPorts(rule.matches).length === 0 || namesOurs(rule));
   const admitsOnlySome = (rule: ForeignRule): boolean =>
     opensOurs(rule)
       ? /(?:^| )(?:-s|-m (?:set|iprange|mac|recent|\w*limit)) /.test(rule.matches)
@@ -67,11 +73,11 @@ export function classifyRules(
   return parsed.map((own, index): RuleKind => {
     if (own.some(deniesAll)) return { is: 'Closing', scopes: [''] };
     const reached = follow(own, chains);
-    const bans = reached.some((rule) => isSelective(rule) && follow([rule], chains).some(isDenial));
+    const bans = reached.filter((rule) => isSelective(rule) && follow([rule], chains).some(isDenial));
     const scopes = listDenied(own, chains, []);
     // The author of a chain that opens a port of ours has thought of our clients.
-    if (scopes.length === 0 || reached.some(opensOurs)) return { is: bans ? 'Ban' : 'Other' };
-    if (bans || isAimedAtClients(index)) return { is: 'End' };
+    if (scopes.length === 0 || reached.some(opensOurs)) return { is: bans.length > 0 ? 'Ban' : 'Other' };
+    if (bans.some(mayHitClients) || isAimedAtClients(index)) return { is: 'End' };
     return { is: 'Closing', scopes: scopes.includes('') ? [''] : [...new Set(scopes)] };
   });
 }

@@ -79,7 +79,6 @@ const tooLongForCi = [
   'health-loss',
   'image',
   'kube-proxy-nftables',
-  'native-firewalls',
   'operator-addresses',
   'operator-narrow-path',
   'operator-neighbour',
@@ -277,7 +276,7 @@ export const long: Layer = {
   ],
   prepare: async (preparation) => {
     const suites = new Set(preparation.files.flatMap((file) => findLaterSuite(file) ?? []));
-    if (suites.size > 0 || preparation.files.includes('test/long/virtual-machine.test.ts'))
+    if (preparation.files.some((file) => /^test\/long\/(?:virtual-)?machine/.test(file)))
       await provideMachine(preparation.progress);
     for (const suite of suites) await provideLaterKernel(suite, preparation.progress);
     await prepare(preparation);

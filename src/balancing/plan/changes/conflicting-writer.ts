@@ -4,8 +4,8 @@ import { formatRealServerKey, formatVirtualServiceKey } from '#ipvs/pure';
 /**
  * The repairs of the last few minutes, used to detect a conflicting writer: another program that changes this
  * director's entries. Three repairs of one entry within a minute suggest such a program, and two programs that keep
- * rewriting an entry cost CPU and connections. Further repairs of that entry (a service, a real server, a VIP, a
- * sysctl, or the iptables rules as a whole) therefore back off exponentially. All other entries are repaired at once.
+ * rewriting an entry cost CPU and connections. Further repairs of that entry (a service, a real server, a VIP or a
+ * sysctl) therefore back off exponentially. All other entries are repaired at once.
  */
 export interface RepairLog {
   /** Until then, a reconcile need not visit the entries, which are the whole table after a flush. */
@@ -49,19 +49,21 @@ export function recordRepairs(state: RepairLog, repaired: readonly string[], now
     entries.set(key, history);
     firstExpiryMs = Math.min(firstExpiryMs, last + quietMs);
   }
-  for (const key of repaired) entries.set(key, afterRepair(entries.get(key), nowMs));
+  for (const key of repaired) entries.set(key, afterRepair(key, entries.get(key), nowMs));
   const contested = [...entries].flatMap(([key, { backoffMs }]) => (backoffMs > 0 ? [key] : [])).toSorted();
   return { entries, contested, firstExpiryMs };
 }
 
-function afterRepair(history: RepairHistory | undefined, nowMs: number): RepairHistory {
+function afterRepair(key: string, history: RepairHistory | undefined, nowMs: number): RepairHistory {
   const recent = (history?.repairsMs ?? []).filter((repairMs) => nowMs - repairMs < windowMs);
   const repairsMs = [...recent, nowMs].slice(-repairsOfConflict);
   const before = history?.backoffMs ?? 0;
   // The back-off makes repairs rare, so a contested entry stays contested until `quietMs` has passed without a repair.
   if (before === 0 && repairsMs.length < repairsOfConflict)
     return { repairsMs, backoffMs: 0, notBeforeMs: nowMs };
-  const backoffMs = before === 0 ? firstBackoffMs : Math.min(before * 2, longestBackoffMs);
+  // Without its iptables rules, a VIP has the host's ports open, and a firewall locks its clients out.
+  const backoffMs =
+    before === 0 || key === packetRulesEntry ? firstBackoffMs : Math.min(before * 2, longestBackoffMs);
   return { repairsMs, backoffMs, notBeforeMs: nowMs + backoffMs };
 }
 

@@ -115,6 +115,8 @@ function listOpenings(rules: readonly string[], before: string, starts = [0, rul
     const host = new Host();
     host.chain('filter', 'LOGDROP').push('-m limit --limit 5/min -j LOG', '-j DROP');
     host.chain('filter', 'BANS').push(ban, '-j DROP');
+    const noise = ['-p udp -m udp --dport 135:139', '-m addrtype --src-type BROADCAST', '-s 224.0.0.0/4'];
+    host.chain('filter', 'QUIET').push(...noise.map((match) => `${match} -j DROP`), '-j LOGDROP');
     for (const some of [rules.slice(0, start), rules.slice(start)]) {
       host.chain('filter', 'INPUT').push(...some);
       // The first write tells the next one our ports.
@@ -140,6 +142,9 @@ for (const [closing, scope] of [
   ['-m conntrack ! --ctstate RELATED,ESTABLISHED -j DROP', ''],
   ['-m limit --limit 5/min -j REJECT', ''],
   ['-j LOGDROP', ''],
+  ['-g QUIET', ''],
+  ['! -i lo -j QUIET', '! -i lo'],
+  ['-p tcp -m recent --set --name SCAN --mask 255.255.255.255 --rsource -j REJECT', '-p tcp'],
   ['-i eth0 -g LOGDROP', '-i eth0'],
   ['-i eth0 -m conntrack --ctstate NEW -j DROP', '-i eth0'],
   ['! -i lo -j DROP', '! -i lo'],

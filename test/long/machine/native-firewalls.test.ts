@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { before, it } from 'node:test';
-import { readStatus } from './director-eyes.ts';
-import { banned, openTrackingSite } from './tracking-law.ts';
-import type { LabHost } from '../lab/host.ts';
+import { readStatus } from '../../kernel/director-eyes.ts';
+import { banned, openTrackingSite } from '../../kernel/tracking-law.ts';
+import type { LabHost } from '../../lab/host.ts';
 import { until } from '../support/until.ts';
 
-/** Firewalls as people write them for nftables. No rule of ours can accept a packet for them. */
+/**
+ * Firewalls as people write them for nftables. No rule of ours can accept a packet for them. These tests need conntrack
+ * zones, which the lab's kernel lacks.
+ */
 
 const states = 'ct state vmap { established : accept, related : accept, invalid : drop }';
 const port = 'meta l4proto { tcp, udp } th dport 80';
