@@ -38,13 +38,15 @@ export class RingRecord {
   #isFilling = false;
   /** When they have every connection again. Undefined if this process has not filled them. */
   #completeAtMs: number | undefined;
-  #mayHaveIpsets = true;
 
   constructor(options: RingRecordOptions) {
     this.#options = options;
   }
 
-  /** The ipsets of version 0.4.0 go on deciding until the nftables sets have caught up with them. */
+  /**
+   * The ipsets of version 0.4.0 go on deciding until the nftables sets have caught up with them. They then stay unused,
+   * because a saved firewall that names them may be loaded again.
+   */
   choose(current: Ring['record'] = 'Nftables'): Ring['record'] {
     const { link, clock } = this.#options;
     if (!link.ringTable.isAvailable) return 'Ipsets';
@@ -65,8 +67,6 @@ export class RingRecord {
   /** Call it once a second with the rules that are in force. @throws LvsError */
   follow(rules: PacketRules, ring: Ring): void {
     this.#keepTables(ring, listFamilies(rules));
-    if (ring.record === 'Nftables' && this.#mayHaveIpsets) this.#options.link.ringSets.remove();
-    this.#mayHaveIpsets = ring.record !== 'Nftables';
     const isDue = this.#needsFilling || (ring.record === 'Both' && this.#completeAtMs === undefined);
     if (isDue && !this.#isFilling) void this.#fill(rules, ring);
   }
