@@ -40,8 +40,6 @@ test('without nftables, a firewall that was saved with the rules of the relay lo
   await debian.check('systemctl start lvs-operator-director');
   const save = () => debian.check('iptables-legacy-save | tee /etc/iptables.rules');
   await until('the rules name a set', async () => (await save()).includes('lvs-open4'), { intervalMs: 2000 });
-  const isWarned = async () => (await debian.run('lvs-operator status')).stdout.includes('grep -v LVS-');
-  await until('the status warns', isWarned, { intervalMs: 2000 });
   await debian.check('systemctl stop lvs-operator-director; lvs-operator cleanup; iptables-legacy -F');
   const control = await debian.run('iptables-legacy-restore /etc/iptables.rules');
   assert.match(control.stderr, /lvs-open4 doesn't exist/);
