@@ -167,7 +167,7 @@ names end in \`.networking.lvs-operator.io\`.
 | \`lvs-director\` | A director creates only the Director of the node in its token, and writes only that status. |
 | \`lvs-services\` | The controller writes only VirtualServices and RealServers that a Service or Gateway owns. |
 | \`lvs-node-labels\` | With \`director.nodes\`: the controller changes nothing of a node but its two director labels. |
-| \`lvs-chart-objects\` | In a Helm release, the controller may write the AddressPools and BGPPeers that the values name. It deletes only those with the chart's label. |
+| \`lvs-chart-objects\` | In a Helm release, the controller may write the AddressPools and BGPPeers that the values name. Of the others, it deletes or annotates only those with the chart's label. |
 | \`lvs-external-ips\` | Nobody adds an address of an AddressPool to \`externalIPs\` of a Service. The list may have 100 addresses, in standard form. |
 
 An API server skips \`lvs-external-ips\` until it has read the AddressPools, which can take half a minute after its start

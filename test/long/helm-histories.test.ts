@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { addressPoolType, bgpPeerType, namespaceType } from '#cluster';
+import { apiVersion } from '#api';
+import { addressPoolType, bgpPeerType, namespaceType, virtualServiceType } from '#cluster';
 import type { KubeClient, KubeObject } from '#kube';
 import { buildProduct } from '../../tools/build.ts';
 import { valueAt } from '../apiserver/objects.ts';
@@ -113,6 +114,49 @@ for (const mode of ['--server-side=true', '--server-side=false']) {
     await cluster.expect({ a: 1, before: 2, after: 3 });
   });
 
+  history(`a pool that leaves the values while it is in use, with ${mode}`, async (cluster) => {
+    const kubectl = cluster.environment.kubectl();
+    const shows = (object: string, isRight: (text: string) => boolean) =>
+      until(`${object} is as expected`, async () => isRight((await kubectl(['describe', object])).stdout), {
+        seen: () => cluster.log,
+      });
+    const command = 'kubectl delete lvspool used';
+    await cluster.helm('install', today, values({ first: 1 }), mode);
+    await cluster.replaceController(productFile);
+    await cluster.client.create(virtualServiceType, {
+      apiVersion,
+      kind: 'VirtualService',
+      metadata: { namespace: 'default', name: 'web' },
+      spec: { addresses: [{ ip: '192.0.2.1' }], ports: [{ port: 80 }] },
+    });
+    await shows('lvspool/first', (text) => /Allocated: +1/.test(text));
+    await cluster.helm('upgrade', today, values({ used: 1, spare: 2 }));
+    await cluster.expect({ used: 1, spare: 2 });
+    await shows('lvspool/used', (text) => /Allocated: +1/.test(text));
+
+    await kubectl(['annotate', 'lvspool/used', 'helm.sh/resource-policy=keep']);
+    const notes = await cluster.helm('upgrade', today, values({}));
+    assert.deepEqual(notes.match(/kubectl delete .*/g), [command]);
+    await cluster.expect({ used: 1 });
+    await shows('lvspool/used', (text) => text.includes(command) && cluster.log.includes(command));
+    const widen = ['patch', 'lvspool/used', '--type=merge', '--patch={"spec":{"default":true}}'];
+    const { stderr } = await kubectl([...widen, '--as=system:serviceaccount:lvs-system:lvs-controller']);
+    assert.match(stderr, /changes only the specs/);
+
+    // It is the user's, so it also stays without its service.
+    await kubectl(['delete', 'lvsvs/web', '--namespace=default']);
+    await shows('lvsvip/192.0.2.1', (text) => text.includes('Released At'));
+    await cluster.replaceController(productFile);
+    await cluster.expect({ used: 1 });
+
+    if (mode.endsWith('false')) await assert.rejects(cluster.helm('rollback', '2'));
+    await cluster.helm('rollback', '2');
+    await cluster.expect({ used: 1, spare: 2 });
+    await shows('lvspool/used', (text) => !text.includes(command));
+    await cluster.helm('upgrade', today, values({}));
+    await cluster.expect({});
+  });
+
   history(`revision 1 of 0.3.0, with ${mode}`, async (cluster) => {
     await cluster.helm('install', withHook, values({ a: 1, b: 2 }), mode);
     await cluster.expect({ a: 1, b: 2 });
@@ -165,7 +209,7 @@ history('a BGPPeer with a status, which 0.3.0 does not know', async (cluster) =>
 });
 
 history('a release with a mistake, a copied pool and a second installation', async (cluster) => {
-  await cluster.helm('install', today, values({ a: 1, bad: 999 }));
+  await cluster.helm('install', today, values({ a: 1, bad: 999 }), '--skip-schema-validation');
   await cluster.replaceController(productFile);
   await cluster.expect({ a: 1 });
   assert.match(cluster.log, /not applied yet/);

@@ -37,10 +37,10 @@ export class HelmCluster {
   }
 
   /** Runs a command on the Helm release. @throws Error with what helm said */
-  async helm(command: string, ...args: readonly string[]): Promise<void> {
+  async helm(command: string, ...args: readonly string[]): Promise<string> {
     const env = { HOME: this.#home, KUBECONFIG: this.environment.kubeconfigFile };
     const argv = [command, 'lvs-operator', ...args, '--namespace', namespace];
-    await promisify(execFile)(findKubernetesProgram('helm'), argv, { env });
+    return (await promisify(execFile)(findKubernetesProgram('helm'), argv, { env })).stdout;
   }
 
   /** Of the controller's container, as the Deployment has it now. */

@@ -29,7 +29,8 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'Ingress path that 0.3.0 protected': ['Ingresses of ingress-nginx'],
   'order of ingress-nginx': ['Ingresses of ingress-nginx'],
   'open requests': ['many open requests of one backend'],
-  // test/long/helm-histories.test.ts and the lives of the chart cover these two.
+  // test/long/helm-histories.test.ts and the lives of the chart cover these three.
+  'outlives its chart values': [],
   'pools and peers': [],
   'Argo CD': [],
   'waits for BGP': [],

@@ -101,6 +101,10 @@ rules:
   - apiGroups: [networking.lvs-operator.io]
     resources: [addresspools, bgppeers]
     verbs: [list, delete]
+  # To annotate a pool that has left the values and is still in use. An admission policy protects the rest.
+  - apiGroups: [networking.lvs-operator.io]
+    resources: [addresspools]
+    verbs: [patch]
   {{- range $resource, $specs := dict "addresspools" .Values.addressPools "bgppeers" .Values.bgpPeers }}
   {{- with $specs }}
   - apiGroups: [networking.lvs-operator.io]

@@ -22,7 +22,7 @@
 
 {{- /* Helm refuses a kind that the cluster does not serve yet, so the revision that brings the CRDs cannot contain these
 objects, and a rollback to it would delete them. So Helm is told to keep them, and every revision lists them in a ConfigMap. The
-controller creates those that Helm cannot, and deletes those that are no longer listed. */}}
+controller creates those that Helm cannot, and deletes those that are no longer listed, except pools in use. */}}
 {{- $byHelm := list }}
 {{- $byController := list }}
 {{- range $objects }}
@@ -90,15 +90,25 @@ spec:
         apiVersions: ['*']
         operations: [DELETE]
         resources: [addresspools, bgppeers]
+      - apiGroups: [networking.lvs-operator.io]
+        apiVersions: ['*']
+        operations: [UPDATE]
+        resources: [addresspools]
   matchConditions:
     - name: is-controller
       expression: >-
         request.userInfo.username == '{{ include "lvs-operator.controllerUser" . }}'
+    - name: is-not-update-of-listed-pool
+      expression: >-
+        request.operation == 'DELETE' || !(request.name in {{ keys (.Values.addressPools | default dict) | sortAlpha | toJson }})
   validations:
     - expression: >-
         oldObject.metadata.?labels[?'app.kubernetes.io/name'].orValue('') == 'lvs-operator'
       reason: Forbidden
-      message: the controller of lvs-operator deletes only the AddressPools and BGPPeers of its chart
+      message: the controller of lvs-operator deletes only the AddressPools and BGPPeers of its chart, and changes no others
+    - expression: request.operation == 'DELETE' || object.spec == oldObject.spec
+      reason: Forbidden
+      message: the controller of lvs-operator changes only the specs of the AddressPools in its chart's values
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -1,4 +1,4 @@
-import { apiGroup } from '#api';
+import { apiGroup, apiVersion } from '#api';
 import { fieldsOf, isRestored } from '#cluster';
 import type { KubeObject } from '#kube';
 import {
@@ -9,6 +9,7 @@ import {
   ownsAnnotation,
   uniteHelmFields,
 } from './helm-fields.ts';
+import { hasAddressesInUse } from './pool-use.ts';
 
 /** The AddressPools and BGPPeers in the values of a Helm revision, as `templates/pools-and-peers.yaml` lists them. */
 export interface ChartObjects {
@@ -31,7 +32,9 @@ export interface ChartApply {
 export interface ChartChanges {
   readonly applies: readonly ChartApply[];
   readonly deletions: readonly KubeObject[];
-  /** Whether deletions are held back until Helm has created an object, which may be the same under a new name. */
+  /** These give the user the pools that have left the values with addresses in use. */
+  readonly handovers: readonly ChartApply[];
+  /** Whether deletions are held back until a listed object exists, which may be the same under a new name. */
   readonly isWaiting: boolean;
 }
 
@@ -44,8 +47,22 @@ const markedUid = `${apiGroup}/values-uid`;
 const markManager = 'lvs-chart';
 const marks = { [resourcePolicy]: 'keep', [fromValues]: 'true' };
 
-/** What Helm leaves undone. An edit by hand stays until the values of its object change. Pure. */
-export function planChartChanges(chart: ChartObjects, stored: readonly KubeObject[]): ChartChanges {
+/**
+ * `kubectl annotate` leaves no trace if the chart has set the same resource policy. So this manager sets it on behalf of
+ * the user, on each pool that would be missed.
+ */
+const handoverManager = 'lvs-handover';
+const leftValues = `${apiGroup}/left-values`;
+
+/**
+ * What Helm leaves undone. An edit by hand stays until the values of its object change. Pure.
+ * @param records the VirtualAddresses, which matter only if there are deletions without them
+ */
+export function planChartChanges(
+  chart: ChartObjects,
+  stored: readonly KubeObject[],
+  records: readonly KubeObject[] = [],
+): ChartChanges {
   const listed = [...chart.byHelm, ...chart.byController];
   // Helm would fail if we created one of its objects first.
   const awaited = chart.byHelm.filter((object) => findIn(stored, object) === undefined);
@@ -55,13 +72,32 @@ export function planChartChanges(chart: ChartObjects, stored: readonly KubeObjec
     .filter(
       (object) => findIn(listed, object) === undefined && isOfChart(object, chart) && !isKeptByUser(object),
     );
+  const staying = stored.filter((object) => findIn(listed, object) !== undefined);
+  const isComplete = staying.length === listed.length;
+  const due = isComplete ? removed : [];
+  const used = due.filter((object) => hasAddressesInUse(object, staying, records));
   return {
     applies: listed
       .filter((object) => !awaited.includes(object) && findIn(foreign, object) === undefined)
       .flatMap((object) => appliesFor(object, findIn(stored, object))),
-    deletions: awaited.length === 0 ? removed : [],
-    isWaiting: awaited.length > 0 && removed.length > 0,
+    deletions: due.filter((object) => !used.includes(object)),
+    handovers: used.map((pool) =>
+      asUser(pool, { [resourcePolicy]: 'keep', [leftValues]: describeHandover(pool) }),
+    ),
+    isWaiting: !isComplete && removed.length > 0,
   };
+}
+
+export function describeHandover({ metadata }: KubeObject): string {
+  return (
+    'The pool has left the chart values with addresses in use, so it stays and is now yours. To delete it, run: ' +
+    `kubectl delete lvspool ${metadata.name}`
+  );
+}
+
+function asUser({ metadata: { name } }: KubeObject, annotations?: object): ChartApply {
+  const object = { apiVersion, kind: 'AddressPool', metadata: { name, annotations } };
+  return { object, fieldManager: handoverManager };
 }
 
 function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonly ChartApply[] {
@@ -81,6 +117,9 @@ function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonl
     const marked = { ...object, metadata: { name, annotations }, spec: undefined };
     applies.push({ object: marked, fieldManager: markManager });
   }
+  // A pool that returns to the values is the chart's again.
+  if (managedFieldsOf(stored).some(({ manager }) => manager === handoverManager))
+    applies.push(asUser(stored));
   return applies;
 }
 

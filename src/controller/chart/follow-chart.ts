@@ -4,6 +4,7 @@ import {
   bgpPeerType,
   configMapType,
   fieldsOf,
+  virtualAddressType,
   watchKind,
   type ClusterConnection,
 } from '#cluster';
@@ -15,7 +16,13 @@ import {
   type ListOptions,
   type ResourceType,
 } from '#kube';
-import { planChartChanges, type ChartApply, type ChartChanges, type ChartObjects } from './chart-changes.ts';
+import {
+  describeHandover,
+  planChartChanges,
+  type ChartApply,
+  type ChartChanges,
+  type ChartObjects,
+} from './chart-changes.ts';
 
 export interface FollowChartOptions {
   readonly connection: ClusterConnection;
@@ -48,11 +55,15 @@ export async function followChart(options: FollowChartOptions): Promise<ChartFol
     retries: Infinity,
     longestDelayMs: 10_000,
     work: async () => {
-      const { applies, deletions, isWaiting } = await readChanges(options);
+      const { applies, deletions, handovers, isWaiting } = await readChanges(options);
       await tryEach(applies, (one) => apply(connection.client, one));
       // A policy may protect an old object, which must not fail every later rollout.
       hasApplied = true;
-      await tryEach(deletions, (object) => remove(options, object));
+      const steps = [
+        ...handovers.map((one) => () => handOver(options, one)),
+        ...deletions.map((object) => () => remove(options, object)),
+      ];
+      await tryEach(steps, (step) => step());
       lastFailure = undefined;
       firstAttempt.resolve();
       return isWaiting ? { kind: 'again', afterMs: 1000 } : { kind: 'done' };
@@ -93,8 +104,11 @@ async function readChanges(options: FollowChartOptions): Promise<ChartChanges> {
   // Helm writes the ConfigMap before the objects. Read in the opposite order, it is never older than they are.
   const stored = [...(await list(client, addressPoolType)), ...(await list(client, bgpPeerType))];
   const [configMap] = await list(client, configMapType, selectConfigMap(options));
-  if (configMap === undefined) return { applies: [], deletions: [], isWaiting: false };
-  return planChartChanges(readChartObjects(configMap), stored);
+  if (configMap === undefined) return { applies: [], deletions: [], handovers: [], isWaiting: false };
+  const chart = readChartObjects(configMap);
+  const changes = planChartChanges(chart, stored);
+  if (changes.deletions.length === 0) return changes;
+  return planChartChanges(chart, stored, await list(client, virtualAddressType));
 }
 
 /** @throws the first failure, after all items were tried */
@@ -108,6 +122,12 @@ async function remove({ connection, logger }: FollowChartOptions, object: KubeOb
   const { name, uid } = object.metadata;
   await connection.client.deleteIfThere(typeOf(object), { name }, String(uid));
   logger.info('deleted an object that has left the chart values', { kind: object.kind, name });
+}
+
+async function handOver({ connection, logger }: FollowChartOptions, handover: ChartApply): Promise<void> {
+  await apply(connection.client, handover);
+  const { object } = handover;
+  logger.warn('kept an AddressPool', { name: object.metadata.name, reason: describeHandover(object) });
 }
 
 async function apply(client: KubeClient, { object, fieldManager, preparation }: ChartApply): Promise<void> {

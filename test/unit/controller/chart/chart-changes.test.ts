@@ -85,3 +85,45 @@ it('takes over the fields of Flux, which cannot remove an address that the contr
     metadata: { resourceVersion: '7', managedFields: [entry('helm', { 'v:old': {}, 'v:new': {} }), byHand] },
   });
 });
+
+const dated = (name: string, year: number, spec: object): KubeObject => ({
+  ...pool(name),
+  metadata: { ...pool(name).metadata, creationTimestamp: `${year}-01-01T00:00:00Z` },
+  spec,
+});
+const range = { addresses: ['192.0.2.0/28', '2001:db8::1 - 2001:db8::9', '192.0.2.99-192.0.2.90'] };
+const floating = { floatingAddresses: ['192.0.2.50'] };
+const record = (name: string, holder = {}, origin = 'a') => ({
+  metadata: { name },
+  spec: { pool: origin, holders: [holder] },
+});
+const held = record('192.0.2.1');
+
+for (const [what, spec, listed, records, stays] of [
+  ['a held address', range, [], [held], true],
+  ['a held IPv6 address', range, [], [record('2001-db8--2')], true],
+  ['a floating IP', floating, [], [], true],
+  ['a released address', range, [], [record('192.0.2.1', { releasedAt: 'then' })], false],
+  ['no held address of its own', range, [], [record('192.0.2.16')], false],
+  ['a new name', { ...range, ...floating }, [dated('b', 2021, { ...range, ...floating })], [held], false],
+  [
+    'a successor that lacks the address',
+    range,
+    [dated('b', 2021, { addresses: ['192.0.2.2'] })],
+    [held],
+    true,
+  ],
+  ['an address that an overlapping pool has too', range, [dated('b', 2020, range)], [held], true],
+  [
+    'an address from an overlapping pool',
+    range,
+    [dated('b', 2020, range)],
+    [record('192.0.2.1', {}, 'b')],
+    false,
+  ],
+] as const)
+  it(`a pool that leaves the values with ${what} ${stays ? 'stays' : 'goes'}`, () => {
+    const stored = [dated('a', 2020, spec), ...listed];
+    const { handovers, deletions } = planChartChanges({ ...empty, byHelm: listed }, stored, records);
+    assert.deepEqual([handovers.length, deletions.length], stays ? [1, 0] : [0, 1]);
+  });

@@ -1,0 +1,47 @@
+import { addressOfName } from '#api';
+import { isInIpRange, isLvsError, parseIpRange, type IpRange } from '#base';
+import { fieldsOf, listOf } from '#cluster';
+import type { KubeObject } from '#kube';
+
+/**
+ * Whether a service or a floating IP depends on a pool that has left the values. An address does not count if a newer
+ * pool has taken it over, as in a rename, or if it was allocated from another one. Pure.
+ *
+ * @param staying the pools of the values
+ * @param records all VirtualAddresses
+ */
+export function hasAddressesInUse(
+  pool: KubeObject,
+  staying: readonly KubeObject[],
+  records: readonly KubeObject[],
+): boolean {
+  const floating = staying.flatMap((other) => rangesOf(other, 'floatingAddresses')).map(({ first }) => first);
+  if (rangesOf(pool, 'floatingAddresses').some(({ first }) => !floating.includes(first))) return true;
+  const own = rangesOf(pool, 'addresses');
+  const takenOver = staying
+    .filter(
+      ({ metadata }) => String(metadata['creationTimestamp']) > String(pool.metadata['creationTimestamp']),
+    )
+    .flatMap((other) => rangesOf(other, 'addresses'));
+  const rangesByPool = new Map(staying.map((other) => [other.metadata.name, rangesOf(other, 'addresses')]));
+  return records.some(({ metadata, spec }) => {
+    const ip = addressOfName(metadata.name);
+    const isIn = (ranges: readonly IpRange[] = []): boolean =>
+      ip !== undefined && ranges.some((range) => isInIpRange(ip, range));
+    const { holders, pool: origin } = fieldsOf(spec);
+    const isHeld = listOf(holders).some((holder) => fieldsOf(holder)['releasedAt'] === undefined);
+    return isHeld && isIn(own) && !isIn(takenOver) && !isIn(rangesByPool.get(String(origin)));
+  });
+}
+
+function rangesOf({ spec }: KubeObject, field: 'addresses' | 'floatingAddresses'): readonly IpRange[] {
+  return listOf(fieldsOf(spec)[field]).flatMap((text) => {
+    try {
+      return [parseIpRange(String(text))];
+    } catch (error) {
+      // The API server accepts a range that ends before it begins.
+      if (isLvsError(error)) return [];
+      throw error;
+    }
+  });
+}
