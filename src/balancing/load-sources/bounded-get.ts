@@ -1,6 +1,6 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest, type AgentOptions } from 'node:https';
-import { loadError } from './load-error.ts';
+import { codeOf, loadError } from './load-error.ts';
 
 export interface BoundedGetOptions {
   /** The name of the source, for error messages. */
@@ -38,8 +38,12 @@ export async function boundedGet(options: BoundedGetOptions): Promise<string> {
   } catch (cause) {
     signal?.throwIfAborted();
     if (deadline.aborted) throw loadError(source, `did not respond within ${timeoutMs / 1000} s`, cause);
-    if (isLoadError(cause)) throw cause;
-    throw loadError(source, 'could not be queried', cause);
+    const code = codeOf(cause) ?? '';
+    if (code === 'LVS_LOAD_SOURCE') throw cause;
+    const detail = /CERT|UNABLE_TO_VERIFY/.test(code)
+      ? `: TLS failed with ${code}; check the CA and the host name`
+      : '';
+    throw loadError(source, `could not be queried${detail}`, cause);
   }
 }
 
@@ -87,10 +91,6 @@ function meaningOf(status: number): string {
   if (status >= 300 && status < 400) return ', and redirects are not followed';
   if (status === 401) return ': the request had no valid credentials';
   return status === 403 ? ': access is forbidden' : '';
-}
-
-function isLoadError(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'LVS_LOAD_SOURCE';
 }
 
 const connections = { keepAlive: true, maxSockets: 4, maxFreeSockets: 2 } as const;

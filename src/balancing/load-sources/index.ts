@@ -10,5 +10,6 @@ export { parseCounters, type AgentReport, type CountersDocument } from './counte
 export { DirectorPoller, type CountersReport, type PolledDirector } from './director-poller.ts';
 export { loadError } from './load-error.ts';
 export { PodMetricsClient, usageOf, type PodMetric } from './pod-metrics.ts';
-export { PrometheusClient, type PrometheusOptions, type PrometheusSample } from './prometheus.ts';
+export type { PrometheusOptions } from './prometheus-access.ts';
+export { PrometheusClient, type PrometheusSample } from './prometheus.ts';
 export { ReportPoller, type ReportTarget } from './report-poller.ts';

@@ -5,3 +5,7 @@ export function loadError(source: string, what: string, cause?: unknown): LvsErr
   const options = { subject: source, ...(cause === undefined ? {} : { cause }) };
   return new LvsError('LVS_LOAD_SOURCE', `${source} ${what}.`, options);
 }
+
+export function codeOf(error: unknown): string | undefined {
+  return error instanceof Error && 'code' in error ? String(error.code) : undefined;
+}

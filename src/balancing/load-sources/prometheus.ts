@@ -4,15 +4,7 @@ import { isRecord } from '#base';
 import { boundedGet, plainAgent, verifiedAgent } from './bounded-get.ts';
 import { FewAtOnce } from './few-at-once.ts';
 import { loadError } from './load-error.ts';
-
-export interface PrometheusOptions {
-  /** The base URL from a controller flag, such as `http://prometheus.monitoring:9090`. It may have a path. */
-  readonly url: URL;
-  /** Returns the Authorization header. It is called for each query. */
-  readonly authorization?: (() => Promise<string>) | undefined;
-  /** The CA certificates for https, in PEM. */
-  readonly ca?: string | undefined;
-}
+import { readAccess, type PrometheusOptions } from './prometheus-access.ts';
 
 /** One sample of an instant vector. */
 export interface PrometheusSample {
@@ -31,12 +23,15 @@ const mostQueries = 4;
 /** Instant queries to one Prometheus, a few at a time. */
 export class PrometheusClient {
   readonly #options: PrometheusOptions;
-  readonly #agent: HttpAgent | HttpsAgent;
+  readonly #url: URL;
+  #agent: HttpAgent | HttpsAgent;
+  #ca: string | undefined;
   readonly #queries = new FewAtOnce(mostQueries);
 
   constructor(options: PrometheusOptions) {
     this.#options = options;
-    this.#agent = options.url.protocol === 'https:' ? verifiedAgent(options.ca) : plainAgent();
+    this.#url = new URL(options.url);
+    this.#agent = this.#url.protocol === 'https:' ? verifiedAgent() : plainAgent();
   }
 
   /**
@@ -52,18 +47,24 @@ export class PrometheusClient {
   }
 
   async #ask(query: string, signal: AbortSignal | undefined): Promise<readonly PrometheusSample[]> {
-    const { url, authorization } = this.#options;
+    const { ca, headers, secrets } = readAccess(this.#options);
+    if (ca !== this.#ca) {
+      this.#agent.destroy();
+      this.#agent = verifiedAgent(ca);
+      this.#ca = ca;
+    }
+    const url = this.#url;
     const asked = new URL(`${url.pathname.replace(/\/$/, '')}/api/v1/query`, url);
     asked.searchParams.set('query', query);
     asked.searchParams.set('timeout', `${timeoutMs / 1000}s`);
     const text = await boundedGet({
       source,
       url: asked,
-      headers: authorization === undefined ? {} : { authorization: await authorization() },
+      headers,
       agent: this.#agent,
       timeoutMs: timeoutMs + 500,
       mostBytes,
-      explainRejection,
+      explainRejection: (body) => explainRejection(body, secrets),
       signal,
     });
     return parseVector(text);
@@ -74,9 +75,9 @@ const source = 'Prometheus';
 
 /**
  * The reason of a refusal. Only the text of `bad_data` is shown, which is about the query itself. Others may quote
- * series of other tenants.
+ * series of other tenants. A proxy may quote the request's credentials.
  */
-function explainRejection(text: string): string | undefined {
+function explainRejection(text: string, secrets: readonly string[]): string | undefined {
   let answer: unknown;
   try {
     answer = JSON.parse(text);
@@ -85,7 +86,10 @@ function explainRejection(text: string): string | undefined {
   }
   const { errorType, error } = isRecord(answer) ? answer : {};
   if (errorType === 'bad_data' && typeof error === 'string')
-    return error.replaceAll(/\p{C}+/gu, ' ').slice(0, longestReason);
+    return secrets
+      .reduce((rest, secret) => rest.replaceAll(secret, 'REDACTED'), error)
+      .replaceAll(/\p{C}+/gu, ' ')
+      .slice(0, longestReason);
   if (errorType === 'timeout') return `the query took more than ${timeoutMs / 1000} s`;
   return errorType === 'execution' ? 'the query failed; run it in Prometheus to see why' : undefined;
 }

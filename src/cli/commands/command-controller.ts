@@ -30,7 +30,7 @@ import { openLog } from '../process/logger.ts';
 import { openLogLevelSwitch } from '../process/log-level-switch.ts';
 import { controllerPort, readListen } from '../flags/listen-flag.ts';
 import { waitForStop } from '../process/stop-signal.ts';
-import { readPrometheus } from '../flags/prometheus-flags.ts';
+import { prometheusFlags, readPrometheus } from '../flags/prometheus-flags.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
 import { answerWeightsQuestion } from './weights-question.ts';
@@ -163,25 +163,7 @@ SIGTERM and SIGINT stop the process and release the Lease.`,
       type: 'boolean',
       description: 'With --switches, also serve the Ingresses of our IngressClasses.',
     },
-    {
-      name: 'prometheus-url',
-      type: 'string',
-      placeholder: 'URL',
-      description:
-        'Prometheus URL for the queries of weight policies, such as http://prometheus.monitoring:9090.',
-    },
-    {
-      name: 'prometheus-token-file',
-      type: 'string',
-      placeholder: 'FILE',
-      description: 'Bearer token for Prometheus. Requires an https URL. The file is read for each query.',
-    },
-    {
-      name: 'prometheus-ca-file',
-      type: 'string',
-      placeholder: 'FILE',
-      description: 'CA certificates for Prometheus, in PEM format. Default: those of Node.js.',
-    },
+    ...prometheusFlags,
     {
       name: 'listen',
       type: 'string',

@@ -1,7 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { metricsOf, type DirectorConfiguration } from '#api';
-import { formatErrorForPeople, isSameList, type Clock, type Logger } from '#base';
+import { isSameList, type Clock, type Logger } from '#base';
 import type { IpvsTable } from '#ipvs';
 import { parseCounters, PrometheusClient, ReportPoller, type CountersDocument } from '#load-sources';
 import type { DesiredState } from '#plan';
@@ -114,33 +112,17 @@ export class LoadReader {
 
   #askPrometheus(pools: readonly WeightPool[]): void {
     const { configuration, clock, logger } = this.#options;
-    let failure = 'the director configuration has no prometheus.url';
-    try {
-      if (pools.length > 0 && this.#prometheus === undefined && configuration.prometheus !== undefined) {
-        const client = connectPrometheus(configuration.prometheus);
-        const options = { transport: undefined, prometheus: client, clock, logger, onFailure: () => {} };
-        this.#prometheus = { client, metrics: new WeightMetrics(options) };
-      }
-    } catch (error) {
-      failure = `prometheus.caFile cannot be read: ${formatErrorForPeople(error).replace(/\.$/, '')}`;
+    if (pools.length > 0 && this.#prometheus === undefined && configuration.prometheus !== undefined) {
+      const client = new PrometheusClient({
+        ...configuration.prometheus,
+        nameOf: (field) => `prometheus.${field}`,
+      });
+      const options = { transport: undefined, prometheus: client, clock, logger, onFailure: () => {} };
+      this.#prometheus = { client, metrics: new WeightMetrics(options) };
     }
     if (this.#prometheus !== undefined) this.#prometheus.metrics.ask(pools);
-    else for (const pool of pools) pool.observeMetricsFailure(failure);
+    else
+      for (const pool of pools)
+        pool.observeMetricsFailure('the director configuration has no prometheus.url');
   }
-}
-
-/** The token is read for each query, so that it can be renewed. */
-function connectPrometheus({
-  url,
-  tokenFile,
-  caFile,
-}: NonNullable<DirectorConfiguration['prometheus']>): PrometheusClient {
-  return new PrometheusClient({
-    url: new URL(url),
-    authorization:
-      tokenFile === undefined
-        ? undefined
-        : async () => `Bearer ${(await readFile(tokenFile, 'utf8')).trim()}`,
-    ca: caFile === undefined ? undefined : readFileSync(caFile, 'utf8'),
-  });
 }

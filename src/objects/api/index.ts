@@ -209,6 +209,7 @@ export {
   parseDirectorConfiguration,
   type DirectorConfiguration,
 } from './director/director-configuration.ts';
+export { findPrometheusMistake, type PrometheusSettings } from './director/prometheus-settings.ts';
 export { preferenceId, routedMasterId } from './director/router-ids.ts';
 export { blocksReady, mergeCondition, type Condition, type UndatedCondition } from './schema/conditions.ts';
 export { firstOf, formatWeightRange } from './schema/column-texts.ts';

@@ -5,6 +5,7 @@ import type { Immutable } from '../schema/immutable.ts';
 import { apiVersion } from '../schema/metadata.ts';
 import type { ObjectRule } from '../schema/problem.ts';
 import { duplicateViolations } from '../schema/duplicates.ts';
+import { findPrometheusMistake, prometheusSettingsSchema } from './prometheus-settings.ts';
 import { routedMasterId } from './router-ids.ts';
 import { scriptFields, scriptRules } from './scripts.ts';
 import { virtualRoutingField, virtualRoutingRule } from './virtual-routing.ts';
@@ -227,19 +228,7 @@ export const directorConfigurationSchema = fields({
       'Who runs BIRD. With Start, the director starts it when a BGPPeer selects this host. With Wait, another ' +
         'container runs it with the configuration that the director writes.',
     ),
-  prometheus: fields({
-    url: text(
-      'a URL such as http://192.0.2.9:9090, without user, query or fragment',
-      /^https?:\/\/[^\s@?#]+$/,
-      2048,
-    ).describe('Base URL of Prometheus. It may have a path.'),
-    tokenFile: text('an absolute path', /^\/./, 4096)
-      .optional()
-      .describe('File with a bearer token, read for each query. Requires https.'),
-    caFile: text('an absolute path', /^\/./, 4096)
-      .optional()
-      .describe('CA certificates of Prometheus, in PEM. Requires https. Default: those of Node.js.'),
-  })
+  prometheus: prometheusSettingsSchema
     .optional()
     .describe(
       'The Prometheus that a standalone director queries for a weightPolicy with the source Prometheus. In a ' +
@@ -340,14 +329,12 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
   },
   {
     name: 'PrometheusUrl',
-    promise: 'prometheus.url is a valid URL, and uses https if there is a tokenFile or a caFile.',
+    promise:
+      'prometheus.url is a valid URL, and uses https with a token, a password or a CA. A username goes with a ' +
+      'passwordFile and without a tokenFile, and a tenantHeader needs a tenantFile.',
     violations: ({ prometheus }) => {
-      if (prometheus === undefined) return [];
-      const { url, tokenFile, caFile } = prometheus;
-      const path = ['prometheus', 'url'];
-      if (!URL.canParse(url)) return [{ path, message: 'is not a URL; write an IPv6 address in brackets' }];
-      const needsTls = (tokenFile ?? caFile) !== undefined && !url.startsWith('https:');
-      return needsTls ? [{ path, message: 'must use https with a tokenFile or a caFile' }] : [];
+      const mistake = prometheus && findPrometheusMistake(prometheus, (setting) => `a ${setting}`);
+      return mistake === undefined ? [] : [{ path: ['prometheus', mistake[0]], message: mistake[1] }];
     },
   },
   ...scriptRules,

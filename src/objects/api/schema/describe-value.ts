@@ -3,7 +3,7 @@ export function describeValue(value: unknown): string {
   if (value === undefined) return 'missing';
   if (value === null) return 'empty (null)';
   if (Array.isArray(value)) return `a list of ${value.length}`;
-  if (typeof value === 'string') return describeText(value);
+  if (typeof value === 'string') return describeText(withoutCredentials(value));
   if (typeof value === 'number' || typeof value === 'boolean') return String(value);
   return 'a mapping';
 }
@@ -15,4 +15,9 @@ function describeText(value: string): string {
   if (/^(yes|on|y)$/i.test(value)) return `${shown} (in YAML 1.2 only true is true)`;
   if (/^(no|off|n)$/i.test(value)) return `${shown} (in YAML 1.2 only false is false)`;
   return shown;
+}
+
+/** A URL is often invalid because it has a password or a token, and the message goes to logs. */
+function withoutCredentials(text: string): string {
+  return text.replace(/^(\s*\w+:\/\/|(?=[^\s:/]+:)).*@/s, '$1…@').replace(/(:\/\/[^?#]*[?#]).+/s, '$1…');
 }
