@@ -8,8 +8,19 @@ image:
   digest: ''
   # Image pull policy.
   pullPolicy: IfNotPresent
-  # Names of image pull Secrets. They must exist in both the controller and director namespaces.
+  # Names of further image pull Secrets, which are added to imagePullSecrets.
   pullSecrets: []
+
+# Image pull Secrets, each as NAME or { name: NAME }. They must exist in the namespaces of both the controller and the
+# directors (docs/guides/install.md). Those of global.imagePullSecrets are added.
+imagePullSecrets: []
+
+# Labels for all pods and objects except the CRDs, in addition to global.commonLabels. They do not replace the labels
+# that the chart sets itself.
+commonLabels: {}
+
+# For a parent chart whose dependency has "condition: lvs-operator.enabled".
+enabled: true
 
 crds:
   # Install and upgrade the CRDs with the release.
@@ -132,6 +143,12 @@ controller:
   podAnnotations: {}
   # Additional command-line flags.
   extraArgs: []
+  # Additional environment variables of the container "controller", as in a pod.
+  extraEnv: []
+  # Additional volumes of the pod.
+  extraVolumes: []
+  # Additional volume mounts of the container "controller".
+  extraVolumeMounts: []
 
 director:
   namespace:
@@ -201,6 +218,12 @@ director:
   podAnnotations: {}
   # Additional command-line flags.
   extraArgs: []
+  # Additional environment variables of the container "director", as in a pod.
+  extraEnv: []
+  # Additional volumes of the pod.
+  extraVolumes: []
+  # Additional volume mounts of the container "director".
+  extraVolumeMounts: []
 
 # BGPPeers to create, as a map from name to spec (docs/guides/bgp.md). Directors may read the Secrets that they name.
 bgpPeers: {}
@@ -277,6 +300,12 @@ switch:
   podAnnotations: {}
   # Additional command-line flags.
   extraArgs: []
+  # Additional environment variables of the container "switch", as in a pod.
+  extraEnv: []
+  # Additional volumes of the pod.
+  extraVolumes: []
+  # Additional volume mounts of the container "switch".
+  extraVolumeMounts: []
 
 admission:
   # Install ValidatingAdmissionPolicies. They let only the controller write RealServerSlices and the statuses of user
@@ -300,6 +329,10 @@ monitoring:
     labels: {}
     # Scrape interval.
     interval: 30s
+    # Relabeling rules for the targets of each ServiceMonitor.
+    relabelings: []
+    # Relabeling rules for the samples. They follow the chart's own rule, which restores the label "service".
+    metricRelabelings: []
   # ServiceAccount of Prometheus, which gets permission to read /metrics. Example: { namespace: monitoring, name:
   # prometheus-k8s }.
   prometheusServiceAccount: {}

@@ -22,7 +22,9 @@ const serviceMonitor = struct(
         bearerTokenFile: text,
         tlsConfig: struct({ insecureSkipVerify: { type: 'boolean' } }),
         relabelings: list(anything),
-        metricRelabelings: list(struct({ sourceLabels: list(text), regex: text, targetLabel: text })),
+        metricRelabelings: list(
+          struct({ sourceLabels: list(text), regex: text, targetLabel: text, action: text }),
+        ),
       }),
     ),
   },

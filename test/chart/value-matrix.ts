@@ -1,7 +1,44 @@
 /** Values that people set, each with what it is for. Every one must render, and be accepted by an API server. */
 
+const extras = {
+  podLabels: { team: 'pods' },
+  extraEnv: [{ name: 'TZ', value: 'UTC' }],
+  extraVolumes: [{ name: 'ca', secret: { secretName: 'own-ca' } }],
+  extraVolumeMounts: [{ name: 'ca', mountPath: '/ca' }],
+};
+
+export const usualValues = {
+  enabled: true,
+  global: {
+    imagePullSecrets: ['global', { name: 'pull' }],
+    commonLabels: { site: 'a', team: 'all', rendered: '{{ .x }}' },
+  },
+  image: { pullSecrets: ['old'] },
+  imagePullSecrets: [{ name: 'pull' }, '123'],
+  commonLabels: {
+    team: 'net',
+    cost: 12_345_678,
+    'app.kubernetes.io/name': 'x',
+    'app.kubernetes.io/component': 'x',
+  },
+  controller: extras,
+  director: extras,
+  switch: { enabled: true, ...extras },
+  nodeTunnel: { enabled: true },
+  addressPools: { lan: { addresses: ['192.0.2.10'] } },
+  monitoring: {
+    serviceMonitor: {
+      enabled: true,
+      labels: { team: 'net' },
+      relabelings: [{ sourceLabels: ['__meta_kubernetes_pod_node_name'], targetLabel: 'node' }],
+      metricRelabelings: [{ sourceLabels: ['service'], regex: 'test/.*', action: 'drop' }],
+    },
+  },
+};
+
 export const valueMatrix: readonly (readonly [what: string, values: object])[] = [
   ['nothing', {}],
+  ['the usual values of charts', usualValues],
   [
     'everything that is off',
     {
@@ -148,6 +185,18 @@ export const badValues: readonly (readonly [what: string, values: object, told: 
   ['a name that does not exist', { controler: {} }, /additional properties 'controler' not allowed/],
   ['a misspelt name below', { director: { onstop: 'keep' } }, /additional properties 'onstop' not allowed/],
   ['a selector that is none', { director: { nodes: 'role in (a)' } }, /\/director\/nodes'/],
+  ['to be disabled without a parent chart', { enabled: false }, /condition: lvs-operator\.enabled/],
+  ['a label that is none', { commonLabels: { team: 'a b' } }, /\/commonLabels\/team'/],
+  [
+    'the name of another node',
+    { director: { extraEnv: [{ name: 'NODE_NAME', value: 'b' }] } },
+    /director\.extraEnv: the pod has NODE_NAME/,
+  ],
+  [
+    'a volume of the chart',
+    { controller: { extraVolumes: [{ name: 'run' }] } },
+    /controller\.extraVolumes: the pod has run/,
+  ],
   ['no controller', { controller: { replicas: 0 } }, /\/controller\/replicas': minimum: got 0, want 1/],
   ['text for a number', { controller: { port: '9440' } }, /\/controller\/port': got string, want integer/],
   ['a port that is none', { director: { port: 70_000 } }, /\/director\/port': maximum/],

@@ -21,12 +21,41 @@ adds them from a copy. Every template begins with it, because Helm does not prom
 {{- end }}
 
 {{- /* Flux appends "+COMMIT" to the chart's version. In a label, that would restart all pods at every commit. */ -}}
-{{- define "lvs-operator.labels" -}}
+{{- define "lvs-operator.ownLabels" -}}
 app.kubernetes.io/name: lvs-operator
 app.kubernetes.io/instance: {{ .Release.Name }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | splitList "+" | first }}
+{{- end }}
+
+{{- /* The labels of an object that has a value for further ones, which take precedence: (list $ LABELS). */ -}}
+{{- define "lvs-operator.labelsWith" -}}
+{{- $values := (first .).Values }}
+{{- $own := include "lvs-operator.ownLabels" (first .) }}
+{{- $labels := dict }}
+{{- /* The globals belong to the parent chart, so what is no label there must not fail this one. */}}
+{{- $global := ($values.global | default dict).commonLabels }}
+{{- range $key, $value := kindIs "map" $global | ternary $global dict }}
+{{- if regexMatch `^"?[\w.-]{0,63}"?$` (toJson $value) }}{{ $_ := set $labels $key $value }}{{ end }}
+{{- end }}
+{{- range $key, $value := $values.commonLabels }}{{ $_ := set $labels $key $value }}{{ end }}
+{{- /* Selectors, admission and Helm go by the labels that the chart sets. */}}
+{{- $reserved := `^(app\.kubernetes\.io/component$|(pod-security\.kubernetes|rbac\.authorization\.k8s)\.io/)` }}
+{{- range $key, $value := $labels }}
+{{- if or (kindIs "invalid" $value) (hasKey (fromYaml $own) $key) (regexMatch $reserved $key) }}
+{{- $_ := unset $labels $key }}
+{{- end }}
+{{- end }}
+{{- range $key, $value := last . }}{{ $_ := set $labels $key $value }}{{ end }}
+{{- $own }}
+{{- range $key, $value := $labels }}
+{{ dict $key (toJson $value | trimAll `"`) | toYaml }}
+{{- end }}
+{{- end }}
+
+{{- define "lvs-operator.labels" -}}
+{{- include "lvs-operator.labelsWith" (list . dict) }}
 {{- end }}
 
 {{- /* Not empty if Helm itself applies the result, as it does under Flux. "helm template" and Argo CD can look nothing up. */ -}}
@@ -46,10 +75,16 @@ app.kubernetes.io/component: {{ . }}
 {{- end }}
 
 {{- define "lvs-operator.pullSecrets" -}}
-{{- with .Values.image.pullSecrets }}
+{{- $names := list }}
+{{- range list .Values.image.pullSecrets .Values.imagePullSecrets (.Values.global | default dict).imagePullSecrets }}
+{{- range kindIs "slice" . | ternary . (list .) }}
+{{- if kindIs "map" . }}{{ $names = append $names .name }}{{ else }}{{ $names = append $names . }}{{ end }}
+{{- end }}
+{{- end }}
+{{- with $names | compact | uniq }}
 imagePullSecrets:
   {{- range . }}
-  - name: {{ . }}
+  - name: {{ toString . | toYaml }}
   {{- end }}
 {{- end }}
 {{- end }}

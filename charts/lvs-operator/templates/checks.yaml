@@ -11,6 +11,28 @@
 {{- if eq .Values.director.namespace.name .Release.Namespace }}
 {{- fail "director.namespace.name must not be the namespace of the release: directors need a privileged one, and the controller does not" }}
 {{- end }}
+{{- if eq (toString .Values.enabled) "false" }}
+{{- fail (printf "enabled=false works only in a parent chart. Add \"condition: %s.enabled\" to the dependency in its Chart.yaml" .Chart.Name) }}
+{{- end }}
+{{- /* The last variable of a name would win, and could give a director the identity of another node. */ -}}
+{{- range $component := list "controller" "director" "switch" }}
+{{- $extras := index $.Values $component }}
+{{- if or $extras.extraEnv $extras.extraVolumes $extras.extraVolumeMounts }}
+{{- range include (printf "%s/%s.yaml" $.Template.BasePath $component) $ | splitList "\n---\n" }}
+{{- with dig "spec" "template" "spec" dict (fromYaml .) }}
+{{- $container := first (.initContainers | default .containers) }}
+{{- range $value, $items := dict "extraEnv" $container.env "extraVolumes" .volumes "extraVolumeMounts" $container.volumeMounts }}
+{{- $seen := list }}
+{{- range $items }}
+{{- $key := .mountPath | default .name | trimSuffix "/" }}
+{{- if has $key $seen }}{{ fail (printf "%s.%s: the pod has %s already; remove the entry or change that" $component $value $key) }}{{ end }}
+{{- $seen = append $seen $key }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- /* Helm deletes what leaves a release. A user whose release never had the CRDs may not be allowed to look them up. */ -}}
 {{- if and .Release.IsUpgrade (not .Values.crds.enabled) }}
 {{- $previous := lookup "v1" "ConfigMap" .Release.Namespace "lvs-chart-objects" }}

@@ -21,11 +21,8 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "lvs-operator.labels" . | nindent 8 }}
+        {{- include "lvs-operator.labelsWith" (list . .Values.controller.podLabels) | nindent 8 }}
         app.kubernetes.io/component: controller
-        {{- with .Values.controller.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
       annotations:
         kubectl.kubernetes.io/default-container: controller
         {{- with .Values.controller.podAnnotations }}
@@ -89,6 +86,9 @@ spec:
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             {{- include "lvs-operator.apiServerEnv" . | nindent 12 }}
+            {{- with .Values.controller.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - name: https
               containerPort: {{ .Values.controller.port }}
@@ -118,6 +118,9 @@ spec:
             - name: director-token
               mountPath: /var/run/secrets/networking.lvs-operator.io/directors
               readOnly: true
+            {{- with .Values.controller.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         # For the counters of directors. The API server takes no token of this audience, so a director gains nothing by it.
         - name: director-token
@@ -129,6 +132,9 @@ spec:
                   path: token
         - name: run
           emptyDir: { medium: Memory, sizeLimit: 1Mi }
+        {{- with .Values.controller.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- with .Values.controller.nodeSelector }}
       nodeSelector:
         {{- toYaml . | nindent 8 }}

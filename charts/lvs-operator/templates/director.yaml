@@ -49,11 +49,8 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "lvs-operator.labels" . | nindent 8 }}
+        {{- include "lvs-operator.labelsWith" (list . .Values.director.podLabels) | nindent 8 }}
         app.kubernetes.io/component: director
-        {{- with .Values.director.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
       annotations:
         kubectl.kubernetes.io/default-container: director
         # Read at the start only.
@@ -98,6 +95,9 @@ spec:
             - name: LVS_PEER_SECRET
               value: {{ .Values.director.namespace.name }}/lvs-director-key
             {{- include "lvs-operator.apiServerEnv" . | nindent 12 }}
+            {{- with .Values.director.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - name: https
               containerPort: {{ .Values.director.port }}
@@ -124,6 +124,9 @@ spec:
             {{- toYaml .Values.director.resources | nindent 12 }}
           volumeMounts:
             {{- include "lvs-operator.directorMounts" . | nindent 12 }}
+            {{- with .Values.director.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
         # Elects the director that has the shared addresses. They stay when the director restarts, and move when the pod ends.
         - name: keepalived
           image: {{ include "lvs-operator.image" . }}
@@ -168,6 +171,9 @@ spec:
         {{- end }}
       volumes:
         {{- include "lvs-operator.directorVolumes" . | nindent 8 }}
+        {{- with .Values.director.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- with .Values.director.nodeSelector }}
       nodeSelector:
         {{- toYaml . | nindent 8 }}

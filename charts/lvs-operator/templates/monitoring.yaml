@@ -28,10 +28,7 @@ metadata:
   name: lvs-{{ $component }}
   namespace: {{ $namespace }}
   labels:
-    {{- include "lvs-operator.labels" $ | nindent 4 }}
-    {{- with $.Values.monitoring.serviceMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "lvs-operator.labelsWith" (list $ $.Values.monitoring.serviceMonitor.labels) | nindent 4 }}
 spec:
   selector:
     matchLabels:
@@ -45,12 +42,18 @@ spec:
       # Each process makes a certificate of its own when it starts.
       tlsConfig:
         insecureSkipVerify: true
+      {{- with $.Values.monitoring.serviceMonitor.relabelings }}
+      relabelings:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- $rules := $.Values.monitoring.serviceMonitor.metricRelabelings | default list }}
       {{- if eq $component "director" }}
-      # The Prometheus Operator sets a target label "service", which renames ours. This restores it and keeps the copy.
+      # The Prometheus Operator sets a target label "service", which renames ours. The first rule restores it and keeps the copy.
+      {{- $rules = prepend $rules (dict "sourceLabels" (list "exported_service") "regex" "(.+)" "targetLabel" "service") }}
+      {{- end }}
+      {{- with $rules }}
       metricRelabelings:
-        - sourceLabels: [exported_service]
-          regex: (.+)
-          targetLabel: service
+        {{- toYaml . | nindent 8 }}
       {{- end }}
 ---
 {{- end }}
@@ -90,10 +93,7 @@ metadata:
   name: lvs-operator
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "lvs-operator.labels" . | nindent 4 }}
-    {{- with .Values.monitoring.prometheusRule.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "lvs-operator.labelsWith" (list . .Values.monitoring.prometheusRule.labels) | nindent 4 }}
 spec:
   groups:
     - name: lvs-operator
@@ -135,10 +135,7 @@ metadata:
   name: lvs-dashboard
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "lvs-operator.labels" . | nindent 4 }}
-    {{- with .Values.monitoring.dashboard.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "lvs-operator.labelsWith" (list . .Values.monitoring.dashboard.labels) | nindent 4 }}
 data:
   lvs-operator.json: |
     {{- .Files.Get "files/dashboard.json" | nindent 4 }}

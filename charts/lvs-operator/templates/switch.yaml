@@ -23,11 +23,8 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "lvs-operator.labels" . | nindent 8 }}
+        {{- include "lvs-operator.labelsWith" (list . .Values.switch.podLabels) | nindent 8 }}
         app.kubernetes.io/component: switch
-        {{- with .Values.switch.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
       annotations:
         kubectl.kubernetes.io/default-container: switch
         {{- with .Values.switch.podAnnotations }}
@@ -79,6 +76,9 @@ spec:
             - name: POD_NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             {{- include "lvs-operator.apiServerEnv" . | nindent 12 }}
+            {{- with .Values.switch.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - name: https
               containerPort: {{ .Values.switch.port }}
@@ -109,6 +109,9 @@ spec:
           volumeMounts:
             - name: state
               mountPath: /var/lib/lvs-operator
+            {{- with .Values.switch.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       containers:
         - name: haproxy
           image: {{ include "lvs-operator.image" . }}
@@ -148,6 +151,9 @@ spec:
       volumes:
         - name: state
           emptyDir: { medium: Memory, sizeLimit: 128Mi }
+        {{- with .Values.switch.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- with .Values.switch.nodeSelector }}
       nodeSelector:
         {{- toYaml . | nindent 8 }}
