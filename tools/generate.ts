@@ -13,6 +13,7 @@ import { renderMetricsReference } from './generate-metrics-reference.ts';
 import { renderPerformancePlots } from './generate-performance-plots.ts';
 import { renderRbacReference } from './generate-rbac-reference.ts';
 import { renderReasonsReference } from './generate-reasons-reference.ts';
+import { renderSchemas, renderValuesSchema } from './generate-schemas.ts';
 import { renderVersionedFiles } from './generate-version.ts';
 import type { GeneratedFile } from './generated-file.ts';
 
@@ -24,6 +25,8 @@ export function computeGeneratedFiles(): GeneratedFile[] {
   return [
     ...renderVersionedFiles(),
     renderChartDefaults(),
+    renderValuesSchema(),
+    ...renderSchemas(),
     { path: 'docs/reference/errors.md', content: renderErrorReference() },
     { path: 'docs/reference/metrics.md', content: renderMetricsReference() },
     { path: 'docs/reference/api.md', content: renderApiReference() },
@@ -52,7 +55,7 @@ export async function writeStaleFiles(): Promise<GeneratedFile[]> {
   // Each step reads from disk what the one before it wrote.
   return [
     ...(await writeIfStale(renderVersionedFiles())),
-    ...(await writeIfStale([renderChartDefaults()])),
+    ...(await writeIfStale([renderChartDefaults(), renderValuesSchema()])),
     ...(await writeIfStale(computeGeneratedFiles())),
   ];
 }

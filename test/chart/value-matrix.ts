@@ -25,7 +25,7 @@ export const usualValues = {
   director: extras,
   switch: { enabled: true, ...extras },
   nodeTunnel: { enabled: true },
-  addressPools: { lan: { addresses: ['192.0.2.10'] } },
+  addressPools: { lan: { addresses: ['192.0.2.10'], announce: '' } },
   monitoring: {
     serviceMonitor: {
       enabled: true,

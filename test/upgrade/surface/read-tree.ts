@@ -56,8 +56,15 @@ export function readChart(folder: string): Entry[] {
   const alerts = read('files/alerts.yaml') as { alert: string; deprecatedName?: string; severity: string }[];
   // This one value changes with every release.
   const values = { ...(read('values.yaml') as object), defaultsVersion: undefined };
+  // The specs of pools and peers have always had to fit their CRDs, which are compared on their own.
+  const schema = JSON.parse(JSON.stringify(read('values.schema.json')), (key, part: unknown) =>
+    key === 'definitions' ||
+    /^(?:\[\{"\$ref":)?"#\/definitions\/(?:AddressPool|BGPPeer)"/.test(JSON.stringify(part))
+      ? undefined
+      : part,
+  ) as Schema;
   return [
-    ...schemaEntries('helm values', withDefaults(read('values.schema.json') as Schema, values)),
+    ...schemaEntries('helm values', withDefaults(schema, values)),
     ...alerts.flatMap(({ alert, deprecatedName = alert, severity }) =>
       [alert, deprecatedName].map((name): Entry => [`alert ${name}`, { severity }]),
     ),

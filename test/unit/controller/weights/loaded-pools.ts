@@ -66,7 +66,7 @@ export class LoadedPools {
     const { port } = this.#prometheus.address() as AddressInfo;
     await rig.start({
       time: { clock: time, timers: time },
-      prometheus: { url: new URL(`http://127.0.0.1:${port}`) },
+      prometheus: { url: `http://127.0.0.1:${port}`, nameOf: String },
       metrics: this.metrics,
       // By the clock of the test, in which a second takes a few milliseconds.
       lease: { durationMs: 600_000, renewDeadlineMs: 500_000, retryPeriodMs: 2000 },

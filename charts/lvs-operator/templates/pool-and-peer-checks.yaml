@@ -1,0 +1,56 @@
+{{- include "lvs-operator.addNewValues" . -}}
+{{- /* The rules of the CRDs that values.schema.json cannot express. In a first installation, the API server sees these
+objects only after Helm has ended. test/chart/schemas.test.ts compares both. */ -}}
+{{- range $value := list "addressPools" "bgpPeers" }}
+{{- range $name, $spec := index $.Values $value }}
+{{- with $spec }}
+{{- $mistakes := dict }}
+
+{{- if eq $value "addressPools" }}
+{{- $ways := list }}
+{{- range $way, $settings := .announce | default dict }}{{ if kindIs "map" $settings }}{{ $ways = append $ways $way }}{{ end }}{{ end }}
+{{- $isOpen := or (kindIs "map" .namespaceSelector) (has "*" (.namespaces | default list)) }}
+{{- $mistakes = dict
+  "announce has more than one of l2, routed and none; keep one of them" (gt (len $ways) 1)
+  "default is true, but addresses is empty; add addresses or remove it" (and .default (not .addresses))
+  "floatingAddresses cannot be held with announce.none; remove one of them" (and .floatingAddresses (has "none" $ways))
+  "otherPorts cannot be Reject with announce.none; remove one of them" (and (eq (toString .otherPorts) "Reject") (has "none" $ways))
+  "allowedControlPorts cannot be given to * or a namespaceSelector; name the namespaces" (and .allowedControlPorts $isOpen)
+  "intercept cannot be given to * or a namespaceSelector; name the namespaces" (and .intercept $isOpen)
+  "intercept needs a pool without addresses; move it to a pool of its own" (and .intercept .addresses) }}
+{{- range $index, $one := (.intercept | default dict).ports }}
+{{- $_ := set $mistakes (printf "intercept.ports[%d].endPort must not be less than port" $index) (and .endPort (lt (int .endPort) (int .port))) }}
+{{- end }}
+{{- else }}
+{{- $mistakes = dict
+  "address cannot be unspecified, multicast, broadcast or IPv6 link-local; use another address of the router"
+    (regexMatch `^(?i)([0.:]+$|(255\.?){4}$|(22[4-9]|23\d)\.|(ff\w|fe[89ab])\w:)` .address)
+  "sourceAddress must have the IP family of address" (and .sourceAddress (ne (contains ":" (toString .sourceAddress)) (contains ":" .address)))
+  "keepaliveSeconds must be less than holdSeconds" (ge (int .keepaliveSeconds) (int (.holdSeconds | default 90))) }}
+{{- end }}
+
+{{- range $field, $networks := pick . "addresses" "realServerCIDRs" "intercept" "sourceAddress" }}
+{{- range regexFindAll `"([\d.]+|[\da-fA-F:]+)/\d+"` (toJson $networks) -1 }}
+{{- $mistake := printf "%s has %s, with bits set beyond its prefix; write the first address of the network" $field . }}
+{{- $_ := set $mistakes $mistake (include "lvs-operator.hasHostBits" (trimAll `"` .)) }}
+{{- end }}
+{{- end }}
+
+{{- range $mistake, $isMade := $mistakes }}
+{{- if $isMade }}{{ fail (printf "%s.%s.%s" $value $name $mistake) }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* Not empty for a CIDR such as 192.0.2.10/24 or 2001:db8::1/64. */ -}}
+{{- define "lvs-operator.hasHostBits" -}}
+{{- $bits := "" }}
+{{- if contains ":" . }}
+{{- $zeros := repeat (sub 8 (len (regexFindAll `\w+` (dir .) -1)) | max 0 | int) ":0:" }}
+{{- range regexFindAll `\w+` (replace "::" $zeros (dir .)) -1 }}{{ $bits = printf "%s%016b" $bits (int (print "0x" .)) }}{{ end }}
+{{- else }}
+{{- range splitList "." (dir .) }}{{ $bits = printf "%s%08b" $bits (atoi .) }}{{ end }}
+{{- end }}
+{{- if regexMatch (printf "^.{%s,}1" (base .)) $bits }}true{{ end }}
+{{- end }}
