@@ -35,6 +35,11 @@ export interface Command {
   run(input: CommandInput, io: CommandIo): Promise<number>;
 }
 
+/** `kubectl lvs` lists only the commands for a cluster's users. */
+export function isForPlugin({ flags }: Pick<Command, 'flags'>): boolean {
+  return flags.some(({ name }) => name === 'context');
+}
+
 export interface CommandInput {
   readonly strings: Readonly<Record<string, string>>;
   readonly booleans: Readonly<Record<string, boolean>>;

@@ -1,6 +1,6 @@
 import { obeyStopSignals } from './process/stop-signal.ts';
 import { sizeHeapFor } from './process/v8-flags.ts';
-import { runCommandLine } from './run.ts';
+import { completePlugin, runCommandLine } from './run.ts';
 
 /** The only place that uses the global `process`; other code gets what it needs as arguments. */
 async function runProcess(): Promise<void> {
@@ -12,6 +12,10 @@ async function runProcess(): Promise<void> {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (error.code !== 'EPIPE') throw error;
     });
+  }
+  if (process.argv[1]?.endsWith('/kubectl_complete-lvs') === true) {
+    process.stdout.write(await completePlugin(process.argv.slice(2)));
+    return;
   }
   process.exitCode = await runCommandLine(process.argv.slice(2), {
     out: (text) => process.stdout.write(text),

@@ -3,6 +3,7 @@ import { directorCommand } from './commands/command-director.ts';
 import {
   UsageError,
   formatCommandHelp,
+  isForPlugin,
   parseCommandLine,
   type Command,
   type CommandInput,
@@ -56,6 +57,13 @@ export async function runCommandLine(argv: readonly string[], terminal: CommandI
     }
     throw error;
   }
+}
+
+/** Completes the last of the words after `kubectl lvs`. */
+export async function completePlugin(argv: readonly string[]): Promise<string> {
+  const { commands } = await import('./commands.ts');
+  const { formatPluginCompletion } = await import('./format/format-completion.ts');
+  return formatPluginCompletion(commands, commandFirst(argv.slice(0, -1)), argv.at(-1) ?? '');
 }
 
 /** The flags that may precede the command, as in kubectl, and take the next word as their value. */
@@ -114,8 +122,7 @@ async function formatOverview({ isPlugin = false }: CommandIo): Promise<string> 
   const { commands, commandGroups } = await import('./commands.ts');
   const width = Math.max(...commands.map((command) => command.name.length));
   const groups = Object.entries(commandGroups).flatMap(([heading, group]) => {
-    // The plugin lists only the commands for a cluster's users.
-    const listed = group.filter(({ flags }) => !isPlugin || flags.some(({ name }) => name === 'context'));
+    const listed = isPlugin ? group.filter(isForPlugin) : group;
     const lines = listed.map((command) => `  ${command.name.padEnd(width)}  ${command.summary}`);
     return lines.length === 0 ? [] : [`${heading}:\n${lines.join('\n')}`];
   });

@@ -63,6 +63,7 @@ export async function assertNpmInstallation(prefix: string): Promise<void> {
   const folder = path.join(prefix, 'lib/node_modules/lvs-operator');
   for (const name of ['lvs-operator', 'kubectl-lvs'])
     await assertWorks(path.join(prefix, 'bin', name), process.execPath, path.join(folder, 'dist'));
+  assert.equal(await shell('bin/kubectl_complete-lvs insp', prefix), 'inspect\n:4\n');
   assert.ok(sizeOf(prefix) < 40e6, `${sizeOf(prefix)} bytes`);
   const isProgram = /^dist\/(?:lvs-operator[\w-]*\.(?:[cm]js|css)$|node_modules\/(?:@koromix\/)?koffi)/;
   assert.deepEqual(

@@ -85,7 +85,12 @@ describe('the Debian package', () => {
     const commands = help.match(/(?<=^ {2})[a-z-]+(?= {2})/gm) ?? [];
     assert.deepEqual(
       new Set(pages),
-      new Set(['kubectl-lvs', 'lvs-operator', ...commands.map((name) => `lvs-operator-${name}`)]),
+      new Set([
+        'kubectl-lvs',
+        'kubectl_complete-lvs',
+        'lvs-operator',
+        ...commands.map((name) => `lvs-operator-${name}`),
+      ]),
     );
     const text = await shell(man, root, 'kubectl-lvs', 'lvs-operator-init');
     assert.doesNotMatch(text, /^troff:/m);

@@ -98,7 +98,8 @@ async function addManualPages(tree: FileTree): Promise<void> {
   const { commandGroups } = await import('../../src/cli/commands.ts');
   for (const [name, text] of formatManualPages(commandGroups, readSourceDate()))
     tree.write(`/usr/share/man/man1/${name}.1.gz`, compress(text));
-  tree.link('/usr/share/man/man1/kubectl-lvs.1.gz', 'lvs-operator.1.gz');
+  for (const name of ['kubectl-lvs', 'kubectl_complete-lvs'])
+    tree.link(`/usr/share/man/man1/${name}.1.gz`, 'lvs-operator.1.gz');
 }
 
 /** Debian requires an address. The project has none, so the default is one that reaches no mailbox. */

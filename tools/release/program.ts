@@ -8,8 +8,8 @@ import { formatLicences } from './licences.ts';
 import { provideKoffi, provideNode } from './native-packages.ts';
 import { architectures, repository, type Architecture } from './project.ts';
 
-/** kubectl finds the second one on the PATH, and offers it as `kubectl lvs`. */
-const commandNames = ['lvs-operator', 'kubectl-lvs'];
+/** kubectl finds the second one on the PATH, and offers it as `kubectl lvs`. It asks the third for completions. */
+const commandNames = ['lvs-operator', 'kubectl-lvs', 'kubectl_complete-lvs'];
 
 export const programFolder = path.dirname(imagePaths.product);
 export const documentFolder = '/usr/share/doc/lvs-operator';

@@ -15,7 +15,9 @@ these lines to the start-up file of the shell:
 
   source <(lvs-operator completion bash)
   source <(lvs-operator completion zsh)     # after compinit
-  lvs-operator completion fish | source`,
+  lvs-operator completion fish | source
+
+The plugin needs no script. kubectl's own completion covers it if kubectl_complete-lvs is on the PATH.`,
     flags: [],
     takesArguments: true,
     run: ({ positionals }, io) => {

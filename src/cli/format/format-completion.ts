@@ -1,4 +1,4 @@
-import type { Command, Flag } from '../command.ts';
+import { isForPlugin, type Command, type Flag } from '../command.ts';
 
 type Described = Pick<Command, 'name' | 'summary' | 'usage' | 'flags' | 'completions'>;
 
@@ -9,8 +9,52 @@ export const shells = Object.keys(formatters) as readonly Shell[];
 
 /** Formats a completion script. It holds all commands and flags, so that pressing Tab starts no process. */
 export function formatCompletion(shell: Shell, commands: readonly Described[]): string {
+  return formatters[shell](commands.map(withHelp));
+}
+
+function withHelp(command: Described): Described {
   const help: Flag = { name: 'help', short: 'h', type: 'boolean', description: 'Show this help.' };
-  return formatters[shell](commands.map((command) => ({ ...command, flags: [...command.flags, help] })));
+  return { ...command, flags: [...command.flags, help] };
+}
+
+/**
+ * Formats the response to kubectl, which asks a plugin at each Tab: the candidates, and then a directive of Cobra.
+ * @param before the complete words, beginning with the command if there is one
+ */
+export function formatPluginCompletion(
+  commands: readonly Described[],
+  before: readonly string[],
+  current: string,
+): string {
+  const [, flag, start = current] = /^(-[\w-]+)=(.*)$/.exec(current) ?? [];
+  const { words, paths } = offerAfter(
+    commands.map(withHelp),
+    flag === undefined ? before : [...before, flag],
+    start,
+  );
+  const candidates = words.filter((word) => word.startsWith(start));
+  // With 0, the shell completes paths if there is no candidate. 4 prevents that.
+  return [...candidates, paths === undefined ? ':4\n' : ':0\n'].join('\n');
+}
+
+function offerAfter(commands: readonly Described[], before: readonly string[], start: string): Offer {
+  const [first = 'help'] = before;
+  const command = commands.find(({ name }) => name === first);
+  const flags = command?.flags ?? commands.flatMap((one) => one.flags);
+  const open = flags.find(
+    (flag) => flag.type === 'string' && spellingsOf(flag).includes(before.at(-1) ?? ''),
+  );
+  if (open !== undefined) return offerOf(open.placeholder);
+  if (command === undefined) {
+    const isNameNext = first === 'help' || first.startsWith('-');
+    return {
+      words: isNameNext ? commands.filter(isForPlugin).map(({ name }) => name) : [],
+      paths: undefined,
+    };
+  }
+  return start.startsWith('-')
+    ? { words: flags.map(({ name }) => `--${name}`), paths: undefined }
+    : offerOfArguments(command);
 }
 
 /** What can be offered for a value: the lower-case words of its placeholder, and paths for FILE and DIR. */

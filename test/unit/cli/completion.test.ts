@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { commands } from '../../../src/cli/commands.ts';
+import { completePlugin } from '../../../src/cli/run.ts';
 import { runCommand } from './run-command.ts';
 
 const { stdout: script } = await runCommand(['completion', 'bash']);
@@ -62,3 +63,18 @@ describe('completion', () => {
     }
   });
 });
+
+for (const [line, response] of Object.entries({
+  insp: 'inspect :4',
+  'help insp': 'inspect :4',
+  '-n shop insp': 'inspect :4',
+  '-n ': ':4',
+  '-n shop drain d': 'director :4',
+  'status --names': '--namespace :4',
+  'status -o j': 'json :4',
+  'status --output=j': 'json :4',
+  'status --kubeconfig ': ':0',
+  'unknown ': ':4',
+}))
+  it(`completes "kubectl lvs ${line}"`, async () =>
+    assert.equal(await completePlugin(line.split(' ')), `${response.replaceAll(' ', '\n')}\n`));
