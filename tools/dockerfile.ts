@@ -12,7 +12,9 @@ export interface ImageSettings {
 }
 
 export interface Dockerfile {
-  /** The Debian release of the first stage. */
+  /** The image of the first stage. */
+  readonly base: string;
+  /** Its Debian release. */
   readonly suite: string;
   /** The Debian packages that it installs. */
   readonly packages: readonly string[];
@@ -30,6 +32,7 @@ export function readDockerfile(checkout: string): Dockerfile {
     return found;
   };
   return {
+    base: find(/^FROM (\S+)/m),
     suite: find(/^FROM node:\d+-(\w+)-slim/m),
     packages: find(/--no-install-recommends (.+)$/m).split(' '),
     assemble: find(/^RUN (.+ \/image)$/m),

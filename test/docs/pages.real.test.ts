@@ -25,7 +25,7 @@ const inLab =
 
 /** test/real-cluster follows these, and compares their output. */
 const onRealCluster =
-  /^(?:README\.md: lvs-operator|docs\/guides\/install\.md: Check the result|docs\/tutorials\/cluster\.md: .*|docs\/guides\/(?:failover|bgp)\.md: Check the \w+|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
+  /^(?:README\.md: lvs-operator|docs\/guides\/install\.md: (?:Check the result|Without Docker)|docs\/guides\/weights\.md: Use a protected Prometheus|docs\/tutorials\/cluster\.md: .*|docs\/guides\/(?:failover|bgp)\.md: Check the \w+|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
 
 let reader: Reader;
 const followed = new Set<string>();
@@ -159,6 +159,14 @@ withReader('the README', [], () => {
     await expectField('addresspool/quick-start', '.spec.announce.l2.spread', 'false');
   });
 
+  it('gets the plugin, which kubectl completes', async () => {
+    await follow('docs/guides/install.md', 'Get `kubectl lvs`');
+    const kubectl = `PATH=~/.local/bin:${path.dirname(process.execPath)}:$PATH kubectl`;
+    assert.match(await reader.run(`${kubectl} lvs --help`), /^Usage: kubectl lvs/m);
+    assert.equal(await reader.run(`${kubectl} __complete lvs insp`), 'inspect\n:4\n');
+    assert.equal(await reader.run(`${kubectl} __complete lvs status -o j`), 'json\n:4\n');
+  });
+
   it('lets the controller change only the director labels of a node', async () => {
     const as = `node ${reader.node} --as system:serviceaccount:lvs-system:lvs-controller --dry-run=server`;
     const refusalOf = (change: string) => reader.run(`kubectl ${change.replace('NODE', as)}`).catch(String);
@@ -220,10 +228,12 @@ withReader('without Helm', [], () => {
 });
 
 withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], () => {
-  it('installs with only the required value', async () => {
+  it('installs with only the required value, after the pull Secrets', async () => {
+    await follow('docs/guides/install.md', 'From a private registry');
     for (const line of commandsOf(blockWith('README.md', 'helm install')))
       await reader.type(line.replace(/(?<=image\.repository=\S+) .*/, ''));
     await follow('docs/guides/install.md', 'Install in a cluster', 'Configure');
+    assert.match(await reader.run('kubectl get namespace lvs-directors --show-labels'), /enforce=privileged/);
   });
 
   it('exposes a Service with failover', async () => {

@@ -28,7 +28,7 @@ export const address = '192.0.2.77';
 const product = await buildProduct();
 
 /** These need a registry, a kubelet or a network. */
-const needsMachines = /^(?:skopeo|curl|npm) |^kubectl .*\bexec /;
+const needsMachines = /^(?:docker|skopeo|curl|npm) |^kubectl .*\bexec /;
 
 const workloadType = (kind: string): ResourceType => ({
   group: 'apps',
@@ -50,8 +50,9 @@ export class Reader {
     this.node = environment.clusterName('a');
     for (const name of ['charts', 'deploy', 'examples'])
       symlinkSync(path.resolve(name), path.join(this.folder, name));
-    const release = ['tools/release.ts', '--kind=chart,yaml', `--out=${this.folder}/dist/release`];
+    const release = ['tools/release.ts', '--kind=yaml', `--out=${this.folder}/dist/release`];
     execFileSync(process.execPath, release);
+    symlinkSync(product.file, path.join(this.folder, 'dist/lvs-operator.mjs'));
     const bin = path.join(this.folder, 'bin');
     mkdirSync(bin);
     for (const name of ['kubectl', 'helm'] as const)
@@ -112,6 +113,7 @@ export class Reader {
     return text
       .replaceAll('NODE', this.node)
       .replaceAll('SELECTOR', 'role=edge')
+      .replaceAll('RANGE', `${address}-192.0.2.79`)
       .replaceAll('ADDRESS', address)
       .replaceAll('REPOSITORY', 'images.example');
   }

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import path from 'node:path';
 import { pipeline } from 'node:stream';
 import { blobPath } from '../../tools/release/oci-layout.ts';
-import { imageRepository } from './topology.ts';
+import { imageRepository, pullAccount } from './topology.ts';
 
 const [folder = ''] = process.argv.slice(2);
 const { hostname, port } = new URL(`http://${imageRepository}`);
@@ -12,6 +12,9 @@ const { hostname, port } = new URL(`http://${imageRepository}`);
 createServer((request, response) => {
   const [, name = '', kind, reference = ''] =
     /^\/v2\/([\w/-]+)\/(manifests|blobs)\/([\w:.-]+)/.exec(request.url ?? '') ?? [];
+  const login = `Basic ${btoa(`${pullAccount.USER}:${pullAccount.PASSWORD}`)}`;
+  if (name.startsWith('private/') && request.headers.authorization !== login)
+    return void response.writeHead(401, { 'www-authenticate': 'Basic realm="images"' }).end();
   const file = path.join(
     folder,
     reference.startsWith('sha256:') ? blobPath(reference) : `${name}/${reference}`,

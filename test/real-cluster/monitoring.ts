@@ -25,7 +25,8 @@ async function killDaemons({ sandbox }: Cluster): Promise<void> {
   for (const name of ['prometheus', 'metrics-api']) if (await sandbox.isAlive(name)) await sandbox.kill(name);
 }
 
-async function startPrometheus({ sandbox }: Cluster): Promise<void> {
+/** @param web its settings for TLS and passwords */
+export async function startPrometheus({ sandbox }: Cluster, web: object = {}): Promise<void> {
   const kubelets = {
     job_name: 'cadvisor',
     scrape_interval: '10s',
@@ -37,11 +38,13 @@ async function startPrometheus({ sandbox }: Cluster): Promise<void> {
   await sandbox.run(['tee', '/run/root/cluster/prometheus.yml'], {
     input: JSON.stringify({ scrape_configs: [kubelets] }),
   });
+  await sandbox.run(['tee', '/run/root/cluster/web.yml'], { input: JSON.stringify(web) });
   await sandbox.start('prometheus', [
     'chroot',
     '/run/root',
     'prometheus',
     '--config.file=/cluster/prometheus.yml',
+    '--web.config.file=/cluster/web.yml',
     '--storage.tsdb.path=/cluster/prometheus',
     `--web.listen-address=${controlPlaneAddress}:9090`,
   ]);

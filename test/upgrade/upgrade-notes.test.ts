@@ -33,6 +33,8 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'outlives its chart values': [],
   'pools and peers': [],
   'Argo CD': [],
+  'Helm checks the fields': [],
+  'globals apply': [],
   'waits for BGP': [],
   // test/long/lab/moves-upgrade.test.ts compares the connections that are lost.
   'connections of routed VIPs': [],

@@ -11,25 +11,39 @@ import { sample } from '../traffic.ts';
 import { expectTranscript } from '../transcript.ts';
 import { untilPasses } from '../until.ts';
 
-const address = '192.0.2.10';
+const address = '192.0.2.70';
 
-async function install(cluster: Cluster, selector: string, flags = ''): Promise<void> {
-  const words = { SELECTOR: selector, ADDRESS: address, REPOSITORY: imageRepository };
+async function install(
+  cluster: Cluster,
+  selector: string,
+  flags = '',
+  repository = imageRepository,
+): Promise<void> {
+  const words = { SELECTOR: selector, RANGE: `${address}-192.0.2.79`, REPOSITORY: repository };
   const commands = readCommands('README.md', 'helm install', words);
   const helm = commands.pop();
-  // The boot has done their work.
-  assert.deepEqual(commands, [
-    'npm ci && npm run release',
-    `skopeo copy --all oci-archive:${imageArchive} docker://${imageRepository}/lvs-operator:${version}`,
-  ]);
+  // dockerfile.test.ts does the work of the first command, and every boot that of the other two.
+  assert.deepEqual(
+    [...commands, ...readCommands('docs/guides/install.md', 'skopeo', words)],
+    [
+      `docker buildx build --platform linux/amd64 --tag ${repository}/lvs-operator:${version} --push .`,
+      'npm ci && npm run release',
+      `skopeo copy --all oci-archive:${imageArchive} docker://${repository}/lvs-operator:${version}`,
+    ],
+  );
   await cluster.run(`${helm} ${flags}`, { cwd: locateReaderFolder(cluster) });
   // Helm does not wait for them. No person types the next command that fast.
   await cluster.waitForDefinitions();
 }
 
 export async function runQuickStart(cluster: Cluster): Promise<void> {
+  await serveQuickStart(cluster);
+  await cluster.run('kubectl delete -f examples/quick-start; kubectl delete lvspool/quick-start');
+}
+
+export async function serveQuickStart(cluster: Cluster, flags?: string, repository?: string): Promise<void> {
   // One director, since two slow nodes cannot keep the default timing of VRRP.
-  await install(cluster, 'kubernetes.io/hostname=node1');
+  await install(cluster, 'kubernetes.io/hostname=node1', flags, repository);
   let output = '';
   for (const command of readCommands('README.md', 'kubectl apply', { ADDRESS: address }))
     output = await cluster.run(command);
@@ -45,7 +59,6 @@ export async function runQuickStart(cluster: Cluster): Promise<void> {
   assert.ok((await cluster.run(`${inDirector} lvs-operator status`)).includes(address));
   assert.match(await cluster.run(`${inDirector} keepalived --version 2>&1`), /^Keepalived v2\.3\./);
   assert.match(await cluster.run(`${inDirector} haproxy -v`), /^HAProxy version 3\.0\./);
-  await cluster.run('kubectl delete -f examples/quick-start; kubectl delete lvspool/quick-start');
 }
 
 export async function followTutorial(cluster: Cluster): Promise<void> {

@@ -15,4 +15,6 @@ function clusterLayer(name: string, files: readonly string[]): Layer {
 
 export const cluster = clusterLayer('cluster', ['test/real-cluster/scenarios.test.ts']);
 
-export const clusterLong = clusterLayer('cluster-long', ['test/real-cluster/{scenarios,long}.test.ts']);
+export const clusterLong = clusterLayer('cluster-long', [
+  'test/real-cluster/{scenarios,long,dockerfile}.test.ts',
+]);
