@@ -37,12 +37,14 @@ export async function queryProtectedPrometheus(cluster: Cluster): Promise<void> 
   let shown = '';
   const untilExplained = (expected: RegExp) =>
     untilPasses(`the weights are explained with ${expected}`, async () => {
+      // These kubelets refresh a volume only every five minutes, or when its pod changes.
+      await cluster.run(`kubectl -n lvs-system annotate pods --all --overwrite asked=${Date.now()}`);
       const text = await cluster.run('lvs-operator weights explain web; kubectl get lvsvs,events -o yaml');
       shown += text;
-      assert.match(text, expected);
+      assert.match(text.replaceAll(/\s+/g, ' '), expected);
       return true;
     });
-  await untilExplained(/status\s+401/);
+  await untilExplained(/status 401/);
   await cluster.run(
     `echo ${current} >password; ${createSecret} --dry-run=client -o yaml | kubectl replace -f -`,
     { cwd },
