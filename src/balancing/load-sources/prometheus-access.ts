@@ -15,24 +15,22 @@ interface PrometheusAccess {
   readonly secrets: readonly string[];
 }
 
-type FileSetting = Extract<keyof PrometheusSettings, `${string}File`>;
-
 /**
  * Reads the files for one query, so that a rotated Secret needs no restart.
  * @throws LvsError LVS_LOAD_SOURCE. It quotes neither content nor path, where a secret may have been written by mistake.
  */
 export function readAccess(options: PrometheusOptions): PrometheusAccess {
-  const { username = '', tenantHeader = 'X-Scope-OrgID' } = options;
-  const token = readHeaderValue(options, 'tokenFile');
-  const tenant = readHeaderValue(options, 'tenantFile');
+  const { nameOf, username = '', tenantHeader = 'X-Scope-OrgID' } = options;
+  const token = readHeaderValue(options.tokenFile, nameOf('tokenFile'));
+  const tenant = readHeaderValue(options.tenantFile, nameOf('tenantFile'));
   // Spaces may be part of a password, unlike what echo or an editor adds.
-  const password = read(options, 'passwordFile')?.replaceAll(/^\uFEFF|[\r\n]+$/g, '');
+  const password = read(options.passwordFile, nameOf('passwordFile'))?.replaceAll(/^\uFEFF|[\r\n]+$/g, '');
   // Without a tenant, a server may respond with the series of its default tenant.
-  if (tenant === '') throw unusable(options, 'tenantFile', 'is empty; write the ID of the tenant into it');
+  if (tenant === '') throw unusable(nameOf('tenantFile'), 'is empty; write the ID of the tenant into it');
   const login =
     password === undefined ? undefined : Buffer.from(`${username.trim()}:${password}`).toString('base64');
   return {
-    ca: read(options, 'caFile'),
+    ca: read(options.caFile, nameOf('caFile')),
     headers: {
       ...(tenant !== undefined && { [tenantHeader]: tenant }),
       ...(token !== undefined && { authorization: `Bearer ${token}` }),
@@ -42,22 +40,21 @@ export function readAccess(options: PrometheusOptions): PrometheusAccess {
   };
 }
 
-function readHeaderValue(options: PrometheusOptions, setting: FileSetting): string | undefined {
-  const value = read(options, setting)?.trim();
+function readHeaderValue(file: string | undefined, setting: string): string | undefined {
+  const value = read(file, setting)?.trim();
   if (value !== undefined && /[^\t -~\u0080-\u00FF]/.test(value))
-    throw unusable(options, setting, 'must have one line of ASCII text');
+    throw unusable(setting, 'must have one line of ASCII text');
   return value;
 }
 
-function read(options: PrometheusOptions, setting: FileSetting): string | undefined {
-  const file = options[setting];
+function read(file: string | undefined, setting: string): string | undefined {
   try {
     return file === undefined ? undefined : readFileSync(file, 'utf8');
   } catch (error) {
-    throw unusable(options, setting, `cannot be read (${codeOf(error)}); check its path and permissions`);
+    throw unusable(setting, `cannot be read (${codeOf(error)}); check its path and permissions`);
   }
 }
 
-function unusable({ nameOf }: PrometheusOptions, setting: FileSetting, what: string): Error {
-  return loadError('Prometheus', `is not queried, because ${nameOf(setting)} ${what}`);
+function unusable(setting: string, what: string): Error {
+  return loadError('Prometheus', `is not queried, because ${setting} ${what}`);
 }

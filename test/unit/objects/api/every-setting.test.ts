@@ -62,9 +62,9 @@ describe('in a DirectorConfiguration', () => {
 
   it('every other setting is read by the running director', () => {
     // To validate a setting, or to warn of it, is not to apply it.
-    const readers = globSync('src/{redundancy/failover,director}/**/*.ts', { cwd: projectRoot }).filter(
-      (file) => !/\/(?:validate|setting-warnings|settings-watch|settings-digest)\.ts$/.test(file),
-    );
+    const readers = globSync('src/{redundancy/failover,balancing/load-sources,director}/**/*.ts', {
+      cwd: projectRoot,
+    }).filter((file) => !/\/(?:validate|setting-warnings|settings-watch|settings-digest)\.ts$/.test(file));
     const paths = listSettings(directorConfigurationSchema).filter(
       (path) => path !== 'apiVersion' && path !== 'kind',
     );
