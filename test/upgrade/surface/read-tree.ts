@@ -57,12 +57,11 @@ export function readChart(folder: string): Entry[] {
   // This one value changes with every release.
   const values = { ...(read('values.yaml') as object), defaultsVersion: undefined };
   // The specs of pools and peers have always had to fit their CRDs, which are compared on their own.
-  const schema = JSON.parse(JSON.stringify(read('values.schema.json')), (key, part: unknown) =>
-    key === 'definitions' ||
-    /^(?:\[\{"\$ref":)?"#\/definitions\/(?:AddressPool|BGPPeer)"/.test(JSON.stringify(part))
-      ? undefined
-      : part,
-  ) as Schema;
+  const schema = read('values.schema.json') as Schema;
+  const specOf = (value: string) => Object(schema.properties?.[value]?.additionalProperties);
+  Reflect.deleteProperty(schema, 'definitions');
+  Reflect.deleteProperty(specOf('addressPools'), 'allOf');
+  Reflect.deleteProperty(specOf('bgpPeers'), '$ref');
   return [
     ...schemaEntries('helm values', withDefaults(schema, values)),
     ...alerts.flatMap(({ alert, deprecatedName = alert, severity }) =>
