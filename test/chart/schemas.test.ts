@@ -49,9 +49,15 @@ const specs: Readonly<Record<string, readonly (readonly [spec: object, field?: s
     [{ addresses, namespace: ['default'] }, 'namespace'],
     [{ addresses, announce: { l2: { spred: true } } }, 'spred'],
     [{ addresses: '192.0.2.10' }, 'addresses'],
-    ...['RANGE', '192.0.2.256', '192.0.2.10-20', '192.0.2.0/33', '192.0.2.10/24', '2001:db8::ab80/120'].map(
-      (wrong) => [{ addresses: [wrong] }, 'addresses'] as const,
-    ),
+    ...[
+      'RANGE',
+      '192.0.2.256',
+      '192.0.2.10-20',
+      '192.0.2.0/33',
+      '192.0.2.10/24',
+      '2001:db8::ab80/120',
+      '2001:db8:::/64',
+    ].map((wrong) => [{ addresses: [wrong] }, 'addresses'] as const),
     [{ namespaces: ['a', 'a'] }, 'namespaces'],
     [{ namespaceSelector: { matchExpressions: [{ key: 'a', operator: 'In' }] } }, 'values'],
     [{ default: true }, 'default'],
@@ -68,6 +74,7 @@ const specs: Readonly<Record<string, readonly (readonly [spec: object, field?: s
     [{ ...peer, address: 'fd00::1', bfd: null, holdSeconds: 300, keepaliveSeconds: 100 }],
     [{ ...peer, holdTime: 9 }, 'holdTime'],
     [{ ...peer, asn: '64513' }, 'asn'],
+    [{ ...peer, address: '2001:db8:1' }, 'address'],
     [{ ...peer, address: 'router' }, 'address'],
     [{ ...peer, address: 'fe80::1' }, 'address'],
     [{ ...peer, sourceAddress: '2001:db8::1' }, 'sourceAddress'],
@@ -93,6 +100,11 @@ onRealServer('Helm and the API server', (server) => {
         assert.deepEqual([status === 0, reply.status < 300], [!field, !field], stderr + reply.body.message);
         if (field !== undefined) assert.match(stderr, new RegExp(`${value}.lan.*\\b${field}\\b`));
       });
+});
+
+it('Helm refuses to install a range that ends before it begins', () => {
+  const lan = { addresses: ['192.0.2.20-192.0.2.9'] };
+  assert.match(template({ addressPools: { lan } }).stderr, /addressPools.lan.addresses .* ends before/);
 });
 
 it('schemas/ accepts all examples, and finds mistakes', () => {

@@ -37,7 +37,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | splitList "+" | fi
 {{- /* The globals belong to the parent chart, so what is no label there must not fail this one. */}}
 {{- $global := ($values.global | default dict).commonLabels }}
 {{- range $key, $value := kindIs "map" $global | ternary $global dict }}
-{{- if regexMatch `^"?[\w.-]{0,63}"?$` (toJson $value) }}{{ $_ := set $labels $key $value }}{{ end }}
+{{- $word := `[[:alnum:]]([\w.-]{0,61}[[:alnum:]])?` }}
+{{- if regexMatch (printf `^([a-z\d.-]+/)?%s="?(%s)?"?$` $word $word) (print $key "=" (toJson $value)) }}
+{{- $_ := set $labels $key $value }}
+{{- end }}
 {{- end }}
 {{- range $key, $value := $values.commonLabels }}{{ $_ := set $labels $key $value }}{{ end }}
 {{- /* Selectors, admission and Helm go by the labels that the chart sets. */}}

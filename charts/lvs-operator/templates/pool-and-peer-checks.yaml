@@ -29,10 +29,23 @@ objects only after Helm has ended. test/chart/schemas.test.ts compares both. */ 
   "keepaliveSeconds must be less than holdSeconds" (ge (int .keepaliveSeconds) (int (.holdSeconds | default 90))) }}
 {{- end }}
 
-{{- range $field, $networks := pick . "addresses" "realServerCIDRs" "intercept" "sourceAddress" }}
+{{- range $field, $networks := pick . "addresses" "realServerCIDRs" "intercept" "sourceAddress" "address" }}
+{{- range regexFindAll `[\da-fA-F]*:[\da-fA-F]*:[\da-fA-F:.]*` (toJson $networks) -1 }}
+{{- $groups := add (len (regexFindAll `[^:]+` . -1)) (contains "." . | ternary 1 0) }}
+{{- if or (regexMatch `:::|::.+::|^:[^:]|[^:]:$` .) (contains "::" . | ternary (gt $groups 7) (ne $groups 8)) }}
+{{- fail (printf "%s.%s.%s has %s, which is no IPv6 address; write eight groups, or fewer with one ::" $value $name $field .) }}
+{{- end }}
+{{- end }}
+{{- /* The API server accepts this mistake, so it must not stop the upgrade of a release that has it. */ -}}
+{{- range regexFindAll `"([\d.]+-[\d.]+|[\da-fA-F:]+-[\da-fA-F:]+)"` (toJson $networks | nospace) -1 }}
+{{- $ends := splitList "-" (trimAll `"` .) }}
+{{- $isReversed := gt (include "lvs-operator.bits" (first $ends)) (include "lvs-operator.bits" (last $ends)) }}
+{{- $_ := set $mistakes (printf "%s has %s, which ends before it begins; swap its ends" $field .) (and $isReversed $.Release.IsInstall) }}
+{{- end }}
 {{- range regexFindAll `"([\d.]+|[\da-fA-F:]+)/\d+"` (toJson $networks) -1 }}
 {{- $mistake := printf "%s has %s, with bits set beyond its prefix; write the first address of the network" $field . }}
-{{- $_ := set $mistakes $mistake (include "lvs-operator.hasHostBits" (trimAll `"` .)) }}
+{{- $cidr := trimAll `"` . }}
+{{- $_ := set $mistakes $mistake (regexMatch (printf "^.{%s,}1" (base $cidr)) (include "lvs-operator.bits" (dir $cidr))) }}
 {{- end }}
 {{- end }}
 
@@ -43,14 +56,14 @@ objects only after Helm has ended. test/chart/schemas.test.ts compares both. */ 
 {{- end }}
 {{- end }}
 
-{{- /* Not empty for a CIDR such as 192.0.2.10/24 or 2001:db8::1/64. */ -}}
-{{- define "lvs-operator.hasHostBits" -}}
+{{- /* An address in binary digits. */ -}}
+{{- define "lvs-operator.bits" -}}
 {{- $bits := "" }}
 {{- if contains ":" . }}
-{{- $zeros := repeat (sub 8 (len (regexFindAll `\w+` (dir .) -1)) | max 0 | int) ":0:" }}
-{{- range regexFindAll `\w+` (replace "::" $zeros (dir .)) -1 }}{{ $bits = printf "%s%016b" $bits (int (print "0x" .)) }}{{ end }}
+{{- $zeros := repeat (sub 8 (len (regexFindAll `\w+` . -1)) | max 0 | int) ":0:" }}
+{{- range regexFindAll `\w+` (replace "::" $zeros .) -1 }}{{ $bits = printf "%s%016b" $bits (int (print "0x" .)) }}{{ end }}
 {{- else }}
-{{- range splitList "." (dir .) }}{{ $bits = printf "%s%08b" $bits (atoi .) }}{{ end }}
+{{- range splitList "." . }}{{ $bits = printf "%s%08b" $bits (atoi .) }}{{ end }}
 {{- end }}
-{{- if regexMatch (printf "^.{%s,}1" (base .)) $bits }}true{{ end }}
+{{- $bits }}
 {{- end }}

@@ -120,7 +120,7 @@ export class LargeCluster {
     this.status = new StatusReporter({
       clock,
       write: () => true,
-      publish: (pass, conditions) => computeDirectorReport({ pass, conditions, identity: {} }),
+      publish: (pass, conditions) => computeDirectorReport({ pass, conditions, identity: {}, nowMs: now() }),
     });
     this.#agent = new DirectorAgent({
       ...common,
