@@ -10,14 +10,17 @@ import { nginxImage, pauseImage } from './images.ts';
 import { pushRelease } from './release.ts';
 import { repository } from './run-program.ts';
 import { setUpMachine } from './set-up.ts';
+import { nodeName, nodeNumbers, podNetwork } from './topology.ts';
 
 /**
  * Boots an empty cluster, with the image of this checkout in its registry. It ends with this process at the latest.
+ * @param isBare leaves the pod network and metrics.k8s.io to the user. The nodes are not ready without the first.
  * @returns the way to end it earlier
  */
 export async function bootCluster(
   cluster: Cluster,
   progress: (line: string) => void,
+  isBare = false,
 ): Promise<() => Promise<void>> {
   const { folder, sandbox, pki, images, nodes } = cluster;
   if (cluster.isRunning) throw new Error(`A cluster is already running in ${folder}.`);
@@ -25,6 +28,7 @@ export async function bootCluster(
   progress('Booting the control plane and two nodes');
   rmSync(folder, { recursive: true, force: true });
   for (const name of ['bin', 'home', 'logs']) mkdirSync(path.join(folder, name), { recursive: true });
+  if (isBare) cluster.markAsBare();
   provideClientPrograms(path.join(folder, 'bin'));
   const close = await sandbox.open();
   const startNodes = async (): Promise<void> => {
@@ -37,9 +41,15 @@ export async function bootCluster(
     ]);
     await prepareNodes(sandbox, locateDebianRoot(), pki);
     await startControlPlane(sandbox, pki);
+    if (isBare) await sandbox.run(['touch', '/run/root/cluster/bare']);
     for (const node of nodes) await node.powerOn();
-    for (const { name } of nodes) await cluster.wait(`--for=create node/${name}`);
-    await cluster.wait('--for=condition=Ready nodes --all');
+    for (const number of nodeNumbers) {
+      const node = `node/${nodeName(number)}`;
+      await cluster.wait(`--for=create ${node}`);
+      if (isBare)
+        await cluster.run(`kubectl patch ${node} --patch='{"spec": {"podCIDR": "${podNetwork(number)}"}}'`);
+    }
+    if (!isBare) await cluster.wait('--for=condition=Ready nodes --all');
     await cluster.wait('--for=create serviceaccount/default');
   };
   const pushImages = async (): Promise<void> => {

@@ -1,4 +1,5 @@
 /** A running cluster, as its administrator sees it from the client's host. */
+import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ClusterNode } from './cluster-node.ts';
 import { ImageStore } from './images.ts';
@@ -29,6 +30,15 @@ export class Cluster {
 
   get isRunning(): boolean {
     return this.sandbox.holder !== undefined;
+  }
+
+  /** Whether its user installs the pod network and metrics.k8s.io. */
+  get isBare(): boolean {
+    return existsSync(path.join(this.folder, 'bare'));
+  }
+
+  markAsBare(): void {
+    writeFileSync(path.join(this.folder, 'bare'), '');
   }
 
   /** The command line that runs `argv` on the client's host, where kubectl, helm and lvs-operator are on the PATH. */

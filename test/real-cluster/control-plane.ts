@@ -68,6 +68,13 @@ export async function startControlPlane(sandbox: Sandbox, pki: Pki): Promise<voi
     'allow-privileged': true,
     // The control plane has no kube-proxy, so it reaches an aggregated API at its pods.
     'enable-aggregator-routing': true,
+    // As kubeadm sets them. An aggregated API learns from these headers who is asking.
+    'requestheader-client-ca-file': pki.file('front-proxy.crt'),
+    'requestheader-username-headers': 'X-Remote-User',
+    'requestheader-group-headers': 'X-Remote-Group',
+    'requestheader-extra-headers-prefix': 'X-Remote-Extra-',
+    'proxy-client-cert-file': pki.file('front-proxy.crt'),
+    'proxy-client-key-file': pki.file('front-proxy.key'),
   });
   await untilPasses(`the API server is ready (see ${sandbox.logFile('kube-apiserver')})`, () =>
     kubectl('get', '--raw=/readyz'),

@@ -1,5 +1,5 @@
 /**
- * `node keeper.ts FOLDER`: the background process of `npm run cluster`. It boots a cluster and keeps it until SIGTERM.
+ * `node keeper.ts FOLDER up|bare`: the background process of `npm run cluster`. It keeps a cluster until SIGTERM.
  * It also forwards a port on the host's loopback to the API server, so that the kubeconfig works on the host.
  */
 import { spawn } from 'node:child_process';
@@ -30,7 +30,7 @@ function forward(socket: Socket): void {
 const abandon = (): never => process.exit(1);
 process.once('disconnect', abandon);
 try {
-  await bootCluster(cluster, (progress) => tell({ progress }));
+  await bootCluster(cluster, (progress) => tell({ progress }), process.argv[3] === 'bare');
   const server = createServer(forward).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const kubeconfig = cluster.pki.formatKubeconfig(

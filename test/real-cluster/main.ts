@@ -12,6 +12,7 @@ import { repository } from './run-program.ts';
 import { imageRepository } from './topology.ts';
 
 const usage = `npm run cluster                        boots the cluster and leaves it running
+npm run cluster -- bare                the same without a pod network and metrics, so that you can install others
 npm run cluster -- shell [COMMAND...]  a shell on the client's host, with kubectl, helm, curl and lvs-operator
 npm run cluster -- node1 COMMAND...    runs a command as root of node1 (or node2)
 npm run cluster -- test [PATTERN]      runs the scenarios whose names match against this cluster
@@ -20,8 +21,10 @@ npm run cluster -- down                ends it`;
 
 const cluster = new Cluster(path.join(repository, 'build/cluster/kept'));
 
-async function up(): Promise<void> {
-  if (!cluster.isRunning) await startKeeper();
+async function up(kind: 'up' | 'bare'): Promise<void> {
+  if (!cluster.isRunning) await startKeeper(kind);
+  else if (kind === 'bare' && !cluster.isBare)
+    throw new Error('A cluster with its own pod network is running. End it with: npm run cluster -- down');
   console.log(`The cluster is running.
 
   export KUBECONFIG=${path.join(cluster.folder, 'kubeconfig')}
@@ -34,8 +37,8 @@ and REPOSITORY=${imageRepository}. Virtual addresses can be reached only from th
 ${usage}`);
 }
 
-async function startKeeper(): Promise<void> {
-  const keeper = fork(path.join(import.meta.dirname, 'keeper.ts'), [cluster.folder], {
+async function startKeeper(kind: 'up' | 'bare'): Promise<void> {
+  const keeper = fork(path.join(import.meta.dirname, 'keeper.ts'), [cluster.folder, kind], {
     detached: true,
     stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
   });
@@ -75,7 +78,7 @@ function runAttached([command = '', ...args]: readonly string[], env = process.e
 async function main([command = 'up', ...words]: readonly string[]): Promise<void> {
   const node = cluster.nodes.find(({ name }) => name === command);
   if (node !== undefined) process.stdout.write(await node.run(words.join(' ')));
-  else if (command === 'up') await up();
+  else if (command === 'up' || command === 'bare') await up(command);
   else if (command === 'down') await down();
   else if (command === 'break' || command === 'repair') await applyFaults(command, words);
   else if (command === 'shell') {

@@ -7,12 +7,18 @@ import { controlPlaneAddress } from './topology.ts';
 const metricsApiPort = 4443;
 
 /**
- * Starts Debian's Prometheus, where scenarios/values.yaml expects it, and registers metrics.k8s.io.
+ * Starts Debian's Prometheus, where scenarios/values.yaml expects it, and registers metrics.k8s.io. A bare cluster
+ * must have that API already.
  * @returns the way to remove both
  */
 export async function startMonitoring(cluster: Cluster): Promise<() => Promise<void>> {
   // An interrupted run may have left them.
   await killDaemons(cluster);
+  if (cluster.isBare) {
+    await cluster.wait('--for=condition=Available apiservice/v1beta1.metrics.k8s.io');
+    await startPrometheus(cluster);
+    return () => killDaemons(cluster);
+  }
   await Promise.all([startPrometheus(cluster), startMetricsApi(cluster)]);
   return async () => {
     // While an APIService has no server, discovery fails and no namespace can be deleted.

@@ -38,6 +38,7 @@ export class Pki {
     mkdirSync(this.folder, { mode: 0o700 });
     await this.#request('ca', '/CN=cluster', []);
     await this.#request('service-accounts', '/CN=service-accounts', []);
+    await this.#request('front-proxy', '/CN=front-proxy', []);
     for (const [name, subject, alternativeNames] of identities) {
       await this.issue(name, subject, alternativeNames);
       writeFileSync(this.file(`${name}.conf`), this.formatKubeconfig(name, `${controlPlaneAddress}:6443`));

@@ -32,14 +32,27 @@ ip link set lo up
 ip address add "$address/24" dev eth0
 ip link set eth0 up
 ip route add default via 192.0.2.1
-other=$((3 - NUMBER))
-ip route add "10.244.$other.0/24" via "192.0.2.1$other"
 echo 1 >/proc/sys/net/ipv4/ip_forward
-iptables -t nat -A POSTROUTING -s "10.244.$NUMBER.0/24" ! -d 10.244.0.0/16 -j MASQUERADE
 # kube-proxy would set this later. What differs after an uninstall is then a director's doing.
 echo 1 >/proc/sys/net/ipv4/conf/all/route_localnet
 busybox sysctl net.ipv4 net.ipv6 >/run/sysctls 2>/dev/null || true
-sed "s/NUMBER/$NUMBER/" /cluster/node/cni.json >/run/cni/10-pods.conflist
+if [ -e /cluster/bare ]; then
+  # Pod networks install themselves into /opt/cni/bin and /etc/cni/net.d.
+  if ! [ -d /var/cni ]; then
+    cp -a /etc /var/etc
+    mkdir -p /var/etc/cni/net.d /var/cni
+    cp -a /opt/cni/. /var/cni
+    ln -s . /var/cni/bin
+  fi
+  mount --bind /var/etc /etc
+  mount --bind /var/cni /opt/cni
+  mount --bind /etc/cni/net.d /run/cni
+else
+  other=$((3 - NUMBER))
+  ip route add "10.244.$other.0/24" via "192.0.2.1$other"
+  iptables -t nat -A POSTROUTING -s "10.244.$NUMBER.0/24" ! -d 10.244.0.0/16 -j MASQUERADE
+  sed "s/NUMBER/$NUMBER/" /cluster/node/cni.json >/run/cni/10-pods.conflist
+fi
 # Every image, whatever its name, comes from the cluster's registry. containerd ignores this file without the table.
 printf 'server = "http://192.0.2.1:5000"\n[host]\n' >/run/hosts/_default/hosts.toml
 
