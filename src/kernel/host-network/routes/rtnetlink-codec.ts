@@ -131,11 +131,10 @@ export function deleteLinkRequest(link: Pick<ObservedLink, 'index' | 'name'>): R
 
 /**
  * A VIP as a host address, marked as ours (IFA_PROTO, kept by Linux 5.18 and later, ignored before). IPv6: without
- * duplicate address detection, which would keep it silent for two seconds, and never preferred, so that the host
- * does not choose it as the source of its own connections.
+ * duplicate address detection, which would keep it silent for two seconds. It is never preferred: IPv6 would choose it
+ * as the source of the host's own connections, and Flannel takes a permanent address as the node's before one from DHCP.
  */
 export function addVipRequest(vip: IpAddress, link: Pick<ObservedLink, 'index' | 'name'>): RouteRequest {
-  const isIpv6 = ipFamily(vip) === 'IPv6';
   return {
     operation: 'RTM_NEWADDR',
     subject: `${vip} on ${link.name}`,
@@ -145,7 +144,7 @@ export function addVipRequest(vip: IpAddress, link: Pick<ObservedLink, 'index' |
       writeHostAddress(writer, vip, link.index);
       writer.attributeU32(IFA_FLAGS, vipFlags[ipFamily(vip)]);
       writer.attributeU8(IFA_PROTO, vipAddressProtocol);
-      if (isIpv6) writeLifetime(writer, { preferred: 0, valid: INFINITY_LIFE_TIME });
+      writeLifetime(writer, { preferred: 0, valid: INFINITY_LIFE_TIME });
     },
   };
 }
@@ -171,7 +170,10 @@ export function limitVipRequest(
       const flags = (isIpv6 ? IFA_F_NODAD : 0) | (isOurs ? IFA_F_NOPREFIXROUTE : 0);
       if (flags !== 0) writer.attributeU32(IFA_FLAGS, flags);
       if (isOurs) writer.attributeU8(IFA_PROTO, vipAddressProtocol);
-      writeLifetime(writer, { preferred: isIpv6 ? 0 : seconds, valid: seconds });
+      writeLifetime(writer, {
+        preferred: isIpv6 || seconds === INFINITY_LIFE_TIME ? 0 : seconds,
+        valid: seconds,
+      });
     },
   };
 }

@@ -52,7 +52,8 @@ test('rtnetlink: an IPv4 VIP is a host address with no route of its own, marked 
       '00020000' + // IFA_FLAGS NOPREFIXROUTE
       '0500' +
       '0b00' +
-      '4c000000', // IFA_PROTO
+      '4c000000' + // IFA_PROTO
+      '1400060000000000ffffffff0000000000000000', // IFA_CACHEINFO: preferred 0, valid for ever
   );
 });
 
