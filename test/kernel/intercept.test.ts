@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { destination4, destination6, inBothFamilies } from '../lab/cache-site.ts';
 import { LabDirector } from '../lab/director-process.ts';
@@ -136,6 +137,25 @@ describe('a VirtualService for networks', () => {
       [rig.site.client.ip4, rig.site.client.ip6],
     );
     await assertEchoes(held);
+  });
+
+  it('keeps its connections when Calico accepts their packets before our rules', async () => {
+    const rule = 'PREROUTING -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT';
+    await inBothFamilies(director.host, `-t mangle -I ${rule}`);
+    await director.waitUntil('the rule is noticed', async () =>
+      (await shell('nft list chains ip6')).includes('intercepted'),
+    );
+    await assertEchoes(await rig.hold());
+    await shell('nft list table ip lvs-operator | nft -cf -');
+
+    const [{ socket }] = await rig.hold();
+    process.kill(director.pid, 'SIGSTOP');
+    await shell('nft flush chain ip lvs-operator intercepted');
+    const echo = once(socket, 'data', { signal: AbortSignal.timeout(3000) });
+    socket.write('x');
+    await assert.rejects(echo, 'negative control').finally(() => process.kill(director.pid, 'SIGCONT'));
+    socket.destroy();
+    await inBothFamilies(director.host, `-t mangle -D ${rule}`);
   });
 
   it('carries full packets through a tunnel', async () => {

@@ -50,6 +50,16 @@ export function findAdmittingRule(
   });
 }
 
+/**
+ * Whether a foreign rule can end PREROUTING of the table `mangle`. Its place is ignored, because Calico moves ahead of us
+ * at any time.
+ * @param text output of `iptables-save`
+ */
+export function acceptsInMangle(text: string, isOwn: (chain: string) => boolean): boolean {
+  const chains = readChains(text, 'mangle', isOwn);
+  return follow(chains.get('PREROUTING') ?? [], chains).some(({ target }) => target === 'ACCEPT');
+}
+
 export const isOfCalico = (rule: string): boolean => rule.includes('"cali:') || rule.includes('-j cali-');
 
 /**

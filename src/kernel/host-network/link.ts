@@ -301,6 +301,8 @@ function accessPacketRules(
       hidesInvalid,
       keepsClientAddresses: hasEnabledConntrack && hidesInvalid && !native.needsTrackedResponses,
       isBehindPodNetwork: netfilter.isBehindPodNetwork,
+      acceptsInMangle: netfilter.acceptsInMangle,
+      passing: netfilter.passing,
     });
   };
   const beginWrite = (rules: PacketRules) => {

@@ -9,11 +9,14 @@
  * | 0x00002000 | the CNI plugin portmap, which masquerades the packet                                      |
  * | 0x00004000 | kube-proxy, which masquerades the packet. flannel only reads this bit                     |
  * | 0x00008000 | older kubelets and kube-proxies, which drop the packet                                    |
- * | 0x001f0000 | Calico, which clears them before IPVS sees the packet, and accepts packets with 0x10000   |
+ * | 0x001f0000 | Calico and kube-router, which clear them, and accept packets with 0x10000 or 0x20000      |
  *
  * Calico reserves the whole upper half. It uses the rest only with eBPF (0x1ff00000, which our marks reach from number
  * 256 on) or beside kube-proxy in IPVS mode.
  */
+
+/** Where Calico and kube-router note the verdicts of network policies. */
+export const policyBits = 0x1f0000;
 
 export const serviceMarkBase = 0x40000000;
 /** The bits that all marks of services have in common. The other 16 hold a number. */
@@ -70,8 +73,10 @@ export function isInterceptMark(mark: number): boolean {
   return (mark & interceptMarks.mask) === interceptMarks.first;
 }
 
+export const legacyMarkBase = 0x4c560000;
+
 /** All marks of version 0.1.0, as value and mask. A service that is in use keeps such a mark. */
-export const legacyMarks = '0x4c560000/0xffff0000';
+export const legacyMarks = `${formatMark(legacyMarkBase)}/0xffff0000`;
 
 export const legacyPassingMarks = { onward: 0x4c56fffd, here: 0x4c56fffe, lost: 0x4c56ffff } as const;
 

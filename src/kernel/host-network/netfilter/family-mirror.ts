@@ -1,5 +1,5 @@
 import { isEqualJson, isSameList } from '#base';
-import { findDenyingChains, findStateRules, needsTrackedPeers } from '../host-firewall.ts';
+import { acceptsInMangle, findDenyingChains, findStateRules, needsTrackedPeers } from '../host-firewall.ts';
 import { emptyTable, tableNames, type RuleTables, type TableName } from '../rules/chain-parts.ts';
 import { proxyBypassChain } from '../rules/proxy-firewall.ts';
 import { guardTree, ownChainPattern } from '../rules/rule-tables.ts';
@@ -29,6 +29,7 @@ export class FamilyMirror {
   /** The chains in which foreign rules deny packets. */
   denyingChains: readonly HostChainName[] = [];
   needsTrackedPeers = false;
+  acceptsInMangle = false;
   stateRules: readonly StateRule[] = [];
   readonly #own = byTable(() => new Map<string, readonly string[]>());
   readonly #foreign = byTable((): SavedChains => new Map());
@@ -127,6 +128,7 @@ export class FamilyMirror {
     if (isLarge) yield [];
     this.stateRules = stateRules;
     this.needsTrackedPeers = needsTrackedPeers(text, isOwn);
+    this.acceptsInMangle = acceptsInMangle(text, isOwn);
     this.denyingChains = denyingChains;
     this.#jumps = jumps;
     this.#isAnalysed = true;

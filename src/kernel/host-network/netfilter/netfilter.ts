@@ -104,6 +104,10 @@ export class Netfilter {
     return this.#openMirror?.needsTrackedPeers === true;
   }
 
+  get acceptsInMangle(): boolean {
+    return this.#openMirror?.acceptsInMangle === true;
+  }
+
   get isBehindPodNetwork(): boolean {
     const tables = this.#openMirror?.tables;
     return ipFamilies.some((family) => tables?.[family].get('filter')?.isBehindPodNetwork === true);

@@ -87,6 +87,10 @@ export class RuleMirror {
     return ipFamilies.some((family) => this.#families[family].needsTrackedPeers);
   }
 
+  get acceptsInMangle(): boolean {
+    return ipFamilies.some((family) => this.#families[family].acceptsInMangle);
+  }
+
   get stateRules(): readonly StateRule[] {
     return ipFamilies.flatMap((family) => this.#families[family].stateRules);
   }

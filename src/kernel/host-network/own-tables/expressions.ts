@@ -16,12 +16,15 @@ const NFT_LOOKUP_F_INV = 1;
 const NFT_CT_DIR_ORIGINAL = Uint8Array.of(0);
 const NFT_JUMP = -3;
 const NFT_GOTO = -4;
+const NFT_FIB_RESULT_ADDRTYPE = 3;
+const NFTA_FIB_F_DADDR = 2;
+const RTN_LOCAL = 2;
 const IPS_DST_NAT = 0x20;
 const IFNAMSIZ = 16;
 const operators = { '==': 0, '!=': 1, '<': 2, '<=': 3, '>=': 5 } as const;
 const headers = { network: 1, transport: 2 } as const;
 const metaKeys = { mark: 3, iifname: 6, oifname: 7, l4proto: 16 } as const;
-const conntrackKeys = { state: 0, status: 2, port: 12, IPv4: 20, IPv6: 22 } as const;
+const conntrackKeys = { state: 0, direction: 1, status: 2, mark: 3, port: 12, IPv4: 20, IPv6: 22 } as const;
 
 /** `keyType` lets nft print a set. `source`, `destination` and `ttl` are offsets in the IP header. */
 export const families = {
@@ -121,6 +124,23 @@ export function matchConntrack(key: 'state' | 'status', bit: number): Rule {
     expression('ct', firstRegister, conntrackKeys[key]),
     mask(hostOrder(bit)),
     compare('!=', hostOrder(0)),
+  ];
+}
+
+/** Matches what the client sends on a connection with this connection mark. */
+export function matchRequestsMarked(mark: number): Rule {
+  return [
+    expression('ct', firstRegister, conntrackKeys.mark),
+    compare('==', hostOrder(mark)),
+    expression('ct', firstRegister, conntrackKeys.direction),
+    compare('==', NFT_CT_DIR_ORIGINAL),
+  ];
+}
+
+export function matchLocalDestination(operator: '==' | '!='): Rule {
+  return [
+    expression('fib', firstRegister, NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_DADDR),
+    compare(operator, hostOrder(RTN_LOCAL)),
   ];
 }
 

@@ -24,6 +24,7 @@ import {
   loadOriginal,
   mask,
   matchInterface,
+  matchLocalDestination,
   type Rule,
 } from './expressions.ts';
 import type { Chain } from './table-codec.ts';
@@ -54,15 +55,9 @@ export interface Bypass {
 }
 
 // include/uapi/linux/netfilter/nf_tables.h
-const NFT_FIB_RESULT_ADDRTYPE = 3;
-const NFTA_FIB_F_DADDR = 2;
-const RTN_LOCAL = 2;
 const natTypes = { source: 0, destination: 1 } as const;
 
-const isHeld = [
-  expression('fib', firstRegister, NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_DADDR),
-  compare('==', hostOrder(RTN_LOCAL)),
-];
+const isHeld = matchLocalDestination('==');
 const isProbe = [
   loadMeta('mark'),
   mask(hostOrder(serviceMarkMask)),

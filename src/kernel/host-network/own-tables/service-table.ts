@@ -7,10 +7,12 @@ import { ipFamilies } from '../netfilter/iptables-commands.ts';
 import { isNative, isOwnTable, listTables, type BaseChain } from '../netfilter/nftables-client.ts';
 import type { NetfilterBackend } from '../netfilter/rule-change-probe.ts';
 import { emptyPacketRules, hasTrait, indexRules } from '../rules/packet-rules.ts';
-import type { PacketRules } from '../types.ts';
+import { inputDevices } from '../rules/passing-rules.ts';
+import type { PacketRules, Passing } from '../types.ts';
 import { families } from './expressions.ts';
 import { FamilyTable, type Nftables } from './family-table.ts';
 import { otherPortsPart, sourceRangesPart } from './guard-parts.ts';
+import { exactMarksPart, interceptedPart, keptConnectionsPart, spentMarksPart } from './mark-parts.ts';
 import { bypassPart, bypassPriority, clientAddressesPart } from './nat-bypass.ts';
 import { sourceNatPart } from './source-nat-part.ts';
 import type { TablePart } from './table-part.ts';
@@ -24,6 +26,10 @@ export interface Surroundings {
   readonly keepsClientAddresses?: boolean;
   /** Whether a pod network accepts packets before LVS-GUARD, which cannot move ahead of it. */
   readonly isBehindPodNetwork?: boolean;
+  /** See the function of this name. */
+  readonly acceptsInMangle?: boolean;
+  /** The relay that iptables has. Failover adds it to the planned rules. */
+  readonly passing?: Passing | undefined;
 }
 
 export class ServiceTable {
@@ -66,6 +72,7 @@ export class ServiceTable {
         const parts = [
           ...(bypass === undefined ? [] : [bypass]),
           ...chooseParts(rules, family, ofFamily, surroundings),
+          ...chooseMarkParts(rules, family, surroundings),
         ];
         const inPlace = this.#tables[family].keep(parts, rules);
         if (bypass === undefined) return [];
@@ -100,6 +107,24 @@ function chooseParts(
   // Beside an SNAT service, every release has let the host's own rules translate NAT services.
   if (keepsClientAddresses && !hasTrait(rules, 'sourceNat') && foreign.some(canMasquerade))
     parts.push(clientAddressesPart(family));
+  return parts;
+}
+
+function chooseMarkParts(
+  rules: PacketRules,
+  family: IpFamily,
+  { acceptsInMangle = false, passing }: Surroundings,
+): readonly TablePart[] {
+  const { interceptions = [] } = indexRules(rules).host;
+  const intercepted = interceptions.filter((one) => one.family === family);
+  if (!hasTrait(rules, 'claims', family) && intercepted.length === 0) return [];
+  // The rules do not tell which services have probes with a mark.
+  const parts = [spentMarksPart];
+  if (hasTrait(rules, 'marked', family) || intercepted.length > 0) parts.push(exactMarksPart(family));
+  if (!acceptsInMangle) return parts;
+  if (passing !== undefined && hasTrait(rules, 'relayed', family))
+    parts.push(keptConnectionsPart(family, inputDevices(passing)));
+  if (intercepted.length > 0) parts.push(interceptedPart(intercepted));
   return parts;
 }
 

@@ -67,7 +67,7 @@ export function splitByAddress(rules: Partial<AddressRules>): ReadonlyMap<IpAddr
 }
 
 /** What the host-wide rules need to know of an address. The name of a list means that it is not empty. */
-export type Trait = AddressList | 'evading' | 'relayed' | 'restricted' | 'tcp';
+export type Trait = AddressList | 'evading' | 'marked' | 'relayed' | 'restricted' | 'tcp';
 
 export function listTraits(rules: AddressRules): readonly Trait[] {
   const traits: Trait[] = addressLists.filter((name) => rules[name].length > 0);
@@ -75,6 +75,7 @@ export function listTraits(rules: AddressRules): readonly Trait[] {
   if (passedPorts(rules).length > 0) traits.push('relayed');
   if (rules.claims.some(({ protocol }) => protocol === 'TCP')) traits.push('tcp');
   if (rules.claims.some(({ sourceRanges }) => sourceRanges.length > 0)) traits.push('restricted');
+  if (rules.claims.some(({ mark }) => mark !== undefined)) traits.push('marked');
   return traits;
 }
 

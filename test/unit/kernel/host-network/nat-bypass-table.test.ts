@@ -130,12 +130,14 @@ describe('the table that bypasses foreign DNAT', () => {
   for (const [when, change] of Object.entries<(nftables: Nftables) => unknown>({
     'when every address is shared': (nftables) => nftables.apply({ sharedVips: vips }),
     'with the last foreign table': (nftables) => Object.assign(nftables, { foreign: [] }).apply(),
-    'on request': ({ bypass }) => bypass.remove(),
   }))
-    it(`is removed ${when}`, () => {
+    it(`loses the bypass ${when}, and is removed on request`, () => {
       const nftables = new Nftables();
       nftables.apply();
       change(nftables);
+      const chains = nftables.messages.filter(({ type }) => type === NEWCHAIN).map(({ chain }) => chain);
+      assert.deepEqual(chains, ['spent-marks', 'spent-marks']);
+      nftables.bypass.remove();
       assert.deepEqual(nftables.messages, []);
     });
 
