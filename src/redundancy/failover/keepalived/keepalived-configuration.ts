@@ -303,6 +303,8 @@ function formatElection(
   const checksTtl = ttlCheck === 'Always' || (ttlCheck === 'Auto' && family === 'IPv4');
   const formatPeer = (peer: IpAddress): string =>
     checksTtl && others.includes(peer) ? `${peer} min_ttl 255` : peer;
+  // A global address on `lo` becomes the source on interfaces without an address, such as those of Calico's pods.
+  const scope = family === 'IPv4' ? ' scope host' : '';
   return `  state BACKUP
   interface ${device}
   virtual_router_id ${virtualRouterId}
@@ -315,7 +317,7 @@ ${formatLines(peers.map(formatPeer))}  }
   track_script {
 ${formatLines(scripts)}  }
   virtual_ipaddress {
-    ${ownerAddress(virtualRouterId, family)}/${ipBits(family)} dev lo
+    ${ownerAddress(virtualRouterId, family)}/${ipBits(family)} dev lo${scope}
   }
 `;
 }
