@@ -1,3 +1,4 @@
+import { kindReferences, type OpenApiSchema } from '#api';
 import { isRecord } from '#base';
 
 const mask = 'REDACTED';
@@ -22,6 +23,14 @@ const addresses =
   /^(?:(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f]{0,4}(?::[\da-f]{0,4}){2,7})(?:\/\d{1,3}$|-|$)){1,2}$/i;
 /** Such as /api/v1. A token has long parts. */
 const plainPath = /^(?:\/[a-z._-]{0,12}\d?){1,6}$/;
+/** The flags that the chart gives our pods. Of any other flag, only the name is kept. */
+const harmlessFlag =
+  /^--(?:log-\w+|lease-[\w-]+|max-[\w-]+|[\w-]*(?:namespace|name|file|dir|pid|scheduler)|identity|listen|config|on-stop|access-log|haproxy|quotas|chart-objects|director-nodes)=/;
+/** An annotation for people. Logs use the same words, and never quote it. */
+const sentence = /^[\p{L}\p{N}.,:()'-]+(?: [\p{L}\p{N}.,:()'-]+){2,}$/u;
+const plainWords = /(?<!\S)\p{L}\p{Ll}{1,11}(?=[.,:]?(?: |$))/gu;
+/** The strings and comments of PromQL, also if they are not closed. */
+const queryTexts = /"(?:\\.|[^"])*"?|'(?:\\.|[^'])*'?|`[^`]*`?|#.*/g;
 
 /** The first group stays. */
 const secretPatterns = [
@@ -38,13 +47,23 @@ const word = new RegExp(`[\\p{L}\\p{N}_+-]{${shortestSecret},}`, 'gu');
 /** Messages cut long values off, so words are compared by their beginnings. */
 const comparedLength = 12;
 
+/** Returns each value of an enum behind the name of its field. */
+function listEnums(schema: OpenApiSchema, field = ''): readonly string[] {
+  return [
+    ...(schema.enum ?? []).map((value) => `${field} ${value}`),
+    ...(schema.items === undefined ? [] : listEnums(schema.items, field)),
+    ...Object.entries(schema.properties ?? {}).flatMap(([name, inner]) => listEnums(inner, name)),
+  ];
+}
+
 /** Removes possible secrets from objects, and afterwards from any text that quotes them. */
 export class Redactor {
   readonly #hidden = new Set<string>();
   readonly #shown = new Set<string>();
+  readonly #fixedWords = new Set(kindReferences().flatMap(({ schema }) => listEnums(schema)));
 
-  redact(value: unknown, field = '', isSecret = false): unknown {
-    if (Array.isArray(value)) return value.map((item) => this.redact(item, field, isSecret));
+  redact(value: unknown, field = '', isSecret = false, parent = ''): unknown {
+    if (Array.isArray(value)) return value.map((item) => this.redact(item, field, isSecret, parent));
     if (isRecord(value)) {
       const fields = Object.entries(value).filter(
         ([name]) => name !== 'managedFields' && !name.endsWith('/last-applied-configuration'),
@@ -54,16 +73,34 @@ export class Redactor {
           if (!isSecret && harmlessTree.test(name)) return [name, item];
           this.#note(name, this.#shown);
           const isPathMatch = field === 'path' && name === 'value';
-          return [name, this.redact(item, name, isSecret || (secretTree.test(name) && !isPathMatch))];
+          return [name, this.redact(item, name, isSecret || (secretTree.test(name) && !isPathMatch), field)];
         }),
       );
     }
     if (typeof value !== 'string' && !(isSecret && typeof value === 'number')) return value;
     const text = String(value);
-    const isKept = !isSecret && (harmlessField.test(field) || addresses.test(text) || plainPath.test(text));
-    this.#note(text, isKept ? this.#shown : this.#hidden);
-    if (!isKept && /^[\w+/]+=*$/.test(text)) this.hide(Buffer.from(text, 'base64').toString());
-    return isKept ? text : mask;
+    if (isSecret) return this.#mask(text);
+    const rest = this.#redactText(text, field, parent);
+    this.#note(rest, this.#shown);
+    return rest;
+  }
+
+  #redactText(text: string, field: string, parent: string): string {
+    if (harmlessField.test(field) || addresses.test(text) || plainPath.test(text)) return text;
+    if (this.#fixedWords.has(`${field} ${text}`)) return text;
+    if (parent === 'containers' && field === 'args' && /^--[a-z_-]+(?:=|$)/.test(text))
+      return harmlessFlag.test(text) ? text : text.replace(/(?<==).+/s, (value) => this.#mask(value));
+    if (parent === 'prometheus' && field === 'query')
+      return text.replaceAll(queryTexts, (found) => (found === '""' ? found : this.#mask(found)));
+    return this.#mask(
+      parent === 'annotations' && sentence.test(text) ? text.replaceAll(plainWords, '') : text,
+    );
+  }
+
+  #mask(text: string): string {
+    this.hide(text);
+    if (/^[\w+/]+=*$/.test(text)) this.hide(Buffer.from(text, 'base64').toString());
+    return mask;
   }
 
   /** Makes `scrub` remove the words of this text, except those that objects show anyway. */
