@@ -25,6 +25,8 @@ spec:
           port: 443
         - protocol: TCP
           port: 6443
+        - protocol: TCP
+          port: 16443
     # Names, where the API server has one.
     - ports:
         - { protocol: UDP, port: 53 }

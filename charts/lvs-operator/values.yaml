@@ -40,8 +40,8 @@ apiServer:
   host: ''
   # API server port, used with apiServer.host.
   port: 6443
-  # API server ports that the NetworkPolicy of the controller allows.
-  ports: [443, 6443]
+  # API server ports that the NetworkPolicy of the controller allows. MicroK8s has 16443.
+  ports: [443, 6443, 16443]
 
 priorityClasses:
   # Create the PriorityClasses lvs-director and lvs-controller. If false, the classes named below must exist, or the
@@ -210,7 +210,7 @@ director:
     # Number of directors that a rolling update replaces at once. Their kernels keep forwarding meanwhile, but get no
     # updates or repairs.
     maxUnavailable: 1
-  # SELinux options. Set { type: spc_t } if the node policy denies containers access to net sysctls.
+  # SELinux options. Set { type: spc_t } where SELinux confines containers, as on OpenShift and RKE2.
   seLinuxOptions: {}
   # Additional pod labels.
   podLabels: {}

@@ -254,6 +254,12 @@ export const surfaceExceptions: readonly (Exception & { readonly ids: readonly s
     ground: 'corrected result',
     why: 'An idle switch refused a CDN or a large NAT.',
   },
+  {
+    releases: ['d7cb47d', '0579a42', v020, v030, v040],
+    ids: ['helm values.apiServer.ports: default'],
+    ground: 'corrected result',
+    why: "The controller's NetworkPolicy kept it from the API server of MicroK8s.",
+  },
 ];
 
 /** What 0.2.0 already lacked of the two builds of 0.1.0. Going back would break the later releases. */
