@@ -1,5 +1,7 @@
 /** Scenarios of test:long that need a boot of their own. */
+import { startMonitoring } from './monitoring.ts';
 import { useCluster } from './scenario.ts';
+import { runAcceptance } from './scenarios/acceptance.ts';
 import { announceByBgp } from './scenarios/bgp.ts';
 import { applySourceRanges, serveBesideIpvsMode } from './scenarios/kube-proxy.ts';
 import { followTutorial } from './scenarios/quick-start.ts';
@@ -11,6 +13,11 @@ const scenario = useCluster();
 scenario('the tutorial works as written, and prints what it shows', followTutorial);
 scenario('Helm installs two directors and switches', (cluster) => installShop(cluster));
 scenario('weights follow the CPU of real pods, by Prometheus and by metrics.k8s.io', followRealMetrics);
+scenario('with metrics, the acceptance run tries weights too', async (cluster, test) => {
+  const stopMonitoring = await startMonitoring(cluster);
+  await runAcceptance(cluster, test, true);
+  await stopMonitoring();
+});
 scenario('source ranges judge pods and nodes by their own addresses', applySourceRanges);
 scenario("VIPs in excludeCIDRs are served beside kube-proxy's ipvs mode", serveBesideIpvsMode);
 scenario('BGP with ECMP survives a restart, a drain, a rollout and a power cut', announceByBgp);

@@ -24,7 +24,7 @@ interface PodObject {
  * The pods that are not terminating, sorted by name.
  * @param selection flags of `kubectl get pods`
  */
-export async function listPods(cluster: Cluster, selection: string): Promise<Pod[]> {
+export async function listPods(cluster: Pick<Cluster, 'get'>, selection: string): Promise<Pod[]> {
   const { items } = await cluster.get<{ items: PodObject[] }>(`pods ${selection}`);
   return items
     .filter(({ metadata }) => metadata.deletionTimestamp === undefined)

@@ -1,12 +1,13 @@
 /** The life of an installation, on one boot of a real cluster. The order matters: README.md says what each one needs. */
 import { describe } from 'node:test';
 import { useCluster } from './scenario.ts';
-import { cutPowerOfOwner, movePlanned, reboot } from './scenarios/failover.ts';
+import { runAcceptance } from './scenarios/acceptance.ts';
+import { cutPowerOfOwner, reboot } from './scenarios/failover.ts';
 import { installByKustomize } from './scenarios/kustomize.ts';
 import { goBackToMetalLB, takeOverFromMetalLB } from './scenarios/metallb.ts';
 import { runQuickStart } from './scenarios/quick-start.ts';
 import { recreateApplication, updateApplication } from './scenarios/rolling-update.ts';
-import { checkHealth, routeHttps, serveClusterService, serveLocalService } from './scenarios/serving.ts';
+import { routeHttps } from './scenarios/serving.ts';
 import { installShop } from './scenarios/shop.ts';
 import { nameFaults } from './scenarios/status.ts';
 import { uninstall } from './scenarios/uninstall.ts';
@@ -19,24 +20,16 @@ const longScenario = process.env['LVS_TEST_LAYER'] === 'cluster' ? () => {} : sc
 scenario('the quick start of the README works as written', runQuickStart);
 scenario('Helm adds a second director and switches', (cluster) => installShop(cluster));
 
-describe('side by side', { concurrency: true }, () => {
-  scenario(
-    'a Service with the policy Cluster reaches all pods from an address of the director',
-    serveClusterService,
-  );
-  scenario("a Service with the policy Local reaches all pods from the client's address", serveLocalService);
-  scenario('a health check takes a sick pod out of a VirtualService, and back in', checkHealth);
-  scenario('an HTTPRoute serves its host name with TLS', routeHttps);
-});
+scenario('an HTTPRoute serves its host name with TLS', routeHttps);
 
 describe('side by side', { concurrency: true }, () => {
-  scenario('a rolling update of the application loses no request', updateApplication);
+  scenario('the acceptance run passes', runAcceptance);
+  scenario('a rolling update behind the L7 switch loses no request', updateApplication);
   scenario('an update that ends the only pod first does lose requests', recreateApplication);
 });
 
 longScenario('status names six faults, and has live figures', nameFaults);
 
-scenario('a planned move breaks no open connection', movePlanned);
 scenario('after a power cut of the owner, connections with direct return go on', cutPowerOfOwner);
 scenario('a node that reboots disturbs nothing, and can take over', reboot);
 longScenario('Services of MetalLB are taken over, and no address changes', takeOverFromMetalLB);

@@ -23,9 +23,11 @@ export class Traffic {
   readonly #job: TrafficJob;
   readonly #child: ChildProcess;
   readonly #closed: Promise<unknown>;
+  readonly #until: typeof untilPasses;
   #slowestMs = 0;
 
-  constructor(cluster: Cluster, job: TrafficJob) {
+  constructor(cluster: Pick<Cluster, 'onClient'>, job: TrafficJob, until = untilPasses) {
+    this.#until = until;
     this.url = job.url;
     this.#job = job;
     this.connections = Array.from({ length: job.connections ?? 0 }, () => ({ responses: 0 }));
@@ -37,6 +39,8 @@ export class Traffic {
     const [command = '', ...args] = cluster.onClient(program);
     const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'] });
     createInterface({ input: child.stdout }).on('line', (line) => this.#count(JSON.parse(line)));
+    // Ctrl-C ends the child too.
+    child.stdin.on('error', () => {});
     this.#child = child;
     this.#closed = once(child, 'close');
   }
@@ -68,7 +72,7 @@ export class Traffic {
       pod === (onlyPod ?? pod) ? responses + count : 0,
     );
     const first = this.requests.length;
-    await untilPasses(`traffic to ${this.url} flows`, () => {
+    await this.#until(`traffic to ${this.url} flows`, () => {
       const latest = this.requests.slice(first).slice(-count);
       const isServed = latest.length === count && latest.every(({ error }) => error === undefined);
       const isOpen = this.connections.every(

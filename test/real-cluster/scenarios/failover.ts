@@ -71,12 +71,6 @@ export async function moveAddresses(cluster: Cluster): Promise<void> {
   await cluster.waitForRollout(directorSet);
 }
 
-export async function movePlanned(cluster: Cluster, test: TestContext): Promise<void> {
-  const flows = await openConnections(cluster, test, ['cluster', 'local', 'checked', 'gateway']);
-  await moveAddresses(cluster);
-  await assertSurvived(flows, 1);
-}
-
 export async function cutPowerOfOwner(cluster: Cluster, test: TestContext): Promise<void> {
   const { owner, standby } = await findOwner(cluster);
   const survivor = (await listPods(cluster, shopPods)).find(({ node }) => node === standby.name)?.name;

@@ -6,19 +6,17 @@ import { Traffic, sample } from '../traffic.ts';
 import { untilPasses } from '../until.ts';
 import { shopPods, startTraffic, untilAllPodsRespond } from './shop.ts';
 
+/** The acceptance run does this for the other ways. */
 export async function updateApplication(cluster: Cluster, test: TestContext): Promise<void> {
-  const ways = ['cluster', 'local', 'checked', 'gateway'] as const;
   const oldPods = await listPodNames(cluster, shopPods);
-  const flows = ways.map((way) => startTraffic(cluster, test, way));
-  await Promise.all(flows.map((traffic) => traffic.flows()));
+  const traffic = startTraffic(cluster, test, 'gateway');
+  await traffic.flows();
   await cluster.run('kubectl rollout restart deployment/shop');
   await cluster.waitForRollout('deployment/shop');
   await cluster.wait(`--for=delete pods ${oldPods.join(' ')}`);
-  for (const way of ways) await untilAllPodsRespond(cluster, way);
-  for (const traffic of flows) {
-    await traffic.stop();
-    assert.deepEqual(traffic.failures, [], traffic.summary);
-  }
+  await untilAllPodsRespond(cluster, 'gateway');
+  await traffic.stop();
+  assert.deepEqual(traffic.failures, [], traffic.summary);
 }
 
 /** The negative control: the same client does see a loss when the only pod ends before the next one starts. */
