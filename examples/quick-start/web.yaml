@@ -3,7 +3,7 @@ kind: VirtualService
 metadata: { name: web }
 spec:
   ports: [{ port: 80 }] # on a virtual IP (VIP) from the default pool
-  scheduler: wlc # or rr, wrr, lc, sh, mh, sed, ...
+  # scheduler: wrr # wlc by default; or rr, lc, sh, mh, sed, ...
   forwarding: { method: NAT } # or DR, TUN
   healthCheck: { http: { path: / } }
   weightPolicy: { type: CapacityEstimate } # from metrics-server

@@ -96,7 +96,11 @@ for (const page of manualPages) {
 it('the README and the tutorial show the objects that they apply', () => {
   for (const page of ['README.md', 'docs/tutorials/cluster.md']) {
     const shown = blocksOf(page).find(({ language }) => language === 'yaml');
-    assert.equal(shown?.text.replaceAll(/ +#/g, ' #'), readPage('examples/quick-start/web.yaml'), page);
+    assert.equal(
+      shown?.text.replaceAll(/(?<=\S) +#/g, ' #'),
+      readPage('examples/quick-start/web.yaml'),
+      page,
+    );
   }
 });
 
