@@ -6,7 +6,7 @@ interface Response {
   readonly pod: string;
   /** The address that the pod saw. */
   readonly source: string;
-  readonly ownAddress: string | undefined;
+  readonly ownAddress: string;
 }
 
 export const urlOf = (vip: string, port = 80): string => `http://${vip}:${port}/who`;
@@ -20,7 +20,7 @@ export async function sample(vip: string, port = 80): Promise<readonly Response[
     const [response] = (await once(request, 'response').catch((error: unknown) => {
       throw signal.aborted ? new Error(`${vip}:${port} did not respond within 10 s.`) : error;
     })) as [IncomingMessage];
-    const ownAddress = response.socket.localAddress;
+    const ownAddress = response.socket.localAddress ?? '';
     const [pod = '', source = ''] = (await text(response)).split(' ');
     if (response.statusCode !== 200) throw new Error(`${vip}:${port} responded with ${response.statusCode}.`);
     responses.push({ pod, source, ownAddress });

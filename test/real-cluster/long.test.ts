@@ -13,7 +13,7 @@ const scenario = useCluster();
 scenario('the tutorial works as written, and prints what it shows', followTutorial);
 scenario('Helm installs two directors and switches', (cluster) => installShop(cluster));
 scenario('weights follow the CPU of real pods, by Prometheus and by metrics.k8s.io', followRealMetrics);
-scenario('with metrics, the acceptance run tries weights too', async (cluster, test) => {
+scenario('with metrics, the acceptance run tries weights and a planned move too', async (cluster, test) => {
   const stopMonitoring = await startMonitoring(cluster);
   await runAcceptance(cluster, test, true);
   await stopMonitoring();
