@@ -4,7 +4,7 @@ import { before, it } from 'node:test';
 import { readStatus } from '../../kernel/director-eyes.ts';
 import { banned, openTrackingSite } from '../../kernel/tracking-law.ts';
 import type { LabHost } from '../../lab/host.ts';
-import { until } from '../support/until.ts';
+import { until } from '../../support/until.ts';
 
 /**
  * Firewalls as people write them for nftables. No rule of ours can accept a packet for them. These tests need conntrack

@@ -67,6 +67,7 @@ const tooLongForCi = [
   'director-outage-crash',
   'director-outage-guard',
   'director-outage-pool',
+  'director-pod-networks',
   'director-preference',
   'director-reachable',
   'director-routed-keeper',
