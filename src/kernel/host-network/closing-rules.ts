@@ -1,6 +1,6 @@
 /**
  * The one definition of a firewall's closing rule: it denies whatever earlier rules have not accepted, and the director
- * admits its clients before it. It may name an interface, a protocol, the state NEW or the flag SYN, and may lead to a
+ * admits its clients before it. It may name an interface, TCP or UDP, the state NEW or the flag SYN, and may lead to a
  * chain that logs first. A rule that names anything else, such as a source, a destination or a port, is a ban.
  */
 import {
@@ -91,7 +91,7 @@ function listDenied(
   const exit = rules.findIndex(({ target }) => target === 'RETURN');
   return rules
     .slice(0, exit < 0 ? undefined : exit)
-    .filter((rule) => !isSelective(rule) && isForClients(rule))
+    .filter((rule) => !isSelective(rule) && isForClients(rule) && !rule.matches.includes('-p sctp '))
     .flatMap((rule) => {
       const all = [...new Set([...outer, ...(rule.matches.match(scopeMatches) ?? [])])];
       const scope = ['-i ', '-o ', '-p '].flatMap(

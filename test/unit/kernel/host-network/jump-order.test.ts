@@ -162,6 +162,7 @@ for (const rules of [
   ['-p tcp -m tcp --dport 1:65535 -j DROP'],
   ['-p tcp -m connlimit --connlimit-above 9 -j REJECT'],
   ['-p 112 -j DROP'],
+  ['-p sctp -j DROP'],
   [invalid],
   ['-j BANS'],
   [`-s 10.0.0.0/8 ${accept}`, '-i eth0 -j DROP'],
