@@ -50,6 +50,7 @@ describe('helm upgrade --reuse-values', () => {
       const { maxConnections, maxConnectionsPerClient, resources } = (defaults['switch'] ?? {}) as Values;
       const kept = {
         ...values,
+        apiServer: { ports: valueAt(defaults, '.apiServer.ports') },
         controller: { resources: valueAt(defaults, '.controller.resources') },
         director: {
           resources: valueAt(defaults, '.director.resources'),
