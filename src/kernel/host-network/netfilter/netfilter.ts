@@ -229,7 +229,7 @@ export class Netfilter {
 
   /**
    * A director that serves follows a new ban or ACCEPT at once, replaces the layout of an earlier release, and adds the
-   * matches that an older iptables has lost. That is no repair, because repairs back off and raise an alert.
+   * matches that an older iptables has lost. That is no repair, because repeated repairs raise an alert.
    */
   #interpret(): PacketRules | undefined {
     const isServing = this.#holdsAnswers !== undefined;
