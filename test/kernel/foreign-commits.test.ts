@@ -116,9 +116,30 @@ for (const count of [200, 1000]) {
     });
 
     it('a new VIP is not read back', async () => {
-      await expectCost(() => netfilter.write((rules = rulesOnNode(range(count)))), { read: 0, written: 70 });
+      await expectCost(() => netfilter.write((rules = rulesOnNode(range(count)))), { read: 0, written: 110 });
       assert.equal(cost.read, 0);
       assert.ok(isInForce());
+    });
+
+    it("a new process finds its rules without reading those of kube-proxy's endpoints", () => {
+      const libc = loadLibc();
+      const own = new NftablesClient({ libc });
+      let endpoints = 0;
+      const run: typeof runCommand = (...command) => {
+        const result = runCommand(...command);
+        endpoints += result.stdout.split('-j DNAT').length - 1;
+        return result;
+      };
+      const next = new Netfilter({
+        backend,
+        nftables: own,
+        probe: openRuleChangeProbe({ libc, nftables: own }),
+        run,
+      });
+      assert.ok(isSamePacketRules(next.observe(true), rules));
+      assert.deepEqual(next.denyingChains, rules.acceptIn);
+      assert.equal(endpoints, backend === 'nft' && count > 200 ? 1 : count);
+      own.close();
     });
 
     it('a new Service or endpoint of kube-proxy is not read', async () => {

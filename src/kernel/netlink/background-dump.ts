@@ -1,3 +1,4 @@
+import { LvsError } from '#base';
 import { refusalOf, type NetlinkRequest } from './connection.ts';
 import { MessageReader } from './message-reader.ts';
 import { MessageWriter } from './message-writer.ts';
@@ -15,27 +16,67 @@ export async function* dumpInBackground<T>(
   request: NetlinkRequest,
   decode: (message: MessageReader) => T | undefined,
 ): AsyncGenerator<readonly T[]> {
-  const writer = new MessageWriter();
-  writer.begin(request.type, NLM_F_REQUEST | NLM_F_DUMP, 1);
-  request.encode(writer);
-  writer.end();
+  const writer = encodeDump(request);
   const buffer = new Uint8Array(receiveBufferBytes);
   const socket = NetlinkSocket.open(options);
   try {
     await socket.sendInBackground(writer.buffer, writer.length);
-    for (let isDone = false; !isDone;) {
-      const message = new MessageReader(buffer, await socket.receiveInBackground(buffer));
-      const records: T[] = [];
-      while (message.next()) {
-        isDone ||= message.type === NLMSG_DONE || message.type === NLMSG_ERROR;
-        if (isDone && message.payloadLength >= 4 && message.errorNumber() !== 0)
-          throw refusalOf(message, request);
-        const record = message.type < NLMSG_MIN_TYPE ? undefined : decode(message);
-        if (record !== undefined) records.push(record);
-      }
+    for (;;) {
+      const length = await socket.receiveInBackground(buffer);
+      const { records, isDone } = decodeDatagram(new MessageReader(buffer, length), request, decode);
       yield records;
+      if (isDone) return;
     }
   } finally {
     socket.close();
   }
+}
+
+/** The same on this thread, for a dump whose single datagrams take little time. @throws LvsError */
+export function* dumpInParts<T>(
+  options: NetlinkSocketOptions,
+  request: NetlinkRequest,
+  decode: (message: MessageReader) => T | undefined,
+): Generator<readonly T[]> {
+  const writer = encodeDump(request);
+  const buffer = new Uint8Array(receiveBufferBytes);
+  const socket = NetlinkSocket.open(options);
+  try {
+    socket.send(writer.buffer, writer.length);
+    for (;;) {
+      const length = socket.receive(buffer);
+      if (typeof length !== 'number')
+        throw new LvsError('LVS_NETLINK_NO_ANSWER', `The kernel did not finish ${request.operation}.`);
+      const { records, isDone } = decodeDatagram(new MessageReader(buffer, length), request, decode);
+      yield records;
+      if (isDone) return;
+    }
+  } finally {
+    socket.close();
+  }
+}
+
+function encodeDump(request: NetlinkRequest): MessageWriter {
+  const writer = new MessageWriter();
+  writer.begin(request.type, NLM_F_REQUEST | NLM_F_DUMP, 1);
+  request.encode(writer);
+  writer.end();
+  return writer;
+}
+
+function decodeDatagram<T>(
+  message: MessageReader,
+  request: NetlinkRequest,
+  decode: (message: MessageReader) => T | undefined,
+): { readonly records: readonly T[]; readonly isDone: boolean } {
+  const records: T[] = [];
+  let isDone = false;
+  while (message.next()) {
+    isDone ||= message.type === NLMSG_DONE || message.type === NLMSG_ERROR;
+    if (isDone && message.payloadLength >= 4 && message.errorNumber() !== 0)
+      throw refusalOf(message, request);
+    const record = message.type < NLMSG_MIN_TYPE ? undefined : decode(message);
+    if (record !== undefined) records.push(record);
+  }
+  return { records, isDone };
 }

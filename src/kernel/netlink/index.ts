@@ -6,7 +6,7 @@
  * blocks, and a dump is complete or an error. Every errno becomes an LvsError with the kernel's name for the operation,
  * and a failed transaction leaves nothing behind. It knows no specific netlink family.
  */
-export { dumpInBackground } from './background-dump.ts';
+export { dumpInBackground, dumpInParts } from './background-dump.ts';
 export {
   NetlinkConnection,
   defaultBatchSize,

@@ -100,11 +100,15 @@ export class FamilyMirror {
 
   /** Reads some chains of a table again. */
   *update(table: TableName, names: readonly string[], read: ReadChains): Steps<void> {
-    yield* this.#store(table, names, yield* read(table, names));
+    const chains = yield* read(table, names);
+    yield* this.#store(table, names, chains);
     const isTraceStale =
       this.#tracedFrom !== this.#foreign.nat.get('PREROUTING') ||
       names.some((name) => this.#traced.has(name));
-    if (table === 'nat' && isTraceStale) yield* this.#trace(read);
+    if (table !== 'nat' || !isTraceStale) return;
+    yield* this.#trace(function* (_table, wanted) {
+      return wanted.every((name) => chains.has(name)) ? chains : yield* read(table, wanted);
+    });
   }
 
   /**

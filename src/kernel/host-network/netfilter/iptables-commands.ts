@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { isLvsError, LvsError, type IpFamily } from '#base';
+import { inParts, isLvsError, LvsError, type IpFamily } from '#base';
 import { errno } from '#netlink';
 import type { CommandResult, RunCommand, StartCommand, Steps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
@@ -91,7 +91,9 @@ export class IptablesCommands {
   *list(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
     if (names.length === 0) return new Map();
     const command = this.#command('nft', family, 'restore');
-    const input = [`*${table}`, ...names.map((name) => `-S ${JSON.stringify(name)}`), 'COMMIT\n'].join('\n');
+    const lines = names.map((name) => `-S ${JSON.stringify(name)}\n`);
+    // iptables takes quadratic time to sort the chains of one commit.
+    const input = [...inParts(lines, 500)].map((part) => `*${table}\n${part.join('')}COMMIT\n`).join('');
     const [result] = yield [[command, ['--noflush'], input]];
     const chains = (yield* cutChains(`*${table}\n${savedText(command, result)}`)).tables.get(table);
     if (chains?.size === names.length) return chains;

@@ -1,6 +1,7 @@
 import { compareText, keepIfEqual, type IpFamily } from '#base';
 import {
   dumpInBackground,
+  dumpInParts,
   NetlinkConnection,
   NetlinkMonitor,
   type Libc,
@@ -17,6 +18,7 @@ import {
   type ChainChange,
   type ChainName,
 } from './nftables-events.ts';
+import type { Steps } from './run-command.ts';
 
 // include/uapi/linux/netfilter/nfnetlink.h and nf_tables.h
 const NETLINK_NETFILTER = 12;
@@ -179,6 +181,23 @@ export class NftablesClient {
     return this.#connection && items;
   }
 
+  /** Returns undefined after an error, or if a commit in between may have hidden a chain. */
+  *listChains(): Steps<readonly ChainName[] | undefined> {
+    const generation = this.readGeneration();
+    const chains: (BaseChain | ChainName)[] = [];
+    try {
+      for (const part of dumpInParts(this.socketOptions, chainsRequest, decodeChain)) {
+        chains.push(...part);
+        yield [];
+      }
+    } catch {
+      return undefined;
+    }
+    if (this.readGeneration() !== generation) return undefined;
+    this.#baseChains ??= byName(chains.filter((chain) => 'priority' in chain));
+    return chains;
+  }
+
   hasChain(chain: ChainName): boolean {
     return this.#getChain(chain) !== undefined;
   }
@@ -268,7 +287,7 @@ export class NftablesClient {
 
   #dumpBaseChains(): Map<string, BaseChain> | undefined {
     const chains = this.#ask((connection) => connection.dump(chainsRequest, decodeBaseChain));
-    return chains && new Map(chains.map((chain) => [formatChainName(chain), chain]));
+    return chains && byName(chains);
   }
 
   /** Finds the base chains again after lost notifications. A later search ends an earlier one. */
@@ -306,6 +325,10 @@ export class NftablesClient {
 }
 
 const chainsRequest = nftablesRequest('NFT_MSG_GETCHAIN', NFT_MSG_GETCHAIN);
+
+function byName(chains: readonly BaseChain[]): Map<string, BaseChain> {
+  return new Map(chains.map((chain) => [formatChainName(chain), chain]));
+}
 
 export function nftablesRequest(operation: string, message: number): NetlinkRequest {
   const type = (NFNL_SUBSYS_NFTABLES << 8) | message;
@@ -359,6 +382,11 @@ function decodeKubeProxyTable(message: MessageReader): IpFamily | undefined {
 
 /** Returns undefined for other chains, and for families that IP packets do not pass. */
 export function decodeBaseChain(message: MessageReader): BaseChain | undefined {
+  const chain = decodeChain(message);
+  return chain !== undefined && 'priority' in chain ? chain : undefined;
+}
+
+function decodeChain(message: MessageReader): BaseChain | ChainName | undefined {
   if (message.type !== ((NFNL_SUBSYS_NFTABLES << 8) | NFT_MSG_NEWCHAIN)) return undefined;
   const attributes = message.attributes(NFGENMSG_LENGTH, 'NFT_MSG_NEWCHAIN');
   const family = familyNames[message.u8(0)];
@@ -379,7 +407,8 @@ export function decodeBaseChain(message: MessageReader): BaseChain | undefined {
       if (nested.type === NFTA_HOOK_PRIORITY) chain.priority = nested.u32be('NFTA_HOOK_PRIORITY') | 0;
     }
   }
-  if (family === undefined || hook === undefined) return undefined;
+  if (family === undefined) return undefined;
+  if (hook === undefined) return { family, table: chain.table, name: chain.name };
   return {
     ...chain,
     family,

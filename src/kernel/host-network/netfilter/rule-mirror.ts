@@ -12,6 +12,7 @@ import type { HostChain, StateRule } from '../types.ts';
 import { FamilyMirror, type ReadChains } from './family-mirror.ts';
 import { ipFamilies, type FamilyTables, type IptablesCommands } from './iptables-commands.ts';
 import type { NftablesClient } from './nftables-client.ts';
+import { formatChainName, type ChainName } from './nftables-events.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import type { Steps } from './run-command.ts';
 import { cutChains } from './saved-chains.ts';
@@ -21,12 +22,15 @@ const smallHostRulesMax = 1000;
 const chainsPerStep = 500;
 const nftFamilies = { IPv4: 'ip', IPv6: 'ip6' } as const;
 
+/** kube-proxy has such a chain for each Service and endpoint. */
+const serviceChainPattern = /^KUBE-(?:SEP|SVC|SVL|EXT|FW)-/;
+
 export interface RuleMirrorOptions {
   readonly backend: NetfilterBackend;
   readonly commands: IptablesCommands;
   readonly probe: RuleChangeProbe;
   /** Tells which chains have changed. Without it, any change makes all of them stale. */
-  readonly nftables: Pick<NftablesClient, 'takeChanges' | 'hasChain'> | undefined;
+  readonly nftables: Pick<NftablesClient, 'takeChanges' | 'hasChain' | 'listChains'> | undefined;
   /** Told of each chain of ours that a read finds changed. */
   readonly onEdit: (family: IpFamily, table: TableName, chain: string) => void;
 }
@@ -41,6 +45,13 @@ interface Chain {
 type Stale = 'All' | readonly Chain[];
 
 const merge = (a: Stale, b: Stale): Stale => (a === 'All' || b === 'All' ? 'All' : [...a, ...b]);
+
+/** Returns undefined unless iptables shows the chain. */
+function toChain(chain: ChainName): Chain | undefined {
+  const family = ipFamilies.find((each) => nftFamilies[each] === chain.family);
+  const table = tableNames.find((each) => each === chain.table);
+  return family && table && { family, table, name: chain.name };
+}
 
 /** A chain of the legacy backend has two entries besides its rules. */
 function countEntries(tables: FamilyTables): number {
@@ -188,16 +199,14 @@ export class RuleMirror {
     } else {
       const stale: Chain[] = [];
       for (const change of changes) {
-        const family = ipFamilies.find((each) => nftFamilies[each] === change.family);
-        const table = tableNames.find((each) => each === change.table);
-        if (family === undefined || table === undefined) continue;
-        const chain = { family, table, name: change.name };
+        const chain = toChain(change);
+        if (chain === undefined) continue;
         // Only a read lowers the count, because the rest of a reload may follow its flush.
         this.#ruleCount += Math.max(0, change.addedRules);
         if (change.commits === 1 && isWritten(chain)) continue;
         this.#hasNewChains ||= change.isNew;
         // A read under way may be about to watch more chains.
-        if (this.#reading !== undefined || this.#families[family].watches(table, chain.name))
+        if (this.#reading !== undefined || this.#families[chain.family].watches(chain.table, chain.name))
           stale.push(chain);
       }
       this.#stale = merge(this.#stale, stale);
@@ -252,7 +261,7 @@ export class RuleMirror {
     try {
       for (const family of ipFamilies) this.#families[family].beginRead();
       if (stale === 'All' || !(yield* this.#tryChains(stale))) {
-        yield* this.#readAll();
+        if (!(yield* this.#tryWithoutServices())) yield* this.#readAll();
         this.#exact = exact;
       }
       const isForced =
@@ -279,17 +288,48 @@ export class RuleMirror {
     if (this.#stale !== 'All') this.#ruleCount = ruleCount;
   }
 
-  /** @returns false if that is too much work, or has failed, as it does when a chain is deleted meanwhile */
+  /**
+   * Reads all but the chains of kube-proxy's Services, on which `iptables-save` would spend most of its time.
+   * @returns false if there are few of them, or the read has failed
+   */
+  *#tryWithoutServices(): Steps<boolean> {
+    const { nftables } = this.#options;
+    if (nftables === undefined || !this.#hasEvents || (this.reads > 0 && !this.isLarge)) return false;
+    const all = (yield* nftables.listChains()) ?? [];
+    const others = all.filter(({ table, name }) => table !== 'nat' || !serviceChainPattern.test(name));
+    if (all.length - others.length <= chainsPerStep) return false;
+    const present = new Set(others.map(formatChainName));
+    const known = ipFamilies.flatMap((family) =>
+      tableNames.flatMap((table) =>
+        this.#families[family].listChains(table).map((name) => ({ family, table, name })),
+      ),
+    );
+    // Each of those chains has at least two rules.
+    if (this.#stale !== 'All') this.#ruleCount = 2 * all.length;
+    return yield* this.#tryToList(
+      [...known, ...others.flatMap((chain) => toChain(chain) ?? [])],
+      (chain) =>
+        present.has(formatChainName({ ...chain, family: nftFamilies[chain.family] })) || this.#exists(chain),
+    );
+  }
+
+  /** @returns false if that is too much work, or has failed */
   *#tryChains(stale: readonly Chain[]): Steps<boolean> {
     const watched = stale.filter(({ family, table, name }) => this.#families[family].watches(table, name));
-    if (watched.length > chainsPerStep) return false;
+    return (
+      watched.length <= chainsPerStep && (yield* this.#tryToList(watched, (chain) => this.#exists(chain)))
+    );
+  }
+
+  /** @returns false if it has failed, as it does when a chain is deleted meanwhile */
+  *#tryToList(wanted: readonly Chain[], exists: (chain: Chain) => boolean): Steps<boolean> {
     try {
-      for (const [family, ofFamily] of Map.groupBy(watched, (chain) => chain.family)) {
+      for (const [family, ofFamily] of Map.groupBy(wanted, (chain) => chain.family)) {
         const read: ReadChains = (table, names) =>
           this.#options.commands.list(
             family,
             table,
-            names.filter((name) => this.#exists({ family, table, name })),
+            names.filter((name) => exists({ family, table, name })),
           );
         for (const [table, chains] of Map.groupBy(ofFamily, (chain) => chain.table))
           yield* this.#families[family].update(table, [...new Set(chains.map(({ name }) => name))], read);
