@@ -1,4 +1,14 @@
-import { formatCidr, ipBits, ipFamily, tryParseIpAddress, type Cidr, type IpAddress } from '#base';
+import {
+  formatCidr,
+  ipBits,
+  ipFamily,
+  ipFromBigInt,
+  ipToBigInt,
+  isSameList,
+  tryParseIpAddress,
+  type Cidr,
+  type IpAddress,
+} from '#base';
 import {
   childTowards,
   fanOut,
@@ -20,6 +30,8 @@ import { splitByPort } from './port-tree.ts';
  *
  * A chain is named after its prefix, so a new address renames no chain but those of its siblings. Siblings that are
  * treated alike share a chain. Up to `fanOut` addresses give the same chains as in version 0.3.0.
+ *
+ * Pools hand out consecutive addresses. If all addresses of a prefix are treated alike, one rule serves that block.
  */
 export type DispatchTree = AddressMap<readonly string[]>;
 type Branch = NonNullable<DispatchTree>;
@@ -29,6 +41,9 @@ type Branch = NonNullable<DispatchTree>;
  * and the fixed chains around a tree need up to nine. So the root takes over the upper levels of a deeper tree.
  */
 const branchLevelsMax = 6;
+
+/** Each edit compares the addresses of the blocks beside it, so larger ones would cost more than they save. */
+const blockSizeMax = fanOut ** 2;
 
 const options = { destination: '-d', source: '-s', originalDestination: '-m conntrack --ctorigdst' } as const;
 
@@ -50,7 +65,7 @@ export function renderRoot(dispatch: Dispatch, tree: Branch): Chains {
 export function renderBranches(dispatch: Dispatch, tree: DispatchTree, except: DispatchTree): Chains {
   const listBelow = (node: Branch): readonly Branch[] =>
     listEntries(node)
-      .filter((entry) => entry.size > 1 && !hasBranch(except, entry))
+      .filter((entry) => entry.size > 1 && !hasBranch(except, entry) && !isBlock(entry))
       .flatMap((entry) => [entry, ...listBelow(entry)]);
   return new Map(
     (tree === undefined ? [] : listBelow(tree)).flatMap((node) => [
@@ -62,6 +77,19 @@ export function renderBranches(dispatch: Dispatch, tree: DispatchTree, except: D
 function listEntries<Value>(node: AddressNode<Value>): readonly AddressNode<Value>[] {
   if (node.size <= fanOut) return listLeaves(node);
   return node.children.flatMap((child) => (child.height < branchLevelsMax ? child : listEntries(child)));
+}
+
+function isBlock(node: Branch): boolean {
+  return (
+    node.children.length === fanOut &&
+    node.size <= blockSizeMax &&
+    node.size === countAddresses(prefixOf(node)) &&
+    listLeaves(node).every(({ value }) => isSameList(value, node.value))
+  );
+}
+
+function countAddresses({ address, prefixLength }: Cidr): number {
+  return 2 ** (ipBits(ipFamily(address)) - prefixLength);
 }
 
 function hasBranch(tree: DispatchTree, branch: Branch): boolean {
@@ -77,8 +105,11 @@ function renderBranch(dispatch: Dispatch, node: Branch, name: string): Chains {
   const leafNames = new Map<string, string>();
   const rules = listEntries(node).flatMap((entry) => {
     const { address, digits, size, value } = entry;
-    if (size > 1) return `${matchPrefix(dispatch, prefixOf(entry))} -g ${nameChain(dispatch.root, digits)}`;
-    const match = matchPrefix(dispatch, { address, prefixLength: leafLength(dispatch, address) });
+    const match = matchPrefix(
+      dispatch,
+      size > 1 ? prefixOf(entry) : { address, prefixLength: leafLength(dispatch, address) },
+    );
+    if (size > 1 && !isBlock(entry)) return `${match} -g ${nameChain(dispatch.root, digits)}`;
     const leaf = splitByPort(dispatch, address, value);
     for (const [chain, ofPorts] of leaf.chains) chains.set(chain, ofPorts);
     if (dispatch.isInline === true && isRoot && node.size <= fanOut)
@@ -96,7 +127,7 @@ function renderBranch(dispatch: Dispatch, node: Branch, name: string): Chains {
 export function readDispatched(
   dispatch: Dispatch,
   chains: Chains | undefined,
-): ReadonlyMap<IpAddress, readonly string[]> {
+): { readonly leaves: ReadonlyMap<IpAddress, readonly string[]>; readonly hasBlocks: boolean } {
   const entry = new RegExp(`^${options[dispatch.by]} ([^/ ]+)(?:/(\\d+))? (.*)`);
   const goto = new RegExp(`-g (${dispatch.root}-\\d+)$`);
   const follow = (rule: string, seen: Set<string>): readonly string[] => {
@@ -108,15 +139,33 @@ export function readDispatched(
   };
   const leaves = new Map<IpAddress, readonly string[]>();
   const branches = new Set([dispatch.root]);
+  let hasBlocks = false;
   for (const branch of branches) {
     for (const rule of chains?.get(branch) ?? []) {
       const [, text = '', length, rest = ''] = entry.exec(rule) ?? [];
       const address = tryParseIpAddress(text);
       if (address === undefined) continue;
-      if (length === undefined || Number(length) === leafLength(dispatch, address))
-        leaves.set(address, [...(leaves.get(address) ?? []), ...follow(rest, new Set())]);
-      else branches.add(goto.exec(rest)?.[1] ?? branch);
+      const isLeaf = length === undefined || Number(length) === leafLength(dispatch, address);
+      const size = isLeaf ? 1 : countAddresses({ address, prefixLength: Number(length) });
+      const target = goto.exec(rest)?.[1] ?? branch;
+      if (
+        !isLeaf &&
+        (size > blockSizeMax || target === branch || entry.test(chains?.get(target)?.[0] ?? ''))
+      ) {
+        branches.add(target);
+        continue;
+      }
+      hasBlocks ||= !isLeaf;
+      const rules = follow(rest, new Set());
+      for (const ip of isLeaf ? [address] : listAddresses({ address, prefixLength: Number(length) }))
+        leaves.set(ip, [...(leaves.get(ip) ?? []), ...rules]);
     }
   }
-  return leaves;
+  return { leaves, hasBlocks };
+}
+
+function listAddresses(block: Cidr): readonly IpAddress[] {
+  const length = Math.floor(countAddresses(block));
+  const first = ipToBigInt(block.address) & -BigInt(length);
+  return Array.from({ length }, (_, offset) => ipFromBigInt(first + BigInt(offset), ipFamily(block.address)));
 }

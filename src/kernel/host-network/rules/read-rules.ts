@@ -86,7 +86,7 @@ export function readRuleTables(
   return legacy === undefined ? read(tables) : withHostWide(legacy, { hasLegacyMarks: true });
 }
 
-/** Whether each address has the rendered rules, but in the lists and numbered chains of version 0.3.0 or earlier. */
+/** Whether each address has the rendered rules, but without blocks as in 0.4.0, or in the lists of 0.3.0. */
 function isEarlierLayout(observed: RuleTables, rendered: RuleTables): boolean {
   const hasDigests = (tables: RuleTables): boolean =>
     [...tables.values()].some(({ chains }) => [...chains.keys()].some((name) => digestPattern.test(name)));
@@ -96,9 +96,10 @@ function isEarlierLayout(observed: RuleTables, rendered: RuleTables): boolean {
         readTree(tables, dispatch).flatMap(([address, rules]) => rules.map((rule) => `${address} ${rule}`)),
       ),
     ].toSorted();
+  const hasBlocks = (tables: RuleTables): boolean =>
+    dispatches.some((tree) => readDispatched(tree, tables.get(tree.table)?.chains).hasBlocks);
   return (
-    !hasDigests(observed) &&
-    hasDigests(rendered) &&
+    [hasDigests, hasBlocks].some((has) => !has(observed) && has(rendered)) &&
     dispatches.every((tree) => isSameList(flatten(observed, tree), flatten(rendered, tree)))
   );
 }
@@ -106,7 +107,7 @@ function isEarlierLayout(observed: RuleTables, rendered: RuleTables): boolean {
 type Leaves = readonly (readonly [IpAddress, readonly string[]])[];
 
 function readTree(tables: RuleTables, dispatch: Dispatch): Leaves {
-  return [...readDispatched(dispatch, tables.get(dispatch.table)?.chains)];
+  return [...readDispatched(dispatch, tables.get(dispatch.table)?.chains).leaves];
 }
 
 function readAddresses(tables: Tables): AddressRules {

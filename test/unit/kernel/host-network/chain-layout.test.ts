@@ -52,6 +52,9 @@ function withEveryTree(rules: PacketRules, hasTunnel = false): PacketRules {
   };
 }
 
+/** They form no block. */
+const scattered = (count: number) => range(count).filter((index) => index % 4 !== 3);
+
 describe('the layout of chains', () => {
   it('after any history, the kernel has what a new director would write', () => {
     const services = fc.uniqueArray(fc.oneof(fc.nat(20), fc.nat(80), fc.nat(65_535)), {
@@ -76,11 +79,28 @@ describe('the layout of chains', () => {
     );
   });
 
+  it('one rule serves a block of VIPs, which splits and joins as they differ or leave', () => {
+    const [layout, kernel] = [new ChainLayout('IPv4'), new FakeIptables()];
+    const alike = rulesOnNode(range(200));
+    const claims = alike.claims.with(100, { ...alike.claims[100], port: 22, endPort: 22 });
+    const history = [alike, { ...alike, claims }, alike, rulesOnNode(range(200).toSpliced(100, 1)), alike];
+    const own = history.map((rules) => {
+      layout.update(rules, true);
+      const { want, have } = layout.compare(parseSavedRules(kernel.save()));
+      assert.equal(kernel.restore(formatRestore(want, have)), undefined);
+      const tables = parseSavedRules(kernel.save());
+      assert.ok(isSameRuleTables(tables, renderRuleTables(rules, 'IPv4', true)));
+      assert.deepEqual(readRuleTables({ IPv4: tables, IPv6: new Map() }), normalizePacketRules(rules));
+      return [100, 101].map((index) => kernel.save().includes(`-d ${vipOf(index)}/32 -g LVS-GUARD`)).join();
+    });
+    assert.deepEqual(own, ['false,false', 'true,true', 'false,false', 'false,true', 'false,false']);
+  });
+
   it('a new VIP renders one address, and writes no more lines among 1,000 than among 100', (context) => {
     const leaf = context.mock.method(guardTree, 'leaf');
     const [few, many] = [100, 1000].map((count) => {
       const layout = new ChainLayout('IPv4');
-      let rules = withEveryTree(rulesOnNode(range(count).filter((index) => index !== 3)));
+      let rules = withEveryTree(rulesOnNode(scattered(count)));
       layout.update(rules, true);
       // One fills a gap, and the other gives each tree a new root.
       return [3, 60_000].map((added) => {
@@ -102,7 +122,7 @@ describe('the layout of chains', () => {
   });
 
   it('many chains are created and deleted in stages that no packet notices', () => {
-    const [before, after] = [1, 350].map((count) => renderRuleTables(rulesOnNode(range(count)), 'IPv4'));
+    const [before, after] = [1, 450].map((count) => renderRuleTables(rulesOnNode(scattered(count)), 'IPv4'));
     const kernel = new FakeIptables();
     kernel.restore(formatRestore(before, new Map()));
     const inputs = formatStagedRestores(after, before);
