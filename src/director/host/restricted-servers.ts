@@ -1,4 +1,4 @@
-import { hasSourceRanges } from '#host-network';
+import { hasSourceRanges, hasTrait } from '#host-network';
 import { formatVirtualServiceKey } from '#ipvs';
 import type { Change } from '#plan';
 import type { HostState } from './host-state.ts';
@@ -12,7 +12,7 @@ export function findRestrictedServers(
   observed: Pick<HostState, 'table' | 'packetRules'>,
 ): ReadonlySet<Change> {
   const rules = changes.find((change) => change.type === 'setPacketRules')?.rules;
-  if (rules === undefined) return new Set();
+  if (rules === undefined || !hasTrait(rules, 'restricted')) return new Set();
   return new Set(
     changes.filter((change) => {
       if (change.type !== 'ipvs' || change.operation.type !== 'addRealServer') return false;

@@ -6,7 +6,7 @@ import {
   type ObjectRef,
   type VirtualServiceResource,
 } from '#api';
-import { formatErrorForPeople, type IpAddress, type Problem } from '#base';
+import { formatErrorForPeople, objectKey, type IpAddress, type Problem } from '#base';
 import { vipsByMark, type TroubledService } from '#plan';
 import type { WeightsExplanation } from '#weight-pools';
 import { describeTrouble, isWorse } from '../health/describe-trouble.ts';
@@ -94,10 +94,10 @@ function gatherOwnedParts(
       if (deadLink !== undefined) parts.deadLinks.push(deadLink);
     }
   }
-  for (const resource of desired.accepted.virtualServices) {
-    const parts = isIntercepting(resource.spec)
-      ? byOwner.get(formatObjectRef(objectRefOf(resource)))
-      : undefined;
+  for (const { metadata } of listed) {
+    const resource = desired.acceptedVersions.virtualServices.get(objectKey(metadata));
+    if (resource === undefined || !isIntercepting(resource.spec)) continue;
+    const parts = byOwner.get(formatObjectRef(objectRefOf(resource)));
     if (parts !== undefined) parts.networks = describeRequest(resource.spec).addresses;
   }
   for (const troubled of summarizeHealth({ health }).services) {

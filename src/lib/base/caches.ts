@@ -1,5 +1,5 @@
 import { diffLists } from './diff-lists.ts';
-import { emptyMap, listEdits, withEdits, type Edit } from './edited-map.ts';
+import { emptyMap, forEachEdit, withEdits, type EditVisitor } from './edited-map.ts';
 import { isSameList } from './same.ts';
 
 type Inputs = Readonly<Record<string, unknown>>;
@@ -119,10 +119,12 @@ export class Caches {
     entriesOf: (value: Value) => Iterable<readonly [Name, Item]>,
     map: ReadonlyMap<unknown, Value>,
   ): ReadonlyMap<Name, Item> {
-    return this.#follow(entriesOf, map, (edits, last: ReadonlyMap<Name, Item> = emptyMap) => {
+    return this.#follow(entriesOf, map, (forEach, last: ReadonlyMap<Name, Item> = emptyMap) => {
       const items = new Map<Name, Item | undefined>();
-      for (const { was } of edits) for (const [name] of listOf(entriesOf, was)) items.set(name, undefined);
-      for (const { is } of edits) for (const [name, item] of listOf(entriesOf, is)) items.set(name, item);
+      forEach((_key, was, is) => {
+        for (const [name] of listOf(entriesOf, was)) if (!items.has(name)) items.set(name, undefined);
+        for (const [name, item] of listOf(entriesOf, is)) items.set(name, item);
+      });
       return withEdits(last, items);
     });
   }
@@ -133,7 +135,7 @@ export class Caches {
     map: ReadonlyMap<unknown, Value>,
   ): ReadonlyMap<Name, Name> {
     type Tally = { readonly counts: ReadonlyMap<Name, number>; readonly names: ReadonlyMap<Name, Name> };
-    return this.#follow(namesOf, map, (edits, last: Tally = { counts: emptyMap, names: emptyMap }) => {
+    return this.#follow(namesOf, map, (forEach, last: Tally = { counts: emptyMap, names: emptyMap }) => {
       const counts = new Map<Name, number | undefined>();
       const names = new Map<Name, Name | undefined>();
       const add = (name: Name, step: number): void => {
@@ -141,10 +143,10 @@ export class Caches {
         counts.set(name, count === 0 ? undefined : count);
         names.set(name, count === 0 ? undefined : name);
       };
-      for (const { was, is } of edits) {
+      forEach((_key, was, is) => {
         for (const name of listOf(namesOf, was)) add(name, -1);
         for (const name of listOf(namesOf, is)) add(name, 1);
-      }
+      });
       return { counts: withEdits(last.counts, counts), names: withEdits(last.names, names) };
     }).names;
   }
@@ -154,7 +156,7 @@ export class Caches {
     namesOf: (value: Value) => Iterable<Name>,
     map: ReadonlyMap<Key, Value>,
   ): ReadonlyMap<Name, readonly Key[]> {
-    return this.#follow(namesOf, map, (edits, last: ReadonlyMap<Name, readonly Key[]> = emptyMap) => {
+    return this.#follow(namesOf, map, (forEach, last: ReadonlyMap<Name, readonly Key[]> = emptyMap) => {
       const lists = new Map<Name, readonly Key[] | undefined>();
       const sets = new Map<Name, Set<Key>>();
       const keysOf = (name: Name): Set<Key> => {
@@ -162,7 +164,7 @@ export class Caches {
         if (keys === undefined) sets.set(name, (keys = new Set(lists.get(name) ?? last.get(name))));
         return keys;
       };
-      for (const { key, was, is } of edits) {
+      forEach((key, was, is) => {
         // Most names have one key, such as the address of a pod, and all of those share a list.
         const alone = [key];
         const gone = new Set(listOf(namesOf, was));
@@ -172,7 +174,7 @@ export class Caches {
           else lists.set(name, alone);
         }
         for (const name of gone) keysOf(name).delete(key);
-      }
+      });
       sets.forEach((keys, name) => lists.set(name, keys.size === 0 ? undefined : [...keys]));
       return withEdits(last, lists);
     });
@@ -183,16 +185,16 @@ export class Caches {
     nameOf: (value: NoInfer<Value>) => string | undefined,
     map: ReadonlyMap<unknown, Value>,
   ): ReadonlyMap<string, readonly Value[]> {
-    return this.#follow(nameOf, map, (edits, last: ReadonlyMap<string, readonly Value[]> = emptyMap) => {
+    return this.#follow(nameOf, map, (forEach, last: ReadonlyMap<string, readonly Value[]> = emptyMap) => {
       const groups = new Map<string, Value[] | undefined>();
       const successors = new Map<Value, Value | []>();
-      for (const { was, is } of edits) {
+      forEach((_key, was, is) => {
         const [from, to] = [was && nameOf(was), is && nameOf(is)];
         for (const name of [from, to])
           if (name !== undefined && !groups.has(name)) groups.set(name, [...(last.get(name) ?? [])]);
         if (was !== undefined) successors.set(was, from === to ? (is ?? []) : []);
         if (is !== undefined && to !== undefined && to !== from) groups.get(to)?.push(is);
-      }
+      });
       groups.forEach((values = [], name) => {
         const kept = values.flatMap((value) => successors.get(value) ?? value);
         groups.set(name, kept.length === 0 ? undefined : kept.slice());
@@ -205,21 +207,26 @@ export class Caches {
   sum<Key, Value>(count: (value: Value, key: Key) => number | boolean, map: ReadonlyMap<Key, Value>): number {
     const countOf = (value: Value | undefined, key: Key) =>
       value === undefined ? 0 : Number(count(value, key));
-    return this.#follow(count, map, (edits, last: number = 0) =>
-      edits.reduce((sum, { key, was, is }) => sum + countOf(is, key) - countOf(was, key), last),
-    );
+    return this.#follow(count, map, (forEach, last: number = 0) => {
+      let sum = last;
+      forEach((key, was, is) => (sum += countOf(is, key) - countOf(was, key)));
+      return sum;
+    });
   }
 
   #follow<Key, Value, Result>(
     step: object,
     map: ReadonlyMap<Key, Value>,
-    update: (edits: readonly Edit<Key, Value>[], last: Result | undefined) => Result,
+    update: (forEach: (visit: EditVisitor<Key, Value>) => void, last: Result | undefined) => Result,
   ): Result {
     const slot = this.#placeOf<{ map: ReadonlyMap<Key, Value>; result: Result }>(step);
     if (slot.last?.map === map) return slot.last.result;
-    const edits = listEdits(slot.last?.map, map);
-    this.visits.count += edits.length;
-    return (slot.last = { map, result: update(edits, slot.last?.result) }).result;
+    const forEach = (visit: EditVisitor<Key, Value>): void =>
+      forEachEdit(slot.last?.map, map, (key, was, is) => {
+        this.visits.count++;
+        visit(key, was, is);
+      });
+    return (slot.last = { map, result: update(forEach, slot.last?.result) }).result;
   }
 
   #derive<Key, Result>(
@@ -235,7 +242,7 @@ export class Caches {
     const edits = new Map<Key, Result | undefined>();
     const visit = (key: Key) => edits.has(key) || edits.set(key, compute(key, last?.result.get(key)));
     maps.forEach((map, at) => {
-      for (const { key } of listEdits(last?.maps[at], map)) visit(key);
+      forEachEdit(last?.maps[at], map, visit);
       if (!hasSameInputs) for (const key of map.keys()) visit(key);
     });
     this.visits.count += edits.size;

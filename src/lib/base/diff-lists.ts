@@ -13,8 +13,12 @@ export function diffLists<Element>(
 ): ListChanges<Element> {
   const shortest = Math.min(before.length, after.length);
   let [head, tail] = [0, 0];
-  while (head < shortest && before[head] === after[head]) head++;
-  while (head + tail < shortest && before[before.length - 1 - tail] === after[after.length - 1 - tail])
+  // See `isSameList` for why this is faster than `===`.
+  while (head < shortest && Object.is(before[head], after[head])) head++;
+  while (
+    head + tail < shortest &&
+    Object.is(before[before.length - 1 - tail], after[after.length - 1 - tail])
+  )
     tail++;
   const removed = new Set(before.slice(head, before.length - tail));
   const added = after.slice(head, after.length - tail).filter((element) => !removed.delete(element));

@@ -16,6 +16,8 @@ export interface Edit<Key, Value> {
   readonly is: Value | undefined;
 }
 
+export type EditVisitor<Key, Value> = (key: Key, was: Value | undefined, is: Value | undefined) => unknown;
+
 export const emptyMap: ReadonlyMap<never, never> = new Map<never, never>();
 
 /**
@@ -42,24 +44,33 @@ export function listEdits<Key, Value>(
   after: ReadonlyMap<Key, Value>,
 ): readonly Edit<Key, Value>[] {
   const edits: Edit<Key, Value>[] = [];
-  if (before === after) return edits;
+  forEachEdit(before, after, (key, was, is) => edits.push({ key, was, is }));
+  return edits;
+}
+
+/** `listEdits` without the list, which has every key in the first reconcile. */
+export function forEachEdit<Key, Value>(
+  before: ReadonlyMap<Key, Value> | undefined,
+  after: ReadonlyMap<Key, Value>,
+  visit: EditVisitor<Key, Value>,
+): void {
+  if (before === after) return;
   const compare = (key: Key, was: Value | undefined, is: Value | undefined): void => {
-    if (was !== is) edits.push({ key, was, is });
+    if (!Object.is(was, is)) visit(key, was, is);
   };
   if (!isEdited(before) || !isEdited(after) || before.keyOrder !== after.keyOrder) {
     after.forEach((is, key) => compare(key, before?.get(key), is));
     before?.forEach((was, key) => after.has(key) || compare(key, was, undefined));
-    return edits;
+    return;
   }
   const { keys } = after.keyOrder;
   for (let number = 0; number * pageSize < keys.length; number++) {
     const old = before.pages[number];
     const page = after.pages[number];
-    if (old === page) continue;
+    if (Object.is(old, page)) continue;
     for (let index = 0; index < pageSize; index++)
       compare(keys[number * pageSize + index] as Key, old?.[index], page?.[index]);
   }
-  return edits;
 }
 
 /** For two maps with the same keys. `listEdits` does not see a new order. */
@@ -135,6 +146,8 @@ class EditedMap<Key, Value> implements ReadonlyMap<Key, Value> {
   }
 
   forEach(visit: (value: Value, key: Key, map: ReadonlyMap<Key, Value>) => void): void {
+    // A map of pending work has had every key once, and is empty for the rest of its life.
+    if (this.size === 0) return;
     this.keyOrder.keys.forEach((key, position) => {
       const value = this.#valueAt(position);
       if (value !== undefined) visit(value, key, this);

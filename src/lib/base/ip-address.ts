@@ -97,6 +97,7 @@ export function ipFromBytes(bytes: Uint8Array): IpAddress {
 
 /** The address as a number in 0..2^32 or 0..2^128, for ranges and ordering. */
 export function ipToBigInt(ip: IpAddress): bigint {
+  if (ipFamily(ip) === 'IPv4') return BigInt(ipv4ToNumber(ip));
   let value = 0n;
   for (const byte of ipToBytes(ip)) value = (value << 8n) | BigInt(byte);
   return value;

@@ -221,7 +221,8 @@ function addFile(path: string, stats: BigIntStats, scan: Collected): void {
 export function describeFile(path: string, stats: BigIntStats): ScannedFile {
   return {
     path,
-    signature: `${stats.dev}:${stats.ino}:${stats.size}:${stats.mtimeNs}:${stats.ctimeNs}`,
+    // A template would keep each of its parts in memory.
+    signature: [stats.dev, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(':'),
     mtimeMs: Number(stats.mtimeMs),
     sizeBytes: Number(stats.size),
   };

@@ -53,6 +53,7 @@ export function recallServedAddresses(
   }: Pick<DesiredStateInput, 'virtualServices' | 'realServers' | 'addressPools' | 'namespaceLabels'>,
   observed: Pick<ObservedState, 'table' | 'packetRules'>,
 ): AddressRecords {
+  if (observed.table.size === 0) return records;
   const recorded = new Set(Object.values(records).flatMap(({ holders }) => holders.map(objectKey)));
   const open = new Map(
     virtualServices

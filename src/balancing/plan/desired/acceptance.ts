@@ -163,7 +163,8 @@ function findScopes(
     ...addresses.flatMap((ip) => ties.usersOf(ip)),
     ...listChangedKeys(last.allocations.marks, allocations.marks).flatMap((key) => key.split(' ', 1)),
     ...(allocations === last.input.allocations ? [] : caches.map(findError, last.rejections).keys()),
-    ...(findAffected(last.rules, rules, caches.index(mentionsOf, virtualServices)) ?? virtualServices.keys()),
+    ...(findAffected(last.rules, rules, () => caches.index(mentionsOf, virtualServices)) ??
+      virtualServices.keys()),
     ...resync,
   ]);
 }

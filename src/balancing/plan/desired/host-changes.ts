@@ -28,13 +28,13 @@ export function listMentions(
 }
 
 /**
- * @param index the VirtualServices by their mentions
+ * @param readIndex returns the VirtualServices by their mentions
  * @returns undefined if all are affected
  */
 export function findAffected(
   was: HostRules,
   is: HostRules,
-  index: ReadonlyMap<Mention, readonly string[]>,
+  readIndex: () => ReadonlyMap<Mention, readonly string[]>,
 ): readonly string[] | undefined {
   if (was === is) return [];
   if (was.placement !== is.placement || !isEqualJson(sharedByAll(was), sharedByAll(is))) return undefined;
@@ -53,6 +53,8 @@ export function findAffected(
     if (!isEqualJson(was.nodes?.[name], is.nodes?.[name]) || addresses.some((ip) => mentions.has(ip)))
       mentions.add(`node ${name}`);
   const networks = differing(({ facts }) => facts.cluster?.podCidrs.map(formatCidr)).map(parseCidr);
+  if (mentions.size + networks.length === 0) return [];
+  const index = readIndex();
   return [...mentions, ...listWithin(networks, index)].flatMap((mention) => index.get(mention) ?? []);
 }
 

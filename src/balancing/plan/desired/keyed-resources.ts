@@ -2,7 +2,7 @@ import type { RealServerResource, RealServerSliceResource, VirtualServiceResourc
 import { cacheSlot, emptyMap, objectKey, type Caches } from '#base';
 import type { KeyedResources, Resources } from '../types.ts';
 
-const lastServerOrder = cacheSlot<Servers>(haveSameKeys);
+const lastServerOrder = cacheSlot<{ list: Servers; order: ReadonlyMap<string, number> }>();
 
 /** Keys the lists of a source that has no stores. */
 export function keyResources(resources: Resources, caches: Caches): KeyedResources {
@@ -18,7 +18,7 @@ export function keyResources(resources: Resources, caches: Caches): KeyedResourc
     realServers: caches.keyed(keyOfServer, realServers),
     realServerSlices: realServerSlices && caches.keyed(keyOfSlice, realServerSlices),
     pendingVirtualServices: caches.keyed(keyOfPending, pendingVirtualServices),
-    serverOrder: caches.memo(numberServers, caches.keep(lastServerOrder, realServers), {}),
+    serverOrder: numberServers(realServers, caches),
     addressRecords: addressRecords === undefined ? emptyMap : new Map(Object.entries(addressRecords)),
   };
 }
@@ -30,13 +30,24 @@ const keyOfSlice = ({ metadata }: RealServerSliceResource): string => objectKey(
 
 type Servers = readonly RealServerResource[];
 
-const numberServers = (list: Servers) => new Map(list.map((one, place) => [keyOfServer(one), place]));
+/** The result keeps its identity while no object comes, goes or moves. */
+function numberServers(list: Servers, caches: Caches): ReadonlyMap<string, number> {
+  const slot = caches.slot(lastServerOrder);
+  const order =
+    slot.last !== undefined && haveSameKeys(slot.last.list, list)
+      ? slot.last.order
+      : new Map(list.map((one, place) => [keyOfServer(one), place]));
+  return (slot.last = { list, order }).order;
+}
 
 function haveSameKeys(a: Servers, b: Servers): boolean {
-  return (
-    a.length === b.length &&
-    a.every((one, at) => one === b[at] || keyOfServer(one) === keyOfServer(b[at] ?? one))
-  );
+  if (a === b || a.length !== b.length) return a === b;
+  for (let at = 0; at < a.length; at++) {
+    if (Object.is(a[at], b[at])) continue;
+    const [was, is] = [a[at], b[at]].map((one) => one && keyOfServer(one));
+    if (was !== is) return false;
+  }
+  return true;
 }
 
 /** Returns a function that lists the values at its first call, because most reconciles need no list. */

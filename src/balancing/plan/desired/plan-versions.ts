@@ -125,13 +125,14 @@ function* serveChanged(input: ServeInput, caches: Caches): Sliced<Served> {
 }
 
 function listChanged(was: ServeInput, is: ServeInput, caches: Caches): ReadonlySet<string> {
-  const index = caches.index(mentionsOf, is.groups);
+  // It has every endpoint, and a change of a pod does not need it.
+  const index = () => caches.index(mentionsOf, is.groups);
   const affected = was.hasSlices === is.hasSlices ? findAffected(was.rules, is.rules, index) : undefined;
   // No server may have the address of a VIP.
   const vips = [...listEdits(was.vips, is.vips), ...listEdits(was.floating, is.floating)];
   return new Set([
     ...listEdits(was.groups, is.groups).map(({ key }) => key),
-    ...vips.flatMap(({ key }) => index.get(key) ?? []),
+    ...vips.flatMap(({ key }) => index().get(key) ?? []),
     ...(affected ?? is.groups.keys()),
     ...is.resync,
   ]);
