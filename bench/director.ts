@@ -7,63 +7,70 @@ import { formatRealServerKey, IpvsClient } from '#ipvs';
 import { loadLibc } from '#netlink';
 import type { LabHost } from '../test/lab/host.ts';
 import { asManifests, createContent, serviceManifest, serviceKey } from './content.ts';
-import { measureStarts, startDirector, type DirectorBench } from './director-starts.ts';
+import {
+  describeTime,
+  measureReboots,
+  measureRestart,
+  startDirector,
+  type DirectorBench,
+} from './director-starts.ts';
+import { waitForAddresses } from './fresh-host.ts';
 import type { ProductProcess } from './product-process.ts';
 import { onFreshNode } from './real-node.ts';
 import type { BenchmarkOptions } from './options.ts';
-import type { PartResult } from './report.ts';
+import type { Measurement, PartResult } from './report.ts';
+import { takeTurns } from './turns.ts';
 
-export async function benchmarkDirector(
+export function benchmarkDirector(
   options: BenchmarkOptions,
   folder: string,
   progress: (line: string) => void,
 ): Promise<PartResult> {
-  const content = createContent(options);
-  const bench: DirectorBench = {
-    options,
-    content,
-    folder,
-    progress,
-  };
-  writeManifests(bench);
-  const starts = await measureStarts(bench);
-  const quiet = await measureQuietPasses(bench, 'drift');
-  const full = await measureQuietPasses(bench, 'full');
-  const edits = await onRunningDirector(bench, undefined, (host) => measureEdits(bench, host));
+  return takeTurns(options, Math.min(options.rounds, 3), ({ product }) =>
+    measureOnce({
+      options: { ...options, product },
+      content: createContent(options),
+      folder: mkdtempSync(path.join(folder, 'turn-')),
+      progress,
+    }),
+  );
+}
 
+async function measureOnce(bench: DirectorBench): Promise<PartResult> {
+  writeManifests(bench);
+  const stateDirectory = path.join(bench.folder, 'state');
+  const onNode = await onFreshNode(bench.options, async (host) => {
+    const { director, startMs } = await startDirector(bench, host, stateDirectory);
+    const running = await measureRunning(bench, host, director).finally(() => director.stop());
+    return [
+      describeTime('director-start', 'director: first start, until the table is complete', startMs),
+      ...running,
+      ...(await measureRestart(bench, host, stateDirectory)),
+    ];
+  });
   return {
-    measurements: [
-      ...starts.measurements,
+    measurements: [...onNode, ...(await measureReboots(bench, stateDirectory))],
+    comparisons: [
+      { title: "director's first start / keepalived's start", of: 'director-start', to: 'keepalived-start' },
       {
-        id: 'drift-pass',
-        title: 'director: CPU of a pass with nothing to do',
-        unit: 'ms',
-        samples: quiet.cpuMs,
-        aim: { statistic: 'median', atMost: 5 },
+        title: "director's start after a reboot / keepalived's start",
+        of: 'director-reboot',
+        to: 'keepalived-start',
       },
       {
-        id: 'full-pass',
-        title: 'director: CPU of a pass that reads everything back',
-        unit: 'ms',
-        samples: full.cpuMs,
+        title: "director's restart to the first edit / keepalived's start",
+        of: 'restart-edit',
+        to: 'keepalived-start',
+        aim: { statistic: 'median', atMost: 3 },
       },
       {
-        id: 'edit',
-        title: 'director: one weight from file to kernel',
-        unit: 'ms',
-        samples: edits,
-        aim: { statistic: 'p99', atMost: 50 },
+        title: 'one weight from file to kernel / its median',
+        of: 'edit',
+        to: 'edit',
+        isUnpaired: true,
+        aim: { statistic: 'p99', atMost: 3 },
       },
-      {
-        id: 'resident',
-        title: 'director: resident memory',
-        unit: 'MB',
-        samples: quiet.residentMb,
-        aim: { statistic: 'max', atMost: 200 },
-      },
-      { id: 'peak', title: 'director: most memory it ever had', unit: 'MB', samples: [quiet.peakMb] },
     ],
-    comparisons: starts.comparisons,
   };
 }
 
@@ -73,36 +80,24 @@ function writeManifests({ content, folder }: DirectorBench): void {
   for (const file of asManifests(content)) writeFileSync(path.join(manifests, file.name), file.text);
 }
 
-/** CPU per second while nothing happens: one pass a second, of the cheap kind or of the complete one. */
-async function measureQuietPasses(
+async function measureRunning(
   bench: DirectorBench,
-  kind: 'drift' | 'full',
-): Promise<{ cpuMs: number[]; residentMb: number[]; peakMb: number }> {
-  const configuration = path.join(bench.folder, `${kind}.yaml`);
-  writeFileSync(
-    configuration,
-    `apiVersion: networking.lvs-operator.io/v1alpha1
-kind: DirectorConfiguration
-driftCheckSeconds: 1
-fullCheckSeconds: ${kind === 'drift' ? 3600 : 1}
-`,
-  );
-  return onRunningDirector(bench, configuration, async (_host, director) => {
-    await sleep(3000);
-    const cpuMs: number[] = [];
-    const residentMb: number[] = [];
-    let before = director.cpuMs();
-    for (let second = 0; second < bench.options.idleSeconds; second++) {
-      await sleep(1000);
-      const now = director.cpuMs();
-      cpuMs.push(now - before);
-      residentMb.push(director.memory().residentMb);
-      before = now;
-    }
-    director.checkAlive();
-    bench.progress(`${kind} passes: ${cpuMs.map((ms) => ms.toFixed(1)).join(' ')} ms of CPU each second`);
-    return { cpuMs, residentMb, peakMb: director.memory().peakMb };
-  });
+  host: LabHost,
+  director: ProductProcess,
+): Promise<readonly Measurement[]> {
+  const { idleSeconds } = bench.options;
+  // The start ends only with the iptables rules, the VIPs, their announcements and the state files.
+  await waitForAddresses(host, bench.content, () => director.checkAlive());
+  await sleep(10_000);
+  const beforeMs = director.cpuMs();
+  await sleep(idleSeconds * 1000);
+  const idle = (director.cpuMs() - beforeMs) / idleSeconds / 10;
+  const edits = await measureEdits(bench, host);
+  return [
+    { id: 'idle', title: 'director: idle CPU', unit: '%', samples: [idle] },
+    { id: 'edit', title: 'director: one weight from file to kernel', unit: 'ms', samples: edits },
+    { id: 'peak', title: 'director: peak memory', unit: 'MB', samples: [director.memory().peakMb] },
+  ];
 }
 
 /** Milliseconds from the rename of an edited file into place until the kernel has its weight, for each edit. */
@@ -112,8 +107,6 @@ async function measureEdits(
 ): Promise<number[]> {
   const client = IpvsClient.open({ libc: loadLibc(), netns: host.netnsPath });
   const samples: number[] = [];
-  // The first pass is over when the table is complete, but not what follows it; the first edits also warm the code up.
-  await sleep(3000);
   const warmUp = 5;
   for (let edit = 0; edit < warmUp + options.edits; edit++) {
     const index = (edit * 37) % content.length;
@@ -139,23 +132,4 @@ async function measureEdits(
   client.close();
   progress(`edits: ${samples.map((ms) => ms.toFixed(0)).join(' ')} ms`);
   return samples;
-}
-
-/** Starts a director on a fresh host, waits until its table is complete, and ends it after `body`. */
-function onRunningDirector<T>(
-  bench: DirectorBench,
-  configuration: string | undefined,
-  body: (host: LabHost, director: ProductProcess) => Promise<T>,
-): Promise<T> {
-  return onFreshNode(bench.options, async (host) => {
-    const { director } = await startDirector(bench, host, {
-      stateDirectory: mkdtempSync(path.join(bench.folder, 'state-')),
-      ...(configuration === undefined ? {} : { configuration }),
-    });
-    try {
-      return await body(host, director);
-    } finally {
-      await director.stop();
-    }
-  });
 }

@@ -8,7 +8,7 @@ const startWithinMinutes = 6;
 
 export interface ProxySetup {
   readonly program: string;
-  readonly mode: 'iptables' | 'ipvs';
+  readonly mode: 'iptables' | 'ipvs' | 'nftables';
   /** For the mode `ipvs`: where Debian's ipset is unpacked, and the input for `ipset restore`. */
   readonly ipset?: { readonly root: string; readonly saved: string };
 }
@@ -60,7 +60,11 @@ export async function startKubeProxy({
     proxy.checkAlive();
     const { stdout } = await (host?.run(scrape) ?? runInLab(scrape));
     if (/^kubeproxy_sync_proxy_rules_last_timestamp_seconds\S*IPv4\S* [1-9]/m.test(stdout)) return proxy;
-    if (/^kubeproxy_sync_proxy_rules_iptables_restore_failures_total\S*IPv4\S* [1-9]/m.test(stdout))
+    if (
+      /^kubeproxy_sync_proxy_rules_(?:iptables_restore|nftables_sync)_failures_total\S*IPv4\S* [1-9]/m.test(
+        stdout,
+      )
+    )
       throw new Error(`kube-proxy cannot write its rules:\n${proxy.log}`);
   }
   throw new Error(`kube-proxy needs more than ${startWithinMinutes} minutes to start:\n${proxy.log}`);

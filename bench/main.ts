@@ -8,6 +8,7 @@ import { ensureHostPackages } from '../test/lab/host-packages.ts';
 import { LabUnavailable } from '../test/lab/unavailable.ts';
 import { buildProduct } from '../tools/build.ts';
 import { findKubernetesProgram } from '../tools/kubernetes-programs.ts';
+import { buildRival } from './against.ts';
 import { benchmarkConnections } from './connections/benchmark.ts';
 import { measureDirectorNatively } from './director-scale.ts';
 import { benchmarkEveryday } from './everyday/benchmark.ts';
@@ -47,6 +48,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const { values, positionals } = parseArgs({
     args: [...argv],
     options: {
+      against: { type: 'string' },
       quick: { type: 'boolean' },
       bare: { type: 'boolean' },
       json: { type: 'boolean' },
@@ -61,7 +63,7 @@ async function main(argv: readonly string[]): Promise<number> {
     },
     allowPositionals: true,
   });
-  const asked = [...(values.part ?? []), ...positionals];
+  const asked = chooseParts([...(values.part ?? []), ...positionals], values.against);
   const alone = asked.find((part) => separateParts.includes(part));
   if (alone !== undefined && asked.length > 1)
     throw new Error(`"${alone}" is a benchmark of its own: name no part beside it.`);
@@ -148,6 +150,9 @@ async function main(argv: readonly string[]): Promise<number> {
     parts: chosen,
     kubeProxy: chosen.some((part) => partsOnNode.has(part)) ? findKubeProxy(values) : undefined,
     product: needsProduct ? path.resolve(values.product ?? (await buildProduct()).file) : '',
+    scaleProgram: chosen.includes('director') ? await buildScale() : '',
+    against:
+      values.against === undefined ? undefined : { name: values.against, ...buildRival(values.against) },
     checkerProgram: chosen.includes('health') ? await buildChecker() : '',
     serverProgram: chosen.includes('health') ? await buildServers() : '',
     senderProgram: chosen.includes('forwarding') ? await buildSender() : '',
@@ -161,9 +166,7 @@ async function main(argv: readonly string[]): Promise<number> {
     print({ ...native, environment: { kernel: os.release(), node: process.version, load } }, values.json);
     return 0;
   }
-  const scale = chosen.includes('director')
-    ? measureDirectorNatively(options, await buildScale(), progress)
-    : undefined;
+  const scale = chosen.includes('director') ? await measureDirectorNatively(options, progress) : undefined;
   let report: Report | undefined;
   const result = await bootLab(
     { argv: [process.execPath, inside.file, JSON.stringify(options), resultFile] },
@@ -192,6 +195,14 @@ async function main(argv: readonly string[]): Promise<number> {
   };
   print(found, values.json);
   return 0;
+}
+
+function chooseParts(named: readonly string[], against: string | undefined): readonly string[] {
+  if (against === undefined) return named;
+  const comparable = ['director', 'forwarding'];
+  if (named.some((part) => !comparable.includes(part)))
+    throw new Error(`--against belongs to the parts ${comparable.join(' and ')}.`);
+  return named.length === 0 ? comparable : named;
 }
 
 function findKubeProxy({ bare }: { readonly bare?: boolean }): string | undefined {

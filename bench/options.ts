@@ -17,8 +17,16 @@ export const parts = [
 ] as const;
 export type Part = (typeof parts)[number];
 
+/** One version of the product. */
+export interface Build {
+  /** Absolute path of the bundle. */
+  readonly product: string;
+  /** Absolute path of the bundle of director-scale-program.ts. */
+  readonly scaleProgram: string;
+}
+
 /** What the host asks of the program inside the lab. */
-export interface BenchmarkOptions extends TableSize {
+export interface BenchmarkOptions extends TableSize, Build {
   /** Interleaved repetitions of what takes turns. */
   readonly rounds: number;
   /** Weight changes to time. */
@@ -26,8 +34,8 @@ export interface BenchmarkOptions extends TableSize {
   /** How long an idle director is watched. */
   readonly idleSeconds: number;
   readonly parts: readonly Part[];
-  /** Absolute path of the bundle. */
-  readonly product: string;
+  /** The release to compare with. */
+  readonly against: (Build & { readonly name: string }) | undefined;
   /** Absolute path of the bundle of test/lab/farm/checker-program.ts. */
   readonly checkerProgram: string;
   /** Absolute path of the bundle of health/server-program.ts. */

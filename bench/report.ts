@@ -7,6 +7,8 @@ export interface Measurement {
   readonly unit: 'ms' | 'µs' | 'MB' | 'writes/min' | 'kB/min' | 'writes' | 'kB' | '%' | 'falls';
   readonly samples: readonly number[];
   readonly aim?: Aim;
+  /** The aim for its median, as a multiple of an earlier release's. */
+  readonly againstRelease?: number;
 }
 
 /** How two measurements that took turns compare: `of` divided by `to`, round by round. */
@@ -39,6 +41,18 @@ interface Row extends Summary {
   readonly title: string;
   readonly unit: string;
   readonly aim: string;
+}
+
+/** Measurements with the same id become one with all their samples. */
+export function joinResults(results: readonly PartResult[]): PartResult {
+  const measurements = new Map<string, Measurement>();
+  for (const one of results.flatMap((result) => result.measurements))
+    measurements.set(one.id, {
+      ...one,
+      samples: [...(measurements.get(one.id)?.samples ?? []), ...one.samples],
+    });
+  const comparisons = new Map(results.flatMap((result) => result.comparisons).map((one) => [one.title, one]));
+  return { measurements: [...measurements.values()], comparisons: [...comparisons.values()] };
 }
 
 /** For people: one row per number, ratios below, aims at the end of the line. */

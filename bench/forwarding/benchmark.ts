@@ -1,6 +1,7 @@
 /** What forwarding costs the director's kernel. */
 import type { BenchmarkOptions } from '../options.ts';
-import type { PartResult } from '../report.ts';
+import { joinResults, type PartResult } from '../report.ts';
+import { takeTurns } from '../turns.ts';
 import { measureByteCost } from './byte-cost.ts';
 import { measurePacketCost } from './packet-cost.ts';
 
@@ -18,9 +19,6 @@ export async function benchmarkForwarding(
     results.push(result);
   }
   progress('forwarding: responses of 100 kB');
-  results.push(await measureByteCost(options));
-  return {
-    measurements: results.flatMap(({ measurements }) => measurements),
-    comparisons: results.flatMap(({ comparisons }) => comparisons),
-  };
+  results.push(await takeTurns(options, 1, ({ product }) => measureByteCost({ ...options, product })));
+  return joinResults(results);
 }

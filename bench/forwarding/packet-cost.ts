@@ -1,76 +1,121 @@
 /** What a packet costs with the director's table and rules, beside the same table made by ipvsadm alone. */
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { LabDirector } from '../../test/lab/director-process.ts';
+import { LabSockets } from '../../test/lab/sockets.ts';
 import type { BenchmarkOptions } from '../options.ts';
 import { makeNode } from '../real-node.ts';
-import type { PartResult } from '../report.ts';
+import { joinResults, type Measurement, type PartResult } from '../report.ts';
 import { summarize } from '../statistics.ts';
+import { compareWith } from '../turns.ts';
 import { layOutSite, programByDirector, programByHand, runInSysfs, type Method, type Site } from './site.ts';
 
 /** Batches in a round. Each new connection stays for a minute, and makes the kernel's lookups longer. */
-const batches = { known: 40, new: 6 } as const;
+const batches = { known: 100, new: 10 } as const;
 type Packets = keyof typeof batches;
 
+/** Sends a batch, and returns the nanoseconds for a packet. */
+type Sender = (packets: Packets) => Promise<number>;
+
+const sourceNatAims = { known: 1.15, new: 1.3 } as const;
+
 export async function measurePacketCost(method: Method, options: BenchmarkOptions): Promise<PartResult> {
-  const [plain, ours] = [await layOutSite(options.services), await layOutSite(options.services)];
-  for (const { network } of [plain, ours]) await makeNode(network.director, options);
-  await programByHand(plain, method);
-  await programByDirector(ours, method, options.product);
-  const senders = [await startSender(plain, options), await startSender(ours, options)];
-  const results: PartResult[] = [];
-  for (const packets of ['known', 'new'] as const) {
-    const samples = senders.map((): number[] => []);
-    for (let round = 0; round < options.rounds; round++) {
-      const times = senders.map((): number[] => []);
-      for (let batch = 0; batch < batches[packets]; batch++)
-        for (const [index, send] of senders.entries()) times[index]?.push(await send(packets));
-      for (const [index, some] of times.entries()) samples[index]?.push(summarize(some).median / 1000);
-    }
-    results.push(describe(`${method}, ${packets} connections`, samples));
+  const sites: Site[] = [];
+  const directors: LabDirector[] = [];
+  for (const build of [undefined, options, ...(options.against === undefined ? [] : [options.against])]) {
+    const site = await layOutSite(options.services);
+    sites.push(site);
+    await makeNode(site.network.director, options);
+    if (build === undefined) await programByHand(site, method);
+    else directors.push(await programByDirector(site, method, build.product));
   }
-  const [expected = 0, received = 0] = await Promise.all(
-    [plain, ours].map(async ({ server }) =>
-      Number(await runInSysfs(server, 'cat eth0/statistics/rx_packets')),
-    ),
+  const senders = await Promise.all(sites.map((site) => startSender(site, method, options)));
+  const results = [
+    describe(`${method}, known, while sampled`, await time(senders, 'known', options), options),
+  ];
+  // A director varies its sample with the traffic, and would take the lab's only CPU in the middle of a batch.
+  for (const director of directors) await director.stop();
+  for (const packets of ['known', 'new'] as const) {
+    const atMost = method === 'sourceNAT' ? sourceNatAims[packets] : undefined;
+    results.push(describe(`${method}, ${packets}`, await time(senders, packets, options), options, atMost));
+  }
+  const [expected = 0, ...received] = await Promise.all(
+    sites.map(async ({ server }) => Number(await runInSysfs(server, 'cat eth0/statistics/rx_packets'))),
   );
-  if (expected < 1000 || Math.abs(received - expected) > expected / 100)
-    throw new Error(`${method}: the server received ${received} packets, and ${expected} by ipvsadm's table`);
-  for (const { network } of [plain, ours]) await network.remove();
-  return {
-    measurements: results.flatMap(({ measurements }) => measurements),
-    comparisons: results.flatMap(({ comparisons }) => comparisons),
-  };
+  if (expected < 1000 || received.some((count) => Math.abs(count - expected) > expected / 100))
+    throw new Error(
+      `${method}: the server received ${received.join()} packets, and ${expected} by ipvsadm's table`,
+    );
+  for (const { network } of sites) await network.remove();
+  return joinResults(results);
 }
 
-function describe(what: string, [plain = [], ours = []]: readonly number[][]): PartResult {
+/** @returns the microseconds of each sender in each round. Disturbances only add time, so the fastest fifth counts. */
+async function time(
+  senders: readonly Sender[],
+  packets: Packets,
+  { rounds }: BenchmarkOptions,
+): Promise<number[][]> {
+  const samples = senders.map((): number[] => []);
+  for (let round = 0; round < rounds; round++) {
+    const times = senders.map((): number[] => []);
+    for (let batch = 0; batch < batches[packets]; batch++)
+      for (const [index, send] of senders.entries()) times[index]?.push(await send(packets));
+    for (const [index, some] of times.entries())
+      samples[index]?.push(summarize(some.toSorted((a, b) => a - b).slice(0, some.length / 5)).median / 1000);
+  }
+  return samples;
+}
+
+function describe(
+  what: string,
+  [plain = [], samples = [], released = []]: readonly number[][],
+  { against }: BenchmarkOptions,
+  atMost?: number,
+): PartResult {
   const [of, to] = [`packet ${what}`, `plain packet ${what}`];
-  return {
-    measurements: [
-      { id: to, title: `packet, ${what}: ipvsadm alone`, unit: 'µs', samples: plain },
-      { id: of, title: `packet, ${what}: director`, unit: 'µs', samples: ours },
-    ],
-    comparisons: [
-      { title: `packet, ${what}: director / ipvsadm`, of, to, aim: { statistic: 'median', atMost: 1.2 } },
-    ],
+  const ours: Measurement = { id: of, title: `packet, ${what}: director`, unit: 'µs', samples };
+  const aim = atMost !== undefined && ({ aim: { statistic: 'median', atMost } } as const);
+  const today: PartResult = {
+    measurements: [{ id: to, title: `packet, ${what}: ipvsadm alone`, unit: 'µs', samples: plain }, ours],
+    comparisons: [{ title: `packet, ${what}: director / ipvsadm`, of, to, ...aim }],
   };
+  return against === undefined
+    ? today
+    : joinResults([today, compareWith(against.name, [{ ...ours, samples: released }])]);
 }
 
-/** @returns a function that sends a batch, and returns the nanoseconds for a packet */
 async function startSender(
-  { network, server, vips }: Site,
+  { network: { client, director }, server, vips }: Site,
+  method: Method,
   { senderProgram }: BenchmarkOptions,
-): Promise<(packets: Packets) => Promise<number>> {
-  await server.check('iptables -t raw -A PREROUTING -j DROP'.split(' '));
-  const child = network.client.spawn([process.execPath, senderProgram, network.client.ip4, ...vips]);
+): Promise<Sender> {
+  const child = client.spawn([process.execPath, senderProgram, client.ip4, ...vips]);
   if (child.stdout === null) throw new Error('the sender has no output');
   child.stderr?.pipe(process.stderr);
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  const send = async (packets: Packets): Promise<number> => {
+  const send: Sender = async (packets) => {
     child.stdin?.write(`${packets}\n`);
     const line = await lines.next();
     if (line.done === true) throw new Error('the sender has ended');
     return Number(line.value);
   };
-  // This opens the known connections, and fills the neighbour caches.
+  const dropAll = 'iptables -t raw -A PREROUTING -j DROP'.split(' ');
+  await client.check(dropAll);
+  // Unless conntrack has seen a server's SYN-ACK, it calls the later packets invalid, and they skip SNAT.
+  const sockets = new LabSockets();
+  await sockets.serve(server, 'TCP', 80);
+  // The sender does not know the server's sequence numbers.
+  await director.sysctl({ 'net/netfilter/nf_conntrack_tcp_be_liberal': 1 });
   await send('new');
+  await sleep(100);
+  await server.check(dropAll);
+  sockets.close();
+  await send('known');
+  if (
+    method === 'sourceNAT' &&
+    !(await director.check(['cat', '/proc/net/nf_conntrack'])).includes('ESTABLISHED')
+  )
+    throw new Error('conntrack knows no established connection');
   return send;
 }

@@ -46,7 +46,7 @@ export async function programByDirector(
   { network, server, vips }: Site,
   method: Method,
   product: string,
-): Promise<void> {
+): Promise<LabDirector> {
   const object = (kind: string, name: string, spec: object): string =>
     JSON.stringify(ownObject(kind, name, spec));
   const { forwarding } = methods[method];
@@ -72,6 +72,7 @@ export async function programByDirector(
   const director = new LabDirector(network.director, { 'all.yaml': objects.join('\n---\n') });
   director.program = product;
   await director.start();
+  return director;
 }
 
 /** Runs a shell command in the host's own /sys/class/net. */

@@ -44,7 +44,8 @@ let client: IpvsClient | undefined;
 async function start({ proxy, product = '' }: Question): Promise<ProductProcess> {
   await running?.stop();
   nftables?.close();
-  probe = proxy?.mode === 'iptables' ? openRuleChangeProbe({ libc: loadLibc() }) : undefined;
+  probe =
+    proxy !== undefined && proxy.mode !== 'ipvs' ? openRuleChangeProbe({ libc: loadLibc() }) : undefined;
   if (proxy !== undefined) return startKubeProxy({ ...proxy, node: directorNode });
   const argv = [product, 'director', '--node-name', directorNode, '--state-dir', '/tmp/state'];
   return ProductProcess.watch(spawn(process.execPath, argv, { stdio: ['ignore', 'pipe', 'pipe'] }));
@@ -70,7 +71,10 @@ function hasChangedService(events: NftablesClient): boolean {
   const changes = events.takeChanges() ?? [];
   return (
     changes === 'Lost' ||
-    changes.some(({ name, addedRules }) => name.startsWith('KUBE-SVC-') && addedRules !== 0)
+    changes.some(
+      ({ name, addedRules }) =>
+        name.startsWith('service-') || (name.startsWith('KUBE-SVC-') && addedRules !== 0),
+    )
   );
 }
 

@@ -31,6 +31,7 @@ const labels: Readonly<Record<Contender, string>> = {
   bare: ', bare host',
   iptables: ', kube-proxy (iptables)',
   ipvs: ', kube-proxy (ipvs)',
+  nftables: ', kube-proxy (nftables)',
 };
 
 export function describeFigures(contender: Contender, size: number, found: Figures): readonly Measurement[] {
@@ -61,7 +62,7 @@ export function compareFigures(
       for (const [id, { title, growth }] of Object.entries(figures)) {
         const of = `${ours}-${id}-${size}`;
         compare(`ten times the size${labels[ours]}: ${title}`, [of, `${ours}-${id}-${size / 10}`], growth);
-        for (const mode of ['iptables', 'ipvs'])
+        for (const mode of ['iptables', 'ipvs', 'nftables'])
           compare(
             `${formatNumber(size)} Services${labels[ours]} / kube-proxy (${mode}): ${title}`,
             [of, `${mode}-${id}-${size}`],

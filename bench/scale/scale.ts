@@ -129,7 +129,7 @@ async function measureAt(size: number, bench: Bench): Promise<void> {
     await measureDirector({ ...bench, director: lab }, 'scale', size);
   });
   if (!measured.has('iptables')) await onBareHost();
-  await inLab((lab) => measureProxy(lab, 'ipvs'));
+  for (const mode of ['nftables', 'ipvs'] as const) await inLab((lab) => measureProxy(lab, mode));
 }
 
 /** The director starts first, as the statuses would otherwise have to say that it is missing. */

@@ -25,6 +25,10 @@ export const earlierReleases: readonly Release[] = versions
 export const previousRelease = earlierReleases.at(-1) as Release;
 export const previousVersion = new Map(versions).get(previousRelease) as string;
 
+export function findRelease(version: string): Release | undefined {
+  return versions.findLast(([, own]) => own === version.replace(/^v/, ''))?.[0];
+}
+
 export interface BuiltRelease {
   /** The release's whole tree, with its chart, its CRDs and its own dependencies. */
   readonly folder: string;
