@@ -17,7 +17,7 @@ import { measureNativeCpu } from './health/cpu.ts';
 import { benchmarkPage } from './page.ts';
 import { benchmarkRealWeights } from './real-weights.ts';
 import { benchmarkBurst } from './scale/burst.ts';
-import { benchmarkScale } from './scale/scale.ts';
+import { benchmarkScale, scaleAspects } from './scale/scale.ts';
 import { benchmarkScaleOut } from './scale-out/benchmark.ts';
 import { benchmarkScrape } from './scrape.ts';
 import { benchmarkSwitch } from './switch.ts';
@@ -72,11 +72,8 @@ async function main(argv: readonly string[]): Promise<number> {
     return 0;
   }
   if (asked.includes('weights')) {
-    const unknown = values.aspect?.find((aspect) => !weightsAspects.some((known) => known === aspect));
-    if (unknown !== undefined)
-      throw new Error(`There is no aspect "${unknown}" of weights: ${weightsAspects.join(', ')}.`);
     const report = benchmarkWeights({
-      aspects: weightsAspects.filter((aspect) => values.aspect?.includes(aspect) ?? true),
+      aspects: pickAspects('weights', weightsAspects, values.aspect),
       isQuick: values.quick === true,
       isJson: values.json === true,
       plotFile: values.plot,
@@ -231,6 +228,7 @@ async function measureOnRealServer(
     readonly bare?: boolean;
     readonly quick?: boolean;
     readonly services?: string;
+    readonly aspect?: readonly string[];
     readonly product?: string;
   },
 ): Promise<Report> {
@@ -242,7 +240,11 @@ async function measureOnRealServer(
   const product = path.resolve(values.product ?? (await buildProduct()).file);
   const result = isScale
     ? await benchmarkScale(
-        { product, kubeProxy: findKubeProxy(values) },
+        {
+          product,
+          kubeProxy: findKubeProxy(values),
+          aspects: pickAspects('scale', scaleAspects, values.aspect),
+        },
         [services / 10, services],
         console.error,
       )
@@ -277,12 +279,20 @@ function print(report: Report, isJson: boolean | undefined): void {
 }
 
 /** @throws Error when there is no such aspect */
-function chooseAspects(asked: readonly string[] | undefined, isQuick: boolean): readonly HealthAspect[] {
-  const unknown = asked?.find((aspect) => !healthAspects.some((known) => known === aspect));
+function pickAspects<Aspect extends string>(
+  part: string,
+  known: readonly Aspect[],
+  asked: readonly string[] = known,
+): readonly Aspect[] {
+  const unknown = asked.find((aspect) => !known.some((one) => one === aspect));
   if (unknown !== undefined)
-    throw new Error(`There is no aspect "${unknown}" of health: ${healthAspects.join(', ')}.`);
+    throw new Error(`There is no aspect "${unknown}" of ${part}: ${known.join(', ')}.`);
+  return known.filter((aspect) => asked.includes(aspect));
+}
+
+function chooseAspects(asked: readonly string[] | undefined, isQuick: boolean): readonly HealthAspect[] {
   const usual = isQuick ? healthAspects.filter((aspect) => aspect !== 'cpu-large') : healthAspects;
-  return asked === undefined ? usual : healthAspects.filter((aspect) => asked.includes(aspect));
+  return pickAspects('health', healthAspects, asked ?? usual);
 }
 
 async function buildChecker(): Promise<string> {

@@ -16,6 +16,7 @@ import { serviceKey } from '../content.ts';
 import { startKubeProxy } from '../kube-proxy.ts';
 import { ProductProcess } from '../product-process.ts';
 import type { DirectorSetup, Question, Usage } from './lab-director.ts';
+import { loadProxyRules } from './proxy-rules.ts';
 import { directorAddress, directorNode, podsPerService, targetPort } from './workload.ts';
 
 /** The loopback address of the host, as slirp4netns shows it. */
@@ -41,9 +42,8 @@ let rulesBefore = 0;
 const nftables = readBackend() === 'nft' ? new NftablesClient({ libc: loadLibc() }) : undefined;
 let client: IpvsClient | undefined;
 
-async function start({ proxy, product = '' }: Question): Promise<ProductProcess> {
-  await running?.stop();
-  nftables?.close();
+async function start({ proxy, proxyServices, product = '' }: Question): Promise<ProductProcess> {
+  if (proxyServices !== undefined) loadProxyRules(proxyServices);
   probe =
     proxy !== undefined && proxy.mode !== 'ipvs' ? openRuleChangeProbe({ libc: loadLibc() }) : undefined;
   if (proxy !== undefined) return startKubeProxy({ ...proxy, node: directorNode });

@@ -21,7 +21,9 @@ export interface DirectorSetup {
 export interface Question {
   /** Starts kube-proxy. The answer comes once it has written its rules. */
   readonly proxy?: ProxySetup;
-  /** Starts this bundle as a director. kube-proxy ends first and leaves its rules, because the lab has one CPU. */
+  /** First loads rules like kube-proxy's for this many Services. */
+  readonly proxyServices?: number;
+  /** Starts this bundle as a director. */
   readonly product?: string;
   /** The answer comes once the kernel has this real server with a weight, or without one. */
   readonly awaited?: {

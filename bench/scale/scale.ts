@@ -4,7 +4,6 @@ import { directorLabel } from '#cluster';
 import { crdBase } from '../../test/apiserver/client.ts';
 import { valueAt } from '../../test/apiserver/objects.ts';
 import { until } from '../../test/support/until.ts';
-import type { ProxySetup } from '../kube-proxy.ts';
 import type { ProductProcess } from '../product-process.ts';
 import { formatReport, type Measurement, type PartResult } from '../report.ts';
 import { compareFigures, describeFigures, type Contender, type Figures } from './figures.ts';
@@ -32,7 +31,10 @@ import {
 /** One period of the director's full check. */
 const idleMs = 30_000;
 
+export const scaleAspects = ['director', 'iptables', 'nftables', 'ipvs'] as const;
+
 interface Bench {
+  readonly aspects: readonly (typeof scaleAspects)[number][];
   readonly cluster: RealCluster;
   readonly product: string;
   /** Undefined for a bare host, and no peer. */
@@ -48,7 +50,7 @@ interface Running extends Bench {
 }
 
 export async function benchmarkScale(
-  { product, kubeProxy }: Pick<Bench, 'product' | 'kubeProxy'>,
+  chosen: Pick<Bench, 'product' | 'kubeProxy' | 'aspects'>,
   sizes: readonly number[],
   print: (line: string) => void,
 ): Promise<PartResult> {
@@ -61,7 +63,7 @@ export async function benchmarkScale(
   };
   const cluster = await RealCluster.start();
   try {
-    const bench = { cluster, product, kubeProxy, progress, record };
+    const bench = { ...chosen, cluster, progress, record };
     await serveFirstService(bench);
     const copyOf = await copyFirstService(cluster);
     progress('the first Service is served');
@@ -110,26 +112,16 @@ async function serveFirstService({ cluster, product }: Bench): Promise<void> {
   }
 }
 
-/** The director gets the lab of kube-proxy's `iptables` mode, whose start takes minutes. A failed lab ends no other. */
+/** Each contender has a lab of its own, and a failed one ends no other. */
 async function measureAt(size: number, bench: Bench): Promise<void> {
-  const { cluster, kubeProxy: program, progress, record } = bench;
-  const inLab = (body: (lab: LabDirector) => Promise<void>): Promise<void> =>
-    withLabDirector(cluster.administrator, body).catch((error: unknown) =>
-      progress(`FAILED with ${size} Services: ${String(error)}`),
-    );
-  const onBareHost = () => inLab((lab) => measureDirector({ ...bench, director: lab }, 'bare', size));
-  if (program === undefined) return onBareHost();
-  const measured = new Set<ProxySetup['mode']>();
-  const measureProxy = async (lab: LabDirector, mode: ProxySetup['mode']): Promise<void> => {
-    record(mode, size, await measurePeer({ cluster, lab }, size, { program, mode }));
-    measured.add(mode);
-  };
-  await inLab(async (lab) => {
-    await measureProxy(lab, 'iptables');
-    await measureDirector({ ...bench, director: lab }, 'scale', size);
-  });
-  if (!measured.has('iptables')) await onBareHost();
-  for (const mode of ['nftables', 'ipvs'] as const) await inLab((lab) => measureProxy(lab, mode));
+  const { cluster, kubeProxy: program, aspects, progress, record } = bench;
+  for (const mode of aspects)
+    await withLabDirector(cluster.administrator, async (lab) => {
+      if (mode === 'director')
+        await measureDirector({ ...bench, director: lab }, program === undefined ? 'bare' : 'scale', size);
+      else if (program !== undefined)
+        record(mode, size, await measurePeer({ cluster, lab }, size, { program, mode }));
+    }).catch((error: unknown) => progress(`FAILED: ${mode} with ${size} Services: ${String(error)}`));
 }
 
 /** The director starts first, as the statuses would otherwise have to say that it is missing. */
@@ -140,7 +132,7 @@ async function measureDirector(
 ): Promise<void> {
   const { cluster, product, director, progress } = bench;
   const record = (figures: Figures): void => bench.record(contender, size, figures);
-  await director.ask({ product });
+  await director.ask({ product, ...(contender === 'scale' && { proxyServices: size }) });
   const directorStartMs = await timeOf(() =>
     until(
       'the director reports the whole table',
