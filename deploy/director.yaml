@@ -164,6 +164,9 @@ spec:
             - name: configuration
               mountPath: /etc/lvs-operator
               readOnly: true
+            - name: no-token
+              mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+              readOnly: true
       volumes:
         - name: state
           hostPath:
@@ -181,6 +184,9 @@ spec:
           hostPath:
             path: /run/xtables.lock
             type: FileOrCreate
+        # Kubernetes mounts the director's token into each container that has nothing else at its path.
+        - name: no-token
+          emptyDir: {}
       nodeSelector:
         networking.lvs-operator.io/director: ""
       tolerations:

@@ -151,6 +151,9 @@ spec:
             - name: configuration
               mountPath: /etc/lvs-operator
               readOnly: true
+            - name: no-token
+              mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+              readOnly: true
         {{- if $hasBird }}
         # Speaks BGP. Its sessions stay when the director restarts, and end with the pod.
         - name: bird
@@ -168,9 +171,15 @@ spec:
             - name: configuration
               mountPath: /etc/lvs-operator
               readOnly: true
+            - name: no-token
+              mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+              readOnly: true
         {{- end }}
       volumes:
         {{- include "lvs-operator.directorVolumes" . | nindent 8 }}
+        # Kubernetes mounts the director's token into each container that has nothing else at its path.
+        - name: no-token
+          emptyDir: {}
         {{- with .Values.director.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
