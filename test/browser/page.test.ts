@@ -216,6 +216,16 @@ describe('the page', () => {
       assert.deepEqual(await measure(), before);
     });
 
+  it('spends little room on saying that all is well', async (t) => {
+    const { page } = await show(t, () => ({ services: services.slice(0, 3) }));
+    await page.getByText('No problems').waitFor();
+    for (const width of [390, 1280]) {
+      await page.setViewportSize({ width, height: 800 });
+      const { height } = await page.getByRole('region', { name: 'Problems' }).boundingBox();
+      assert.ok(height <= 80, `${height} px at a width of ${width}`);
+    }
+  });
+
   it('has problems with remedies on top, and all of them one step away', async (t) => {
     const { page } = await show(t, () => ({ services, problems: services.slice(0, 30).map(makeProblem) }));
     assert.match(

@@ -160,7 +160,7 @@ function programmed({ acceptance, assignment, programming }: VirtualServiceDecis
 function describeProgramming(verdict: ProgrammingState): Omit<DesiredCondition, 'type'> {
   switch (verdict.kind) {
     case 'programmed':
-      return { status: 'True', reason: 'Programmed', message: 'The directors that get its clients have it.' };
+      return { status: 'True', reason: 'Programmed', message: 'The active directors have applied it.' };
     case 'noDirectors':
       return {
         status: 'False',

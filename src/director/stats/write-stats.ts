@@ -180,7 +180,7 @@ class ServiceReader {
     const known = new Map(
       servers.map(({ address, reason, because }) => [address, { reason, message: because }]),
     );
-    return (ip) => known.get(ip) ?? { reason: 'FromLoad', message: 'it follows the weightPolicy' };
+    return (ip) => known.get(ip) ?? { reason: 'FromLoad', message: 'weighted by load' };
   }
 }
 

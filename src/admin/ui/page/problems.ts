@@ -4,7 +4,7 @@ import { badge, el, pager, toneOf } from './elements.ts';
 import { formatAge, formatCount, formatName, formatSome, isKnownTime, joinParts } from './format.ts';
 import { linkTo, type Route } from './route.ts';
 
-/** The most urgent problems, or else the last events. Its height is fixed, so that no change moves the services. */
+/** The most urgent problems, or else the last events. It always has two lines, so that no change moves the services. */
 export function problemStrip(view: View, route: Route): ComponentChildren {
   const { items, total } = view.problems;
   const all = linkTo({ tab: 'problems', search: route.search });
@@ -13,8 +13,14 @@ export function problemStrip(view: View, route: Route): ComponentChildren {
       ? badge('Ready', route.search ? 'No problem matches the search' : 'No problems')
       : h('a', { href: all }, total === 1 ? 'Show the problem' : `Show all ${formatCount(total, 'problem')}`);
   const events = view.events
-    .slice(0, 4)
-    .map(({ at, message }) => el('p.event', el('span', `${formatAge(at, view.nowMs)} ago`), message));
+    .slice(0, 2)
+    .map(({ at, object, message }) =>
+      el(
+        'p.event',
+        el('span', `${formatAge(at, view.nowMs)} ago`),
+        joinParts(object && formatName(object), message),
+      ),
+    );
   return h(
     'section',
     { class: 'card problems strip', 'aria-label': 'Problems' },
@@ -24,7 +30,7 @@ export function problemStrip(view: View, route: Route): ComponentChildren {
         items.map((problem) => problemItem(problem, view.nowMs)),
       ),
     el('div.strip-head', head),
-    total === 0 && events,
+    total === 0 && el('div.strip-events', events),
   );
 }
 
