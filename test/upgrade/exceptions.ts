@@ -260,6 +260,12 @@ export const surfaceExceptions: readonly (Exception & { readonly ids: readonly s
     ground: 'corrected result',
     why: "The controller's NetworkPolicy kept it from the API server of MicroK8s.",
   },
+  {
+    releases: ['d7cb47d', '0579a42', v020, v030, v040],
+    ids: ['command *drain --namespace: default', 'command weights --namespace: default'],
+    ground: 'corrected result',
+    why: 'The help named the namespace "default", although the commands use that of the context first.',
+  },
 ];
 
 /** What 0.2.0 already lacked of the two builds of 0.1.0. Going back would break the later releases. */

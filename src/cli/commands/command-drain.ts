@@ -69,7 +69,7 @@ interrupted.`,
 
 function drainFlags(): Command['flags'] {
   return [
-    { ...namespaceFlag, default: 'default', isDefaultDeferred: true },
+    namespaceFlag,
     {
       name: 'reason',
       type: 'string',

@@ -44,7 +44,7 @@ In a cluster, only the leading controller has them. To see them, run the command
 Elsewhere, the command reads the weights from the RealServer statuses and prints this line with the name of the pod.
 With --json, it runs the line itself, which requires the same permissions as "kubectl exec".`,
   flags: [
-    { ...namespaceFlag, default: 'default', isDefaultDeferred: true },
+    namespaceFlag,
     ...outputFlags,
     {
       name: 'controller-namespace',
