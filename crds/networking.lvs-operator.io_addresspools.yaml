@@ -342,7 +342,8 @@ spec:
                     none:
                       description: Another program, such as keepalived or the network configuration, assigns the addresses to the
                         directors. Directors do not add, announce or remove them, and do not filter their
-                        other ports.
+                        other ports. A VirtualService with sourceRanges or portGrouping Together is refused on
+                        these addresses.
                       type: object
                   x-kubernetes-validations:
                     - rule: "(has(self.l2) ? 1 : 0) + (has(self.routed) ? 1 : 0) + (has(self.none) ? 1 : 0) <= 1"

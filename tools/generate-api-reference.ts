@@ -8,6 +8,7 @@ import {
   type KindReference,
   type OpenApiSchema,
 } from '#api';
+import { findSharedTypes, shapeOf, type SharedType, type SharedTypes } from './shared-types.ts';
 
 const repository = path.resolve(import.meta.dirname, '..');
 
@@ -93,15 +94,47 @@ timeouts:
 `,
 };
 
+/** The fields that most manifests have. They come first, in this order. */
+const everydayFields: Readonly<Record<string, readonly string[]>> = {
+  VirtualService: [
+    'ports',
+    'addresses',
+    'scheduler',
+    'healthCheck',
+    'weightPolicy',
+    'persistence',
+    'sourceRanges',
+    'forwarding',
+  ],
+  RealServer: ['virtualServiceRef', 'podSelector', 'addresses', 'ports', 'weight', 'state'],
+  AddressPool: ['addresses', 'namespaces', 'default', 'realServerCIDRs', 'announce'],
+  BalancingPolicy: ['scheduler', 'healthCheck', 'weightPolicy', 'persistence'],
+  BGPPeer: ['address', 'asn', 'localASN', 'bfd'],
+  DirectorConfiguration: ['uplinks', 'failover'],
+  HealthCheck: [
+    'intervalSeconds',
+    'timeoutSeconds',
+    'failureThreshold',
+    'successThreshold',
+    'port',
+    'http',
+    'tcp',
+  ],
+  WeightPolicy: ['type', 'metrics'],
+};
+
 interface FieldRow {
   readonly path: string;
   readonly schema: OpenApiSchema;
   readonly isRequired: boolean;
+  /** The shared type that lists its fields. */
+  readonly typeName: string | undefined;
 }
 
 /** docs/reference/api.md: every kind with its fields, rules and an example. */
 export function renderApiReference(): string {
-  const references = kindReferences();
+  const references = kindReferences().toSorted((a, b) => Number(a.isInternal) - Number(b.isInternal));
+  const types = findSharedTypes(references.map(({ schema }) => schema));
   return `<!-- Generated from src/objects/api by "npm run generate". Do not edit. -->
 
 # API reference
@@ -111,9 +144,13 @@ Group and version: \`${apiVersion}\`. The same YAML works from files and, with t
 [examples/cluster](../../examples/cluster) have complete files.
 
 ${references.map(({ kind, isInternal }) => `- [${kind}](#${kind.toLowerCase()})${isInternal ? ': internal' : ''}`).join('\n')}
+- [Shared types](#shared-types), such as [HealthCheck](#healthcheck) and [WeightPolicy](#weightpolicy)
+
+\`kubectl get lvs\` lists the objects of all kinds, and \`kubectl get lvs-tenant\` those that tenants may read.
 
 How to read the tables:
 
+- The everyday fields come first.
 - \`[]\` stands for every entry of a list.
 - Fields are optional unless marked **required**. Unknown fields are rejected.
 - IP addresses have no leading zeros, zone or IPv4-mapped form (\`::ffff:192.0.2.1\`). A CIDR has no host bits set, and
@@ -125,12 +162,28 @@ How to read the tables:
 The rules under each table relate several fields. The API server rejects an object that breaks one, and so does a
 director that reads files. Only a director detects an address range that ends before it begins.
 
-${references.map(renderKind).join('\n')}`;
+${references.map((reference) => renderKind(reference, types)).join('\n')}
+## Shared types
+
+${[...types.values()].map((type) => renderType(type, types)).join('\n')}`;
 }
 
-function renderKind(reference: KindReference): string {
-  const rows = fieldRows(reference.schema, reference.resource === undefined ? '' : 'spec.');
-  const { kind, purpose, isInternal } = reference;
+function renderType({ name, schema }: SharedType, types: SharedTypes): string {
+  return `### ${name}\n\n${renderFields(fieldRows(putEverydayFirst(name, schema), '', types))}`;
+}
+
+function putEverydayFirst(name: string, schema: OpenApiSchema): OpenApiSchema {
+  const first = (everydayFields[name] ?? []).map((field): [string, OpenApiSchema] => {
+    const child = schema.properties?.[field];
+    if (child === undefined) throw new Error(`${name} has no field ${field}.`);
+    return [field, child];
+  });
+  return { ...schema, properties: { ...Object.fromEntries(first), ...schema.properties } };
+}
+
+function renderKind(reference: KindReference, types: SharedTypes): string {
+  const { kind, purpose, isInternal, schema, resource } = reference;
+  const rows = fieldRows(putEverydayFirst(kind, schema), resource === undefined ? '' : 'spec.', types);
   return `## ${kind}
 
 ${isInternal ? `**Internal.** The operator writes it; do not create or edit one. ${purpose}` : purpose}
@@ -157,7 +210,7 @@ function renderRules({ rules }: KindReference): string {
 
 function renderStatus({ status }: KindReference): string {
   if (status === undefined) return '';
-  const rows = fieldRows(status, 'status.')
+  const rows = fieldRows(status, 'status.', new Map())
     .filter(({ path: field }) => !field.startsWith('status.conditions[]'))
     .map(({ path: field, schema }) =>
       renderCells([`\`${field}\``, typeWords(schema), schema.description ?? '']),
@@ -171,10 +224,7 @@ function renderResource({ resource }: KindReference): string {
   }
   const { plural, shortName, scope } = resource;
   const where = scope === 'Namespaced' ? 'Namespaced' : 'Cluster-scoped';
-  return (
-    `${where}. List them with \`kubectl get ${shortName}\` or \`kubectl get ${plural}.${apiGroup}\`. ` +
-    '`kubectl get lvs` lists all kinds, and `kubectl get lvs-tenant` those that tenants may read.'
-  );
+  return `${where}. List them with \`kubectl get ${shortName}\` or \`kubectl get ${plural}.${apiGroup}\`.`;
 }
 
 function renderExamples(kind: string): readonly string[] {
@@ -192,22 +242,25 @@ function firstOf(kind: string, file: string): string {
 }
 
 /** Every field below a node, parents before children. Entries that are single values are told with their list. */
-function fieldRows(schema: OpenApiSchema, prefix: string): FieldRow[] {
+function fieldRows(schema: OpenApiSchema, prefix: string, types: SharedTypes): FieldRow[] {
   const { properties = {}, required = [] } = schema;
   return Object.entries(properties)
     .filter(([name]) => !(prefix === '' && (name === 'apiVersion' || name === 'kind')))
     .flatMap(([name, child]) => {
-      const row = { path: `${prefix}${name}`, schema: child, isRequired: required.includes(name) };
-      if (child.type === 'object') return [row, ...fieldRows(child, `${row.path}.`)];
-      if (child.items?.type === 'object') return [row, ...fieldRows(child.items, `${row.path}[].`)];
+      const typeName = types.get(shapeOf(child))?.name;
+      const row = { path: `${prefix}${name}`, schema: child, isRequired: required.includes(name), typeName };
+      if (typeName !== undefined) return [row];
+      if (child.type === 'object') return [row, ...fieldRows(child, `${row.path}.`, types)];
+      if (child.items?.type === 'object') return [row, ...fieldRows(child.items, `${row.path}[].`, types)];
       return [row];
     });
 }
 
-function renderRow({ path: field, schema, isRequired }: FieldRow): string {
+function renderRow({ path: field, schema, isRequired, typeName }: FieldRow): string {
+  const link = typeName === undefined ? 'object' : `[${typeName}](#${typeName.toLowerCase()})`;
   const cells = [
     `\`${field}\``,
-    typeWords(schema),
+    typeWords(schema).replace('object', link),
     isRequired ? '**required**' : renderDefault(schema),
     limitWords(schema).join('; '),
     schema.description ?? '',

@@ -114,7 +114,8 @@ export const addressPoolSpecSchema = fields({
       .optional()
       .describe(
         'Another program, such as keepalived or the network configuration, assigns the addresses to the ' +
-          'directors. Directors do not add, announce or remove them, and do not filter their other ports.',
+          'directors. Directors do not add, announce or remove them, and do not filter their other ports. ' +
+          'A VirtualService with sourceRanges or portGrouping Together is refused on these addresses.',
       ),
   })
     .optional()

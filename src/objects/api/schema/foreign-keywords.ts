@@ -4,7 +4,7 @@ const check = (field: string): string => `healthCheck.${field}`;
 const director = (field: string): string => `${field} of the DirectorConfiguration`;
 const pool = (field: string): string => `spec.${field} of an AddressPool`;
 
-/** Our field for each keyword of another load balancer. docs/reference/import.md has the tables. */
+/** Our field for each keyword of another load balancer. docs/hosts/import.md has the tables. */
 export const foreignKeywords: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   keepalived: {
     virtual_server: service('addresses'),

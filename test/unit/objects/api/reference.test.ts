@@ -14,12 +14,42 @@ const chapters = new Map(
     .map((chapter) => [chapter.slice(0, chapter.indexOf('\n')), chapter] as const),
 );
 
+const types = (chapters.get('Shared types') ?? '').split(/^### /m).slice(1);
+
+/** The fields of a table, with those of the shared types that it links to. */
+function listFields(table: string, prefix = ''): string[] {
+  return [...table.matchAll(/^\| `([^`]+)` \| (array of )?(?:\[(\w+)\])?.*\| \S.* \|$/gm)].flatMap(
+    ([, field, list, name]) => {
+      const type = types.find((one) => one.startsWith(`${name}\n`)) ?? '';
+      return [`${prefix}${field}`, ...listFields(type, `${prefix}${field}${list ? '[]' : ''}.`)];
+    },
+  );
+}
+
 describe('docs/reference/api.md', () => {
   it('has a chapter for every kind', () => {
     assert.deepEqual(
-      [...chapters.keys()],
-      kindReferences().map(({ kind }) => kind),
+      new Set(chapters.keys()),
+      new Set([...kindReferences().map(({ kind }) => kind), 'Shared types']),
     );
+  });
+
+  it('prints a shared type once, under a name of its own', () => {
+    assert.equal(text.match(/^\| `[\w.]*failureThreshold`.*marked down/gm)?.length, 1);
+    const headings = text.match(/(?<=^###? ).+/gm) ?? [];
+    assert.deepEqual(headings, [...new Set(headings)]);
+  });
+
+  it('begins with the everyday fields', () => {
+    const fields = listFields(chapters.get('VirtualService') ?? '').filter((field) =>
+      /^spec\.\w+$/.test(field),
+    );
+    assert.deepEqual(fields.slice(0, 4), [
+      'spec.ports',
+      'spec.addresses',
+      'spec.scheduler',
+      'spec.healthCheck',
+    ]);
   });
 
   for (const { kind, resource, schema, status, rules } of kindReferences()) {
@@ -34,11 +64,7 @@ describe('docs/reference/api.md', () => {
       const fields = nodes
         .map(([at]) => at.slice(1))
         .filter((at) => !/^(?:|spec|status|apiVersion|kind)$|(?:\[\]|\.\*)$/.test(at));
-      const rows = [...chapter.matchAll(/^\| `([^`]+)` \|.*\| (\S.*) \|$/gm)];
-      assert.deepEqual(
-        rows.map((row) => row[1]),
-        fields,
-      );
+      assert.deepEqual(listFields(chapter).toSorted(), fields.toSorted());
     });
 
     it(`${kind}: every rule is told`, () => {
