@@ -5,7 +5,7 @@ import { bootPageLab, type PageLab } from '../test/browser/page-lab.ts';
 const rounds = 8;
 
 /** Under load, a real server fails and returns. Then one drains while another fails, which is how it ends. */
-export async function playTroubles({ call, ended }: PageLab, say: (text: string) => void): Promise<void> {
+async function playTroubles({ call, ended }: PageLab, say: (text: string) => void): Promise<void> {
   const step = async (text: string, action: Promise<unknown>, seconds: number): Promise<void> => {
     await action;
     say(text);

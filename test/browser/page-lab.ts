@@ -2,26 +2,36 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import path from 'node:path';
 import { buildProduct } from '../../tools/build.ts';
 import { makeCaller, type Caller } from '../lab/file-calls.ts';
-import { bootLab, describeLabResult } from '../lab/kernel.ts';
+import { bootLab, describeLabResult, type LabOptions } from '../lab/kernel.ts';
 import type { LabFunctions } from './lab-program.ts';
 
-export interface PageLab {
+export interface PageLab<Functions = LabFunctions> {
   /** The printed link with another port, as behind `ssh -L`. */
   readonly url: string;
-  readonly call: Caller<LabFunctions>;
+  readonly call: Caller<Functions>;
   /** Aborted when the lab has ended, for example by Ctrl-C. */
   readonly ended: AbortSignal;
   stop(): Promise<void>;
 }
 
 /** @param isWhole adds a second director and an L7 switch with a route, for the demo */
-export async function bootPageLab({ isWhole = false } = {}): Promise<PageLab> {
+export function bootPageLab({ isWhole = false } = {}): Promise<PageLab> {
+  return bootPageProgram('test/browser/lab-program.ts', isWhole ? ['--whole'] : []);
+}
+
+/** Boots any program that serves the calls `relay` and `linkPath`. */
+export async function bootPageProgram<Functions>(
+  entry: string,
+  flags: readonly string[],
+  options: LabOptions = {},
+): Promise<PageLab<Functions>> {
   await buildProduct();
   const program = await buildProduct({
-    entry: 'test/browser/lab-program.ts',
-    outfile: 'build/browser/lab-program.mjs',
+    entry,
+    outfile: `build/browser/${path.basename(entry, '.ts')}.mjs`,
   });
   const [stopping, ended] = [new AbortController(), new AbortController()];
   const ready = Promise.withResolvers<string>();
@@ -31,12 +41,12 @@ export async function bootPageLab({ isWhole = false } = {}): Promise<PageLab> {
     if (scratch !== undefined) ready.resolve(scratch);
   };
   const running = bootLab(
-    { argv: [process.execPath, program.file, ...(isWhole ? ['--whole'] : [])] },
-    { onStdout, signal: stopping.signal },
+    { argv: [process.execPath, program.file, ...flags] },
+    { ...options, onStdout, signal: stopping.signal },
   )
     .then((result) => ready.reject(new Error(`The lab's program ${describeLabResult(result)}`)), ready.reject)
     .finally(() => ended.abort());
-  const call = makeCaller<LabFunctions>(await ready.promise, ended.signal);
+  const call = makeCaller<Functions & LabFunctions>(await ready.promise, ended.signal);
 
   const relay = createServer(({ method = 'GET', url = '/', headers }, response) => {
     call('relay', method, url, headers).then(
