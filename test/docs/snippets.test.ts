@@ -31,7 +31,7 @@ function checkCommand(line: string): void {
 function checkObject(object: KubeObject): void {
   if (object.kind === 'Service') {
     assert.equal(translateService({ ...parseService(object), namespace: 'default' }).kind, 'served');
-  } else if (object.kind !== 'Pod' && !foreignGroups.test(object.apiVersion)) {
+  } else if (!['Pod', 'Deployment'].includes(object.kind) && !foreignGroups.test(object.apiVersion)) {
     const parsed = (object.kind === 'DirectorConfiguration' ? parseDirectorConfiguration : parseResource)(
       object,
     );
@@ -102,6 +102,15 @@ it('the README and the tutorial show the objects that they apply', () => {
       page,
     );
   }
+});
+
+it("the quick start's pods have a readiness probe on the path of the health check", () => {
+  const [service] = objectsOf({ text: readPage('examples/quick-start/web.yaml') } as Block);
+  const [container] = parse(readPage('examples/quick-start/nginx.yaml')).spec.template.spec.containers;
+  assert.deepEqual(container.readinessProbe.httpGet, {
+    path: valueAt(service, '.spec.healthCheck.http.path'),
+    port: valueAt(service, '.spec.ports[0].port'),
+  });
 });
 
 it('mistakes in a page are found', () => {
