@@ -58,7 +58,7 @@ minute. While the API server is down, only cached tokens work.
 | path | 200 means |
 | --- | --- |
 | \`/healthz\` | The event loop was not blocked for 5 seconds within the last 10, and the main loop (a director's reconcile, a controller's leader election) is running. |
-| \`/readyz\` of a director | A full reconcile has succeeded since the start, the director is not in maintenance, and [no other is fitter](bgp.md#fitness). |
+| \`/readyz\` of a director | A full reconcile has succeeded since the start, the director is not in maintenance, and it has no [fault that another director is free of](bgp.md#when-a-director-withdraws-its-routes). |
 | \`/readyz\` of a controller | All watched objects were read, and the chart's pools and peers were applied. Standby controllers are ready too. |
 | \`/readyz\` of an L7 switch | HAProxy runs and has loaded all routes once. Failing backends do not affect it. |
 

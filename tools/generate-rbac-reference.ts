@@ -119,7 +119,7 @@ with these accounts, and fail if a permission is missing or unused.
 ## Access to Secrets and ConfigMaps
 
 No component may read a tenant's Secrets or ConfigMaps until that namespace allows it. A RoleBinding to the ClusterRole
-\`lvs-operator-certificates\` allows all of them for the [L7 switch (HAProxy)](../guides/tls.md), and one to
+\`lvs-operator-certificates\` allows all of them for the [L7 switch (HAProxy)](../http/tls.md), and one to
 \`lvs-operator-check-references\` for [health checks](../guides/health-checks.md#check-https-with-a-private-ca).
 A Role can allow single objects instead:
 

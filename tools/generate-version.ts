@@ -17,11 +17,12 @@ const places: Readonly<Record<string, RegExp>> = {
   'charts/lvs-operator/charts/crds/Chart.yaml': inChart,
   'charts/lvs-operator/values.yaml': /(?<=^defaultsVersion: ).+/gm,
   'README.md': inCommands,
+  'CONTRIBUTING.md': inCommands,
   'docs/guides/install.md': inCommands,
   'docs/guides/packages.md': inCommands,
   'docs/reference/commands.md': inCommands,
   'docs/upgrade.md': /(?<=status\.version\}=)\S+/g,
-  'docs/tutorials/host.md': inCommands,
+  'docs/hosts/tutorial.md': inCommands,
 };
 
 export function renderVersionedFiles(): GeneratedFile[] {

@@ -66,7 +66,7 @@ gateways:
   className: lvs
 
 ingress:
-  # Serve Ingresses (docs/guides/ingress.md). This needs switch.enabled and the CRDs of the Gateway API.
+  # Serve Ingresses (docs/http/ingress.md). This needs switch.enabled and the CRDs of the Gateway API.
   enabled: false
   # Name of the IngressClass.
   className: lvs
@@ -247,7 +247,7 @@ nodeTunnel:
     limits: { memory: 256Mi }
 
 switch:
-  # Run the L7 switch (HAProxy), which serves HTTP and HTTPS listeners of Gateways (docs/guides/route-http.md).
+  # Run the L7 switch (HAProxy), which serves HTTP and HTTPS listeners of Gateways (docs/http/gateways.md).
   enabled: false
   # Namespaces in which the L7 switch may get Secrets by name, for HTTPS certificates.
   certificateNamespaces: []

@@ -1,5 +1,5 @@
 # HTTPS with a certificate from a Secret in another namespace, and a redirect from HTTP. It requires the L7 switch
-# (HAProxy; see docs/guides/tls.md). This command allows the L7 switch to read the Secret:
+# (HAProxy; see docs/http/tls.md). This command allows the L7 switch to read the Secret:
 #
 #     kubectl create rolebinding lvs-switch-certificates --namespace certificates \
 #       --clusterrole lvs-operator-certificates --serviceaccount lvs-system:lvs-switch

@@ -1,5 +1,5 @@
 # One site shared by three teams. It requires the L7 switch (HAProxy): set the chart value switch.enabled
-# (docs/guides/route-http.md).
+# (docs/http/gateways.md).
 apiVersion: gateway.networking.k8s.io/v1
 kind: Gateway
 metadata:

@@ -27,7 +27,7 @@ describe('the pages about health checks', () => {
   });
 
   it('shows checks that are valid, with the defaults that it says', () => {
-    const { spec } = exampleBelow('For a Service or Gateway');
+    const { spec } = exampleBelow('For a VirtualService');
     const { http, ...rest } = healthCheckSchema.parse(spec.healthCheck);
     assert.ok(http);
     const defaults = healthCheckSchema.parse({ tcp: {} });
@@ -35,7 +35,7 @@ describe('the pages about health checks', () => {
       assert.equal(Reflect.get(rest, field), Reflect.get(defaults, field), field);
   });
 
-  it('gives a standalone host the same check as a cluster', () => {
+  it('gives a Service the same check as a VirtualService', () => {
     const checkBelow = (heading: string) => healthCheckSchema.parse(exampleBelow(heading).spec.healthCheck);
     assert.deepEqual(checkBelow('For a VirtualService'), checkBelow('For a Service or Gateway'));
   });

@@ -17,15 +17,15 @@ import { findExchanges, isTranscript } from './transcript.ts';
 
 /** Blocks that other tests cover: snippets, health, switch/ingress, scenarios/docs-*, real-cluster, upgrade and cluster-overview. */
 const elsewhere =
-  /^docs\/(?:guides\/ingress\.md: Use your own Gateway$|upgrade\.md|reference\/scripts\.md|reference\/commands\.md: Permissions$|guides\/health-checks\.md: (?:For a VirtualService|Show a maintenance page)$|reference\/concepts\.md: The director as a real server$|tutorials\/host\.md|guides\/(?:packages|scripts|direct-routing|two-vlans|floating-ip|http-on-a-host|database-primary|migrate-from-keepalived)\.md)/;
+  /^docs\/(?:hosts\/|upgrade\.md|http\/ingress\.md: Use your own Gateway$|reference\/commands\.md: Permissions$|guides\/health-checks\.md: (?:Show a maintenance page|Follow a database primary)$|guides\/(?:packages|direct-routing)\.md)/;
 
 /** Lab tests compare the output of these. */
 const inLab =
-  /^docs\/guides\/(?:(?:api-server-vip|firewalls|many-connections|transparent-cache)\.md|access-control\.md: Limit a TCP|uninstall\.md: From a standalone)/;
+  /^docs\/guides\/(?:(?:api-server-vip|firewalls|sizing|transparent-cache)\.md|addresses\.md: (?:Add the VLAN|Add a service in it|Respond through|Check the floating IP)|health-checks\.md: Try a switchover|virtual-services\.md: Allow only|uninstall\.md: From a standalone)/;
 
 /** test/real-cluster follows these, and compares their output. */
 const onRealCluster =
-  /^(?:README\.md: lvs-operator|docs\/guides\/install\.md: (?:Check the result|Without Docker)|docs\/guides\/weights\.md: Use a protected Prometheus|docs\/tutorials\/cluster\.md: .*|docs\/guides\/(?:failover|bgp)\.md: Check the \w+|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
+  /^(?:README\.md: (?:lvs-operator|What you get)|docs\/guides\/install\.md: (?:Check the result|Without Docker)|docs\/guides\/weights\.md: Use a protected Prometheus|docs\/tutorials\/cluster\.md: .*|docs\/guides\/(?:failover|bgp)\.md: Check the \w+|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
 
 let reader: Reader;
 const followed = new Set<string>();
@@ -78,16 +78,7 @@ async function addBackends(port: number, ...names: readonly string[]): Promise<v
   }
 }
 
-function blockWith(page: string, text: string) {
-  return blocksOf(page).find((block) => block.text.includes(text)) ?? assert.fail(`${page} lacks "${text}"`);
-}
-
-/** A standalone director would accept the manifests of this section too. */
-async function expectValidStandalone(page: string, heading: string): Promise<void> {
-  const [block] = sectionOf(page, heading);
-  writeFileSync(path.join(reader.folder, 'standalone.yaml'), block?.text ?? assert.fail(page));
-  await reader.run('lvs-operator validate standalone.yaml');
-}
+const [addressGuide, serviceGuide] = ['docs/guides/addresses.md', 'docs/guides/virtual-services.md'];
 
 /** The guides that add Services of their own to the installation. */
 function followsTaskGuides(): void {
@@ -96,33 +87,52 @@ function followsTaskGuides(): void {
     await expectField('service/downloads', '.status.loadBalancer.ingress[0].ipMode', 'VIP');
   });
 
-  it('balances servers outside the cluster', async () => {
-    await follow('docs/guides/external-servers.md');
+  it('serves several ports on a fixed VIP', async () => {
+    await reader.runPods('dns', 5353);
+    await follow(serviceGuide, 'Serve several ports on a fixed VIP');
+    await expectField('lvsvs/dns', '.status.addresses[*].ip', '192.0.2.53');
+    await expectField('lvsvs/dns', '.status.conditions[?(@.type=="Ready")].status', 'True');
+  });
+
+  it('balances machines with weights, by objects that a standalone director accepts too', async () => {
+    const headings = ['Balance machines outside the cluster', 'Set weights'];
+    await follow(serviceGuide, ...headings);
+    await expectField('lvsvs/intranet', '.status.realServersReady', '3/3');
+    const sections = [
+      sectionOf(addressGuide, 'Create a pool'),
+      ...headings.map((one) => sectionOf(serviceGuide, one)),
+    ];
+    writeFileSync(
+      path.join(reader.folder, 'standalone.yaml'),
+      sections.map(([{ text }]) => text).join('---\n'),
+    );
+    await reader.run('lvs-operator validate standalone.yaml');
   });
 
   it('makes sessions sticky', async () => {
-    await follow('docs/guides/sticky-sessions.md');
-    for (const name of ['portal', 'webmail'])
+    await follow(serviceGuide, 'Sticky sessions');
+    await follow('docs/guides/expose-a-service.md', 'Sticky sessions');
+    for (const name of ['portal', 'intranet'])
       await expectField(`lvsvs/${name}`, '.spec.persistence.timeoutSeconds', '600');
-    await expectField('lvsvs/webmail', '.status.realServersReady', '2/2');
-    await expectValidStandalone('docs/guides/sticky-sessions.md', 'For a VirtualService');
+  });
+
+  it('prepares a rollout and a canary', async () => {
+    await follow('docs/guides/rollouts.md');
+    await expectField('lvsrs/api', '.spec.weightOf', 'Group');
   });
 
   it('serves both IP families', async () => {
-    await follow('docs/guides/dual-stack.md');
-    await expectField('service/blog', '.status.loadBalancer.ingress[*].ip', '192.0.2.160 2001:db8:0:2::160');
-    await expectField('lvsvs/news', '.status.conditions[?(@.type=="Ready")].status', 'True');
-    await expectValidStandalone('docs/guides/dual-stack.md', 'On a standalone host');
+    await follow(addressGuide, 'IPv6 and dual stack');
   });
 
   it('serves an Ingress', async () => {
     await reader.run('kubectl create namespace shop');
-    await follow('docs/guides/ingress.md', 'Enable Ingress', 'Create an Ingress', 'Check the result');
+    await follow('docs/http/ingress.md', 'Enable Ingress', 'Create an Ingress', 'Check the result');
   });
 
   it('says how an Ingress of ingress-nginx would differ', async () => {
     await reader.run('kubectl -n shop annotate ingress shop nginx.ingress.kubernetes.io/limit-rps=10');
-    await follow('docs/guides/migrate-from-ingress-nginx.md');
+    await follow('docs/http/migrate-from-ingress-nginx.md');
   });
 
   it('changes a VIP', async () => {
@@ -135,7 +145,7 @@ function followsTaskGuides(): void {
         `kubectl create -f - <<<'${JSON.stringify({ apiVersion, kind, metadata: { name }, spec })}'`,
       );
     await expectField('lvsvs/mail', '.status.addresses[*].ip', '192.0.2.240');
-    await follow('docs/guides/change-a-vip.md');
+    await follow(addressGuide, 'Change a VIP');
     await expectField('lvsvs/mail', '.status.addresses[*].ip', '192.0.2.250');
   });
 
@@ -148,7 +158,7 @@ const image = '.spec.template.spec.containers[0].image';
 
 withReader('the README', [], () => {
   it('leads from nothing to a VirtualService with three pods behind its address', async () => {
-    await follow('README.md', 'In a cluster');
+    await follow('README.md', 'Install in a cluster');
     // One pod is enough for the page's wait, and the others may make the director pending again.
     const row = new RegExp(`^web +${address} +80/TCP +wlc +NAT +3/3 +True `, 'm');
     const seen = () => reader.run('kubectl get lvsvs web');
@@ -199,7 +209,7 @@ withReader('the README', [], () => {
   it("gives the Service of k3s's Traefik a VIP", async () => {
     await reader.run(`kubectl label node ${reader.node} role=edge kubernetes.io/os=linux`);
     await reader.run('kubectl -n kube-system create service loadbalancer traefik --tcp=80:8000');
-    await follow('docs/guides/k3s.md');
+    await follow('docs/reference/platforms.md', 'k3s');
     await expectField('-n kube-system service/traefik', '.status.loadBalancer.ingress[0].ip', '192.0.2.200');
   });
 
@@ -230,32 +240,53 @@ withReader('without Helm', [], () => {
 withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], () => {
   it('installs with only the required value, after the pull Secrets', async () => {
     await follow('docs/guides/install.md', 'From a private registry');
-    for (const line of commandsOf(blockWith('README.md', 'helm install')))
-      await reader.type(line.replace(/(?<=image\.repository=\S+) .*/, ''));
     await follow('docs/guides/install.md', 'Install in a cluster', 'Configure');
     assert.match(await reader.run('kubectl get namespace lvs-directors --show-labels'), /enforce=privileged/);
   });
 
   it('exposes a Service with failover', async () => {
     await reader.runPods('web', 8080);
-    await follow('docs/guides/expose-a-service.md');
+    await follow(addressGuide, 'Create a pool');
+    await follow(
+      'docs/guides/expose-a-service.md',
+      'Expose a Service of type LoadBalancer',
+      'Choose the address',
+      'Share an address',
+    );
     await follow('docs/guides/failover.md');
-    await follow('docs/guides/floating-ip.md', 'Declare the address');
-    await follow('docs/guides/two-vlans.md', 'Use a subnet in which the directors have no address');
+    await follow(addressGuide, 'Floating IPs', 'Use a subnet in which the directors have no address');
     await follow('docs/guides/bgp.md');
     await expectField('service/web', '.status.loadBalancer.ingress[0].ip', '192.0.2.10');
     await expectField('lvsvs/web', '.status.realServersReady', '3/3');
   });
 
+  it("mounts the director's token into neither keepalived nor BIRD, as the page on security says", async () => {
+    const { spec } = JSON.parse(await reader.run('kubectl -n lvs-directors get ds/lvs-director -o json'));
+    const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'director' }, spec: spec.template.spec };
+    writeFileSync(path.join(reader.folder, 'pod.json'), JSON.stringify(pod));
+    const admitted = await reader.run('kubectl -n lvs-directors create -f pod.json --dry-run=server -o json');
+    const { containers, volumes } = JSON.parse(admitted).spec;
+    const token = volumes.find(({ projected }) => projected !== undefined).name;
+    assert.deepEqual(
+      containers.map(({ name, volumeMounts }) => [name, volumeMounts.some((mount) => mount.name === token)]),
+      [
+        ['director', true],
+        ['keepalived', false],
+        ['bird', false],
+      ],
+    );
+  });
+
   it('serves a VirtualService', async () => {
     await reader.runPods('api', 8080);
-    await follow('docs/reference/concepts.md', 'Components and objects');
+    await follow(serviceGuide, 'Balance pods');
     await expectField('lvsvs/api', '.status.realServersReady', '3/3');
   });
 
-  it('adds a health check and weights to the Service', async () => {
+  it('adds a health check and weights to the VirtualService and the Service', async () => {
     await follow(
       'docs/guides/health-checks.md',
+      'For a VirtualService',
       'For a Service or Gateway',
       'Check the result',
       'Check HTTPS with a private CA',
@@ -267,22 +298,29 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
 
   it('routes TCP', async () => {
     await addBackends(5432, 'sql', 'sql-next');
-    await follow('docs/reference/gateway-api.md');
-    await follow('docs/guides/route-tcp.md');
+    await follow('docs/http/gateway-api.md');
+    await follow('docs/http/gateways.md', 'Route TCP and UDP');
     await expectAttached('tcproute/sql');
-    await follow('docs/guides/share-a-gateway.md');
+    await follow('docs/http/gateways.md', 'Share a Gateway among teams');
     await expectAttached('tcproute/reports');
   });
 
   it('routes HTTP', async () => {
     await addBackends(8080, 'cart', 'shop');
-    await follow('docs/guides/route-http.md');
+    await follow(
+      'docs/http/gateways.md',
+      'Enable the L7 switch',
+      'Create a Gateway and a route',
+      'Check the result',
+      'Match a regular expression',
+      'Explain a request',
+    );
     await expectAttached('httproute/shop');
   });
 
   it('guards routes', async () => {
     await addBackends(8080, 'wiki', 'authelia');
-    await follow('docs/guides/access-control.md', 'Login at the proxy', 'Allow only some client addresses');
+    await follow('docs/http/access-control.md', 'Forward authentication', 'Allow only some client addresses');
     await expectAttached('httproute/wiki');
     await expectAttached('httproute/wiki-admin');
   });
@@ -293,7 +331,7 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
     writeFileSync(path.join(reader.folder, 'cafe.key'), key);
     await addBackends(80, 'cafe');
     await addBackends(8080, 'vault');
-    await follow('docs/guides/tls.md');
+    await follow('docs/http/tls.md');
     await expectAttached('httproute/cafe');
     await expectAttached('tlsroute/vault');
     await reader.run('kubectl auth can-i get secret/cafe --as system:serviceaccount:lvs-system:lvs-switch');

@@ -35,26 +35,23 @@ const errorsOf = ({ refusals }: DesiredState) =>
     .map(({ object, path, message }) => `${formatObjectRef(object)} ${formatFieldPath(path)}: ${message}`);
 
 describe('the manifests of the guides', () => {
-  for (const [page, service] of [
-    ['direct-routing', 'TCP 192.0.2.10:80'],
-    ['database-primary', 'TCP 192.0.2.23:6379'],
-  ]) {
-    it(`${page} is served as it stands there`, () => {
-      const block = blocksOf(`docs/guides/${page}.md`).find(({ language }) => language === 'yaml');
-      using copy = temporaryFolder({ 'all.yaml': block?.text ?? '' });
-      const desired = plan(join(copy.path, 'all.yaml'));
-      assert.deepEqual(errorsOf(desired), []);
-      assert.deepEqual(
-        [...desired.services].map(([key, { realServers }]) => [key, realServers.size]),
-        [[service, 2]],
-      );
-    });
-  }
+  it('direct routing is served as it stands there', () => {
+    const block = blocksOf('docs/guides/direct-routing.md').find(({ language }) => language === 'yaml');
+    using copy = temporaryFolder({ 'all.yaml': block?.text ?? '' });
+    const desired = plan(join(copy.path, 'all.yaml'));
+    assert.deepEqual(errorsOf(desired), []);
+    assert.deepEqual(
+      [...desired.services].map(([key, { realServers }]) => [key, realServers.size]),
+      [['TCP 192.0.2.10:80', 2]],
+    );
+  });
 
-  it('database-primary has the objects that test/long/lab/database-example.test.ts runs with Redis', () => {
-    const [block] = blocksOf('docs/guides/database-primary.md');
+  it('the database primary has the objects that test/long/lab/database-example.test.ts runs with Redis', () => {
+    const block = blocksOf('docs/guides/health-checks.md').find(
+      ({ heading }) => heading === 'Follow a database primary',
+    );
     const example = { ...block, text: readFileSync(join(folder, 'database.yaml'), 'utf8') };
-    assert.deepEqual(objectsOf(block).slice(1), objectsOf(example));
+    assert.deepEqual(objectsOf(block), objectsOf(example));
   });
 });
 

@@ -14,6 +14,7 @@ import {
 import { gatewayObjects } from '../../src/controller/gateways/gateway-objects.ts';
 import { attach, findBackends, validateListeners, refersTo } from '#gateway';
 import type { KubeObject } from '#kube';
+import { blocksOf } from '../docs/pages.ts';
 
 const root = path.resolve(import.meta.dirname, '../..');
 
@@ -24,11 +25,11 @@ const texts = [
   ...globSync('examples/gateway/*.yaml', { cwd: root }).map((file) =>
     readFileSync(path.join(root, file), 'utf8'),
   ),
-  ...['docs/guides/route-tcp.md', 'docs/guides/route-http.md'].map((page) =>
-    [...readFileSync(path.join(root, page), 'utf8').matchAll(/```yaml\n([\s\S]*?)```/g)]
-      .map(([, text = '']) => text)
-      .join('---\n'),
-  ),
+  // test/docs/pages.real.test.ts attaches the route of the ListenerSet.
+  blocksOf('docs/http/gateways.md')
+    .filter(({ language, text }) => language === 'yaml' && !text.includes('kind: ListenerSet'))
+    .map(({ text }) => text)
+    .join('---\n'),
 ];
 
 it('every Gateway that people copy is served, and every route has its backends', () => {

@@ -85,7 +85,7 @@ it('a tracked script moves the VIP, and hooks follow as their user', async () =>
   write(`ill${master}`, '');
   await watch.untilOwned(vip, network.directors[backup]);
   await until('the hooks have run', () => eventsOf(master).endsWith('Fault by nobody\n'));
-  await expectGuideOutput(pair[master], 'docs/guides/scripts.md', 'Move the VIPs when a program fails');
+  await expectGuideOutput(pair[master], 'docs/hosts/scripts.md', 'Move the VIPs when a program fails');
   rmSync(`${folder}/ill${master}`);
   await until('it is a backup', () => eventsOf(master).endsWith('Backup by nobody\n'));
   assert.match(eventsOf(backup), /Backup by nobody\nMaster by nobody\n$/);

@@ -1,4 +1,4 @@
-/** The steps of docs/guides/migrate-from-keepalived.md, as they are written, under traffic. */
+/** The steps of docs/hosts/migrate-from-keepalived.md, as they are written, under traffic. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { hasOwnerFlag } from '#ipvs';
@@ -16,7 +16,7 @@ const addresses = [natVip, drVip, gateway];
 let network: LabNetwork;
 
 function stepsOf(heading: string) {
-  const blocks = blocksOf('docs/guides/migrate-from-keepalived.md').filter(
+  const blocks = blocksOf('docs/hosts/migrate-from-keepalived.md').filter(
     (block) => block.heading === heading,
   );
   assert.ok(blocks.length > 0, heading);

@@ -16,7 +16,7 @@ import { sleep } from '../kernel/director-eyes.ts';
 import { AddressWatch } from '../kernel/director-pair.ts';
 import { until } from '../support/until.ts';
 
-const tutorial = 'docs/tutorials/host.md';
+const tutorial = 'docs/hosts/tutorial.md';
 const vip = '192.0.2.10';
 const folder = mkdtempSync(join(tmpdir(), 'standalone-'));
 const etc = '/etc/lvs-operator';
@@ -157,7 +157,7 @@ test('a second VLAN is served, and clients behind its router only with the route
   const watch = new AddressWatch(network);
   t.after(() => watch.close());
   hosts['on the master'] = [await watch.untilOwned(vip)];
-  const page = 'docs/guides/two-vlans.md';
+  const page = 'docs/guides/addresses.md';
   const { client, directors } = network;
   // The client is also the router of the VLAN, with a host behind it. The directors' default route leads elsewhere.
   await client.ip([
@@ -178,8 +178,8 @@ test('a floating IP and an L7 switch join, and all addresses leave a stopped mas
   const watch = new AddressWatch(network);
   try {
     hosts['on the master'] = [await watch.untilOwned(vip)];
-    await follow('docs/guides/floating-ip.md');
-    await follow('docs/guides/http-on-a-host.md');
+    await follow('docs/guides/addresses.md', 'Floating IPs', 'Check the floating IP');
+    await follow('docs/hosts/http.md');
     for (const host of network.directors) await repeatUntil(host, 'lvs-operator status', /shop .* 1\/1/);
     const master = await watch.untilOwned(vip);
     await watch.untilOwned('192.0.2.60', master);
@@ -202,7 +202,7 @@ test('source ranges admit their clients, and refuse others', async () => {
   const file = join(folder, 'manifests/web.yaml');
   const limited = '$&\n  sourceRanges: [192.0.2.201/32]';
   writeFileSync(file, readFileSync(file, 'utf8').replace(/^kind: VirtualService[^]*?^spec:/m, limited));
-  await follow('docs/guides/access-control.md', 'Limit a TCP or UDP service');
+  await follow('docs/guides/virtual-services.md', 'Allow only some clients');
   await network.client.ip(['address add 192.0.2.201/24 dev eth0']);
   for (const server of network.realServers) await server.ip(['route add 192.0.2.201 dev eth1']);
   await type(network.client, `curl --interface 192.0.2.201 http://${vip}/`);

@@ -43,7 +43,10 @@ export function endOf({ startMs, clientEndMs, serverEndMs }: Flow): number {
   return startMs + Math.min(clientEndMs ?? serverEndMs ?? 0, serverEndMs ?? Infinity);
 }
 
-/** Judges whether a NAT server responds at all. @param leastRequestBytes the shortest request that gets a response */
+/**
+ * Judges whether a NAT server responds at all. A long poll that its client abandons looks like a hung server.
+ * @param leastRequestBytes the shortest request that gets a response
+ */
 export function judgeResponse(flow: Flow, leastRequestBytes: number, nowMs: number): Outcome {
   const { clientEndMs = Infinity, serverEndMs = Infinity } = flow;
   if (hasResponse(flow)) return 'served';

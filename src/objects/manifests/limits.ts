@@ -1,4 +1,4 @@
-/** The limits on input, as in docs/reference/limits.md. Each is checked before the work that it bounds. */
+/** The limits on input; docs/hosts/files.md has those that a user can meet. Each is checked before the work that it bounds. */
 
 const mebibyte = 1024 * 1024;
 

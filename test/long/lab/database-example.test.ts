@@ -78,5 +78,5 @@ it('a switchover prints what the guide shows', async () => {
   await send('198.51.100.11', 'REPLICAOF NO ONE');
   await send('198.51.100.12', 'REPLICAOF 198.51.100.11 6379');
   await director.waitForTable('the replica has left', (lines) => !lines.join().includes('198.51.100.12'));
-  await expectGuideOutput(director, 'docs/guides/database-primary.md', 'Check the result');
+  await expectGuideOutput(director, 'docs/guides/health-checks.md', 'Try a switchover');
 });

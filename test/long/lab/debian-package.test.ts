@@ -121,7 +121,7 @@ spec:
       '',
     );
     assert.equal(readFileSync('/sys/module/ip_vs/parameters/conn_tab_bits', 'utf8'), '20\n');
-    for (const exchange of findExchanges('docs/guides/many-connections.md', 'The IPVS hash table'))
+    for (const exchange of findExchanges('docs/guides/sizing.md', 'The IPVS hash table'))
       assertShown(exchange, await debian.check(exchange.command));
     assert.match(
       await debian.check('lvs-operator doctor'),

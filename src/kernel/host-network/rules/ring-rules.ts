@@ -37,6 +37,7 @@ import {
  *
  * The record is in sets, because no rule can ask IPVS, and conntrack does not know DR or TUN connections. It comes
  * before conntrack, so a packet leaves no state on its way. A SYN is never relayed, so it always meets the source ranges.
+ * A second lap finds half-closed connections that have fallen silent. After it, the first director resets the connection.
  *
  * They are sets of nftables where the kernel allows it, because a saved firewall that names an ipset does not load after a
  * reboot. Both kinds follow ring-transitions.ts.

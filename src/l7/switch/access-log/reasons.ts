@@ -1,7 +1,7 @@
 import type { LogLine } from '../configuration/log-format.ts';
 import { fullMark } from '../configuration/open-requests.ts';
 
-/** Why the L7 switch has responded itself, or a request has not ended well. docs/reference/access-log.md lists them. */
+/** Why the L7 switch has responded itself, or a request has not ended well. docs/http/access-log.md lists them. */
 export type Reason =
   | (typeof byTermination)[keyof typeof byTermination]
   | 'NoRoute'

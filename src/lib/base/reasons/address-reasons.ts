@@ -176,9 +176,9 @@ export const addressReasons = [
       ],
       [
         ['AnnotationIgnored', 'AddressLost'],
-        'The object has another address than an annotation or its former status names.',
-        'Ask for the address with the annotation networking.lvs-operator.io/addresses, or remove the ' +
-          'ignored annotation.',
+        'An annotation has no effect, or the object has lost the address that its status had.',
+        'Remove the ignored annotation. To ask for an address, use the annotation ' +
+          'networking.lvs-operator.io/addresses.',
       ],
     ],
   },

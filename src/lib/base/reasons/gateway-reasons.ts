@@ -150,7 +150,7 @@ export const gatewayReasons = [
       ],
       [
         ['IngressClosed', 'PathClosed', 'HostClosed'],
-        'The Ingress asks for a protection that the switch lacks, so its requests are refused.',
+        'This Ingress, or another of its host, has an unsupported protection or path, so requests get 500.',
         'Remove or replace what the message names, or write an HTTPRoute instead.',
       ],
       [

@@ -1,4 +1,4 @@
-/** The commands of docs/guides/change-a-vip.md and docs/guides/backup.md, as they are written. */
+/** The commands of docs/guides/addresses.md and docs/guides/backup.md, as they are written. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { it } from 'node:test';
@@ -6,7 +6,7 @@ import { onRealServer } from '../../../apiserver/environment.ts';
 import { time } from '../../lib/kube/own-time.ts';
 import { ClusterRig } from '../cluster-rig.ts';
 
-const changeGuide = readFileSync('docs/guides/change-a-vip.md', 'utf8');
+const changeGuide = readFileSync('docs/guides/addresses.md', 'utf8');
 const backupGuide = readFileSync('docs/guides/backup.md', 'utf8');
 
 onRealServer(

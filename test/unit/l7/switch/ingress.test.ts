@@ -16,7 +16,7 @@ const ports = (http: number, https: number) => [
   { name: 'https', port: https },
 ];
 const { cert, key } = makeCertificate('*.example.org', Date.now(), Buffer.alloc(8, 1));
-const documented = blocksOf('docs/guides/ingress.md').flatMap(objectsOf);
+const documented = blocksOf('docs/http/ingress.md').flatMap(objectsOf);
 const basics = [
   ...documented.filter(({ kind }) => kind === 'IngressClass' || kind === 'Gateway'),
   own('AddressPool', 'all', {
@@ -550,7 +550,7 @@ it('an Ingress of a class that the folder lacks gets only a warning, whatever it
 });
 
 it('serves the canary of the migration guide beside its main Ingress', () => {
-  const [canary] = blocksOf('docs/guides/migrate-from-ingress-nginx.md').slice(-1).flatMap(objectsOf);
+  const [canary] = blocksOf('docs/http/migrate-from-ingress-nginx.md').slice(-1).flatMap(objectsOf);
   const parentRefs = [{ ...canary.spec.parentRefs[0], namespace: 'default', name: 'web' }];
   const { desired, ask, problems } = translate(
     ingress('main', { defaultBackend: backendOf('shop'), rules: [{ host: shop }], tls }, older),

@@ -67,7 +67,7 @@ async function startKeepalived(
   return child.pid ?? assert.fail('keepalived has not started');
 }
 
-/** Follows docs/guides/migrate-from-keepalived.md while a client uses the first service. */
+/** Follows docs/hosts/migrate-from-keepalived.md while a client uses the first service. */
 async function takeOver(site: Site, groups: readonly number[]) {
   const { folder, network, scenario } = site;
   const counted: string[] = [];
