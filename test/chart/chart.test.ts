@@ -234,6 +234,17 @@ describe('what the chart runs', () => {
     });
   }
 
+  it("keeps the director's token out of keepalived and BIRD, by an empty volume at its path", () => {
+    const pod = podOf(find(render({ director: { bird: { enabled: true } } }), 'DaemonSet', 'lvs-director'));
+    const atToken = listAt(pod, '.spec.containers').map(({ name, volumeMounts }) => {
+      const mount = volumeMounts.find(
+        ({ mountPath }) => mountPath === '/var/run/secrets/kubernetes.io/serviceaccount',
+      );
+      return [name, listAt(pod, '.spec.volumes').find((volume) => volume.name === mount?.name)?.emptyDir];
+    });
+    assert.deepEqual(Object.fromEntries(atToken), { director: undefined, keepalived: {}, bird: {} });
+  });
+
   it('creates BGPPeers, with a container for BIRD and the right to read their passwords', () => {
     const peer = { address: '192.0.2.254', asn: 4_200_000_001, localASN: 64512 };
     const passwordSecretRef = { namespace: 'net', name: 'bgp' };
@@ -260,6 +271,8 @@ describe('what the chart runs', () => {
     const outline = (pod: unknown) =>
       listAt(pod, '.spec.containers')
         .slice(0, 2)
+        // A static pod has no token to hide.
+        .map((one) => ({ ...one, volumeMounts: one.volumeMounts.filter(({ name }) => name !== 'no-token') }))
         .map((one) =>
           ['name', 'command', 'securityContext', 'volumeMounts'].map((at) => valueAt(one, `.${at}`)),
         );

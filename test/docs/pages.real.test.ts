@@ -260,23 +260,6 @@ withReader('the manual', [...gatewayDefinitions(), ...monitoringDefinitions], ()
     await expectField('lvsvs/web', '.status.realServersReady', '3/3');
   });
 
-  it("mounts the director's token into neither keepalived nor BIRD, as the page on security says", async () => {
-    const { spec } = JSON.parse(await reader.run('kubectl -n lvs-directors get ds/lvs-director -o json'));
-    const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'director' }, spec: spec.template.spec };
-    writeFileSync(path.join(reader.folder, 'pod.json'), JSON.stringify(pod));
-    const admitted = await reader.run('kubectl -n lvs-directors create -f pod.json --dry-run=server -o json');
-    const { containers, volumes } = JSON.parse(admitted).spec;
-    const token = volumes.find(({ projected }) => projected !== undefined).name;
-    assert.deepEqual(
-      containers.map(({ name, volumeMounts }) => [name, volumeMounts.some((mount) => mount.name === token)]),
-      [
-        ['director', true],
-        ['keepalived', false],
-        ['bird', false],
-      ],
-    );
-  });
-
   it('serves a VirtualService', async () => {
     await reader.runPods('api', 8080);
     await follow(serviceGuide, 'Balance pods');
