@@ -114,7 +114,7 @@ controller:
   # Resources of the controller. With too little CPU, it loses its Lease on a busy node. Memory use grows with the
   # cluster; see docs/performance.md.
   resources:
-    requests: { cpu: 250m, memory: 256Mi }
+    requests: { cpu: 100m, memory: 128Mi }
     limits: { memory: 1Gi }
   # Node selector for the controller pods.
   nodeSelector: { kubernetes.io/os: linux }
@@ -191,7 +191,7 @@ director:
   xtablesLock: /run/xtables.lock
   # Resources of the director. Memory use grows with the number of services and real servers; see docs/performance.md.
   resources:
-    requests: { cpu: 100m, memory: 256Mi }
+    requests: { cpu: 50m, memory: 128Mi }
     limits: { memory: 1Gi }
   keepalived:
     # Resources of the keepalived sidecar, which elects the VRRP master.

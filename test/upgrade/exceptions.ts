@@ -266,6 +266,15 @@ export const surfaceExceptions: readonly (Exception & { readonly ids: readonly s
     ground: 'corrected result',
     why: 'The help named the namespace "default", although the commands use that of the context first.',
   },
+  {
+    releases: [v020, v030, v040],
+    ids: [
+      'helm values.controller.resources.requests: default',
+      'helm values.director.resources.requests: default',
+    ],
+    ground: 'corrected result',
+    why: 'A small cluster reserved several times what it uses. The limits are the same.',
+  },
 ];
 
 /** What 0.2.0 already lacked of the two builds of 0.1.0. Going back would break the later releases. */
