@@ -34,7 +34,9 @@ async function putFirst(host: LabHost, prefix: string, chains: Chains): Promise<
   }
   // The director reacts to rules that deny packets with new jumps.
   await sleep(4000);
-  for (const [table, chain] of Object.keys(chains).map((place) => place.split(' ')))
+  // The chains with the policies are left alone, because kube-router would take minutes to come first again.
+  const places = Object.keys(chains).filter((place) => !/^filter (?:FORWARD|OUTPUT)/.test(place));
+  for (const [table, chain] of places.map((place) => place.split(' ')))
     await restore(
       host,
       table,

@@ -35,6 +35,8 @@ export interface RuleTable {
   readonly jumps: readonly Jump[];
   /** By chain, the position of the closing rule for all packets. Positions count from 1, and skip extra jumps. */
   readonly ends?: ReadonlyMap<string, number>;
+  /** For chains that begin with network policies, the position behind them. Our jumps would accept what they deny. */
+  readonly starts?: ReadonlyMap<string, number>;
   /** The rules of INPUT that jump to kube-proxy's firewall, if there are any. */
   readonly proxyJumps?: readonly string[];
   readonly extraPlaces?: ExtraPlaces | undefined;

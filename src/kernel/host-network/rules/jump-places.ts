@@ -1,4 +1,4 @@
-/** Finds where our jumps belong among the foreign rules of INPUT and OUTPUT in the table `filter`. */
+/** Finds where our jumps belong among the foreign rules of the table `filter`. */
 import { classifyRules, type RuleKind } from '../closing-rules.ts';
 import { deniesAll, findAdmittingRule, isOfCalico, parseRule } from '../host-firewall.ts';
 import type { ExtraPlaces } from './chain-parts.ts';
@@ -67,6 +67,14 @@ export function findJumpPlaces(
     isBehindPodNetwork,
     admitting: admitting < 0 ? undefined : admitting + 1,
   };
+}
+
+/** See `RuleTable.starts`. */
+export function findStarts(rulesOf: (chain: string) => readonly string[]): ReadonlyMap<string, number> {
+  const starts = ['FORWARD', 'OUTPUT'].map(
+    (chain) => [chain, [...rulesOf(chain), ''].findIndex((rule) => !isOfPodNetwork(rule)) + 1] as const,
+  );
+  return new Map(starts.filter(([, position]) => position > 1));
 }
 
 /** @returns the position of the rule that closes the chain for all packets, and the closing rules that need extra jumps */

@@ -10,7 +10,7 @@ import {
   type TableName,
 } from './chain-parts.ts';
 import { areExtraJumpsInPlace, isExtraJump, placeAmongForeignRules } from './extra-jumps.ts';
-import { findJumpPlaces, openJump } from './jump-places.ts';
+import { findJumpPlaces, findStarts, openJump } from './jump-places.ts';
 import { callProxyFirewall, isProxyJump, moveProxyJumps, proxyBypassChain } from './proxy-firewall.ts';
 import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
 
@@ -90,7 +90,9 @@ function placeJumps(filter: TableDraft, text: string, own: RegExp): Omit<RuleTab
     else if (isBypassed && jump.chain === 'INPUT') jumps[index] = { ...jump, isBypassed };
   }
   const proxyJumps = rulesOf('INPUT').filter(isProxyJump);
+  const starts = findStarts(rulesOf);
   return {
+    ...(starts.size > 0 && { starts }),
     ...(ends.size > 0 && { ends }),
     ...(proxyJumps.length > 0 && { proxyJumps }),
     ...((isBypassed || extras.length + places.closing.length > 0) && { extraPlaces }),
@@ -259,7 +261,7 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
     ...surplus.map(({ chain, rule }) => `-D ${chain} ${rule}`),
     ...[...changed].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
     ...(missing.length + surplus.length > 0 ? moveProxyJumps(want, have) : []),
-    ...first.map(({ chain, rule }) => `-I ${chain} 1 ${rule}`),
+    ...first.map(({ chain, rule }) => `-I ${chain} ${have.starts?.get(chain) ?? 1} ${rule}`),
     ...stale.map((chain) => `-X ${chain}`),
   ];
 }
