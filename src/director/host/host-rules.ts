@@ -4,7 +4,13 @@ import type { HostOptions, HostState } from './host-state.ts';
 
 type RulesState = Pick<
   HostState,
-  'packetRules' | 'denyingChains' | 'firewalls' | 'natTables' | 'needsTrackedPeers' | 'stateRules'
+  | 'packetRules'
+  | 'denyingChains'
+  | 'firewalls'
+  | 'natTables'
+  | 'needsTrackedPeers'
+  | 'stateRules'
+  | 'refusedChains'
 >;
 
 /** Reads and writes the director's iptables rules, and notices the firewalls of other programs. */
@@ -43,7 +49,16 @@ export class HostRules {
     const natTables = keepIfEqual(last.natTables, this.#keepTable());
     const needsTrackedPeers = this.#link.netfilter.needsTrackedPeers;
     const stateRules = keepIfEqual(last.stateRules, this.#link.listStateRules());
-    this.#state = { packetRules, denyingChains, firewalls, natTables, needsTrackedPeers, stateRules };
+    const refusedChains = keepIfEqual(last.refusedChains, this.#link.listRefusedChains());
+    this.#state = {
+      packetRules,
+      denyingChains,
+      firewalls,
+      natTables,
+      needsTrackedPeers,
+      stateRules,
+      refusedChains,
+    };
     return !isSameInputs(last, this.#state);
   }
 

@@ -28,6 +28,8 @@ export interface HostState extends ObservedState {
   readonly stateRules?: readonly StateRule[] | undefined;
   /** The nftables tables with DNAT that the director could not bypass. */
   readonly natTables?: readonly string[] | undefined;
+  /** The chains of our nftables table that the kernel has refused. */
+  readonly refusedChains?: readonly string[] | undefined;
   /** Desired VIPs that are not bound because other hosts hold them. The list keeps its identity while unchanged. */
   readonly addressesOfOthers: readonly IpAddress[];
   /** Whether most connections are half-open. */

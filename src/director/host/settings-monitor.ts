@@ -38,6 +38,11 @@ const strictConntrack: ProblemStatus = {
     'so the firewall drops their packets as invalid. Set it to 1.',
 };
 
+interface HostFacts extends SettingFacts {
+  readonly dropsMovedConnections: boolean;
+  readonly ofPodNetwork?: readonly ProblemStatus[];
+}
+
 /** Checks the director's configuration against its host, and logs each new problem. */
 export class SettingsMonitor {
   readonly #configuration: DirectorConfiguration;
@@ -50,7 +55,7 @@ export class SettingsMonitor {
     this.#logger = logger;
   }
 
-  check(facts: SettingFacts & { readonly dropsMovedConnections: boolean }): readonly ProblemStatus[] {
+  check(facts: HostFacts): readonly ProblemStatus[] {
     if (isSameInputs(this.#facts, facts)) return this.#problems;
     this.#facts = facts;
     const known = new Set(this.#problems.map(({ message }) => message));
@@ -58,6 +63,7 @@ export class SettingsMonitor {
       ...findSettingProblems(this.#configuration, facts),
       ...findManagedDevices(facts.addresses),
       ...(facts.dropsMovedConnections ? [strictConntrack] : []),
+      ...(facts.ofPodNetwork ?? []),
     ];
     for (const { where, reason, message } of this.#problems)
       if (!known.has(message)) this.#logger.warn(message, { reason, at: where });

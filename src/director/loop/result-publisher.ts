@@ -7,6 +7,7 @@ import { SettingsMonitor } from '../host/settings-monitor.ts';
 import type { DesiredSource } from '../source/desired-source.ts';
 import type { LastGoodStore } from '../state/last-good.ts';
 import type { TableStore } from '../state/table-store.ts';
+import { findPodNetworkProblems } from '../status/pod-network-problems.ts';
 import { ProgrammedVersions } from '../status/programmed-versions.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
 import type { StatusReporter } from '../status/status-reporter.ts';
@@ -90,7 +91,13 @@ export class ResultPublisher {
       host.failover?.synchronizesConnections === true &&
       desired.sysctls.has(conntrackPath) &&
       host.state.stateRules?.includes('DropsUnknown') === true;
-    const facts = { addresses: host.state.addresses, addressPools, lacksElection, dropsMovedConnections };
+    const facts = {
+      addresses: host.state.addresses,
+      addressPools,
+      lacksElection,
+      dropsMovedConnections,
+      ofPodNetwork: findPodNetworkProblems(host.state),
+    };
     const settings = [...this.#settings.check(facts), ...problems];
     this.#findings = keepIfEqual(this.#findings, { settings, contested, unfit: verdict.unfit });
     return {

@@ -119,6 +119,8 @@ export interface Link {
    * @returns the tables that can still translate packets for VIPs
    */
   keepServiceTable(rules: PacketRules, hasEnabledConntrack: boolean): readonly string[];
+  /** The chains of that table which the kernel has refused. */
+  listRefusedChains(): readonly string[];
   /** Writes the rules, in the background if that can take long. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
   writePacketRules(rules: PacketRules): Promise<void>;
   /** Like `writePacketRules`, but blocks, and also writes that table. Used before the director runs. */
@@ -335,6 +337,7 @@ function accessPacketRules(
       keepTable(rules);
       finish();
     },
+    listRefusedChains: () => table.refusedChains,
     keepServiceTable: holdsAnswers === true ? keepTable : () => [],
   } satisfies Partial<Link>;
 }

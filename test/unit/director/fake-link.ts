@@ -40,6 +40,7 @@ export const fakeLink = {
   netfilter: { denyingChains: [], needsTrackedPeers: false },
   listStateRules: () => [],
   listFirewalls: () => noFirewalls,
+  listRefusedChains: () => [],
   keepServiceTable: () => noFirewalls,
   sysctls: {
     isDefending: () => false,

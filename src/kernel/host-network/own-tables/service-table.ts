@@ -33,6 +33,8 @@ export interface Surroundings {
 }
 
 export class ServiceTable {
+  /** The chains that were wanted at the last call, and that the kernel has refused. */
+  refusedChains: readonly string[] = [];
   readonly #nftables: Nftables;
   readonly #tables: Readonly<Record<IpFamily, FamilyTable>>;
   #last:
@@ -65,6 +67,7 @@ export class ServiceTable {
       (chain) =>
         chain.ruleCount > 0 && !isOwnTable(chain) && (surroundings.backend !== 'nft' || isNative(chain)),
     );
+    const refused: string[] = [];
     const left = listTables(
       ipFamilies.flatMap((family) => {
         const ofFamily = foreign.filter((chain) => [families[family].name, 'inet'].includes(chain.family));
@@ -75,6 +78,8 @@ export class ServiceTable {
           ...chooseMarkParts(rules, family, surroundings),
         ];
         const inPlace = this.#tables[family].keep(parts, rules);
+        for (const part of parts)
+          if (!inPlace.includes(part)) refused.push(...part.chains.map(({ name }) => name));
         if (bypass === undefined) return [];
         return ofFamily.filter(
           ({ canTranslate, priority }) =>
@@ -82,6 +87,7 @@ export class ServiceTable {
         );
       }),
     );
+    this.refusedChains = refused;
     this.#last = { rules, chains, surroundings, left };
     return left;
   }

@@ -96,6 +96,11 @@ export const failoverReasons = [
         "Remove the address from the host's own configuration.",
       ],
       [
+        ['NftablesNeeded'],
+        "The pod network interferes with the director's packet marks, and the kernel lacks the nftables modules that would correct them.",
+        'Make the setting that the message names, or use a kernel with nftables.',
+      ],
+      [
         ['StrictConntrack'],
         'The firewall would drop connections that move here.',
         'Set net.netfilter.nf_conntrack_tcp_loose=1 on every director.',
