@@ -41,7 +41,8 @@ async function measureOnce(bench: DirectorBench): Promise<PartResult> {
   const stateDirectory = path.join(bench.folder, 'state');
   const onNode = await onFreshNode(bench.options, async (host) => {
     const { director, startMs } = await startDirector(bench, host, stateDirectory);
-    const running = await measureRunning(bench, host, director).finally(() => director.stop());
+    const running = await measureRunning(bench, host, director);
+    await director.stop();
     return [
       describeTime('director-start', 'director: first start, until the table is complete', startMs),
       ...running,

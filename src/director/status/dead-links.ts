@@ -1,4 +1,4 @@
-import { ipFamily, type IpAddress, type IpFamily } from '#base';
+import { Caches, ipFamily, type IpAddress, type IpFamily } from '#base';
 import { formatVips } from '#failover';
 import { findUplink, isAnnouncedOn } from '#host-network/pure';
 import type { DesiredState, Uplink } from '#plan';
@@ -6,6 +6,9 @@ import { hasLinkIn } from '../host/uplink-monitor.ts';
 import type { ReconcileResult } from './status-parts.ts';
 
 export const noLink = 'NoLink';
+
+/** Each reconcile asks, and looking at 10,000 VIPs would add a twentieth to the cost of an edit. */
+const caches = new Caches();
 
 /** Returns the VIPs and gateway addresses that cannot work on this director, each with the interface that is down. */
 export function findCutAddresses({
@@ -20,12 +23,20 @@ export function findCutAddresses({
     ...(deadVrrpDevice === undefined
       ? []
       : groups.flatMap(({ vips }) => vips.map((vip) => [vip, deadVrrpDevice] as const))),
-    ...desired.vips
-      .filter(({ device, announce }) => announce && !hasLink(device))
-      .map(({ vip, device }) => [vip, device] as const),
+    ...caches.memo(findCutOnLink, desired.vips, { links: host.links }),
     ...findCutRoutedVips({ desired, host }, hasLink),
     ...unreachable.map(({ ip, device }) => [ip, device] as const),
   ]);
+}
+
+function findCutOnLink(
+  vips: DesiredState['vips'],
+  { links }: Pick<ReconcileResult['host'], 'links'>,
+): readonly (readonly [IpAddress, string])[] {
+  const hasLink = hasLinkIn(links);
+  return vips
+    .filter(({ device, announce }) => announce && !hasLink(device))
+    .map(({ vip, device }) => [vip, device]);
 }
 
 /** A dummy device never loses its link, so a VIP there depends on the uplinks through which clients arrive. */

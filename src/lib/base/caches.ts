@@ -1,5 +1,5 @@
 import { diffLists } from './diff-lists.ts';
-import { emptyMap, forEachEdit, withEdits, type EditVisitor } from './edited-map.ts';
+import { emptyLike, emptyMap, forEachEdit, withEdits, type EditVisitor } from './edited-map.ts';
 import { isSameList } from './same.ts';
 
 type Inputs = Readonly<Record<string, unknown>>;
@@ -246,7 +246,9 @@ export class Caches {
       if (!hasSameInputs) for (const key of map.keys()) visit(key);
     });
     this.visits.count += edits.size;
-    return (slot.last = { maps, inputs, result: withEdits(last?.result ?? emptyMap, edits) }).result;
+    const base =
+      last?.result ?? ([...edits.values()].includes(undefined) ? emptyMap : emptyLike<Key, Result>(maps[0]));
+    return (slot.last = { maps, inputs, result: withEdits(base, edits) }).result;
   }
 }
 

@@ -11,6 +11,17 @@ export function diffLists<Element>(
   before: readonly Element[],
   after: readonly Element[],
 ): ListChanges<Element> {
+  const [was, is] = cutCommonEnds(before, after);
+  const removed = new Set(was);
+  const added = is.filter((element) => !removed.delete(element));
+  return { removed: [...removed], added };
+}
+
+/** Returns both lists without the identical elements at their start and their end. */
+export function cutCommonEnds<Element>(
+  before: readonly Element[],
+  after: readonly Element[],
+): readonly [readonly Element[], readonly Element[]] {
   const shortest = Math.min(before.length, after.length);
   let [head, tail] = [0, 0];
   // See `isSameList` for why this is faster than `===`.
@@ -20,7 +31,5 @@ export function diffLists<Element>(
     Object.is(before[before.length - 1 - tail], after[after.length - 1 - tail])
   )
     tail++;
-  const removed = new Set(before.slice(head, before.length - tail));
-  const added = after.slice(head, after.length - tail).filter((element) => !removed.delete(element));
-  return { removed: [...removed], added };
+  return [before.slice(head, before.length - tail), after.slice(head, after.length - tail)];
 }

@@ -30,12 +30,19 @@ export function withEdits<Key, Value>(
   edits: ReadonlyMap<Key, Value | undefined>,
 ): ReadonlyMap<Key, Value> {
   if ([...edits.keys()].every((key) => map.get(key) === edits.get(key))) return map;
-  if (isEdited(map) && !map.isMostlyDeleted) return map.with(edits);
+  // A map that has lost most of its keys is built anew.
+  if (isEdited(map) && map.keyOrder.keys.length <= 2 * (map.size + edits.size) + pageSize)
+    return map.with(edits);
   if (map.size + edits.size > mostCopied)
     return new EditedMap<Key, Value>({ keys: [], positions: new Map() }, [], 0).with(map).with(edits);
   const copy = new Map(map);
   edits.forEach((value, key) => (value === undefined ? copy.delete(key) : copy.set(key, value)));
   return copy;
+}
+
+/** Returns an empty map that shares the index of this one's keys, for values that most of those keys will have. */
+export function emptyLike<Key, Value>(map: ReadonlyMap<Key, unknown> | undefined): ReadonlyMap<Key, Value> {
+  return isEdited(map) ? new EditedMap<Key, Value>(map.keyOrder, [], 0) : emptyMap;
 }
 
 /** Returns the keys whose values differ by identity. Unless `withEdits` relates the maps, it compares all keys. */
@@ -112,10 +119,6 @@ class EditedMap<Key, Value> implements ReadonlyMap<Key, Value> {
     this.keyOrder = keyOrder;
     this.pages = pages;
     this.size = size;
-  }
-
-  get isMostlyDeleted(): boolean {
-    return this.keyOrder.keys.length > 2 * this.size + pageSize;
   }
 
   with(edits: ReadonlyMap<Key, Value | undefined>): EditedMap<Key, Value> {

@@ -10,7 +10,7 @@ export { assert, unreachable } from './assert.ts';
 export { attempt, orUndefined } from './attempt.ts';
 export { Caches, cacheSlot, isSameInputs, summing } from './caches.ts';
 export { formatTime, pause, type Clock, type Timers } from './clock.ts';
-export { diffLists, type ListChanges } from './diff-lists.ts';
+export { cutCommonEnds, diffLists, type ListChanges } from './diff-lists.ts';
 export { emptyMap, haveSameOrder, inOrderOf, listEdits, withEdits } from './edited-map.ts';
 export { LvsError, errorCodes, formatErrorForPeople, isLvsError, type ErrorCode } from './errors.ts';
 export { Heap } from './heap.ts';

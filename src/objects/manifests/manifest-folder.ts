@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import {
   compareText,
+  diffLists,
   formatCount,
   formatNumber,
   isEqualJson,
@@ -353,9 +354,10 @@ function isSubset(part: ReadonlySet<string>, whole: ReadonlySet<string>): boolea
 
 /** Whether two readings would be equal. Unchanged documents are the same list, so this is cheap. */
 function isSameInput(a: ReadingInput, b: ReadingInput): boolean {
+  const { removed, added } = diffLists(a.files, b.files);
   return (
-    a.files.length === b.files.length &&
-    a.files.every((file, index) => isSameFile(file, b.files[index])) &&
+    removed.length === added.length &&
+    removed.every((file, index) => isSameFile(file, added[index])) &&
     isEqualJson([a.unreadable, a.skipped, a.changingPaths], [b.unreadable, b.skipped, b.changingPaths])
   );
 }

@@ -156,7 +156,9 @@ function findScopes(
     ...edits.flatMap(({ was }) => listTies(was)),
     ...listEdits(last.input.addressRecords, addressRecords).map(({ key }) => key),
     // The state file normally has what the last decisions have allocated.
-    ...listChangedKeys(last.allocations.addresses, allocations.addresses),
+    ...listChangedKeys(last.allocations.addresses, allocations.addresses).filter(
+      (ip) => !isNowServed(last.allocations.addresses[ip], allocations.addresses[ip]),
+    ),
   ];
   return ties.listScopes([
     ...edits.map(({ key }) => key),
@@ -167,6 +169,13 @@ function findScopes(
       virtualServices.keys()),
     ...resync,
   ]);
+}
+
+/** Whether the only holder of an address has bound it. That follows each decision, and only confirms it. */
+function isNowServed(was: VirtualAddressSpec | undefined, is: VirtualAddressSpec | undefined): boolean {
+  return (
+    was?.holders.length === 1 && isEqualJson({ ...was, holders: [{ ...was.holders[0], served: true }] }, is)
+  );
 }
 
 function inputsOf({

@@ -1,5 +1,5 @@
 import type { RealServerResource, RealServerSliceResource, VirtualServiceResource } from '#api';
-import { cacheSlot, emptyMap, objectKey, type Caches } from '#base';
+import { cacheSlot, cutCommonEnds, emptyMap, isSameList, objectKey, type Caches } from '#base';
 import type { KeyedResources, Resources } from '../types.ts';
 
 const lastServerOrder = cacheSlot<{ list: Servers; order: ReadonlyMap<string, number> }>();
@@ -42,12 +42,8 @@ function numberServers(list: Servers, caches: Caches): ReadonlyMap<string, numbe
 
 function haveSameKeys(a: Servers, b: Servers): boolean {
   if (a === b || a.length !== b.length) return a === b;
-  for (let at = 0; at < a.length; at++) {
-    if (Object.is(a[at], b[at])) continue;
-    const [was, is] = [a[at], b[at]].map((one) => one && keyOfServer(one));
-    if (was !== is) return false;
-  }
-  return true;
+  const [was, is] = cutCommonEnds(a, b);
+  return isSameList(was.map(keyOfServer), is.map(keyOfServer));
 }
 
 /** Returns a function that lists the values at its first call, because most reconciles need no list. */
