@@ -47,8 +47,7 @@ export async function setStage(): Promise<Stage> {
     Promise.all([startPod(cluster, first), startPod(cluster, second), startPod(cluster, third)]),
     startController(cluster, network),
   ]);
-  // The controller ignores windows below 5 s, and one of 5 s is often a millisecond short.
-  reportUsage(podMetrics, new Map(pods.map(({ name, worker }) => [name, worker])), { seconds: 6 });
+  reportUsage(podMetrics, new Map(pods.map(({ name, worker }) => [name, worker])));
   return { network, cluster, directors, pods, machine };
 }
 

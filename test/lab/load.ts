@@ -69,7 +69,8 @@ export class LabWorker {
 export function reportUsage(
   metrics: PodMetrics,
   pods: ReadonlyMap<string, LabWorker>,
-  { namespace = 'default', seconds = 5 } = {},
+  // The controller ignores windows below 5 s, and one of 5 s is often a millisecond short.
+  { namespace = 'default', seconds = 6 } = {},
 ): () => void {
   const timer = setInterval(() => {
     for (const [name, worker] of pods) {
