@@ -61,7 +61,10 @@ export class RingRecord {
       (family) => inForce?.ring === undefined || !hasTrait(inForce, 'routed', family),
     );
     if (ring.record !== 'Nftables' && added.length > 0) this.#options.link.ringSets.create(added);
-    this.#keepTables(ring, families);
+    // iptables still sets the TTL for two laps of the old ring. A packet that runs out of it would be reset, so it is
+    // dropped until the new rules are in force.
+    const isTooLong = ring.members.length >= 2 * ((inForce?.ring ?? ring).members.length + 1);
+    this.#keepTables(isTooLong ? { ...ring, isJoining: true } : ring, families);
   }
 
   /** Call it once a second with the rules that are in force. @throws LvsError */

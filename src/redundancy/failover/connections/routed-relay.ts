@@ -296,6 +296,7 @@ export class RoutedRelay implements RulesLink {
     try {
       if (whole.ring !== undefined) this.#record.provide(whole.ring, listFamilies(whole), this.#last?.whole);
       await this.#commit(whole, others);
+      if (whole.ring !== undefined) this.#record.provide(whole.ring, listFamilies(whole), whole);
       return undefined;
     } catch (error) {
       if (!isLvsError(error) || isContention(error)) throw error;

@@ -31,6 +31,7 @@ class FakeDirector {
   isEmpty = false;
   lacksModules = false;
   isMember = false;
+  ringTable: object = { isAvailable: false, remove: () => {} };
   problem: LvsError | undefined;
   #nowMs = 0;
   #hear: ((bytes: Buffer, from: IpAddress, previous: undefined) => void) | undefined;
@@ -76,7 +77,7 @@ class FakeDirector {
           read: (paths) =>
             new Map(Object.entries(this.sysctls).filter(([path]) => [...paths].includes(path))),
         },
-        ringTable: { isAvailable: false, remove: () => {} },
+        ringTable: this.ringTable,
         ringSets: {
           create: () => this.rules.ring === undefined,
           count: (state) => (state === 'stray' ? this.recorded : 0),
@@ -123,6 +124,18 @@ describe('the ring of directors', () => {
     assert.equal((await director.run(3))?.isJoining, true);
     const ring = await director.run(5);
     assert.deepEqual([ring?.isJoining, ring?.members], [false, [first]]);
+  });
+
+  it('relays nothing from nftables while the TTL of iptables is too low for the ring', async () => {
+    const director = directorWith({ speaking: [] });
+    const membersInIptables: number[] = [];
+    const keep = ({ isJoining }) =>
+      void (isJoining || membersInIptables.push(director.rules.ring.members.length));
+    director.ringTable = { isAvailable: true, keep };
+    await director.run(1);
+    director.speaking = [first, third];
+    await director.run(1);
+    assert.deepEqual(membersInIptables, [2]);
   });
 
   it('does not hold up the connections of an upgraded director', async () => {
