@@ -146,8 +146,8 @@ spec:
             limits:
               memory: 1Gi
             requests:
-              cpu: 250m
-              memory: 256Mi
+              cpu: 100m
+              memory: 128Mi
           volumeMounts:
             # For "lvs-operator log-level": all that a controller writes.
             - name: run

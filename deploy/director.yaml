@@ -116,8 +116,8 @@ spec:
             limits:
               memory: 1Gi
             requests:
-              cpu: 100m
-              memory: 256Mi
+              cpu: 50m
+              memory: 128Mi
           volumeMounts:
             - name: state
               mountPath: /var/lib/lvs-operator

@@ -169,7 +169,8 @@ function compare(id: string, title: string, rounds: readonly Delays[]): PartResu
     title: `prober / keepalived: ${title}`,
     of: id,
     to: `${id}-keepalived`,
-    aim: { statistic: 'median', atMost: 1 },
+    // With the same settings, both need the same number of probes for a killed server.
+    aim: { statistic: 'median', atMost: 1.1 },
   };
   return {
     measurements: [

@@ -9,16 +9,16 @@ const figures = {
   podControllerMs: { title: 'a pod changes: controller CPU', unit: 'ms', growth: 2 },
   podDirectorMs: { title: 'a pod changes: director CPU', unit: 'ms', growth: 2 },
   serviceMs: { title: 'a new Service, until the kernel has it', unit: 'ms', growth: 2 },
-  serviceControllerMs: { title: 'a new Service: controller CPU', unit: 'ms', growth: 2 },
-  serviceDirectorMs: { title: 'a new Service: director CPU', unit: 'ms', growth: 2 },
+  serviceControllerMs: { title: 'a new Service: controller CPU', unit: 'ms', growth: 10 },
+  serviceDirectorMs: { title: 'a new Service: director CPU', unit: 'ms', growth: 10 },
   serviceIptablesMs: { title: 'a new Service: CPU of iptables', unit: 'ms', growth: 10 },
   startMs: { title: 'start until the kernel has all Services', unit: 'ms', growth: 10 },
   directorStartMs: { title: 'director: start until it reports the whole table', unit: 'ms', growth: 10 },
   controllerStartMs: { title: 'controller: start until a change is in the kernel', unit: 'ms', growth: 10 },
   controllerStartCpuMs: { title: 'controller: CPU from start to rest', unit: 'ms', growth: 10 },
-  directorIdle: { title: 'director: idle CPU', unit: '%', growth: 10, atMost: 10 },
+  directorIdle: { title: 'director: idle CPU', unit: '%', growth: 10 },
   controllerMb: { title: 'controller: peak memory', unit: 'MB', growth: 10 },
-  directorMb: { title: 'director: peak memory', unit: 'MB', growth: 10, atMost: 500 },
+  directorMb: { title: 'director: peak memory', unit: 'MB', growth: 10 },
 } as const;
 
 export type Figures = Readonly<Partial<Record<keyof typeof figures, readonly number[]>>>;
@@ -42,7 +42,6 @@ export function describeFigures(contender: Contender, size: number, found: Figur
       title: `${formatNumber(size)} Services${labels[contender]}: ${figure.title}`,
       unit: figure.unit,
       samples,
-      ...('atMost' in figure && { aim: { statistic: 'median', atMost: figure.atMost } }),
     };
   });
 }

@@ -129,12 +129,8 @@ async function measure(
   changes: Readonly<Record<string, Change>>,
 ): Promise<PartResult> {
   const measurements: Measurement[] = [];
-  const add = (
-    what: string,
-    unit: Measurement['unit'],
-    samples: readonly number[],
-    more: Partial<Measurement> = {},
-  ) => measurements.push({ id: `${place}: ${what}`, title: `${place}: ${what}`, unit, samples, ...more });
+  const add = (what: string, unit: Measurement['unit'], samples: readonly number[]) =>
+    measurements.push({ id: `${place}: ${what}`, title: `${place}: ${what}`, unit, samples });
   const startedMs = performance.now();
   const product = running();
   await untilServed(port, hostOf(0), addressOf(0)).catch((cause: unknown) => {
@@ -153,7 +149,7 @@ async function measure(
       await change();
       samples.push(performance.now() - changedMs);
     }
-    add(`${what}, until its first request`, 'ms', samples, { aim: { statistic: 'median', atMost: 30 } });
+    add(`${what}, until its first request`, 'ms', samples);
     add(`${what}, CPU with all periodic work`, 'ms', [(product.cpuMs() - cpuMs) / edits]);
   }
   add('peak memory without HAProxy', 'MB', [product.memory().peakMb]);

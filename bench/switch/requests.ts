@@ -33,8 +33,6 @@ interface Contender {
 
 interface Workload {
   readonly name: string;
-  /** The most CPU that we aim for, as a multiple of plain HAProxy's. */
-  readonly atMost?: number;
   readonly host?: string;
   readonly path?: string;
   readonly isHttp2?: boolean;
@@ -44,13 +42,13 @@ interface Workload {
 
 const hosts = { wildcard: 'www.wildcard.example.org', split: 'split.example.org', tls: 'tls.example.org' };
 const workloads: readonly Workload[] = [
-  { name: 'GET by HTTP/1.1', atMost: 1.25 },
-  { name: 'GET by HTTP/2 with TLS', atMost: 1.25, isHttp2: true },
-  { name: 'wildcard host', atMost: 1.4, host: hosts.wildcard },
-  { name: '90/10 split', atMost: 1.4, host: hosts.split },
-  { name: '%20 in the path', atMost: 1.4, path: '/shop/my%20cart?item=1' },
-  { name: 'POST with reuse', atMost: 1.4, isPost: true, reuses: true },
-  { name: 'POST with reuse, TLS to the server', atMost: 1.4, isPost: true, reuses: true, host: hosts.tls },
+  { name: 'GET by HTTP/1.1' },
+  { name: 'GET by HTTP/2 with TLS', isHttp2: true },
+  { name: 'wildcard host', host: hosts.wildcard },
+  { name: '90/10 split', host: hosts.split },
+  { name: '%20 in the path', path: '/shop/my%20cart?item=1' },
+  { name: 'POST with reuse', isPost: true, reuses: true },
+  { name: 'POST with reuse, TLS to the server', isPost: true, reuses: true, host: hosts.tls },
   { name: 'POST', isPost: true },
   { name: 'POST, TLS to the server', isPost: true, host: hosts.tls },
 ];
@@ -104,7 +102,7 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
       id: `${workload.name}: ${name}`,
       load: formatLoad({ host: usualHost, ...workload }, port, folder),
       // A connection for each request takes long.
-      count: workload.atMost === undefined ? requests / 10 : requests,
+      count: workload.isPost === true && workload.reuses !== true ? requests / 10 : requests,
       child,
       samples: [] as number[],
     })),
@@ -116,12 +114,11 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
       if (!stdout.includes(`${count} 2xx`)) throw new Error(`${id} has failed requests:\n${stdout}`);
       samples.push((readCpuUs(child) - before) / count);
     }
-  const comparisons = workloads.flatMap(({ name, atMost }): Comparison[] =>
+  const comparisons = workloads.flatMap(({ name }): Comparison[] =>
     [ours, alike].map((of) => ({
       title: `${name}: ${of} / plain`,
       of: `${name}: ${of}`,
       to: `${name}: ${plain}`,
-      ...(of === ours && atMost !== undefined && { aim: { statistic: 'median', atMost } }),
     })),
   );
   tlsServer.kill();

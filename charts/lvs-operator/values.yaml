@@ -112,7 +112,7 @@ controller:
   # HTTPS port for /metrics, /healthz and /readyz.
   port: 9440
   # Resources of the controller. With too little CPU, it loses its Lease on a busy node. Memory use grows with the
-  # cluster; see docs/performance.md.
+  # cluster; see docs/guides/sizing.md.
   resources:
     requests: { cpu: 100m, memory: 128Mi }
     limits: { memory: 1Gi }
@@ -189,7 +189,7 @@ director:
   stateDirectory: /var/lib/lvs-operator
   # Host path of the lock file that all users of iptables-legacy share.
   xtablesLock: /run/xtables.lock
-  # Resources of the director. Memory use grows with the number of services and real servers; see docs/performance.md.
+  # Resources of the director. Its needs grow with the number of real servers; see docs/guides/sizing.md.
   resources:
     requests: { cpu: 50m, memory: 128Mi }
     limits: { memory: 1Gi }

@@ -33,6 +33,7 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'pools and peers': [],
   'Argo CD': [],
   'Helm rejects a field': [],
+  '1,000 endpoints': [],
   'parent chart': [],
   'use BGP': [],
   // test/long/lab/moves-upgrade.test.ts compares the connections that are lost.
