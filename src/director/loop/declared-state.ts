@@ -44,6 +44,7 @@ export class DeclaredState {
   readonly #caches: Caches;
   readonly #reservedPages = new ReservedPages();
   #pages = this.#reservedPages.read();
+  #ftpPorts = readFtpPorts();
   readonly #schedulers: SchedulerCatalogue;
   /** Replaced only when it changes, because the plan is cached by identity. */
   #vrrpRole: DirectorFacts['vrrpRole'];
@@ -66,6 +67,11 @@ export class DeclaredState {
 
   get uplinks(): DirectorFacts['uplinks'] {
     return this.#last?.input.facts.uplinks ?? [];
+  }
+
+  /** Reads what a module that has just been loaded adds. */
+  checkForDrift(): void {
+    this.#ftpPorts = readFtpPorts();
   }
 
   /** Reads what changes too rarely for each reconcile: the kernel's memory reserve, and missing schedulers. */
@@ -160,7 +166,7 @@ export class DeclaredState {
       hasNodePaths: state.hasNodePaths,
       reservedPages: this.#pages,
       synchronizesConnections: failover?.synchronizesConnections === true,
-      ftpPorts: readFtpPorts(),
+      ftpPorts: this.#ftpPorts,
       vrrpPeers: failover?.peers,
       unavailableSchedulers: this.#schedulers.unavailable(
         this.#caches.tally(schedulerOf, virtualServices).keys(),

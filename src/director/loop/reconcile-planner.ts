@@ -141,6 +141,7 @@ export class ReconcilePlanner {
   async plan(ledger: Ledger, check: HostCheck, readTime?: () => number): Promise<PlannedReconcile> {
     const { host, source, clock, weights } = this.#options;
     const startMs = clock.monotonicMs();
+    if (check.isDriftCheck) this.#declared.checkForDrift();
     if (check.isFull) this.#declared.checkFully();
     const view = source.current();
     const sharing = host.failover?.vips.follow({
