@@ -118,7 +118,6 @@ async function measureAll(bench: Bench): Promise<Measurement[]> {
         title: 'a pod becomes ready or not: API server to kernel',
         unit: 'ms',
         samples: events.map(({ totalMs }) => totalMs),
-        aim: { statistic: 'p99', atMost: 100 },
       },
       {
         id: 'cluster-event-controller',

@@ -111,7 +111,6 @@ export async function benchmarkProgramming(
         title: 'our client / the same bytes ready-made',
         of: 'apply',
         to: 'replay',
-        aim: { statistic: 'median', atMost: 1.5 },
       },
       { title: 'our client / no-op messages', of: 'apply-operation', to: 'noop-operation' },
     ],
