@@ -152,6 +152,7 @@ function findScopes(
   }
   if (isSame && resync.length === 0) return undefined;
   const ties = new AddressTies(input, caches);
+  const index = caches.index(mentionsOf, virtualServices);
   const addresses = [
     ...edits.flatMap(({ was }) => listTies(was)),
     ...listEdits(last.input.addressRecords, addressRecords).map(({ key }) => key),
@@ -165,8 +166,7 @@ function findScopes(
     ...addresses.flatMap((ip) => ties.usersOf(ip)),
     ...listChangedKeys(last.allocations.marks, allocations.marks).flatMap((key) => key.split(' ', 1)),
     ...(allocations === last.input.allocations ? [] : caches.map(findError, last.rejections).keys()),
-    ...(findAffected(last.rules, rules, () => caches.index(mentionsOf, virtualServices)) ??
-      virtualServices.keys()),
+    ...(findAffected(last.rules, rules, () => index) ?? virtualServices.keys()),
     ...resync,
   ]);
 }

@@ -125,8 +125,9 @@ function* serveChanged(input: ServeInput, caches: Caches): Sliced<Served> {
 }
 
 function listChanged(was: ServeInput, is: ServeInput, caches: Caches): ReadonlySet<string> {
-  // It has every endpoint, and a change of a pod does not need it.
   const index = () => caches.index(mentionsOf, is.groups);
+  // Only a new VIP or node needs it. A cluster has those all day, while a standalone host may never have one.
+  if (is.rules.hasCluster) index();
   const affected = was.hasSlices === is.hasSlices ? findAffected(was.rules, is.rules, index) : undefined;
   // No server may have the address of a VIP.
   const vips = [...listEdits(was.vips, is.vips), ...listEdits(was.floating, is.floating)];
