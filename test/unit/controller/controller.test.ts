@@ -76,7 +76,10 @@ onEveryServer('the controller', (environment) => {
     await rig.waitFor('web', 'Ready', 'True Ready');
     // The one that is out falls behind, which is nobody's trouble.
     await rig.virtualService('web', { scheduler: 'rr' });
+    // Otherwise the next wait could end on the status of the old spec.
+    await rig.waitFor('web', 'Programmed', 'False DirectorsPending');
     await rig.director('b');
+    await rig.waitFor('web', 'Programmed', 'True Programmed');
     await rig.waitFor('web', 'Ready', 'True Ready');
     const { counts, conditions: told } = await rig.status('web');
     const { directors, programmed, inMaintenance } = counts as Record<string, unknown>;
