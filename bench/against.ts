@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { buildRelease, findRelease } from '../test/upgrade/releases.ts';
-import type { Build } from './options.ts';
+import { UsageError, type Build } from './options.ts';
 
 const scaleEntry = 'bench/director-scale-program.ts';
 
@@ -11,7 +11,7 @@ const scaleEntry = 'bench/director-scale-program.ts';
 export function buildRival(name: string): Build {
   const { folder, program } = buildRelease(findRelease(name) ?? resolveCommit(name));
   if (!existsSync(path.join(folder, scaleEntry)))
-    throw new Error(`${name} is too old to compare with. Choose 0.2.0 or later.`);
+    throw new UsageError(`${name} is too old to compare with. Choose 0.2.0 or later.`);
   // The program imports the director's parts, so each release has its own.
   const options = { entry: scaleEntry, outfile: path.join(folder, 'build/bench/director-scale.mjs') };
   const script = `await (await import('./tools/build.ts')).buildProduct(${JSON.stringify(options)})`;
@@ -24,6 +24,8 @@ function resolveCommit(name: string): string {
     const words = ['rev-parse', '--quiet', '--verify', '--short=7', '--end-of-options', `${name}^{commit}`];
     return execFileSync('git', words, { encoding: 'utf8' }).trim();
   } catch {
-    throw new Error(`--against takes a released version, such as 0.4.0, or a commit. "${name}" is neither.`);
+    throw new UsageError(
+      `--against takes a released version, such as 0.4.0, or a commit. "${name}" is neither.`,
+    );
   }
 }

@@ -22,7 +22,7 @@ import { benchmarkScaleOut } from './scale-out/benchmark.ts';
 import { benchmarkScrape } from './scrape.ts';
 import { benchmarkSwitch } from './switch.ts';
 import { benchmarkWeights, weightsAspects } from './weights/benchmark.ts';
-import { parts, type BenchmarkOptions } from './options.ts';
+import { parts, UsageError, type BenchmarkOptions } from './options.ts';
 import { formatReport, formatReportAsJson, type PartResult, type Report } from './report.ts';
 import { provideSquid } from '../test/lab/example-servers.ts';
 
@@ -66,7 +66,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const asked = chooseParts([...(values.part ?? []), ...positionals], values.against);
   const alone = asked.find((part) => separateParts.includes(part));
   if (alone !== undefined && asked.length > 1)
-    throw new Error(`"${alone}" is a benchmark of its own: name no part beside it.`);
+    throw new UsageError(`"${alone}" is a benchmark of its own: name no part beside it.`);
   if (asked.includes('everyday')) {
     console.log(await benchmarkEveryday(values));
     return 0;
@@ -130,10 +130,10 @@ async function main(argv: readonly string[]): Promise<number> {
     print(await measureOnRealServer(asked.includes('scale'), values), values.json);
     return 0;
   }
-  if (values.plot !== undefined) throw new Error('--plot belongs to "weights".');
+  if (values.plot !== undefined) throw new UsageError('--plot belongs to "weights".');
   const unknown = asked.find((part) => !parts.some((known) => known === part));
   if (unknown !== undefined)
-    throw new Error(`There is no part "${unknown}": ${[...parts, ...separateParts].join(', ')}.`);
+    throw new UsageError(`There is no part "${unknown}": ${[...parts, ...separateParts].join(', ')}.`);
   const progress = (line: string) => process.stderr.write(`${line}\n`);
   const inside = await buildProduct({ entry: 'bench/inside.ts', outfile: 'build/bench/inside.mjs' });
 
@@ -198,7 +198,7 @@ function chooseParts(named: readonly string[], against: string | undefined): rea
   if (against === undefined) return named;
   const comparable = ['director', 'forwarding'];
   if (named.some((part) => !comparable.includes(part)))
-    throw new Error(`--against belongs to the parts ${comparable.join(' and ')}.`);
+    throw new UsageError(`--against belongs to the parts ${comparable.join(' and ')}.`);
   return named.length === 0 ? comparable : named;
 }
 
@@ -234,7 +234,7 @@ async function measureOnRealServer(
 ): Promise<Report> {
   const services = Number(values.services ?? (isScale ? 10_000 : 500) / (values.quick === true ? 50 : 1));
   if (!(services % 10 === 0 && services > 0 && services <= 30_000))
-    throw new Error('--services must be a multiple of 10, up to 30,000.');
+    throw new UsageError('--services must be a multiple of 10, up to 30,000.');
   const load = `${(os.loadavg()[0] ?? 0).toFixed(2)} on ${os.cpus().length} CPUs before the start`;
   if (isScale) ensureHostPackages(console.error, { slirp4netns: 'connects the lab to the API server' });
   const product = path.resolve(values.product ?? (await buildProduct()).file);
@@ -286,7 +286,7 @@ function pickAspects<Aspect extends string>(
 ): readonly Aspect[] {
   const unknown = asked.find((aspect) => !known.some((one) => one === aspect));
   if (unknown !== undefined)
-    throw new Error(`There is no aspect "${unknown}" of ${part}: ${known.join(', ')}.`);
+    throw new UsageError(`There is no aspect "${unknown}" of ${part}: ${known.join(', ')}.`);
   return known.filter((aspect) => asked.includes(aspect));
 }
 
@@ -355,7 +355,7 @@ function readReport(file: string): Report | undefined {
 try {
   process.exitCode = await main(process.argv.slice(2));
 } catch (error) {
-  if (!(error instanceof LabUnavailable)) throw error;
+  if (!(error instanceof LabUnavailable || error instanceof UsageError)) throw error;
   console.error(error.message);
   process.exitCode = 1;
 }

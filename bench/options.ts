@@ -47,3 +47,6 @@ export interface BenchmarkOptions extends TableSize, Build {
   readonly healthAspects: readonly HealthAspect[];
   readonly healthSize: 'quick' | 'whole';
 }
+
+/** A mistake on the command line, which is printed without a stack. */
+export class UsageError extends Error {}
