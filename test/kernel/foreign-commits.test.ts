@@ -184,6 +184,18 @@ for (const count of [200, 1000]) {
       });
     }
 
+    it('an edit just after a repair is not taken for the spelling of iptables', async () => {
+      commit('filter', '-F LVS-REPLY');
+      await settle();
+      interruptions.after.push(() => commit('filter', '-R LVS-REPLY 1 -j DROP'));
+      await netfilter.write(rules);
+      await settle();
+      assert.equal(netfilter.observe(), undefined);
+      await netfilter.write(rules);
+      await settle();
+      assert.ok(isInForce());
+    });
+
     it('a translation before our jump moves it', async () => {
       // kube-proxy's list is read too, to find one of its translations again.
       const traced = { read: count + 20, written: 4 };

@@ -187,8 +187,8 @@ export function describeConflictingWriter(
     ? 'a network manager; "lvs-operator doctor" names its settings'
     : (likelyWriter(hints) ?? `another program on this host; find out ${otherWriterOf(first)}`);
   return (
-    `${named}${more} ${contested.length === 1 ? 'is' : 'are'} changed repeatedly, probably by ${writer}. ` +
-    'Repairs wait up to a minute.'
+    `${named}${more} ${contested.length === 1 ? 'is' : 'are'} changed repeatedly, probably by ${writer}.` +
+    (contested.every((entry) => entry === packetRulesEntry) ? '' : ' Repairs wait up to a minute.')
   );
 }
 

@@ -72,9 +72,10 @@ export class Netfilter {
   #isWriting = false;
   /**
    * Another version of iptables may print a rule differently than we do. So the first commit is read back, and a
-   * different spelling is stored here.
+   * different spelling is stored here. A known spelling is given up only if two repairs in a row read back differently,
+   * because another program may have edited a rule just after the first.
    */
-  #spelling: 'unknown' | 'awaited' | 'ours' | FamilyTables = 'unknown';
+  #spelling: 'unknown' | 'awaited' | 'ours' | 'doubted' | FamilyTables = 'unknown';
   /** Whether the chosen backend has been tested, with either result. */
   #isProven = false;
   /** Starts with the value of the option, and becomes false if the kernel rejects the NFQUEUE rules. */
@@ -255,6 +256,7 @@ export class Netfilter {
 
   #isSpellingOf({ want, have }: Difference): boolean {
     const isSame = isSameFamilyTables(want, have);
+    if (this.#spelling === 'doubted' && isSame) this.#spelling = 'ours';
     if (this.#spelling === 'awaited') this.#spelling = !isSame && hasSameShape(want, have) ? have : 'ours';
     return isSame || (typeof this.#spelling === 'object' && isSameFamilyTables(this.#spelling, have));
   }
@@ -299,7 +301,7 @@ export class Netfilter {
       try {
         yield* this.#mirror.write(want, have, isReadBack);
         this.#isQueueProven ||= this.#holdsAnswers === true && hasTrait(rules, 'claims');
-        if (isReadBack) this.#spelling = 'awaited';
+        if (isReadBack) this.#spelling = this.#spelling === 'ours' ? 'doubted' : 'awaited';
         return isReadBack ? this.#mirror.reads : reads;
       } catch (error) {
         if (first !== undefined && first.backend !== this.#backend) {
