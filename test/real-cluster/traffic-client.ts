@@ -48,6 +48,8 @@ function ask(agent: http.Agent | false, mustReuse: boolean): Promise<Pick<Outcom
   const options = {
     agent,
     ca,
+    // A bound socket has a source port of its own. IPVS stalls if one is used for two VIPs of the same pod.
+    ...(job.perSecond === undefined && { localAddress: url.includes('[') ? '::' : '0.0.0.0' }),
     ...(hostname !== undefined && { servername: hostname, headers: { host: hostname } }),
   };
   return new Promise((resolve) => {
