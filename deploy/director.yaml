@@ -116,7 +116,7 @@ spec:
             limits:
               memory: 1Gi
             requests:
-              cpu: 50m
+              cpu: 100m
               memory: 128Mi
           volumeMounts:
             - name: state

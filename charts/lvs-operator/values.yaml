@@ -191,7 +191,7 @@ director:
   xtablesLock: /run/xtables.lock
   # Resources of the director. Its needs grow with the number of real servers; see docs/guides/sizing.md.
   resources:
-    requests: { cpu: 50m, memory: 128Mi }
+    requests: { cpu: 100m, memory: 128Mi }
     limits: { memory: 1Gi }
   keepalived:
     # Resources of the keepalived sidecar, which elects the VRRP master.
