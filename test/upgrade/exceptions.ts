@@ -281,7 +281,6 @@ export const surfaceExceptions: readonly (Exception & { readonly ids: readonly s
 export const releasedChanges: Partial<Record<Release, readonly string[]>> = {
   d7cb47d: [
     'helm values.controller.resources.requests: default',
-    'helm values.director.resources.requests: default',
     'crd RealServer.spec.ports: rules',
     'crd RealServerSlice.spec.ports: rules',
     'crd VirtualService.spec.ports: rules',
@@ -304,7 +303,6 @@ export const releasedChanges: Partial<Record<Release, readonly string[]>> = {
   ],
   '0579a42': [
     'helm values.controller.resources.requests: default',
-    'helm values.director.resources.requests: default',
     'helm values.director.keepalived.resources.requests: default',
     'helm values.switch.resources.requests: default',
     'manifest GRPCRoute.spec.rules[].matches[].method.*: x-lvs-form',
