@@ -4860,8 +4860,8 @@ spec:
                   x-kubernetes-list-type: set
                 allowedControlPorts:
                   description: "Control ports of directors and nodes, such as 6443, that the namespaces of this pool may use on
-                    servers in its realServerCIDRs. These may then be addresses of the API server too. The
-                    pool must list its namespaces by name. Default: none. From 1 to 32 entries."
+                    servers in its realServerCIDRs. Such a pool also allows servers that have an address of
+                    the API server. It must list its namespaces by name. Default: none. From 1 to 32 entries."
                   type: array
                   minItems: 1
                   maxItems: 32

@@ -25,9 +25,11 @@ export function describeReady(
     ...conditions.filter((one) => lookUpReason(one.reason).condition !== undefined),
     ...warnings.filter(({ isIdle }) => isIdle !== true),
   ].filter(({ reason }) => lookUpReason(reason).severity !== 'advice');
-  const [first] = faults;
+  // Missing metrics harm clients least, so they must not hide another fault.
+  const first =
+    faults.find(({ reason }) => lookUpReason(reason).condition !== 'LoadSourcesAvailable') ?? faults[0];
   if (first === undefined) return { type, status: 'True', reason: 'Ready', message: describeWell(decision) };
-  const more = faults.length > 1 ? ' There are more problems.' : '';
+  const more = faults.length > 1 ? ' The other conditions name more problems.' : '';
   return { type, status: 'True', reason: 'Degraded', message: first.message + more + remedyOf(first) };
 }
 

@@ -72,7 +72,7 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     ),
     desiredCondition('Accepted', accepted, generation),
     desiredCondition('ResolvedEndpoints', resolved, generation),
-    ...healthConditions(input).map((healthy) => desiredCondition('Healthy', healthy, generation)),
+    ...healthConditions(input, found).map((healthy) => desiredCondition('Healthy', healthy, generation)),
     ...warningConditions(input).map((warning) => desiredCondition('Misconfigured', warning, generation)),
     ...warningsCondition(listWarnings(input)).map((one) =>
       desiredCondition('Warnings', { ...one, holds: true }, generation),
@@ -245,13 +245,16 @@ function checkOf({ realServer: { spec }, virtualService }: RealServerStatusInput
 }
 
 /** Returns no condition if there is no health check, or no director has reported yet. */
-function healthConditions(input: RealServerStatusInput): readonly ConditionDraft[] {
+function healthConditions(input: RealServerStatusInput, { serving }: Found): readonly ConditionDraft[] {
   const { health, directors } = input;
   if (checkOf(input) === 'none' || directors === 0) return [];
-  if (health === undefined)
-    return [
-      { holds: true, reason: 'Passing', message: 'All endpoints pass their checks on every director.' },
-    ];
+  if (health === undefined) {
+    const message =
+      serving.length === 0
+        ? 'No endpoint is in use, so no check fails.'
+        : 'All endpoints pass their checks on every director.';
+    return [{ holds: true, reason: 'Passing', message }];
+  }
   const message =
     `The check fails for up to ${formatCount(health.failing, 'endpoint')} on ${describeDirectors(health.troubled)}; ` +
     `see status.endpoints.${describeProbes(health.checks.map(({ reason }) => reason))}`;

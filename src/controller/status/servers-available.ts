@@ -14,9 +14,10 @@ export function realServersAvailable(
   faults: readonly Problem[] | undefined,
 ): Available {
   const { assignment, endpoints, warnings, health, withoutServers = [] } = decision;
+  const sorry = health?.worst.reason === 'SorryServer' ? ' The sorry server takes the clients.' : '';
   const fails = (reason: Problem['reason'], effect: string): Available => {
     const causes = faults?.slice(0, 3).map(({ message }) => message) ?? [];
-    return { type, status: 'False', reason, message: [effect, ...causes].join(' ') };
+    return { type, status: 'False', reason, message: [effect, ...causes].join(' ') + sorry };
   };
   if (endpoints.realServers === 0) {
     if (assignment === undefined)

@@ -2,7 +2,6 @@ import type { Member } from './member.ts';
 
 /** How far the metrics of a pool can be trusted. Sets `metricAgeMs`, `isFresh` and `fade` of every trace. */
 export interface Freshness {
-  readonly fresh: number;
   /** If most metrics are missing, the source has failed and not the servers. */
   readonly isPanic: boolean;
   /** The servers without a current sample from the source. */
@@ -17,14 +16,14 @@ export interface Freshness {
  * @param sinceMs when the controller began to read metrics
  */
 export function measureFreshness(members: readonly Member[], nowMs: number, sinceMs: number): Freshness {
-  let fresh = 0;
+  let freshOrYoung = 0;
   for (const { trace, lastSample, lastSampleEndMs, firstSeenMs } of members) {
     const ageMs = nowMs - lastSampleEndMs;
     trace.metricAgeMs = Number.isFinite(ageMs) ? ageMs : undefined;
     trace.isFresh = ageMs <= staleAfterMs + (lastSample?.windowMs ?? 0);
-    if (trace.isFresh || (nowMs - firstSeenMs < youngMs && firstSeenMs > sinceMs)) fresh++;
+    if (trace.isFresh || (nowMs - firstSeenMs < youngMs && firstSeenMs > sinceMs)) freshOrYoung++;
   }
-  const isPanic = fresh < members.length / 2;
+  const isPanic = freshOrYoung < members.length / 2;
   for (const { trace, lastSampleEndMs } of members) {
     const ageMs = nowMs - Math.max(lastSampleEndMs, sinceMs);
     const past = ageMs - (isPanic ? panicHoldMs : holdMs);
@@ -33,7 +32,7 @@ export function measureFreshness(members: readonly Member[], nowMs: number, sinc
   const unreported = members.filter(
     ({ lastReport: last }) => last === undefined || nowMs - last.timestampMs > staleAfterMs + last.windowMs,
   );
-  return { fresh, isPanic, unreported };
+  return { isPanic, unreported };
 }
 
 /** Added to the window, so that three scrapes of metrics-server may be missing. */

@@ -91,7 +91,8 @@ function reasonOfPool(members: readonly Member[], facts: Circumstances): WeightR
 
 function describePool(members: readonly Member[], reason: WeightReason, facts: Circumstances): string {
   const parts = [`Weights: ${weightReasons[reason]}.`];
-  if (facts.hasMetrics) parts.push(`${facts.fresh} of ${members.length} servers have fresh metrics.`);
+  const fresh = members.filter(({ trace }) => trace.isFresh).length;
+  if (facts.hasMetrics) parts.push(`${fresh} of ${members.length} servers have fresh metrics.`);
   const rejected = members.find(({ lastRejection, trace }) => lastRejection !== undefined && !trace.isFresh);
   if (rejected?.lastRejection !== undefined)
     parts.push(

@@ -45,11 +45,15 @@ export const addressReasons = [
           'AddressOfDirector',
           'AddressOfRouter',
           'AddressOfSubnet',
-          'AddressOfApiServer',
           'AddressOfServiceNetwork',
         ],
         'The address already has another role in the network or the cluster.',
         'Use another address.',
+      ],
+      [
+        ['AddressOfApiServer'],
+        'The address belongs to the API server.',
+        'Use another address. For a real server, you can instead list its port in allowedControlPorts of an AddressPool.',
       ],
       [
         ['AddressDuplicate', 'AddressNamedTwice', 'AddressFamiliesUnused'],

@@ -57,7 +57,7 @@ export const serverReasons = [
       [
         ['Degraded'],
         'A part has failed, such as a server, a port or a director.',
-        'Restore what the message names.',
+        'Repair the part that has failed. If a working server fails its health check, correct the check.',
       ],
     ],
   },

@@ -133,8 +133,8 @@ export const addressPoolSpecSchema = fields({
     .optional()
     .describe(
       'Control ports of directors and nodes, such as 6443, that the namespaces of this pool may use on servers in ' +
-        'its realServerCIDRs. These may then be addresses of the API server too. The pool must list its namespaces ' +
-        'by name. Default: none.',
+        'its realServerCIDRs. Such a pool also allows servers that have an address of the API server. It must list ' +
+        'its namespaces by name. Default: none.',
     ),
   intercept: fields({
     sourceRanges: set(cidr(), 1, 256).describe('CIDRs of the clients whose traffic may be intercepted.'),

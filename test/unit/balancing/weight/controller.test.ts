@@ -87,6 +87,14 @@ describe('weights', () => {
     assert.match(feed.controller.explain('c')?.reason ?? '', /drained/);
   });
 
+  it('do not count a new server as one with fresh metrics', () => {
+    const feed = new Feed(estimate, two);
+    feed.run(100, even);
+    feed.controller.observeRealServers([...two, { name: 'c', cpuLimitCores: 2 }]);
+    feed.run(15, even);
+    assert.match(feed.advice.verdict.message, /2 of 3 servers have fresh metrics/);
+  });
+
   it('ramp a server that joins, but none at the start', () => {
     const feed = new Feed(estimate, two);
     assert.deepEqual([feed.weight('a'), feed.weight('b')], [100, 100]);

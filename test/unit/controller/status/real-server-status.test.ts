@@ -60,6 +60,18 @@ const draining = resolved('10.0.0.2', { phase: 'Draining', reason: 'PodNotReady'
 const noPods = { reason: 'NoMatchingPods', message: 'No pod has these labels.' };
 
 describe('the status of a RealServer', () => {
+  it('does not say that a refused endpoint passes its check', () => {
+    const { conditions } = statusOf({
+      endpoints: [resolved('10.0.0.1')],
+      refusals: [refusal({ endpoint: '10.0.0.1' })],
+      virtualService: virtualService({ healthCheck: { tcp: {} } }),
+      directors: 1,
+    });
+    assert.partialDeepStrictEqual(conditions, [
+      { type: 'Healthy', message: 'No endpoint is in use, so no check fails.' },
+    ]);
+  });
+
   it('does not say that a failing endpoint takes connections', () => {
     const { conditions } = statusOf({
       endpoints: [resolved('10.0.0.1')],

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { describeReady } from '../../../../src/controller/status/readiness.ts';
+import { realServersAvailable } from '../../../../src/controller/status/servers-available.ts';
+
+describe('the message of Ready', () => {
+  it('names a refused server before missing metrics', () => {
+    const ofLoad = {
+      type: 'LoadSourcesAvailable',
+      status: 'False',
+      reason: 'FewFreshMetrics',
+      message: 'No metrics.',
+    };
+    const refused = { reason: 'AddressOfApiServer', message: 'It is refused.' };
+    assert.match(
+      describeReady({}, [ofLoad], [refused]).message,
+      /^It is refused.*\nFix: .*allowedControlPorts/,
+    );
+    assert.match(describeReady({}, [ofLoad], []).message, /^No metrics/);
+  });
+
+  for (const [realServers, what] of [
+    [0, 'gone'],
+    [3, 'drained'],
+  ])
+    it(`names the sorry server when all pods are ${what}`, () => {
+      const decision = { assignment: {}, endpoints: { realServers, serving: 0 } };
+      const health = { worst: { reason: 'SorryServer' } };
+      assert.match(
+        realServersAvailable({ ...decision, health }, []).message,
+        /sorry server takes the clients/,
+      );
+      assert.doesNotMatch(realServersAvailable(decision, []).message, /sorry/);
+    });
+});
