@@ -18,7 +18,9 @@ export function describeReady(
   const obstacle = conditions.find((one) => one.status === 'False' && blocks(one, decision));
   if (obstacle !== undefined) {
     // The message may quote the fault of a RealServer, whose remedy is more exact.
-    const cause = warnings.find(({ message }) => obstacle.message.includes(message)) ?? obstacle;
+    const cause =
+      warnings.find(({ message, isIdle }) => isIdle !== true && obstacle.message.includes(message)) ??
+      obstacle;
     return { type, status: 'False', reason: obstacle.reason, message: obstacle.message + remedyOf(cause) };
   }
   const faults = [

@@ -289,8 +289,11 @@ function readyCondition(
       message: 'The directors refuse the clients that are sent here.',
     };
   if (found.serving.length > 0) {
-    if (health === undefined)
-      return { holds: true, reason: 'Serving', message: 'Endpoints take new connections.' };
+    const what =
+      realServer.spec.weight === 0
+        ? 'are ready, but get no new connections with weight 0'
+        : 'take new connections';
+    if (health === undefined) return { holds: true, reason: 'Serving', message: `Endpoints ${what}.` };
     const message = 'The directors have its endpoints, but health checks fail; see the condition Healthy.';
     // While other RealServers serve, this one's failure is a partial fault.
     return virtualService !== undefined && isDown(virtualService)

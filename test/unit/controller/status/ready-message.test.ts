@@ -19,6 +19,12 @@ describe('the message of Ready', () => {
     assert.match(describeReady({}, [ofLoad], []).message, /^No metrics/);
   });
 
+  it('does not blame the selector of a drained RealServer', () => {
+    const drained = { reason: 'NoMatchingPods', message: 'No pod matches.', isIdle: true };
+    const available = realServersAvailable({ assignment: {}, endpoints: { realServers: 0 } }, [drained]);
+    assert.match(describeReady({}, [available], [drained]).message, /Fix: .*undrain/);
+  });
+
   for (const [realServers, what] of [
     [0, 'gone'],
     [3, 'drained'],

@@ -72,6 +72,14 @@ describe('the status of a RealServer', () => {
     ]);
   });
 
+  it('does not say that endpoints with weight 0 take connections', () => {
+    const { conditions } = statusOf({
+      endpoints: [resolved('10.0.0.1')],
+      realServer: realServer({ podSelector: {}, weight: 0 }),
+    });
+    assert.match(conditions[0].message, /no new connections with weight 0/);
+  });
+
   it('does not say that a failing endpoint takes connections', () => {
     const { conditions } = statusOf({
       endpoints: [resolved('10.0.0.1')],
