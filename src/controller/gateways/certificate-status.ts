@@ -112,16 +112,10 @@ function checkReported(
 }
 
 /** Whether a listener takes all its certificates from Ingresses, and none asks for TLS. That needs no repair. */
-export function isUnused(
-  gateway: GatewayRecord,
-  { listener, ingresses }: Pick<AttachedListener, 'listener' | 'ingresses'>,
-  rights: CertificateRights,
-): boolean {
-  return (
-    endsTls(listener) &&
-    (ingresses?.secrets.size ?? 0) === 0 &&
-    findCertificateRefs(gateway, listener, rights).length === 0
-  );
+export function isUnused({ listener, ingresses }: Pick<AttachedListener, 'listener' | 'ingresses'>): boolean {
+  const { isForIngresses = false, certificateRefs = [] } = listener.tls ?? {};
+  const hosts = (ingresses?.secrets.size ?? 0) + (ingresses?.passed?.size ?? 0);
+  return endsTls(listener) && isForIngresses && certificateRefs.length === 0 && hosts === 0;
 }
 
 function checkServed(
@@ -130,7 +124,7 @@ function checkServed(
   { report, ...rights }: CertificateWorld,
 ): CertificateTrouble | undefined {
   const { listener, ingresses } = attached;
-  if (!endsTls(listener) || isUnused(gateway, attached, rights)) return undefined;
+  if (!endsTls(listener) || isUnused(attached)) return undefined;
   const refs = findCertificateRefs(gateway, listener, rights);
   const isUsable = (secret: string): boolean =>
     report.get(secret) === '' || report.get(lastGoodName(secret)) !== undefined;

@@ -22,6 +22,7 @@ import type { DesiredObject } from '../services/owned-objects.ts';
 import { fieldOfPolicy, noPolicy, type AppliedPolicy } from '../services/policies.ts';
 import { nodeCheck } from '../services/node-check.ts';
 import { takesClients, type GatewayWorld } from './backend-servers.ts';
+import { isUnused } from './certificate-status.ts';
 import { addressFields, addressProblems } from './gateway-addresses.ts';
 import { realServerNameOf, switchServerNameOf, virtualServiceNameOf } from './object-names.ts';
 import type { SwitchServiceRef } from './switch-services.ts';
@@ -90,8 +91,7 @@ export function gatewayObjects(
       add(realServerType, objectName, {
         virtualServiceRef: { name, port: portNameOf(listener) },
         serviceRef: { ...switches, port },
-        // This checks only the L7 switch itself, so a failing application cannot take it out of rotation.
-        healthCheck: isToNodes(gateway) ? nodeCheck(nodeHealthPort) : { tcp: {} },
+        healthCheck: isToNodes(gateway) ? nodeCheck(nodeHealthPort) : switchCheck(served, port),
       });
       granted.set(objectName, objectKey(switches));
     }
@@ -120,6 +120,15 @@ export function gatewayObjects(
     }
   }
   return { objects, problems, granted, switchedPorts: [...switched.keys()] };
+}
+
+/**
+ * Checks only the L7 switch itself, so a failing application cannot take it out of rotation. The switch keeps an unused
+ * HTTPS port closed, which must raise no alert.
+ */
+function switchCheck(served: readonly AttachedListener[], port: number): object {
+  const own = served.filter(({ listener }) => listener.port === port && needsSwitch(listener));
+  return own.every(isUnused) ? { none: {} } : { tcp: {} };
 }
 
 /** Returns the virtual ports of listeners. Listeners that L7 switches serve can share a port. */

@@ -101,7 +101,7 @@ export function listenerStatuses(input: GatewayStatusInput) {
 
 /** Listeners and routes report the faults of single ports and backends themselves. */
 function isOfGateway(warning: Problem): boolean {
-  return !isOfRealServer(warning) && warning.reason !== 'PortDown' && warning.reason !== 'PortWithoutServers';
+  return !isOfRealServer(warning) && warning.reason !== 'PortDown';
 }
 
 function isOwn({ listener }: AttachedListener): boolean {
@@ -220,7 +220,7 @@ function programmedCondition(
 function unlessListening(input: GatewayStatusInput): DesiredCondition | undefined {
   const troubles = input.listeners
     .filter((attached) => attached.problem === undefined && isOwn(attached))
-    .filter((attached) => !isUnused(input.gateway, attached, input.certificates))
+    .filter((attached) => !isUnused(attached))
     .map((listener) => troubleOf(listener, input));
   const trouble =
     troubles.find((one) => one?.reason === 'Pending') ??
@@ -237,7 +237,7 @@ function troubleOf(
   const trouble = checkListenerCertificates(gateway, attached, certificates);
   if (trouble?.isWithout === true)
     return { reason: trouble.status === 'Unknown' ? 'Pending' : 'Invalid', message: trouble.message };
-  const shouldBeOpen = needsSwitch(listener) && !isUnused(gateway, attached, certificates);
+  const shouldBeOpen = needsSwitch(listener) && !isUnused(attached);
   return obstacleOf(attached, cluster) ?? (shouldBeOpen ? cluster.closedPorts.get(listener.port) : undefined);
 }
 
@@ -314,7 +314,7 @@ function listenerStatus(
   // Its port cannot open before directors serve the Gateway, so their reason is the cause.
   const isEffect = ofDirectors.status !== 'True' && obstacle === cluster.closedPorts.get(listener.port);
   const unhindered =
-    ofDirectors.status === 'True' && isUnused(gateway, attached, certificates)
+    ofDirectors.status === 'True' && isUnused(attached)
       ? holds('Programmed', 'NoIngressWithTLS', 'It accepts clients as soon as an Ingress has a certificate.')
       : ofDirectors;
   const programmed =

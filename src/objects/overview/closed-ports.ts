@@ -16,8 +16,6 @@ export function isOfPortWithoutCertificate(
   siblings: readonly ReportedProblem[],
   listeners: readonly ListenerOverview[] = [],
 ): boolean {
-  // A listener says itself that it has no route or no backend.
-  if (problem.reason === 'PortWithoutServers') return listeners.length > 0;
   const closed = [...Map.groupBy(listeners, ({ port }) => Number.parseInt(port))].filter(([, own]) =>
     own.every(lacksCertificate),
   );

@@ -4,6 +4,7 @@ import { warnOfCheck } from '../checks/server-check.ts';
 import { computePacketRulesPart, smallestTunnelMtu, type PacketRulesPart } from '../host/desired-rules.ts';
 import { warnOfEmptyPorts } from '../real-servers/empty-ports.ts';
 import { enterRealServers } from '../real-servers/enter-real-servers.ts';
+import { isGenerated } from '../real-servers/generated-server.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
 import { enterLastResorts } from '../real-servers/last-resort.ts';
 import type { ServiceGroup } from '../real-servers/group-real-servers.ts';
@@ -63,7 +64,9 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   for (const { service } of draft.services) enterLastResorts(service.realServers);
   for (const { service } of draft.services) shareWeights(service.config.scheduler, service.realServers);
   // Without a controller, the pods of a RealServer are not known.
-  if (hasSlices || !realServers.some(hasPods)) warnOfEmptyPorts(draft, warnings);
+  const knowsServers = hasSlices || !realServers.some(hasPods);
+  // The listeners of a Gateway say themselves that they have no route or no backend.
+  if (knowsServers && !realServers.some(isGenerated)) warnOfEmptyPorts(draft, warnings);
   enterSorryServers(draft, rules, warnings);
   warnOfTunnelMtu(draft, uplinks, warnings);
   for (const warning of warnOfIgnoredFields(draft, served)) warnings.warn(warning);

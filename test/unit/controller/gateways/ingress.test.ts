@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { ingressClassType, ingressType } from '#cluster';
+import { ingressClassType, ingressType, realServerType } from '#cluster';
 import { onEveryServer } from '../../../apiserver/environment.ts';
 import { time } from '../../lib/kube/own-time.ts';
 import { backendOf, classSpec, ingressListeners, ofNginx, ruleFor } from '../../l7/switch/ingress-objects.ts';
@@ -60,6 +60,12 @@ onEveryServer(
       );
       assert.deepEqual([await hasAddress('foreign'), await rig.events('foreign', 'Ingress')], [false, []]);
 
+      const checksOfHttps = async () => {
+        const { healthCheck } = (await rig.read(realServerType, 'site.gateway.tls-443.switches'))['spec'];
+        return ['tcp', 'none'].filter((type) => type in healthCheck);
+      };
+      assert.deepEqual(await checksOfHttps(), ['tcp']);
+
       // Argo CD calls a Gateway healthy only if both conditions hold for every listener.
       await rig.make(ingressType, 'rival', { ...spec, tls: [] }, other);
       await time.until(
@@ -67,6 +73,7 @@ onEveryServer(
         async () => (await rig.listener('site', 'https'))['Programmed'] === 'True NoIngressWithTLS',
       );
       assert.equal((await rig.listener('site', 'https'))['ResolvedRefs'], 'True ResolvedRefs');
+      assert.deepEqual(await checksOfHttps(), ['none'], 'a port that is closed on purpose is no fault');
     });
   },
   withGatewayApi,
