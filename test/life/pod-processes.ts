@@ -2,13 +2,14 @@
 import { execSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { get } from 'node:https';
+import http from 'node:http';
+import https from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { controlPlaneAddress } from '../real-cluster/topology.ts';
 import type { NodeApi } from './node-api.ts';
 
 interface Probe {
-  readonly httpGet: { readonly path: string };
+  readonly httpGet: { readonly path: string; readonly port: number | string; readonly scheme: string };
 }
 
 interface Container {
@@ -17,7 +18,7 @@ interface Container {
   readonly command?: readonly string[];
   readonly args?: readonly string[];
   readonly env?: readonly { name: string; value?: string }[];
-  readonly ports?: readonly { containerPort: number }[];
+  readonly ports?: readonly { name?: string; containerPort: number }[];
   readonly volumeMounts?: readonly { name: string; mountPath: string }[];
   readonly startupProbe?: Probe;
   readonly readinessProbe?: Probe;
@@ -174,7 +175,10 @@ export class PodProcesses {
 
   async #untilPasses({ ports }: Container, probe: Probe | undefined): Promise<void> {
     if (probe === undefined) return;
-    const url = `https://${this.#ip}:${ports?.[0]?.containerPort}${probe.httpGet.path}`;
+    const { path, port, scheme } = probe.httpGet;
+    const number = ports?.find(({ name }) => name === port)?.containerPort ?? port;
+    const url = `${scheme}://${this.#ip}:${number}${path}`;
+    const { get } = scheme === 'HTTPS' ? https : http;
     const passes = () =>
       new Promise<boolean>((resolve) => {
         get(url, { rejectUnauthorized: false }, (response) =>
