@@ -61,7 +61,8 @@ onEveryServer(
       assert.deepEqual([await hasAddress('foreign'), await rig.events('foreign', 'Ingress')], [false, []]);
 
       const checksOfHttps = async () => {
-        const { healthCheck } = (await rig.read(realServerType, 'site.gateway.tls-443.switches'))['spec'];
+        const name = 'site.gateway.tls-443.switches';
+        const { healthCheck } = (await rig.client.get(realServerType, { namespace, name }))['spec'];
         return ['tcp', 'none'].filter((type) => type in healthCheck);
       };
       assert.deepEqual(await checksOfHttps(), ['tcp']);
