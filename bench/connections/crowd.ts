@@ -44,8 +44,12 @@ export class BatchSocket {
   /** The kernel forwards each packet within the system call. @returns microseconds for a packet */
   send(count = batchSize): number {
     const startMs = performance.now();
-    if (sendmmsg(this.#fd, this.#messages, count, 0) !== count)
-      throw new Error(`sendmmsg failed with errno ${koffi.errno()}`);
+    // After a part of the batch, sendmmsg reports no error, so only the next call tells a lasting one.
+    for (let sent = 0; sent < count;) {
+      const more = Number(sendmmsg(this.#fd, this.#messages.subarray(sent * 64), count - sent, 0));
+      if (more < 0) throw new Error(`sendmmsg failed with errno ${koffi.errno()}`);
+      sent += more;
+    }
     return (1000 * (performance.now() - startMs)) / count;
   }
 
