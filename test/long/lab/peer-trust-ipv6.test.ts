@@ -36,7 +36,7 @@ suite('directors with IPv6 addresses', () => {
 
   test('elect one master, and admit only each other to the sync daemon', async () => {
     assert.deepEqual(await watch.ownersDuring(vip, () => sleep(10_000)), [master.name]);
-    const rules = await standby.check(['sh', '-c', 'iptables-save; iptables-nft-save']);
+    const rules = await standby.check(['sh', '-c', 'iptables-legacy-save; iptables-nft-save']);
     assert.deepEqual(rules.match(/(?<=^-A LVS-PEERS-1 ).*/gm), [
       `-s ${master.uplink.ip4}/32 -j RETURN`,
       '-j DROP',
