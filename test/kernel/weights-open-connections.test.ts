@@ -6,9 +6,8 @@ import { sleep } from './director-eyes.ts';
 import { WeightsRig } from './weights-rig.ts';
 
 /**
- * Browsers keep their connections open, and wlc compares open connections. So a weight that grows by half asks at once for
- * half as many connections again, and that server gets every new one until it has them: the control. Computed weights move
- * slowly enough.
+ * Browsers keep their connections open, and wlc compares open connections. So a server whose weight jumps gets every new
+ * connection until it has its share of the open ones: the control. Computed weights move slowly enough.
  */
 describe('browsers that keep connections open, and three equal servers under wlc', () => {
   let rig: WeightsRig;
@@ -49,12 +48,13 @@ describe('browsers that keep connections open, and three equal servers under wlc
       assert.ok((await largestShare('CapacityEstimate')) < 0.55, 'one server gets most of them');
   });
 
-  it('gives most new connections to a server whose weight grows by half: the control', async () => {
+  it('gives most new connections to a server whose weight doubles: the control', async () => {
     await rig.setPolicy({ type: 'Static' });
     await until('weights are as written', () => rig.weights().join() === '100,100,100');
     // A server that had a lower weight draws new connections too, until it has as many as the others.
     await sleep(30_000);
-    await rig.setWeightOfFirst(150);
-    assert.ok((await largestShare('one weight is half as much again')) > 0.65);
+    // It then lacks 53 of 318 open connections, which is most of the next 72 even if none of its own end meanwhile.
+    await rig.setWeightOfFirst(200);
+    assert.ok((await largestShare('one weight has doubled')) > 0.65);
   });
 });
