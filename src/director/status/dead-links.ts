@@ -24,7 +24,7 @@ export function findCutAddresses({
       ? []
       : groups.flatMap(({ vips }) => vips.map((vip) => [vip, deadVrrpDevice] as const))),
     ...caches.memo(findCutOnLink, desired.vips, { links: host.links }),
-    ...findCutRoutedVips({ desired, host }, hasLink),
+    ...findCutRoutedVips({ desired, host, failover }, hasLink),
     ...unreachable.map(({ ip, device }) => [ip, device] as const),
   ]);
 }
@@ -41,7 +41,7 @@ function findCutOnLink(
 
 /** A dummy device never loses its link, so a VIP there depends on the uplinks through which clients arrive. */
 function findCutRoutedVips(
-  pass: Pick<ReconcileResult, 'desired' | 'host'>,
+  pass: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>,
   hasLink: (device: string) => boolean,
 ): readonly (readonly [IpAddress, string])[] {
   const { uplinks, worked, defaultDevices, defaultRoutes } = pass.host.uplinkHistory;
@@ -67,10 +67,15 @@ function findCutRoutedVips(
 }
 
 /** Without a default route, clients arrive through the uplinks that have a router or no real servers. */
-function listClientSide({ desired, host }: Pick<ReconcileResult, 'desired' | 'host'>): readonly string[] {
+function listClientSide({
+  desired,
+  host,
+  failover,
+}: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>): readonly string[] {
   const { uplinks, worked } = host.uplinkHistory;
+  // The interface of VRRP is in use even if it has been down since this process started.
   return uplinks
-    .filter(({ name }) => worked.includes(name))
+    .filter(({ name }) => worked.includes(name) || name === failover?.deadVrrpDevice)
     .filter(
       (uplink) => host.nextHops.some((ip) => findUplink(ip, [uplink])) || !hasRealServers(uplink, desired),
     )
