@@ -56,6 +56,13 @@ onRealServer('the status of an object, as tools read it', (server) => {
     return words.filter((word, index) => word !== words[index - 1]);
   }
 
+  /** A real director reports after every write, and the controller may still have one under way. */
+  const reportUntilReady = (name: string) =>
+    time.until(`${name} is ready`, async () => {
+      await rig.director('a');
+      return (await rig.condition(name, 'Ready')) === 'True Ready';
+    });
+
   it('is in progress before any controller has looked, and ready when it serves', async () => {
     const watch = await record('virtualservices');
     await rig.virtualService('web');
@@ -65,8 +72,7 @@ onRealServer('the status of an object, as tools read it', (server) => {
     await rig.start();
     await rig.pod('web-1', '10.8.0.1', { app: 'web' });
     await rig.waitFor('web', 'RealServersAvailable', 'True Serving');
-    await rig.director('a');
-    await rig.waitFor('web', 'Ready', 'True Ready');
+    await reportUntilReady('web');
     await time.until('the watch has it', () => Promise.resolve(storyOf(watch, 'web').at(-1) === 'Current'));
     assert.deepEqual(storyOf(watch, 'web'), ['InProgress', 'Current']);
   });
@@ -80,8 +86,7 @@ onRealServer('the status of an object, as tools read it', (server) => {
     await time.until('the watch has it', () => Promise.resolve(storyOf(watch, 'wrong').at(-1) === 'Failed'));
     await rig.virtualService('wrong', { addresses: [{ ip: '192.0.2.11' }] });
     await rig.waitFor('wrong', 'RealServersAvailable', 'True Serving');
-    await rig.director('a');
-    await rig.waitFor('wrong', 'Ready', 'True Ready');
+    await reportUntilReady('wrong');
     await time.until('the watch has it', () => Promise.resolve(storyOf(watch, 'wrong').at(-1) === 'Current'));
     assert.deepEqual(storyOf(watch, 'wrong'), ['InProgress', 'Failed', 'InProgress', 'Current']);
   });
