@@ -168,6 +168,10 @@ test('routed VIPs are not Ready while the link to the clients is down', async (t
   await network.wires.ip(['link set director-eth0 down']);
   await expect('NoLink');
   assert.match(rowOf(director, 'routed')?.message ?? '', /^eth0 has no link/);
+  await director.stop();
+  await director.start();
+  await sleep(2000);
+  await expect('NoLink');
   await network.wires.ip(['link set director-eth0 up']);
   await expect('Serving');
 

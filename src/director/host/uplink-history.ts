@@ -59,9 +59,12 @@ export function extendHistory(
       defaultRoutes.find((one) => one.family === family) ?? (last.length > 0 ? undefined : defaultRoutes[0]);
     return route?.devices ?? last;
   };
+  // The kernel remembers what came before this process. A dead bridge may only have lost its last container.
+  const usedEarlier = links.filter(({ hadCarrier, kind }) => hadCarrier && kind !== 'bridge');
+  const worked = new Set([...before.worked, ...usedEarlier.map(({ name }) => name)]);
   return {
     uplinks,
-    worked: uplinks.map(({ name }) => name).filter((name) => hasLink(name) || before.worked.includes(name)),
+    worked: uplinks.map(({ name }) => name).filter((name) => hasLink(name) || worked.has(name)),
     defaultDevices: { IPv4: devicesOf('IPv4'), IPv6: devicesOf('IPv6') },
     defaultRoutes,
   };

@@ -73,7 +73,7 @@ function listClientSide({
   failover,
 }: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>): readonly string[] {
   const { uplinks, worked } = host.uplinkHistory;
-  // The interface of VRRP is in use even if it has been down since this process started.
+  // The interface of VRRP is in use even if it has never had a carrier.
   return uplinks
     .filter(({ name }) => worked.includes(name) || name === failover?.deadVrrpDevice)
     .filter(

@@ -260,6 +260,8 @@ export interface ObservedLink {
   readonly isUp: boolean;
   /** Whether the link has a carrier, such as a cable or a peer. */
   readonly hasCarrier: boolean;
+  /** Whether the kernel has seen its carrier come up since the link was created. */
+  readonly hadCarrier: boolean;
   readonly isLoopback: boolean;
   /** False on loopback and NOARP devices, where nothing is to be announced. */
   readonly hasArp: boolean;

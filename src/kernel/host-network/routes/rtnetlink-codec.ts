@@ -26,6 +26,7 @@ import {
   IFF_UP,
   IFINFOMSG_LENGTH,
   IFLA_ADDRESS,
+  IFLA_CARRIER_UP_COUNT,
   IFLA_IFNAME,
   IFLA_INFO_KIND,
   IFLA_LINK,
@@ -200,12 +201,14 @@ export function decodeLink(message: MessageReader): ObservedLink | undefined {
   let name = '';
   let kind: string | undefined;
   let mtu = 0;
+  let carrierUps = 0;
   let parentIndex: number | undefined;
   let hardwareAddress: Uint8Array = new Uint8Array(0);
   const attributes = message.attributes(IFINFOMSG_LENGTH, 'RTM_NEWLINK');
   while (attributes.next()) {
     if (attributes.type === IFLA_IFNAME) name = attributes.string('IFLA_IFNAME');
     else if (attributes.type === IFLA_MTU) mtu = attributes.u32('IFLA_MTU');
+    else if (attributes.type === IFLA_CARRIER_UP_COUNT) carrierUps = attributes.u32('IFLA_CARRIER_UP_COUNT');
     else if (attributes.type === IFLA_LINK) parentIndex = attributes.u32('IFLA_LINK');
     else if (attributes.type === IFLA_ADDRESS) hardwareAddress = attributes.bytes('IFLA_ADDRESS').slice();
     else if (attributes.type === IFLA_LINKINFO) kind = decodeKind(attributes.nested('IFLA_LINKINFO'));
@@ -217,6 +220,7 @@ export function decodeLink(message: MessageReader): ObservedLink | undefined {
     mtu,
     isUp: (flags & IFF_UP) !== 0,
     hasCarrier: (flags & IFF_RUNNING) !== 0,
+    hadCarrier: carrierUps > 0,
     isLoopback: (flags & IFF_LOOPBACK) !== 0,
     hasArp: (flags & (IFF_NOARP | IFF_LOOPBACK)) === 0,
     hardwareAddress,

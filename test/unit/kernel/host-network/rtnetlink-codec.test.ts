@@ -150,6 +150,7 @@ test('rtnetlink: a link as the kernel shows it', () => {
       '0000 0100 03000000 43100100 00000000' +
         '0900 0300 6574683000 000000' +
         '0800 0400 dc050000' +
+        '0800 2f00 01000000' +
         '0a00 0100 02000000000a 0000' +
         '1000 1200 0900 0100 7665746800 000000' +
         '0800 ff00 01020304',
@@ -162,6 +163,7 @@ test('rtnetlink: a link as the kernel shows it', () => {
     mtu: 1500,
     isUp: true,
     hasCarrier: true,
+    hadCarrier: true,
     isLoopback: false,
     hasArp: true,
     hardwareAddress: Uint8Array.of(2, 0, 0, 0, 0, 10),
