@@ -11,6 +11,7 @@ const versions = [
   ['ca8c528', '0.2.0'],
   ['084eba8', '0.3.0'],
   ['4448d51', '0.4.0'],
+  ['553a870', '0.5.0'],
 ] as const;
 
 export type Release = (typeof versions)[number][0];
