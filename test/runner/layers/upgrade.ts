@@ -15,7 +15,7 @@ const helmLife = 'test/life/helm.test.ts';
 
 function upgradeLayer(name: string, from: UpgradeFrom): Layer {
   // Only version 0.1.0 had other packet marks, and only 0.4.0 had nothing but ipsets for its relay.
-  const labTests = from === 'older' ? '!(relay)' : '!(marks)';
+  const labTests = from === 'older' ? '*' : '!(marks|relay)';
   return {
     name,
     parts: [

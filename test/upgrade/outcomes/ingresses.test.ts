@@ -82,7 +82,7 @@ const statuses = {
 
 compareOutcomes('Ingresses of ingress-nginx', {
   isInCi: true,
-  releases: ['084eba8', '4448d51'],
+  releases: ['084eba8', '4448d51', '553a870'],
   right: { ...statuses, passesForgedHeader: false },
   setUp: async (program, context) => {
     const { processes, ask } = await startSwitch(program, context, objects);

@@ -35,7 +35,7 @@ for (const [name, seenAs, chain, device, conntrack = 0] of [
   ['NAT that the administrator masquerades', inside, inputChain, 'eth1', 1],
 ] as const)
   compareOutcomes(name, {
-    releases: ['084eba8', '4448d51'],
+    releases: ['084eba8', '4448d51', '553a870'],
     right: { seenAs },
     setUp: async (program, context) => {
       const { network, sockets } = await layOutHosts(context);
