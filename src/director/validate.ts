@@ -6,9 +6,10 @@ import {
   readManifestPaths,
   Shortlist,
   type Counts,
+  type GroupedResources,
   type ManifestReading,
 } from '#manifests';
-import { computeDesiredState, type DesiredState } from '#plan';
+import { computeDesiredState, type Allocations, type DesiredState } from '#plan';
 import { describeFailover } from './host/facts.ts';
 import { findSettingProblems } from './host/settings-monitor.ts';
 import { emptyLedger } from './state/ledger.ts';
@@ -39,21 +40,10 @@ export function validateManifests(
   const reading = readManifestPaths(paths);
   const written = reading.configurations;
   const known = given ?? (written.length > 1 ? undefined : (written[0]?.value ?? ofHost?.()));
-  const configuration = known ?? defaultDirectorConfiguration();
-  const desired = computeDesiredState({
-    ...groupResources(reading.objects.values(), reading.brokenObjects.values()),
-    facts: {
-      ownAddresses: [],
-      uplinks: [],
-      unavailableSchedulers: [],
-      reservedCidrs: configuration.reservedCIDRs,
-      hasPacketRules: configuration.netfilter !== 'Off',
-      hasPrometheus: configuration.prometheus !== undefined,
-      scripts: known && (known.scripts ?? []).map(({ name }) => name),
-      failover: describeFailover(configuration),
-    },
-    allocations: emptyLedger.allocations,
-  });
+  const desired = planWithoutHost(
+    groupResources(reading.objects.values(), reading.brokenObjects.values()),
+    known,
+  );
   const refusals = listRejections(desired, reading);
   refusals.addOmitted(reading.omitted);
   const objects = formatCount(reading.objects.size + written.length, 'object');
@@ -72,6 +62,29 @@ export function validateManifests(
     summary: `${objects} in ${formatCount(reading.files.length, 'file')}`,
     reading,
   };
+}
+
+/** @param known the director's configuration, if it is known */
+export function planWithoutHost(
+  resources: GroupedResources,
+  known: DirectorConfiguration | undefined,
+  allocations: Allocations = emptyLedger.allocations,
+): DesiredState {
+  const configuration = known ?? defaultDirectorConfiguration();
+  return computeDesiredState({
+    ...resources,
+    facts: {
+      ownAddresses: [],
+      uplinks: [],
+      unavailableSchedulers: [],
+      reservedCidrs: configuration.reservedCIDRs,
+      hasPacketRules: configuration.netfilter !== 'Off',
+      hasPrometheus: configuration.prometheus !== undefined,
+      scripts: known && (known.scripts ?? []).map(({ name }) => name),
+      failover: describeFailover(configuration),
+    },
+    allocations,
+  });
 }
 
 function listRejections(desired: DesiredState, reading: ManifestReading): Shortlist<FolderProblem> {

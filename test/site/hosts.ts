@@ -73,6 +73,18 @@ const firewalls: Record<Row['firewall'], (row: Row, family: number) => Record<st
       ...zoneOf(row).flatMap((from) => zoneOf(row).map((to) => `-A FORWARD -i ${from} -o ${to} -j ACCEPT`)),
     ],
   }),
+  owned: (row, family) => ({
+    filter: [
+      ...['tcp', 'udp'].map(
+        (name) =>
+          `-A FORWARD -i eth1 -p ${name} -m multiport --sports ${echoPort},80:${greetingPort} -j ACCEPT`,
+      ),
+      ...statefulRules(row, family),
+      ...['-p 112', '-p udp --dport 8847:8848', '-p tcp --dport 179', '-p udp --dport 3784'].map(
+        (match) => `-A INPUT ${match} -j ACCEPT`,
+      ),
+    ],
+  }),
 };
 
 /** Replaces all tables, as a reload from a saved file does. */

@@ -31,6 +31,7 @@ export class Scenario {
       directors,
       prepare: (host) => prepareHost(host, row),
     });
+    if (row.firewall === 'owned') site.settings = { firewall: 'Report' };
     return new Scenario(site, row);
   }
 

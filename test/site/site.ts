@@ -29,6 +29,8 @@ export class Site {
   readonly sockets = new LabSockets();
   readonly echo = new EchoServer();
   directors: readonly SiteDirector[] = [];
+  /** Fields of the directors' configuration, besides `failover`. */
+  settings: object = {};
   /** Where connections come from. */
   client: LabHost;
   /** A power cut replaces it. */
@@ -93,7 +95,10 @@ export class Site {
   /** Starts or restarts a director with these further fields of `failover`. */
   async startOne(director: SiteDirector, more: object = {}): Promise<void> {
     const failover = { ...this.listing(), gatewayAddresses, ...more };
-    copyFileSync(configFlags(this.directors.length > 1 ? { failover } : {})[1], director.configurationFile);
+    copyFileSync(
+      configFlags({ ...this.settings, ...(this.directors.length > 1 && { failover }) })[1],
+      director.configurationFile,
+    );
     await this.restart(director);
   }
 

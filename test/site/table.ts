@@ -34,7 +34,8 @@ export const table = {
   portRange: offOrOn,
   sourceRanges: offOrOn,
 
-  firewall: ['none', 'ufw', 'firewalld'],
+  // With `owned`, directors have the setting `firewall: Report`.
+  firewall: ['none', 'ufw', 'firewalld', 'owned'],
   kubeProxy: offOrOn,
   vlanOnBond: offOrOn,
   sysctls: ['default', 'tuned', 'hardened'],

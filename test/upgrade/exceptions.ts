@@ -12,10 +12,17 @@ interface Exception {
   readonly why: string;
 }
 
-const [v020, v030, v040] = ['ca8c528', '084eba8', '4448d51'] as const;
+const [v020, v030, v040, v050] = ['ca8c528', '084eba8', '4448d51', '553a870'] as const;
 
 /** `setUp` names a test in `outcomes`, and `was` is the part of its outcome that those releases had instead. */
 export const outcomeExceptions: readonly (Exception & { readonly setUp: string; readonly was: Outcome })[] = [
+  ...['an allow-list without a port', 'an allow-list in a chain'].map((setUp) => ({
+    setUp,
+    releases: [v050],
+    was: { stranger: true },
+    ground: 'security fix' as const,
+    why: "The director opened an allow-list to everybody unless it named a service's port.",
+  })),
   {
     setUp: 'an inserted ACCEPT',
     releases: [v020, v030, v040],

@@ -1,9 +1,9 @@
 /**
- * No exception may serve a client whom a login, a source range or a ban kept out. Its ground and reason do not count. If
- * a release may have turned a client away, the file of the set-up must have none of these, so that none can be the cause.
+ * No exception may serve a client whom a login, a source range, an allow-list or a ban kept out. Its ground and reason
+ * do not count. If a release may have turned a client away, the file of the set-up must have none of these, so that
+ * none can be the cause. The product is not asked what a rule means.
  */
 import { globSync, readFileSync } from 'node:fs';
-import { classifyRules } from '../../src/kernel/host-network/closing-rules.ts';
 import type { Outcome } from './outcomes/compare-outcomes.ts';
 
 /** These results are not about who is served. */
@@ -12,10 +12,17 @@ const measures = new Set(['masters', 'hasSync', 'idleSeconds']);
 /** In quotes, `login` is only the name of a backend. */
 const loginOrRange = /(?<!')login|auth|sourceRanges|source-range|\bdeny\b/i;
 
+/** A rule with only these matches treats all clients alike. A variable part may be anything. */
+const plainMatches = /-m (?:conntrack|state) |--(?:ct)?state \S+ |-p (?:tcp|udp) |--syn |-i lo /g;
+const namesNoClient = { ACCEPT: /--dport \d+ /g, denial: /-i \w+ /g };
+
+/** An ACCEPT or RETURN for some clients is an allow-list, which bans all others. */
 function isBan(line: string): boolean {
-  const rule = /-[AI] \S+ ([^'`]*-j (?:DROP|REJECT))/.exec(line)?.[1];
-  // A rule with a variable part counts as selective.
-  if (rule !== undefined) return classifyRules([rule], '', () => false)[0]?.is === 'Ban';
+  const [, matches, target] = /-[AI] \S+ ([^'`]*)-[jg] (\w+)/.exec(line) ?? [];
+  if (matches !== undefined && !line.includes('-t nat')) {
+    const harmless = /ACCEPT|RETURN/.test(target) ? namesNoClient.ACCEPT : namesNoClient.denial;
+    return matches.replaceAll(plainMatches, '').replaceAll(harmless, '') !== '';
+  }
   return /\b(?:[sd]addr|[sd]port)\b[^;]*\b(?:drop|reject)\b|-j (?:DROP|REJECT)|'(?:DROP|REJECT)'/.test(line);
 }
 

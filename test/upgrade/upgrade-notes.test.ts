@@ -8,6 +8,10 @@ import { findProtection, refuseOpening } from './kept-out.ts';
 
 /** Some words of each note, with its set-ups in `outcomes`. A note without any changes nothing for clients. */
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
+  'admits only some clients': ['an allow-list without a port', 'an allow-list in a chain'],
+  // test/upgrade/lab/firewalls.test.ts compares who is served.
+  'keeps a service closed': [],
+  'exempts clients from SNAT': [],
   'inserted `ACCEPT`': ['an inserted ACCEPT'],
   'catch-all rule': ['a closing rule for one interface beside Docker'],
   '`masquerade`': ['NAT beside an input chain and masquerade', 'NAT on a router that masquerades'],
@@ -96,6 +100,7 @@ it('each set-up of a note is compared', () => {
 it('no exception can serve a client whom a login, a source range or a ban kept out', () => {
   for (const [setUp, was] of [
     ['bans', { 'bannedLater at plain': false }],
+    ['an allow-list without a port', { stranger: false }],
     ['bans', { isRefused: true }],
     ['an inserted ACCEPT', { admitted: false }],
     ['a Service with source ranges', { pod: false }],
@@ -107,7 +112,7 @@ it('no exception can serve a client whom a login, a source range or a ban kept o
     assert.throws(() => refuseOpening({ setUp, was }), /kept out by/, JSON.stringify(was));
 });
 
-it('a closing rule or a drop of invalid packets is no ban, and a rule with an address or port is', () => {
+it('a closing rule or a drop of invalid packets is no ban, and an allow-list or a rule with an address or port is', () => {
   const isBan = (rule: string) => findProtection('isServed', false, rule) !== undefined;
   for (const rule of [
     '-A INPUT -i eth0 -j DROP',
@@ -117,6 +122,14 @@ it('a closing rule or a drop of invalid packets is no ban, and a rule with an ad
     assert.ok(!isBan(rule), rule);
   for (const match of ['-s 0.0.0.0/1', '-d 192.0.2.1', '-p tcp --dport 1:65535'])
     assert.ok(isBan(`-A INPUT ${match} -j DROP`), match);
+  for (const rule of [
+    '-s 10.0.0.1 -j ACCEPT',
+    '-i eth1 -j ACCEPT',
+    '-m limit -j RETURN',
+    '! -i wg0 -j DROP',
+    '-s 10.0.0.1 -j LOGDROP',
+  ])
+    assert.ok(isBan(`-A INPUT ${rule}`), rule);
   assert.ok(isBan('ip saddr 192.0.2.9 counter drop'));
 });
 

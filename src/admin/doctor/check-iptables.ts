@@ -1,5 +1,6 @@
 import { backendOf, otherFirewall } from '#director';
 import { inspectIptables, type NetfilterBackend } from '#host-network';
+import { checkFirewall } from './check-firewall.ts';
 import { unseenModules } from './check-kernel.ts';
 import { error, ok, skipped, warning, type Outcome } from './finding.ts';
 import { findAbsentModules, findModule } from './kernel-modules.ts';
@@ -20,7 +21,7 @@ export const modulesOfBackend: Readonly<Record<NetfilterBackend, readonly string
 export function checkIptables(subject: Subject): readonly Outcome[] {
   const { configuration } = subject;
   if (configuration.netfilter === 'Off') return [ok('The configuration turns iptables rules off.')];
-  const { backend, isInstalled, backendsWithRules, firewalls } = inspectIptables(
+  const { backend, isInstalled, backendsWithRules, firewalls, inputFirewalls, claims } = inspectIptables(
     backendOf(configuration),
     // Without modprobe, as in a container, a built-in nf_tables is unknown.
     ['loaded', 'unknown'].includes(findModule('nf_tables')),
@@ -52,7 +53,7 @@ export function checkIptables(subject: Subject): readonly Outcome[] {
         'Open the ports of the services there, for example with "firewall-cmd --add-port=80/tcp". For failover, also admit the other directors.',
       ),
     );
-  return outcomes;
+  return [...outcomes, ...checkFirewall(subject, inputFirewalls, claims)];
 }
 
 function seesNoBlockedClients({ stateDirectory }: Subject): boolean {

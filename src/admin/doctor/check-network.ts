@@ -1,7 +1,13 @@
 import { formatCidr } from '#base';
 import { computeUplinks, findSettingProblems, requireDirectors } from '#director';
 import { findVrrpInterface, rejectStrangers } from '#failover';
-import { openLink, vipAddressProtocol, type ObservedAddress, type ObservedLink } from '#host-network';
+import {
+  openLink,
+  vipAddressProtocol,
+  type DefaultRoute,
+  type ObservedAddress,
+  type ObservedLink,
+} from '#host-network';
 import { checkManagers } from './check-managers.ts';
 import { listForeignProcesses } from './check-programs.ts';
 import { ok, outcomeOf, warning, type Outcome } from './finding.ts';
@@ -11,6 +17,7 @@ export interface Network {
   readonly links: readonly ObservedLink[];
   /** Those of the host itself, without our VIPs. */
   readonly addresses: readonly ObservedAddress[];
+  readonly defaultRoutes: readonly DefaultRoute[];
 }
 
 /** Needs no privileges. @throws LvsError LVS_LIBC_UNAVAILABLE, LVS_NETLINK_SOCKET */
@@ -18,7 +25,7 @@ export function observeNetwork(): Network {
   const link = openLink();
   try {
     const addresses = link.observeAddresses().filter(({ protocol }) => protocol !== vipAddressProtocol);
-    return { links: link.observeLinks(), addresses };
+    return { links: link.observeLinks(), addresses, defaultRoutes: link.routes.listRoutes().defaultRoutes };
   } finally {
     link.close();
   }

@@ -134,6 +134,7 @@ export {
   type Rejection,
   type Resources,
   type Uplink,
+  type VirtualServiceDraft,
   type VrrpRole,
 } from './types.ts';
 export { isGenerated } from './real-servers/generated-server.ts';

@@ -134,6 +134,8 @@ export interface DirectorFacts {
   readonly denyingChains?: readonly HostChain[] | undefined;
   /** Whether the host has a firewall that our iptables rules cannot override. @default false */
   readonly hasOtherFirewall?: boolean | undefined;
+  /** Whether the owner of the iptables firewall admits our traffic there. @default false */
+  readonly leavesFirewall?: boolean | undefined;
   readonly stateRules?: readonly StateRule[] | undefined;
   /** Addresses of the other directors; undefined if unknown. */
   readonly otherDirectors?: readonly IpAddress[] | undefined;

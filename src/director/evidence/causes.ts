@@ -69,5 +69,5 @@ function listChecks({ reason, method, isForNetworks }: Facts): string {
   return method === 'SNAT'
     ? "firewalls and NetworkPolicies, the application and its accept queue, and the director's nat table"
     : "that this director is the server's default gateway or route to the clients, the server's firewall, and " +
-        'the application and its accept queue';
+        'the application and its accept queue. A server with another gateway needs forwarding.sourceNAT';
 }

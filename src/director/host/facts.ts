@@ -79,9 +79,7 @@ export function computeFacts(input: FactsInput): DirectorFacts {
     defaultDevices: configuration.uplinks?.length === 1 ? undefined : input.defaultDevices,
     nextHops: input.nextHops,
     addressesOfOthers: input.addressesOfOthers,
-    denyingChains: input.denyingChains,
-    stateRules: input.stateRules,
-    hasOtherFirewall: input.hasOtherFirewall,
+    ...describeFirewalls(input),
     isFlooded: input.isFlooded,
     hasNodePaths: input.hasNodePaths,
     otherDirectors: listOtherDirectors(input, hostAddresses),
@@ -98,6 +96,23 @@ export function computeFacts(input: FactsInput): DirectorFacts {
     hasPrometheus: configuration.prometheus !== undefined,
     scripts: (configuration.scripts ?? []).map(({ name }) => name),
     cluster: input.cluster,
+  };
+}
+
+/** A firewall that we do not open sees all our packets, and most likely drops the invalid ones. */
+function describeFirewalls({
+  configuration,
+  denyingChains,
+  stateRules,
+  hasOtherFirewall,
+}: FactsInput): Partial<DirectorFacts> {
+  if (configuration.firewall === 'Manage' || denyingChains.every((chain) => chain.endsWith('PREROUTING')))
+    return { denyingChains, stateRules, hasOtherFirewall };
+  return {
+    denyingChains,
+    stateRules: [...(stateRules ?? []), 'DropsInvalid'],
+    hasOtherFirewall: true,
+    leavesFirewall: true,
   };
 }
 

@@ -6,6 +6,7 @@ type RulesState = Pick<
   HostState,
   | 'packetRules'
   | 'denyingChains'
+  | 'inputFirewalls'
   | 'firewalls'
   | 'natTables'
   | 'needsTrackedPeers'
@@ -53,6 +54,7 @@ export class HostRules {
     this.#state = {
       packetRules,
       denyingChains,
+      inputFirewalls: this.#inputFirewalls,
       firewalls,
       natTables,
       needsTrackedPeers,
@@ -70,9 +72,15 @@ export class HostRules {
 
   async apply(packetRules: PacketRules): Promise<void> {
     if (!this.#isOff) await this.#rules.writePacketRules(packetRules);
-    this.#state = { ...this.#state, packetRules };
     this.#intended = packetRules;
     this.#keepTable();
+    // Warnings name the numbers of the firewall's rules, which new jumps have shifted.
+    if (Object.values(this.#state.inputFirewalls ?? {}).some(Boolean)) this.#read(false);
+    this.#state = { ...this.#state, packetRules, inputFirewalls: this.#inputFirewalls };
+  }
+
+  get #inputFirewalls(): RulesState['inputFirewalls'] {
+    return keepIfEqual(this.#state.inputFirewalls, this.#link.netfilter.inputFirewalls);
   }
 
   /** @param before the values of sysctls before a director first wrote them */

@@ -2,7 +2,14 @@ import type { DirectorConfiguration } from '#api';
 import type { IpAddress, Logger } from '#base';
 import type { Failover } from '#failover';
 import type { IpvsClient, ProcConnections } from '#ipvs';
-import type { HostChain, Link, ObservedAddress, ObservedLink, StateRule } from '#host-network';
+import type {
+  HostChain,
+  InputFirewalls,
+  Link,
+  ObservedAddress,
+  ObservedLink,
+  StateRule,
+} from '#host-network';
 import type { NetlinkCounters } from '#netlink';
 import type { ObservedState } from '#plan';
 import type { ConnectionFiles } from './connection-files.ts';
@@ -20,6 +27,8 @@ export interface HostState extends ObservedState {
   readonly uplinkHistory: UplinkHistory;
   /** The chains in which other programs' iptables rules deny packets. The list keeps its identity while unchanged. */
   readonly denyingChains: readonly HostChain[];
+  /** It keeps its identity while unchanged. */
+  readonly inputFirewalls?: InputFirewalls | undefined;
   /** Firewalls that our iptables rules cannot override. The list keeps its identity while unchanged. */
   readonly firewalls: readonly string[];
   /** Whether other programs' iptables rules would reject VRRP or sync without conntrack. */

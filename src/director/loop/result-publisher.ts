@@ -1,5 +1,5 @@
 import { formatObjectRef, objectRefOf, type DirectorConfiguration } from '#api';
-import { diffLists, isEqualJson, isSameInputs, keepIfEqual, type Logger } from '#base';
+import { Caches, diffLists, isEqualJson, isSameInputs, keepIfEqual, type Logger } from '#base';
 import { conntrackPath } from '#host-network/pure';
 import { rejectContestedVips, type DesiredState, type Rejection } from '#plan';
 import type { Host } from '../host/host.ts';
@@ -7,6 +7,7 @@ import { SettingsMonitor } from '../host/settings-monitor.ts';
 import type { DesiredSource } from '../source/desired-source.ts';
 import type { LastGoodStore } from '../state/last-good.ts';
 import type { TableStore } from '../state/table-store.ts';
+import { findFirewallProblems } from '../status/firewall-problems.ts';
 import { findPodNetworkProblems } from '../status/pod-network-problems.ts';
 import { ProgrammedVersions } from '../status/programmed-versions.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
@@ -34,6 +35,7 @@ const noVersions = {};
 export class ResultPublisher {
   readonly #options: ResultPublisherOptions;
   readonly #programmed = new ProgrammedVersions();
+  readonly #caches = new Caches();
   readonly #settings: SettingsMonitor;
   #rejections: readonly Rejection[] = [];
   /** What the last status was made from. */
@@ -81,9 +83,13 @@ export class ResultPublisher {
     { view, desired, health, progress, verdict, plan }: Reconciled,
     { problems = [], ...outcome }: Outcome,
   ): ReconcileResult {
-    const { host } = this.#options;
+    const { host, configuration } = this.#options;
     const { contested, awaited } = host.conflicts;
-    const ofHost = [...rejectUnreachableVips(desired, outcome.failover), ...plan.warnings];
+    const ofHost = [
+      ...rejectUnreachableVips(desired, outcome.failover),
+      ...plan.warnings,
+      ...findFirewallProblems(desired, { host: host.state, configuration }, this.#caches),
+    ];
     const { addressPools } = view.resources;
     const isServing = view.isComplete && desired.services.size > 0 && awaited.length + contested.length === 0;
     const lacksElection = isServing && host.failover?.sharesAddresses !== true;

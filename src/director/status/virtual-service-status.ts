@@ -6,7 +6,7 @@ import {
   type ObjectRef,
   type VirtualServiceResource,
 } from '#api';
-import { formatErrorForPeople, objectKey, type IpAddress, type Problem } from '#base';
+import { formatErrorForPeople, objectKey, type IpAddress, type Problem, type Reason } from '#base';
 import { vipsByMark, type TroubledService } from '#plan';
 import type { WeightsExplanation } from '#weight-pools';
 import { describeTrouble, isWorse } from '../health/describe-trouble.ts';
@@ -116,6 +116,12 @@ function gatherOwnedParts(
   return byOwner;
 }
 
+const degradingReasons: ReadonlySet<Reason> = new Set([
+  'PortWithoutServers',
+  'FirewallClosed',
+  'FirewallRestricts',
+]);
+
 /** Adds what the plan or the kernel has refused of each VirtualService and its RealServers. */
 function addRefusals(pass: ReconcileResult, byOwner: ReadonlyMap<string, OwnedParts>): void {
   const add = (owner: string, { reason, message }: Problem, isFatal: boolean): void => {
@@ -125,7 +131,7 @@ function addRefusals(pass: ReconcileResult, byOwner: ReadonlyMap<string, OwnedPa
     else parts.warning ??= message;
   };
   for (const one of pass.desired.refusals)
-    if (one.severity === 'error' || one.reason === 'PortWithoutServers')
+    if (one.severity === 'error' || degradingReasons.has(one.reason))
       add(formatObjectRef(one.object), one, one.severity === 'error');
   for (const failure of pass.failures.values()) {
     const problem = { reason: failure.error.code, message: formatErrorForPeople(failure.error) };

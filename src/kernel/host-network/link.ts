@@ -62,7 +62,7 @@ export interface Link {
     'hasRoute' | 'listAllNeighbours' | 'listNodePaths' | 'listRoutes' | 'listUnresolved'
   >;
   /** Our own rules are read and written by the methods below, because routing and nftables must follow them. */
-  readonly netfilter: Pick<Netfilter, 'denyingChains' | 'needsTrackedPeers' | 'reread'>;
+  readonly netfilter: Pick<Netfilter, 'denyingChains' | 'inputFirewalls' | 'needsTrackedPeers' | 'reread'>;
   readonly sysctls: Pick<SysctlFolder, 'apply' | 'isDefending' | 'read'>;
   readonly bfdPorts: BfdPorts;
   observeLinks(): ObservedLink[];

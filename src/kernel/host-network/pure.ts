@@ -70,4 +70,6 @@ export {
   type VipOutcome,
 } from './types.ts';
 export { computeUplinks, findUplink } from './routes/uplinks.ts';
+export type { InputFirewalls } from './firewall/catch-alls.ts';
+export { surveyFirewalls, warnOfFirewall, type FirewallSurvey } from './firewall-warnings.ts';
 export { withoutAdoptable } from './adoption.ts';

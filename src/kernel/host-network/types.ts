@@ -131,6 +131,8 @@ export interface PacketRules {
   readonly answers?: readonly NatAnswer[];
   /** Built-in chains in which foreign rules deny or redirect packets, and our traffic must pass. @default none */
   readonly acceptIn?: readonly HostChain[];
+  /** Whether the firewall's owner admits our traffic in those chains of `filter`, and we do not. @default false */
+  readonly leavesFirewall?: boolean;
   /** Interfaces on which clients arrive. Needed only for `direct`, or if `acceptIn` has PREROUTING. @default none */
   readonly uplinks?: readonly string[];
   /**

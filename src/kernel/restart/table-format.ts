@@ -73,6 +73,7 @@ const packetRules = object<Omit<PacketRules, 'ring'>>({
   routed: optional(list(object<Rule<'routed'>>(span))),
   answers: optional(list(object<Rule<'answers'>>({ network: ip, protocol, ...ports }))),
   acceptIn: optional(list(name<Rule<'acceptIn'>>())),
+  leavesFirewall: optional(flag),
   uplinks: optional(list(text)),
   tracked: optional(list(object<Rule<'tracked'>>(span))),
   direct: optional(list(object<Rule<'direct'>>(span))),

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { readRuleTables } from '../../../src/kernel/host-network/rules/read-rules.ts';
-import { findDenyingChains } from '../../../src/kernel/host-network/host-firewall.ts';
+import { findDenyingChains } from '../../../src/kernel/host-network/firewall/host-firewall.ts';
+import { parseForeignTables } from '../../../src/kernel/host-network/firewall/foreign-tables.ts';
 import { formatRestore, parseSavedRules } from '../../../src/kernel/host-network/rules/saved-rules.ts';
 import { countHalfOpen, readTotalConnections } from '../../../src/kernel/ipvs/proc/half-open.ts';
 import { readOpenConnection } from '../../../src/kernel/ipvs/proc/open-connections.ts';
@@ -92,7 +93,9 @@ describe('fuzzing iptables-save', () => {
       return {
         rules: readRuleTables({ IPv4, IPv6 }),
         removals: [IPv4, IPv6].map((tables) => formatRestore(new Map(), tables)),
-        denying: texts.map((text) => findDenyingChains(text, (chain) => chain.startsWith('LVS-'))),
+        denying: texts.map((text) =>
+          findDenyingChains(parseForeignTables(text, (chain) => chain.startsWith('LVS-'))),
+        ),
       };
     };
     assert.ok(

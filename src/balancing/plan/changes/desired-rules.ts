@@ -41,7 +41,10 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
   const pairs = pairServices(input, caches);
   const leftovers = caches.map(findLeftovers, pairs);
   const isForwardDenied = host.acceptIn?.some((chain) => chain.endsWith('FORWARD')) === true;
-  const answers = collectNatAnswers(isForwardDenied ? pairs : emptyMap, caches);
+  const answers = collectNatAnswers(
+    isForwardDenied && host.leavesFirewall !== true ? pairs : emptyMap,
+    caches,
+  );
   const sources = { parts, host, leftovers, answers, stray: new Set(input.stray), inForce };
   const [partsOf, leftoversOf] = [caches.index(vipsOfPart, parts), caches.index(vipsOfLeftovers, leftovers)];
 

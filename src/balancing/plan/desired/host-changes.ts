@@ -65,6 +65,7 @@ function sharedByAll({ facts, nodePaths, policy }: HostRules): object {
   const readByNone = {
     denyingChains: 0,
     hasOtherFirewall: 0,
+    leavesFirewall: 0,
     stateRules: 0,
     isFlooded: 0,
     reservedPages: 0,

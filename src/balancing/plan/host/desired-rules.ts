@@ -225,7 +225,7 @@ function hostWideRules(facts: DirectorFacts, hasNodePaths: boolean): HostWideRul
     acceptIn: facts.denyingChains ?? [],
     uplinks: [...clientDevices(facts), ...(facts.relay === 'AcrossSubnets' ? [ringTunnel.device] : [])],
     hasNodePaths,
-    peers: firewalledPeers(facts),
+    ...(facts.leavesFirewall === true ? { leavesFirewall: true } : { peers: firewalledPeers(facts) }),
     untrackedPeers: untrackedPeers(facts),
   };
 }

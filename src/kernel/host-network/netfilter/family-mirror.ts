@@ -1,9 +1,21 @@
-import { isEqualJson, isSameList } from '#base';
-import { acceptsInMangle, findDenyingChains, findStateRules, needsTrackedPeers } from '../host-firewall.ts';
-import { emptyTable, tableNames, type RuleTables, type TableName } from '../rules/chain-parts.ts';
-import { proxyBypassChain } from '../rules/proxy-firewall.ts';
-import { guardTree, ownChainPattern } from '../rules/rule-tables.ts';
-import { movesJumps, parseSavedRules, respell } from '../rules/saved-rules.ts';
+import { isEqualJson, isSameList, keepIfEqual } from '#base';
+import { parseForeignTables } from '../firewall/foreign-tables.ts';
+import {
+  acceptsInMangle,
+  findDenyingChains,
+  findStateRules,
+  needsTrackedPeers,
+} from '../firewall/host-firewall.ts';
+import {
+  emptyTable,
+  tableNames,
+  type RuleTable,
+  type RuleTables,
+  type TableName,
+} from '../rules/chain-parts.ts';
+import { isGate } from '../rules/extra-jumps.ts';
+import { ownChainPattern } from '../rules/rule-tables.ts';
+import { findOwnRules, movesJumps, respell } from '../rules/saved-rules.ts';
 import type { HostChainName, StateRule } from '../types.ts';
 import type { Steps } from './run-command.ts';
 import {
@@ -28,6 +40,8 @@ const byTable = <Value>(make: () => Value) => ({ filter: make(), mangle: make(),
 export class FamilyMirror {
   /** The chains in which foreign rules deny packets. */
   denyingChains: readonly HostChainName[] = [];
+  /** It keeps its identity while unchanged. */
+  firewall: RuleTable['firewall'];
   needsTrackedPeers = false;
   acceptsInMangle = false;
   stateRules: readonly StateRule[] = [];
@@ -111,51 +125,32 @@ export class FamilyMirror {
     });
   }
 
-  /**
-   * Draws the conclusions from the foreign chains, if any has changed.
-   * @param isForced do it anyway, because whether a foreign rule is a ban also depends on our ports
-   */
-  *analyse(isForced: boolean, isLarge: boolean): Steps<void> {
-    if (this.#isAnalysed && !isForced) return;
-    const extra: Partial<Record<TableName, SavedChains>> = {
-      filter: this.#outlineOwnFilter(),
-      nat: this.#traced,
-    };
+  /** Draws the conclusions from the foreign chains, if any has changed. */
+  *analyse(isLarge: boolean): Steps<void> {
+    if (this.#isAnalysed) return;
     const text = tableNames
-      .map((name) => formatChains(name, new Map([...(extra[name] ?? []), ...this.#foreign[name]])))
+      .map((name) =>
+        formatChains(name, new Map([...(name === 'nat' ? this.#traced : []), ...this.#foreign[name]])),
+      )
       .join('');
-    const jumps = parseSavedRules(text);
+    const foreign = parseForeignTables(text, isOwn);
     if (isLarge) yield [];
-    const denyingChains = findDenyingChains(text, isOwn);
+    const jumps = findOwnRules(foreign);
     if (isLarge) yield [];
-    const stateRules = findStateRules(text, isOwn);
-    if (isLarge) yield [];
-    this.stateRules = stateRules;
-    this.needsTrackedPeers = needsTrackedPeers(text, isOwn);
-    this.acceptsInMangle = acceptsInMangle(text, isOwn);
-    this.denyingChains = denyingChains;
+    this.stateRules = findStateRules(foreign);
+    this.needsTrackedPeers = needsTrackedPeers(foreign);
+    this.acceptsInMangle = acceptsInMangle(foreign);
+    this.denyingChains = findDenyingChains(foreign);
+    this.firewall = keepIfEqual<RuleTable['firewall']>(this.firewall, jumps.get('filter')?.firewall);
     this.#jumps = jumps;
     this.#isAnalysed = true;
-  }
-
-  /** What the places of our jumps depend on: whether a Service bypasses kube-proxy, and the ports that we serve. */
-  #outlineOwnFilter(): SavedChains {
-    const name = `${guardTree.root}-1`;
-    const ports = new Set<string>();
-    for (const [chain, rules] of this.#own.filter)
-      if (chain.startsWith(guardTree.root))
-        for (const rule of rules) if (rule.endsWith(' -j RETURN')) ports.add(rule);
-    const text = [...ports].map((rule) => `-A ${name} ${rule}\n`).join('');
-    const outline: SavedChains = new Map([[name, { policy: '-', text }]]);
-    return this.#own.filter.has(proxyBypassChain)
-      ? outline.set(proxyBypassChain, { policy: '-', text: '' })
-      : outline;
   }
 
   *#store(table: TableName, names: readonly string[], chains: SavedChains): Steps<void> {
     for (const [index, name] of names.entries()) {
       if (index % chainsPerStep === chainsPerStep - 1) yield [];
-      if (isOwn(name)) this.#storeOwn(table, detach(name), chains.get(name));
+      // A gate follows from the foreign rules, and is checked with them.
+      if (isOwn(name) && !isGate(name)) this.#storeOwn(table, detach(name), chains.get(name));
       else this.#storeForeign(table, name, chains.get(name));
     }
   }

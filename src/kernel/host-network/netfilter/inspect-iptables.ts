@@ -1,7 +1,11 @@
 import { realpathSync } from 'node:fs';
 import { loadLibc } from '#netlink';
 import { findDaemonProgram } from '#runtime';
-import { IptablesCommands } from './iptables-commands.ts';
+import type { InputFirewalls } from '../firewall/catch-alls.ts';
+import { toPlainTables } from '../rules/older-iptables.ts';
+import { readAddresses } from '../rules/read-rules.ts';
+import type { VipClaim } from '../types.ts';
+import { IptablesCommands, noTables } from './iptables-commands.ts';
 import { Netfilter } from './netfilter.ts';
 import { openRuleChangeProbe, type NetfilterBackend } from './rule-change-probe.ts';
 import { runCommand, startCommand, type RunCommand } from './run-command.ts';
@@ -15,6 +19,9 @@ export interface IptablesInspection {
   readonly backendsWithRules: readonly NetfilterBackend[];
   /** Default-deny tables of nftables, which iptables does not show. */
   readonly firewalls: readonly string[];
+  readonly inputFirewalls: InputFirewalls;
+  /** The ports that a director of any release has written into its rules. */
+  readonly claims: readonly VipClaim[];
 }
 
 /**
@@ -28,12 +35,19 @@ export function inspectIptables(wanted: NetfilterBackend | 'auto', hasNftables: 
     const run = hasNftables ? runCommand : runWithoutNftables;
     const commands = new IptablesCommands({ run, start: startCommand, probe });
     const { backend } = new Netfilter({ run, probe, backend: wanted });
+    const backendsWithRules = (['legacy', 'nft'] as const).filter((each) => commands.hasRules(each));
+    const tables = backendsWithRules.includes(backend) ? commands.read(backend) : noTables;
     return {
       backend,
       isInstalled:
         commands.has(backend) ||
         (backend === commands.hostBackend && run('iptables', ['--version']).status === 0),
-      backendsWithRules: (['legacy', 'nft'] as const).filter((each) => commands.hasRules(each)),
+      backendsWithRules,
+      inputFirewalls: {
+        IPv4: tables.IPv4.get('filter')?.firewall,
+        IPv6: tables.IPv6.get('filter')?.firewall,
+      },
+      claims: readAddresses({ IPv4: toPlainTables(tables.IPv4), IPv6: toPlainTables(tables.IPv6) }).claims,
       firewalls: probe.listFirewalls(),
     };
   } finally {

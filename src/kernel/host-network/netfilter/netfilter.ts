@@ -3,6 +3,7 @@
  * reconcile waits for them, but health checks, metrics and messages between directors continue.
  */
 import { compareText, isLvsError, type IpFamily } from '#base';
+import type { InputFirewalls } from '../firewall/catch-alls.ts';
 import { withoutFragileMatches } from '../rules/older-iptables.ts';
 import {
   IptablesCommands,
@@ -49,8 +50,8 @@ export interface NetfilterOptions {
  * Manages our iptables rules through the host's own commands. Our rules coexist with the ones that these commands
  * wrote, and only they reliably keep the two backends (legacy and nf_tables) apart.
  *
- * Guarantees: each table changes in one commit, and only when it differs. Foreign chains and rules are never changed, and
- * only two jumps of kube-proxy are moved. A table that we do not need is not loaded. Our rules are in one backend only.
+ * Guarantees: each table changes in one commit, and only when it differs. Foreign rules are never changed, and only two
+ * jumps of kube-proxy are moved. A table that we do not need is not loaded. Our rules are in one backend only.
  */
 export class Netfilter {
   readonly #commands: IptablesCommands;
@@ -98,6 +99,10 @@ export class Netfilter {
     if (this.#openMirror === undefined) return [];
     const proxied = this.#probe.listKubeProxyTables().map((family) => `${family} PREROUTING` as const);
     return [...new Set([...this.#openMirror.denyingChains, ...proxied])];
+  }
+
+  get inputFirewalls(): InputFirewalls {
+    return this.#openMirror?.inputFirewalls ?? {};
   }
 
   /** Whether foreign rules might have rejected connection sync without conntrack at the last read. */

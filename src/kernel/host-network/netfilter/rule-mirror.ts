@@ -5,8 +5,8 @@
  * Notifications of nf_tables name those chains. Of kube-proxy's NAT rules, only one path to a DNAT is watched.
  */
 import { inParts, isLvsError, type IpFamily } from '#base';
+import type { InputFirewalls } from '../firewall/catch-alls.ts';
 import { tableNames, type TableName } from '../rules/chain-parts.ts';
-import { ownChainPattern } from '../rules/rule-tables.ts';
 import { movesJumps } from '../rules/saved-rules.ts';
 import type { HostChain, StateRule } from '../types.ts';
 import { FamilyMirror, type ReadChains } from './family-mirror.ts';
@@ -92,6 +92,10 @@ export class RuleMirror {
     return ipFamilies.flatMap((family) =>
       this.#families[family].denyingChains.map((name) => `${family} ${name}` as const),
     );
+  }
+
+  get inputFirewalls(): InputFirewalls {
+    return { IPv4: this.#families.IPv4.firewall, IPv6: this.#families.IPv6.firewall };
   }
 
   get needsTrackedPeers(): boolean {
@@ -218,9 +222,6 @@ export class RuleMirror {
     const isPossible = this.#hasNewChains;
     this.#hasNewChains = false;
     for (const family of ipFamilies) {
-      // Our ports may have changed, and with them the place of our jump in INPUT.
-      if (this.#exact === undefined)
-        this.#stale = merge(this.#stale, [{ family, table: 'filter', name: 'INPUT' }]);
       for (const table of isPossible ? tableNames : []) {
         for (const names of inParts(this.#families[family].listChains(table), chainsPerStep)) {
           const gone = names.map((name) => ({ family, table, name })).filter((chain) => !this.#exists(chain));
@@ -264,9 +265,7 @@ export class RuleMirror {
         if (!(yield* this.#tryWithoutServices())) yield* this.#readAll();
         this.#exact = exact;
       }
-      const isForced =
-        stale === 'All' || stale.some(({ name }) => name === 'INPUT' || ownChainPattern.test(name));
-      for (const family of ipFamilies) yield* this.#families[family].analyse(isForced, this.isLarge);
+      for (const family of ipFamilies) yield* this.#families[family].analyse(this.isLarge);
       unread = [];
       this.reads++;
     } finally {

@@ -1,4 +1,4 @@
-import { isTranslation, parseRule } from '../host-firewall.ts';
+import { isTranslation, parseForeignRule } from '../firewall/foreign-rule.ts';
 import type { Steps } from './run-command.ts';
 
 /** A chain as iptables prints it. */
@@ -68,9 +68,9 @@ export function* traceTranslations(
 ): Steps<SavedChains> {
   const traces = new Map<string, Trace>();
   function* traceRule(line: string): Steps<Trace> {
-    const [rule] = parseRule(line);
-    if (rule === undefined || isTranslation(rule))
-      return { translates: rule !== undefined, chains: new Map() };
+    const rule = parseForeignRule(line.replace(/^-A \S+ ?/, ''));
+    if (rule.target === '' || isTranslation(rule))
+      return { translates: isTranslation(rule), chains: new Map() };
     const trace = traces.get(rule.target) ?? (yield* traceChain(rule.target));
     traces.set(rule.target, trace);
     return trace;

@@ -56,14 +56,20 @@ export class ChainLayout {
   update(rules: PacketRules, holdsAnswers: boolean): void {
     const family = this.#family;
     const index = indexRules(rules);
-    const { acceptIn = [], passing } = index.host;
+    const { acceptIn = [], passing, leavesFirewall } = index.host;
     const accepts = {
       PREROUTING: acceptIn.includes(`${family} PREROUTING`),
       INPUT: acceptIn.includes(`${family} INPUT`),
       FORWARD: acceptIn.includes(`${family} FORWARD`),
       OUTPUT: acceptIn.includes(`${family} OUTPUT`),
     };
-    const settings = { family, accepts, holdsAnswers, isPassing: passing !== undefined };
+    const settings = {
+      family,
+      accepts,
+      opensFirewall: leavesFirewall !== true,
+      holdsAnswers,
+      isPassing: passing !== undefined,
+    };
     const edited = new Set(listEdited(index.byAddress, this.#index.byAddress));
     if (!isEqualJson(settings, this.#settings))
       for (const { address } of listLeaves(index.byAddress)) edited.add(address);

@@ -1,5 +1,7 @@
 import { createHash } from 'node:crypto';
 import { formatCidr, type IpFamily } from '#base';
+import type { Firewall } from '../firewall/catch-alls.ts';
+import type { Destinations } from '../firewall/destinations.ts';
 import { formatMark } from '../marks.ts';
 import type { HostChainName, PortSpan, VipClaim } from '../types.ts';
 import { fanOut } from './address-map.ts';
@@ -33,23 +35,35 @@ export interface Jump {
 export interface RuleTable {
   readonly chains: Chains;
   readonly jumps: readonly Jump[];
-  /** By chain, the position of the closing rule for all packets. Positions count from 1, and skip extra jumps. */
+  /** By chain, the position of the DROP or REJECT without matches. Positions count from 1, and skip extra jumps. */
   readonly ends?: ReadonlyMap<string, number>;
   /** For chains that begin with network policies, the position behind them. Our jumps would accept what they deny. */
   readonly starts?: ReadonlyMap<string, number>;
   /** The rules of INPUT that jump to kube-proxy's firewall, if there are any. */
   readonly proxyJumps?: readonly string[];
   readonly extraPlaces?: ExtraPlaces | undefined;
+  /** The foreign rules of INPUT, if they deny any clients. */
+  readonly firewall?: Firewall;
   /** Whether a pod network can accept packets before LVS-GUARD. */
   readonly isBehindPodNetwork?: true;
 }
 
 /** Where the jumps of extra-jumps.ts are, and the foreign rules that need them. */
 export interface ExtraPlaces {
-  readonly present: readonly (Jump & { readonly position: number })[];
+  readonly present: {
+    readonly jumps: readonly (Jump & { readonly position: number })[];
+    readonly gates: Chains;
+  };
   /** The position of the first rule of INPUT that accepts packets before LVS-GUARD. */
   readonly admitting: number | undefined;
-  readonly closing: readonly { readonly chain: string; readonly position: number; readonly scope: string }[];
+  /** The places before catch-alls. `root` is the built-in chain that leads there; see catch-alls.ts for the rest. */
+  readonly openings: readonly {
+    readonly root: string;
+    readonly chain: string;
+    readonly position: number;
+    readonly scope: string;
+    readonly withheld: Destinations;
+  }[];
 }
 
 export const emptyTable: RuleTable = { chains: new Map(), jumps: [] };
@@ -75,6 +89,8 @@ export interface LeafSettings {
   readonly family: IpFamily;
   /** See `PacketRules.acceptIn`. */
   readonly accepts: Readonly<Record<HostChainName, boolean>>;
+  /** False with `PacketRules.leavesFirewall`. */
+  readonly opensFirewall: boolean;
   /** Whether an `AnswerQueue` issues verdicts. */
   readonly holdsAnswers: boolean;
   readonly isPassing: boolean;

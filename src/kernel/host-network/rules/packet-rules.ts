@@ -226,6 +226,8 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
     ...(isPassing && { passing: normalizePassing(passing) }),
     ...(ring !== undefined && isCounted(traits, 'routed') && { ring: normalizeRing(ring, traits) }),
     ...(acceptIn.length > 0 && { acceptIn }),
+    ...(rules.leavesFirewall === true &&
+      acceptIn.some((chain) => /INPUT|OUTPUT/.test(chain)) && { leavesFirewall: true }),
     ...(interceptions.length > 0 && { interceptions }),
     ...(hasVips && directTracking !== undefined && { directTracking }),
     ...(uplinks.length > 0 && { uplinks }),

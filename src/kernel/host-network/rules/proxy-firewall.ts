@@ -1,3 +1,4 @@
+import { proxyCalls } from '../firewall/foreign-tables.ts';
 import { nodePathDevices } from '../types.ts';
 import {
   matchPorts,
@@ -17,15 +18,9 @@ import { clipToSpans } from './port-spans.ts';
  * INPUT, where kube-proxy still finds them, and LVS-KEEP takes their place and calls its chains for all other packets.
  */
 
-const proxyCalls = ['-j KUBE-PROXY-FIREWALL', '-j KUBE-EXTERNAL-SERVICES'];
-
-/** In `ipvs` mode, kube-proxy's jump has no state, and its firewall lets the admitted clients pass. */
-export function isProxyJump(rule: string): boolean {
-  return rule.startsWith('-m conntrack --ctstate NEW ') && proxyCalls.some((call) => rule.endsWith(call));
-}
-
 /** Earlier releases take this name for one of their own chains, so a rollback removes it. */
 export const proxyBypassChain = 'LVS-KEEP';
+export const proxyBypassJump = `-m conntrack --ctstate NEW -j ${proxyBypassChain}`;
 
 /**
  * Applies the source ranges as LVS-GUARD does, which a foreign rule may precede, and returns to the next rule of INPUT.
@@ -50,9 +45,7 @@ export const proxyBypassTree: Dispatch = {
 };
 
 export function renderProxyBypass({ enter }: FamilyRules): RuleTable | undefined {
-  return enter(proxyBypassTree, [
-    { chain: 'INPUT', rule: `-m conntrack --ctstate NEW -j ${proxyBypassChain}` },
-  ]);
+  return enter(proxyBypassTree, [{ chain: 'INPUT', rule: proxyBypassJump }]);
 }
 
 /** Adds the calls of kube-proxy's chains if the host has them. After a reboot, our rules are restored first. */

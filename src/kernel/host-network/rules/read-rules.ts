@@ -110,7 +110,7 @@ function readTree(tables: RuleTables, dispatch: Dispatch): Leaves {
   return [...readDispatched(dispatch, tables.get(dispatch.table)?.chains).leaves];
 }
 
-function readAddresses(tables: Tables): AddressRules {
+export function readAddresses(tables: Tables): AddressRules {
   const leavesOf = (dispatch: Dispatch): Leaves =>
     families.flatMap((family) => readTree(tables[family], dispatch));
   const [guarded, translated] = [leavesOf(guardTree), leavesOf(sourceNatTree)];
@@ -151,6 +151,11 @@ function readHostWide(tables: Tables): HostWideRules {
           [...tables[family].values()].some(({ chains }) => chains.has(acceptingChains[name])),
         )
         .map((name) => `${family} ${name}` as const),
+    ),
+    leavesFirewall: both.some((each) =>
+      [acceptingChains.INPUT, acceptingChains.OUTPUT].some(
+        (name) => each.get('filter')?.chains.get(name)?.includes('-j ACCEPT') === false,
+      ),
     ),
     uplinks: both
       .flatMap((each) => each.get('raw')?.jumps ?? [])

@@ -96,9 +96,9 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       renderGuard(rules),
       enter(openTree, [{ chain: 'INPUT', rule: `-j ${openTree.root}`, isLast: true }]),
       renderProxyBypass(rules),
-      accepts.INPUT ? renderReplies() : undefined,
+      accepts.INPUT ? renderReplies(rules) : undefined,
       accepts.FORWARD ? renderOpenForward(rules) : undefined,
-      accepts.OUTPUT ? renderOpenOutput(enter(ownRangeTree, [])) : undefined,
+      accepts.OUTPUT ? renderOpenOutput(rules) : undefined,
       renderPeers(ofFamily(host.peers)),
       family === 'IPv4' ? renderSyncSources(host.syncSources) : undefined,
       renderHeldAnswers(rules),
@@ -169,12 +169,12 @@ export const guardTree: Dispatch = {
   },
 };
 
-function renderGuard({ family, accepts, enter, uses }: FamilyRules): RuleTable | undefined {
+function renderGuard({ family, accepts, opensFirewall, enter, uses }: FamilyRules): RuleTable | undefined {
   const preamble = [
     ...(uses(relayTree) ? resetLostRules : []),
     // Established traffic is accepted before foreign rules, as in most firewalls, because conntrack knows these
     // connections only in part.
-    ...(accepts.INPUT
+    ...(accepts.INPUT && opensFirewall
       ? [`-p tcp -m tcp ! --tcp-flags SYN,ACK SYN -j LVS-OPEN`, `${icmpErrors[family]} -j LVS-OPEN`]
       : []),
     '-p tcp -m tcp ! --tcp-flags SYN,ACK SYN -j RETURN',
@@ -201,8 +201,8 @@ const openTree: Dispatch = {
   table: 'filter',
   root: 'LVS-OPEN',
   by: 'destination',
-  leaf: ({ vips, claims, sharedVips, openVips }, { family, accepts }) => {
-    if (!accepts.INPUT || vips.length === 0) return undefined;
+  leaf: ({ vips, claims, sharedVips, openVips }, { family, accepts, opensFirewall }) => {
+    if (!accepts.INPUT || !opensFirewall || vips.length === 0) return undefined;
     const ports =
       sharedVips.length + openVips.length > 0
         ? renderPortRules(claims, '--dports', () => '-j ACCEPT')
@@ -212,7 +212,9 @@ const openTree: Dispatch = {
 };
 
 /** Accepts replies to the host's own connections. Otherwise health checks would mark every real server down. */
-function renderReplies(): RuleTable {
+function renderReplies({ opensFirewall }: FamilyRules): RuleTable {
+  // The empty chain tells the next process what these rules were rendered from.
+  if (!opensFirewall) return { chains: new Map([['LVS-REPLY', []]]), jumps: [] };
   return {
     chains: new Map([['LVS-REPLY', ['-j ACCEPT']]]),
     jumps: [
@@ -284,11 +286,12 @@ function renderStrays(): RuleTable {
 export const strayChain = 'LVS-STRAY';
 
 /** Accepts what IPVS sends to real servers, because those packets were already accepted on arrival. */
-function renderOpenOutput(ownRanges: RuleTable | undefined): RuleTable {
+function renderOpenOutput({ opensFirewall, enter }: FamilyRules): RuleTable {
+  const ownRanges = enter(ownRangeTree, []);
   const toRanges = `-m addrtype --src-type LOCAL -m conntrack --ctstate NEW -j ${ownRangeTree.root}`;
   return {
     chains: new Map([
-      ['LVS-SENT', [...(ownRanges === undefined ? [] : [toRanges]), '-j ACCEPT']],
+      ['LVS-SENT', [...(ownRanges === undefined ? [] : [toRanges]), ...(opensFirewall ? ['-j ACCEPT'] : [])]],
       ...(ownRanges?.chains ?? []),
     ]),
     jumps: [{ chain: 'OUTPUT', rule: '-m ipvs --ipvs -j LVS-SENT' }],

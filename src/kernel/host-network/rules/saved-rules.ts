@@ -1,5 +1,12 @@
 import { inParts, isSameList } from '#base';
-import { isTranslatedFirst, withoutTexts } from '../host-firewall.ts';
+import {
+  isProxyJump,
+  parseForeignTables,
+  rulesOf,
+  type ForeignTable,
+  type ForeignTables,
+} from '../firewall/foreign-tables.ts';
+import { isTranslatedFirst } from '../firewall/host-firewall.ts';
 import {
   emptyTable,
   tableNames,
@@ -9,9 +16,9 @@ import {
   type RuleTables,
   type TableName,
 } from './chain-parts.ts';
-import { areExtraJumpsInPlace, isExtraJump, placeAmongForeignRules } from './extra-jumps.ts';
-import { findJumpPlaces, findStarts, openJump } from './jump-places.ts';
-import { callProxyFirewall, isProxyJump, moveProxyJumps, proxyBypassChain } from './proxy-firewall.ts';
+import { areExtraJumpsInPlace, isExtraJump, isGate, placeAmongForeignRules } from './extra-jumps.ts';
+import { findJumpPlaces, findStarts } from './jump-places.ts';
+import { callProxyFirewall, moveProxyJumps, proxyBypassChain, proxyBypassJump } from './proxy-firewall.ts';
 import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
 
 /**
@@ -24,78 +31,69 @@ import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
  * @param own names of our chains
  */
 export function parseSavedRules(text: string, own = ownChainPattern): RuleTables {
-  const tables = new Map<TableName, TableDraft>();
-  let table: TableDraft | undefined;
-  for (const line of text.split('\n')) {
-    if (line.startsWith('*')) {
-      const name = tableNames.find((candidate) => candidate === line.slice(1).trim());
-      table =
-        name === undefined
-          ? undefined
-          : {
-              chains: new Map(),
-              jumps: [],
-              foreign: new Map(),
-              proxyFirewalls: new Map(),
-              extras: [],
-            };
-      if (name !== undefined && table !== undefined) tables.set(name, table);
-    } else if (table !== undefined && line.startsWith(':')) {
-      const chain = line.slice(1, line.indexOf(' '));
-      if (own.test(chain)) table.chains.set(chain, []);
-    } else if (table !== undefined) {
-      parseRule(line, table, own);
-    }
-  }
-  const nat = tables.get('nat');
-  if (nat !== undefined && isTranslatedFirst(text, (chain) => own.test(chain))) {
-    for (const [index, jump] of nat.jumps.entries())
-      if (jump.chain === 'PREROUTING') nat.jumps[index] = { ...jump, isHidden: true };
-  }
+  return findOwnRules(parseForeignTables(text, (chain) => own.test(chain)));
+}
+
+export function findOwnRules(foreign: ForeignTables): RuleTables {
   const ours = new Map<TableName, RuleTable>();
-  for (const [name, draft] of tables) {
-    const { chains, jumps } = draft;
-    const places = name === 'filter' ? placeJumps(draft, text, own) : {};
+  const isTranslated = isTranslatedFirst(foreign);
+  for (const name of tableNames) {
+    const { extras, ...found } = collectOwn(foreign[name]);
+    const table =
+      name === 'filter' ? { ...found, ...placeJumps(found.jumps, extras, foreign.filter) } : found;
+    const { chains, jumps, ...places } = table;
+    const hide = (jump: Jump): Jump => (jump.chain === 'PREROUTING' ? { ...jump, isHidden: true } : jump);
     if (chains.size + jumps.length + Object.keys(places).length > 0)
-      ours.set(name, { chains, jumps, ...places });
+      ours.set(name, name === 'nat' && isTranslated ? { chains, jumps: jumps.map(hide) } : table);
   }
   return ours;
 }
 
-interface TableDraft {
-  readonly chains: Map<string, string[]>;
-  readonly jumps: Jump[];
-  readonly extras: ExtraPlaces['present'][number][];
-  /** All rules of the chains that are not ours, without the extra jumps. */
-  readonly foreign: Map<string, string[]>;
-  /** For each chain that jumps to kube-proxy's firewall, the number of our jumps that the table had before. */
-  readonly proxyFirewalls: Map<string, number>;
+function collectOwn(table: ForeignTable): RuleTable & { readonly extras: ExtraPlaces['present'] } {
+  const jumps: Jump[] = [];
+  const extras: (Jump & { readonly position: number })[] = [];
+  for (const [chain, rules] of table.chains) {
+    let position = 1;
+    for (const { text, target } of rules) {
+      const isOwn = table.isOwn(target);
+      if (isOwn && isExtraJump(text)) extras.push({ chain, rule: text, position });
+      else {
+        position++;
+        if (isOwn) jumps.push({ chain, rule: respell(text) });
+      }
+    }
+  }
+  const own = [...table.ownChains].map(([name, rules]) => [name, rules.map(respell)] as const);
+  const gates = new Map(own.filter(([name]) => isGate(name)));
+  return { chains: new Map(own.filter(([name]) => !isGate(name))), jumps, extras: { jumps: extras, gates } };
 }
 
-/** Marks the jumps that are in wrong places. @returns what the right places depend on */
-function placeJumps(filter: TableDraft, text: string, own: RegExp): Omit<RuleTable, 'chains' | 'jumps'> {
-  const { chains, jumps, extras, foreign } = filter;
-  const rulesOf = (chain: string): readonly string[] => foreign.get(chain) ?? [];
-  const { ends, isOpenMisplaced, isBehindPodNetwork, ...places } = findJumpPlaces(
-    rulesOf,
-    text,
-    (chain) => own.test(chain),
-    chains.has(proxyBypassChain),
-  );
-  const extraPlaces = { ...places, present: extras };
-  const isBypassed = !areExtraJumpsInPlace(extraPlaces, jumps);
-  hideBehindProxy(filter);
-  for (const [index, jump] of jumps.entries()) {
-    if (isOpenMisplaced && jump.rule === openJump) jumps[index] = { ...jump, isHidden: true };
-    else if (isBypassed && jump.chain === 'INPUT') jumps[index] = { ...jump, isBypassed };
-  }
-  const proxyJumps = rulesOf('INPUT').filter(isProxyJump);
-  const starts = findStarts(rulesOf);
+/** Marks the jumps that are in wrong places, and adds what the right places depend on. */
+function placeJumps(
+  found: readonly Jump[],
+  present: ExtraPlaces['present'],
+  filter: ForeignTable,
+): Omit<RuleTable, 'chains'> {
+  const { input, ends, misplaced, isBehindPodNetwork, ...places } = findJumpPlaces(filter);
+  const extraPlaces = { ...places, present };
+  const isBypassed = !areExtraJumpsInPlace(extraPlaces, found);
+  const behindProxy = found.some(({ rule }) => rule === proxyBypassJump) ? 'isHidden' : 'isBehindProxy';
+  const jumps = found.map((jump): Jump => {
+    if (jump.chain !== 'INPUT') return isBehindProxy(jump, filter) ? { ...jump, [behindProxy]: true } : jump;
+    if (misplaced.includes(jump.rule)) return { ...jump, isHidden: true };
+    return isBypassed ? { ...jump, isBypassed } : jump;
+  });
+  const proxyJumps = rulesOf(filter, 'INPUT').flatMap((rule) => (isProxyJump(rule) ? rule.text : []));
+  const starts = findStarts(filter);
   return {
+    jumps,
     ...(starts.size > 0 && { starts }),
     ...(ends.size > 0 && { ends }),
     ...(proxyJumps.length > 0 && { proxyJumps }),
-    ...((isBypassed || extras.length + places.closing.length > 0) && { extraPlaces }),
+    ...((isBypassed || present.jumps.length + places.openings.length > 0) && { extraPlaces }),
+    ...((input.dropsByPolicy || input.clauses.some(({ verdict }) => verdict === 'Deny')) && {
+      firewall: input,
+    }),
     ...(isBehindPodNetwork && { isBehindPodNetwork }),
   };
 }
@@ -126,22 +124,13 @@ export function movesJumps(desired: RuleTables, observed: RuleTables): boolean {
   );
 }
 
-/** Marks the jumps that must come before kube-proxy's firewall and do not. See `PacketRules.acceptedFirst`. */
-function hideBehindProxy(filter: TableDraft): void {
-  const mark = filter.chains.has(proxyBypassChain) ? 'isHidden' : 'isBehindProxy';
-  for (const [chain, target] of [
-    ['FORWARD', answersChain],
-    ['OUTPUT', 'LVS-SENT'],
-  ] as const) {
-    const position = filter.jumps.findIndex(
-      (jump) => jump.chain === chain && jump.rule.endsWith(`-j ${target}`),
-    );
-    if (position < (filter.proxyFirewalls.get(chain) ?? Number.POSITIVE_INFINITY)) continue;
-    // LVS-STRAY moves too, because it must drop its packets before the other chain accepts them.
-    for (const [index, jump] of filter.jumps.entries())
-      if (index === position || (jump.chain === chain && jump.rule.endsWith(`-j ${strayChain}`)))
-        filter.jumps[index] = { ...jump, [mark]: true };
-  }
+/** Whether a jump must come before kube-proxy's firewall and does not. See `PacketRules.acceptedFirst`. */
+function isBehindProxy({ chain, rule }: Jump, filter: ForeignTable): boolean {
+  const accepting = chain === 'FORWARD' ? answersChain : 'LVS-SENT';
+  // LVS-STRAY moves too, because it must drop its packets before the other chain accepts them.
+  if (![accepting, strayChain].some((target) => rule.endsWith(`-j ${target}`))) return false;
+  const rules = rulesOf(filter, chain);
+  return rules.slice(0, rules.findIndex(({ target }) => target === accepting) + 1).some(isProxyJump);
 }
 
 /** Versions of iptables name a protocol if /etc/protocols has it, and differ in the case of MAC addresses. */
@@ -149,30 +138,6 @@ export function respell(printed: string): string {
   return printed
     .replace(/(?<=^| )-p vrrp /, '-p 112 ')
     .replace(/ --mac-source \S+/, (mac) => mac.toLowerCase());
-}
-
-/** `-A CHAIN matches -j TARGET`, with packet counters in front where the save was asked for them. */
-function parseRule(line: string, table: TableDraft, ownChains: RegExp): void {
-  const match = /^(?:\[\d+:\d+\] )?-A (\S+) (.*\S)\s*$/.exec(line);
-  const [, chain, printed] = match ?? [];
-  if (chain === undefined || printed === undefined) return;
-  const rule = respell(printed);
-  const own = table.chains.get(chain);
-  if (own !== undefined) {
-    own.push(rule);
-    return;
-  }
-  const foreign = table.foreign.get(chain) ?? [];
-  table.foreign.set(chain, foreign);
-  if (isExtraJump(rule)) {
-    table.extras.push({ chain, rule, position: foreign.length + 1 });
-    return;
-  }
-  foreign.push(rule);
-  const target = /(?:^| )-[jg] (\S+)/.exec(withoutTexts(rule))?.[1];
-  if (isProxyJump(rule) && !table.proxyFirewalls.has(chain))
-    table.proxyFirewalls.set(chain, table.jumps.length);
-  if (target !== undefined && ownChains.test(target)) table.jumps.push({ chain, rule });
 }
 
 /**

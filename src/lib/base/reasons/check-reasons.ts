@@ -65,8 +65,13 @@ export const checkReasons = [
     condition: 'ClientsServed',
     rows: [
       [
+        ['NoResponse'],
+        'The director sees no response of a real server to its clients.',
+        'Check what the message names. NAT servers with another gateway need forwarding.sourceNAT. If these ' +
+          'clients are meant to fail, list the reason in ignoredClientFaults.',
+      ],
+      [
         [
-          'NoResponse',
           'ConnectionsRefused',
           'HandshakeIncomplete',
           'EmptyResponses',

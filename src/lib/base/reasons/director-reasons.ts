@@ -209,9 +209,30 @@ export const directorReasons = [
     ],
   },
   {
+    severity: 'advice',
+    condition: 'Warnings',
+    rows: [
+      [
+        ['FirewallBypassed'],
+        "A director's firewall opens the port only for some clients, but the service is open to all.",
+        'List the clients to admit in sourceRanges, or in loadBalancerSourceRanges of a Service.',
+      ],
+    ],
+  },
+  {
     severity: 'warning',
     condition: 'Warnings',
     rows: [
+      [
+        ['FirewallClosed'],
+        "A director's iptables firewall denies all clients of a port.",
+        "Add the ACCEPT that the message names to that director's firewall.",
+      ],
+      [
+        ['FirewallRestricts'],
+        "A director's iptables firewall admits only some clients, by a rule that names no port.",
+        "Add the ACCEPT that the message names to that director's firewall, or confirm the limit with sourceRanges.",
+      ],
       [
         ['RemovalHeld'],
         'Most objects have vanished at once, and stay until a second reading agrees.',

@@ -64,6 +64,12 @@ export const directorConfigurationSchema = fields({
         'rules: portGrouping Together, sourceRanges and sourceNAT are then rejected, and VIPs have no default ' +
         'reject rule.',
     ),
+  firewall: choice(['Manage', 'Report'])
+    .default('Manage')
+    .describe(
+      "Manage admits the services and the other directors in the host's iptables firewall. Report leaves that to " +
+        'you, and warns of services that the firewall closes. Source ranges and closed ports hold with both.',
+    ),
   sysctls: choice(['Manage', 'Report'])
     .default('Manage')
     .describe('Manage sets the sysctls that the services need. Report only reports those that differ.'),

@@ -4,9 +4,10 @@ import {
   findDenyingChains,
   findStateRules,
   needsTrackedPeers,
-} from '../../../../src/kernel/host-network/host-firewall.ts';
+} from '../../../../src/kernel/host-network/firewall/host-firewall.ts';
+import { parseForeignTables } from '../../../../src/kernel/host-network/firewall/foreign-tables.ts';
 
-const isOwn = (chain: string): boolean => chain.startsWith('LVS-');
+const parse = (text: string) => parseForeignTables(text, (chain) => chain.startsWith('LVS-'));
 
 const scenarios: readonly { scenario: string; filter: string; denying: readonly string[] }[] = [
   { scenario: 'no rule', filter: ':INPUT ACCEPT [0:0]\n:FORWARD ACCEPT [0:0]', denying: [] },
@@ -34,16 +35,16 @@ test('host firewall: an address that others translate is one that they take', ()
   const text = (rule: string): string =>
     `*nat\n:PREROUTING ACCEPT [0:0]\n-A PREROUTING -j KUBE-SERVICES\n-A KUBE-SERVICES ${rule}\nCOMMIT\n` +
     `*filter\n:KUBE-SERVICES - [0:0]\n-A FORWARD -j KUBE-SERVICES\nCOMMIT\n`;
-  assert.deepEqual(findDenyingChains(text('-p tcp -j DNAT --to-destination 10.0.0.1:80'), isOwn), [
+  assert.deepEqual(findDenyingChains(parse(text('-p tcp -j DNAT --to-destination 10.0.0.1:80'))), [
     'PREROUTING',
   ]);
-  assert.deepEqual(findDenyingChains(text('-p tcp -j RETURN'), isOwn), []);
+  assert.deepEqual(findDenyingChains(parse(text('-p tcp -j RETURN'))), []);
 });
 
 for (const { scenario, filter, denying } of scenarios) {
   test(`host firewall: ${scenario}`, () => {
     const text = `*nat\n:INPUT DROP [0:0]\nCOMMIT\n*filter\n${filter}\nCOMMIT\n`;
-    assert.deepEqual(findDenyingChains(text, isOwn), denying);
+    assert.deepEqual(findDenyingChains(parse(text)), denying);
   });
 }
 
@@ -103,7 +104,7 @@ for (const [scenario, isNeeded, filter] of [
   ],
 ] as const)
   test(`sync ${isNeeded ? 'needs' : 'does not need'} conntrack with ${scenario}`, () => {
-    assert.equal(needsTrackedPeers(`*filter\n${filter}\nCOMMIT\n`, isOwn), isNeeded);
+    assert.equal(needsTrackedPeers(parse(`*filter\n${filter}\nCOMMIT\n`)), isNeeded);
   });
 
 const dropInvalid = '-m conntrack --ctstate INVALID -j DROP';
@@ -126,5 +127,5 @@ for (const [table, rules, found] of [
   ['mangle', '-A PREROUTING -j CONNMARK --save-mark', ['TestsNew']],
 ] as const)
   test(`the states that matter to ${table} ${rules.replaceAll('\n', ' ')}`, () => {
-    assert.deepEqual(findStateRules(`*${table}\n${rules}\nCOMMIT\n`, isOwn), found);
+    assert.deepEqual(findStateRules(parse(`*${table}\n${rules}\nCOMMIT\n`)), found);
   });

@@ -54,11 +54,8 @@ for (const [name, appended, position] of [
   ['a chain with a ban', ['-p tcp -j BANS'], 1],
   ['a ban that is logged', ['-s 203.0.113.0/25 -j LOGDROP'], 1],
   ['a whole firewall', [invalid, '-p icmp -j DROP', ban, '-j DROP'], 3],
-  ['a ban and a denial of the rest', [ban, '-m state --state NEW -j DROP'], 1],
-  ['only a denial of the rest', ['-j LOGDROP'], 0],
-  ['a ban and a chain that denies the rest', [ban, '-j LOGDROP'], 1],
   ['a chain with a ban that opens our port', ['-j PORT-80'], 1],
-  ['a chain with a ban that denies all our clients', ['-j PORT-22'], 0],
+  ['a chain with a ban that denies the rest', ['-j PORT-22'], 1],
   ['Calico', ['-m comment --comment "cali:Cz_u1IQiXIMmKD4c" -j BANS'], 0],
   ['no denial', ['-s 203.0.113.9/32 -j ACCEPT'], 0],
 ] as const)
@@ -109,9 +106,9 @@ const usual = [
 ];
 const syn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
 
-/** @returns the matches of the jumps to LVS-OPEN before the given rule, which must not depend on who came first */
-function listOpenings(rules: readonly string[], before: string, starts = [0, rules.length]): string[] {
-  const found = starts.map((start) => {
+/** @returns the matches of the jumps that take TCP port 80 to LVS-OPEN before the given rule, which must not depend on who came first */
+function listOpenings(rules: readonly string[], before: string): string[] {
+  const found = [0, rules.length].map((start) => {
     const host = new Host();
     host.chain('filter', 'LOGDROP').push('-m limit --limit 5/min -j LOG', '-j DROP');
     host.chain('filter', 'BANS').push(ban, '-j DROP');
@@ -119,17 +116,21 @@ function listOpenings(rules: readonly string[], before: string, starts = [0, rul
     host.chain('filter', 'QUIET').push(...noise.map((match) => `${match} -j DROP`), '-j LOGDROP');
     for (const some of [rules.slice(0, start), rules.slice(start)]) {
       host.chain('filter', 'INPUT').push(...some);
-      // The first write tells the next one our ports.
-      host.write(plain);
       host.apply(plain);
     }
-    const { input } = host;
+    const returnsPort = (rule: string) =>
+      host.tables
+        .get('filter')
+        .get(rule.split(' ').at(-1))
+        ?.some((own) => /^-p tcp .*\b(?:80|0:65535)\b.* RETURN/.test(own));
+    const input = host.input.filter((rule) => !returnsPort(rule));
     assert.ok(input.lastIndexOf(ban) < input.indexOf(open));
     host.apply(emptyPacketRules);
     assert.deepEqual(host.chain('filter', 'INPUT'), rules);
+    assert.doesNotMatch(host.save(), /LVS-/);
     return input
       .slice(0, input.indexOf(before))
-      .flatMap((rule) => /^(.*?) ?(?:-m comment .*)?-j LVS-OPEN$/.exec(rule)?.[1] ?? []);
+      .flatMap((rule) => /^(.*?) ?(?:-m comment .*)?-j LVS-OPEN(?:-\d+)?$/.exec(rule)?.[1] ?? []);
   });
   assert.deepEqual(found[0], found.at(-1));
   return found[0];
@@ -169,7 +170,7 @@ for (const rules of [
   [`${syn} -m limit --limit 10/sec -j ACCEPT`, `${syn} -j DROP`],
 ])
   test(`no client is accepted before the end of ${rules.join(', ')}`, () => {
-    assert.deepEqual(listOpenings([...usual, ...rules], rules.at(-1), [9]), []);
+    assert.deepEqual(listOpenings([...usual, ...rules], rules.at(-1)), []);
   });
 
 test('an interface stays closed if the firewall opens ports only behind its rule', () => {
@@ -178,7 +179,33 @@ test('an interface stays closed if the firewall opens ports only behind its rule
     [guests, ...usual],
     [...usual, guests, accept],
   ])
-    assert.deepEqual(listOpenings(rules, guests, [9]), []);
+    assert.deepEqual(listOpenings(rules, guests), []);
+});
+
+test('a chain that a ban leads to gets no jump that would lift the ban', () => {
+  const host = new Host();
+  host.chain('filter', 'END').push('-s 10.0.0.1/32 -j REJECT', '-j DROP');
+  host.chain('filter', 'INPUT').push(...usual, '-j END');
+  host.apply(plain);
+  assert.match(
+    host.chain('filter', 'END').join('\n'),
+    /REJECT\n.*LOCAL .*LVS-OPEN-\d+\n.*LOCAL .*REPLY\n-j DROP/,
+  );
+  host.chain('filter', 'INPUT').unshift('-s 203.0.113.9/32 -j END');
+  host.apply(plain);
+  assert.equal(host.chain('filter', 'END').length, 2);
+});
+
+test("a firewall that its owner manages gets no ACCEPT, and comes before kube-proxy's", () => {
+  const host = new Host();
+  const rules = { ...ofService, acceptIn: [...plain.acceptIn, 'IPv4 OUTPUT'], leavesFirewall: true };
+  host.syncProxy();
+  host.apply(rules);
+  assert.doesNotMatch(host.save(), /-j ACCEPT/);
+  assert.match(host.save(), /-A LVS-OWN.* -j DROP/);
+  host.chain('filter', 'INPUT').push(accept);
+  host.apply(rules);
+  assert.deepEqual(host.input, [bypass, guard, accept, proxy]);
 });
 
 test('a ban behind the closing rule of another protocol applies', () => {

@@ -1,0 +1,43 @@
+import type { DirectorConfiguration } from '#api';
+import { cacheSlot, isEqualJson, keepIfEqual, type Caches } from '#base';
+import { surveyFirewalls, warnOfFirewall, type FirewallSurvey } from '#host-network/pure';
+import type { DesiredState, Rejection, VirtualServiceDraft } from '#plan';
+import type { HostState } from '../host/host-state.ts';
+
+const lastSurvey = cacheSlot<FirewallSurvey>(isEqualJson);
+
+/** Warns of the VirtualServices that the host's iptables firewall closes, limits or fails to limit. */
+export function findFirewallProblems(
+  { acceptedServices }: DesiredState,
+  { host, configuration }: { readonly host: HostState; readonly configuration: DirectorConfiguration },
+  caches: Caches,
+): readonly Rejection[] {
+  if (host.inputFirewalls === undefined) return [];
+  const { uplinks, defaultDevices } = host.uplinkHistory;
+  const isOpening = configuration.firewall === 'Manage';
+  const survey = caches.keep(
+    lastSurvey,
+    caches.memo(surveyFirewalls, host.inputFirewalls, { uplinks, defaultDevices, isOpening }),
+  );
+  if (Object.values(survey.findings).every(({ length }) => length === 0)) return [];
+  return [...caches.map(warnOfService, acceptedServices.drafts, survey).values()].flat();
+}
+
+function warnOfService(
+  { owner, resource, services }: VirtualServiceDraft,
+  _key: string,
+  survey: FirewallSurvey,
+  last: readonly Rejection[] | undefined,
+): readonly Rejection[] | undefined {
+  const spans = services.flatMap(({ claims }) => claims);
+  const warnings = warnOfFirewall(survey, spans, resource.spec.sourceRanges.length > 0).map(
+    ({ reason, message, remedy }): Rejection => ({
+      object: owner,
+      path: ['spec', 'ports'],
+      severity: 'warning',
+      reason,
+      message: `${message} ${remedy}`,
+    }),
+  );
+  return warnings.length === 0 ? undefined : keepIfEqual(last, warnings);
+}

@@ -1,0 +1,195 @@
+/** Flattens a built-in chain of the table `filter`, with the chains behind it, into what it does with new clients. */
+import { isEqualJson, memoize } from '#base';
+import { allDestinations, narrow, subtract, type Destinations } from './destinations.ts';
+import {
+  isAccept,
+  isDenial,
+  matchesState,
+  type Condition,
+  type ForeignRule,
+  type Match,
+  type Selection,
+} from './foreign-rule.ts';
+import {
+  follow,
+  isOfCalico,
+  isOfCluster,
+  isProxyJump,
+  rulesOf,
+  type ForeignTable,
+} from './foreign-tables.ts';
+
+export type RootChain = 'INPUT' | 'OUTPUT';
+
+export interface Step {
+  readonly chain: string;
+  readonly index: number;
+  readonly rule: ForeignRule;
+}
+
+/** The packets that get to a place in the firewall. */
+interface Reach {
+  /** The jumps that lead there from the built-in chain. */
+  readonly path: readonly Step[];
+  /** Those of all rules on the path. */
+  readonly conditions: readonly Condition[];
+  readonly destinations: Destinations;
+  /** The destinations of which a RETURN has taken some clients away. */
+  readonly thinned: Destinations;
+  /** Whether a chain on the path, other than the built-in one, has a RETURN before it. */
+  readonly isBehindReturn: boolean;
+}
+
+/** A rule that decides about new clients. It is the last step of its path, and has one clause for each way to it. */
+export interface Clause extends Reach {
+  /** With `Unknown`, the target may do anything with the packet. */
+  readonly verdict: 'Accept' | 'Deny' | 'Return' | 'Unknown';
+  /** Whether any ACCEPT comes before it, also one for other packets. */
+  readonly isBehindAccept: boolean;
+}
+
+/** These targets let the packet go on to the next rule. */
+const passingTargets = /^(?:|LOG|NFLOG|ULOG|AUDIT|TRACE|SET|MARK|CONNMARK|TCPMSS)$/;
+
+export function listClauses(
+  table: ForeignTable,
+  root: RootChain,
+): { readonly clauses: readonly Clause[]; readonly hasAccept: boolean } {
+  const clauses: Clause[] = [];
+  let hasAccept = false;
+  const add = (verdict: Clause['verdict'], reach: Reach): void =>
+    void clauses.push({ ...reach, verdict, isBehindAccept: hasAccept });
+
+  /** @returns whether packets can leave the chain by this rule */
+  const apply = (rule: ForeignRule, reach: Reach): boolean => {
+    const { target } = rule;
+    if (target === 'RETURN') return true;
+    if (isOfCluster(rule)) {
+      if (follow([rule], table).some(isDenial)) add('Unknown', reach);
+    } else if (table.chains.has(target)) {
+      // The kernel refuses loops, but a copy that is read chain by chain can have one for a moment.
+      if (reach.path.every(({ chain }) => chain !== target)) walk(target, reach);
+      return rule.isGoto && canReturn(rulesOf(table, target), table);
+    } else if (isDenial(rule)) add('Deny', reach);
+    else if (!passingTargets.test(target)) add(isAccept(rule) ? 'Accept' : 'Unknown', reach);
+    return false;
+  };
+
+  const walk = (chain: string, entry: Reach): void => {
+    let rest = entry;
+    const rules = rulesOf(table, chain);
+    for (const [index, rule] of rules.entries()) {
+      if (table.isOwn(rule.target) || isMovable(rule) || continuesList(rule, rules[index + 1])) continue;
+      const reach = enter(rest, { chain, index, rule });
+      if (isForClients(rule, root) && reach.destinations.length > 0 && apply(rule, reach)) {
+        add('Return', reach);
+        rest = leave(rest, reach.destinations, rule);
+      }
+      if (rule.target === 'RETURN' && chain !== root) rest = { ...rest, isBehindReturn: true };
+      hasAccept ||= !isOfCluster(rule) && follow([rule], table).some(isAccept);
+    }
+  };
+
+  walk(root, { path: [], conditions: [], destinations: allDestinations, thinned: [], isBehindReturn: false });
+  return { clauses, hasAccept };
+}
+
+/** We move kube-proxy's jumps behind ours. Calico can be set to keep its rules last, and would undo each move of ours. */
+export const isMovable = (rule: ForeignRule): boolean => isProxyJump(rule) || isOfCalico(rule);
+
+/** Of a list of rules that differ only in their sources, such as those of fail2ban, the last stands for all. */
+function continuesList(rule: ForeignRule, next: ForeignRule | undefined): boolean {
+  return (
+    selects(rule, 'Sources') &&
+    rule.target === next?.target &&
+    rule.isGoto === next.isGoto &&
+    !isOfCluster(next) &&
+    isEqualJson(rule.conditions, next.conditions)
+  );
+}
+
+function isForClients(rule: ForeignRule, root: RootChain): boolean {
+  const absent = root === 'INPUT' ? '-o' : '-i';
+  const isElsewhere = listInterfaces(rule).some(
+    ({ on, value, isNegated }) => !isNegated && (value === 'lo' || on === absent),
+  );
+  return matchesState(rule, 'NEW') && !selects(rule, 'Nobody') && !isElsewhere;
+}
+
+function enter(reach: Reach, step: Step): Reach {
+  const { conditions } = step.rule;
+  return {
+    ...reach,
+    path: [...reach.path, step],
+    conditions: [...reach.conditions, ...conditions],
+    destinations: conditions.reduce(narrow, reach.destinations),
+  };
+}
+
+/** Returns what is left for the next rules of a chain, after a rule has returned packets for these destinations. */
+function leave(rest: Reach, destinations: Destinations, rule: ForeignRule): Reach {
+  return isSelective(rule) || listInterfaces(rule).length > 0
+    ? { ...rest, thinned: [...rest.thinned, ...destinations] }
+    : { ...rest, destinations: subtract(rest.destinations, destinations) };
+}
+
+function canReturn(rules: readonly ForeignRule[], table: ForeignTable, depth = 0): boolean {
+  for (const rule of rules) {
+    const isFinal =
+      isAccept(rule) ||
+      isDenial(rule) ||
+      (depth < 16 && !canReturn(rulesOf(table, rule.target), table, depth + 1));
+    if (isFinal && rule.conditions.length === 0) return false;
+    if (rule.target === 'RETURN' || (rule.isGoto && !isFinal)) return true;
+  }
+  return true;
+}
+
+type Conditional = Pick<Clause, 'conditions'>;
+
+export function selects({ conditions }: Conditional, ...selections: readonly Selection[]): boolean {
+  return conditions.some((one) => one.on === 'clients' && selections.includes(one.value));
+}
+
+export const isSelective = (one: Conditional): boolean =>
+  selects(one, 'Sources', 'OtherSources', 'Rate', 'Unknown');
+
+export const namesPort = ({ conditions }: Conditional): boolean =>
+  conditions.some((one) => one.on === 'ports' && !one.isNegated);
+
+/** Leaves out `! -i lo`, which holds for all clients. */
+export const listInterfaces = memoize(
+  ({ conditions }: Conditional): readonly (Match<string> & Pick<Condition, 'on'>)[] =>
+    conditions.flatMap((one) =>
+      (one.on === '-i' || one.on === '-o') && !(one.isNegated && one.value === 'lo') ? one : [],
+    ),
+);
+
+export function matchesInterface(one: Conditional, name: string): boolean {
+  return listInterfaces(one).every(
+    ({ value, isNegated }) =>
+      (value.endsWith('+') ? name.startsWith(value.slice(0, -1)) : name === value) !== isNegated,
+  );
+}
+
+/** Whether a clause applies on all interfaces on which the other does. In doubt, it does not. */
+export function coversInterfaces(one: Conditional, other: Conditional): boolean {
+  const name = findInterface(other);
+  if (name !== undefined) return matchesInterface(one, name);
+  return listInterfaces(one).every((own) => listInterfaces(other).some((match) => isEqualJson(match, own)));
+}
+
+/** Whether two clauses can apply on the same interface. In doubt, they can. */
+export function shareInterface(a: Conditional, b: Conditional): boolean {
+  const name = findInterface(a) ?? findInterface(b);
+  return name === undefined || (matchesInterface(a, name) && matchesInterface(b, name));
+}
+
+function findInterface(one: Conditional): string | undefined {
+  return listInterfaces(one).find(({ value, isNegated }) => !isNegated && !value.endsWith('+'))?.value;
+}
+
+/** Whether both are reached by the same first steps. Each way to a rule has a `Step` of its own. */
+export function sharePath(a: Clause, b: Clause, steps: number): boolean {
+  return steps === 0 || a.path[steps - 1] === b.path[steps - 1];
+}

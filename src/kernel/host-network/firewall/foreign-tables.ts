@@ -1,0 +1,59 @@
+import { parseForeignRule, type ForeignRule } from './foreign-rule.ts';
+
+/** The chains of one table that are not ours. They include our jumps, so an index is that of the kernel. */
+export interface ForeignTable {
+  readonly chains: ReadonlyMap<string, readonly ForeignRule[]>;
+  /** The chains with the policy DROP. */
+  readonly dropping: ReadonlySet<string>;
+  /** Our chains, whose rules are not parsed. */
+  readonly ownChains: ReadonlyMap<string, readonly string[]>;
+  readonly isOwn: (chain: string) => boolean;
+}
+
+export type ForeignTables = Readonly<Record<'filter' | 'mangle' | 'nat' | 'raw', ForeignTable>>;
+
+/** @param text output of `iptables-save` */
+export function parseForeignTables(text: string, isOwn: ForeignTable['isOwn']): ForeignTables {
+  const parse = (table: keyof ForeignTables): ForeignTable => {
+    const start = text.indexOf(`*${table}\n`);
+    const lines = start < 0 ? '' : text.slice(start, text.indexOf('\nCOMMIT', start));
+    const chains = new Map<string, ForeignRule[]>();
+    const ownChains = new Map<string, string[]>();
+    const dropping = new Set<string>();
+    for (const [, verb, chain = '', rest = ''] of lines.matchAll(/^(?:\[\d+:\d+\] )?(:|-A )(\S+) ?(.*)/gm)) {
+      if (!chains.has(chain) && !ownChains.has(chain)) (isOwn(chain) ? ownChains : chains).set(chain, []);
+      if (verb === ':' && rest.startsWith('DROP')) dropping.add(chain);
+      if (verb === ':') continue;
+      ownChains.get(chain)?.push(rest.trimEnd());
+      chains.get(chain)?.push(parseForeignRule(rest.trimEnd()));
+    }
+    return { chains, dropping, ownChains, isOwn };
+  };
+  return { filter: parse('filter'), mangle: parse('mangle'), nat: parse('nat'), raw: parse('raw') };
+}
+
+export const rulesOf = ({ chains }: ForeignTable, chain: string): readonly ForeignRule[] =>
+  chains.get(chain) ?? [];
+
+/** Returns these rules, and those of all chains that they lead to. */
+export function follow(rules: readonly ForeignRule[], table: ForeignTable): readonly ForeignRule[] {
+  const names = new Set(rules.map(({ target }) => target));
+  for (const name of names) for (const { target } of rulesOf(table, name)) names.add(target);
+  return [...rules, ...[...names].flatMap((name) => rulesOf(table, name))];
+}
+
+export const isOfCalico = ({ text, target }: ForeignRule): boolean =>
+  text.includes('"cali:') || target.startsWith('cali-');
+
+/** Whether kube-proxy or a pod network has written the rule. kube-router and Kube-OVN also accept in INPUT itself. */
+export const isOfCluster = (rule: ForeignRule): boolean =>
+  isOfCalico(rule) ||
+  /^(?:KUBE|(?:OLD_)?CILIUM|FLANNEL|WEAVE|ANTREA|OVN|CNI)[-_]/.test(rule.target) ||
+  /--mark 0x20000\/0x20000 |--match-set ovn[46]0/.test(rule.text);
+
+export const proxyCalls = ['-j KUBE-PROXY-FIREWALL', '-j KUBE-EXTERNAL-SERVICES'];
+
+/** Whether it leads to kube-proxy's firewall. In `ipvs` mode, that jump has no state, and lets admitted clients pass. */
+export function isProxyJump({ text }: ForeignRule): boolean {
+  return text.startsWith('-m conntrack --ctstate NEW ') && proxyCalls.some((call) => text.endsWith(call));
+}

@@ -1,0 +1,44 @@
+/** A few generated firewalls; `npm run test:long` has more. `LVS_SEEDS=1-200` selects others. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { FirewallSite, load } from '../firewalls/law.ts';
+import { readSeeds } from '../histories/draw-history.ts';
+import { readStatus, sleep } from '../kernel/director-eyes.ts';
+
+const site = new FirewallSite();
+before(() => site.start());
+after(() => site.remove());
+
+for (const seed of readSeeds('1-10')) test(`the firewall of seed ${seed} holds`, () => site.checkSeed(seed));
+
+const usual = ['-p ICMP -j ACCEPT', '-m conntrack --ctstate ESTABLISHED -j ACCEPT'];
+
+for (const [reason, rules] of [
+  ['FirewallRestricts', [...usual, '-i eth1 -j ACCEPT', '-s BANNED -j DROP', '-i eth0 -j DROP']],
+  ['FirewallClosed', ['-s BANNED -j DROP', '-i eth0 -m conntrack --ctstate NEW -j DROP', ...usual]],
+] as const)
+  test(`the commands of ${reason} open the services, and keep the ban`, async () => {
+    const { director } = site;
+    const { host, stateDirectory } = director;
+    const count = async (client: string) =>
+      (await site.listServed()).filter((name) => name.startsWith(client)).length;
+    await load(host, [':INPUT ACCEPT [0:0]', ...rules.map((rule) => `-A INPUT ${rule}`)]);
+    await sleep(4000);
+    assert.equal(await count('STRANGER'), 0);
+    const { problems } = readStatus(director);
+    assert.deepEqual(
+      problems.map((one) => one.reason),
+      [reason, reason],
+    );
+    const commands = problems.flatMap(({ message }) => message.match(/ip6?tables -I [^"]+/g));
+    const { stdout } = await director.command([
+      'doctor',
+      '--state-dir',
+      stateDirectory,
+      ...director.objectSourceFlags,
+    ]);
+    for (const command of commands) assert.ok(stdout.replaceAll(/\s+/g, ' ').includes(command), stdout);
+    await host.check(['sh', '-ec', commands.join('\n')]);
+    await director.waitUntil('the warnings end', () => readStatus(director).problems.length === 0);
+    assert.deepEqual([await count('STRANGER'), await count('BANNED')], [10, 0]);
+  });

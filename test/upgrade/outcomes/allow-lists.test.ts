@@ -1,0 +1,36 @@
+import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
+import { iptables } from '../../kernel/planned-move.ts';
+import { LabDirector } from '../../lab/director-process.ts';
+import { compareOutcomes } from './compare-outcomes.ts';
+import { layOutHosts, startAll } from './hosts.ts';
+
+const [office, stranger] = ['192.0.2.201', '192.0.2.202'];
+
+for (const [name, rules] of Object.entries({
+  'an allow-list without a port': [`-A INPUT -s ${office} -j ACCEPT`, '-A INPUT -i eth0 -j DROP'],
+  'an allow-list in a chain': [
+    '-N OWN',
+    `-A OWN -s ${office} -j ACCEPT`,
+    '-A OWN -j DROP',
+    '-A INPUT -j OWN',
+  ],
+}))
+  compareOutcomes(name, {
+    ...(name === 'an allow-list without a port' && { isInCi: true }),
+    right: { office: true, stranger: false },
+    setUp: async (program, context) => {
+      const { network, isServed } = await layOutHosts(context);
+      const vip = network.vip4(0);
+      await network.client.ip([office, stranger].map((ip) => `addr add ${ip}/24 dev eth0`));
+      for (const rule of ['-A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT', ...rules])
+        await iptables(network.director, rule);
+      const manifests = file(labPool, virtualService('web', vip), realServer('web', '198.51.100.11'));
+      return {
+        processes: await startAll(program, new LabDirector(network.director, { 'all.yaml': manifests })),
+        observe: async () => ({
+          office: await isServed(vip, { from: office }),
+          stranger: await isServed(vip, { from: stranger }),
+        }),
+      };
+    },
+  });
