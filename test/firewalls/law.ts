@@ -3,7 +3,7 @@
  * the guide lets pass. That server runs in a second network with the same addresses, so the kernel is the judge.
  */
 import assert from 'node:assert/strict';
-import { sleep } from '../kernel/director-eyes.ts';
+import { readStatus, sleep } from '../kernel/director-eyes.ts';
 import { file, labPool, realServer, virtualService } from '../kernel/director-objects.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import type { LabHost } from '../lab/host.ts';
@@ -141,6 +141,28 @@ export class FirewallSite {
     };
     const message = [`loaded ${moment}:`, ...lines, JSON.stringify(wrong, null, 1)].join('\n');
     assert.deepEqual(wrong, { served: [], refused: [] }, message);
+  }
+
+  /** Runs the commands that the warnings name. They must end those warnings, and close nothing. */
+  async checkRemedies(): Promise<void> {
+    const listCommands = () =>
+      readStatus(this.director).problems.flatMap(
+        ({ message }) => message.match(/ip6?tables -I [^"]+/g) ?? [],
+      );
+    if (listCommands().length === 0) return;
+    const before = await this.listServed();
+    // A command shifts the numbers in the others.
+    for (let left = 4 * targets.length; left > 0 && listCommands().length > 0; left--) {
+      await this.director.host.check([...listCommands()[0].split(' '), '--wait']);
+      await sleep(4000);
+    }
+    const served = await this.listServed();
+    const lost = before.filter((name) => !served.includes(name));
+    assert.deepEqual(
+      [listCommands(), lost],
+      [[], []],
+      `${lost.join()}\n${await this.director.host.check(['iptables', '-S'])}`,
+    );
   }
 
   #untilPorts(count: number): Promise<void> {

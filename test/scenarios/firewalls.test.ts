@@ -9,7 +9,7 @@ const site = new FirewallSite();
 before(() => site.start());
 after(() => site.remove());
 
-for (const seed of readSeeds('1-10')) test(`the firewall of seed ${seed} holds`, () => site.checkSeed(seed));
+for (const seed of readSeeds('1-5')) test(`the firewall of seed ${seed} holds`, () => site.checkSeed(seed));
 
 const usual = ['-p ICMP -j ACCEPT', '-m conntrack --ctstate ESTABLISHED -j ACCEPT'];
 

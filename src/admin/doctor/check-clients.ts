@@ -2,15 +2,18 @@ import { formatCount, lookUpReason, objectKey } from '#base';
 import { conntrackFull, isEvidenceReason, notObserved, type DirectorStatus } from '#director';
 import { error, ok, skipped, warning, type Outcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
-import type { Subject } from './subject.ts';
+import { canAdminister, type Subject } from './subject.ts';
 
 /** Repeats what the running director knows of its clients, and the warnings of its plan. */
-export function checkClients({ stateDirectory }: Subject): readonly Outcome[] {
-  const { value: status, problem } = readRunningStatus(stateDirectory);
+export function checkClients(subject: Subject): readonly Outcome[] {
+  const { value: status, problem } = readRunningStatus(subject.stateDirectory);
   if (problem !== undefined) return [skipped(`Whether clients are served is unknown: ${problem}`)];
-  return status === undefined
-    ? [ok('No director runs yet, so no service is proven to serve clients.')]
-    : describeClients(status);
+  if (status === undefined) return [ok('No director runs yet, so no service is proven to serve clients.')];
+  // With the rights to read iptables, that check has named the problems of the firewall.
+  const problems = status.problems.filter(
+    ({ reason }) => !(canAdminister(subject) && reason.startsWith('Firewall')),
+  );
+  return describeClients({ ...status, problems });
 }
 
 function describeClients({ virtualServices, problems, conditions }: DirectorStatus): readonly Outcome[] {

@@ -31,7 +31,7 @@ export function checkFirewall(
       .filter(({ reason }) => reason === 'FirewallRestricts');
     return [...new Set(restricting.map(({ choice }) => choice))].map((choice) =>
       warning(
-        `The firewall limits services to the clients that "${choice}" spares, because that rule names no port.`,
+        `The firewall can limit services to the clients that "${choice}" spares.`,
         "Add an ACCEPT for each service's port before the firewall's catch-all rule, or give the service sourceRanges.",
       ),
     );

@@ -68,6 +68,6 @@ function listChecks({ reason, method, isForNetworks }: Facts): string {
     return 'the routes and firewalls toward the clients, and whether the SYNs have forged addresses';
   return method === 'SNAT'
     ? "firewalls and NetworkPolicies, the application and its accept queue, and the director's nat table"
-    : "that this director is the server's default gateway or route to the clients, the server's firewall, and " +
-        'the application and its accept queue. A server with another gateway needs forwarding.sourceNAT';
+    : "that this director is the server's default gateway or route to the clients (or else set sourceNAT), " +
+        "the server's firewall, and the application and its accept queue";
 }

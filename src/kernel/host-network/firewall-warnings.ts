@@ -87,10 +87,11 @@ function formatAccept({ finding, span }: Affected): string {
 
 function describe({ finding, span }: Affected, commands: readonly string[]): FirewallWarning {
   const { reason, device, denial, choice } = finding;
-  const port = `${span.protocol} port ${formatPorts(span)} of ${span.vip}`;
+  const port = `${span.protocol} port ${formatPorts(span)} of ${span.vip}${commands.length > 1 ? ' and other ports' : ''}`;
   const more = commands.length > mostCommands ? ', do the same for the other ports' : '';
   const open =
     `To admit all clients, run "${commands.slice(0, mostCommands).join('" and "')}"${more}, and save the firewall.` +
+    (/-A ufw6?-(?:reject|after)-/.test(denial) ? ' With ufw, use "ufw allow" instead.' : '') +
     (finding.becomesCatchAll
       ? ' That also opens the other services, because they pass a catch-all behind an ACCEPT.'
       : '');
@@ -105,9 +106,9 @@ function describe({ finding, span }: Affected, commands: readonly string[]): Fir
       return {
         reason,
         message:
-          `The firewall limits ${port} to the clients that "${choice}" spares, although that rule names no port.` +
+          `The firewall limits ${port} to the clients that "${choice}" spares.` +
           (choice === denial ? '' : ` "${denial}" denies the others.`),
-        remedy: `${open} If the limit is intended, list those clients in sourceRanges.`,
+        remedy: `${open} If the limit is intended, confirm it by setting sourceRanges.`,
       };
     case 'FirewallBypassed':
       return {

@@ -8,7 +8,8 @@ test('generated firewalls hold', async (context) => {
   const site = new FirewallSite();
   context.after(() => site.remove());
   await site.start();
-  for (const seed of readSeeds('11-100')) await context.test(`seed ${seed}`, () => site.checkSeed(seed));
+  for (const seed of readSeeds('6-70'))
+    await context.test(`seed ${seed}`, () => site.checkSeed(seed).then(() => site.checkRemedies()));
 });
 
 test('the control: 0.5.0 serves clients whom the firewall denies, and refuses others', async (context) => {

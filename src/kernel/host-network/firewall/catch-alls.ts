@@ -129,12 +129,23 @@ function findOpening(
   catchAlls: ReadonlyMap<Clause, Destinations>,
 ): Opening | undefined {
   const index = clauses.indexOf(catchAll);
-  // Before they log, closing chains often drop the ports of NetBIOS. Withholding those ports has the same effect.
-  const isWithholdable = (one: Clause): boolean =>
-    one.verdict === 'Deny' &&
-    (catchAlls.has(one) || (namesPort(one) && !isSelective(one))) &&
-    coversInterfaces(one, catchAll);
-  const depth = findDepth(catchAll, clauses.slice(0, index), isWithholdable);
+  const openOver = (isNoise: (ban: Clause) => boolean): Opening | undefined => {
+    const isPassed = (one: Clause): boolean =>
+      one.verdict === 'Deny' && (catchAlls.has(one) || isNoise(one)) && coversInterfaces(one, catchAll);
+    return openAt(findDepth(catchAll, clauses.slice(0, index), isPassed), catchAll, clauses, catchAlls);
+  };
+  // Before they log, closing chains often drop noise, such as NetBIOS. Withholding those ports has the same effect. If a
+  // ban leads to the chain too, no jump can stand in it, so even the ports that it denies to some clients are withheld.
+  return openOver((ban) => namesPort(ban) && !isSelective(ban)) ?? openOver(namesPort);
+}
+
+function openAt(
+  depth: number,
+  catchAll: Clause,
+  clauses: readonly Clause[],
+  catchAlls: ReadonlyMap<Clause, Destinations>,
+): Opening | undefined {
+  const index = clauses.indexOf(catchAll);
   const [place, scope] = [catchAll.path[depth], formatScope(catchAll.conditions)];
   if (place === undefined || scope === undefined) return undefined;
   // An accepted packet skips all later rules, also if it has entered the chain by another way.

@@ -111,7 +111,7 @@ function listBypassed({ hit, accepting }: Meeting, device: string): readonly Fou
 
 function listDenied(
   { denial, index, hit, accepting, filtering }: Meeting,
-  { firewall, isOpening }: Arrival,
+  { firewall, device, isOpening }: Arrival,
 ): readonly Found[] {
   const opening = isOpening ? firewall.openings.find(({ catchAll }) => catchAll === denial) : undefined;
   const denied = opening === undefined ? hit : intersect(hit, opening.withheld);
@@ -122,14 +122,19 @@ function listDenied(
   ];
   if (denial.conditions.some(({ on }) => on === 'destination') || namesPort(denial)) return found;
   const openedLater = destinationsOfAll(firewall.clauses.slice(index).filter(opensPort));
-  let unnamed = subtract(denied, destinationsOfAll(choosing.filter(namesPort)));
-  for (const one of choosing.filter((each) => !namesPort(each))) {
+  const forPorts = choosing.filter(namesPort);
+  let unnamed = subtract(denied, destinationsOfAll(forPorts.filter((one) => matchesInterface(one, device))));
+  // libvirt opens port 53 for its own bridge, which leaves nobody on this interface.
+  const elsewhere = forPorts.filter((one) => !matchesInterface(one, device));
+  for (const one of [...elsewhere, ...choosing.filter((each) => !namesPort(each))]) {
     const chosen = intersect(unnamed, one.destinations);
-    if (chosen.length === 0) continue;
-    const restricts = { reason: 'FirewallRestricts', choice: quote(one) } as const;
     const isFilter = filtering.includes(one);
-    found.push({ ...restricts, destinations: subtract(chosen, openedLater), isForAllVips: !isFilter });
-    // A filter, such as one against floods, is meant to precede the ACCEPT for a port.
+    // A filter against floods keeps no client out for good.
+    if (chosen.length === 0 || (isFilter && selects(one, 'Rate', 'Unknown'))) continue;
+    const restricts = { reason: 'FirewallRestricts', choice: quote(one) } as const;
+    const isForAllVips = !isFilter && !namesPort(one);
+    found.push({ ...restricts, destinations: subtract(chosen, openedLater), isForAllVips });
+    // A filter is meant to precede the ACCEPT for a port.
     if (!isFilter) found.push({ ...restricts, destinations: intersect(chosen, openedLater) });
     unnamed = subtract(unnamed, one.destinations);
   }
@@ -137,13 +142,13 @@ function listDenied(
 }
 
 function describeDenial(
-  { denial, index }: Meeting,
+  { denial, hit, filtering }: Meeting,
   { firewall, isOpening }: Arrival,
 ): Pick<Finding, 'denial' | 'insertion' | 'becomesCatchAll'> {
-  const place =
-    denial.path[
-      findDepth(denial, firewall.reachable.slice(0, index), (one) => !isSelective(one) && namesPort(one))
-    ];
+  // Behind a RETURN, the ACCEPT would take only some clients, and so close the port for the others.
+  const first = filtering.find(({ destinations }) => intersects(destinations, hit)) ?? denial;
+  const earlier = firewall.clauses.slice(0, firewall.clauses.indexOf(first));
+  const place = first.path[findDepth(first, earlier, (one) => !isSelective(one) && namesPort(one))];
   return {
     denial: quote(denial),
     insertion: place === undefined ? '-A INPUT' : `-I ${place.chain} ${place.index + 1}`,
@@ -151,8 +156,9 @@ function describeDenial(
   };
 }
 
-/** Prints the last rule on the path that has a match, because a chain that only accepts or drops says little. */
+/** A last rule without matches says little, so the jump that leads to it is printed too. */
 function quote({ path }: Clause): string {
-  const step = path.findLast(({ rule }) => rule.conditions.length > 0) ?? path.at(-1);
-  return step === undefined ? '-P INPUT DROP' : `-A ${step.chain} ${step.rule.text}`;
+  const telling = path.findLast(({ rule }) => rule.conditions.length > 0) ?? path.at(-2);
+  const steps = path.filter((step) => step === telling || step === path.at(-1));
+  return steps.map(({ chain, rule }) => `-A ${chain} ${rule.text}`).join('; ') || '-P INPUT DROP';
 }

@@ -3,6 +3,7 @@ import { loadLibc } from '#netlink';
 import { findDaemonProgram } from '#runtime';
 import type { InputFirewalls } from '../firewall/catch-alls.ts';
 import { toPlainTables } from '../rules/older-iptables.ts';
+import { normalizePacketRules } from '../rules/packet-rules.ts';
 import { readAddresses } from '../rules/read-rules.ts';
 import type { VipClaim } from '../types.ts';
 import { IptablesCommands, noTables } from './iptables-commands.ts';
@@ -47,7 +48,9 @@ export function inspectIptables(wanted: NetfilterBackend | 'auto', hasNftables: 
         IPv4: tables.IPv4.get('filter')?.firewall,
         IPv6: tables.IPv6.get('filter')?.firewall,
       },
-      claims: readAddresses({ IPv4: toPlainTables(tables.IPv4), IPv6: toPlainTables(tables.IPv6) }).claims,
+      claims: normalizePacketRules(
+        readAddresses({ IPv4: toPlainTables(tables.IPv4), IPv6: toPlainTables(tables.IPv6) }),
+      ).claims,
       firewalls: probe.listFirewalls(),
     };
   } finally {

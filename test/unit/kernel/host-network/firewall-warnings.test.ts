@@ -55,6 +55,15 @@ const cases = {
     ['-i eth1 -j DROP', lo],
     [`${office} -j ACCEPT`, '-i eth1 -j DROP', `${port} -j ACCEPT`],
     [lo, '-j DROP', `${port} -j ACCEPT`],
+    [...flood, lo, drop],
+    [`-i eth0 ${port} -j ACCEPT`, `${office} -j ACCEPT`, '-p tcp -j DROP'],
+    [
+      lo,
+      `${office} -j END`,
+      '-j END',
+      '-A END -p udp -m udp --sport 67 --dport 68 -j DROP',
+      '-A END -j DROP',
+    ],
     [...flood, `${port} -j ACCEPT`, drop],
     [policy, `-i eth0 ${port} -j ACCEPT`],
     [policy, `${office} ${port} -j ACCEPT`, `${port} -j ACCEPT`],
@@ -76,6 +85,7 @@ const cases = {
       '-m limit --limit 9/sec',
       '-m socket',
     ].map((match) => [`${match} -j ACCEPT`, drop]),
+    [`-i virbr0 ${port} -j ACCEPT`, drop],
     [lo, '! -i wg0 -j DROP'],
     [lo, `! ${office} -j DROP`],
     [lo, `${office} -j RETURN`, drop],
@@ -113,8 +123,13 @@ test('the ACCEPT stands behind the bans of a chain, and has only the closed port
     vip: '203.0.113.1',
     endPort: 99,
   });
-  assert.match(message, /"-A OWN -i eth1 -j ACCEPT".*"-A OWN -j REJECT"/);
+  assert.match(message, /"-A OWN -i eth1 -j ACCEPT".*"-A INPUT -j OWN; -A OWN -j REJECT"/);
   assert.match(remedy, /"iptables -I OWN 4 -d 203.0.113.1 -p tcp --dport 90:99 -j ACCEPT"/);
+});
+
+test('the ACCEPT stands before a RETURN, so that it takes all clients', () => {
+  const [{ remedy }] = warn([lo, '-j OWN', `-A OWN ${office} -j RETURN`, '-A OWN -j DROP', drop]);
+  assert.match(remedy, /"iptables -I INPUT 2 /);
 });
 
 test('a policy closes a service if the director does not open the firewall', () => {
