@@ -87,7 +87,7 @@ export function listSparing(denial: Clause, earlier: readonly Clause[]): readonl
 function findSparedWholly(sparing: Clause, denial: Clause): Destinations {
   return isSelective(sparing) || !coversInterfaces(sparing, denial)
     ? []
-    : subtract(sparing.destinations, sparing.thinned);
+    : subtract(sparing.destinations, sparing.partlyReturned);
 }
 
 export const opensPort = (one: Clause): boolean => one.verdict === 'Accept' && namesPort(one);

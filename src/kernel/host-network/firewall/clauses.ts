@@ -35,8 +35,8 @@ interface Reach {
   readonly conditions: readonly Condition[];
   readonly destinations: Destinations;
   /** The destinations of which a RETURN has taken some clients away. */
-  readonly thinned: Destinations;
-  /** Whether a chain on the path, other than the built-in one, has a RETURN before it. */
+  readonly partlyReturned: Destinations;
+  /** Whether a RETURN precedes it in a chain other than the built-in one, or leads to the policy. */
   readonly isBehindReturn: boolean;
 }
 
@@ -82,6 +82,8 @@ export function listClauses(
       if (table.isOwn(rule.target) || isMovable(rule) || continuesList(rule, rules[index + 1])) continue;
       const reach = enter(rest, { chain, index, rule });
       if (isForClients(rule, root) && reach.destinations.length > 0 && apply(rule, reach)) {
+        // These packets go straight to the policy, past our last jumps.
+        if (table.dropping.has(chain)) add('Deny', { ...reach, isBehindReturn: true });
         add('Return', reach);
         rest = leave(rest, reach.destinations, rule);
       }
@@ -90,7 +92,13 @@ export function listClauses(
     }
   };
 
-  walk(root, { path: [], conditions: [], destinations: allDestinations, thinned: [], isBehindReturn: false });
+  walk(root, {
+    path: [],
+    conditions: [],
+    destinations: allDestinations,
+    partlyReturned: [],
+    isBehindReturn: false,
+  });
   return { clauses, hasAccept };
 }
 
@@ -129,7 +137,7 @@ function enter(reach: Reach, step: Step): Reach {
 /** Returns what is left for the next rules of a chain, after a rule has returned packets for these destinations. */
 function leave(rest: Reach, destinations: Destinations, rule: ForeignRule): Reach {
   return isSelective(rule) || listInterfaces(rule).length > 0
-    ? { ...rest, thinned: [...rest.thinned, ...destinations] }
+    ? { ...rest, partlyReturned: [...rest.partlyReturned, ...destinations] }
     : { ...rest, destinations: subtract(rest.destinations, destinations) };
 }
 

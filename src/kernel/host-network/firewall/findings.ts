@@ -39,7 +39,7 @@ const policy: Clause = {
   path: [],
   conditions: [],
   destinations: allDestinations,
-  thinned: [],
+  partlyReturned: [],
   isBehindReturn: false,
   isBehindAccept: true,
 };
@@ -70,11 +70,11 @@ export function listFindings(arrival: Arrival): readonly Finding[] {
     if (hit.length === 0) continue;
     const accepting = sparing.filter((one) => one.verdict === 'Accept' && intersects(one.destinations, hit));
     const filtering = selects(clause, 'OtherSources') ? [...returning, clause] : returning;
-    const meeting = { denial: clause, index, hit, accepting, filtering };
-    const described = { device, isForAllVips: false, ...describeDenial(meeting, arrival) };
+    const reached = { denial: clause, index, hit, accepting, filtering };
+    const described = { device, isForAllVips: false, ...describeDenial(reached, arrival) };
     for (const found of clause === last && isOpening
-      ? listBypassed(meeting, device)
-      : listDenied(meeting, arrival))
+      ? listBypassed(reached, device)
+      : listDenied(reached, arrival))
       if (found.destinations.length > 0) findings.push({ ...described, ...found });
     decided.push(...subtract(clause.destinations, destinationsOfAll(filtering)));
   }
@@ -85,11 +85,11 @@ export function listFindings(arrival: Arrival): readonly Finding[] {
 function findTaken(clause: Clause, device: string): Destinations {
   return isSelective(clause) || !matchesInterface(clause, device)
     ? []
-    : subtract(clause.destinations, clause.thinned);
+    : subtract(clause.destinations, clause.partlyReturned);
 }
 
 /** A denial, and the clients that get to it. */
-interface Meeting {
+interface ReachedDenial {
   readonly denial: Clause;
   readonly index: number;
   readonly hit: Destinations;
@@ -101,16 +101,20 @@ interface Meeting {
 
 type Found = Pick<Finding, 'reason' | 'destinations' | 'choice'> & Partial<Finding>;
 
-function listBypassed({ hit, accepting }: Meeting, device: string): readonly Found[] {
+function listBypassed({ hit, accepting }: ReachedDenial, device: string): readonly Found[] {
   return accepting.filter(namesPort).map((one) => {
     const isBySource = selects(one, 'Sources', 'OtherSources') || !matchesInterface(one, device);
-    const limited = isBySource ? one.destinations : intersect(one.destinations, unite([one.thinned]));
+    const limited = isBySource ? one.destinations : intersect(one.destinations, unite([one.partlyReturned]));
     return { reason: 'FirewallBypassed', destinations: intersect(hit, limited), choice: quote(one) };
   });
 }
 
+/** Such a filter keeps no client out for good. */
+const limitsFloods = ({ path }: Clause): boolean =>
+  path.some(({ rule }) => rule.modules.some((name) => name.endsWith('limit')));
+
 function listDenied(
-  { denial, index, hit, accepting, filtering }: Meeting,
+  { denial, index, hit, accepting, filtering }: ReachedDenial,
   { firewall, device, isOpening }: Arrival,
 ): readonly Found[] {
   const opening = isOpening ? firewall.openings.find(({ catchAll }) => catchAll === denial) : undefined;
@@ -123,32 +127,35 @@ function listDenied(
   if (denial.conditions.some(({ on }) => on === 'destination') || namesPort(denial)) return found;
   const openedLater = destinationsOfAll(firewall.clauses.slice(index).filter(opensPort));
   const forPorts = choosing.filter(namesPort);
-  let unnamed = subtract(denied, destinationsOfAll(forPorts.filter((one) => matchesInterface(one, device))));
+  const intended = [
+    ...forPorts.filter((one) => matchesInterface(one, device)),
+    ...filtering.filter(limitsFloods),
+  ];
+  let unexplained = subtract(denied, destinationsOfAll(intended));
   // libvirt opens port 53 for its own bridge, which leaves nobody on this interface.
   const elsewhere = forPorts.filter((one) => !matchesInterface(one, device));
   for (const one of [...elsewhere, ...choosing.filter((each) => !namesPort(each))]) {
-    const chosen = intersect(unnamed, one.destinations);
+    const chosen = intersect(unexplained, one.destinations);
     const isFilter = filtering.includes(one);
-    // A filter against floods keeps no client out for good.
-    if (chosen.length === 0 || (isFilter && selects(one, 'Rate', 'Unknown'))) continue;
+    if (chosen.length === 0) continue;
     const restricts = { reason: 'FirewallRestricts', choice: quote(one) } as const;
     const isForAllVips = !isFilter && !namesPort(one);
     found.push({ ...restricts, destinations: subtract(chosen, openedLater), isForAllVips });
     // A filter is meant to precede the ACCEPT for a port.
     if (!isFilter) found.push({ ...restricts, destinations: intersect(chosen, openedLater) });
-    unnamed = subtract(unnamed, one.destinations);
+    unexplained = subtract(unexplained, one.destinations);
   }
   return found;
 }
 
 function describeDenial(
-  { denial, hit, filtering }: Meeting,
+  { denial, hit, filtering }: ReachedDenial,
   { firewall, isOpening }: Arrival,
 ): Pick<Finding, 'denial' | 'insertion' | 'becomesCatchAll'> {
   // Behind a RETURN, the ACCEPT would take only some clients, and so close the port for the others.
   const first = filtering.find(({ destinations }) => intersects(destinations, hit)) ?? denial;
   const earlier = firewall.clauses.slice(0, firewall.clauses.indexOf(first));
-  const place = first.path[findDepth(first, earlier, (one) => !isSelective(one) && namesPort(one))];
+  const place = first.path.at(findDepth(first, earlier, (one) => !isSelective(one) && namesPort(one)));
   return {
     denial: quote(denial),
     insertion: place === undefined ? '-A INPUT' : `-I ${place.chain} ${place.index + 1}`,

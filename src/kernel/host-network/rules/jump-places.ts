@@ -77,7 +77,9 @@ function listMisplaced(filter: ForeignTable, { reachable, end }: Firewall): read
   const skipped = rules.slice(open + 1, end?.path[0]?.index).filter((rule) => !isMovable(rule));
   const skipsDenial =
     follow(skipped, filter).some(isDenial) ||
-    reachable.some(({ verdict, path }) => verdict === 'Unknown' && (path[0]?.index ?? 0) > open);
+    reachable.some(
+      ({ verdict, path }) => (verdict === 'Deny' || verdict === 'Unknown') && (path[0]?.index ?? 0) > open,
+    );
   const accepting = open >= 0 ? open : rules.findLastIndex((rule) => !isOfCluster(rule));
   return [
     ...(skipsDenial ? [openJump] : []),

@@ -56,6 +56,7 @@ const cases = {
     [`${office} -j ACCEPT`, '-i eth1 -j DROP', `${port} -j ACCEPT`],
     [lo, '-j DROP', `${port} -j ACCEPT`],
     [...flood, lo, drop],
+    [policy, '-i eth1 -j ACCEPT', ...flood],
     [`-i eth0 ${port} -j ACCEPT`, `${office} -j ACCEPT`, '-p tcp -j DROP'],
     [
       lo,
@@ -72,6 +73,7 @@ const cases = {
   FirewallClosed: [
     [drop, lo],
     ['-j DROP', lo],
+    [policy, lo, '-i eth0 -g OWN', `-A OWN ${office} -j DROP`],
     [drop, '-j LVS-GUARD'],
     [lo, drop, `${port} -j ACCEPT`],
     [lo, `${port} -j DROP`],
