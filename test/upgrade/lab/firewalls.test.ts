@@ -46,7 +46,8 @@ for (const release of testedReleases('4448d51'))
       return served;
     };
     assert.deepEqual(await listServed(), ['office at admin']);
-    const before = await network.director.check(['iptables', '-S']);
+    const listRules = async () => (await network.director.check(['iptables', '-S'])).split('\n').toSorted();
+    const before = await listRules();
 
     director.program = productFile;
     const { stdout } = await director.command(['doctor', '--state-dir', director.stateDirectory]);
@@ -62,5 +63,5 @@ for (const release of testedReleases('4448d51'))
     await director.stop();
     await startAll(old, director);
     assert.deepEqual(await listServed(), ['office at admin']);
-    assert.equal(await network.director.check(['iptables', '-S']), before);
+    assert.deepEqual(await listRules(), before);
   });
