@@ -144,6 +144,7 @@ export const valueMatrix: readonly (readonly [what: string, values: object])[] =
           reservedCIDRs: ['10.0.0.0/8'],
           timeouts: { tcpSeconds: 900, tcpFinSeconds: 60, udpSeconds: 60 },
           netfilter: 'Nft',
+          firewall: 'Report',
           sysctls: 'Manage',
           driftCheckSeconds: 2,
           fullCheckSeconds: 60,

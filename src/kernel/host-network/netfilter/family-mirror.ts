@@ -73,6 +73,13 @@ export class FamilyMirror {
     return [...this.#own[table].keys(), ...this.#foreign[table].keys()];
   }
 
+  /** Lists the foreign chains that lead to this one. */
+  listCallers(table: TableName, chain: string): readonly string[] {
+    return [...this.#foreign[table]].flatMap(([name, { text }]) =>
+      text.includes(` ${chain}\n`) ? name : [],
+    );
+  }
+
   /** Whether a change of this chain has to be read. */
   watches(table: TableName, chain: string): boolean {
     if (table !== 'nat' || isOwn(chain) || isBuiltIn(chain) || this.#foreign.nat.has(chain)) return true;

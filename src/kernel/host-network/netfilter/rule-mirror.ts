@@ -217,15 +217,20 @@ export class RuleMirror {
     }
   }
 
-  /** The kernel reports only the new name of a chain. */
+  /** The kernel reports only the new name of a chain, and nothing of the rules that jump to it. */
   *#findRenamed(): Steps<void> {
     const isPossible = this.#hasNewChains;
     this.#hasNewChains = false;
     for (const family of ipFamilies) {
       for (const table of isPossible ? tableNames : []) {
         for (const names of inParts(this.#families[family].listChains(table), chainsPerStep)) {
-          const gone = names.map((name) => ({ family, table, name })).filter((chain) => !this.#exists(chain));
-          this.#stale = merge(this.#stale, gone);
+          const changed = names
+            .filter((name) => !this.#exists({ family, table, name }))
+            .flatMap((name) => [name, ...this.#families[family].listCallers(table, name)]);
+          this.#stale = merge(
+            this.#stale,
+            changed.map((name) => ({ family, table, name })),
+          );
           yield [];
         }
       }
