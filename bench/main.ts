@@ -55,6 +55,8 @@ async function main(argv: readonly string[]): Promise<number> {
       part: { type: 'string', multiple: true },
       aspect: { type: 'string', multiple: true },
       product: { type: 'string' },
+      baseline: { type: 'string' },
+      seeds: { type: 'string' },
       'own-time': { type: 'boolean' },
       plot: { type: 'string' },
       services: { type: 'string' },

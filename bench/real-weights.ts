@@ -24,6 +24,8 @@ const learners = ['readme', 'prometheus'] as const;
 const services = ['capacities', ...learners, 'defaults', 'kube-proxy'] as const;
 const size = { requestMs: 5, limitCores: 0.2 };
 const load = 0.6;
+/** Connections without requests, such as WebSockets. */
+const idle = 30;
 /** The most that computed weights may take, in p99, relative to the true capacities. */
 const target = 1.1;
 
@@ -66,7 +68,7 @@ async function measure(
 ): Promise<readonly Outcome[]> {
   await deployBurners(cluster, [service], size);
   const url = `http://${burnerServices[service]}/`;
-  const traffic = new Traffic(cluster, { url, perSecond: load * capacityOf(size), seed: 1 });
+  const traffic = new Traffic(cluster, { url, idle, perSecond: load * capacityOf(size), seed: 1 });
   if (service !== 'kube-proxy') await sleep(phaseMs);
   const uncounted = traffic.requests.length;
   await sleep(service === 'kube-proxy' ? phaseMs / 2 : phaseMs);

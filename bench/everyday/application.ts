@@ -9,9 +9,9 @@ export interface Connection {
 
 export interface Balancer {
   /** @returns undefined if no pod gets the connection */
-  connect(pods: readonly Pod[]): Connection | undefined;
+  connect(application: Application): Connection | undefined;
   /** Called after the events of each second. */
-  follow(pods: readonly Pod[], second: number): void;
+  follow(application: Application, second: number): void;
 }
 
 export interface Situation {
@@ -19,6 +19,15 @@ export interface Situation {
   readonly perSecond: number;
   /** How long requests are counted. */
   readonly seconds: number;
+  /** The mean CPU time of a request. It waits half as long for I/O. @default 20 */
+  readonly requestMs?: number;
+  /** The idle connections of mixed traffic. @default 90 */
+  readonly idle?: number;
+  /** The weight of each RealServer at first. @default [100] */
+  readonly weights?: readonly number[];
+  readonly weightOf?: 'Group';
+  /** The seconds in which the master fails. It returns as a backup. */
+  readonly failovers?: readonly number[];
   /** @default [80] */
   readonly ports?: readonly number[];
   /** From this second on, the default health check has failed for every pod that fails requests. */
@@ -34,18 +43,27 @@ export interface Request {
   readonly pod: number | undefined;
   readonly isServed: boolean;
   readonly isFirstOfConnection: boolean;
-  /** The pods that were ready at its start. */
-  readonly ready: readonly Pod[];
+}
+
+/** A pod in one second. */
+export interface PodRecord {
+  readonly weight: number;
+  readonly isReady: boolean;
+  readonly isSound: boolean;
+  readonly advisedWeight: number | undefined;
 }
 
 export interface Clients {
   readonly count: number;
   readonly requestsPerConnection: number;
   readonly idleMs: number;
+  /** Whether other connections stay open without requests, as WebSockets do. */
+  readonly hasIdle?: boolean;
 }
 
 export const clientKinds = {
   short: { count: 1, requestsPerConnection: 1, idleMs: 0 },
+  mixed: { count: 1, requestsPerConnection: 1, idleMs: 0, hasIdle: true },
   kept: { count: 100, requestsPerConnection: 100, idleMs: 5000 },
 } satisfies Record<string, Clients>;
 
@@ -57,11 +75,17 @@ interface IdleConnection {
 
 /** The kernel's count of closed connections is steady after two minutes. */
 export const leadMs = 125_000;
+const meanIdleSeconds = 600;
 
 /** Modelled pods and their clients. The same seed gives every balancer the same requests. */
 export class Application {
   readonly pods: Pod[] = [];
   readonly requests: Request[] = [];
+  /** By second and pod. */
+  readonly history: (readonly PodRecord[])[] = [];
+  /** The computed weights by pod, which the balancer reports. */
+  readonly advisedWeights = new Map<number, number | undefined>();
+  weights: readonly number[];
   nowMs = -leadMs;
   perSecond: number;
   readonly situation: Situation;
@@ -70,14 +94,17 @@ export class Application {
   readonly #random: Random;
   #idle: IdleConnection[][];
   #arrivalMs = -leadMs;
-  #ready: readonly Pod[] = [];
+  readonly #churn: Random;
+  #lasting: Connection[] = [];
 
   constructor(situation: Situation, clients: Clients, balancer: Balancer, seed = 1) {
     this.situation = situation;
     this.perSecond = situation.perSecond;
     this.#clients = clients;
     this.#balancer = balancer;
+    this.weights = situation.weights ?? [100];
     this.#random = createRandom(seed);
+    this.#churn = createRandom(2000 + seed);
     this.#idle = Array.from({ length: clients.count }, () => []);
     for (const traits of situation.pods) this.addPod(traits);
   }
@@ -87,7 +114,17 @@ export class Application {
   }
 
   addPod(traits: PodTraits = {}): void {
-    this.pods.push(new Pod(this.pods.length, traits, this.nowMs));
+    this.pods.push(new Pod(this.pods.length, traits, this.nowMs, this.#requestMs));
+  }
+
+  /** Its part of the written weight of its RealServer. */
+  weightOf(pod: Pod): number {
+    const group = this.pods.filter((one) => one === pod || (one.group === pod.group && one.isReady));
+    return (this.weights[pod.group] ?? 0) / (this.situation.weightOf === 'Group' ? group.length : 1);
+  }
+
+  get #requestMs(): number {
+    return this.situation.requestMs ?? usualCpuMs;
   }
 
   change(index: number, fields: Partial<Pick<Pod, 'state' | 'isReady' | 'isTerminating'>>): void {
@@ -107,13 +144,38 @@ export class Application {
 
   #beginSecond(second: number): void {
     if (second >= 0) this.situation.act?.(second, this);
-    this.#ready = this.pods.filter(({ isReady }) => isReady);
-    this.#balancer.follow(this.pods, second);
+    for (const pod of this.pods) pod.probeReadiness(second);
+    this.#balancer.follow(this, second);
+    if (second >= 0) this.history.push(this.pods.map((pod) => this.#record(pod)));
+    // Connections with SNAT end with their director.
+    const survives = this.situation.failovers?.includes(second) !== true;
     this.#idle = this.#idle.map((own) =>
       own.filter(({ connection, sinceMs }) =>
-        this.#keep(connection, this.nowMs - sinceMs < this.#clients.idleMs),
+        this.#keep(connection, survives && this.nowMs - sinceMs < this.#clients.idleMs),
       ),
     );
+    this.#lasting = this.#lasting.filter((one) =>
+      this.#keep(one, survives && this.#churn() > 1 / meanIdleSeconds),
+    );
+    if (this.#clients.hasIdle === true) this.#openLasting();
+  }
+
+  #record(pod: Pod): PodRecord {
+    return {
+      weight: this.weightOf(pod),
+      isReady: pod.isReady,
+      isSound: pod.isSound(this.nowMs),
+      advisedWeight: this.advisedWeights.get(pod.index),
+    };
+  }
+
+  /** At most a ninth of them connect in one second. */
+  #openLasting(): void {
+    const { idle = 90 } = this.situation;
+    for (let left = Math.min(idle / 9, idle - this.#lasting.length); left > 0; left--) {
+      const connection = this.#balancer.connect(this);
+      if (connection !== undefined) this.#lasting.push(connection);
+    }
   }
 
   /** Closes the connection unless both sides want to keep it. */
@@ -126,11 +188,11 @@ export class Application {
 
   #send(): void {
     const { count, requestsPerConnection } = this.#clients;
-    const [startMs, ready] = [this.nowMs, this.#ready];
-    const cpuMs = usualCpuMs * Math.exp(0.6 * normal(this.#random) - 0.6 ** 2 / 2);
-    const ioMs = 5 + 10 * this.#random();
+    const startMs = this.nowMs;
+    const cpuMs = this.#requestMs * Math.exp(0.6 * normal(this.#random) - 0.6 ** 2 / 2);
+    const ioMs = this.#requestMs * (0.25 + this.#random() / 2);
     const client = Math.floor(this.#random() * count);
-    const { connection = this.#balancer.connect(this.pods), requests = 0 } = this.#idle[client]?.pop() ?? {};
+    const { connection = this.#balancer.connect(this), requests = 0 } = this.#idle[client]?.pop() ?? {};
     const finish = (isServed: boolean): void => {
       const ms = this.nowMs + 1 - startMs;
       if (startMs >= 0 && startMs < this.situation.seconds * 1000)
@@ -140,7 +202,6 @@ export class Application {
           pod: connection?.pod,
           isServed,
           isFirstOfConnection: requests === 0,
-          ready,
         });
       if (
         connection !== undefined &&

@@ -3,6 +3,8 @@ export interface PodTraits {
   readonly cost?: number;
   /** It needs three times the CPU at first, and warms up within a minute. */
   readonly isCold?: boolean;
+  /** The index of its RealServer. @default 0 */
+  readonly group?: number;
 }
 
 export interface Work {
@@ -14,11 +16,16 @@ export interface Work {
 
 export const usualCpuMs = 20;
 export const timeoutMs = 5000;
+export const windowSeconds = 15;
+/** As in examples/quick-start. */
+const readinessProbe = { periodSeconds: 5, timeoutMs: 3000, failureThreshold: 3 };
 
 /** A modelled pod with one core, which its requests share. After its CPU work, a request waits for I/O. */
 export class Pod {
   readonly index: number;
+  readonly group: number;
   readonly #traits: PodTraits;
+  readonly #requestMs: number;
   /** `Failing` responds with errors at once but passes its check, and `Sick` fails the check too. */
   state: 'Serving' | 'Failing' | 'Sick' | 'Crashed' = 'Serving';
   isReady = true;
@@ -26,9 +33,13 @@ export class Pod {
   startedMs: number;
   usedCpuMs = 0;
   #work: Work[] = [];
+  #failedProbes = 0;
+  readonly #usedBySecond: number[] = [];
 
-  constructor(index: number, traits: PodTraits, nowMs: number) {
+  constructor(index: number, traits: PodTraits, nowMs: number, requestMs: number) {
     this.index = index;
+    this.group = traits.group ?? 0;
+    this.#requestMs = requestMs;
     this.#traits = traits;
     this.startedMs = nowMs;
   }
@@ -55,7 +66,30 @@ export class Pod {
 
   /** A health check is a fifth of a request, and competes with the requests. */
   probeMs(nowMs: number): number {
-    return (usualCpuMs / 5) * this.#cost(nowMs) * (this.#countRunning() + 1);
+    return (this.#requestMs / 5) * this.#cost(nowMs) * (this.#countRunning() + 1);
+  }
+
+  /** Call it once a second. As with metrics-server, there is one sample for each window, some seconds late. */
+  measureCpu(second: number): { readonly cores: number; readonly ageSeconds: number } | undefined {
+    const used = this.#usedBySecond;
+    used.push(this.usedCpuMs);
+    const ageSeconds = 1 + ((5 * this.index) % 12);
+    const [first, last] = [used.at(-1 - ageSeconds - windowSeconds), used.at(-1 - ageSeconds)];
+    if (second % windowSeconds !== 0 || first === undefined || last === undefined) return undefined;
+    return { cores: (last - first) / (1000 * windowSeconds), ageSeconds };
+  }
+
+  probeReadiness(second: number): void {
+    const { periodSeconds, timeoutMs, failureThreshold } = readinessProbe;
+    if ((second + this.index) % periodSeconds !== 0 || this.isTerminating || this.state === 'Crashed') return;
+    const hasFailed = this.state === 'Sick' || this.probeMs(1000 * second) > timeoutMs;
+    this.#failedProbes = hasFailed ? this.#failedProbes + 1 : 0;
+    this.isReady = this.#failedProbes < failureThreshold;
+  }
+
+  /** Whether it is neither slow nor failed. */
+  isSound(nowMs: number): boolean {
+    return this.isReady && this.state === 'Serving' && this.#cost(nowMs) === 1;
   }
 
   #countRunning(): number {

@@ -1,21 +1,20 @@
-/** The part of `bench -- everyday` inside the lab: `program.mjs SITUATION PRODUCT` prints its rows as JSON. */
-import { clientKinds } from './application.ts';
+/** The part of `bench -- everyday` inside the lab: `program.mjs SITUATION SEED PRODUCT` prints its rows as JSON. */
+import type { Situation } from './application.ts';
 import { computeFigures } from './figures.ts';
-import { readReadmeSpec, runTrials } from './site.ts';
+import { runTrials } from './site.ts';
 import { situations, type SituationName } from './situations.ts';
+import { listTrials } from './trials.ts';
 
-const [name, product] = process.argv.slice(2);
-const situation = situations[name as SituationName];
-const specs = { random: undefined, defaults: {}, README: readReadmeSpec() };
-const trials = Object.entries(clientKinds).flatMap(([connections, clients]) =>
-  Object.entries(specs).map(([contender, spec]) => ({
-    situation,
-    clients,
-    spec,
-    row: { name, connections, contender },
-  })),
+const [name, seed, product] = process.argv.slice(2);
+const situation: Situation = situations[name as SituationName];
+// The finds of the search concern only mixed traffic.
+const trials = listTrials(situation, Number(seed)).filter(
+  ({ clients }) => situation.idle === undefined || clients.hasIdle,
 );
-const applications = await runTrials(trials, product);
+// With two directors, the lab's one processor cannot carry all trials at once.
+const batches = Map.groupBy(trials, ({ clients }) => situation.failovers && clients);
+const applications = [];
+for (const batch of batches.values()) applications.push(...(await runTrials(batch, product)));
 console.log(
-  JSON.stringify(applications.map((one, index) => ({ ...trials[index]?.row, ...computeFigures(one) }))),
+  JSON.stringify(applications.map((one, index) => ({ ...trials[index]?.labels, ...computeFigures(one) }))),
 );

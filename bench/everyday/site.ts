@@ -1,59 +1,44 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readVirtualServiceStatus } from '#api';
-import { nodeType, realServerType, virtualServiceType } from '#cluster';
+import { nodeType, virtualServiceType } from '#cluster';
 import { directorAudience } from '#http-server';
 import { PodMetrics } from '../../test/apiserver/pod-metrics.ts';
-import { controllerAccount, directorAccount, readManifests } from '../../test/chart/deployment.ts';
+import { controllerAccount, directorAccount } from '../../test/chart/deployment.ts';
+import { configFlags } from '../../test/kernel/director-eyes.ts';
 import { LabCluster } from '../../test/lab/cluster.ts';
 import { LabController } from '../../test/lab/controller-process.ts';
 import { LabDirector, productFile } from '../../test/lab/director-process.ts';
-import { layOutNetwork, type LabNetwork } from '../../test/lab/network.ts';
+import { layOutNetwork, type DirectorHost, type LabNetwork } from '../../test/lab/network.ts';
 import { LabSockets } from '../../test/lab/sockets.ts';
 import { until } from '../../test/support/until.ts';
-import { createRandom } from '../weights/random.ts';
-import { Application, leadMs, type Balancer, type Clients, type Situation } from './application.ts';
+import { Application, type Balancer } from './application.ts';
 import { Kubelet } from './kubelet.ts';
-import { podAddress, Wire } from './wire.ts';
+import { checkPort, type Trial } from './trials.ts';
+import { Wire } from './wire.ts';
 
-export interface Trial {
-  readonly situation: Situation;
-  readonly clients: Clients;
-  /** Fields of the VirtualService. Without them, clients connect to a random ready pod, as through kube-proxy. */
-  readonly spec: object | undefined;
-  readonly seed?: number;
-}
-
-/** The listener on port 80 reads no requests. */
-const checkPort = 81;
-
-export function readReadmeSpec(): object {
-  const [service] = readManifests(readFileSync('examples/quick-start/web.yaml', 'utf8'));
-  const spec = service?.['spec'] as { readonly healthCheck: object };
-  return { ...spec, healthCheck: { ...spec.healthCheck, port: checkPort } };
-}
-
-/** Runs the trials at once in the lab, each with pods of its own, behind one controller and one director. */
+/** Runs the trials at once in the lab, each with pods of its own, behind one controller and its directors. */
 export async function runTrials(
   trials: readonly Trial[],
   product = productFile,
 ): Promise<readonly Application[]> {
   await using stack = new AsyncDisposableStack();
-  const network = stack.adopt(await layOutNetwork({ realServers: 1 }), (own) => own.remove());
-  const { client, director, realServers } = network;
+  const { failovers = [] } = trials[0]?.situation ?? {};
+  const network = stack.adopt(
+    await layOutNetwork({ realServers: 1, directors: failovers.length > 0 ? 2 : 1 }),
+    (own) => own.remove(),
+  );
+  const { client, directors, realServers } = network;
   const [worker] = realServers;
   if (worker === undefined) throw new Error('The lab has no host for the pods.');
-  const clientAddress = (index: number): string => `192.0.2.${100 + index}`;
+  const clientAddress = (index: number): string => `192.0.2.${210 + index}`;
   await worker.ip(['route add local 10.8.0.0/16 dev lo']);
   await worker.sysctl({ 'net/ipv4/tcp_max_tw_buckets': 0 });
-  await director.ip([`route add 10.8.0.0/16 via ${worker.rip4}`]);
-  await client.ip([
-    `route add 10.8.0.0/16 via ${director.uplink.ip4}`,
-    ...trials.map((_, index) => `address add ${clientAddress(index)}/24 dev eth0`),
-  ]);
+  for (const director of directors) await director.ip([`route add 10.8.0.0/16 via ${worker.rip4}`]);
+  await client.ip(trials.map((_, index) => `address add ${clientAddress(index)}/24 dev eth0`));
   const podMetrics = new PodMetrics();
-  const cluster = await LabCluster.startWithAccounts([client, director], { podMetrics });
+  const cluster = await LabCluster.startWithAccounts([client, ...directors], { podMetrics });
   stack.defer(() => cluster.close());
   stack.defer(await startProduct(network, cluster, product));
   const wire = stack.adopt(new Wire(client, worker), (own) => own.close());
@@ -65,14 +50,13 @@ export async function runTrials(
   for (const [index, { situation, clients, spec, seed }] of trials.entries()) {
     const kubelet = new Kubelet(index, cluster.objects, podMetrics);
     const [from, ip] = [clientAddress(index), network.vip4(index)];
-    const balancer: Balancer =
-      spec === undefined
-        ? chooseAtRandom((pod) => wire.connect(from, podAddress(index, pod)), seed)
-        : { connect: () => wire.connect(from, ip), follow: (pods, second) => kubelet.follow(pods, second) };
+    const balancer: Balancer = {
+      connect: () => wire.connect(from, ip),
+      follow: (own, second) => kubelet.follow(own, second),
+    };
     const application = new Application(situation, clients, balancer, seed);
     applications.push(application);
-    if (spec === undefined) continue;
-    kubelet.follow(application.pods, -Infinity);
+    kubelet.follow(application, -Infinity);
     await kubelet.written;
     const ports = (situation.ports ?? [80]).map((port) => ({ name: `p${port}`, port }));
     await deploy(cluster, kubelet.name, { ...spec, ports, addresses: [{ ip }] });
@@ -81,33 +65,42 @@ export async function runTrials(
   for (const name of ['buckets', 'max'])
     writeFileSync(`/proc/sys/net/netfilter/nf_conntrack_${name}`, '262144');
   await sleep(6000);
-  await drive(applications, wire);
+  for (const second of failovers) {
+    await drive(applications, wire, 1000 * second);
+    const master = await failOver(network);
+    await drive(applications, wire, 1000 * second + outageMs);
+    await network.plugIn(master);
+  }
+  await drive(applications, wire, Infinity);
   return applications;
 }
 
-export function chooseAtRandom(
-  connect: (pod: number) => ReturnType<Balancer['connect']>,
-  seed = 1,
-): Balancer {
-  const random = createRandom(1000 + seed);
-  return {
-    follow: () => {},
-    connect(pods) {
-      const ready = pods.filter(({ isReady }) => isReady);
-      const pod = ready[Math.floor(random() * ready.length)];
-      return pod && connect(pod.index);
-    },
-  };
+/** This process also answers the health checks, which must not time out while it catches up. */
+const longestStepMs = 250;
+const outageMs = 20_000;
+
+/** The clients wait meanwhile, because `bench -- failover` measures the pause. @returns the old master */
+async function failOver(network: LabNetwork): Promise<DirectorHost> {
+  const holdsVips = async (host: DirectorHost): Promise<boolean> =>
+    (await host.check(['ip', 'address', 'show', 'eth0'])).includes(`${network.vip4(0)}/`);
+  const [master, backup] = (await holdsVips(network.director))
+    ? network.directors
+    : network.directors.toReversed();
+  if (master === undefined || backup === undefined) throw new Error('A failover needs two directors.');
+  await network.unplug(master);
+  await until('the backup has the VIPs', () => holdsVips(backup));
+  await sleep(3000);
+  return master;
 }
 
-async function drive(applications: readonly Application[], wire: Wire): Promise<void> {
-  const zeroMs = performance.now() + leadMs;
-  while (applications.some(({ isOver }) => !isOver)) {
-    const nowMs = performance.now() - zeroMs;
+async function drive(applications: readonly Application[], wire: Wire, endMs: number): Promise<void> {
+  const zeroMs = performance.now() - (applications[0]?.nowMs ?? 0);
+  while (applications.some(({ isOver, nowMs }) => !isOver && nowMs < endMs)) {
+    const nowMs = Math.min(endMs, performance.now() - zeroMs, (applications[0]?.nowMs ?? 0) + longestStepMs);
     wire.asClient(() => applications.forEach((application) => application.runUntil(nowMs)));
-    if (performance.now() - zeroMs > nowMs + 5000)
+    if (performance.now() - zeroMs > nowMs + 15_000)
       throw new Error('The lab cannot keep up with these trials.');
-    await sleep(90);
+    await sleep(performance.now() - zeroMs > nowMs + longestStepMs ? 10 : 90);
   }
 }
 
@@ -118,19 +111,13 @@ async function startProduct(
   product: string,
 ): Promise<() => Promise<void>> {
   const { objects } = cluster;
-  const nodeName = 'node1';
   await objects.createPool({
     addresses: [`${network.vip4(0)}-${network.vip4(19)}`],
     namespaces: ['default'],
     announce: { l2: {} },
   });
-  await objects.createNode(nodeName, { 'networking.lvs-operator.io/director': '' });
-  const addresses = [{ type: 'InternalIP', address: network.director.uplink.ip4 }];
-  const status = { conditions: [{ type: 'Ready', status: 'True' }], addresses };
-  await objects.patch(nodeType, nodeName, { status }, 'status');
-  await cluster.objectsIn(directorAccount.namespace).createDirectorPod(nodeName);
-  const kubeconfig = await cluster.kubeconfigOf({ ...directorAccount, nodeName }, 'host');
-  const director = LabDirector.ofCluster(network.director, { nodeName, kubeconfig }, []);
+  const flags = network.directors.length > 1 ? configFlags({ failover: {} }) : [];
+  const directors = await Promise.all(network.directors.map((host) => addDirector(cluster, host, flags)));
   const token = await cluster.tokenFileOf({ ...controllerAccount, audience: directorAudience });
   const controller = new LabController(
     await cluster.kubeconfigOf(controllerAccount, 'host'),
@@ -140,17 +127,29 @@ async function startProduct(
     [`--director-token-file=${token}`],
     {},
   );
-  director.program = controller.program = product;
-  await director.start();
+  for (const one of [controller, ...directors]) one.program = product;
+  await Promise.all(directors.map((one) => one.start()));
   controller.start();
-  return async () => void (await Promise.all([controller.stop(), director.stop()]));
+  return async () => void (await Promise.all([controller, ...directors].map((one) => one.stop())));
+}
+
+async function addDirector(
+  cluster: LabCluster,
+  host: DirectorHost,
+  flags: readonly string[],
+): Promise<LabDirector> {
+  const nodeName = host.name;
+  await cluster.objects.createNode(nodeName, { 'networking.lvs-operator.io/director': '' });
+  const addresses = [{ type: 'InternalIP', address: host.uplink.ip4 }];
+  const status = { conditions: [{ type: 'Ready', status: 'True' }], addresses };
+  await cluster.objects.patch(nodeType, nodeName, { status }, 'status');
+  await cluster.objectsIn(directorAccount.namespace).createDirectorPod(nodeName);
+  const kubeconfig = await cluster.kubeconfigOf({ ...directorAccount, nodeName }, 'host');
+  return LabDirector.ofCluster(host, { nodeName, kubeconfig }, flags);
 }
 
 async function deploy({ objects }: LabCluster, name: string, spec: object): Promise<void> {
   await objects.create(virtualServiceType, name, { spec });
-  await objects.create(realServerType, name, {
-    spec: { virtualServiceRef: { name }, podSelector: { matchLabels: { app: name } } },
-  });
   let status: unknown;
   const isReady = async (): Promise<boolean> => {
     ({ status } = await objects.get(virtualServiceType, name));

@@ -11,15 +11,29 @@ function rollout(traits: PodTraits): Situation {
     seconds: 150,
     act(second, application) {
       const turn = Math.floor(second / 30);
-      if (turn >= 4) return;
+      if (turn >= Math.min(4, application.situation.pods.length)) return;
       if (second % 30 === 0) application.addPod(traits);
       if (second % 30 === 2) application.change(turn, { isReady: false, isTerminating: true });
     },
   };
 }
 
+/** The last of four pods has a RealServer of its own, whose weight is edited. */
+function editWeight(from: number, to: number): Situation {
+  return {
+    pods: [...equalPods(3), { group: 1 }],
+    weights: [100, from],
+    perSecond: 100,
+    seconds: 150,
+    act(_second, application) {
+      application.weights = [100, to];
+    },
+  };
+}
+
 /** The events of an ordinary day. A warm pod can serve 50 requests a second. */
-export const situations = {
+const events = {
+  steady: { pods: equalPods(4), perSecond: 100, seconds: 120 },
   'scale-up': {
     pods: equalPods(3),
     perSecond: 60,
@@ -70,6 +84,56 @@ export const situations = {
     },
   },
   'slow-pod': { pods: [{}, {}, { cost: 3 }], perSecond: 70, seconds: 90 },
+  'weight-raised': editWeight(10, 100),
+  'weight-halved': editWeight(100, 50),
+  canary: {
+    pods: [...equalPods(3), { group: 1 }, { group: 1 }],
+    weights: [90, 10],
+    weightOf: 'Group',
+    perSecond: 125,
+    seconds: 150,
+    act(_second, application) {
+      application.weights = [50, 50];
+    },
+  },
+  failover: { pods: equalPods(4), perSecond: 50, requestMs: 40, seconds: 150, failovers: [0, 60] },
+} satisfies Record<string, Situation>;
+
+export const resizableEvents = [
+  'steady',
+  'scale-up',
+  'rollout',
+  'crash-loop',
+  'slow-pod',
+  'weight-raised',
+  'weight-halved',
+  'failover',
+] as const;
+
+interface Size {
+  readonly pods: number;
+  readonly load: number;
+  readonly requestMs: number;
+  readonly idle: number;
+}
+
+/** Returns an event with other numbers. Its last pod keeps its traits. */
+export function resize(
+  event: (typeof resizableEvents)[number],
+  { pods: count, load, requestMs, idle }: Size,
+): Situation {
+  const usual: Situation = events[event];
+  const pods = [...equalPods(count - 1), ...usual.pods.slice(-1)];
+  const capacity = pods.reduce((sum, { cost = 1 }) => sum + 1000 / (cost * requestMs), 0);
+  return { ...usual, pods, perSecond: load * capacity, requestMs, idle };
+}
+
+export const situations = {
+  ...events,
+  // The worst finds of the search, under 0.5.0 and under this release.
+  'raised-400-idle': resize('weight-raised', { pods: 3, load: 0.65, requestMs: 20, idle: 400 }),
+  'rollout-2000-idle': resize('rollout', { pods: 4, load: 0.5, requestMs: 50, idle: 2000 }),
+  'crash-400-idle': resize('crash-loop', { pods: 3, load: 0.65, requestMs: 100, idle: 400 }),
 } satisfies Record<string, Situation>;
 
 export type SituationName = keyof typeof situations;

@@ -27,7 +27,7 @@ export class Wire {
   constructor(client: LabHost, worker: LabHost) {
     this.#client = client;
     this.#listener = inNetns(libc, worker.netnsPath, () => libc.socket(AF_INET, SOCK_STREAM, 0));
-    const patience = new Uint8Array(BigInt64Array.of(0n, 100_000n).buffer);
+    const patience = new Uint8Array(BigInt64Array.of(0n, 20_000n).buffer);
     libc.setsockopt(this.#listener, SOL_SOCKET, SO_RCVTIMEO, patience, patience.length);
     libc.bind(this.#listener, encodeSocketAddress('0.0.0.0', 80), 16);
     listen(this.#listener, 16);

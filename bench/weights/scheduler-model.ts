@@ -1,40 +1,49 @@
-import type { ServerModel } from './server-model.ts';
+import { createRandom } from './random.ts';
 
-/** The rules of the kernel's schedulers, for servers in the order of the kernel's list: a new one goes to its head. */
-export interface SchedulerModel {
-  /** The list or a weight changed. */
-  changed(entries: readonly ScheduledServer[]): void;
-  pick(): ScheduledServer | undefined;
+/** The connections that the kernel counts for a server. */
+interface Counted {
+  readonly open: number;
+  readonly inactive: number;
 }
 
-export interface ScheduledServer {
-  readonly server: ServerModel;
+/** The rules of the kernel's schedulers, for servers in the order of the kernel's list: a new one goes to its head. */
+export interface SchedulerModel<Server> {
+  /** The list or a weight changed. */
+  changed(entries: readonly ScheduledServer<Server>[]): void;
+  pick(): ScheduledServer<Server> | undefined;
+}
+
+export interface ScheduledServer<Server> {
+  readonly server: Server;
   weight: number;
 }
 
-export type ModelledScheduler = 'wrr' | 'wlc' | 'sed';
+export type ModelledScheduler = 'wrr' | 'wlc' | 'sed' | 'twos';
 
-export function createSchedulerModel(name: ModelledScheduler): SchedulerModel {
+export function createSchedulerModel<Server extends Counted>(
+  name: ModelledScheduler,
+): SchedulerModel<Server> {
   if (name === 'wrr') return new WeightedRoundRobin();
+  if (name === 'twos') return new TwoChoices();
   // wlc: ip_vs_dest_conn_overhead counts an active connection as 256 inactive ones. sed: the delay that would come.
   return new Least(name === 'wlc' ? ({ open, inactive }) => open * 256 + inactive : ({ open }) => open + 1);
 }
 
 /** ip_vs_wlc.c and ip_vs_sed.c: the first in the list that no later one beats by cross multiplication. */
-class Least implements SchedulerModel {
-  #entries: readonly ScheduledServer[] = [];
-  readonly #cost: (server: ServerModel) => number;
+class Least<Server> implements SchedulerModel<Server> {
+  #entries: readonly ScheduledServer<Server>[] = [];
+  readonly #cost: (server: Server) => number;
 
-  constructor(cost: (server: ServerModel) => number) {
+  constructor(cost: (server: Server) => number) {
     this.#cost = cost;
   }
 
-  changed(entries: readonly ScheduledServer[]): void {
+  changed(entries: readonly ScheduledServer<Server>[]): void {
     this.#entries = entries;
   }
 
-  pick(): ScheduledServer | undefined {
-    let least: ScheduledServer | undefined;
+  pick(): ScheduledServer<Server> | undefined {
+    let least: ScheduledServer<Server> | undefined;
     let leastCost = 0;
     for (const entry of this.#entries) {
       if (entry.weight <= 0) continue;
@@ -48,16 +57,37 @@ class Least implements SchedulerModel {
   }
 }
 
+/** ip_vs_twos.c: the less loaded of two servers that are drawn by their weights. */
+class TwoChoices<Server extends Counted> implements SchedulerModel<Server> {
+  #entries: readonly ScheduledServer<Server>[] = [];
+  readonly #random = createRandom(1);
+  readonly #least = createSchedulerModel<Server>('wlc');
+
+  changed(entries: readonly ScheduledServer<Server>[]): void {
+    this.#entries = entries;
+  }
+
+  pick(): ScheduledServer<Server> | undefined {
+    this.#least.changed([this.#draw(), this.#draw()].filter((one) => one !== undefined));
+    return this.#least.pick();
+  }
+
+  #draw(): ScheduledServer<Server> | undefined {
+    let rest = this.#random() * this.#entries.reduce((sum, { weight }) => sum + weight, 0);
+    return this.#entries.find(({ weight }) => (rest -= weight) < 0);
+  }
+}
+
 /** ip_vs_wrr.c: passes over the list from the largest weight downwards, in steps of the greatest common divisor. */
-class WeightedRoundRobin implements SchedulerModel {
-  #entries: readonly ScheduledServer[] = [];
+class WeightedRoundRobin<Server> implements SchedulerModel<Server> {
+  #entries: readonly ScheduledServer<Server>[] = [];
   #at = -1;
   #pass = 0;
   #largest = 0;
   #divisor = 1;
 
   /** ip_vs_wrr_dest_changed: back to the head of the list, the pass kept within the new limits. */
-  changed(entries: readonly ScheduledServer[]): void {
+  changed(entries: readonly ScheduledServer<Server>[]): void {
     this.#entries = entries;
     this.#at = -1;
     this.#divisor = entries.reduce((divisor, { weight }) => gcd(divisor, weight), 0) || 1;
@@ -66,7 +96,7 @@ class WeightedRoundRobin implements SchedulerModel {
     else if (this.#divisor > 1) this.#pass = Math.floor(this.#pass / this.#divisor) * this.#divisor + 1;
   }
 
-  pick(): ScheduledServer | undefined {
+  pick(): ScheduledServer<Server> | undefined {
     if (this.#largest <= 0) return undefined;
     for (;;) {
       while (++this.#at < this.#entries.length) {

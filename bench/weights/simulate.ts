@@ -65,7 +65,7 @@ class Simulation {
   readonly #servers: ServerModel[];
   readonly #latencies = new Latencies();
   readonly #scheduler;
-  #entries: ScheduledServer[] = [];
+  #entries: ScheduledServer<ServerModel>[] = [];
   readonly #closed: number[][];
   readonly #shownTotals: number[];
   readonly #meters: Meter[];
@@ -91,7 +91,7 @@ class Simulation {
         new ServerModel(index, { limit: Math.min(cores, threads), speed }, this.#departures),
     );
     this.#probeSeconds = scenario.pool.map(() => 0);
-    this.#scheduler = createSchedulerModel(scenario.scheduler);
+    this.#scheduler = createSchedulerModel<ServerModel>(scenario.scheduler);
     this.#closed = this.#servers.map(() => []);
     this.#shownTotals = this.#servers.map(() => 0);
     this.#lastWork = this.#servers.map(() => 0);

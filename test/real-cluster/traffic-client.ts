@@ -3,8 +3,10 @@
  * Each open connection has one request under way at a time, and so have all new connections together, unless the job
  * has a rate.
  */
+import { once } from 'node:events';
 import * as http from 'node:http';
 import * as https from 'node:https';
+import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRandom, exponential } from '../../bench/weights/random.ts';
 
@@ -16,6 +18,8 @@ export interface TrafficJob {
   readonly ca?: string;
   /** Connections that stay open. One that breaks is not replaced. @default 0 */
   readonly connections?: number;
+  /** Connections that stay open without any request. @default 0 */
+  readonly idle?: number;
   /** Also sends requests that each have a connection of their own. @default true */
   readonly hasNewConnections?: boolean;
   /** New connections arrive at random at this mean rate, however slow the responses are, as those of many users do. */
@@ -95,6 +99,13 @@ async function keepAsking(connection: number | undefined, onOutcome?: () => void
     await sleep(agent === false ? 400 : 1000);
   }
   if (agent !== false) agent.destroy();
+}
+
+for (let left = job.idle ?? 0; left > 0; left--) {
+  const { hostname, port } = new URL(job.url);
+  const socket = connect(Number(port || 80), hostname);
+  await once(socket, 'connect');
+  socket.on('error', () => {}).unref();
 }
 
 // One after another, so that a scheduler which counts established connections spreads them over the pods.

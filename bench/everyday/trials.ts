@@ -1,0 +1,67 @@
+import { readFileSync } from 'node:fs';
+import type { VirtualServiceSpec } from '#api';
+import { readManifests } from '../../test/chart/deployment.ts';
+import { createRandom } from '../weights/random.ts';
+import { Application, clientKinds, type Balancer, type Clients, type Situation } from './application.ts';
+
+export interface Trial {
+  readonly situation: Situation;
+  readonly clients: Clients;
+  /** Fields of the VirtualService. */
+  readonly spec: Partial<VirtualServiceSpec>;
+  readonly seed?: number;
+}
+
+export interface Labels {
+  readonly connections: string;
+  readonly contender: string;
+}
+
+/** The listener on port 80 reads no requests. */
+export const checkPort = 81;
+
+export function readReadmeSpec(): Trial['spec'] {
+  const [service] = readManifests(readFileSync('examples/quick-start/web.yaml', 'utf8'));
+  const spec = service?.['spec'] as Required<VirtualServiceSpec>;
+  return { ...spec, healthCheck: { ...spec.healthCheck, port: checkPort } };
+}
+
+export function listTrials(
+  situation: Situation,
+  seed: number,
+): readonly (Trial & { readonly labels: Labels })[] {
+  const readme = readReadmeSpec();
+  const specs = {
+    defaults: {},
+    'README, wlc': { ...readme, scheduler: 'wlc' },
+    'README, wrr': { ...readme, scheduler: 'wrr' },
+  } as const;
+  return Object.entries(clientKinds).flatMap(([connections, clients]) =>
+    Object.entries(specs).map(([contender, spec]) => ({
+      situation,
+      clients,
+      spec,
+      seed,
+      labels: { connections, contender },
+    })),
+  );
+}
+
+/** The reference: clients connect to a random ready pod, as through kube-proxy, but in proportion to the weights. */
+export function runAtRandom({ situation, clients, seed = 1 }: Omit<Trial, 'spec'>): Application {
+  const random = createRandom(1000 + seed);
+  let weights: readonly number[] = [];
+  const balancer: Balancer = {
+    follow(own) {
+      weights = own.pods.map((pod) => (pod.isReady ? own.weightOf(pod) : 0));
+    },
+    connect() {
+      let rest = random() * weights.reduce((sum, weight) => sum + weight, 0);
+      const pod = weights.findIndex((weight) => (rest -= weight) < 0);
+      return pod < 0 ? undefined : { pod, close: () => {} };
+    },
+  };
+  const application = new Application(situation, clients, balancer, seed);
+  application.runUntil(Infinity);
+  return application;
+}
