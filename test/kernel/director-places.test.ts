@@ -50,6 +50,9 @@ test('under sh and mh, the reboot of a server moves only its own clients', async
   rebooting.close();
   await sleep(25_000);
   assert.deepEqual(await haveMoved(first.name), [false, false, true]);
+  // At weight 0, mh would use the last weight, which a director that starts later has never seen.
+  const hashed = await network.director.check(['ipvsadm', '-Ln', '-t', `${network.vip4(1)}:80`]);
+  assert.ok(!hashed.includes(first.rip4), hashed);
   await director.stop();
   await director.start();
   await rebooting.serve(first, 'TCP', 80);
