@@ -45,6 +45,7 @@ class Controller implements WeightController {
   #nowMs = -Infinity;
   #steppedMs: number | undefined;
   #isPoolChanged = true;
+  #isEdited = false;
   #hasPool = false;
   #advice = nothing;
   #metricsFailure: string | undefined;
@@ -65,8 +66,10 @@ class Controller implements WeightController {
       }
       serving.add(server.name);
       const member = this.#members.get(server.name);
-      if (member !== undefined) member.server = server;
-      else {
+      if (member !== undefined) {
+        this.#isEdited ||= member.server.configuredWeight !== server.configuredWeight;
+        member.server = server;
+      } else {
         this.#members.set(server.name, new Member(server, this.#nowMs, this.#hasPool));
         this.#isPoolChanged = true;
       }
@@ -108,7 +111,7 @@ class Controller implements WeightController {
     if (!(nowMs > this.#nowMs)) return this.#advice;
     this.#nowMs = nowMs;
     const isDue = this.#steppedMs === undefined || nowMs - this.#steppedMs >= this.#engine.periodMs;
-    if (!isDue && !this.#isPoolChanged) {
+    if (!isDue && !this.#isPoolChanged && !this.#isEdited) {
       this.#advice = this.#repeat();
       return this.#advice;
     }
@@ -123,16 +126,19 @@ class Controller implements WeightController {
     const shares = computeStartShares(
       members.map(({ server }) => server),
       base ?? (groups.length > 0 ? 'Policy' : 'Prior'),
+      policy.type === 'LVSDynamicFeedback',
     );
     const outcome =
-      members.length === 0 ? emptyPool : this.#engine.step({ members, shares }, nowMs, elapsedMs);
+      members.length === 0
+        ? emptyPool
+        : this.#engine.step({ members, shares, isEdited: this.#isEdited }, nowMs, elapsedMs);
     const inGroups = divideGroupShares(groups, meanEffectiveWeight(scheduler));
     for (const member of members) {
       member.inGroup = inGroups.get(member);
       member.connections.forgetSilent(nowMs);
     }
     this.#steppedMs = nowMs;
-    this.#isPoolChanged = false;
+    this.#isPoolChanged = this.#isEdited = false;
     this.#advice = this.#advise(members, before, outcome);
     return this.#advice;
   }
@@ -204,6 +210,7 @@ function createEngine({
   scheduler,
   hasKernelChecks = false,
   leavesRamp = false,
+  countsRequests = false,
 }: WeightControllerOptions): PolicyEngine {
   const obstacle = rejectDynamicWeights(scheduler);
   if (policy.type === 'Static' || obstacle !== undefined) return new StaticWeights(policy, obstacle);
@@ -220,6 +227,7 @@ function createEngine({
     hasMetrics,
     hasKernelChecks,
     leavesRamp,
+    countsRequests,
     countsConnections: !isInTurns,
     countsClosed: schedulerTraits(scheduler)?.countsClosed === true,
   });

@@ -17,6 +17,8 @@ export interface WeightControllerOptions {
   readonly hasKernelChecks?: boolean;
   /** Whether directors decide about the ramp of new servers, so that the weights must have none. @default false */
   readonly leavesRamp?: boolean;
+  /** Whether the readings count requests instead of connections, so that none is idle. @default false */
+  readonly countsRequests?: boolean;
 }
 
 /** A real server as the caller knows it. */
@@ -30,7 +32,7 @@ export interface WeightedRealServer {
   readonly group?: string | undefined;
   /** The CPU limit of the pod in cores, if it declares one. */
   readonly cpuLimitCores?: number;
-  /** The CPU request of the pod in cores. Used if some server of the pool has no limit and all have a request. */
+  /** The CPU request of the pod in cores. For CPULimit and LVSDynamicFeedback, it stands in for missing limits. */
   readonly cpuRequestCores?: number;
   /** Drained and failed servers get no advice. When they return, they count as new. @default 'Serving' */
   readonly state?: 'Serving' | 'Drained' | 'Failed';
@@ -79,7 +81,7 @@ export interface MetricSample {
   /** The end of the window, as in metrics.k8s.io, on the clock of the source. */
   readonly timestampMs: number;
   readonly windowMs: number;
-  /** Mean cores used in the window. Needs limits or requests, or else is compared with the base weights. */
+  /** Mean cores used in the window. Without limits, it is compared with the base weights. */
   readonly cpuCores?: number;
   /** The used fraction of the server's own capacity, where 1 is full. Takes precedence over `cpuCores`. */
   readonly utilisation?: number;

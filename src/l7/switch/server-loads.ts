@@ -71,7 +71,9 @@ export class ServerLoads {
           known?.pool.scheduler === pool.scheduler &&
           known.pool.leavesRamp === pool.leavesRamp &&
           JSON.stringify(known.pool.policy) === JSON.stringify(pool.policy);
-        const controller = isSame ? known.controller : createWeightController(pool);
+        const controller = isSame
+          ? known.controller
+          : createWeightController({ ...pool, countsRequests: true });
         const scale = usualWeight / meanEffectiveWeight(pool.scheduler);
         controller.observeRealServers(
           [...pool.servers].map(([name, resources]) => {

@@ -11,6 +11,8 @@
  */
 export class ConnectionHistory {
   readonly #points = new Float64Array(capacity * fields);
+  /** The active connections of the last readings, the newest first. */
+  readonly recentActive: number[] = [];
   #count = 0;
   #next = 0;
 
@@ -58,6 +60,7 @@ export class ConnectionHistory {
     this.#total += arrived;
     this.#rawTotal = rawTotal;
     this.#active = active;
+    if (this.recentActive.unshift(active) > recentReadings) this.recentActive.pop();
     this.#atMs = atMs;
     if (isFirst || arrived > 0 || atMs - this.knownUntilMs >= flatPointMs) this.#push();
     return true;
@@ -129,6 +132,7 @@ export interface HistoryPoint {
 }
 
 const fields = 4;
+const recentReadings = 20;
 /**
  * With points at least 1.5 s apart, the ring covers 192 s or more: enough for a 60 s window that is two minutes old.
  */

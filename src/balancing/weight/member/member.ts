@@ -72,6 +72,8 @@ export class Member {
 export interface Pool {
   readonly members: readonly Member[];
   readonly shares: StartShares;
+  /** Whether a configured weight has changed since the last step. */
+  readonly isEdited?: boolean;
 }
 
 /** The result of a policy for the whole pool. Results of single servers are in `advised` and `trace` of each member. */

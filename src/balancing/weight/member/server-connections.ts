@@ -67,6 +67,18 @@ export class ServerConnections {
     );
   }
 
+  /** The active connections of the last readings, the newest first. */
+  recentActive(nowMs: number): readonly number[] {
+    const sources = [...this.#sources.values()].filter(
+      ({ isOwn, history }) => isOwn && nowMs - history.lastReadingMs < goneAfterMs,
+    );
+    if (sources.length <= 1) return sources[0]?.history.recentActive ?? [];
+    const length = Math.min(...sources.map(({ history }) => history.recentActive.length));
+    return Array.from({ length }, (_, age) =>
+      sumOverGroups(sources, 'VirtualService', ({ history }) => history.recentActive[age] ?? 0),
+    );
+  }
+
   /**
    * @returns undefined if a director did not cover the whole span, or its counter restarted in it, because the counts
    * of the other directors would be mistaken for the total

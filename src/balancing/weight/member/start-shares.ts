@@ -13,18 +13,20 @@ export interface StartShares {
 
 /**
  * The shares before any load is measured. They follow the configured weights if these differ. If all are equal, or
- * with `base: Policy`, they follow the CPU limits, or the CPU requests, if every server has one.
+ * with `base: Policy`, they follow the CPU limits, if every server has one.
  *
- * CPU use is divided by the same limits or requests, and without either by the start shares.
+ * CPU use is divided by the same limits, and without them by the start shares.
+ *
+ * @param usesRequests whether CPU requests stand in for missing limits, although they say nothing about capacity
  */
 export function computeStartShares(
   servers: readonly WeightedRealServer[],
   base: 'Prior' | 'Policy',
+  usesRequests: boolean,
 ): StartShares {
   const configured = toShares(servers.map((server) => server.configuredWeight ?? defaultWeight));
   const limits = allPositive(servers.map((server) => server.cpuLimitCores));
-  const requests =
-    limits === undefined ? allPositive(servers.map((server) => server.cpuRequestCores)) : undefined;
+  const requests = usesRequests ? allPositive(servers.map((server) => server.cpuRequestCores)) : undefined;
   const capacities = limits ?? requests;
   const areWeightsChosen = base === 'Prior' && configured.some((share) => Math.abs(share - 1) > 1e-9);
   if (areWeightsChosen || capacities === undefined) {

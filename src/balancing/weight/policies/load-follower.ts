@@ -1,6 +1,7 @@
 import { capAtCompletions, drainFactor, saturatedBelow } from '../shares/backlog.ts';
-import { confirmShares, noteClaims, type Answers } from '../shares/confirm-shares.ts';
+import { beyondChance, confirmShares, noteClaims, type Answers } from '../shares/confirm-shares.ts';
 import { FailingFast } from '../shares/failing-fast.ts';
+import { IdleConnections } from '../shares/idle-connections.ts';
 import { LimitBelief } from '../shares/limit-belief.ts';
 import { measureFreshness } from '../member/freshness.ts';
 import type { Member, PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
@@ -30,6 +31,7 @@ export interface LoadFollowerOptions {
   readonly hasMetrics: boolean;
   readonly hasKernelChecks: boolean;
   readonly leavesRamp: boolean;
+  readonly countsRequests: boolean;
   /** Whether the scheduler counts connections itself, and so sends fewer to a server that falls behind. */
   readonly countsConnections: boolean;
   /** Whether the scheduler also counts closed connections, each as a small fraction of an open one. */
@@ -59,10 +61,10 @@ export class LoadFollower implements PolicyEngine {
   #unit: WorkUnit = 'Completions';
   readonly #guard = new PoolGuard();
   readonly #failingFast = new FailingFast();
+  readonly #idle = new IdleConnections();
   readonly #limits = new LimitBelief();
   #firstStepMs: number | undefined;
   #writtenMs = -Infinity;
-  #hadBacklog = false;
 
   constructor(options: LoadFollowerOptions) {
     this.#options = options;
@@ -72,7 +74,8 @@ export class LoadFollower implements PolicyEngine {
     this.#firstStepMs ??= nowMs;
     const { members } = pool;
     const { hasMetrics } = this.#options;
-    const measured = members.map((member) => measureResidence(member, nowMs));
+    if (pool.isEdited === true) followEdit(pool);
+    const measured = this.#measure(members, nowMs);
     const steps = Math.min(3, elapsedMs / usualPeriodMs);
     const residences = this.#failingFast.evaluate(members, measured, steps);
     this.#chooseUnit(members, residences);
@@ -96,6 +99,13 @@ export class LoadFollower implements PolicyEngine {
     const least = this.#mayWrite(residences, nowMs) ? leastChange(drawnMs) : Infinity;
     for (const member of members) if (chooseWeight(member, least)) this.#writtenMs = nowMs;
     return explainOutcome(members, { ...freshness, hasReadings, isIdle, isUntested, isHarmful, hasMetrics });
+  }
+
+  #measure(members: readonly Member[], nowMs: number): readonly Residence[] {
+    const { countsRequests, hasKernelChecks } = this.#options;
+    const residences = members.map((member) => measureResidence(member, nowMs));
+    const probes = hasKernelChecks ? [] : members.map(({ responses }) => responses.meanMs(nowMs));
+    return countsRequests ? residences : this.#idle.subtract(members, residences, probes, nowMs);
   }
 
   /**
@@ -167,11 +177,10 @@ export class LoadFollower implements PolicyEngine {
     }
     // While a server is new, the others carry more than their share. Idle servers show nothing about their capacity.
     const isSteady = !isIdle && members.every((member) => rampOf(member, nowMs) === 1);
-    if (isSteady) {
-      const ageMs = nowMs - (this.#firstStepMs ?? nowMs);
-      confirmShares(members, answers, { steps, ageMs, isStrict: this.#options.countsConnections });
-    }
-    for (const member of members) member.trace.confirmed = member.confirmed;
+    if (isSteady) confirmShares(members, answers, { steps, isStrict: this.#options.countsConnections });
+    // Other schedulers need every correction, and beside a failing server none is chance.
+    const isCalm = this.#options.countsClosed && !members.some(({ isTooFast }) => isTooFast);
+    for (const member of members) member.trace.confirmed = isCalm ? beyondChance(member) : member.confirmed;
     capAtCompletions(members, residences, saturated);
     decayBackoffs(members, pool !== undefined && hasSpareCapacity(pool.typicalMs, pool));
   }
@@ -184,9 +193,7 @@ export class LoadFollower implements PolicyEngine {
     const kept = ({ trace }: Member): number => trace.backoff * trace.confirmed;
     // Metrics lag, and may still show an idle pool when the first backlog appears.
     const hasBacklog = members.some(({ trace }) => trace.drain < saturatedBelow);
-    // The low weight of a server with a backlog must not be the one that is held.
-    const mayHold = isIdle && !hasBacklog && !this.#hadBacklog;
-    this.#hadBacklog = hasBacklog;
+    const mayHold = isIdle && !hasBacklog;
     const meanKept = sum(members.map(kept)) / members.length;
     for (const member of members) {
       const { trace } = member;
@@ -260,6 +267,17 @@ function areKeptOpen(residences: readonly Residence[], ageMs: number): boolean {
   return ageMs > 1000 * longLivedSeconds && residences.some(({ active }) => active > 1);
 }
 
+/** An edited weight is the user's wish, so it needs no confirmation and no small steps. */
+function followEdit({ members, shares }: Pool): void {
+  for (const member of members) {
+    member.level = member.claimed = undefined;
+    if (shares.base === 'Policy') continue;
+    member.fallback = undefined;
+    // Without limits, the CPU use was divided by the old weights.
+    if (shares.capacities === undefined) member.learner.reset();
+  }
+}
+
 /** Resets the shares to the start shares, reduced only by the failure rate. */
 function returnToStart(members: readonly Member[]): void {
   for (const { trace } of members) {
@@ -305,7 +323,7 @@ const recovery = 1.03;
 /** The factor doubles in 35 s if metrics also show the capacity. */
 const trustedRecovery = 1.1;
 
-/** Whether its metrics show its spare capacity. CPU use in cores does not, unless a limit or request is declared. */
+/** Whether its metrics show its spare capacity. CPU use in cores does not, unless a limit is declared. */
 function hasTrustedCapacity({ trace, lastUtilisation }: Member): boolean {
   return trace.isFresh && trace.estimate !== undefined && lastUtilisation !== undefined;
 }

@@ -24,10 +24,7 @@ export function believeEstimates({ members, shares }: Pool): readonly Belief[] {
   const typical = known[Math.floor(known.length / 2)] ?? 0;
   return members.map(({ learner: { estimate }, doubt }, index) => {
     const found = speeds[index];
-    if (found === undefined) {
-      const assumed = estimate === undefined && typical > 0 ? typical * (sizes[index] ?? 1) : undefined;
-      return { estimate, speed: undefined, assumed };
-    }
+    if (found === undefined) return { estimate, speed: undefined };
     const speed = Math.min(mostFaster, Math.max(1 / mostFaster, found / typical));
     if (found < typical) {
       const hidden = (found / typical) ** doubt;
@@ -47,8 +44,6 @@ interface Belief {
   readonly speed: number | undefined;
   /** The CPU per connection according to its metric, as a multiple of the typical. Absent if it is at most typical. */
   readonly cost?: number;
-  /** For a server without an estimate, its capacity assuming a typical CPU. */
-  readonly assumed?: number | undefined;
 }
 
 /** Beyond this the advantage shrinks, and at twice the typical speed nothing is left of it. */

@@ -34,16 +34,15 @@ export interface Answers {
 export function confirmShares(
   members: readonly Member[],
   { connections, probes, areLong }: Answers,
-  { steps, ageMs, isStrict }: Pace,
+  { steps, isStrict }: Pace,
 ): void {
   const times = connections ?? [];
   const typicalMs = quantile(times, middle);
   const fastMs = quantile(times, fastQuarter);
   const shortMs = isStrict ? fastMs : typicalMs;
   const typicalProbeMs = quantile(probes, middle);
-  const haste = isStrict ? 1 + firstHaste * Math.exp(-ageMs / hasteMs) : 1;
-  const pace = steps * (isStrict || areLong ? haste : calmOf(times));
-  const least = isStrict ? mostStrictFall ** haste : mostFall;
+  const pace = steps * (isStrict || areLong ? 1 : calmOf(times));
+  const least = isStrict ? mostStrictFall : mostFall;
   for (const [index, member] of members.entries()) {
     const { level = 1 } = member;
     const allowed = Math.log(tolerance * Math.max(1, 1 / level));
@@ -85,15 +84,19 @@ export function confirmShares(
  */
 function weighDoubt(member: Member, shown: number, steps: number): void {
   const cost = Math.log(member.trace.cost);
-  const missing = leastShown * cost + moreShown * Math.max(0, cost - usualCost) - shown;
+  const missing = leastShown * cost - shown;
   member.doubt = Math.min(1, Math.max(0, member.doubt + doubtGain * steps * missing));
+}
+
+/** The factor that applies. Among equal servers, chance lowers `confirmed` a little, which must not move weights. */
+export function beyondChance({ confirmed, trace }: Member): number {
+  const isTypical = Math.abs(trace.relative / trace.start - 1) < byChance;
+  return isTypical ? Math.min(1, confirmed + Math.max(0, confirmed - (1 - 2 * byChance))) : confirmed;
 }
 
 export interface Pace {
   /** The time since the last call, in units of the usual period. */
   readonly steps: number;
-  /** How long the pool has been known. In its first minute nothing is confirmed, so shares adapt faster. */
-  readonly ageMs: number;
   /**
    * Whether the scheduler counts connections. It then diverts connections before a server gets slow, so a larger server
    * has to respond like the faster ones.
@@ -152,17 +155,13 @@ function normalize(members: readonly Member[]): void {
 
 /** With this tolerance, a claim is confirmed if all servers respond alike, as when network latency dominates. */
 const tolerance = 1.15;
+const byChance = 0.2;
 const middle = 0.5;
 const fastQuarter = 0.25;
 const fewActive = 2;
 const clearlyLarge = 1.1;
-const firstHaste = 3;
-const hasteMs = 40_000;
 const doubtGain = 0.2;
 const leastShown = 0.25;
-/** CPUs seldom differ by more than a factor of two. A metric that claims more needs more proof from response times. */
-const usualCost = Math.log(2);
-const moreShown = 0.5;
 const probeReserve = Math.log(2);
 /** At twice the allowed time, a share falls by a third in half a minute. With more gain, weights would follow noise. */
 const gain = 0.1;

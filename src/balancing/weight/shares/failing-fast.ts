@@ -30,8 +30,7 @@ export class FailingFast {
       const isSeen = (completions * usualMs) / 1000 > enoughExpected;
       // Next to servers with a backlog, a healthy one looks fast too.
       const isEmpty = active < mostActive || ms < 2 * networkMs;
-      member.isTooFast =
-        isSeen && isEmpty && (member.isTooFast ? stillFaster : muchFaster) * (ms + networkMs) < usualMs;
+      member.isTooFast = isSeen && isEmpty && muchFaster * (ms + networkMs) < usualMs;
     }
     if (shortMs !== undefined && !members.some(({ isTooFast }) => isTooFast)) this.#remember(shortMs, steps);
     const residenceMs = Math.min(ordinary * usualMs, slowestMs);
@@ -49,7 +48,6 @@ export class FailingFast {
 }
 
 const muchFaster = 5;
-const stillFaster = 3;
 /** A server that takes twice as long as the faster quarter is not overloaded. */
 const ordinary = 2;
 const enoughExpected = 3;

@@ -14,8 +14,7 @@ export class LimitBelief {
   /** Returns the fraction of each server's start share that counts; 1 for the smallest server. */
   partsOf({ shares: { start, origin } }: Pool): readonly number[] {
     const smallest = Math.min(...start);
-    const isByLimits = origin === 'CpuLimits' || origin === 'CpuRequests';
-    return start.map((share) => (isByLimits ? (share / smallest) ** (this.#belief - 1) : 1));
+    return start.map((share) => (origin === 'CpuLimits' ? (share / smallest) ** (this.#belief - 1) : 1));
   }
 
   /** @param steps the time since the last call, in units of the usual period */

@@ -4,7 +4,7 @@ import { toShares } from '../member/start-shares.ts';
 
 /**
  * Sets the capacity of each server relative to the mean of the pool. A server without an estimate keeps its start
- * share, or counts as a typical one of its size.
+ * share.
  *
  * @param usable the fraction of each server's CPU limit that counts
  */
@@ -26,13 +26,9 @@ export function setRelatives({ members, shares }: Pool, nowMs: number, usable: r
     estimate === undefined || estimates === 0 ? undefined : (estimate / estimates) * expected;
   for (const [index, member] of members.entries()) {
     const { trace, fallback, lastSample, learner, responses } = member;
-    const { estimate, assumed, speed, cost = 1 } = believed[index] ?? {};
+    const { estimate, speed, cost = 1 } = believed[index] ?? {};
     trace.estimate = toShare(estimate === undefined ? undefined : estimate * trace.usable);
-    const found =
-      trace.estimate ??
-      fallback ??
-      toShare(assumed === undefined ? undefined : assumed * trace.usable) ??
-      trace.start;
+    const found = trace.estimate ?? fallback ?? trace.start;
     trace.speed = speed ?? 1;
     trace.cost = cost;
     trace.trust = trace.estimate === undefined ? 1 : trustIn(Math.log(found / trace.start), learner.unrest);

@@ -18,6 +18,12 @@ export interface FedServer {
   readonly probeMs?: number | undefined;
 }
 
+/** A count that never changes is one of idle connections. That of requests varies as with random arrivals. */
+export function fluctuate(mean: number, perSecond: number, nowMs: number): number {
+  const swing = Math.min(mean, Math.sqrt(Math.min(mean, perSecond) / 2));
+  return mean + (Math.floor(nowMs / 1000) % 2 === 0 ? swing : -swing);
+}
+
 /** Feeds a controller second by second, as a cluster does: directors every second, metrics every 15 s and 5 s late. */
 export class Feed {
   readonly controller: WeightController;
@@ -63,7 +69,7 @@ export class Feed {
       director: 'director-a',
       atMs: this.nowMs,
       totalConnections: Math.floor(this.#totals.get(name) ?? 0),
-      activeConnections: perSecond * residenceSeconds,
+      activeConnections: fluctuate(perSecond * residenceSeconds, perSecond, this.nowMs),
       ...(probeMs === undefined ? {} : { probeMs }),
     };
   }

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { WeightPool } from '#weight-pools';
 import { HealthWorld } from '../plan/health/health-world.ts';
 import { endpoint, podServer, slice, virtualService } from '../plan/world.ts';
+import { fluctuate } from './feed.ts';
 
 /** The weights of two stable pods and a canary after ten minutes. The second pod needs twice the CPU and time. */
 function learn(weightPolicy: object, scheduler = 'wlc'): number[] {
@@ -26,7 +27,7 @@ function learn(weightPolicy: object, scheduler = 'wlc'): number[] {
         director: 'a',
         atMs,
         totalConnections: 20 * second,
-        activeConnections: 2 * cost,
+        activeConnections: fluctuate(6 * cost, 20, atMs),
       })),
     );
     if (second % 15 === 0)

@@ -57,12 +57,23 @@ export class CountingDirector {
     await new Promise((resolve) => this.#server.close(resolve));
   }
 
+  /** A count that never changes would be one of idle connections. */
+  #vary(active: number): number {
+    return active + (this.authorizations.length % 2 === 0 ? 1 : -1) * Math.round(Math.sqrt(active / 2));
+  }
+
   #serve(request: IncomingMessage, response: ServerResponse): void {
     this.authorizations.push(request.headers.authorization);
     if (this.answer !== undefined) return this.answer(response);
     const services = [...this.services].map(([virtualService, counted]) => ({
       virtualService,
-      realServers: [...counted].map(([address, { total, active }]) => [address, 80, total, active, 0]),
+      realServers: [...counted].map(([address, { total, active }]) => [
+        address,
+        80,
+        total,
+        this.#vary(active),
+        0,
+      ]),
     }));
     const { name: node, bootId, agents } = this;
     const monotonicMs = this.monotonicMs();

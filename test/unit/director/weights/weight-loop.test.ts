@@ -20,6 +20,7 @@ import { kindOf } from '../../../../src/redundancy/peers/message-kinds.ts';
 import { FakeTime } from '../../lib/kube/fake-time.ts';
 import { RecordingLogger } from '../../lib/kube/objects.ts';
 import { desire, realServer, virtualService, webKey } from '../../balancing/plan/world.ts';
+import { fluctuate } from '../../balancing/weight/feed.ts';
 
 const [a, b, c] = ['10.0.0.5', '10.0.0.6', '10.0.0.7'];
 const three = [realServer('all', 'web', [a, b, c])];
@@ -114,7 +115,12 @@ class Director {
     const count = ([name, { key, config }]) =>
       [
         name,
-        { key, config, stats, connections: { active: this.active?.[key.rip] ?? 0, inactive: 0 } },
+        {
+          key,
+          config,
+          stats,
+          connections: { active: Math.round(fluctuate(this.active?.[key.rip] ?? 0, 20, nowMs)), inactive: 0 },
+        },
       ] as const;
     this.#table = new Map(
       [...desired.services].map(([name, { key, realServers }]) => [
