@@ -4421,7 +4421,7 @@ spec:
                         description: True for an endpoint that drains only because it is not ready.
                         type: boolean
                       unramped:
-                        description: True if `advisedWeight` leaves the ramp of a new server to the directors.
+                        description: True if `advisedWeight` leaves the ramp of a new server to the directors, for those of 0.5.0.
                         type: boolean
                       advisedWeight:
                         description: "Weight that the controller computed from the load, scaled to a mean of 100. Default: the weight

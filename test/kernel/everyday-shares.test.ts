@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clientKinds } from '../../bench/everyday/application.ts';
 import { computeFigures } from '../../bench/everyday/figures.ts';
-import { readReadmeSpec, runTrials } from '../../bench/everyday/site.ts';
+import { runTrials } from '../../bench/everyday/site.ts';
 import { situations } from '../../bench/everyday/situations.ts';
+import { readReadmeSpec } from '../../bench/everyday/trials.ts';
 
-test('new and recovered pods get their share of short connections, and failed ones none', async () => {
-  const trial = (name: string, spec: object) => ({
-    situation: { ...situations[name], perSecond: 12, seconds: 45 },
-    clients: clientKinds.short,
+test('new, recovered and reweighted pods get their share of short connections, and failed ones none', async () => {
+  const trial = (name: string, spec: object, clients = clientKinds.short) => ({
+    situation: { ...situations[name], perSecond: 12, seconds: 45, idle: 20 },
+    clients,
     spec,
   });
   const applications = await runTrials([
@@ -17,11 +18,17 @@ test('new and recovered pods get their share of short connections, and failed on
     trial('fails-fast', {}),
     trial('crash-loop', {}),
     trial('rollout', readReadmeSpec()),
+    trial('weight-raised', {}),
+    trial('scale-up', readReadmeSpec(), clientKinds.mixed),
   ]);
   const [control, mostFail, ...ramped] = applications.map(computeFigures);
   assert.ok(control.peak > 3, `without the ramp: ${control.peak}`);
   assert.equal(mostFail.failedLate, 0);
-  // A pod's share itself moves under load-based weights.
-  for (const [index, most] of [1.5, 1.5, 2].entries())
-    assert.ok(ramped[index].peak > 0.7 && ramped[index].peak <= most, JSON.stringify(ramped));
+  assert.ok(ramped.at(-1).spread <= 1.15, JSON.stringify(ramped));
+  // A share is only 30 connections here, and itself moves under load-based weights.
+  for (const [index, most] of [1.5, 1.5, 2, 2, 2].entries()) {
+    const { peak, peakOfNew = peak } = ramped[index];
+    assert.ok(peakOfNew > 0.7 && peakOfNew <= most, JSON.stringify(ramped));
+  }
+  console.log(JSON.stringify(ramped));
 });

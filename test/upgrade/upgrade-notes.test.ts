@@ -11,6 +11,8 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'admits only some clients': ['an allow-list without a port', 'an allow-list in a chain'],
   // test/upgrade/lab/firewalls.test.ts compares who is served.
   'keeps a service closed': [],
+  'reads the weights in the kernel': [],
+  'CPU requests but no limits': [],
   'exempts clients from SNAT': [],
   'inserted `ACCEPT`': ['an inserted ACCEPT'],
   'catch-all rule': ['a closing rule for one interface beside Docker'],

@@ -22,16 +22,8 @@ export {
 export { dampCheckState, endHold, newFlapHistory, type FlapHistory } from './policy/flap-damping.ts';
 export { detectIsolation, type Isolation, type ServiceView } from './policy/isolation.ts';
 export { defaultQuorum, isPanicking, isQuorumMet, type QuorumPolicy } from './policy/quorum.ts';
-export {
-  computeRampFactors,
-  findRisen,
-  keepDeficits,
-  measureDeficits,
-  warmUpMs,
-  type Deficit,
-  type Rise,
-  type Weights,
-} from './policy/ramp.ts';
+export { Ramp, type RampedWeights, type RampSettings, type Weights } from './policy/ramp.ts';
+export type { RampReading } from './policy/ramp-server.ts';
 export { rampWeight } from './policy/slow-start.ts';
 export { isForbiddenTarget } from './probes/target-guard.ts';
 export { describeCheck, describeResult } from './describe-check.ts';

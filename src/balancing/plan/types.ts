@@ -347,8 +347,8 @@ export interface DesiredRealServer {
   readonly configuredWeight: number;
   /** Set if all servers of the RealServer share this weight (`weightOf: Group`). */
   readonly hasGroupWeight?: true;
-  /** Set if the weight follows the load. `Ramped` advice already has a ramp for new servers. */
-  readonly advice?: 'Ramped' | 'Unramped';
+  /** Set if the weight follows the load. */
+  readonly isAdvised?: true;
   /** Set while the default ramp lowers the weight. */
   readonly isRamping?: true;
   /** For a node, the number of endpoints that its weight represents. @default 1 */

@@ -45,7 +45,7 @@ export class KernelWriter {
     return this.#dueAtMs;
   }
 
-  async write({ plan, desired, view: { isComplete } }: PlannedReconcile): Promise<Written> {
+  async write({ plan, desired, isRampStep, view: { isComplete } }: PlannedReconcile): Promise<Written> {
     const { host, clock } = this.#options;
     const nowMs = clock.monotonicMs();
     const { version, table } = host.state;
@@ -69,19 +69,24 @@ export class KernelWriter {
     });
     const isDone = result.applied.length === due.length && plan.drains.length === 0 && !plan.isFollowedUp;
     this.#settled = isDone ? inputs : {};
-    this.#noteResult(plan, result);
+    this.#noteResult(plan, result, isRampStep);
     return { result, failures: this.#failures, conflictingWriter: this.#conflictingWriter.describe() };
   }
 
-  #noteResult(plan: ChangePlan, result: ApplyResult): void {
+  #noteResult(plan: ChangePlan, result: ApplyResult, isRampStep: boolean): void {
     const { clock, logger, metrics } = this.#options;
     const { applied, failures } = result;
     logFailures(failures, logger);
     this.#conflictingWriter.record(applied, clock.monotonicMs());
     this.#options.host.conflicts.record(applied);
     this.#failures = this.#openFailures(plan, result);
+    // A ramp can edit weights each second for hours.
+    const isRoutine = isRampStep && applied.every((one) => one.type === 'ipvs' && one.reason === 'Changed');
     if (applied.length > 0)
-      logger.info('reconcile applied changes', { ...countByReason(result), failed: failures.length });
+      logger[isRoutine ? 'debug' : 'info']('reconcile applied changes', {
+        ...countByReason(result),
+        failed: failures.length,
+      });
     if (metrics === undefined) return;
     const refused = failures.map(({ change }) => change);
     for (const [changes, outcome] of [[applied, 'done'] as const, [refused, 'refused'] as const])

@@ -1,4 +1,4 @@
-import type { DirectorConfiguration } from '#api';
+import { formatObjectRef, type DirectorConfiguration } from '#api';
 import { LvsError, type Clock, type Logger, type Timers } from '#base';
 import { connectCluster, type ConnectClusterOptions } from '#cluster';
 import { DrainedServers, openManifestFolder } from '#manifests';
@@ -11,10 +11,11 @@ import type { DesiredSource, ProblemStatus } from '../source/desired-source.ts';
 import { KubeSource } from '../source/kube-source.ts';
 import { ManifestSource } from '../source/manifest-source.ts';
 import { watchOwnDirector } from '../source/own-director.ts';
-import { LastGoodStore } from '../state/last-good.ts';
+import { LastGoodStore, type LastGood } from '../state/last-good.ts';
 import { readLedgerOnly } from '../state/ledger.ts';
 import { collectProblems } from '../status/status-parts.ts';
 import { DirectorWeights } from '../weights/director-weights.ts';
+import { keepRamps } from './ramps.ts';
 import { ReconcilePlanner } from './reconcile-planner.ts';
 
 export interface PreviewOptions {
@@ -123,7 +124,12 @@ async function previewReconcile(
       source.current().cluster === undefined
         ? new DirectorWeights({ ...options, host, health, running: undefined })
         : undefined;
-    const planner = new ReconcilePlanner({ ...options, source, host, lastGood, health, weights });
+    let served: LastGood | undefined;
+    const ramps = keepRamps(host, ({ owner }) => {
+      const resource = (served ??= lastGood.load()).objects.get(formatObjectRef(owner))?.resource;
+      return resource?.kind === 'RealServer' ? resource.spec.weight : undefined;
+    });
+    const planner = new ReconcilePlanner({ ...options, source, host, lastGood, health, weights, ramps });
     const { ledger, damage } = readLedgerOnly(options.stateDirectory);
     if (damage !== undefined) warnUnusable(options.logger, damage);
     const pass = await planner.plan(ledger, { isFull: true, isDriftCheck: true });

@@ -1,43 +1,49 @@
 import { isSameMap, listEdits, withEdits } from '#base';
-import {
-  computeRampFactors,
-  findRisen,
-  keepDeficits,
-  measureDeficits,
-  warmUpMs,
-  type Deficit,
-  type Rise,
-  type Weights,
-} from '#health/pure';
-import type { IpvsTable, IpvsTimeouts } from '#ipvs';
+import { Ramp, type RampedWeights, type RampReading, type RampSettings, type Weights } from '#health/pure';
+import { serviceFlags, type IpvsTable, type IpvsTimeouts, type ObservedRealServer } from '#ipvs/pure';
 import { hasUdp, type DesiredRealServer, type DesiredState, type DesiredVirtualService } from '#plan';
+import type { HostTraffic } from '../host/host-traffic.ts';
 
 export interface RampHost {
   readonly state: { readonly table: IpvsTable };
-  /** Updates the connection counts in `state`. */
-  readRealServers(services: readonly string[]): Promise<void>;
+  readonly traffic: Pick<HostTraffic, 'observeRealServerStats'>;
   readTimeouts(): IpvsTimeouts;
 }
 
-interface Ramp {
-  readonly deficits: readonly Deficit[];
+export interface RampStage {
+  readonly dueAtMs?: number | undefined;
+  /** Whether the input of the last call was unchanged. */
+  readonly hasOnlyStepped?: boolean;
+  apply(desired: DesiredState, nowMs: number): Promise<DesiredState> | DesiredState;
+}
+
+interface Watched {
+  readonly ramp: Ramp;
   readonly base: DesiredVirtualService;
   readonly ramped: DesiredVirtualService;
 }
 
 const stepMs = 1000;
+/** With more servers than this in running ramps, the steps take longer. */
+const rampedPerStep = 2000;
+/** Services without a running ramp take turns, so that their number costs nothing. */
+const watchedPerStep = { services: 16, servers: 256 };
+/** Each stays for so many steps, because one reading shows little. */
+const stepsPerTurn = 10;
 /** IP_VS_TCP_S_TIME_WAIT, which has no setting. */
 const timeWaitSeconds = 120;
 
-/** Runs the default ramp (`health/policy/ramp.ts`). It reads the kernel's counts only for services that have one. */
-export class Ramps {
+/** Runs the default ramp (`health/policy/ramp.ts`), and decides for which services it reads the kernel's counts. */
+export class Ramps implements RampStage {
+  hasOnlyStepped = false;
   readonly #host: RampHost;
-  readonly #ramps = new Map<string, Ramp>();
-  /** When a service got its first server, within the last minute. */
-  readonly #coldSinceMs = new Map<string, number>();
+  readonly #watched = new Map<string, Watched>();
+  /** The services that have the default ramp and several servers, in the order of their turns. */
+  readonly #queue = new Set<string>();
   #input: DesiredState['services'] | undefined;
   #output: DesiredState['services'] | undefined;
   #stepAtMs = 0;
+  #steps = 0;
 
   constructor(host: RampHost) {
     this.#host = host;
@@ -45,65 +51,120 @@ export class Ramps {
 
   /** When the next step is due, on the monotonic clock. */
   get dueAtMs(): number | undefined {
-    return this.#ramps.size === 0 ? undefined : this.#stepAtMs;
+    return [...this.#watched.values()].some(({ ramp }) => ramp.isRunning) ? this.#stepAtMs : undefined;
   }
 
   /** @param desired the state with health applied */
   async apply(desired: DesiredState, nowMs: number): Promise<DesiredState> {
     const { services } = desired;
     const edited = listEdits(this.#input, services).map(({ key }) => key);
-    const steps = new Map<string, Rise | undefined>();
-    const isDue = nowMs >= this.#stepAtMs;
-    if (isDue) {
-      this.#stepAtMs = nowMs + stepMs;
-      for (const [key, sinceMs] of this.#coldSinceMs)
-        if (nowMs - sinceMs > warmUpMs) this.#coldSinceMs.delete(key);
-      for (const key of this.#ramps.keys()) steps.set(key, undefined);
+    const keys = new Set(edited.filter((key) => this.#noteEdit(key, services.get(key))));
+    // The drift check may come a little early.
+    if (nowMs >= this.#stepAtMs - stepMs / 10)
+      for (const key of this.#beginStep(services, nowMs)) keys.add(key);
+    for (const [index, key] of [...keys].entries()) {
+      this.#step(key, desired, nowMs);
+      if (index % 32 === 31) await new Promise((resolve) => setImmediate(resolve));
     }
-    for (const key of edited) {
-      const rise = this.#findRise(key, desired, nowMs);
-      if (rise !== undefined || this.#ramps.has(key)) steps.set(key, rise);
-    }
-    if (steps.size > 0) await this.#host.readRealServers([...steps.keys()]);
-    for (const [key, rise] of steps) this.#step(key, services.get(key), rise, nowMs);
     // Later steps find changes fastest in a map that derives from the last one.
-    const edits = [...edited, ...steps.keys()].map(
-      (key) => [key, this.#ramps.get(key)?.ramped ?? services.get(key)] as const,
+    const edits = [...edited, ...keys].map(
+      (key) => [key, this.#watched.get(key)?.ramped ?? services.get(key)] as const,
     );
+    this.hasOnlyStepped = edited.length === 0;
     this.#input = services;
     this.#output = withEdits(this.#output ?? services, new Map(edits));
     return { ...desired, services: this.#output };
   }
 
-  #findRise(key: string, { services, allocations }: DesiredState, nowMs: number): Rise | undefined {
-    const service = services.get(key);
-    if (service?.policy.hasDefaultRamp !== true) return undefined;
-    const was = this.#input?.get(key);
-    const before = weightsOf(was ?? this.#host.state.table.get(key));
-    if (before.size === 0) {
-      this.#coldSinceMs.set(key, nowMs);
-      return undefined;
+  /** @returns whether the service needs a step now */
+  #noteEdit(key: string, service: DesiredVirtualService | undefined): boolean {
+    if (service?.policy.hasDefaultRamp !== true || weightsOf(service).size < 2) {
+      this.#queue.delete(key);
+      this.#watched.delete(key);
+      return false;
     }
-    const isResumed = was === undefined;
-    const servers = findRamping(service, before, isResumed);
-    if (servers.size === 0) return undefined;
-    const seconds = hasUdp(service.key, allocations.marks) ? this.#host.readTimeouts().udp : timeWaitSeconds;
-    return { servers, before, isResumed, countedMs: 1000 * seconds };
+    this.#queue.add(key);
+    return this.#watched.has(key) || !isSameMap(this.#weightsBefore(key), weightsOf(service));
   }
 
-  #step(key: string, base: DesiredVirtualService | undefined, rise: Rise | undefined, nowMs: number): void {
-    const last = this.#ramps.get(key);
-    const observed = this.#host.state.table.get(key)?.realServers;
-    this.#ramps.delete(key);
-    if (base?.policy.hasDefaultRamp !== true || observed === undefined) return;
-    const input = { weights: weightsOf(base), observed, deficits: last?.deficits ?? [], nowMs };
-    const added = rise === undefined ? [] : measureDeficits(input, rise);
-    const deficits = keepDeficits({ ...input, deficits: [...input.deficits, ...added] });
-    if (deficits.length === 0) return;
-    const ramped = withFactors(base, computeRampFactors({ ...input, deficits }, this.#coldSinceMs.get(key)));
-    const isSame = last?.base === base && isSameMap(weightsOf(last.ramped), weightsOf(ramped));
-    this.#ramps.set(key, { deficits, base, ramped: isSame ? last.ramped : ramped });
+  /** After a restart, other weights in the kernel belong to an edit, or to a ramp that had not ended. */
+  #weightsBefore(key: string): Weights {
+    return weightsOf(this.#input?.get(key) ?? this.#host.state.table.get(key));
   }
+
+  /** @returns the services with a running ramp, and those whose turn it is */
+  #beginStep(services: DesiredState['services'], nowMs: number): readonly string[] {
+    const inTurn = new Set<string>();
+    let [watchedServers, rampedServers] = [0, 0];
+    for (const key of this.#queue) {
+      if (inTurn.size >= watchedPerStep.services || watchedServers >= watchedPerStep.servers) break;
+      inTurn.add(key);
+      watchedServers += services.get(key)?.realServers.size ?? 0;
+    }
+    if (++this.#steps % stepsPerTurn === 0)
+      for (const key of inTurn) if (this.#queue.delete(key)) this.#queue.add(key);
+    for (const [key, { ramp, base }] of this.#watched) {
+      if (ramp.isRunning) rampedServers += base.realServers.size;
+      else if (!inTurn.has(key)) this.#watched.delete(key);
+    }
+    this.#stepAtMs = nowMs + stepMs * Math.max(1, rampedServers / rampedPerStep);
+    return [...inTurn, ...this.#watched.keys()];
+  }
+
+  #step(key: string, { services, allocations }: DesiredState, nowMs: number): void {
+    const base = services.get(key);
+    if (base === undefined || !this.#host.state.table.has(key)) return void this.#watched.delete(key);
+    const observed = this.#host.traffic.observeRealServerStats(base.key);
+    const last = this.#watched.get(key);
+    const ramp = last?.ramp ?? new Ramp(this.#weightsBefore(key), rateOf(observed), nowMs);
+    const settings: RampSettings = {
+      countedMs:
+        1000 * (hasUdp(base.key, allocations.marks) ? this.#host.readTimeouts().udp : timeWaitSeconds),
+      isPersistent: (base.config.flags & serviceFlags.PERSISTENT) !== 0,
+      // twos draws two servers by their weights, so one with less than half its weight cannot get its share.
+      leastFactor: base.config.scheduler === 'twos' ? 0.5 : 0,
+    };
+    const readings = [...weightsOf(base)].map(
+      ([name, weight]) => [name, toReading(weight, observed.get(name))] as const,
+    );
+    const weights = ramp.step(new Map(readings), settings, nowMs);
+    const isSame =
+      last?.base === base && weights !== undefined && isSameMap(weightsOf(last.ramped), weights.weights);
+    this.#watched.set(key, { ramp, base, ramped: isSame ? last.ramped : withWeights(base, weights) });
+  }
+}
+
+/**
+ * For `plan`, which cannot know the state of the director's ramps. A busy service keeps the kernel's weights unless its
+ * servers or their written weights have changed.
+ *
+ * @param servedWeightOf the written weight that the director has last accepted
+ */
+export function keepRamps(
+  host: RampHost,
+  servedWeightOf: (server: DesiredRealServer) => number | undefined,
+): RampStage {
+  const keep = (key: string, service: DesiredVirtualService): DesiredVirtualService => {
+    const weights = weightsOf(host.state.table.get(key));
+    if (service.policy.hasDefaultRamp !== true || isSameMap(weights, weightsOf(service))) return service;
+    const isUnedited = [...service.realServers].every(([name, server]) =>
+      server.config.weight > 0
+        ? weights.has(name) && servedWeightOf(server) === server.configuredWeight
+        : !weights.has(name),
+    );
+    const isRamped = isUnedited && rateOf(host.traffic.observeRealServerStats(service.key)) > 0;
+    return isRamped ? withWeights(service, { weights, scale: 1 }) : service;
+  };
+  return {
+    apply: (desired) => ({
+      ...desired,
+      services: new Map([...desired.services].map(([key, service]) => [key, keep(key, service)])),
+    }),
+  };
+}
+
+function rateOf(observed: ReadonlyMap<string, ObservedRealServer>): number {
+  return [...observed.values()].reduce((sum, { stats }) => sum + Number(stats?.connectionsPerSecond ?? 0), 0);
 }
 
 function weightsOf(service?: {
@@ -115,51 +176,25 @@ function weightsOf(service?: {
   return weights;
 }
 
-/**
- * An edit of a server's own weight applies at once. The weights of groups and nodes change when pods come and go, so
- * they ramp too. After a restart, a weight that is too low in the kernel belongs to a ramp that had not ended.
- */
-function findRamping(
-  service: DesiredVirtualService,
-  before: Weights,
-  isResumed: boolean,
-): ReadonlySet<string> {
-  const servers = [...service.realServers.values()];
-  if (servers.some(({ advice, config }) => advice === 'Ramped' && config.weight > 0)) return new Set();
-  const weights = weightsOf(service);
-  const isDerived = servers.some(({ hasGroupWeight, members }) => hasGroupWeight ?? members !== undefined);
-  return isDerived || isResumed
-    ? findRisen(before, weights)
-    : new Set([...weights.keys()].filter((key) => !before.has(key)));
+function toReading(weight: number, observed: ObservedRealServer | undefined): RampReading {
+  const { active = 0, inactive = 0 } = observed?.connections ?? {};
+  return { weight, open: active, closed: inactive, total: Number(observed?.stats?.connections ?? 0) };
 }
 
-function withFactors(
+function withWeights(
   service: DesiredVirtualService,
-  factors: ReadonlyMap<string, number>,
+  ramped: RampedWeights | undefined,
 ): DesiredVirtualService {
-  const scale = scaleOf(service);
+  if (ramped === undefined) return service;
   const realServers = new Map(service.realServers);
   for (const [key, server] of realServers) {
-    const full = server.config.weight * scale;
-    const weight = Math.min(full, Math.max(1, Math.round(full * (factors.get(key) ?? 1))));
+    const weight = ramped.weights.get(key) ?? 0;
     if (weight === server.config.weight) continue;
     realServers.set(key, {
       ...server,
       config: { ...server.config, weight },
-      ...(weight < full && { isRamping: true }),
+      ...(weight < server.config.weight * ramped.scale && { isRamping: true }),
     });
   }
   return { ...service, realServers };
-}
-
-/** The shares of groups are reduced to small integers, which are too coarse for a ramp. */
-function scaleOf(service: DesiredVirtualService): number {
-  if (
-    ![...service.realServers.values()].some(
-      ({ hasGroupWeight, advice }) => hasGroupWeight && advice === undefined,
-    )
-  )
-    return 1;
-  const weights = [...weightsOf(service).values()];
-  return Math.max(1, Math.floor(Math.min(100 / Math.min(...weights), 65_535 / Math.max(...weights))));
 }

@@ -21,7 +21,7 @@ import type { Ledger } from '../state/ledger.ts';
 import { nextMaintenance, type Maintenance, type MaintenanceProgress } from '../state/maintenance.ts';
 import type { DirectorWeights } from '../weights/director-weights.ts';
 import { DeclaredState, type DeclaredStateOptions } from './declared-state.ts';
-import { Ramps } from './ramps.ts';
+import { Ramps, type RampStage } from './ramps.ts';
 
 /**
  * Selects the draining real servers for which connections are counted before planning, because those counts end drains.
@@ -56,6 +56,8 @@ export interface ReconcilePlannerOptions
   readonly health?: DirectorHealth | undefined;
   /** Undefined in a cluster, where the controller computes weights. */
   readonly weights?: Pick<DirectorWeights, 'apply'> | undefined;
+  /** @default those of a running director */
+  readonly ramps?: RampStage;
   /** Everything that `plan` keeps between reconciles. @default new ones */
   readonly caches?: Caches;
 }
@@ -82,6 +84,8 @@ export interface PlannedReconcile {
   readonly maintenance: Maintenance | undefined;
   readonly progress: MaintenanceProgress | undefined;
   readonly plan: ChangePlan;
+  /** Whether only ramps have changed the services since the last reconcile. */
+  readonly isRampStep: boolean;
 }
 
 /** An election takes up to four adverts, and routers and neighbours need a few seconds to follow it. */
@@ -104,7 +108,7 @@ export class ReconcilePlanner {
   readonly #uplinks = new UplinkMonitor();
   readonly #drainCounts = new DrainCounts();
   readonly #maintenance: MaintenanceMonitor;
-  readonly #ramps: Ramps;
+  readonly #ramps: RampStage;
   /** When the drains of the last plan need new connection counts, in wall-clock time. */
   #countAtMs = Number.NEGATIVE_INFINITY;
   /** The desired state that the last reconcile without a failure applied. */
@@ -117,7 +121,7 @@ export class ReconcilePlanner {
     this.#declared = new DeclaredState(options, this.#caches);
     this.#fitness = new FitnessMonitor(options, this.#caches);
     this.#maintenance = new MaintenanceMonitor(options.host);
-    this.#ramps = new Ramps(options.host);
+    this.#ramps = options.ramps ?? new Ramps(options.host);
   }
 
   /** The desired state of the last reconcile, before health checks and maintenance were applied. */
@@ -198,6 +202,7 @@ export class ReconcilePlanner {
       maintenance,
       progress,
       plan,
+      isRampStep: this.#ramps.hasOnlyStepped === true,
     };
   }
 

@@ -169,10 +169,10 @@ function explainWeight(
   if (failure !== undefined) return serving('HealthIgnored', 'it fails, but too few servers are up');
   if (desired.lastResort !== undefined) return serving('LastResort', 'it terminates, but no other is left');
   const { upSinceMs = -Infinity } = health ?? {};
+  if (desired.isRamping) return serving('SlowStart', 'its weight is lower while it lacks connections');
   if (
-    desired.isRamping ||
     upSinceMs + (service?.base.policy.slowStartMs ?? -Infinity) >
-      facts.nowMs - facts.pass.health.clockOffsetMs
+    facts.nowMs - facts.pass.health.clockOffsetMs
   )
     return serving('SlowStart', 'its weight is still rising');
   if (health?.checkState?.weight !== undefined)

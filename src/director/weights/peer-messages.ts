@@ -13,7 +13,7 @@ export interface WeightsMessage extends Pick<WeightBasis, 'isFromLoad' | 'reason
   readonly virtualService: string;
   /** Advised weights, with a mean near 100. A server with 0 has none. */
   readonly weights: readonly (readonly [address: string, weight: number])[];
-  /** Set if they leave the ramp of a new server to each director. */
+  /** Set if they leave the ramp of a new server to each director. Directors of 0.5.0 ramp only then. */
   readonly unramped?: true;
 }
 

@@ -27,7 +27,7 @@ export class ServiceWeights {
   /** Undefined until weights are computed, and while they are copied. */
   #pool: WeightPool | undefined;
   #copied: (WeightsMessage & { readonly from: IpAddress; readonly atMs: number }) | undefined;
-  #forKernel: AdvisedWeights = { byAddress: new Map(), scale: 1, advice: 'Unramped', fixesGroups: true };
+  #forKernel: AdvisedWeights = { byAddress: new Map(), scale: 1, fixesGroups: true };
 
   /** Starts with the weights in the kernel, where 0 marks a server that failed before this process began. */
   constructor(service: WeighedService, table: IpvsTable) {
@@ -43,6 +43,9 @@ export class ServiceWeights {
         if (weight > 0 && !isSorry && !refuses) this.#advised.set(key.rip, weight * unit);
       }
     }
+    // These policies keep their mean. Weights far above it were scaled by a ramp, and say nothing about the load.
+    const sum = [...this.#advised.values()].reduce((left, right) => left + right, 0);
+    if (hasOwnRamp(service.spec) && sum > 2 * usualWeight * this.#advised.size) this.#advised.clear();
   }
 
   get service(): WeighedService {
@@ -139,10 +142,8 @@ export class ServiceWeights {
     const byAddress = new Map<string, number>();
     for (const [address, weight] of weights)
       byAddress.set(address, Math.min(largestKernelWeight, effectiveWeightOf(scheduler, weight)));
-    const isRamped = hasOwnRamp(spec) && this.#copied !== undefined && this.#copied.unramped !== true;
     const settings = {
       scale: scale / advisedWeightUnit(scheduler),
-      advice: isRamped ? 'Ramped' : 'Unramped',
       fixesGroups: fixesGroupShares(spec),
     } as const;
     const { byAddress: lastWeights, ...lastSettings } = this.#forKernel;

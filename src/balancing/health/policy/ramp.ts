@@ -1,165 +1,230 @@
 /**
- * The default ramp of new and recovered servers.
+ * The default ramp of `wlc` and `twos`.
  *
- * `wlc` and `twos` count a closed connection for two minutes, as 1/256 of an open one. A server that was absent lacks
- * them, and would get every new connection until it has caught up. Its weight is therefore lowered by the part of the
- * count that it lacks, and rises as those connections expire at the other servers. It then gets its share from the
- * start. Of the open connections it may take two fifths of its share at once, so that it relieves an overload.
+ * They choose the server with the lowest count for its weight. That count includes idle connections, and closed ones
+ * for two minutes. A server that lacks either would get every new connection until it has caught up. While one does,
+ * each weight therefore follows the count that its server should have a second later.
  */
+import { closedPerOpen, harmless, keptReadings, RampServer, type RampReading } from './ramp-server.ts';
+import { RampTraffic } from './ramp-traffic.ts';
 
-/** The closed connections that a server lacks because of one absence. */
-export interface Deficit {
-  readonly server: string;
-  readonly connections: number;
-  /** The closed connections of all servers when it was measured. */
-  readonly closedThen: number;
-  /** At the other servers, they expire evenly within `spanMs` before `endMs`. */
-  readonly endMs: number;
-  readonly spanMs: number;
-  /** When the server was added or has recovered; -Infinity if it has served before. */
-  readonly joinedMs: number;
-}
-
-/** The servers that get new connections, with their full weights. */
 export type Weights = ReadonlyMap<string, number>;
 
-export interface RampInput {
-  readonly weights: Weights;
-  /** The kernel's entries, also of draining servers. */
-  readonly observed: ReadonlyMap<
-    string,
-    { readonly connections: Readonly<Record<'active' | 'inactive', number>> }
-  >;
-  readonly deficits: readonly Deficit[];
-  readonly nowMs: number;
-}
-
-export interface Rise {
-  readonly servers: ReadonlySet<string>;
-  readonly before: Weights;
+export interface RampSettings {
   /** How long the kernel counts a closed connection. */
   readonly countedMs: number;
-  /** Whether an earlier process began the ramp. */
-  readonly isResumed: boolean;
+  /** Returning clients bypass the scheduler, so uneven arrivals mean nothing. */
+  readonly isPersistent: boolean;
+  /** The lowest fraction of its weight with which a server can still get its share. */
+  readonly leastFactor: number;
 }
 
-/** ip_vs_dest_conn_overhead */
-const closedPerOpen = 256;
-/** So many connections in a row harm no server, so a quiet service needs no ramp. */
-const harmless = 4;
-/** A server may hold this part of its share of open connections at first, and all of it after `warmUpMs`. */
+export interface RampedWeights {
+  readonly weights: Weights;
+  /** The factor that makes the weights fine enough. */
+  readonly scale: number;
+}
+
+/** A new server may hold this part of its share of long-lived connections at first, and all after `warmUpMs`. */
 const firstOpen = 0.4;
-export const warmUpMs = 60_000;
+const warmUpMs = 60_000;
+/** The part of its owed connections that a server gets in each step. They are known late, so more would overshoot. */
+const repaid = 0.45;
+/** Differences that outlast the closed connections are real, and are left to the scheduler within this time. */
+const fadeMs = 30_000;
+/** Short connections fill the room that is made for reconnecting clients, so it is limited to this much traffic. */
+const roomSeconds = 0.1;
+/** A server may get its connections of so many seconds in a row. */
+const burstSeconds = 2;
+const highestWeight = 65_535;
 
-/** Returns the servers whose weight has risen by more than a tenth, relative to that of another. */
-export function findRisen(before: Weights, weights: Weights): ReadonlySet<string> {
-  const ratios = [...weights].map(
-    ([server, weight]) => [server, (before.get(server) ?? 0) / weight] as const,
-  );
-  const largest = Math.max(...ratios.map(([, ratio]) => ratio));
-  return new Set(ratios.flatMap(([server, ratio]) => (ratio < 0.9 * largest ? server : [])));
-}
+/** The ramp of one service: a state machine that takes a reading about once a second. */
+export class Ramp {
+  readonly #traffic: RampTraffic;
+  #servers = new Map<string, RampServer>();
+  #all: readonly RampServer[] = [];
+  #written: Weights;
+  /** The last time that a weight changed or a server lacked idle connections; undefined while no ramp runs. */
+  #causedMs: number | undefined;
+  #unsettledReadings = 0;
+  #scale = 1;
 
-/** Compares the servers that have risen with the others. @returns the new deficits */
-export function measureDeficits(
-  input: RampInput,
-  { servers, before, countedMs, isResumed }: Rise,
-): readonly Deficit[] {
-  const all = listServers(input);
-  if (servers.size === all.length) return [];
-  const others = all.filter(({ server }) => !servers.has(server));
-  const level = levelOf(others);
-  const total = Math.max(1, levelOf(all) * sumWeights(all));
-  const closedThen = countClosed(input);
-  return all.flatMap(({ server, weight, closed, lacking }) => {
-    if (!servers.has(server)) return [];
-    const connections = Math.max(0, level * weight - closed - lacking);
-    const missed = (connections / weight) * sumWeights(others);
-    const absentMs = Math.max(1, (countedMs * missed) / total);
-    const spanMs = before.has(server) && !isResumed ? countedMs : absentMs;
-    const endMs = input.nowMs + (before.has(server) ? spanMs : countedMs);
-    return {
-      server,
-      connections,
-      closedThen,
-      endMs,
-      spanMs,
-      joinedMs: before.has(server) ? -Infinity : input.nowMs,
-    };
-  });
-}
-
-/** Returns the deficits that still count. */
-export function keepDeficits(input: RampInput): readonly Deficit[] {
-  const isQuiet = listServers(input).every(({ active, closed }) => active + closed <= harmless);
-  return isQuiet ? [] : input.deficits.filter(({ endMs }) => endMs > input.nowMs);
-}
-
-/**
- * Returns the factor for the weight of each server. The largest is 1.
- * @param coldSinceMs when all servers were last new at once
- */
-export function computeRampFactors(input: RampInput, coldSinceMs = -Infinity): ReadonlyMap<string, number> {
-  const all = listServers(input);
-  const firstMs = Math.min(...all.map(({ joinedMs }) => joinedMs));
-  const oldest = all.filter(({ joinedMs }) => joinedMs === firstMs);
-  // A new server competes with the least busy one. A single open connection may be chance.
-  const open =
-    closedPerOpen * Math.min(...oldest.map(({ active, weight }) => Math.max(0, active - 1) / weight));
-  const closed = levelOf(all);
-  const factors = all.map(({ server, weight, lacking, joinedMs }) => {
-    const ageMs = input.nowMs - Math.max(joinedMs, coldSinceMs);
-    const warmth = Math.min(1, Math.max(firstOpen, ageMs / warmUpMs));
-    const allowed = Math.max(0, closed * weight - lacking) + warmth * open * weight;
-    return [server, (allowed + harmless) / ((closed + open) * weight + harmless)] as const;
-  });
-  const largest = Math.max(...factors.map(([, factor]) => factor));
-  return new Map(factors.map(([server, factor]) => [server, factor / largest]));
-}
-
-interface Server {
-  readonly server: string;
-  readonly weight: number;
-  readonly active: number;
-  readonly closed: number;
-  readonly lacking: number;
-  readonly joinedMs: number;
-}
-
-function listServers(input: RampInput): readonly Server[] {
-  const closedNow = countClosed(input);
-  const joined = new Map<string, number>();
-  const lacking = new Map<string, number>();
-  for (const { server, connections, closedThen, endMs, spanMs, joinedMs } of input.deficits) {
-    joined.set(server, Math.max(joinedMs, joined.get(server) ?? -Infinity));
-    // If the count grows, the traffic is recent, and its connections expire later.
-    const left =
-      (Math.max(0, endMs - input.nowMs) / spanMs) * Math.max(1, closedNow / Math.max(1, closedThen));
-    lacking.set(server, (lacking.get(server) ?? 0) + connections * Math.min(1, left));
+  /**
+   * @param written the weights above 0 so far
+   * @param rate the kernel's estimate of the new connections a second
+   */
+  constructor(written: Weights, rate: number, nowMs: number) {
+    this.#written = written;
+    this.#traffic = new RampTraffic(rate, nowMs);
   }
-  return [...input.weights].map(([server, weight]) => {
-    const { active = 0, inactive = 0 } = input.observed.get(server)?.connections ?? {};
-    return {
-      server,
-      weight,
-      active,
-      closed: inactive,
-      lacking: lacking.get(server) ?? 0,
-      joinedMs: joined.get(server) ?? -Infinity,
+
+  /** Whether it needs a reading each second. */
+  get isRunning(): boolean {
+    return this.#causedMs !== undefined;
+  }
+
+  /**
+   * @param readings of the servers with a weight above 0
+   * @returns undefined if the written weights apply
+   */
+  step(
+    readings: ReadonlyMap<string, RampReading>,
+    settings: RampSettings,
+    nowMs: number,
+  ): RampedWeights | undefined {
+    const isEdited =
+      readings.size !== this.#written.size ||
+      [...readings].some(([name, { weight }]) => this.#written.get(name) !== weight);
+    const influx = this.#read(readings, nowMs);
+    const closedPerSecond = (1000 * this.#sum(({ reading }) => reading.closed)) / settings.countedMs;
+    const isLongLived =
+      settings.isPersistent ||
+      this.#traffic.isLongLived(
+        this.#sum(({ restingOpen }) => restingOpen),
+        closedPerSecond,
+      );
+    const isIdle = this.#traffic.isIdle(nowMs);
+    const isFirstEdit = isEdited && !this.isRunning;
+    if (isEdited || (!isLongLived && !isIdle && this.#isUneven())) this.#begin(nowMs);
+    if (this.#causedMs === undefined) return undefined;
+    this.#limitServers(isEdited, influx);
+    const rate = Math.max(this.#traffic.meanRate, closedPerSecond);
+    const targets = this.#computeTargets(isLongLived || influx > rate, influx, nowMs);
+    const level = this.#highest((server) => targets.get(server) ?? 0);
+    const faded = Math.max(0, nowMs - this.#causedMs - settings.countedMs) / fadeMs;
+    const isEven = [...targets].every(
+      ([{ reading, share }, target]) =>
+        level * reading.weight - target <= harmless + Math.min(closedPerOpen / 2, share * rate),
+    );
+    const isQuiet = this.#all.every(
+      ({ reading }) => reading.closed + (isIdle ? 0 : reading.open) <= harmless,
+    );
+    // Counts that have become even can part again, as the connections of an uneven past expire.
+    if (faded >= 1 || (isEven && (isFirstEdit || faded > 0)) || isQuiet) this.#causedMs = undefined;
+    if (isIdle || !this.isRunning) return undefined;
+    const burst = Math.min(
+      closedPerOpen / 2,
+      isLongLived
+        ? Infinity
+        : harmless + burstSeconds * rate * Math.min(...this.#all.map(({ share }) => share)),
+    );
+    return this.#toWeights(level / burst, (server) => {
+      const factor = (targets.get(server) ?? 0) / (level * server.reading.weight);
+      return Math.max(settings.leastFactor, faded + (1 - faded) * factor);
+    });
+  }
+
+  /** @returns by how many the open connections have jumped, as when clients reconnect */
+  #read(readings: ReadonlyMap<string, RampReading>, nowMs: number): number {
+    const known = this.#servers;
+    let [change, rise, fall] = [0, 0, 0];
+    this.#servers = new Map();
+    for (const [name, reading] of readings) {
+      const server = known.get(name) ?? new RampServer(reading, this.#written.has(name) ? -Infinity : nowMs);
+      const { open, closed, total } = server.reading;
+      if (reading.total > total || reading.open + reading.closed > open + closed)
+        this.#traffic.noteConnection(nowMs);
+      change += reading.open - open;
+      rise += reading.open - Math.max(open, server.mostOpen);
+      fall = Math.max(fall, Math.min(open, server.leastOpen) - reading.open);
+      server.read(reading);
+      this.#servers.set(name, server);
+    }
+    this.#all = [...this.#servers.values()];
+    this.#written = new Map([...readings].map(([name, { weight }]) => [name, weight]));
+    if (known.size > 0) this.#traffic.noteOpenChange(change);
+    if (rise > harmless) this.#unsettledReadings = keptReadings;
+    else this.#unsettledReadings = Math.max(this.#unsettledReadings - 1, Number(fall > harmless));
+    this.#correctServers(nowMs);
+    return rise > harmless ? rise : 0;
+  }
+
+  #correctServers(nowMs: number): void {
+    const arrivals = this.#sum((server) => server.arrivals);
+    const highestOpen = this.#highest(({ restingOpen }) => restingOpen);
+    if (this.#traffic.countArrivals(arrivals, nowMs))
+      for (const server of this.#all) server.correct(arrivals, highestOpen);
+    const weights = this.#sum(({ reading }) => reading.weight);
+    for (const server of this.#all) server.share = server.reading.weight / weights;
+  }
+
+  /** Whether a server lacks connections. Without a ramp, the scheduler soon hides a small lack by flooding it. */
+  #isUneven(): boolean {
+    const all = this.#all;
+    const idle = this.#highest(({ leastOpen }) => leastOpen);
+    const typical = all.toSorted((a, b) => a.received - b.received)[Math.floor(all.length / 2)];
+    if (idle > 0 && typical !== undefined && all.some((server) => server.isAheadOf(typical))) return true;
+    if (this.isRunning)
+      return all.some(
+        ({ leastOpen, mostOpen, reading }) => (leastOpen + mostOpen) / 2 < idle * reading.weight - 0.1,
+      );
+    const allOpen = this.#sum(({ leastOpen }) => leastOpen);
+    // One with many open connections may hang.
+    if (
+      idle > 0 &&
+      all.some(({ isStarved, mostOpen, share }) => isStarved && mostOpen <= share * allOpen + 1)
+    )
+      return true;
+    const countOf = ({ leastOpen, reading }: RampServer): number =>
+      leastOpen + reading.closed / closedPerOpen;
+    const count = this.#sum(countOf);
+    return all.some((server) => server.share * count - countOf(server) > harmless);
+  }
+
+  #begin(nowMs: number): void {
+    if (!this.isRunning) {
+      for (const server of this.#all) server.beginRamp();
+      this.#scale = 1;
+    }
+    this.#causedMs = nowMs;
+  }
+
+  #limitServers(isEdited: boolean, influx: number): void {
+    const isSettled = this.#unsettledReadings === 0;
+    const allOpen = this.#sum(({ leastOpen }) => leastOpen);
+    for (const server of this.#all) {
+      if (isEdited || !isSettled) server.forgetSurplus();
+      server.followCount();
+      if (isSettled) server.limitSurplus(allOpen);
+      if (influx > 0) server.overlooked = server.reading.open;
+    }
+  }
+
+  /** @param evensOpen whether the open connections are the load, which the scheduler is right to even out */
+  #computeTargets(evensOpen: boolean, influx: number, nowMs: number): ReadonlyMap<RampServer, number> {
+    const { rate } = this.#traffic;
+    const highestOpen = this.#highest(({ restingOpen }) => restingOpen);
+    return new Map(
+      this.#all.map((server) => {
+        const { reading, share, owed, overlooked, joinedMs } = server;
+        const warmth = Math.min(1, Math.max(firstOpen, (nowMs - joinedMs) / warmUpMs));
+        const room = Math.floor(
+          Math.max(0, Math.min(share * influx, share * rate * roomSeconds + Math.min(0, repaid * owed))),
+        );
+        const open = evensOpen ? warmth * highestOpen * reading.weight : overlooked + room;
+        return [server, Math.max(1, closedPerOpen * open + reading.closed + share * rate + repaid * owed)];
+      }),
+    );
+  }
+
+  #toWeights(leastScale: number, factorOf: (server: RampServer) => number): RampedWeights {
+    const mostScale = highestWeight / Math.max(...this.#written.values());
+    const wanted = 10 ** Math.ceil(Math.log10(Math.max(this.#scale, leastScale)));
+    const scale = (this.#scale = Math.max(1, Math.min(wanted, Math.floor(mostScale))));
+    const weightOf = (server: RampServer): number => {
+      // Rounding must not cancel what a server is owed, or its weight would never rise.
+      const round = server.owed > server.share * this.#traffic.rate ? Math.ceil : Math.round;
+      return Math.max(1, round(scale * server.reading.weight * Math.min(1, factorOf(server))));
     };
-  });
-}
+    return { scale, weights: new Map([...this.#servers].map(([name, server]) => [name, weightOf(server)])) };
+  }
 
-/** The closed connections for each unit of weight, if no server had been absent. */
-function levelOf(servers: readonly Server[]): number {
-  const closed = servers.reduce((sum, one) => sum + one.closed + one.lacking, 0);
-  return closed / sumWeights(servers);
-}
+  #sum(valueOf: (server: RampServer) => number): number {
+    return this.#all.reduce((sum, server) => sum + valueOf(server), 0);
+  }
 
-function sumWeights(servers: readonly Server[]): number {
-  return servers.reduce((sum, { weight }) => sum + weight, 0);
-}
-
-function countClosed({ observed }: RampInput): number {
-  return [...observed.values()].reduce((sum, { connections }) => sum + connections.inactive, 0);
+  /** The highest value for each unit of weight. */
+  #highest(valueOf: (server: RampServer) => number): number {
+    return this.#all.reduce((most, server) => Math.max(most, valueOf(server) / server.reading.weight), 0);
+  }
 }

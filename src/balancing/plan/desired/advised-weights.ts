@@ -6,7 +6,6 @@ export interface AdvisedWeights {
   readonly byAddress: ReadonlyMap<string, number>;
   /** The kernel weight for a configured weight of 1. It keeps the share of refused clients as configured. */
   readonly scale: number;
-  readonly advice: NonNullable<DesiredRealServer['advice']>;
   readonly fixesGroups: boolean;
 }
 
@@ -31,7 +30,7 @@ export function applyAdvisedWeights(
 
 function reweigh(
   service: DesiredVirtualService,
-  { byAddress, scale, advice, fixesGroups }: AdvisedWeights,
+  { byAddress, scale, fixesGroups }: AdvisedWeights,
 ): DesiredVirtualService {
   const realServers = new Map<string, DesiredRealServer>();
   for (const [name, { hasGroupWeight, ...server }] of service.realServers) {
@@ -41,7 +40,7 @@ function reweigh(
     realServers.set(name, {
       ...server,
       ...(fixesGroups && hasGroupWeight && { hasGroupWeight }),
-      advice,
+      isAdvised: true,
       config: { ...config, weight },
     });
   }

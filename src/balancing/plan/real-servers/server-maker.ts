@@ -2,7 +2,6 @@ import {
   drainsAddress,
   fixesGroupShares,
   hasAdvisedWeights,
-  hasOwnRamp,
   type Endpoint,
   type HealthCheckSpec,
   type ObjectRef,
@@ -102,7 +101,7 @@ export class ServerMaker {
     const { phase, deadline, lastResort } = endpoint;
     const isEnding = phase === 'Draining';
     const weight = effectiveWeight(this.#context, endpoint);
-    const advice = describeAdvice(this.#context, endpoint);
+    const isAdvised = rules.hasCluster && hasAdvisedWeights(this.#context.virtualService.resource.spec);
     const isDrainedByName = drainsAddress(resource.spec, endpoint.address);
     const isDrained = isDrainedByName || isEnding;
     const config = this.#config(isDrained ? 0 : weight);
@@ -116,8 +115,8 @@ export class ServerMaker {
       drainDeadlineMs: isEnding && deadline !== undefined ? Date.parse(deadline) : undefined,
       lastResort: isLastResort ? this.#config(weight) : undefined,
       configuredWeight: resource.spec.weight,
-      ...(hasGroupWeight(this.#context, advice) ? { hasGroupWeight: true } : {}),
-      ...(advice && { advice }),
+      ...(hasGroupWeight(this.#context, isAdvised) ? { hasGroupWeight: true } : {}),
+      ...(isAdvised && { isAdvised }),
       check:
         healthCheck === undefined
           ? undefined
@@ -151,23 +150,8 @@ function effectiveWeight(
   return effectiveWeightOf(resource.spec.scheduler, advisedWeight);
 }
 
-function describeAdvice(
-  { virtualService, rules }: JoinContext,
-  { unramped }: Endpoint,
-): DesiredRealServer['advice'] {
-  const { spec } = virtualService.resource;
-  if (!rules.hasCluster || !hasAdvisedWeights(spec)) return undefined;
-  return hasOwnRamp(spec) && unramped !== true ? 'Ramped' : 'Unramped';
-}
-
-function hasGroupWeight(
-  { resource, virtualService }: JoinContext,
-  advice: DesiredRealServer['advice'],
-): boolean {
-  return (
-    resource.spec.weightOf === 'Group' &&
-    (advice === undefined || fixesGroupShares(virtualService.resource.spec))
-  );
+function hasGroupWeight({ resource, virtualService }: JoinContext, isAdvised: boolean): boolean {
+  return resource.spec.weightOf === 'Group' && (!isAdvised || fixesGroupShares(virtualService.resource.spec));
 }
 
 function realServerConfig(

@@ -40,7 +40,7 @@ function groupWeights(scheduler: string, servers: readonly DesiredRealServer[]):
   const unchanged = servers.map(({ config }) => config.weight);
   const serving = servers.filter(({ config }) => config.weight > 0);
   if (!serving.some(({ hasGroupWeight }) => hasGroupWeight)) return unchanged;
-  if (serving.some(({ advice }) => advice !== undefined)) return restoreGroupShares(servers, serving);
+  if (serving.some(({ isAdvised }) => isAdvised)) return restoreGroupShares(servers, serving);
   const sizes = new Map<string, number>();
   for (const { owner, members = 1 } of serving) sizes.set(owner.name, (sizes.get(owner.name) ?? 0) + members);
   const divide = ({ configuredWeight, hasGroupWeight, owner }: DesiredRealServer): number =>

@@ -46,7 +46,9 @@ const endpointSchema = lenientFields({
   notReady: flag().optional().describe('True for an endpoint that drains only because it is not ready.'),
   unramped: flag()
     .optional()
-    .describe('True if `advisedWeight` leaves the ramp of a new server to the directors.'),
+    .describe(
+      'True if `advisedWeight` leaves the ramp of a new server to the directors, for those of 0.5.0.',
+    ),
   advisedWeight: integer(0, maxAdvisedWeight)
     .optional()
     .describe(

@@ -1,186 +1,169 @@
+/** The law of shares: whatever changes, each server gets its share of the short connections. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { ModelKernel } from '../../../../bench/everyday/model-kernel.ts';
+import { createRandom } from '../../../../bench/weights/random.ts';
 import { Ramps } from '../../../../src/director/loop/ramps.ts';
-import {
-  desire,
-  endpoint,
-  podServer,
-  realServer,
-  slice,
-  virtualService,
-} from '../../balancing/plan/world.ts';
+import { desire, realServer, virtualService } from '../../balancing/plan/world.ts';
 
-const addresses = (count: number, first = 1) =>
-  Array.from({ length: count }, (_, index) => `10.0.1.${first + index}`);
-const declare = (count: number, spec = {}, server = {}, others = []) => ({
-  virtualServices: [virtualService('web', spec)],
-  realServers: [realServer('all', 'web', addresses(count), server), ...others],
-});
+const equal = (count: number) => Array(count).fill(100);
+const sum = (values) => values.reduce((a, b) => a + b, 0);
 
-/** One service under the rule of ip_vs_wlc.c, whose connections close at once. */
-class Kernel {
-  readonly servers = new Map();
-  readonly state = { table: new Map() };
-  ramps = new Ramps(this);
-  countedSeconds = 120;
-  reads = 0;
-  #second = 0;
-  readonly #closed = [];
+/** One service, whose requests take no time unless a server hangs. */
+class Site {
+  readonly kernel;
+  readonly spec;
+  hung;
 
-  readTimeouts = () => ({ udp: this.countedSeconds });
-  readRealServers = async () => void this.reads++;
-
-  get weights(): number[] {
-    return [...this.servers.values()].map(({ config }) => config.weight);
+  constructor(spec = {}) {
+    this.spec = spec;
+    this.kernel = new ModelKernel(spec.scheduler ?? 'wlc');
   }
 
-  /** @returns each server's percentage of the new connections */
-  async run(input, seconds: number, perSecond = 60): Promise<number[]> {
-    const desired = desire(input);
-    for (let left = seconds; left > 0; left--, this.#second++) {
-      const [[key, { realServers }]] = (await this.ramps.apply(desired, 1000 * this.#second)).services;
-      for (const server of this.servers.values()) server.config = { weight: 0 };
-      for (const [name, { config }] of realServers)
-        this.servers.set(name, {
-          connections: { active: 0, inactive: 0 },
-          ...this.servers.get(name),
-          config,
-        });
-      this.state.table.set(key, { realServers: this.servers });
-      for (const connections of this.#closed[this.#second - this.countedSeconds] ?? [])
-        connections.inactive--;
-      this.#closed.push(Array.from({ length: perSecond }, () => this.#connect()));
+  get servers() {
+    return [...this.kernel.entries.values()].map(({ server }) => server);
+  }
+
+  /** @returns the new connections of each server */
+  async run(weights, seconds: number, perSecond = 60): Promise<number[]> {
+    const desired = desire({
+      virtualServices: [virtualService('web', this.spec)],
+      realServers: weights.map((weight, at) => realServer(`s${at}`, 'web', [`10.0.1.${at + 1}`], { weight })),
+    });
+    const before = this.servers.map(({ total }) => total);
+    for (let second = 0; second < seconds; second++) {
+      await this.kernel.step(desired);
+      for (let left = perSecond; left > 0; left--) {
+        const server = this.kernel.connect();
+        if (server !== this.hung) this.kernel.close(server);
+      }
     }
-    const all = this.#closed.slice(-seconds).flat();
-    return [...this.servers.values()].map(
-      ({ connections }) => (100 * all.filter((one) => one === connections).length) / all.length,
-    );
+    return this.servers.map(({ total }, at) => total - (before[at] ?? 0));
   }
 
-  /** Requires that a server gets its share in every ten seconds. */
-  async expectShare(input, index: number, percent: number, seconds = 150): Promise<void> {
+  async expectShares(weights, seconds = 160, perSecond = 60): Promise<void> {
     for (let second = 0; second < seconds; second += 10) {
-      const share = (await this.run(input, 10))[index];
-      assert.ok(share > 0.6 * percent && share < 1.5 * percent, `${share} % after ${second} s`);
+      const got = await this.run(weights, 10, perSecond);
+      for (const [at, weight] of weights.entries()) {
+        const due = (sum(got) * weight) / sum(weights);
+        // A few connections more or less are within the precision of whole weights.
+        assert.ok(
+          Math.abs(got[at] - due) <= due / 2 + 8,
+          `${got} for the weights ${weights} after ${second} s`,
+        );
+      }
     }
-  }
-
-  #connect() {
-    const load = ({ connections, config }) =>
-      (256 * connections.active + connections.inactive) / config.weight;
-    const serving = [...this.servers.values()].filter(({ config }) => config.weight > 0);
-    const { connections } = serving.reduce((a, b) => (load(b) <= load(a) ? b : a));
-    connections.inactive++;
-    return connections;
   }
 }
 
-async function busy(input, seconds = 130, perSecond = 60): Promise<Kernel> {
-  const kernel = new Kernel();
-  await kernel.run(input, seconds, perSecond);
-  return kernel;
+async function busy(weights, { spec = {}, idle = 0, seconds = 130, perSecond = 60 } = {}): Promise<Site> {
+  const site = new Site(spec);
+  if (spec.ports?.some(({ protocol }) => protocol === 'UDP')) site.kernel.closedSeconds = 300;
+  await site.run(weights, 1, 0);
+  for (let left = idle; left > 0; left--) site.kernel.connect();
+  await site.run(weights, seconds, perSecond);
+  return site;
 }
 
 describe('the default ramp', () => {
-  for (const [from, to, seconds] of [
-    [3, 4, 130],
-    [1, 2, 130],
-    [2, 6, 130],
-    [3, 4, 40],
-  ])
-    it(`gives a new server its share, from ${from} to ${to} servers after ${seconds} s of traffic`, async () => {
-      const kernel = await busy(declare(from), seconds);
-      await kernel.expectShare(declare(to), to - 1, 100 / to);
-      assert.deepEqual(kernel.weights, Array(to).fill(100));
-      const { reads } = kernel;
-      await kernel.run(declare(to), 5);
-      assert.equal(kernel.reads, reads);
+  for (let seed = 1; seed <= 100; seed++)
+    it(`keeps the shares through drawn edits and restarts, seed ${seed}`, async () => {
+      const random = createRandom(7919 * seed);
+      const pick = (values) => values[Math.floor(random() * values.length)];
+      const [unit, perSecond] = [pick([1, 25, 250]), pick([20, 60, 200])];
+      let weights = Array.from({ length: pick([2, 3, 6]) }, () => unit * pick([1, 2, 4]));
+      const site = await busy(weights, {
+        idle: pick([0, 0, 4, 90, 600]),
+        seconds: pick([40, 130]),
+        perSecond,
+      });
+      for (let edit = 0; edit < 3; edit++) {
+        const at = 1 + Math.floor(random() * weights.length);
+        weights = weights.toSpliced(at, 1, unit * pick([0, 1, 2, 4]));
+        if (random() < 0.2) site.kernel.restartDirector();
+        await site.expectShares(weights, pick([10, 40, 200]), perSecond);
+      }
     });
 
-  for (const seconds of [5, 40, 100])
-    it(`gives servers their share after an absence of ${seconds} s`, async () => {
-      const kernel = await busy(declare(6));
-      await kernel.run(declare(2), seconds);
-      await kernel.expectShare(declare(6), 5, 100 / 6);
-    });
+  it('is what keeps them: slowStart with 0 seconds lets a raised weight take all', async () => {
+    const site = await busy([100, 100, 10], { spec: { slowStart: { durationSeconds: 0 } } });
+    assert.deepEqual(await site.run(equal(3), 10), [0, 0, 600]);
+  });
+
+  for (const scheduler of ['wlc', 'twos'])
+    for (const [from, to] of [
+      [equal(3), equal(4)],
+      [equal(1), equal(2)],
+      [equal(2), equal(6)],
+      [[100, 100, 10], equal(3)],
+      [equal(3), [100, 100, 50]],
+    ])
+      it(`ends on the written weights, from ${from} to ${to} under ${scheduler}`, async () => {
+        const site = await busy(from, { spec: { scheduler } });
+        await site.expectShares(to);
+        assert.deepEqual(site.kernel.weights, to);
+      });
 
   for (const protocols of [['UDP'], ['TCP', 'UDP']])
     it(`lasts as long as the kernel counts a UDP flow, for ${protocols.join(' and ')}`, async () => {
       const ports = protocols.map((protocol, index) => ({ name: `p${index}`, port: 53, protocol }));
-      const udp = { ports, portGrouping: ports.length > 1 ? 'Together' : 'Separate' };
-      const kernel = Object.assign(new Kernel(), { countedSeconds: 300 });
-      await kernel.run(declare(3, udp), 310);
-      await kernel.expectShare(declare(4, udp), 3, 25, 320);
+      const spec = { ports, portGrouping: ports.length > 1 ? 'Together' : 'Separate' };
+      await (await busy(equal(3), { spec, seconds: 310 })).expectShares(equal(4), 320);
     });
 
-  it("keeps a canary's share while the other group grows and shrinks", async () => {
-    const withCanary = (count: number) =>
-      declare(count, {}, { weight: 90, weightOf: 'Group' }, [
-        realServer('canary', 'web', addresses(1, 99), { weight: 10, weightOf: 'Group' }),
-      ]);
-    const kernel = await busy(withCanary(2));
-    await kernel.expectShare(withCanary(3), 2, 10);
-    await kernel.expectShare(withCanary(1), 2, 10);
+  it('begins when requests come to a service that was changed while it had only idle connections', async () => {
+    const site = await busy(equal(3), { idle: 30, perSecond: 0 });
+    await site.run(equal(4), 600, 0);
+    assert.deepEqual(site.kernel.weights, equal(4));
+    await site.run(equal(4), 4, 10);
+    await site.expectShares(equal(4), 300, 10);
   });
 
-  it('continues after a restart, which starts none', async () => {
-    const kernel = await busy(declare(3));
-    kernel.ramps = new Ramps(kernel);
-    await kernel.run(declare(3), 1);
-    assert.deepEqual([kernel.weights, kernel.reads], [[100, 100, 100], 0]);
-    await kernel.run(declare(4), 30);
-    kernel.ramps = new Ramps(kernel);
-    await kernel.expectShare(declare(4), 3, 25);
+  it('shows the written weights at once when the clients have stopped', async () => {
+    const site = await busy([100, 10], { idle: 30 });
+    await site.run([100, 10], 8, 0);
+    await site.run([100, 100, 7], 1, 0);
+    assert.deepEqual(site.kernel.weights, [100, 100, 7]);
   });
 
-  it('does not load the first of several servers that start together', async () => {
-    const kernel = await busy(declare(1), 3, 0);
-    for (const { connections } of kernel.servers.values()) connections.active = 50;
-    await kernel.run(declare(3), 1, 0);
-    assert.deepEqual(kernel.weights, [100, 100, 100]);
+  it('still avoids a server that hangs', async () => {
+    for (const idle of [0, 90]) {
+      const site = await busy(equal(2), { idle });
+      await site.run(equal(3), 20);
+      [site.hung] = site.servers;
+      const [stuck] = await site.run(equal(3), 120);
+      assert.ok(stuck < 30, `${stuck} of 7200`);
+    }
   });
 
-  it('starts high where open connections dominate, and ends after a minute', async () => {
-    const kernel = await busy(declare(2), 70, 1);
-    for (const { connections } of kernel.servers.values()) connections.active = 50;
-    await kernel.run(declare(3), 1, 0);
-    assert.deepEqual(kernel.weights, [100, 100, 40]);
-    await kernel.run(declare(3), 60, 0);
-    assert.deepEqual(kernel.weights, [100, 100, 100]);
+  it('gives a new server 40 % of its weight where connections are long-lived, and all after a minute', async () => {
+    const site = await busy(equal(2), { idle: 1000, perSecond: 1 });
+    await site.run(equal(3), 1, 1);
+    const [old, , young] = site.kernel.weights;
+    assert.equal(Math.round((100 * young) / old), 40);
+    await site.run(equal(3), 160, 1);
+    assert.deepEqual(site.kernel.weights, equal(3));
   });
 
-  for (const [what, spec, weight, perSecond] of [
-    ['an idle service', {}, 100, 0],
-    ['slowStart with 0 seconds', { slowStart: { durationSeconds: 0 } }, 100, 60],
-    ['wrr', { scheduler: 'wrr' }, 100, 60],
-    ['written weights of 1', {}, 1, 60],
-  ] as const)
-    it(`leaves ${what} alone`, async () => {
-      const kernel = await busy(declare(2, spec, { weight }), 20, perSecond);
-      await kernel.run(declare(3, spec, { weight }), 1, perSecond);
-      assert.deepEqual(kernel.weights, [weight, weight, weight]);
+  for (const scheduler of ['wrr', 'sed'])
+    it(`leaves ${scheduler} alone`, async () => {
+      const site = await busy(equal(2), { spec: { scheduler }, seconds: 20 });
+      await site.run(equal(3), 1);
+      assert.deepEqual([site.kernel.weights, site.kernel.reads], [equal(3), 0]);
     });
 
-  for (const [unramped, weight] of [
-    [undefined, 50],
-    [true, 1],
-  ])
-    it(`${unramped ? 'lowers' : 'leaves'} the advice of a controller that ${unramped ? 'does not ramp' : 'ramps'}`, async () => {
-      const pods = podServer('pods', 'web');
-      const advise = (...weights: number[]) => ({
-        virtualServices: [virtualService('web', { weightPolicy: { type: 'CapacityEstimate' } })],
-        realServers: [pods],
-        realServerSlices: [
-          slice(
-            pods,
-            weights.map((advisedWeight, index) =>
-              endpoint(`10.0.1.${index + 1}`, { advisedWeight, unramped }),
-            ),
-          ),
-        ],
-      });
-      const kernel = await busy(advise(100, 100));
-      await kernel.run(advise(100, 100, 50), 1);
-      assert.deepEqual(kernel.weights, [100, 100, weight]);
+  it('reads only a few of many quiet services each second, and all in turn', async () => {
+    const names = Array.from({ length: 100 }, (_, at) => `s${at}`);
+    const desired = desire({
+      virtualServices: names.map((name, at) =>
+        virtualService(name, { addresses: [{ ip: `192.0.2.${at + 1}` }] }),
+      ),
+      realServers: names.map((name) => realServer(name, name, ['10.0.1.1', '10.0.1.2'])),
     });
+    const read = [];
+    const observeRealServerStats = ({ vip }) => read.push(vip) && new Map();
+    const ramps = new Ramps({ state: { table: desired.services }, traffic: { observeRealServerStats } });
+    for (let second = 0; second < 70; second++) await ramps.apply(desired, 1000 * second);
+    assert.deepEqual([read.length, new Set(read).size, ramps.dueAtMs], [70 * 16, 100, undefined]);
+  });
 });

@@ -4,6 +4,7 @@ import { schedulerNames } from '#api';
 import { Caches } from '#base';
 import { firstCheckState } from '#health/pure';
 import { applyHealth, noHealthMemory } from '#plan';
+import { formatVirtualServiceKey } from '#ipvs/pure';
 import { Ramps } from '../../../../src/director/loop/ramps.ts';
 import {
   draining,
@@ -73,7 +74,9 @@ class Director {
   readonly #state = { table: new Map() };
   readonly #ramps = new Ramps({
     state: this.#state,
-    readRealServers: async () => {},
+    traffic: {
+      observeRealServerStats: (key) => this.#state.table.get(formatVirtualServiceKey(key)).realServers,
+    },
     readTimeouts: () => ({ udp: 300 }),
   });
   #memory = noHealthMemory;
