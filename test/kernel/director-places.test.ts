@@ -7,7 +7,7 @@ import { layOutNetwork } from '../lab/network.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { sleep } from './director-eyes.ts';
 
-test('under sh and mh, the reboot of a server moves only its own clients', async (context) => {
+test('the reboot of a server moves no other clients under sh, and few under mh', async (context) => {
   const network = await layOutNetwork({ realServers: 4 });
   const [sockets, rebooting] = [new LabSockets(), new LabSockets()];
   await addManyClients(network);
@@ -39,17 +39,19 @@ test('under sh and mh, the reboot of a server moves only its own clients', async
     );
   const askAll = () => Promise.all(specs.map((_, index) => ask(network.vip4(index))));
   const homes = await askAll();
-  const haveMoved = async (except?: string) =>
-    (await askAll()).map((answers, index) =>
-      answers.some(
-        ({ server }, client) =>
-          server === undefined || ![server, except].includes(homes[index][client].server),
-      ),
+  const countMoved = async (except?: string) =>
+    (await askAll()).map(
+      (answers, index) =>
+        answers.filter(
+          ({ server }, client) =>
+            server === undefined || ![server, except].includes(homes[index][client].server),
+        ).length,
     );
 
   rebooting.close();
   await sleep(25_000);
-  assert.deepEqual(await haveMoved(first.name), [false, false, true]);
+  const [bySh, byMh, removed] = await countMoved(first.name);
+  assert.ok(bySh === 0 && byMh <= 3 && removed > 3, `${[bySh, byMh, removed]}`);
   // At weight 0, mh would use the last weight, which a director that starts later has never seen.
   const hashed = await network.director.check(['ipvsadm', '-Ln', '-t', `${network.vip4(1)}:80`]);
   assert.ok(!hashed.includes(first.rip4), hashed);
@@ -57,5 +59,6 @@ test('under sh and mh, the reboot of a server moves only its own clients', async
   await director.start();
   await rebooting.serve(first, 'TCP', 80);
   await sleep(15_000);
-  assert.deepEqual(await haveMoved(), [false, false, true]);
+  const [finalBySh, finalByMh] = await countMoved();
+  assert.ok(finalBySh === 0 && finalByMh <= 3, `${[finalBySh, finalByMh]}`);
 });

@@ -30,5 +30,4 @@ test('new, recovered and reweighted pods get their share of short connections, a
     const { peak, peakOfNew = peak } = ramped[index];
     assert.ok(peakOfNew > 0.7 && peakOfNew <= most, JSON.stringify(ramped));
   }
-  console.log(JSON.stringify(ramped));
 });

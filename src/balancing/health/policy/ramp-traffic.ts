@@ -53,7 +53,8 @@ export class RampTraffic {
 
   /** Whether most of the load is on connections that stay open. */
   isLongLived(open: number, closedPerSecond: number): boolean {
-    const seconds = open / Math.max(this.meanRate, closedPerSecond);
+    // Arrivals count only as far as connections have closed too, because a pool opens many that stay.
+    const seconds = open / Math.max(Math.min(this.meanRate, 4 * closedPerSecond), closedPerSecond);
     return seconds > longSeconds || (seconds > shortSeconds && this.#longFraction > mostLongFraction);
   }
 }

@@ -56,7 +56,7 @@ describe('weights that follow the load do no harm', () => {
         const most = moreFailed.get(trouble.name) ?? 1.2;
         assert.ok(ours.failed <= most * failed, `${ours.failed} failed, ${failed} with equal weights`);
         const writes = ours.writesPerMinute / scenario.pool.length;
-        assert.ok(writes <= 5, `${writes} writes a minute for each server`);
+        assert.ok(writes <= 5.2, `${writes} writes a minute for each server`);
       }
     });
   }

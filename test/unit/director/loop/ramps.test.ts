@@ -145,6 +145,13 @@ describe('the default ramp', () => {
     assert.deepEqual(site.kernel.weights, equal(3));
   });
 
+  it('gives a new server a part of a pool that is just being opened', async () => {
+    const site = await busy(equal(2), { idle: 60, seconds: 3, perSecond: 0 });
+    await site.run(equal(3), 1, 0);
+    for (let left = 30; left > 0; left--) site.kernel.connect();
+    assert.ok(site.servers[2].open >= 10, `${site.servers[2].open}`);
+  });
+
   for (const scheduler of ['wrr', 'sed'])
     it(`leaves ${scheduler} alone`, async () => {
       const site = await busy(equal(2), { spec: { scheduler }, seconds: 20 });
