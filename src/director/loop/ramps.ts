@@ -135,8 +135,8 @@ export class Ramps implements RampStage {
 }
 
 /**
- * For `plan`, which cannot know the state of the director's ramps. A busy service keeps the kernel's weights unless its
- * servers or their written weights have changed.
+ * For `plan`, which cannot know the state of the director's ramps. In a busy service, a server keeps its weight in the
+ * kernel unless its written weight has changed.
  *
  * @param servedWeightOf the written weight that the director has last accepted
  */
@@ -147,13 +147,13 @@ export function keepRamps(
   const keep = (key: string, service: DesiredVirtualService): DesiredVirtualService => {
     const weights = weightsOf(host.state.table.get(key));
     if (service.policy.hasDefaultRamp !== true || isSameMap(weights, weightsOf(service))) return service;
-    const isUnedited = [...service.realServers].every(([name, server]) =>
-      server.config.weight > 0
-        ? weights.has(name) && servedWeightOf(server) === server.configuredWeight
-        : !weights.has(name),
-    );
-    const isRamped = isUnedited && rateOf(host.traffic.observeRealServerStats(service.key)) > 0;
-    return isRamped ? withWeights(service, { weights, scale: 1 }) : service;
+    if (rateOf(host.traffic.observeRealServerStats(service.key)) === 0) return service;
+    const kept = [...service.realServers].map(([name, server]) => {
+      const { weight } = server.config;
+      const isUnedited = weight > 0 && servedWeightOf(server) === server.configuredWeight;
+      return [name, isUnedited ? (weights.get(name) ?? weight) : weight] as const;
+    });
+    return withWeights(service, { weights: new Map(kept), scale: 1 });
   };
   return {
     apply: (desired) => ({

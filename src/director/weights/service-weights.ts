@@ -43,9 +43,11 @@ export class ServiceWeights {
         if (weight > 0 && !isSorry && !refuses) this.#advised.set(key.rip, weight * unit);
       }
     }
-    // These policies keep their mean. Weights far above it were scaled by a ramp, and say nothing about the load.
-    const sum = [...this.#advised.values()].reduce((left, right) => left + right, 0);
-    if (hasOwnRamp(service.spec) && sum > 2 * usualWeight * this.#advised.size) this.#advised.clear();
+    // These policies keep their mean. Another mean comes from a ramp, whose weights say nothing about the load.
+    const mean = [...this.#advised.values()].reduce((sum, weight) => sum + weight, 0) / this.#advised.size;
+    const isLowered = mean < 0.9 * usualWeight && this.#advised.size === this.#listed.size;
+    const isRamped = isRampedByDirectors(service.spec) && (isLowered || mean > 2 * usualWeight);
+    if (hasOwnRamp(service.spec) && isRamped) this.#advised.clear();
   }
 
   get service(): WeighedService {

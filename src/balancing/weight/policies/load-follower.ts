@@ -83,6 +83,7 @@ export class LoadFollower implements PolicyEngine {
     const freshness = measureFreshness(members, nowMs, this.#firstStepMs);
     const answers = collectAnswers(members, residences, { nowMs, areKeptOpen: this.#unit !== 'Completions' });
     this.#limits.learn(pool, answers, steps);
+    fadeFallbacks(pool, residences, hasMetrics, elapsedMs);
     setRelatives(pool, nowMs, this.#limits.partsOf(pool));
     noteClaims(members);
     const isHarmful = this.#guard.evaluate(members, nowMs);
@@ -278,6 +279,22 @@ function followEdit({ members, shares }: Pool): void {
   }
 }
 
+/** A weight that was found in the kernel may be that of a ramp, so it must not last while a server can be measured. */
+function fadeFallbacks(
+  { members, shares }: Pool,
+  residences: readonly Residence[],
+  hasMetrics: boolean,
+  elapsedMs: number,
+): void {
+  if (comparePool(residences) === undefined) return;
+  for (const [index, member] of members.entries()) {
+    const { fallback, trace } = member;
+    if (fallback === undefined || trace.estimate !== undefined || (hasMetrics && !trace.isFresh)) continue;
+    const start = shares.start[index] ?? 1;
+    member.fallback = start * (fallback / start) ** Math.exp(-elapsedMs / fallbackMs);
+  }
+}
+
 /** Resets the shares to the start shares, reduced only by the failure rate. */
 function returnToStart(members: readonly Member[]): void {
   for (const { trace } of members) {
@@ -312,6 +329,7 @@ const longLivedSeconds = 30;
 const shortLivedSeconds = 15;
 /** Below this, CPU use does not come from requests, and better weights would not help. */
 const idleUtilisation = 0.1;
+const fallbackMs = 120_000;
 const rampMs = 60_000;
 /** The ramp time of a server that responds as fast as the others. */
 const provenRampMs = 20_000;

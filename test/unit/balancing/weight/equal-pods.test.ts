@@ -49,3 +49,13 @@ for (const type of ['CapacityEstimate', 'InFlight'] as const) {
     assert.deepEqual([feed.weight('a'), feed.weight('b')], [50, 150]);
   });
 }
+
+it('InFlight does not keep the weight of a ramp that it has found in the kernel', () => {
+  const servers = [100, 100, 19].map((effectiveWeight, at) => ({ name: 'abc'[at], effectiveWeight }));
+  const feed = new Feed({ type: 'InFlight' }, servers);
+  feed.run(
+    480,
+    servers.map(({ name }) => ({ name, perSecond: 10, cpuCores: 0 })),
+  );
+  assert.ok(feed.weight('c') > 0.85 * feed.weight('a'), `${feed.weight('c')}`);
+});

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ModelKernel } from '../../../../bench/everyday/model-kernel.ts';
 import { createRandom } from '../../../../bench/weights/random.ts';
-import { Ramps } from '../../../../src/director/loop/ramps.ts';
+import { keepRamps, Ramps } from '../../../../src/director/loop/ramps.ts';
 import { desire, realServer, virtualService } from '../../balancing/plan/world.ts';
 
 const equal = (count: number) => Array(count).fill(100);
@@ -158,6 +158,26 @@ describe('the default ramp', () => {
       await site.run(equal(3), 1);
       assert.deepEqual([site.kernel.weights, site.kernel.reads], [equal(3), 0]);
     });
+
+  it('is no change for plan, which still shows an edit, and drift in an idle service', () => {
+    const declare = (...weights) =>
+      desire({
+        virtualServices: [virtualService('web')],
+        realServers: weights.map((weight, at) =>
+          realServer(`s${at}`, 'web', [`10.0.1.${at + 1}`], { weight }),
+        ),
+      });
+    const plan = (connectionsPerSecond, ...weights) => {
+      const traffic = { observeRealServerStats: () => new Map([['', { stats: { connectionsPerSecond } }]]) };
+      const stage = keepRamps({ state: { table: declare(1000, 37).services }, traffic }, () => 100);
+      const [{ realServers }] = stage.apply(declare(...weights), 0).services.values();
+      return [...realServers.values()].map(({ config }) => config.weight).join();
+    };
+    assert.deepEqual(
+      [plan(9n, 100, 100), plan(9n, 100, 50), plan(0n, 100, 100)],
+      ['1000,37', '1000,50', '100,100'],
+    );
+  });
 
   it('reads only a few of many quiet services each second, and all in turn', async () => {
     const names = Array.from({ length: 100 }, (_, at) => `s${at}`);
