@@ -1,6 +1,6 @@
 /** The VirtualService of the quick start, as the chapters change and observe it. */
-import { readVirtualServiceStatus } from '#api';
-import { fieldsOf, realServerType, virtualServiceType } from '#cluster';
+import { readVirtualServiceStatus, type RealServerSliceResource } from '#api';
+import { fieldsOf, realServerSliceType, realServerType, virtualServiceType } from '#cluster';
 import { readManifests } from '../test/chart/deployment.ts';
 import { Eyes } from '../test/kernel/director-eyes.ts';
 import { AddressWatch } from '../test/kernel/director-pair.ts';
@@ -36,9 +36,13 @@ export class Web {
     return this.watch.untilOwned(this.vip);
   }
 
-  /** The highest weight that a director's kernel has for the pod. */
-  weightOf({ host }: Pod): number {
-    return Math.max(...this.#weightsOf(host.rip4));
+  /** The weights that the controller has computed. Those in the kernel differ while a ramp runs. */
+  async readWeights(): Promise<number[]> {
+    const slices = await this.#stage.cluster.objects.list(realServerSliceType);
+    const endpoints = slices.flatMap(({ spec }) => (spec as RealServerSliceResource['spec']).endpoints);
+    return this.#stage.pods.map(
+      ({ host }) => endpoints.find(({ address }) => address === host.rip4)?.advisedWeight ?? 100,
+    );
   }
 
   async untilServing(serving: readonly Pod[]): Promise<void> {

@@ -10,11 +10,11 @@ const rowSeconds = 8;
 const widths = [18, 14, 10, 10, 10];
 
 export async function slowDown({ network, pods }: Stage, web: Web): Promise<void> {
-  const [fast, , slow] = pods;
+  const [, , slow] = pods;
   chapter('A pod is slow, and its weight follows');
   say(`${slow.name} now needs ${slowMs} ms for a request, and the others ${serviceMs} ms. Clients send`);
   say(`${perSecond} requests a second. For comparison, the weight policy is off at first.`);
-  say(`Each row has the kernel's weights, and what the clients measured in ${rowSeconds} s.\n`);
+  say(`Each row has the pods' weights, and what the clients measured in ${rowSeconds} s.\n`);
   slow.worker.setServiceMs(slowMs);
   await web.setWeightPolicy('Static');
   const load = await LabLoad.start(network.client, { host: web.vip, port: 80, perSecond });
@@ -22,7 +22,7 @@ export async function slowDown({ network, pods }: Stage, web: Web): Promise<void
     await sleep(rowSeconds * 1000);
     const counts = await load.take();
     const share = Math.round((100 * (counts.byServer[slow.host.name] ?? 0)) / counts.answered);
-    const weights = pods.map((pod) => web.weightOf(pod)).join(' ');
+    const weights = (await web.readWeights()).join(' ');
     showRow(
       widths,
       policy,
@@ -39,15 +39,14 @@ export async function slowDown({ network, pods }: Stage, web: Web): Promise<void
   const before = await measure('Static', 2);
   await web.setWeightPolicy('CapacityEstimate');
   const after = await measure('CapacityEstimate', 5);
+  const [ofFast = 0, , ofSlow = 0] = await web.readWeights();
   say();
   observe(
-    `${slow.name} has the weight ${web.weightOf(slow)}. The mean latency went from ${before.meanMs} ms to ${after.meanMs} ms.`,
-    web.weightOf(slow) < web.weightOf(fast),
+    `${slow.name} has the weight ${ofSlow}. The mean latency went from ${before.meanMs} ms to ${after.meanMs} ms.`,
+    ofSlow < ofFast,
   );
   if (after.meanMs >= before.meanMs)
     say('The latency has not fallen. Other load on this machine can cause that.');
-  say('wlc counts the connections of the last two minutes, so for that long the pod');
-  say('may get less than its weight suggests.');
   await load.stop();
   slow.worker.setServiceMs(serviceMs);
 }

@@ -42,7 +42,7 @@ const startMs = performance.now();
 for (let second = 0; second < endSeconds; second++) {
   await sleep(Math.max(0, startMs + second * 1000 - performance.now()));
   if (second === slowFromSeconds) pods[2].worker.setServiceMs(8 * serviceMs);
-  weights.push(pods.map((pod) => web.weightOf(pod)));
+  weights.push(await web.readWeights());
 }
 
 const functions = {

@@ -1,6 +1,6 @@
 export interface Recording {
   readonly pods: readonly string[];
-  /** The weight of each pod in the kernel, once a second. */
+  /** The computed weight of each pod, once a second. */
   readonly weights: readonly (readonly number[])[];
   /** When the last pod became slow. */
   readonly slowFromSeconds: number;

@@ -1,5 +1,12 @@
 import { isSameMap, listEdits, withEdits } from '#base';
-import { Ramp, type RampedWeights, type RampReading, type RampSettings, type Weights } from '#health/pure';
+import {
+  harmless,
+  Ramp,
+  type RampedWeights,
+  type RampReading,
+  type RampSettings,
+  type Weights,
+} from '#health/pure';
 import { serviceFlags, type IpvsTable, type IpvsTimeouts, type ObservedRealServer } from '#ipvs/pure';
 import { hasUdp, type DesiredRealServer, type DesiredState, type DesiredVirtualService } from '#plan';
 import type { HostTraffic } from '../host/host-traffic.ts';
@@ -147,7 +154,9 @@ export function keepRamps(
   const keep = (key: string, service: DesiredVirtualService): DesiredVirtualService => {
     const weights = weightsOf(host.state.table.get(key));
     if (service.policy.hasDefaultRamp !== true || isSameMap(weights, weightsOf(service))) return service;
-    if (rateOf(host.traffic.observeRealServerStats(service.key)) === 0) return service;
+    const observed = [...(host.state.table.get(key)?.realServers.values() ?? [])];
+    if (observed.every(({ connections }) => connections.active + connections.inactive <= harmless))
+      return service;
     const kept = [...service.realServers].map(([name, server]) => {
       const { weight } = server.config;
       const isUnedited = weight > 0 && servedWeightOf(server) === server.configuredWeight;

@@ -167,14 +167,21 @@ describe('the default ramp', () => {
           realServer(`s${at}`, 'web', [`10.0.1.${at + 1}`], { weight }),
         ),
       });
-    const plan = (connectionsPerSecond, ...weights) => {
-      const traffic = { observeRealServerStats: () => new Map([['', { stats: { connectionsPerSecond } }]]) };
-      const stage = keepRamps({ state: { table: declare(1000, 37).services }, traffic }, () => 100);
+    const plan = (inactive, ...weights) => {
+      const [[key, ramped]] = declare(1000, 37).services;
+      const counted = [...ramped.realServers].map(([name, { config }]) => [
+        name,
+        { config, connections: { active: 0, inactive } },
+      ]);
+      const stage = keepRamps(
+        { state: { table: new Map([[key, { realServers: new Map(counted) }]]) } },
+        () => 100,
+      );
       const [{ realServers }] = stage.apply(declare(...weights), 0).services.values();
       return [...realServers.values()].map(({ config }) => config.weight).join();
     };
     assert.deepEqual(
-      [plan(9n, 100, 100), plan(9n, 100, 50), plan(0n, 100, 100)],
+      [plan(9, 100, 100), plan(9, 100, 50), plan(0, 100, 100)],
       ['1000,37', '1000,50', '100,100'],
     );
   });
