@@ -178,7 +178,10 @@ export class LoadFollower implements PolicyEngine {
     }
     // While a server is new, the others carry more than their share. Idle servers show nothing about their capacity.
     const isSteady = !isIdle && members.every((member) => rampOf(member, nowMs) === 1);
-    if (isSteady) confirmShares(members, answers, { steps, isStrict: this.#options.countsConnections });
+    if (isSteady) {
+      const ageMs = nowMs - (this.#firstStepMs ?? nowMs);
+      confirmShares(members, answers, { steps, ageMs, isStrict: this.#options.countsConnections });
+    }
     // Other schedulers need every correction, and beside a failing server none is chance.
     const isCalm = this.#options.countsClosed && !members.some(({ isTooFast }) => isTooFast);
     for (const member of members) member.trace.confirmed = isCalm ? beyondChance(member) : member.confirmed;

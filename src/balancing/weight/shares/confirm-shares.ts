@@ -34,15 +34,16 @@ export interface Answers {
 export function confirmShares(
   members: readonly Member[],
   { connections, probes, areLong }: Answers,
-  { steps, isStrict }: Pace,
+  { steps, ageMs, isStrict }: Pace,
 ): void {
   const times = connections ?? [];
   const typicalMs = quantile(times, middle);
   const fastMs = quantile(times, fastQuarter);
   const shortMs = isStrict ? fastMs : typicalMs;
   const typicalProbeMs = quantile(probes, middle);
-  const pace = steps * (isStrict || areLong ? 1 : calmOf(times));
-  const least = isStrict ? mostStrictFall : mostFall;
+  const haste = isStrict ? 1 + firstHaste * Math.exp(-ageMs / hasteMs) : 1;
+  const pace = steps * (isStrict || areLong ? haste : calmOf(times));
+  const least = isStrict ? mostStrictFall ** haste : mostFall;
   for (const [index, member] of members.entries()) {
     const { level = 1 } = member;
     const allowed = Math.log(tolerance * Math.max(1, 1 / level));
@@ -97,6 +98,8 @@ export function beyondChance({ confirmed, trace }: Member): number {
 export interface Pace {
   /** The time since the last call, in units of the usual period. */
   readonly steps: number;
+  /** How long the pool has been known. In its first minute nothing is confirmed, so shares adapt faster. */
+  readonly ageMs: number;
   /**
    * Whether the scheduler counts connections. It then diverts connections before a server gets slow, so a larger server
    * has to respond like the faster ones.
@@ -160,6 +163,8 @@ const middle = 0.5;
 const fastQuarter = 0.25;
 const fewActive = 2;
 const clearlyLarge = 1.1;
+const firstHaste = 3;
+const hasteMs = 40_000;
 const doubtGain = 0.2;
 const leastShown = 0.25;
 const probeReserve = Math.log(2);
