@@ -32,7 +32,7 @@ function poolOf(weightPolicy: object, scheduler = 'wlc'): WeightPool {
         atMs: second * 1000,
         totalConnections: second * 10 * number,
         // The first one does half as much with the same CPU, and its answers confirm that.
-        activeConnections: 2,
+        activeConnections: second % 2 === 0 ? 0 : 4,
       })),
     );
     pool.observeMetrics(
