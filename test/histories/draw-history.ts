@@ -11,7 +11,7 @@ import {
 } from './history.ts';
 import { mistakes } from './shop.ts';
 
-type Pick = <T>(choices: readonly T[]) => T;
+export type Pick = <T>(choices: readonly T[]) => T;
 
 const stepsPerHistory = 3;
 
@@ -51,7 +51,7 @@ export function drawEverydayHistory(seed: number, isCluster: boolean, length = 6
   return { setUp: world.setUp, steps };
 }
 
-function pickerOf(seed: number): Pick {
+export function pickerOf(seed: number): Pick {
   let draws = 0;
   return (choices) =>
     choices[createHash('sha256').update(`${seed} ${draws++}`).digest().readUInt32BE() % choices.length];

@@ -10,6 +10,10 @@ export interface SetUp {
   readonly hasKubeProxy: boolean;
   /** Whether the objects come from an API server with the controller. @default from files */
   readonly isCluster?: boolean;
+  /** Whether the site starts without services. */
+  readonly isEmpty?: boolean;
+  /** @default 2 */
+  readonly servers?: number;
 }
 
 /** What can be wrong with one director. */
@@ -77,6 +81,7 @@ export class World {
   }
 
   get services(): ServiceName[] {
+    if (this.setUp.isEmpty) return [];
     return [
       'web',
       'mail',

@@ -35,7 +35,7 @@ export async function runHistory({ setUp, steps }: History): Promise<void> {
   const failAt = (violations: readonly string[]): void => {
     if (violations.length === 0) return;
     assert.fail(
-      [...violations, `after ${JSON.stringify({ setUp, steps: played })}`, ...describe(world, site)].join(
+      [...violations, `after ${JSON.stringify({ setUp, steps: played })}`, ...describeDirectors(world, site)].join(
         '\n',
       ),
     );
@@ -81,7 +81,7 @@ async function outwaitDamping(world: World, site: Site): Promise<boolean> {
 }
 
 /** The time, and the conditions and last log lines of each director. */
-function describe(world: World, site: Site): string[] {
+export function describeDirectors(world: World, site: Site): string[] {
   return [
     `at ${new Date().toISOString()}`,
     ...world.directors.flatMap((number) => {

@@ -57,17 +57,21 @@ export class Site {
   readonly #world: World;
   readonly #prefix = `h${(sitesSoFar += 1)}`;
   readonly #wires = this.#host('switch');
-  readonly #client = this.#host('client');
+  readonly client = this.#host('client');
   readonly #sockets = new LabSockets();
-  readonly #servers = serverNumbers.map((number) => ({
-    host: new RealServerHost(number, `${this.#prefix}-server${number}`),
-    sockets: new LabSockets(),
-  }));
+  readonly #servers: readonly { host: RealServerHost; sockets: LabSockets }[];
+  readonly #program: string | undefined;
   #directors: readonly LabDirector[] = [];
   readonly #powered = new Set<number>();
   readonly #late = new Set<number>();
 
-  constructor(world: World) {
+  /** @param program a release to run instead of this build */
+  constructor(world: World, program?: string) {
+    this.#program = program;
+    this.#servers = Array.from({ length: world.setUp.servers ?? serverNumbers.length }, (_, index) => ({
+      host: new RealServerHost(index + 1, `${this.#prefix}-server${index + 1}`),
+      sockets: new LabSockets(),
+    }));
     this.#world = world;
     const { forwarding, announce } = world.setUp;
     this.gatewayAddresses =
@@ -85,10 +89,19 @@ export class Site {
     return this.#directors[number - 1] ?? assert.fail();
   }
 
+  get serverHosts(): RealServerHost[] {
+    return this.#servers.map(({ host }) => host);
+  }
+
+  plugServer(number: number, isPlugged: boolean): Promise<void> {
+    return this.#wires.ip([`link set server${number}-eth0 ${isPlugged ? 'master servers' : 'nomaster'}`]);
+  }
+
   async start(): Promise<void> {
     await this.#layOut();
-    await this.cluster?.start(this.#world.directors);
+    await this.cluster?.start(this.#world.directors, this.#program);
     this.#directors = this.#world.directors.map((number) => this.#createDirector(number));
+    for (const director of this.#directors) director.program = this.#program ?? director.program;
     await this.#applyManifest();
     await Promise.all(this.#world.directors.map((number) => this.#boot(number)));
   }
@@ -98,7 +111,7 @@ export class Site {
     this.#sockets.close();
     for (const number of this.#powered) await this.#cutPower(number);
     await this.cluster?.remove();
-    const hosts = [this.#wires, this.#client, ...this.#servers.map(({ host }) => host)];
+    const hosts = [this.#wires, this.client, ...this.#servers.map(({ host }) => host)];
     await ipInLab(hosts.map(({ namespace }) => `netns del ${namespace}`));
     for (const { stateDirectory } of this.#directors) rmSync(dirname(stateDirectory), { recursive: true });
   }
@@ -139,7 +152,7 @@ export class Site {
     const from = through === undefined ? {} : { from: `192.0.2.${200 + through}` };
     // Leaves time for one repeated SYN.
     const question = { vip: this.vipOf(service), port, timeoutMs: 1500, ...from };
-    const answers = await this.#sockets.askMany(this.#client, [question, question, question, question]);
+    const answers = await this.#sockets.askMany(this.client, [question, question, question, question]);
     return answers.map(({ outcome }) => outcome);
   }
 
@@ -252,19 +265,19 @@ export class Site {
       `link add ${host.name}-${device} type veth peer name ${device} netns ${host.namespace}`,
       `link set ${host.name}-${device} master ${to} up`,
     ];
-    const hosts = [this.#wires, this.#client, ...this.#servers.map(({ host }) => host)];
+    const hosts = [this.#wires, this.client, ...this.#servers.map(({ host }) => host)];
     await ipInLab(hosts.map(({ namespace }) => `netns add ${namespace}`));
     await this.#wires.ip([
       ...switches.map(({ name }) => `link add ${name} up type bridge forward_delay 0 mcast_snooping 0`),
-      ...wire(this.#client, 'eth0', 'clients'),
-      ...wire(this.#client, 'eth1', 'second'),
+      ...wire(this.client, 'eth0', 'clients'),
+      ...wire(this.client, 'eth1', 'second'),
       ...this.#servers.flatMap(({ host }) => [
         ...wire(host, 'eth0', 'servers'),
         ...wire(host, 'eth1', 'clients'),
       ]),
     ]);
     const up = ['lo', 'eth0', 'eth1'].map((device) => `link set ${device} up`);
-    await this.#client.ip([
+    await this.client.ip([
       ...up,
       'addr add 192.0.2.200/24 dev eth0',
       'addr add 203.0.113.200/25 dev eth1',

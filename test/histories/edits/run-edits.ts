@@ -1,0 +1,195 @@
+/** Plays a history of edits under traffic, and judges laws 6 and 7 of ../README.md by what the clients get. */
+import assert from 'node:assert/strict';
+import { sleep } from '../../kernel/director-eyes.ts';
+import { until } from '../../support/until.ts';
+import { World, type Event } from '../history.ts';
+import { describeDirectors } from '../run-history.ts';
+import { Site } from '../site.ts';
+import { listServed, renderObjects, sorryServer, usualApplication, vips, type Application } from './application.ts';
+import { Clients, timeoutMs, type Request } from './clients.ts';
+import { Deployment } from './deployment.ts';
+import { listChanged, withoutServer, type EditHistory, type Step } from './draw-edits.ts';
+
+const udpPort = 1514;
+/** A new port or VIP serves after this long. */
+const newServiceMs = 4000;
+
+/** @param program a release to run instead of this build */
+export async function runEdits({ setUp, start, steps }: EditHistory, program?: string): Promise<void> {
+  const application = { ...usualApplication, ...start };
+  const forwarding = application.source === 'addresses' ? 'NAT' : 'sourceNAT';
+  const world = new World({ directors: 2, announce: 'L2', uplinks: 1, forwarding, servers: sorryServer, isEmpty: true, ...setUp });
+  const site = new Site(world, program);
+  const play = new Play(world, site, application);
+  try {
+    await play.start();
+    for (const [index, step] of steps.entries()) {
+      const violations = await play.perform(step);
+      if (violations.length === 0) continue;
+      const history = JSON.stringify({ setUp, start, steps: steps.slice(0, index + 1) });
+      assert.fail([...violations, `after ${history}`, ...describeDirectors(world, site)].join('\n'));
+    }
+  } finally {
+    await play.end();
+  }
+}
+
+class Play {
+  readonly #world: World;
+  readonly #site: Site;
+  readonly #deployment: Deployment;
+  readonly #clients: Clients;
+  readonly #dead = new Set<number>();
+  #application: Application;
+
+  constructor(world: World, site: Site, application: Application) {
+    this.#world = world;
+    this.#site = site;
+    this.#deployment = new Deployment(site);
+    this.#clients = new Clients(site.client);
+    this.#application = application;
+  }
+
+  async start(): Promise<void> {
+    await this.#site.start();
+    await this.#deployment.start(this.#application.source !== 'addresses');
+    for (const [key, object] of renderObjects(this.#application)) await this.#deployment.write(key, object);
+    await until('a director has the VIP', () => sleep(1000).then(() => this.#listHolders().length === 1), { timeoutMs: 60_000 });
+    await sleep(5000);
+    this.#clients.ports = this.#application.ports;
+    await this.#clients.start();
+    await sleep(5000);
+  }
+
+  async end(): Promise<void> {
+    await this.#clients.stop();
+    this.#deployment.sockets.close();
+    await this.#site.remove();
+  }
+
+  /** Returns a sentence for each violation. */
+  async perform(step: Step): Promise<string[]> {
+    this.#clients.requests.length = 0;
+    if ('edit' in step) return this.#edit(step);
+    if ('failover' in step) return this.#failOver(step.failover);
+    if ('retire' in step) return this.#retire(step.retire);
+    const [server, isAlive] = 'fail' in step ? [step.fail, false] : [step.recover, true];
+    const { healthCheck } = this.#application.fields;
+    await this.#setAlive(server, isAlive);
+    if (healthCheck === undefined) await this.#deployment.setPod(server, isAlive);
+    const knownMs = healthCheck === undefined ? 0 : 3000 * (healthCheck.intervalSeconds ?? 2) + 1000;
+    return this.#judgeAllServed(knownMs + (isAlive ? 0 : 10_000));
+  }
+
+  async #edit({ edit, order, gapMs = 0 }: Extract<Step, { edit: unknown }>): Promise<string[]> {
+    const [before, after] = [this.#application, { ...this.#application, ...edit }];
+    const holders = this.#listHolders().join();
+    const admitted = new Set(this.#listWorking());
+    let staying = [...admitted];
+    let emptyAtMs = Infinity;
+    for (const [index, key] of (order ?? listChanged(before, after)).entries()) {
+      if (index > 0 && gapMs > 0) await sleep(gapMs);
+      const atMs = performance.now();
+      await this.#deployment.write(key, renderObjects(after).get(key));
+      const working = this.#listWorking();
+      // A request that has just begun may reach the director after the write.
+      if (working.length === 0) emptyAtMs = Math.min(emptyAtMs, atMs - 100);
+      // The default drain outlasts the moment in which no object names a server.
+      if (before.fields.drain?.timeoutSeconds !== undefined) staying = staying.filter((one) => working.includes(one));
+    }
+    const lastMs = performance.now();
+    this.#application = after;
+    this.#clients.ports = after.ports;
+    const working = this.#listWorking();
+    for (const server of working) admitted.add(server);
+    const isSamePath = before.forwarding === after.forwarding && before.hasTargetPorts === after.hasTargetPorts;
+    const isSameEntry = before.fields.drain?.timeoutSeconds === undefined || (isSamePath && working.join() === staying.join());
+    const afterwards = await this.#judgeAllServed(newServiceMs + 1000);
+    const isKept = ({ port }: Request) => before.ports.includes(port) && after.ports.includes(port);
+    const isInGap = ({ atMs }: Request) => atMs >= emptyAtMs && atMs < lastMs + 2000;
+    // An exception of the manual.
+    const isRegrouped = before.fields.portGrouping === 'Together' && after.vips < before.vips && before.fields.drain;
+    return [
+      ...this.#report('new clients were not served', (one) =>
+        one.client === 'new' && isKept(one) && !isInGap(one) && !admitted.has(one.server) &&
+        // A drain of no time also cuts a connection that has just been accepted.
+        (isSameEntry || one.outcome !== 'ECONNRESET'),
+      ),
+      ...this.#report('connections were cut', (one) =>
+        one.client === 'staying' && one.port !== udpPort && isKept(one) && isSamePath && !isRegrouped && one.server === undefined &&
+        staying.includes(one.previous) && working.includes(one.previous),
+      ),
+      ...this.#report('new clients reached a server that was taken out', ({ client, server, atMs }) =>
+        client === 'new' && atMs > lastMs + 2000 && server !== undefined && !working.includes(server),
+      ),
+      ...this.#report('outsiders were served', ({ client, server, atMs }) =>
+        client === 'outsider' && server !== undefined && after.isRestricted && (before.isRestricted || atMs > lastMs + 1000),
+      ),
+      ...(this.#listHolders().join() === holders ? [] : ['the VIP has moved']),
+      ...afterwards,
+    ];
+  }
+
+  async #retire(server: number): Promise<string[]> {
+    const [before, after] = [this.#application, withoutServer(this.#application, server)];
+    const [master] = this.#listHolders();
+    for (const key of listChanged(before, after)) {
+      if (this.#site.cluster === undefined) {
+        await this.#deployment.write(key, renderObjects(after).get(key), [3 - master]);
+        await sleep(13_000);
+      }
+      await this.#deployment.write(key, renderObjects(after).get(key), [master]);
+    }
+    this.#application = after;
+    await this.#deployment.setPod(server, undefined);
+    // The owner of a machine waits for the drain that they have asked for.
+    const isAwaited = after !== before && before.fields.drain?.udpSeconds > 0;
+    if (!isAwaited) await this.#setAlive(server, false);
+    return this.#judgeAllServed(10_000);
+  }
+
+  async #failOver(kind: 'drained' | 'off'): Promise<string[]> {
+    const fault = `director ${this.#listHolders()[0]} ${kind}` as const;
+    await this.#happen({ begin: fault });
+    const violations = await this.#judgeAllServed(10_000);
+    if (violations.length > 0) return violations;
+    await this.#happen({ end: fault });
+    return this.#judgeAllServed(kind === 'off' ? 10_000 : 2000);
+  }
+
+  async #judgeAllServed(afterMs: number): Promise<string[]> {
+    const fromMs = performance.now() + afterMs;
+    await sleep(afterMs + 1000 + 2 * timeoutMs);
+    const requests = this.#clients.requests.filter(({ atMs }) => atMs > fromMs);
+    assert.ok(requests.some(({ client }) => client === 'staying'));
+    return (['new', 'staying'] as const).flatMap((kind) =>
+      this.#report(`${kind} clients still fail`, ({ client, atMs, server }) => client === kind && atMs > fromMs && server === undefined),
+    );
+  }
+
+  #report(what: string, isWrong: (request: Request) => boolean): string[] {
+    const wrong = this.#clients.requests.filter(isWrong).toSorted((a, b) => a.atMs - b.atMs);
+    if (wrong.length === 0) return [];
+    const kinds = new Set(wrong.map(({ port, server, outcome }) => `port ${port} ${outcome} ${server ?? ''}`.trim()));
+    const [first, last] = [wrong[0], wrong.at(-1)].map(({ atMs }) => new Date(performance.timeOrigin + atMs).toISOString());
+    return [`${what}: ${wrong.length} from ${first} to ${last} (${[...kinds].join(', ')})`];
+  }
+
+  #setAlive(server: number, isAlive: boolean): Promise<void> {
+    this.#dead[isAlive ? 'delete' : 'add'](server);
+    return this.#site.plugServer(server, isAlive);
+  }
+
+  #happen(event: Event): Promise<void> {
+    this.#world.apply(event);
+    return this.#site.perform(event);
+  }
+
+  #listWorking(): number[] {
+    return listServed(this.#deployment.objects).filter((one) => !this.#dead.has(one));
+  }
+
+  #listHolders(): number[] {
+    return [...this.#site.observeAddresses()].flatMap(([one, ips]) => (ips.includes(vips[0]) ? one : []));
+  }
+}
