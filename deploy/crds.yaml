@@ -1148,7 +1148,7 @@ spec:
                 onFailure:
                   description: "Action when a real server fails its health check. Quiesce stops new connections and lets open
                     ones continue for the drain time. Remove removes the server at once and terminates its
-                    connections. Default: Quiesce."
+                    connections, and likewise the sorry server when the others return. Default: Quiesce."
                   type: string
                   default: Quiesce
                   enum:
@@ -2124,7 +2124,8 @@ spec:
                       maximum: 604800
                       format: int32
                     udpSeconds:
-                      description: "How long a draining real server keeps its UDP flows. Range: 0 to 604800. Default: 0."
+                      description: "How long a draining real server keeps its UDP flows, unless it has failed or its pod is gone.
+                        Range: 0 to 604800. Default: 0."
                       type: integer
                       default: 0
                       minimum: 0
@@ -5270,6 +5271,13 @@ spec:
                             - protocol
                             - port
                         x-kubernetes-list-type: atomic
+                      originalPort:
+                        description: "Port that the VirtualService had alone before others were added. A target port without a name
+                          serves it. Range: 1 to 65535."
+                        type: integer
+                        minimum: 1
+                        maximum: 65535
+                        format: int32
                       releasedAt:
                         description: Time when the VirtualService released the address or was deleted. After a deletion, the ports
                           stay reserved for the same namespace and name for keepReleasedSeconds of the
@@ -7004,7 +7012,7 @@ spec:
                 onFailure:
                   description: Action when a real server fails its health check. Quiesce stops new connections and lets open
                     ones continue for the drain time. Remove removes the server at once and terminates its
-                    connections.
+                    connections, and likewise the sorry server when the others return.
                   type: string
                   enum:
                     - Quiesce
@@ -7977,7 +7985,8 @@ spec:
                       maximum: 604800
                       format: int32
                     udpSeconds:
-                      description: "How long a draining real server keeps its UDP flows. Range: 0 to 604800. Default: 0."
+                      description: "How long a draining real server keeps its UDP flows, unless it has failed or its pod is gone.
+                        Range: 0 to 604800. Default: 0."
                       type: integer
                       default: 0
                       minimum: 0

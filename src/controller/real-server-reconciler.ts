@@ -21,11 +21,12 @@ import type { Rejection, ServerPolicy } from '#plan';
 import { catchRejection } from './services/owned-objects.ts';
 import { spareServed } from './endpoints/endpoint-policy.ts';
 import type { GrantedServices } from './endpoints/granted-services.ts';
+import { LingeringEndpoints } from './endpoints/lingering-endpoints.ts';
 import type { EndpointStores } from './stores/indexes.ts';
 import { computeRealServerStatus, type RealServerStatusInput } from './status/real-server-status.ts';
 import type { RejectedWrites } from './rejected-writes.ts';
 import { watchRealServerTriggers } from './endpoints/real-server-triggers.ts';
-import { resolveEndpoints, type Resolution } from './endpoints/resolve-endpoints.ts';
+import { resolveEndpoints, type EndpointWorld, type Resolution } from './endpoints/resolve-endpoints.ts';
 import { SliceView } from './endpoints/slice-view.ts';
 import { SliceWriter } from './endpoints/slice-writer.ts';
 import {
@@ -79,6 +80,7 @@ interface Memory {
   readonly uid: string;
   statusMs: number;
   isEmpty: boolean;
+  readonly lingering: LingeringEndpoints;
   /** The last status that was sent, until the watch delivers the next version. */
   sent: RealServerStatus | undefined;
   conditions: readonly Condition[] | undefined;
@@ -173,7 +175,8 @@ export class RealServerReconciler {
     if (this.#options.grants.evaluate(realServer) === 'unknown')
       return { kind: 'again', afterMs: unknownGrantMs };
     const memory = this.#memoryOf(key, entry.uid);
-    const resolution = this.#resolve(realServer, entry.uid);
+    const world = this.#worldOf(realServer, entry.uid);
+    const resolution = resolve(realServer, world);
     const hasVirtualService = virtualServices.get(virtualServiceKeyOf(realServer) ?? '') !== undefined;
     const owner: SliceOwner = {
       namespace: realServer.metadata.namespace,
@@ -183,7 +186,11 @@ export class RealServerReconciler {
       virtualServiceName: realServer.spec.virtualServiceRef?.name ?? '',
     };
     const weights = this.#weigh(realServer, entry.uid, resolution);
-    const rejection = await this.#writeSlices(owner, { resolution, weights }, signal);
+    const entries = memory.lingering.add(
+      resolution.endpoints.map((endpoint) => sliceEntryOf(endpoint, weights?.weights.get(endpoint.address))),
+      { realServer, resolution, world, stored: this.#slices.slicesOf(owner).own },
+    );
+    const rejection = await this.#writeSlices(owner, entries, signal);
     if (rejection === undefined) weights?.noteWritten();
     const wasEmpty = memory.isEmpty;
     memory.isEmpty = hasVirtualService && (resolution.endpoints.length === 0 || rejection !== undefined);
@@ -197,7 +204,7 @@ export class RealServerReconciler {
     );
     // Throwing makes the queue retry.
     if (rejection !== undefined) throw rejection;
-    return result;
+    return memory.lingering.isWaiting ? { kind: 'again', afterMs: statusIntervalMs } : result;
   }
 
   /** Whether a change is only our own status write, after which there is nothing to do. */
@@ -223,17 +230,15 @@ export class RealServerReconciler {
     return weights.weigh(realServer, endpoints, stored);
   }
 
-  #resolve(realServer: RealServerResource, uid: string): Resolution {
+  #worldOf(realServer: RealServerResource, uid: string): EndpointWorld {
     const { stores, policy } = this.#options;
-    if (realServer.spec.virtualServiceRef === undefined)
-      return { endpoints: [], refused: [], absence: undefined };
     const grant = this.#options.grants.evaluate(realServer);
     const spared = spareServed(policy(), (address) =>
       this.#slices
         .slicesOf({ ...realServer.metadata, uid })
         .own.some(({ resource }) => resource.spec.endpoints.some((one) => one.address === address)),
     );
-    return resolveEndpoints(realServer, worldOf(realServer, stores, { policy: spared, grant }));
+    return worldOf(realServer, stores, { policy: spared, grant });
   }
 
   #memoryOf(key: ObjectKey, uid: string): Memory {
@@ -243,6 +248,7 @@ export class RealServerReconciler {
       uid,
       statusMs: Number.NEGATIVE_INFINITY,
       isEmpty: false,
+      lingering: new LingeringEndpoints(this.#options.clock),
       sent: undefined,
       conditions: undefined,
     };
@@ -253,12 +259,9 @@ export class RealServerReconciler {
   /** @returns the API server's rejection, or undefined if the slices were stored */
   async #writeSlices(
     owner: SliceOwner,
-    { resolution, weights }: Weighed,
+    found: readonly SliceEntry[],
     signal: AbortSignal,
   ): Promise<KubeError | undefined> {
-    const found = resolution.endpoints.map((endpoint) =>
-      sliceEntryOf(endpoint, weights?.weights.get(endpoint.address)),
-    );
     const write = (choose: (own: readonly StoredSlice[]) => readonly SliceEntry[]) =>
       catchRejection(() =>
         this.#writer.write(owner, (own) => this.#withHeld(owner, own, choose(own)), signal),
@@ -360,11 +363,19 @@ export class RealServerReconciler {
       );
       existing += stored.size;
       if (stored.size === 0) continue;
-      const found = new Set(this.#resolve(entry.object, entry.uid).endpoints.map(({ address }) => address));
+      const found = new Set(
+        resolve(entry.object, this.#worldOf(entry.object, entry.uid)).endpoints.map(({ address }) => address),
+      );
       for (const address of stored) if (!found.has(address)) removed.add(endpointName(key, address));
     }
     return { existing, removed };
   }
+}
+
+function resolve(realServer: RealServerResource, world: EndpointWorld): Resolution {
+  if (realServer.spec.virtualServiceRef === undefined)
+    return { endpoints: [], refused: [], absence: undefined };
+  return resolveEndpoints(realServer, world);
 }
 
 const done: WorkResult = { kind: 'done' };

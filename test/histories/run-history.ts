@@ -35,9 +35,11 @@ export async function runHistory({ setUp, steps }: History): Promise<void> {
   const failAt = (violations: readonly string[]): void => {
     if (violations.length === 0) return;
     assert.fail(
-      [...violations, `after ${JSON.stringify({ setUp, steps: played })}`, ...describeDirectors(world, site)].join(
-        '\n',
-      ),
+      [
+        ...violations,
+        `after ${JSON.stringify({ setUp, steps: played })}`,
+        ...describeDirectors(world, site),
+      ].join('\n'),
     );
   };
 

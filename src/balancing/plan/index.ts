@@ -56,6 +56,7 @@ export { joinPorts } from './real-servers/port-join.ts';
 export { effectiveWeightOf, advisedWeightUnit } from './real-servers/effective-weight.ts';
 export { addVipProbes } from './checks/vip-probes.ts';
 export { addProbeServices, hasProbeRoute } from './checks/probe-services.ts';
+export { bridgeEdits, longestEditMs } from './health/bridge-edits.ts';
 export { applyHealth, noHealthMemory } from './health/apply-health.ts';
 export {
   describeFailure,
@@ -69,6 +70,7 @@ export { quorumOf } from './checks/health-policy.ts';
 export { checkProblem, serverCheck } from './checks/server-check.ts';
 export {
   describeChecks,
+  describeFormer,
   isSameChecks,
   listCheckedServers,
   type CheckedServer,

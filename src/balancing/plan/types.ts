@@ -337,6 +337,8 @@ export interface DesiredRealServer {
   readonly keepsClients: boolean;
   /** Why a server that is not leaving gets no clients. It may then stay in the kernel; see `isParked`. */
   readonly absence?: 'Failed' | 'Unready' | undefined;
+  /** Set if it fails its check, and not by a response that declines, so its clients are probably not served either. */
+  readonly isDead?: true;
   /** The endpoint's own drain deadline (a terminating pod), in wall-clock time. If undefined, `DrainSettings` apply. */
   readonly drainDeadlineMs: number | undefined;
   /**
@@ -376,6 +378,8 @@ export interface DesiredVirtualService {
   readonly ignoredClientFaults?: readonly ClientFault[];
   /** The service only forwards probes to one real server (`addProbeServices`). */
   readonly isForProbes?: true;
+  /** What `bridgeEdits` keeps although the objects no longer have it. `ruleSources` lack the rules for that. */
+  readonly bridged?: 'Servers' | 'Whole';
   /** By `formatRealServerKey`. */
   readonly realServers: ReadonlyMap<string, DesiredRealServer>;
 }
@@ -407,6 +411,8 @@ export interface VirtualServiceDraft {
   readonly owner: ObjectRef;
   readonly vips: readonly IpAddress[];
   readonly services: readonly ServiceDraft[];
+  /** The port that it had alone before others were added. */
+  readonly originalPort?: number;
 }
 
 /**

@@ -3,7 +3,7 @@ import { formatTime, objectKey, type IpAddress, type ObjectKey } from '#base';
 import { AddressWishes, compareByAge, doPortsOverlap, type AddressRecords } from '#plan';
 import type { StoredObject } from '../stores/cluster-view.ts';
 import type { FirstAddressesInput } from './first-addresses.ts';
-import { hasUnknownVersion, servingDirectors } from './released-addresses.ts';
+import { hasUnknownVersion } from './released-addresses.ts';
 import { storedStatus } from './stored-status.ts';
 
 /**
@@ -51,9 +51,9 @@ export function handOver(input: FirstAddressesInput): AddressRecords {
 }
 
 /**
- * Returns a test for whether a holder has left an address. A Service or Gateway need not wait for directors, because
- * they see the two changes in this order and the address stays with its tenant. A hand-written VirtualService waits for
- * them, and for a holder that no leader saw go, which may be about to be restored.
+ * Returns a test for whether a holder has left an address. The successor need not wait for directors, because they see
+ * the two changes in this order and the address stays with its tenant. A hand-written one waits for a holder that no
+ * leader saw go, which may be about to be restored.
  */
 function departuresIn({
   view,
@@ -70,13 +70,9 @@ function departuresIn({
     if (service === undefined) {
       // The VirtualService of an existing Service is about to be written again.
       if (view.unreadableServices.has(key) || owners.ownerAt(key) !== undefined) return false;
-      return (
-        isSuccessorOwned ||
-        (!hasUnknownVersion(holder, view) && servingDirectors(ip, holder, view).length === 0)
-      );
+      return isSuccessorOwned || !hasUnknownVersion(holder, view);
     }
     return (
-      isSuccessorOwned &&
       holder.releasedAt !== undefined &&
       storedStatus(service.entry.object).status.addresses.every((address) => address.ip !== ip) &&
       !(wishes ??= new AddressWishes(records, pools)).keeps(service.specOnly, ip)

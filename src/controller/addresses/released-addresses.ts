@@ -2,7 +2,6 @@ import {
   defaultKeepReleasedSeconds,
   maxAwaitedDirectors,
   maxReleasedAddresses,
-  virtualAddressName,
   type AddressHolder,
   type AddressPoolStatus,
   type VirtualAddressSpec,
@@ -138,7 +137,7 @@ export function describeReleases(
             `${directors.length === 1 ? 'reports' : 'report'} that it is no longer served. ` +
             adviceForSilent(directors)
         : `${before}, and is kept for that name until ${formatTime(keptUntilMs)} (keepReleasedSeconds). ` +
-            `An administrator can free it with: kubectl delete lvsvip ${virtualAddressName(ip as IpAddress)}.`,
+            'Wait until then, or choose another address.',
     );
   }
   // A user may have deleted the record of an address that is still bound.

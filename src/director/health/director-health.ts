@@ -30,6 +30,7 @@ import type { IpvsTable } from '#ipvs';
 import {
   applyHealth,
   describeChecks,
+  describeFormer,
   hasProbeRoute,
   isSameChecks,
   listCheckedServers,
@@ -135,6 +136,9 @@ export class DirectorHealth {
     this.#options = options;
   }
 
+  readonly stateOf: HealthView['stateOf'] = (entry) =>
+    this.#waiting.get(entry) ?? this.#options.checkStates.stateOf(entry);
+
   /**
    * Applies the results of health checks to a desired state.
    * @param desired the state that the objects declare
@@ -152,7 +156,7 @@ export class DirectorHealth {
     const asked = this.#updateChecks(desired.services, table, caches);
     const now = nowMs();
     const view: HealthView = {
-      stateOf: (entry) => this.#waiting.get(entry) ?? checkStates.stateOf(entry),
+      stateOf: this.stateOf,
       weightOf: (service, server) => table.get(service)?.realServers.get(server)?.config.weight,
       isUplinkDown,
       wasIsolated,
@@ -212,14 +216,18 @@ export class DirectorHealth {
     const listIn = (map: typeof last) => [...keys].flatMap((key) => listCheckedServers(key, map?.get(key)));
     const checked = new Map(listIn(services).map((one) => [one.entry, one]));
     const gone = listIn(last).flatMap(({ entry }) => (checked.has(entry) ? [] : entry));
+    const removed = listIn(last).filter(({ serviceKey }) => !services.has(serviceKey));
+    const former = describeFormer(removed, this.stateOf);
     for (const entry of gone) {
       this.#waiting.delete(entry);
       this.#unasked.delete(entry);
     }
-    const checks = describeChecks([...checked.values()], table, last === undefined).flatMap((described) => {
-      const [one, check] = [checked.get(described.id), this.#unlessWaiting(described, table)];
-      return one === undefined || check === undefined ? [] : this.#fill(check, one);
-    });
+    const checks = describeChecks([...checked.values()], table, last === undefined, former).flatMap(
+      (described) => {
+        const [one, check] = [checked.get(described.id), this.#unlessWaiting(described, table)];
+        return one === undefined || check === undefined ? [] : this.#fill(check, one);
+      },
+    );
     this.#options.checkStates.setChecks(checks, [...gone, ...this.#waiting.keys()]);
     return keys;
   }

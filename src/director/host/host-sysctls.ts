@@ -36,7 +36,8 @@ export class HostSysctls {
     const values = new Map(this.#link.sysctls.read(desired.keys()));
     // In `Report` mode the director cannot toggle this sysctl, so both 0 and 1 are accepted.
     const desiredValue = desired.get(expireNodestConnPath);
-    if (this.#mode === 'Report' && desiredValue !== undefined) values.set(expireNodestConnPath, desiredValue);
+    if (this.#mode === 'Report' && desiredValue !== undefined)
+      values.set(expireNodestConnPath, this.#values.get(expireNodestConnPath) ?? desiredValue);
     const isChanged = !isSameMap(values, this.#values);
     this.#values = values;
     this.#desired = desired;
@@ -62,14 +63,20 @@ export class HostSysctls {
     return [...previous.keys()].map((path) => `sysctl ${path.replaceAll('/', '.')}`);
   }
 
+  /** Notes a value that is about to be raised for a while. After a crash, it would pass for the administrator's. */
+  expect(profile: SysctlProfile): void {
+    const path = expireNodestConnPath;
+    if (this.#mode !== 'Report' && profile.get(path) === '1' && this.#values.get(path) === '0')
+      this.#before.set(path, '0');
+  }
+
   write(profile: SysctlProfile): readonly OperationOutcome[] {
     if (this.#mode === 'Report') {
-      // A plan sets this sysctl to 1 while it deletes real servers. If the director may not write sysctls, that step is
-      // skipped, and connections to those servers expire only if a user has set it to 1.
+      // A plan raises this sysctl for a while. That only counts as done here, and takes a user who has set it to 1.
+      const toggled = profile.get(expireNodestConnPath);
+      if (toggled !== undefined) this.#values = new Map(this.#values).set(expireNodestConnPath, toggled);
       return [...profile].map(([path, value]) =>
-        path === expireNodestConnPath || this.#values.get(path) === value
-          ? 'done'
-          : reportOnly(path, value, this.#values.get(path)),
+        this.#values.get(path) === value ? 'done' : reportOnly(path, value, this.#values.get(path)),
       );
     }
     const { previous, error } = this.#link.sysctls.apply(profile);

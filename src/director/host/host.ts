@@ -26,6 +26,7 @@ import { clusterTcpSeconds, desiredTimeouts, kernelTcpSeconds } from './idle-tim
 import { KernelTable } from './kernel-table.ts';
 import { TableChecks } from './table-checks.ts';
 import { NodePathReconciler } from './node-path-reconciler.ts';
+import { OrphanedConnections } from './orphaned-connections.ts';
 import { logRestored } from './repairs.ts';
 import { ResetFilter } from './reset-filter.ts';
 import { extendHistory, noHistory } from './uplink-history.ts';
@@ -37,6 +38,7 @@ import { extendHistory, noHistory } from './uplink-history.ts';
 export class Host implements HostWriter {
   readonly traffic: HostTraffic;
   readonly resets: ResetFilter;
+  readonly orphans: OrphanedConnections | undefined;
   readonly #options: HostOptions;
   readonly #table: KernelTable;
   readonly #tableChecks: TableChecks;
@@ -63,6 +65,7 @@ export class Host implements HostWriter {
     this.#tableChecks = new TableChecks(this.#table, options.configuration);
     this.traffic = new HostTraffic(options, this.#table);
     this.resets = new ResetFilter(options.link, this.#table, options.failover);
+    this.orphans = options.failover && new OrphanedConnections(this.#table, options.failover, options.logger);
     this.#rules = new HostRules(options);
     this.#vips = options.failover?.vips ?? options.link;
     const probes = options.failover?.probes ?? options.link;
@@ -293,6 +296,11 @@ export class Host implements HostWriter {
 
   writeSysctls(profile: SysctlProfile): readonly OperationOutcome[] {
     return this.#sysctls.write(profile);
+  }
+
+  /** See `HostSysctls.expect`. */
+  expectSysctls(profile: SysctlProfile): void {
+    this.#sysctls.expect(profile);
   }
 
   /** See `HostRules.noteSysctls`. */

@@ -13,12 +13,12 @@ const longestRepairMs = 30_000;
 /**
  * Gives NFQUEUE verdicts on the host's own replies, such as TCP resets, from the ports of our services. They are dropped
  * while services are missing, and for a moment after their repair or a takeover, so that the client retransmits and finds
- * its connection.
+ * its connection. Those for connections that have died with their director pass at once.
  */
 export class ResetFilter {
   readonly #link: Pick<Link, 'issueVerdicts'>;
   readonly #table: KernelTable;
-  readonly #failover: Pick<Failover, 'awaitsConnections'> | undefined;
+  readonly #failover: Pick<Failover, 'awaitsConnections' | 'packetRules'> | undefined;
   #lossesSeen = 0;
   #lostMs = Number.NEGATIVE_INFINITY;
   #dropsUntilMs = 0;
@@ -26,7 +26,7 @@ export class ResetFilter {
   constructor(
     link: Pick<Link, 'issueVerdicts'>,
     table: KernelTable,
-    failover?: Pick<Failover, 'awaitsConnections'>,
+    failover?: Pick<Failover, 'awaitsConnections' | 'packetRules'>,
   ) {
     this.#failover = failover;
     this.#link = link;
@@ -41,10 +41,11 @@ export class ResetFilter {
     if (isRepairing || nowMs === this.#lostMs) this.#dropsUntilMs = nowMs + heldAfterLossMs;
     let isMissing = false;
     this.#link.issueVerdicts((family) => {
-      if (this.#table.isServing(family))
-        return nowMs >= this.#dropsUntilMs && this.#failover?.awaitsConnections !== true;
-      isMissing = true;
-      return false;
+      const isServing = this.#table.isServing(family);
+      isMissing ||= !isServing;
+      if (!isServing || nowMs < this.#dropsUntilMs) return false;
+      const failover = this.#failover;
+      return failover?.awaitsConnections !== true || ((vip, port) => failover.packetRules.isLost(vip, port));
     });
     return isMissing;
   }

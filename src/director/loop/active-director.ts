@@ -1,5 +1,5 @@
 import { schedulerNames, type DirectorConfiguration } from '#api';
-import type { Clock, Logger, Timers } from '#base';
+import { attempt, type Clock, type Logger, type Timers } from '#base';
 import type { ListenAddress } from '#http-server';
 import { ReportPoller } from '#load-sources';
 import type { VipBinding } from '#host-network';
@@ -238,6 +238,8 @@ function watchHost({ timers, clock }: DirectorOptions, host: Host, agent: Direct
   let cancel = (): void => {};
   const filter = (): void => {
     cancel = timers.after(answersWaitMs, filter);
+    // After an error, the slower probes of the reconcile do the same, and report theirs.
+    attempt(() => host.failover?.watchForTakeover());
     const hasLostVip = host.restoreLosses(false);
     if (host.resets.filterQueued(clock.monotonicMs()) || hasLostVip) agent.wake();
   };

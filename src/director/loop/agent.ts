@@ -194,6 +194,7 @@ export class DirectorAgent {
       host.keepTimeouts();
       host.showNodePath();
     }
+    await host.orphans?.adopt();
     if (!isDriftCheck) return;
     host.conflicts.check(clock.monotonicMs());
     host.checkForFlood(clock.monotonicMs());
@@ -210,6 +211,7 @@ export class DirectorAgent {
   #record({ plan, maintenance }: PlannedReconcile): void {
     const { host, logger } = this.#options;
     logMaintenance(this.#ledger.current.maintenance, maintenance, logger);
+    host.expectSysctls(plan.sysctls);
     this.#ledger.record(plan, maintenance, host.sysctlsBefore);
     host.noteSysctls(this.#ledger.current.sysctlsBefore);
   }

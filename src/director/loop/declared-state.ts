@@ -3,6 +3,7 @@ import { Caches, cacheSlot, isEqualJson, isSameInputs, runAtOnce, type Clock } f
 import {
   addProbeServices,
   addVipProbes,
+  bridgeEdits,
   countServerEntries,
   forgetIdleLegacyMarks,
   keyResources,
@@ -13,6 +14,7 @@ import {
   type Allocations,
   type DesiredState,
   type DirectorFacts,
+  type HealthView,
   type KeyedResources,
   type PlanInput,
   type Resources,
@@ -37,6 +39,7 @@ export interface DeclaredStateOptions {
 
 /** A resync reaches each VirtualService within this time. */
 const resyncSeconds = 600;
+const bridgeCheckMs = 250;
 
 /** The desired state as the objects declare it. It keeps its identity until an input changes. */
 export class DeclaredState {
@@ -52,6 +55,7 @@ export class DeclaredState {
   #inherited: Pick<DirectorFacts, 'servedBefore' | 'entriesBefore'> | undefined;
   #last:
     { readonly input: PlanInput; readonly planned: DesiredState; readonly state: DesiredState } | undefined;
+  #dueAtMs: number | undefined;
   #unsynced: string[] = [];
 
   constructor(options: DeclaredStateOptions, caches: Caches) {
@@ -80,7 +84,21 @@ export class DeclaredState {
     this.#schedulers.forgetMisses();
   }
 
-  async compute(view: DesiredView, ledger: Ledger): Promise<DesiredState> {
+  /** When an unfinished edit needs another reconcile, in monotonic time. */
+  get dueAtMs(): number | undefined {
+    return this.#dueAtMs;
+  }
+
+  async compute(view: DesiredView, ledger: Ledger, stateOf?: HealthView['stateOf']): Promise<DesiredState> {
+    const objects = view.objects ?? keyResources(view.resources, this.#caches);
+    const declared = await this.#follow(view, objects, ledger);
+    const nowMs = this.#options.clock.monotonicMs();
+    const bridged = bridgeEdits({ declared, objects, stateOf, nowMs }, this.#caches);
+    this.#dueAtMs = bridged === declared ? undefined : nowMs + bridgeCheckMs;
+    return bridged;
+  }
+
+  async #follow(view: DesiredView, objects: KeyedResources, ledger: Ledger): Promise<DesiredState> {
     const { host } = this.#options;
     const caches = this.#caches;
     // In a cluster, the controller notes which addresses were served.
@@ -88,7 +106,6 @@ export class DeclaredState {
       view.cluster === undefined
         ? caches.memo(noteServed, ledger.allocations, { addresses: host.state.addresses })
         : ledger.allocations;
-    const objects = view.objects ?? keyResources(view.resources, caches);
     const { addressPools, namespaceLabels, unreadableVirtualServices } = view.resources;
     const facts = this.#readFacts(view, objects, ledger);
     const input = {

@@ -15,6 +15,7 @@ import type { Host } from '../host/host.ts';
 import { RetryGate } from '../host/retry-gate.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
 import type { PlannedReconcile } from './reconcile-planner.ts';
+import { VipReleases } from './vip-releases.ts';
 
 export interface KernelWriterOptions {
   readonly host: Host;
@@ -25,11 +26,12 @@ export interface KernelWriterOptions {
 
 export type Written = Pick<ReconcileResult, 'result' | 'failures' | 'conflictingWriter'>;
 
-/** Sends the changes of a plan to the kernel, except those that wait: for a retry, a probe of a VIP, or a backoff. */
+/** Sends the changes of a plan to the kernel, except those that wait: for a retry, a probe, a successor or a backoff. */
 export class KernelWriter {
   readonly #options: KernelWriterOptions;
   readonly #gate = new RetryGate();
   readonly #conflictingWriter: ConflictingWriterMonitor;
+  readonly #releases: VipReleases;
   #failures = new Map<string, ChangeFailure>();
   #dueAtMs = Infinity;
   /** What the last plan was made from, if all of it was applied. */
@@ -37,6 +39,7 @@ export class KernelWriter {
 
   constructor(options: KernelWriterOptions) {
     this.#options = options;
+    this.#releases = new VipReleases((vip) => options.host.failover?.vips.has(vip) === true);
     this.#conflictingWriter = new ConflictingWriterMonitor(options.host, options.logger);
   }
 
@@ -52,7 +55,7 @@ export class KernelWriter {
     const inputs = { desired, isComplete, version, table, rules: plan.packetRules };
     // A write that the host has accepted without effect would otherwise be repeated each second.
     const due = isSameInputs(this.#settled, inputs) ? [] : plan.changes;
-    const uncontested = this.#conflictingWriter.select(due, nowMs);
+    const uncontested = this.#conflictingWriter.select(this.#releases.select(due, desired, nowMs), nowMs);
     const { changes, wakeAfterMs = Infinity } = host.conflicts.select(uncontested.changes, nowMs);
     const drainsInMs = (plan.wakeAtMs ?? Infinity) - clock.wallMs();
     this.#dueAtMs = Math.min(

@@ -129,12 +129,12 @@ export class ReconcilePlanner {
     return this.#declared.current;
   }
 
-  /** The time until health checks, ramps or maintenance need another reconcile, or undefined if they need none. */
+  /** The time until edits, health checks, ramps or maintenance need another reconcile, or undefined if they need none. */
   get dueInMs(): number | undefined {
     const { clock } = this.#options;
     const times = [
       ...(this.#healthWakeAtMs === undefined ? [] : [this.#healthWakeAtMs - clock.wallMs()]),
-      ...[this.#maintenance.recheckAtMs, this.#ramps.dueAtMs].flatMap((atMs) =>
+      ...[this.#maintenance.recheckAtMs, this.#ramps.dueAtMs, this.#declared.dueAtMs].flatMap((atMs) =>
         atMs === undefined ? [] : atMs - clock.monotonicMs(),
       ),
     ];
@@ -159,7 +159,7 @@ export class ReconcilePlanner {
     await host.readRealServers(this.#drainCounts.take(ledger.drains, isCountDue));
     const nowMs = readTime?.() ?? clock.wallMs();
     const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
-    const declared = await this.#declared.compute(view, ledger);
+    const declared = await this.#declared.compute(view, ledger, this.#options.health?.stateOf);
     const weighed = weights === undefined ? declared : await weights.apply(declared, this.#caches);
     const { health, desired: effective } = this.#applyHealth(weighed, ledger, maintenance);
     const isDrained = maintenance !== undefined;

@@ -37,6 +37,7 @@ const holder = object<AddressHolder>({
   served: optional(flag),
   pool: optional(text),
   ports: list(object({ name: optional(text), protocol, port: number, endPort: optional(number) })),
+  originalPort: optional(number),
   releasedAt: optional(text),
   releasedVersion: optional(text),
 });

@@ -1,7 +1,7 @@
 import { isLvsError, type IpAddress, type IpFamily, type LvsError } from '#base';
 import { loadLibc, type Libc, type NetlinkDebug } from '#netlink';
 import { Announcer, type StartTimer } from './announcement/announcer.ts';
-import { AnswerQueue } from './netfilter/answer-queue.ts';
+import { AnswerQueue, type AnswerVerdict } from './netfilter/answer-queue.ts';
 import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
 import { RingSets } from './netfilter/ring-sets.ts';
 import { BfdPorts } from './own-tables/bfd-ports.ts';
@@ -152,7 +152,7 @@ export interface Link {
    * Accepts or drops the queued responses that the host itself has sent for VIPs, such as resets.
    * @param isRight called once for each family that has queued packets; false drops them
    */
-  issueVerdicts(isRight: (family: IpFamily) => boolean): void;
+  issueVerdicts(isRight: (family: IpFamily) => AnswerVerdict): void;
   /** Whether addresses or links may have changed since the last call; true at first. Costs a few system calls. */
   pollAddressesChanged(): boolean;
   /** Idempotent. Leaves the host as it is. */

@@ -15,6 +15,7 @@ export {
   hasTrait,
   listChangedAddresses,
   rulesOfVip,
+  findMark,
   withHostWide,
   withLazyLists,
 } from './rules/packet-rules.ts';
@@ -36,7 +37,14 @@ export {
   expireQuiescentTemplatePath,
   type SysctlNeeds,
 } from './sysctl-profile.ts';
-export { interceptMarks, isInterceptMark, isLegacyMark, serviceMark, serviceMarkCount } from './marks.ts';
+export {
+  interceptMarks,
+  isInterceptMark,
+  isLegacyMark,
+  passingMarks,
+  serviceMark,
+  serviceMarkCount,
+} from './marks.ts';
 export { coversNodePaths } from './routes/node-path-cover.ts';
 export {
   isAnnouncedOn,

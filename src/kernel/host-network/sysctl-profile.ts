@@ -40,7 +40,7 @@ export interface SysctlNeeds {
 /** With 1, conntrack keeps the new connections of all services. */
 export const conntrackPath = 'net/ipv4/vs/conntrack';
 
-/** Written to 1 while the director deletes real servers on purpose; see `computeSysctlProfile`. */
+/** 1 while real servers are deleted on purpose, or lost ones have entries; see `computeSysctlProfile`. */
 export const expireNodestConnPath = 'net/ipv4/vs/expire_nodest_conn';
 
 /** 0: off, 1: on when memory is short, 2: the same, and the kernel has switched it on, 3: always on. */
@@ -69,7 +69,8 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   // This decides what happens to a connection after its real server is deleted. With 0, packets are dropped, and the
   // connection continues if the server returns within the timeout, so clients do not notice a server that was deleted
   // by hand and repaired. With 1, the connection expires and the client's next packet gets a reset, which is right when
-  // we delete a server on purpose. So it is 1 only around our own deletions.
+  // we delete a server on purpose. With 1, a SYN also leaves the entry of a server with weight 0, which a client that
+  // reconnects from the same port needs. So `computeChanges` sets 1 only in these two cases.
   profile.set(expireNodestConnPath, '0');
   // This decides what happens to persistent clients of a server with weight 0 (ip_vs_check_template). With 1, their
   // next connection goes to another server, as it must after a failure. With 0, they stay for the whole persistence

@@ -6,7 +6,7 @@ import type { VrrpRole } from '#plan';
 import type { SharedGroup } from './keepalived/address-groups.ts';
 import { AddressLifetimes } from './addresses/address-lifetimes.ts';
 import { AdvertEntries } from './vrrp/advert-entries.ts';
-import { ConnectionPassing } from './connections/connection-passing.ts';
+import { ConnectionPassing, type Ring } from './connections/connection-passing.ts';
 import { ConnectionSync, syncId, type SyncDaemons } from './connections/connection-sync.ts';
 import { Election, type ElectionFacts, type ElectionState } from './election/election.ts';
 import type { FailoverConfiguration, VrrpInterface } from './keepalived/keepalived-configuration.ts';
@@ -14,12 +14,15 @@ import { KeepalivedProcess } from './keepalived/keepalived-process.ts';
 import { PeerSync } from './connections/peer-sync.ts';
 import { SyncComparison, type CountConnections } from './connections/sync-comparison.ts';
 import { openGate, type RepairGate } from './repair-gate.ts';
+import { RelayEntries } from './connections/relay-entries.ts';
+import { RollCall } from './connections/roll-call.ts';
 import { RoutedRelay, type RelayFacts } from './connections/routed-relay.ts';
 import { Takeover } from './connections/takeover.ts';
 import { SyncFilter } from './connections/sync-filter.ts';
 import { RoutedElection } from './election/routed-election.ts';
 import { SharedProbes } from './election/shared-probes.ts';
 import { SharedVips } from './addresses/shared-vips.ts';
+import { isMasterOf } from './vrrp/vrrp-instances.ts';
 import { locate } from './vrrp/vrrp-peers.ts';
 import { VrrpRouter } from './vrrp/vrrp-router.ts';
 
@@ -84,6 +87,7 @@ export class Failover {
   /** Adds the rules that relay connections to those of the director. */
   readonly packetRules: ConnectionPassing;
   readonly routedRelay: RoutedRelay;
+  readonly peerSync: PeerSync;
   readonly #takeover = new Takeover();
   readonly #options: FailoverOptions;
   readonly #router: VrrpRouter;
@@ -92,7 +96,8 @@ export class Failover {
   readonly #lifetimes: AddressLifetimes;
   readonly #adverts: AdvertEntries;
   readonly #sync: ConnectionSync;
-  readonly #peerSync: PeerSync;
+  readonly #relayEntries: RelayEntries;
+  readonly #rollCall: RollCall;
   readonly #comparison: SyncComparison;
   readonly #syncFilter: SyncFilter;
   /** Whether the last attempt to configure keepalived failed, so that it may lack VIPs. */
@@ -134,7 +139,9 @@ export class Failover {
     this.#adverts = new AdvertEntries(router, link);
     this.#sync = new ConnectionSync(syncDaemons, stateDirectory, repairs);
     this.#comparison = new SyncComparison(options.peers);
-    this.#peerSync = new PeerSync(options);
+    this.#relayEntries = new RelayEntries(link.conntrack);
+    this.#rollCall = new RollCall(link, options.peers);
+    this.peerSync = new PeerSync(options);
   }
 
   /** The VRRP peers, including directors that were removed a short while ago. */
@@ -237,12 +244,12 @@ export class Failover {
 
   /** Whether the VIP has moved away, and the new master may still lack the SNAT state of its youngest connections. */
   isHandingOver(vip: IpAddress): boolean {
-    return this.#peerSync.isHandingOver(vip) && this.isElsewhere(vip);
+    return this.peerSync.isHandingOver(vip) && this.isElsewhere(vip);
   }
 
   /** Whether VIPs have moved away so recently that the sync of their youngest connections may not have left yet. */
   get owesConnections(): boolean {
-    return this.#peerSync.owesConnections;
+    return this.peerSync.owesConnections;
   }
 
   /** Whether VIPs have moved here so recently that this sync may not have arrived yet. */
@@ -299,6 +306,19 @@ export class Failover {
     };
   }
 
+  /** Notices a takeover without waiting for `reconcile`. Call it ten times a second. @throws LvsError */
+  watchForTakeover(): void {
+    const { link, clock } = this.#options;
+    if (!this.packetRules.hasPorts) return;
+    const held = this.#election.groups.filter(
+      ({ isOwner, virtualRouterId }) => isOwner || isMasterOf(virtualRouterId, link.observeAddresses()),
+    );
+    const state = this.#rollCall.step(held.length, () => this.#router.neighbours);
+    if (state === 'Idle') return;
+    const ring = this.#describeRing();
+    if (ring !== undefined) this.packetRules.followRollCall(state, ring, clock.monotonicMs());
+  }
+
   /** Adds the shared addresses that this master has lost, without waiting for `reconcile`. @throws LvsError */
   restoreAddresses(): void {
     const { link, clock } = this.#options;
@@ -307,7 +327,7 @@ export class Failover {
 
   /** Closes the sockets. keepalived keeps running. */
   close(): void {
-    this.#peerSync.close();
+    this.peerSync.close();
   }
 
   get #needsElection(): boolean {
@@ -362,15 +382,15 @@ export class Failover {
   #synchronize(): LvsError | undefined {
     const { vrrpInterface } = this.#router.peers;
     if (!this.synchronizesConnections) {
-      this.#peerSync.close();
+      this.peerSync.close();
       this.#sync.end();
       this.#syncFilter.keep(undefined);
     } else if (vrrpInterface !== undefined) {
       // The daemons would stay bound to no address, or to a VIP, if they started before the director's own is back.
       const linkIndex = this.#findLinkIndex(vrrpInterface);
-      if (linkIndex !== undefined && this.#sync.ensure(vrrpInterface, linkIndex)) this.#peerSync.restart();
-      const problem = this.#peerSync.reconcile(vrrpInterface, this.#election.groups, this.packetRules.rules);
-      this.#peerSync.keepFilter(this.#syncFilter, this.peers);
+      if (linkIndex !== undefined && this.#sync.ensure(vrrpInterface, linkIndex)) this.peerSync.restart();
+      const problem = this.peerSync.reconcile(vrrpInterface, this.#election.groups, this.packetRules.rules);
+      this.peerSync.keepFilter(this.#syncFilter, this.peers);
       return problem;
     }
     return undefined;
@@ -395,12 +415,17 @@ export class Failover {
   }
 
   #relayConnections(hasTurned: boolean, nowMs: number): LvsError | undefined {
+    const ring = this.#describeRing();
+    if (this.vips.all.length === 0) this.packetRules.end();
+    else if (ring !== undefined) this.packetRules.reconcile(ring, hasTurned, nowMs);
+    if (this.isOwner && this.packetRules.hasPorts) void this.#relayEntries.sweep(nowMs);
+    return this.packetRules.problem ?? this.#relayEntries.problem;
+  }
+
+  #describeRing(): Ring | undefined {
     const own = this.#router.peers.vrrpInterface?.ip;
     const devices = [...new Set(this.vips.all.map(({ device }) => device))];
-    if (devices.length === 0) this.packetRules.end();
-    else if (own !== undefined)
-      this.packetRules.reconcile({ neighbours: this.#router.neighbours, own, devices }, hasTurned, nowMs);
-    return this.packetRules.problem;
+    return own && { neighbours: this.#router.neighbours, own, devices };
   }
 
   #relayRouted({ relay }: Ability): LvsError | undefined {

@@ -7,6 +7,7 @@
  */
 export { beatMs, silentBeats } from './heard-record.ts';
 export { parseKeys, readKeyFile, type KeyReading } from './key-file.ts';
+export { sendToOwnDaemon } from './own-daemon.ts';
 export { Peers } from './peers.ts';
 export { ReportExchange } from './report-exchange.ts';
 export { peersFolder } from './proven-peers.ts';

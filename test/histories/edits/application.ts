@@ -30,7 +30,7 @@ export const usualApplication = {
   isRestricted: false,
   hasSorryServer: false,
   /** Further fields of the VirtualService. */
-  fields: {} as Record<string, any>,
+  fields: {} as Record<string, object>,
 };
 export type Application = typeof usualApplication;
 
@@ -50,11 +50,13 @@ export function isValid(application: Application): boolean {
   if (fields.portGrouping === 'Together' && hasTargetPorts && ports.length > 1) return false;
   if (fields.onFailure !== undefined && fields.healthCheck === undefined) return false;
   if (source !== 'addresses') return isPlain && drained.length === 0;
-  return (forwarding !== 'DR' || !hasTargetPorts) && drained.every((one) => listServers(application).includes(one));
+  return (
+    (forwarding !== 'DR' || !hasTargetPorts) && drained.every((one) => listServers(application).includes(one))
+  );
 }
 
 /** By kind and name. */
-export function renderObjects(application: Application): Map<string, any> {
+export function renderObjects(application: Application): Map<string, object> {
   const { name, source, portSuffix, groups, fields, forwarding, hasTargetPorts } = application;
   const ports = application.ports.map((number) => {
     const one = allPorts.find(({ port }) => port === number);
@@ -68,18 +70,32 @@ export function renderObjects(application: Application): Map<string, any> {
     apiVersion: 'v1',
     kind: 'Service',
     metadata: { name: own, annotations },
-    spec: { ports: ports.map((one) => ({ ...one, targetPort: targetOf(one.port) })), selector: selectorOf(group.servers), ...spec },
+    spec: {
+      ports: ports.map((one) => ({ ...one, targetPort: targetOf(one.port) })),
+      selector: selectorOf(group.servers),
+      ...spec,
+    },
   });
   const ofGroup = (group) => {
     const own = `${name}-${group.name}`;
-    const targets = hasTargetPorts ? ports.map((one) => ({ name: one.name, port: targetOf(one.port) })) : undefined;
+    const targets = hasTargetPorts
+      ? ports.map((one) => ({ name: one.name, port: targetOf(one.port) }))
+      : undefined;
     const drained = group.servers.filter((one) => application.drained.includes(one)).map(ripOf);
     const chosen = {
-      addresses: { addresses: group.servers.map(ripOf), ports: targets, ...(drained.length > 0 && { drainedAddresses: drained }) },
+      addresses: {
+        addresses: group.servers.map(ripOf),
+        ports: targets,
+        ...(drained.length > 0 && { drainedAddresses: drained }),
+      },
       podSelector: { podSelector: { matchLabels: selectorOf(group.servers) }, ports: targets },
       serviceRef: { serviceRef: { name: own } },
     }[source];
-    const realServer = ownObject('RealServer', own, { virtualServiceRef: { name }, weight: group.weight, ...chosen });
+    const realServer = ownObject('RealServer', own, {
+      virtualServiceRef: { name },
+      weight: group.weight,
+      ...chosen,
+    });
     return source === 'serviceRef' ? [realServer, service(own, group)] : [realServer];
   };
   const objects =
@@ -103,7 +119,9 @@ export function renderObjects(application: Application): Map<string, any> {
             addresses: addresses.map((ip) => ({ ip })),
             ports,
             // Pods get SNAT by default.
-            ...(source === 'addresses' && { forwarding: forwarding === 'sourceNAT' ? { sourceNAT: true } : { method: forwarding } }),
+            ...(source === 'addresses' && {
+              forwarding: forwarding === 'sourceNAT' ? { sourceNAT: true } : { method: forwarding },
+            }),
             sourceRanges: ranges,
             ...(application.hasSorryServer && { sorryServer: { addresses: [ripOf(sorryServer)] } }),
             ...fields,
@@ -122,12 +140,20 @@ export function selectorOf(chosen: readonly number[]): Record<string, string> {
 export const listSelected = (selector: object) => servers.filter((one) => !(`not-${one}` in selector));
 
 /** The servers that these objects put behind the VIP, whatever they call their ports. */
-export function listServed(objects: ReadonlyMap<string, any>): number[] {
+export function listServed(objects: ReadonlyMap<string, object>): number[] {
   return [...objects.values()].flatMap(({ kind, spec }) => {
     if (spec.type === 'LoadBalancer') return listSelected(spec.selector);
-    if (kind !== 'RealServer' || spec.weight === 0 || !objects.has(`VirtualService-${spec.virtualServiceRef.name}`)) return [];
-    const selector = spec.podSelector?.matchLabels ?? objects.get(`Service-${spec.serviceRef?.name}`)?.spec.selector;
+    if (
+      kind !== 'RealServer' ||
+      spec.weight === 0 ||
+      !objects.has(`VirtualService-${spec.virtualServiceRef.name}`)
+    )
+      return [];
+    const selector =
+      spec.podSelector?.matchLabels ?? objects.get(`Service-${spec.serviceRef?.name}`)?.spec.selector;
     if (selector !== undefined) return listSelected(selector);
-    return servers.filter((one) => spec.addresses?.includes(ripOf(one)) && !spec.drainedAddresses?.includes(ripOf(one)));
+    return servers.filter(
+      (one) => spec.addresses?.includes(ripOf(one)) && !spec.drainedAddresses?.includes(ripOf(one)),
+    );
   });
 }

@@ -12,7 +12,7 @@ export interface Request {
   readonly atMs: number;
   /** Undefined if it has failed. */
   readonly server: number | undefined;
-  /** The server of its last request, on the same connection or flow. */
+  /** The server of its last request, on the same connection. */
   readonly previous: number | undefined;
   readonly outcome: string;
 }
@@ -25,6 +25,8 @@ const [vip] = vips;
 export class Clients {
   readonly requests: Request[] = [];
   ports: readonly number[] = [];
+  /** The source port of the clients that stay. They start anew when it changes. */
+  fromPort = 700;
   readonly #sockets = new LabSockets();
   readonly #host: LabHost;
   #loops: Promise<void>[] = [];
@@ -55,7 +57,13 @@ export class Clients {
   #arrive(client: Request['client'], { port, protocol }, sources: string[], everyMs: number): Promise<void> {
     let fromPort = 10_000;
     return this.#repeat(port, everyMs, () => {
-      const options = { protocol, from: sources[++fromPort % sources.length], fromPort, timeoutMs, text: '?' };
+      const options = {
+        protocol,
+        from: sources[++fromPort % sources.length],
+        fromPort,
+        timeoutMs,
+        text: '?',
+      };
       void this.#record({ client, port }, this.#sockets.ask(this.#host, vip, port, options));
     });
   }
@@ -65,17 +73,19 @@ export class Clients {
     let socket: Socket;
     let previous: number | undefined;
     return this.#repeat(port, 500, async () => {
-      if (previous === undefined) socket = this.#sockets.connect(this.#host, vip, port, { from, fromPort: 700 });
+      if (previous !== undefined && socket.localPort !== this.fromPort && !socket.destroyed)
+        previous = void socket.destroy();
+      if (previous === undefined)
+        socket = this.#sockets.connect(this.#host, vip, port, { from, fromPort: this.fromPort });
       previous = await this.#record({ client: 'staying', port, previous }, query(socket));
       if (previous === undefined) socket[socket.readyState === 'open' ? 'resetAndDestroy' : 'destroy']();
     });
   }
 
-  async #send(from: string, port: number): Promise<void> {
-    const flow = await this.#sockets.openDatagramClient(this.#host, vip, { from, fromPort: 700, timeoutMs: 400 });
-    let previous: number | undefined;
-    await this.#repeat(port, 500, async () => {
-      previous = await this.#record({ client: 'staying', port, previous }, flow.ask(port));
+  #send(from: string, port: number): Promise<void> {
+    return this.#repeat(port, 500, () => {
+      const options = { protocol: 'UDP', from, fromPort: this.fromPort, timeoutMs: 400 } as const;
+      return this.#record({ client: 'staying', port }, this.#sockets.ask(this.#host, vip, port, options));
     });
   }
 

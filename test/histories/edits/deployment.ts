@@ -4,15 +4,20 @@ import { LabSockets } from '../../lab/sockets.ts';
 import type { Site } from '../site.ts';
 import { allPorts, listSelected, ripOf, selectorOf, servers, targetOffset, vips } from './application.ts';
 
-const types = { VirtualService: virtualServiceType, RealServer: realServerType, Service: serviceType, EndpointSlice: endpointSliceType };
+const types = {
+  VirtualService: virtualServiceType,
+  RealServer: realServerType,
+  Service: serviceType,
+  EndpointSlice: endpointSliceType,
+};
 
 export class Deployment {
   readonly sockets = new LabSockets();
-  readonly objects = new Map<string, any>();
+  readonly objects = new Map<string, object>();
   readonly #site: Site;
   /** Whether each pod is ready. */
   readonly #pods = new Map<number, boolean>();
-  readonly #stored = new Map<string, any>();
+  readonly #stored = new Map<string, object>();
 
   constructor(site: Site) {
     this.#site = site;
@@ -21,10 +26,12 @@ export class Deployment {
   async start(hasPods: boolean): Promise<void> {
     for (const host of this.#site.serverHosts) {
       if (!hasPods) await host.prepareForDirectReturn(vips);
-      const onConnection = (socket) => socket.on('data', () => socket.write(`${host.name} sees you`)).on('end', () => socket.end());
+      const onConnection = (socket) =>
+        socket.on('data', () => socket.write(`${host.name} sees you`)).on('end', () => socket.end());
       for (const { protocol, port } of allPorts)
         for (const address of [host.rip4, ...(hasPods ? [] : vips)])
-          for (const own of [port, port + targetOffset]) await this.sockets.serve(host, protocol, own, { address, onConnection });
+          for (const own of [port, port + targetOffset])
+            await this.sockets.serve(host, protocol, own, { address, onConnection });
     }
     for (const server of hasPods ? servers : []) {
       await this.#api.createPod(`pod-${server}`, ripOf(server), selectorOf([server]));
@@ -33,7 +40,7 @@ export class Deployment {
   }
 
   /** @param object undefined deletes it */
-  async write(key: string, object: any, directors = [1, 2]): Promise<void> {
+  async write(key: string, object: object, directors = [1, 2]): Promise<void> {
     if (object === undefined) this.objects.delete(key);
     else this.objects.set(key, object);
     if (this.#site.cluster === undefined) {
@@ -46,10 +53,11 @@ export class Deployment {
     if (key.startsWith('Service')) await this.#followService(key);
   }
 
-  /** @param isReady undefined deletes the pod */
+  /** @param isReady undefined ends the pod */
   async setPod(server: number, isReady: boolean | undefined): Promise<void> {
     if (!this.#pods.delete(server)) return;
-    if (isReady === undefined) await this.#api.remove(podType, `pod-${server}`);
+    if (isReady === undefined)
+      await this.#api.patch(podType, `pod-${server}`, { status: { phase: 'Succeeded' } }, 'status');
     else {
       this.#pods.set(server, isReady);
       const status = { conditions: [{ type: 'Ready', status: isReady ? 'True' : 'False' }] };
@@ -67,10 +75,17 @@ export class Deployment {
         kind: 'EndpointSlice',
         metadata: {
           name: metadata.name,
-          labels: { 'kubernetes.io/service-name': metadata.name, 'endpointslice.kubernetes.io/managed-by': 'endpointslice-controller.k8s.io' },
+          labels: {
+            'kubernetes.io/service-name': metadata.name,
+            'endpointslice.kubernetes.io/managed-by': 'endpointslice-controller.k8s.io',
+          },
         },
         addressType: 'IPv4',
-        ports: spec.ports.map(({ name = '', protocol, targetPort }) => ({ name, protocol, port: targetPort })),
+        ports: spec.ports.map(({ name = '', protocol, targetPort }) => ({
+          name,
+          protocol,
+          port: targetPort,
+        })),
         endpoints: listSelected(spec.selector)
           .filter((one) => this.#pods.has(one))
           .map((one) => ({
@@ -82,13 +97,17 @@ export class Deployment {
     );
   }
 
-  async #store(key: string, object: any): Promise<void> {
+  async #store(key: string, object: object): Promise<void> {
     const was = this.#stored.get(key);
     const { kind, metadata } = object ?? was;
     this.#stored.set(key, object);
     if (object === undefined) await this.#api.remove(types[kind], metadata.name);
     else if (was !== undefined) await this.#api.patch(types[kind], metadata.name, toMergePatch(was, object));
-    else await this.#api.create(types[kind], metadata.name, { ...object, metadata: { ...metadata, namespace: 'default' } });
+    else
+      await this.#api.create(types[kind], metadata.name, {
+        ...object,
+        metadata: { ...metadata, namespace: 'default' },
+      });
   }
 
   get #api() {
@@ -96,7 +115,9 @@ export class Deployment {
   }
 }
 
-function toMergePatch(was: any, is: any): unknown {
+function toMergePatch(was: object, is: object): unknown {
   if (was?.constructor !== Object || is?.constructor !== Object) return is ?? null;
-  return Object.fromEntries(Object.keys({ ...was, ...is }).map((key) => [key, toMergePatch(was[key], is[key])]));
+  return Object.fromEntries(
+    Object.keys({ ...was, ...is }).map((key) => [key, toMergePatch(was[key], is[key])]),
+  );
 }

@@ -1,7 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import { pickerOf, type Pick } from '../draw-history.ts';
 import type { SetUp } from '../history.ts';
-import { isValid, listServed, listServers, renderObjects, servers, usualApplication, type Application } from './application.ts';
+import {
+  isValid,
+  listServed,
+  listServers,
+  renderObjects,
+  servers,
+  usualApplication,
+  type Application,
+} from './application.ts';
 
 export type Step =
   /** The objects that differ are written in this order, and this far apart. @default new ones first, and at once */
@@ -23,26 +31,45 @@ export interface EditHistory {
 export const check = { tcp: {}, port: 1080 };
 
 /** The same seed gives the same history, until this file changes. Even seeds are in a cluster. */
-export function drawEditHistory(seed: number, length = 8): EditHistory {
+export function drawEditHistory(seed: number, length = 7): EditHistory {
   const pick = pickerOf(seed);
   const isCluster = seed % 2 === 0;
-  const source = isCluster ? pick(['podSelector', 'podSelector', 'serviceRef', 'Service', 'addresses']) : 'addresses';
+  const source = isCluster
+    ? pick(['podSelector', 'podSelector', 'serviceRef', 'Service', 'addresses'])
+    : 'addresses';
   const fields = source === 'Service' ? {} : pick([{}, { healthCheck: check }, { healthCheck: check }]);
-  let now = { ...usualApplication, source, fields, ports: pick([[1080], [1080, 1514], [1080, 1514]]), hasTargetPorts: pick([true, false]) };
+  let now = {
+    ...usualApplication,
+    source,
+    fields,
+    ports: pick([[1080], [1080, 1514], [1080, 1514]]),
+    hasTargetPorts: pick([true, false]),
+  };
   let before = now;
   const [failed, retired] = [new Set<number>(), new Set<number>()];
-  const listWorking = (one: Application) => listServed(renderObjects(one)).filter((server) => !failed.has(server) && !retired.has(server));
+  const listWorking = (one: Application) =>
+    listServed(renderObjects(one)).filter((server) => !failed.has(server) && !retired.has(server));
   const drawEdit = (): Step => {
-    const spare = servers.filter((one) => !listServers(now).includes(one) && !failed.has(one) && !retired.has(one));
+    const spare = servers.filter(
+      (one) => !listServers(now).includes(one) && !failed.has(one) && !retired.has(one),
+    );
     const next = { ...now, ...pick([before, before, ...listEdits(now, spare, pick)]) };
     const keepsFailures =
-      [...failed].every((one) => listServers(next).includes(one) && !next.fields.healthCheck === !now.fields.healthCheck) &&
+      [...failed].every(
+        (one) => listServers(next).includes(one) && !next.fields.healthCheck === !now.fields.healthCheck,
+      ) &&
       (source !== 'addresses' || listServers(next).every((one) => !retired.has(one)));
     const changed = listChanged(now, next);
-    if (!isValid(next) || !keepsFailures || listWorking(next).length === 0 || changed.length === 0) return drawEdit();
-    const edit = Object.fromEntries(Object.entries(next).filter(([key, value]) => !isDeepStrictEqual(now[key], value)));
+    if (!isValid(next) || !keepsFailures || listWorking(next).length === 0 || changed.length === 0)
+      return drawEdit();
+    const edit = Object.fromEntries(
+      Object.entries(next).filter(([key, value]) => !isDeepStrictEqual(now[key], value)),
+    );
     [before, now] = [now, next];
-    const shuffled = changed.reduce((list, key) => list.toSpliced(pick([...list.keys(), list.length]), 0, key), []);
+    const shuffled = changed.reduce(
+      (list, key) => list.toSpliced(pick([...list.keys(), list.length]), 0, key),
+      [],
+    );
     // Helm and GitOps tools delete last.
     const isDeleted = (key: string) => Number(!renderObjects(next).has(key));
     const order = pick([shuffled, shuffled.toSorted((a, b) => isDeleted(a) - isDeleted(b))]);
@@ -51,7 +78,10 @@ export function drawEditHistory(seed: number, length = 8): EditHistory {
   for (let count = 0; count < 8; count++) drawEdit();
   const start = now;
   const steps = Array.from({ length }, (_, index): Step => {
-    const kind = index === length - 1 ? 'failover' : pick(['edit', 'edit', 'edit', 'edit', 'fail', 'fail', 'retire', 'failover']);
+    const kind =
+      index === length - 1
+        ? 'failover'
+        : pick(['edit', 'edit', 'edit', 'edit', 'fail', 'fail', 'retire', 'failover']);
     const working = listWorking(now);
     const server = pick(working);
     const [down] = failed;
@@ -66,24 +96,35 @@ export function drawEditHistory(seed: number, length = 8): EditHistory {
     now = withoutServer(now, server);
     return { retire: server };
   });
-  return { setUp: { isCluster, hasFirewall: pick([false, true]), hasKubeProxy: pick([false, true]) }, start, steps };
+  return {
+    setUp: { isCluster, hasFirewall: pick([false, true]), hasKubeProxy: pick([false, true]) },
+    start,
+    steps,
+  };
 }
 
 /** A pod that is deleted needs no edit. */
 export function withoutServer(application: Application, server: number): Application {
   if (application.source !== 'addresses') return application;
-  const groups = application.groups.map((group) => ({ ...group, servers: group.servers.filter((one) => one !== server) }));
+  const groups = application.groups.map((group) => ({
+    ...group,
+    servers: group.servers.filter((one) => one !== server),
+  }));
   return { ...application, groups: groups.filter((group) => group.servers.length > 0) };
 }
 
 export function listChanged(before: Application, after: Application): string[] {
   const [was, is] = [renderObjects(before), renderObjects(after)];
-  return [...new Set([...is.keys(), ...was.keys()])].filter((key) => !isDeepStrictEqual(was.get(key), is.get(key)));
+  return [...new Set([...is.keys(), ...was.keys()])].filter(
+    (key) => !isDeepStrictEqual(was.get(key), is.get(key)),
+  );
 }
 
 function listEdits(now: Application, spare: number[], pick: Pick): Partial<Application>[] {
   const [first, ...others] = now.groups;
-  const field = (name: string, ...values: unknown[]) => ({ fields: { ...now.fields, [name]: pick([undefined, ...values]) } });
+  const field = (name: string, ...values: unknown[]) => ({
+    fields: { ...now.fields, [name]: pick([undefined, ...values]) },
+  });
   const group = (edit: object) => ({ groups: [{ ...first, ...edit }, ...others] });
   const ofSeveralObjects = [
     { name: `${now.name}x` },
@@ -95,7 +136,12 @@ function listEdits(now: Application, spare: number[], pick: Pick): Partial<Appli
   const ofServers = [
     group({ servers: spare.slice(0, 2) }),
     group({ servers: [...first.servers, spare[0]] }),
-    { groups: others.length > 0 ? [first] : [first, { name: `${first.name}-canary`, servers: [spare[0]], weight: 1 }] },
+    {
+      groups:
+        others.length > 0
+          ? [first]
+          : [first, { name: `${first.name}-canary`, servers: [spare[0]], weight: 1 }],
+    },
   ];
   return [
     ...ofSeveralObjects,

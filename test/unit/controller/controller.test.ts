@@ -117,13 +117,8 @@ onEveryServer('the controller', (environment) => {
     const { conditions } = await rig.status('second');
     const accepted = conditions.find(({ type }) => type === 'Accepted');
     assert.match(accepted?.message ?? '', new RegExp(`${rig.namespace}/holder`));
-    await rig.remove(virtualServiceType, 'holder');
-    await rig.waitFor('second', 'Accepted', 'False AddressNotFree');
-    assert.equal(await rig.condition('second', 'Reconciling'), 'True AddressNotFree');
     await rig.director('a', { releasing: ['192.0.2.11'] });
-    await rig.settled();
-    assert.deepEqual(await rig.vips('second'), []);
-    await rig.director('a');
+    await rig.remove(virtualServiceType, 'holder');
     await rig.waitFor('second', 'Accepted', 'True Accepted');
     assert.deepEqual(await rig.vips('second'), ['192.0.2.11']);
   });
@@ -133,10 +128,11 @@ onEveryServer('the controller', (environment) => {
     const holders = async () => (await rig.holders('192.0.2.11')).join();
     await time.until('it is released', async () => (await holders()) === `${rig.namespace}/second released`);
     await rig.restart();
+    await rig.settled();
+    assert.equal(await holders(), `${rig.namespace}/second released`);
     await rig.virtualService('third', ask('192.0.2.11'));
-    await rig.waitFor('third', 'Accepted', 'False AddressNotFree');
-    await rig.director('a');
     await rig.waitFor('third', 'Accepted', 'True Accepted');
+    await rig.director('a');
     assert.equal(await holders(), `${rig.namespace}/third`);
   });
 

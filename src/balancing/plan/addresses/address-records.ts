@@ -91,6 +91,7 @@ export function recordAccepted(
         ...(served === undefined ? {} : { served }),
         ...(holderPool === undefined ? {} : { pool: holderPool }),
         ports: portsOf(resource),
+        ...findOriginalPort(last, resource),
       };
       const others = record?.holders ?? [];
       const holders = last === undefined ? others.concat(holder) : others.with(others.indexOf(last), holder);
@@ -101,6 +102,17 @@ export function recordAccepted(
   }
   const next = changed.size === 0 ? records : { ...records, ...Object.fromEntries(changed) };
   return keepsFormer ? next : withoutFormer(next, accepted);
+}
+
+/** @param last the record of the VirtualService before this version */
+export function findOriginalPort(
+  last: AddressHolder | undefined,
+  { spec }: VirtualServiceResource,
+): { readonly originalPort?: number } {
+  const originalPort = last?.ports.length === 1 ? last.ports[0]?.port : last?.originalPort;
+  const isAmongOthers =
+    spec.ports.length > 1 && spec.ports.filter(({ port }) => port === originalPort).length === 1;
+  return originalPort !== undefined && isAmongOthers ? { originalPort } : {};
 }
 
 function withoutFormer(records: AddressRecords, accepted: readonly AcceptedAddresses[]): AddressRecords {

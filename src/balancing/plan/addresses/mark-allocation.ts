@@ -10,6 +10,7 @@ import {
 } from '#host-network/pure';
 import type { MarkAllocation } from '../types.ts';
 import { ownerName } from './address-records.ts';
+import { doPortsOverlap } from './claims.ts';
 
 /** Assigns marks. An owner keeps its mark, and a new owner gets the lowest free number. */
 export class MarkAllocator {
@@ -41,7 +42,10 @@ export class MarkAllocator {
     const known = [...keys.keys()]
       .flatMap((key) => this.marks[key]?.mark ?? [])
       .find((mark) => this.#keysOf.get(mark)?.every((key) => keys.has(key)));
-    const mark = known ?? (vips.some(isAnyDestination) ? this.#lowestToIntercept() : this.#lowestFree());
+    const mark =
+      known ??
+      this.#inherit(owner, vips, claims) ??
+      (vips.some(isAnyDestination) ? this.#lowestToIntercept() : this.#lowestFree());
     if (mark === undefined) return undefined;
     for (const [key, vip] of keys) this.marks[key] = { mark, vip, claims };
     return mark;
@@ -56,6 +60,29 @@ export class MarkAllocator {
     const mark = known === undefined || isLegacyMark(known) ? this.#lowestFree() : known;
     if (mark !== undefined) this.marks[name] = { mark, vip, claims: [] };
     return mark;
+  }
+
+  /**
+   * A VirtualService that replaces another of its namespace gets that one's mark, and so its connections and persistent
+   * clients. The other has left, because two never have the same VIP and port.
+   */
+  #inherit(owner: string, vips: readonly IpAddress[], claims: MarkAllocation['claims']): number | undefined {
+    const namespace = owner.slice(0, owner.indexOf('/') + 1);
+    const isLeft = (key: string, mark: number): boolean => {
+      const held = this.marks[key];
+      return (
+        held?.mark === mark &&
+        vips.includes(held.vip) &&
+        key.startsWith(namespace) &&
+        held.claims.some((one) => claims.some((claim) => doPortsOverlap(one, claim)))
+      );
+    };
+    for (const [mark, keys] of this.#keysOf) {
+      if (isInterceptMark(mark) || !keys.every((key) => isLeft(key, mark))) continue;
+      for (const key of keys) Reflect.deleteProperty(this.marks, key);
+      return mark;
+    }
+    return undefined;
   }
 
   #lowestToIntercept(): number | undefined {

@@ -48,6 +48,7 @@ export function computeChanges(
     phases,
     drains: [],
     hasCutConnections: false,
+    hasLostEntries: false,
     keepingClients: new Set(),
     mustMoveClients: false,
   };
@@ -135,13 +136,15 @@ function diffSysctls(
 
 /** Adapts the profile to the host's own settings and to draining servers, which the desired state cannot know. */
 function desiredSysctls(
-  { input, keepingClients, mustMoveClients }: DiffContext,
+  { input, keepingClients, mustMoveClients, hasLostEntries }: DiffContext,
   before: SysctlValues,
 ): SysctlProfile {
   const profile = withoutStrongerSysctls(input.desired.sysctls, input.observed.sysctls, before);
-  if (keepingClients.size === 0 || mustMoveClients || !profile.has(expireQuiescentTemplatePath))
-    return profile;
-  return new Map(profile).set(expireQuiescentTemplatePath, '0');
+  const edits = [
+    ...(keepingClients.size > 0 && !mustMoveClients ? [[expireQuiescentTemplatePath, '0'] as const] : []),
+    ...(hasLostEntries ? [[expireNodestConnPath, '1'] as const] : []),
+  ].filter(([path]) => profile.has(path));
+  return edits.length === 0 ? profile : new Map([...profile, ...edits]);
 }
 
 function warnOfMovedClients(object: ObjectRef): Rejection {

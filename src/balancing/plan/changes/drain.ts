@@ -99,7 +99,8 @@ export function stepDrain(
 
 /** When the drain has to be checked again. */
 export function nextDrainCheckMs(record: DrainRecord, nowMs: number): number {
-  return Math.min(nowMs + drainRecheckMs, Math.max(record.deadlineMs, nowMs));
+  const hasOutlived = Math.max(record.deadlineMs, record.sinceMs) < nowMs;
+  return Math.min(nowMs + drainRecheckMs, hasOutlived ? Infinity : Math.max(record.deadlineMs, nowMs));
 }
 
 /** Whether a service carries only UDP. */

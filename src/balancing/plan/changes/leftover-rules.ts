@@ -28,9 +28,12 @@ export function findLeftovers(
   _inputs: object,
   last: Leftovers | undefined,
 ): Leftovers | undefined {
-  const { desired, observed } = pair;
+  const { observed } = pair;
+  const desired = pair.desired?.bridged === 'Whole' ? undefined : pair.desired;
   const [wanted, present] = [listMethods(desired), listMethods(observed)];
-  const hasLeavingNat = present.includes('NAT') && !wanted.includes('NAT');
+  const hasLeavingNat =
+    present.includes('NAT') &&
+    (!wanted.includes('NAT') || desired?.bridged !== undefined || hasOnlySorryLeft(pair));
   const hasDirectReturn = [...wanted, ...present].some((method) => method !== 'NAT');
   const kind =
     desired !== undefined
@@ -42,6 +45,13 @@ export function findLeftovers(
   if (kind === 'Desired' && !hasLeavingNat && !hasDirectReturn) return undefined;
   if (kind === 'Foreign' && mark !== undefined) return undefined;
   return keepIfEqual<Leftovers>(last, { kind, spans: spansOf(pair), mark, hasLeavingNat, hasDirectReturn });
+}
+
+/** SNAT may have come with the RealServers, whose connections still need it. */
+function hasOnlySorryLeft({ desired, observed }: ServicePair): boolean {
+  if (desired === undefined || observed === undefined) return false;
+  for (const { isSorry } of desired.realServers.values()) if (!isSorry) return false;
+  return [...observed.realServers.keys()].some((key) => !desired.realServers.has(key));
 }
 
 function listMethods(service: ServicePair['desired' | 'observed']): readonly string[] {

@@ -10,7 +10,8 @@ import type { Change, ChangeReason } from '../types.ts';
  *  3. serviceEdits      the mh/sh fallback is turned on before any server gets weight 0
  *  4. realServers       servers are added and raised before others are lowered, so that one can always respond
  *  5. packetRules       a port is opened when its service is complete; a mark needs its service, too;
- *                       then conntrack is turned on, if DR or TUN ports need rules for it
+ *                       then conntrack is turned on, if DR or TUN ports need rules for it;
+ *     otherMethods      and servers get a forwarding method that their service has not had
  *  6. bindVips          an address is bound when its iptables rules exist
  *  7. quiesced          servers get weight 0
  *  8. deletedServers    their drain has ended
@@ -24,6 +25,7 @@ export interface Phases {
   readonly serviceEdits: Change[];
   readonly realServers: Change[];
   readonly packetRules: Change[];
+  readonly otherMethods: Change[];
   readonly bindVips: Change[];
   readonly quiesced: Change[];
   readonly deletedServers: Change[];
@@ -39,6 +41,7 @@ export function emptyPhases(): Phases {
     serviceEdits: [],
     realServers: [],
     packetRules: [],
+    otherMethods: [],
     bindVips: [],
     quiesced: [],
     deletedServers: [],
@@ -55,6 +58,7 @@ export function inOrder(phases: Phases): readonly Change[] {
     ...phases.serviceEdits,
     ...phases.realServers,
     ...phases.packetRules,
+    ...phases.otherMethods,
     ...phases.bindVips,
     ...phases.quiesced,
     ...phases.deletedServers,

@@ -18,12 +18,13 @@ import { hasUdp } from './drain.ts';
  */
 export function isParked(
   service: DesiredVirtualService,
-  { absence }: DesiredRealServer,
+  { absence, isDead }: DesiredRealServer,
   { config, connections: { active, inactive } }: ObservedRealServer,
   desired: DesiredState,
 ): boolean {
   if (absence === undefined || config.weight > 0) return false;
+  const hasFlows = inactive > 0 && hasUdp(service.key, desired.allocations.marks);
+  if (hasFlows && (isDead || active === 0)) return false;
   if (active > 0) return absence === 'Unready' && service.drain.timeoutMs === defaultDrainSettings.timeoutMs;
-  if (service.config.scheduler !== 'sh' || isServedAnywhere(service, desired)) return false;
-  return inactive === 0 || !hasUdp(service.key, desired.allocations.marks);
+  return service.config.scheduler === 'sh' && !isServedAnywhere(service, desired);
 }

@@ -8,7 +8,15 @@ import {
   type RealServerConfig,
   type VirtualServiceConfig,
 } from '#ipvs/pure';
-import { drainRecord, isUdpService, stepDrain, type DrainEnd, type DrainStart } from './drain.ts';
+import {
+  drainRecord,
+  hasUdp,
+  isUdpService,
+  stepDrain,
+  type DrainEnd,
+  type DrainStart,
+  type DrainStep,
+} from './drain.ts';
 import { ipvsChange, type Phases } from './order.ts';
 import { formatEntry } from '../format-entry.ts';
 import {
@@ -22,6 +30,7 @@ import {
   type DrainRecord,
 } from '../types.ts';
 import { isParked } from './parked.ts';
+import { findRegrouped, hasFailed, isLost, mustFreeFlows } from './staying-clients.ts';
 
 /** The input and the results of one comparison with the IPVS table. */
 export interface DiffContext {
@@ -33,6 +42,8 @@ export interface DiffContext {
   readonly drains: DrainRecord[];
   /** Whether a real server that may have open connections is permanently deleted. */
   hasCutConnections: boolean;
+  /** Whether a server that has failed or is going away stays with entries, which would capture a client's next SYN. */
+  hasLostEntries: boolean;
   /** The VirtualServices with a drained server that should keep its persistent clients. */
   readonly keepingClients: Set<ObjectRef>;
   /** Whether persistent clients must leave a server of weight 0. The kernel has one sysctl for all services. */
@@ -73,10 +84,11 @@ export function editService(
   if (isUpToDate(observed, desired)) return;
   // If this process has served the service, another program cleared our flag. Any other service without it is adopted.
   const isAdopted = !hasOwnerFlag(observed.config) && context.input.previous?.services.has(key) !== true;
+  const methods = new Set(Array.from(observed.realServers.values(), ({ config }) => config.forwarding));
   let hasQuiesced = false;
   for (const [serverKey, server] of desired.realServers) {
     const there = observed.realServers.get(serverKey);
-    const weight = diffRealServer({ key, desired, server, serverKey, there, isAdopted, context });
+    const weight = diffRealServer({ key, desired, server, serverKey, there, isAdopted, methods, context });
     hasQuiesced ||= weight === 0;
   }
   for (const [serverKey, there] of observed.realServers) {
@@ -130,6 +142,8 @@ interface RealServerDiffInput {
   readonly serverKey: string;
   readonly there: ObservedRealServer | undefined;
   readonly isAdopted: boolean;
+  /** The forwarding methods that the service has in the kernel. */
+  readonly methods: ReadonlySet<string>;
   readonly context: DiffContext;
 }
 
@@ -153,8 +167,11 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
   const desiredServer = input.previous?.services.get(key)?.realServers.get(serverKey);
   const isDrift = desiredServer !== undefined && isSameRealServerConfig(desiredServer.config, server.config);
   const { config } = server;
+  const { methods } = difference;
+  const raised =
+    methods.size === 0 || methods.has(config.forwarding) ? phases.realServers : phases.otherMethods;
   if (there === undefined) {
-    phases.realServers.push(
+    raised.push(
       ipvsChange(
         { type: 'addRealServer', service, realServer: server.key, config },
         isDrift && desiredServer.isDrained === server.isDrained ? 'Drift' : 'New',
@@ -175,7 +192,7 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
     reason,
     server.owner,
   );
-  (isQuiesced ? phases.quiesced : phases.realServers).push(change);
+  (isQuiesced ? phases.quiesced : raised).push(change);
   return config.weight;
 }
 
@@ -199,7 +216,13 @@ interface DrainStartInput {
   readonly context: DiffContext;
 }
 
-function drainStart({ key, serverKey, desiredServer, desired, context }: DrainStartInput): DrainStart {
+function drainStart({
+  key,
+  serverKey,
+  desiredServer,
+  desired,
+  context,
+}: DrainStartInput): Omit<DrainStart, 'ownDeadlineMs'> {
   const { input, before } = context;
   const previous = input.previous?.services.get(key);
   const service = desired?.key ?? input.observed.table.get(key)?.key;
@@ -212,7 +235,6 @@ function drainStart({ key, serverKey, desiredServer, desired, context }: DrainSt
       before.get(formatEntry(key, serverKey))?.settings ??
       previous?.drain ??
       defaultDrainSettings,
-    ownDeadlineMs: desiredServer?.drainDeadlineMs,
     isUdp: service !== undefined && isUdpService(service, input.desired.allocations.marks),
     nowMs: input.nowMs,
   };
@@ -251,11 +273,12 @@ function drainOrDelete(input: LeavingServer): number | undefined {
   const mustMoveClients = mayHaveClients && mustLoseClients(desiredServer);
   if (desired && desiredServer && isParked(desired, desiredServer, there, pass.desired)) {
     context.mustMoveClients ||= mustMoveClients;
+    context.hasLostEntries ||= connectionsOf(there) > 0;
     return 0;
   }
   const keepsClients = isPersistent && desiredServer?.keepsClients === true;
-  const start = drainRecord(drainStart({ key, serverKey, desiredServer, desired, context }), before);
-  const { record, end } = stepDrain(start, there, pass.nowMs, keepsClients);
+  const server = desired ? desiredServer : findRegrouped(service.key, realServer, pass.desired);
+  const { record, end } = advanceDrain(input, server, keepsClients);
   // The director refreshes connection counts only for known drains. For a new drain, the count of a server at weight 0
   // may be stale.
   const mayPark = desiredServer?.absence !== undefined && canFallBack(service.config);
@@ -266,6 +289,8 @@ function drainOrDelete(input: LeavingServer): number | undefined {
     return undefined;
   }
   context.drains.push(record);
+  context.hasLostEntries ||=
+    isLost(server) && connectionsOf(there) > 0 && !isUdpService(service.key, pass.desired.allocations.marks);
   context.mustMoveClients ||= mustMoveClients;
   if (keepsClients && desired !== undefined) context.keepingClients.add(desired.owner);
   const config: RealServerConfig = { ...(desiredServer?.config ?? there.config), weight: 0 };
@@ -281,6 +306,30 @@ function drainOrDelete(input: LeavingServer): number | undefined {
     );
   }
   return 0;
+}
+
+/** @param server the desired one, which may be in another kernel service by now */
+function advanceDrain(
+  input: LeavingServer,
+  server: DesiredRealServer | undefined,
+  keepsClients: boolean,
+): DrainStep {
+  const { key, service, serverKey, there, desired, desiredServer, context } = input;
+  const { nowMs, desired: state } = context.input;
+  const start = drainStart({ key, serverKey, desiredServer, desired, context });
+  const ownDeadlineMs = start.isUdp && hasFailed(server) ? 0 : server?.drainDeadlineMs;
+  const before = context.before.get(formatEntry(key, serverKey));
+  const { record, end } = stepDrain(
+    drainRecord({ ...start, ownDeadlineMs }, before),
+    there,
+    nowMs,
+    keepsClients,
+  );
+  if (start.isUdp) return { record, end };
+  if (server?.isDrained === false) return { record, end: end === 'Drained' ? end : undefined };
+  const isCutShort =
+    hasUdp(service.key, state.allocations.marks) && mustFreeFlows(server, there.connections, record, nowMs);
+  return { record, end: end ?? (isCutShort ? 'DrainDeadline' : undefined) };
 }
 
 /**

@@ -1,5 +1,5 @@
-import { isEqualJson } from '#base';
-import type { Beginning, Check } from '#health/pure';
+import { emptyMap, isEqualJson, objectKey } from '#base';
+import type { Beginning, Check, CheckState } from '#health/pure';
 import type { IpvsTable, ObservedVirtualService } from '#ipvs/pure';
 import { formatEntry } from '../format-entry.ts';
 import type { DesiredRealServer, DesiredVirtualService, ServerCheck } from '../types.ts';
@@ -12,6 +12,8 @@ export interface CheckedServer {
   readonly serverKey: string;
   readonly check: ServerCheck;
   readonly server: DesiredRealServer;
+  /** Whether its service has a firewall mark. */
+  readonly isGrouped: boolean;
 }
 
 /** The checked real servers of a service. They include draining ones, because these may be needed again at once. */
@@ -23,7 +25,16 @@ export function listCheckedServers(
     const { check } = server;
     return check === undefined
       ? []
-      : [{ entry: formatEntry(serviceKey, serverKey), serviceKey, serverKey, check, server }];
+      : [
+          {
+            entry: formatEntry(serviceKey, serverKey),
+            serviceKey,
+            serverKey,
+            check,
+            server,
+            isGrouped: service?.key.kind === 'mark',
+          },
+        ];
   });
 }
 
@@ -40,19 +51,40 @@ export function isSameChecks(a: readonly CheckedServer[], b: readonly CheckedSer
  * a director restart or a new check neither empties the table nor readmits a failed server.
  * @param isFirst true in the first reconcile of this process: a server that is then missing from our services was
  * removed by the previous process
+ * @param former from `describeFormer`
  */
 export function describeChecks(
   checked: readonly CheckedServer[],
   table: Pick<IpvsTable, 'get'>,
   isFirst: boolean,
+  former: ReadonlyMap<string, Beginning> = emptyMap,
 ): readonly Check[] {
   return checked.map((one) => ({
     id: one.entry,
     probe: one.check.probe,
     tenant: one.server.owner.namespace,
     policy: one.check.policy,
-    beginning: beginningOf(one, table.get(one.serviceKey), isFirst),
+    beginning:
+      (former.size === 0 ? undefined : former.get(nameServer(one, !one.isGrouped))) ??
+      beginningOf(one, table.get(one.serviceKey), isFirst),
   }));
+}
+
+/** A change of `portGrouping` replaces the kernel services, and their servers begin as healthy as they were. */
+export function describeFormer(
+  removed: readonly CheckedServer[],
+  stateOf: (entry: string) => CheckState | undefined,
+): ReadonlyMap<string, Beginning> {
+  const former = new Map<string, Beginning>();
+  for (const [name, ports] of Map.groupBy(removed, (one) => nameServer(one, one.isGrouped))) {
+    const isUp = ports.every(({ entry }) => stateOf(entry)?.isUp === true);
+    former.set(name, { kind: 'new', initialState: isUp ? 'Up' : 'Down' });
+  }
+  return former;
+}
+
+function nameServer({ server }: CheckedServer, isGrouped: boolean): string {
+  return `${objectKey(server.owner)} ${server.key.rip} ${isGrouped}`;
 }
 
 function beginningOf(
@@ -69,7 +101,9 @@ function beginningOf(
   if (server.keepsClients) return { kind: 'kept', isUp: true };
   const { weight } = there.config;
   // The object sets weight 0, so the weight in the kernel does not show the server's health.
-  return weight === 0 && server.config.weight === 0
-    ? { kind: 'new', initialState: check.initialState }
+  if (weight === 0 && server.config.weight === 0) return { kind: 'new', initialState: check.initialState };
+  // This process would know it as failed, so it has only been missing from the objects, and one probe is enough.
+  return weight === 0 && !isFirst
+    ? { kind: 'new', initialState: 'Down' }
     : { kind: 'kept', isUp: weight > 0 };
 }

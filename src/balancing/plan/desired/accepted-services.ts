@@ -1,6 +1,11 @@
 import { isIntercepting, objectRefOf, type VirtualServiceResource } from '#api';
 import { emptyMap, objectKey, type IpAddress } from '#base';
-import { ownerName, recordAccepted, type AcceptedAddresses } from '../addresses/address-records.ts';
+import {
+  findOriginalPort,
+  ownerName,
+  recordAccepted,
+  type AcceptedAddresses,
+} from '../addresses/address-records.ts';
 import { resolveClaims } from '../addresses/claims.ts';
 import { warnOfFailoverAddresses } from '../addresses/failover-addresses.ts';
 import { MarkAllocator } from '../addresses/mark-allocation.ts';
@@ -68,7 +73,10 @@ export function accept(
     const draft = draftServices(resource, vips, marks, refusals);
     if (draft === undefined) continue;
     const name = ownerName(resource);
-    drafts.set(name, draft);
+    const holder = vips
+      .flatMap((vip) => (input.addressRecords?.[vip] ?? allocations.addresses[vip])?.holders ?? [])
+      .find((one) => objectKey(one) === name);
+    drafts.set(name, { ...draft, ...findOriginalPort(holder, resource) });
     poolNames.set(
       name,
       vips.map((vip) => pools.holding(vip, resource.metadata.namespace)?.name),

@@ -53,7 +53,8 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   };
   const refusals = new RejectionList();
   const served = enterRealServers(draft, { realServers, slices }, rules, refusals);
-  if (needsSeparatePorts(draft, served)) return serveSeparately(input, rules);
+  if (needsSeparatePorts(draft, served.length > 0 ? served : realServers))
+    return serveSeparately(input, rules);
   for (const resource of served) {
     const finding = warnOfCheck(objectRefOf(resource), ['spec', 'healthCheck'], resource.spec.healthCheck);
     if (finding !== undefined) refusals.warn(finding);

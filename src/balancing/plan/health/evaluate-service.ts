@@ -57,7 +57,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     for (const atMs of [health?.heldUntilMs, health?.graceUntilMs])
       if (atMs !== undefined && atMs !== Infinity) times.push(atMs);
     const { effective, nextStepAtMs } = effectiveServerOf({
-      server: isUp(key) ? withScriptWeight(server, health?.checkState?.weight) : server,
+      server: isUp(key) ? withScriptWeight(server, health?.checkState?.weight) : markIfDead(server, health),
       service,
       isUp: isUp(key),
       isSorryServing,
@@ -182,6 +182,11 @@ function withSharedWeights(
   return new Map([...realServers].map(([key, server]) => [key, up.get(key) ?? server]));
 }
 
+function markIfDead(server: DesiredRealServer, health: ServerHealth | undefined): DesiredRealServer {
+  const { isUp = true, reason } = health?.checkState ?? {};
+  return isUp || reason === undefined || isDeclined(reason) ? server : { ...server, isDead: true };
+}
+
 const maxKernelWeight = 65_535;
 
 /** The weight from a script replaces the configured one. Later steps, such as the buckets of `sh`, keep their factor. */
@@ -266,16 +271,20 @@ function effectiveServerOf(input: EffectiveServerInput): {
   const { server, service, isUp, isSorryServing, health, nowMs } = input;
   const { slowStartMs, onFailure } = service.policy;
   const still = (effective: DesiredRealServer) => ({ effective, nextStepAtMs: undefined });
-  if (server.isSorry) return still(isSorryServing ? { ...server, isDrained: false } : quiesce(server, true));
+  // The deadline lies in the past, so the next change deletes the server with its connections.
+  const remove = () => still({ ...quiesce(server, true), drainDeadlineMs: 0 });
+  if (server.isSorry && isSorryServing) return still({ ...server, isDrained: false });
+  if (server.isSorry) return onFailure === 'Remove' ? remove() : still(quiesce(server, true));
   if (!isUp && (server.keepsClients || server.config.weight > 0)) {
+    if (onFailure === 'Remove') return remove();
     const effective = quiesce(server, true);
-    // The deadline lies in the past, so the next change deletes the server with its connections.
-    if (onFailure === 'Remove') return still({ ...effective, drainDeadlineMs: 0 });
     const isLeaving = server.keepsClients || server.lastResort !== undefined;
     return still(isLeaving ? effective : { ...effective, absence: 'Failed' });
   }
   if (!isUp && server.absence === 'Unready')
     return still({ ...server, absence: onFailure === 'Remove' ? undefined : 'Failed' });
+  // A weight of 0 keeps connections without a deadline, as an unready pod does.
+  if (server.isDead && !server.isDrained) return still({ ...server, isDrained: true, absence: 'Unready' });
   if (server.config.weight === 0) return still(server);
   if (isSorryServing) return still(quiesce(server, server.isDrained));
   if (slowStartMs === undefined) return still(server);
@@ -302,7 +311,13 @@ function sameService(
     other.realServers.size === effectiveServers.size &&
     [...effectiveServers].every(([key, effective]) => other.realServers.get(key) === effective);
   if (isSame(base)) return base;
-  if (last !== undefined && last.config === base.config && last.drain === base.drain && isSame(last))
+  if (
+    last !== undefined &&
+    last.config === base.config &&
+    last.drain === base.drain &&
+    last.bridged === base.bridged &&
+    isSame(last)
+  )
     return last;
   return { ...base, realServers: effectiveServers };
 }

@@ -60,7 +60,7 @@ function sortServers(
 }
 
 /** After a RealServer has moved, its slices name the old VirtualService until the controller rewrites them. */
-function serviceOfSlice({ metadata: { namespace }, spec }: RealServerSliceResource): string {
+export function serviceOfSlice({ metadata: { namespace }, spec }: RealServerSliceResource): string {
   return objectKey({ namespace, name: spec.virtualServiceName });
 }
 

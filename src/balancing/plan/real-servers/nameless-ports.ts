@@ -5,11 +5,11 @@ import { isGenerated } from './generated-server.ts';
 
 /**
  * A target port needs no name while the VirtualService has one port. A second port must not take the servers from the
- * first, and nothing tells which is the first. So such a target port serves every virtual port that has no other
- * servers, whose clients it could harm.
+ * first. So such a target port serves the original port, and every port that has no other servers, whose clients it
+ * could harm. If that is none, as on a new host, it serves the ports that others lead to the same target port.
  */
 export function nameTargetPorts(
-  { resource: { spec }, owner }: VirtualServiceDraft,
+  { resource: { spec }, owner, originalPort }: VirtualServiceDraft,
   realServers: readonly RealServerResource[],
   slices: readonly RealServerSliceResource[],
   refusals: RejectionList,
@@ -24,8 +24,9 @@ export function nameTargetPorts(
   const serves = (slice: RealServerSliceResource, { name }: VirtualPort): boolean =>
     (chosenBy(slice) ?? name) === name &&
     (slice.spec.ports.length === 0 || slice.spec.ports.some((one) => (one.name ?? name) === name));
-  const free = spec.ports.filter((virtual) =>
-    slices.every((one) => isAmbiguous(one) || !serves(one, virtual)),
+  const free = spec.ports.filter(
+    (virtual) =>
+      virtual.port === originalPort || slices.every((one) => isAmbiguous(one) || !serves(one, virtual)),
   );
   const messages = new Set<string>();
   const named = slices.map((slice) => {
@@ -33,7 +34,9 @@ export function nameTargetPorts(
     if (server === undefined || port === undefined || !isAmbiguous(slice) || isGenerated(server))
       return slice;
     const translates = (server.spec.forwarding ?? spec.forwarding).method === 'NAT';
-    const ports = free
+    const leadsThere = ({ name }: VirtualPort): boolean =>
+      slices.some((other) => other.spec.ports.some((one) => one.name === name && one.port === port));
+    const ports = (free.length > 0 ? free : spec.ports.filter(leadsThere))
       .filter((virtual) => virtual.port === port || (translates && virtual.endPort === undefined))
       .map(({ name }) => ({ name, port }));
     if (ports.length === 0) return slice;

@@ -1,4 +1,4 @@
-import type { IpFamily } from '#base';
+import { ipFromBytes, type IpAddress, type IpFamily } from '#base';
 import {
   AF_INET6,
   NetlinkSocket,
@@ -28,16 +28,24 @@ const NFQA_CFG_PARAMS = 2;
 const NFQA_CFG_MASK = 4;
 const NFQA_CFG_FLAGS = 5;
 const NFQNL_CFG_CMD_BIND = 1;
-const NFQNL_COPY_META = 1;
+const NFQNL_COPY_PACKET = 2;
 /** Packets that do not fit into the queue are accepted. */
 const NFQA_CFG_F_FAIL_OPEN = 1;
 const NFQA_PACKET_HDR = 1;
 const NFQA_VERDICT_HDR = 2;
+const NFQA_PAYLOAD = 10;
 /** struct nfgenmsg: family, version, number of the queue. */
 const NFGENMSG_LENGTH = 4;
 // include/uapi/linux/netfilter.h
 const NF_DROP = 0;
 const NF_ACCEPT = 1;
+
+/** The longest IPv4 header, and the ports. */
+const copiedBytes = 64;
+const IPPROTO_TCP = 6;
+
+/** Whether responses pass, or a test of their source for the TCP resets that do. */
+export type AnswerVerdict = boolean | ((source: IpAddress, port: number) => boolean);
 
 const messageType = (message: number): number => (NFNL_SUBSYS_QUEUE << 8) | message;
 
@@ -62,15 +70,20 @@ export class AnswerQueue {
    * Issues a verdict for every queued packet. Never blocks.
    * @param isRight called once for each family that has queued packets; false drops them
    */
-  issueVerdicts(isRight: (family: IpFamily) => boolean): void {
-    const verdicts = new Map<IpFamily, boolean>();
+  issueVerdicts(isRight: (family: IpFamily) => AnswerVerdict): void {
+    const verdicts = new Map<IpFamily, AnswerVerdict>();
     const ids: { readonly id: number; readonly isAccepted: boolean }[] = [];
     this.#receive((message) => {
       if (message.type !== messageType(NFQNL_MSG_PACKET)) return;
       const family = message.u8(0) === AF_INET6 ? 'IPv6' : 'IPv4';
-      const isAccepted = verdicts.get(family) ?? isRight(family);
-      verdicts.set(family, isAccepted);
-      ids.push({ id: packetIdOf(message), isAccepted });
+      const verdict = verdicts.get(family) ?? isRight(family);
+      verdicts.set(family, verdict);
+      const isAccepted =
+        typeof verdict === 'boolean'
+          ? verdict
+          : isTcpFrom(readAttribute(message, NFQA_PAYLOAD), family, verdict);
+      // struct nfqnl_msg_packet_hdr begins with the id.
+      ids.push({ id: readAttribute(message, NFQA_PACKET_HDR)?.readUInt32BE() ?? 0, isAccepted });
     });
     // A batch verdict covers all packets up to an id, so one is sent for each run of equal verdicts.
     for (const [index, { id, isAccepted }] of ids.entries()) {
@@ -96,8 +109,8 @@ export class AnswerQueue {
       writer.zeros(3);
       writer.endAttribute(command);
       const parameters = writer.beginAttribute(NFQA_CFG_PARAMS);
-      writer.u32be(0);
-      writer.u8(NFQNL_COPY_META);
+      writer.u32be(copiedBytes);
+      writer.u8(NFQNL_COPY_PACKET);
       writer.endAttribute(parameters);
       writer.attributeU32be(NFQA_CFG_MASK, NFQA_CFG_F_FAIL_OPEN);
       writer.attributeU32be(NFQA_CFG_FLAGS, NFQA_CFG_F_FAIL_OPEN);
@@ -134,13 +147,25 @@ export class AnswerQueue {
   }
 }
 
-/** struct nfqnl_msg_packet_hdr begins with the id. */
-function packetIdOf(message: MessageReader): number {
+function readAttribute(message: MessageReader, type: number): Buffer | undefined {
   const attributes = message.attributes(NFGENMSG_LENGTH, 'NFQNL_MSG_PACKET');
-  while (attributes.next()) {
-    if (attributes.type !== NFQA_PACKET_HDR) continue;
-    const bytes = attributes.bytes('NFQA_PACKET_HDR');
-    return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
-  }
-  return 0;
+  while (attributes.next()) if (attributes.type === type) return Buffer.from(attributes.bytes('NFQA'));
+  return undefined;
+}
+
+function isTcpFrom(
+  packet: Buffer | undefined,
+  family: IpFamily,
+  test: Exclude<AnswerVerdict, boolean>,
+): boolean {
+  if (packet === undefined) return false;
+  const [protocol, source, portAt] =
+    family === 'IPv4'
+      ? [packet[9], packet.subarray(12, 16), 4 * (packet.readUInt8() & 0xf)]
+      : [packet[6], packet.subarray(8, 24), 40];
+  return (
+    protocol === IPPROTO_TCP &&
+    portAt + 2 <= packet.length &&
+    test(ipFromBytes(source), packet.readUInt16BE(portAt))
+  );
 }

@@ -73,9 +73,18 @@ export function responseTuple({ rip, serverPort, vip, sourcePort }: SourceNatEnt
 
 /** Lists our entries of both families. The kernel filters them by their mark. */
 export function listRequest(withReplicas: boolean): NetlinkRequest {
-  return request('IPCTNL_MSG_CT_GET', undefined, (writer) => {
-    writer.attributeU32be(CTA.MARK, sourceNatMarks.own);
-    writer.attributeU32be(CTA.MARK_MASK, withReplicas ? 0xfffffffe : 0xffffffff);
+  return markRequest('IPCTNL_MSG_CT_GET', sourceNatMarks.own, withReplicas ? 0xfffffffe : undefined);
+}
+
+/** Lists or deletes all entries that have this mark. */
+export function markRequest(
+  operation: 'IPCTNL_MSG_CT_GET' | 'IPCTNL_MSG_CT_DELETE',
+  mark: number,
+  mask = 0xffffffff,
+): NetlinkRequest {
+  return request(operation, undefined, (writer) => {
+    writer.attributeU32be(CTA.MARK, mark);
+    writer.attributeU32be(CTA.MARK_MASK, mask);
   });
 }
 

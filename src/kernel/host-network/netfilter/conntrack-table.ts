@@ -13,6 +13,7 @@ import {
   decodeSourceNat,
   listAllRequest,
   listRequest,
+  markRequest,
   renewRequest,
   requestTuple,
   responseTuple,
@@ -69,6 +70,19 @@ export class ConntrackTable {
     if (request !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', requestTuple(entry)));
     if (response !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', responseTuple(entry)));
     this.#send(createRequest(entry, seconds));
+  }
+
+  /** The deletion blocks while the kernel searches, so it first looks in the background. @throws LvsError */
+  async deleteMarked(mark: number): Promise<void> {
+    for await (const found of dumpInBackground(
+      this.#options,
+      markRequest('IPCTNL_MSG_CT_GET', mark),
+      () => true,
+    )) {
+      if (found.length === 0) continue;
+      this.#send(markRequest('IPCTNL_MSG_CT_DELETE', mark));
+      return;
+    }
   }
 
   /** Creates or renews an established entry for the VRRP adverts between two hosts. @throws LvsError */

@@ -264,3 +264,13 @@ function normalizePassing({ device, directors, clientDevices = [] }: Passing): P
     ...(others.length === 0 ? {} : { clientDevices: others }),
   };
 }
+
+/** Returns the firewall mark of the service at a port, if it has one. */
+export function findMark(
+  rules: PacketRules | undefined,
+  { vip, protocol, port }: Omit<PortSpan, 'endPort'>,
+): number | undefined {
+  return rulesOfVip(rules, vip).claims.find(
+    (claim) => claim.protocol === protocol && claim.port <= port && port <= claim.endPort,
+  )?.mark;
+}

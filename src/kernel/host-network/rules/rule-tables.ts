@@ -27,7 +27,15 @@ import { markTree, renderMarks } from './mark-rules.ts';
 import { ownClientTree, ownRangeTree, renderOwnClients } from './own-client-rules.ts';
 import { renderSyncSources, renderPeers } from './peer-rules.ts';
 import { proxyBypassTree, renderProxyBypass } from './proxy-firewall.ts';
-import { droppedResetTree, renderDroppedResets, renderSourceNat, sourceNatTree } from './source-nat-rules.ts';
+import {
+  droppedResetTree,
+  renderDroppedResets,
+  renderSourceNat,
+  renderTransit,
+  sourceNatTree,
+  transitRequestTree,
+  transitResponseTree,
+} from './source-nat-rules.ts';
 import { renderUntrackedPeers } from './untracked-peers.ts';
 import { nodePathDevices, type NatAnswer, type PortSpan } from '../types.ts';
 import { renderInterceptions } from './intercept-rules.ts';
@@ -69,6 +77,8 @@ export const answerQueueNumber = 0x4c56;
  * | LVS-JUDGE  | nat    | POSTROUTING        | exempts the tracked ones from foreign SNAT                   |
  * | LVS-FTP    | raw    | PREROUTING         | gives FTP control connections the helper of conntrack        |
  * | LVS-MUTE   | raw    | OUTPUT             | drops the host's resets for responses to a VIP's SNAT ports  |
+ * | LVS-SNAT   | raw    | PREROUTING         | hides the master's requests to servers on a backup           |
+ * | LVS-ANSWER | raw    | PREROUTING, OUTPUT | hides their responses from conntrack too                     |
  * | LVS-AWAY   | raw    | PREROUTING         | hides packets from conntrack while this host lacks their VIP |
  * | LVS-PASS   | raw    | PREROUTING         | relays connections of routed VIPs, see ring-rules.ts         |
  * | LVS-PEERS-2| raw    | PREROUTING, OUTPUT | lets messages between directors pass a full conntrack table  |
@@ -121,6 +131,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       direct.raw,
       renderAbsentVips(rules),
       renderDroppedResets(rules),
+      renderTransit(rules),
       renderFtpHelper(rules),
       ring.raw,
       renderUntrackedPeers(ofFamily(host.untrackedPeers)),
@@ -393,5 +404,7 @@ export const dispatches: readonly Dispatch[] = [
   evasionTree,
   absentVipTree,
   droppedResetTree,
+  transitRequestTree,
+  transitResponseTree,
   ftpTree,
 ];

@@ -1,6 +1,7 @@
 import { ipFamily, type IpAddress } from '#base';
 import {
   matchPorts,
+  mergeTables,
   type PortRange,
   type Dispatch,
   type FamilyRules,
@@ -106,19 +107,44 @@ function renderVipSource(
   ];
 }
 
+/** Matches the packets between a VIP that is a source address and its real servers, in one direction. */
+function atSourcePorts(root: string, by: 'source' | 'destination', target: string): Dispatch {
+  const option = by === 'source' ? '--sport' : '--dport';
+  return {
+    table: 'raw',
+    root,
+    by,
+    leaf: ({ claims, sourceVips }) =>
+      sourceVips.length === 0
+        ? undefined
+        : unclaimedPorts(claims).map((range) => `${matchTcpRange(option, range)} -j ${target}`),
+  };
+}
+
+export const transitRequestTree = atSourcePorts('LVS-SNAT', 'source', 'CT --notrack');
+export const transitResponseTree = atSourcePorts('LVS-ANSWER', 'destination', 'CT --notrack');
+
+/**
+ * Hides from conntrack what the master exchanges with a pod or program on this backup. Those packets have the same
+ * addresses and ports as the replica of their connection, so conntrack would give them another port.
+ */
+export function renderTransit({ enter }: FamilyRules): RuleTable | undefined {
+  const isRequest = `-p tcp -m addrtype ! --src-type LOCAL -j ${transitRequestTree.root}`;
+  const isResponse = `-p tcp -m addrtype ! --dst-type LOCAL -j ${transitResponseTree.root}`;
+  return mergeTables(
+    enter(transitRequestTree, [{ chain: 'PREROUTING', rule: isRequest }]),
+    enter(
+      transitResponseTree,
+      ['PREROUTING', 'OUTPUT'].map((chain) => ({ chain, rule: isResponse })),
+    ),
+  );
+}
+
 /**
  * Drops the host's resets for unknown responses. After a planned move, a response
  * can arrive before the SNAT state of its connection, and the real server then sends it again.
  */
-export const droppedResetTree: Dispatch = {
-  table: 'raw',
-  root: 'LVS-MUTE',
-  by: 'source',
-  leaf: ({ claims, sourceVips }) =>
-    sourceVips.length === 0
-      ? undefined
-      : unclaimedPorts(claims).map((range) => `${matchTcpRange('--sport', range)} -j DROP`),
-};
+export const droppedResetTree = atSourcePorts('LVS-MUTE', 'source', 'DROP');
 
 export function renderDroppedResets({ enter }: FamilyRules): RuleTable | undefined {
   return enter(droppedResetTree, [

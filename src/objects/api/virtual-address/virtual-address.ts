@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 import { tryParseIpAddress, type IpAddress } from '#base';
-import { flag, label, lenientFields, list, objectName, timestamp } from '../schema/fields.ts';
+import { flag, integer, label, lenientFields, list, objectName, timestamp } from '../schema/fields.ts';
 import { maxPorts } from '../schema/port-name-rules.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import type { Metadata, apiVersion } from '../schema/metadata.ts';
@@ -26,6 +26,11 @@ const holderSchema = lenientFields({
       'AddressPool that the VirtualService requests, if the address was allocated from an overlapping pool.',
     ),
   ports: list(acceptedPort, 1, maxPorts).describe('Ports that the VirtualService holds on this address.'),
+  originalPort: integer(1, 65535)
+    .optional()
+    .describe(
+      'Port that the VirtualService had alone before others were added. A target port without a name serves it.',
+    ),
   releasedAt: timestamp()
     .optional()
     .describe(

@@ -21,7 +21,8 @@ export const serviceHealthFields = {
     .default('Quiesce')
     .describe(
       'Action when a real server fails its health check. Quiesce stops new connections and lets open ones ' +
-        'continue for the drain time. Remove removes the server at once and terminates its connections.',
+        'continue for the drain time. Remove removes the server at once and terminates its connections, and ' +
+        'likewise the sorry server when the others return.',
     ),
   quorum: fields({
     minimum: integer(1, 1_000_000)

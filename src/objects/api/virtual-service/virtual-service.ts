@@ -105,7 +105,9 @@ const drainSchema = fields({
     ),
   udpSeconds: integer(0, maxDrainSeconds)
     .default(0)
-    .describe('How long a draining real server keeps its UDP flows.'),
+    .describe(
+      'How long a draining real server keeps its UDP flows, unless it has failed or its pod is gone.',
+    ),
   onCordon: flag()
     .default(false)
     .describe(

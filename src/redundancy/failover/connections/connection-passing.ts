@@ -5,6 +5,8 @@ import {
   withHostWide,
   isSamePacketRules,
   normalizePacketRules,
+  passedPorts,
+  rulesOfVip,
   WriteQueue,
   type Link,
   type PacketRules,
@@ -14,6 +16,14 @@ import {
 import type { RulesLink } from './sync-filter.ts';
 
 type PassingLink = Pick<Link, 'answeredVips' | 'keepPassingRoutes' | 'observePassing' | 'probeNeighbours'>;
+
+export interface Ring {
+  /** The other directors. */
+  readonly neighbours: readonly VipBinding[];
+  readonly own: IpAddress;
+  /** The interfaces of the shared VIPs. */
+  readonly devices: readonly string[];
+}
 
 /** How often the routes are compared with those of the kernel. */
 const keepMs = 15_000;
@@ -39,6 +49,8 @@ export class ConnectionPassing {
   /** Maps the host's rules to the same rules without the relay part, as the director sees them. */
   readonly #parts = new WeakMap<PacketRules, PacketRules>();
   #next: string | undefined;
+  #answering = 0;
+  #hasLostDirector = false;
   #askedMs = Number.NEGATIVE_INFINITY;
   /** Whether the other directors have had time to reply to the first probe. */
   #hasAsked = false;
@@ -53,6 +65,11 @@ export class ConnectionPassing {
 
   get isInUse(): boolean {
     return this.#passing !== undefined && this.#rejection === undefined;
+  }
+
+  /** Whether any port is relayed. */
+  get hasPorts(): boolean {
+    return this.#whole !== undefined && normalizePacketRules(this.#whole).passing !== undefined;
   }
 
   /** The iptables rules in effect, in normal form, or undefined if they are unknown. */
@@ -110,25 +127,10 @@ export class ConnectionPassing {
 
   /**
    * Probes the other directors, and updates the relay rules and routes. Call it once a second.
-   * @param neighbours the other directors
-   * @param own this director's address
-   * @param devices the interfaces of the shared VIPs
    * @param hasTurned whether this director has gained or lost VIPs
    * @throws LvsError
    */
-  reconcile(
-    {
-      neighbours,
-      own,
-      devices,
-    }: {
-      readonly neighbours: readonly VipBinding[];
-      readonly own: IpAddress;
-      readonly devices: readonly string[];
-    },
-    hasTurned: boolean,
-    nowMs: number,
-  ): void {
+  reconcile({ neighbours, own, devices }: Ring, hasTurned: boolean, nowMs: number): void {
     if (this.#rules === undefined || this.#rejection !== undefined) return;
     const isAnswered = nowMs - this.#askedMs >= answerMs;
     const isFirstAnswer = isAnswered && !this.#hasAsked && Number.isFinite(this.#askedMs);
@@ -145,6 +147,29 @@ export class ConnectionPassing {
     this.#keepRules();
   }
 
+  /** Leaves out the directors that have missed a `RollCall`. @throws LvsError */
+  followRollCall(state: 'Asking' | 'Ended', { neighbours, own, devices }: Ring, nowMs: number): void {
+    // The neighbour table is incomplete meanwhile, so `reconcile` must not read it.
+    this.#askedMs = nowMs;
+    this.#hasLostDirector = false;
+    if (state === 'Asking' || this.#rules === undefined) return;
+    const before = this.#answering;
+    this.#readAnswers(neighbours, own, devices);
+    this.#hasAsked = true;
+    this.#hasLostDirector = this.#answering < Math.max(1, before);
+    this.#keepRoutes(this.#withPassing(this.#rules));
+  }
+
+  /** Whether a director has died in the last takeover, and no other can continue its connections to this TCP port. */
+  isLost(vip: IpAddress, port: number): boolean {
+    if (!this.#hasLostDirector) return false;
+    const rules = rulesOfVip(this.rules, vip);
+    return (
+      rules.sourceVips.length === 0 &&
+      passedPorts(rules).some((span) => span.port <= port && port <= span.endPort)
+    );
+  }
+
   /** Removes the relay rules and routes once no VIP is shared. @throws LvsError */
   end(): void {
     if (this.#passing === undefined || this.#writes.isBusy) return;
@@ -157,6 +182,7 @@ export class ConnectionPassing {
   #readAnswers(neighbours: readonly VipBinding[], own: IpAddress, devices: readonly string[]): boolean {
     const answers = new Map([...this.#link.answeredVips(neighbours)].map(([{ vip }, from]) => [vip, from]));
     for (const [ip, hardwareAddress] of answers) this.#hardwareAddresses.set(ip, hardwareAddress);
+    this.#answering = answers.size;
     const next = nextDirector([...answers.keys()], own);
     const nextAddress = next && answers.get(next);
     const known = neighbours.flatMap(({ vip }) => this.#hardwareAddresses.get(vip) ?? []);

@@ -1,5 +1,6 @@
 import { ipFamily, isEqualJson, LvsError, type Clock, type IpAddress } from '#base';
 import { vipAddressProtocol, type Link, type PacketRules } from '#host-network';
+import type { OpenConnection } from '#ipvs';
 import { beatMs, type Peers } from '#peers';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
 import { syncId, type SyncDaemons } from './connection-sync.ts';
@@ -21,6 +22,8 @@ const syncSourcesMax = 4;
 
 /** Keeps a `SyncSession` open on the VRRP interface, and replaces it when that interface or the directors change. */
 export class PeerSync {
+  /** Gets each connection of the VIPs that this director has taken over. */
+  onInherited: ((connection: OpenConnection) => void) | undefined;
   readonly #options: PeerSyncOptions;
   readonly #sourceNat: SourceNatSync | undefined;
   #vrrpInterface: VrrpInterface | undefined;
@@ -69,6 +72,11 @@ export class PeerSync {
     return this.#session !== undefined && this.#sourceNat?.isHandingOver(vip) === true;
   }
 
+  /** See `SyncSession.bindConnections`. */
+  async bindConnections(connections: readonly OpenConnection[]): Promise<void> {
+    await this.#session?.bindConnections(connections);
+  }
+
   get owesConnections(): boolean {
     return this.#session?.owesConnections === true;
   }
@@ -103,6 +111,7 @@ export class PeerSync {
       peers,
       members: { own: ip, others, syncSources: [...new Set([ownIp, ...onDevice])] },
       sourceNat: this.#sourceNat,
+      onInherited: (connection) => this.onInherited?.(connection),
       readIdleSeconds: () => syncDaemons.getTimeouts().tcp,
       clock,
     });

@@ -4,8 +4,10 @@
  * daemon is also silent without traffic, so the master sends empty messages, by which a backup knows that sync works.
  */
 import { randomInt } from 'node:crypto';
-import { inParts, isLvsError, type LvsError, type Clock, type IpAddress } from '#base';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { inParts, ipFamily, isLvsError, type LvsError, type Clock, type IpAddress } from '#base';
 import {
+  findMark,
   hasTrait,
   passedPorts,
   rulesOfVip,
@@ -15,12 +17,13 @@ import {
   type PacketRules,
   type SourceNatEntry,
 } from '#host-network';
-import { encodeSyncMessage, readSyncId, type OpenConnection } from '#ipvs';
+import { encodeSyncMessage, readHandshake, readOpenConnection, readSyncId, type OpenConnection } from '#ipvs';
 import {
   beatMs,
   decodeMessage,
   encodeMessage,
   isSameSession,
+  sendToOwnDaemon,
   SyncSocket,
   type Members,
   type Peers,
@@ -35,6 +38,8 @@ const perDatagram = 16;
 const flushMs = 3000;
 /** The new master withholds its resets for about so long. The count keeps a SYN flood from being copied. */
 const handshakeLimits = { ms: 10_000, count: 10_000 };
+/** Linux 6.1 needs quadratic time to list its connections. */
+const longestScanMs = 10_000;
 
 export interface SyncSessionOptions {
   readonly device: string;
@@ -42,11 +47,13 @@ export interface SyncSessionOptions {
   readonly ownIp: IpAddress;
   readonly syncId: number;
   readonly members: Members;
-  readonly peers: Pick<Peers, 'joinGroup' | 'listen'>;
+  readonly peers: Pick<Peers, 'joinGroup' | 'listen' | 'listSyncSources'>;
   /** Undefined unless SNAT state is synchronized. */
   readonly sourceNat: SourceNatSync | undefined;
   /** Returns the IPVS timeout of TCP connections. */
   readonly readIdleSeconds: () => number;
+  /** Gets each connection of the VIPs that this director has taken over. */
+  readonly onInherited: (connection: OpenConnection) => void;
   readonly clock: Clock;
 }
 
@@ -74,6 +81,8 @@ export class SyncSession {
   /** They are due at first too, because the last process may have ended before its VIPs moved. */
   #areHandshakesDue = true;
   #isSendingHandshakes = false;
+  #inheritedDueMs: readonly number[] = [];
+  #isListingInherited = false;
   #socketProblem: LvsError | undefined;
   #replicaProblem: LvsError | undefined;
 
@@ -96,7 +105,13 @@ export class SyncSession {
       this.#releasedMs = clock.monotonicMs();
       this.#areHandshakesDue = true;
     }
+    const nowMs = clock.monotonicMs();
+    const mayHaveInherited = this.#role.isBackup || this.#role.held.size === 0;
+    if (mayHaveInherited && [...role.held].some((vip) => !this.#role.held.has(vip)))
+      this.#inheritedDueMs = [nowMs, nowMs + flushMs];
     this.#role = role;
+    if (!this.#isListingInherited && this.#inheritedDueMs.some((dueMs) => dueMs <= nowMs))
+      void this.#listInherited();
     if (this.#areHandshakesDue && role.isBackup && role.rules !== undefined && !this.#isSendingHandshakes)
       void this.#sendHandshakes(role.rules, this.#options.readIdleSeconds());
     if (clock.monotonicMs() - this.#beatMs >= 0.9 * beatMs) {
@@ -113,6 +128,18 @@ export class SyncSession {
     return (
       this.#socketProblem ?? deafness ?? this.#replicaProblem ?? sourceNat?.problem ?? this.#resend.problem
     );
+  }
+
+  /** Makes IPVS look again for the real servers of these connections (ip_vs_try_bind_dest). @throws LvsError */
+  async bindConnections(connections: readonly OpenConnection[]): Promise<void> {
+    const { ownIp, peers, members } = this.#options;
+    const [source = ownIp] = members.others.flatMap((ip) =>
+      ipFamily(ip) === 'IPv4' ? ip : (peers.listSyncSources([ip]) ?? []),
+    );
+    for (const message of this.#encode(connections)) {
+      sendToOwnDaemon(message, ownIp, source);
+      await sleep(1);
+    }
   }
 
   /** Sends the whole table again. */
@@ -204,7 +231,8 @@ export class SyncSession {
     const { clock } = this.#options;
     const endMs = clock.monotonicMs() + handshakeLimits.ms;
     let count = 0;
-    await this.#resend.readHandshakes((found) => {
+    await this.#resend.scan((line) => {
+      const found = readHandshake(line);
       if (found !== undefined && isSynchronized({ ...found, endPort: found.port })) {
         // The new master may have established it meanwhile, and must not forget it early.
         this.#sendConnections([{ ...found, timeoutSeconds }]);
@@ -216,15 +244,27 @@ export class SyncSession {
   }
 
   #sendConnections(connections: readonly OpenConnection[]): void {
-    if (connections.length === 0) return;
-    const marked = this.#role.rules?.claims.filter(({ mark }) => mark !== undefined) ?? [];
-    const markOf = ({ protocol, vip, port }: OpenConnection): number | undefined =>
-      marked.find(
-        (claim) =>
-          claim.vip === vip && claim.protocol === protocol && claim.port <= port && port <= claim.endPort,
-      )?.mark;
-    for (const some of inParts(connections, perDatagram))
-      this.#socket.send(syncGroup.kernelPort, encodeSyncMessage(this.#options.syncId, some, markOf));
+    for (const message of this.#encode(connections)) this.#socket.send(syncGroup.kernelPort, message);
+  }
+
+  #encode(connections: readonly OpenConnection[]): readonly Uint8Array[] {
+    return inParts(connections, perDatagram).map((some) =>
+      encodeSyncMessage(this.#options.syncId, some, (one) => findMark(this.#role.rules, one)),
+    );
+  }
+
+  /** Reads the table at a takeover, and again when the last of the old master's sync has arrived. */
+  async #listInherited(): Promise<void> {
+    const { clock, onInherited } = this.#options;
+    const startMs = clock.monotonicMs();
+    this.#inheritedDueMs = this.#inheritedDueMs.filter((dueMs) => dueMs > startMs);
+    this.#isListingInherited = true;
+    await this.#resend.scan((line) => {
+      const connection = readOpenConnection(line);
+      if (connection !== undefined && this.#role.held.has(connection.vip)) onInherited(connection);
+      return clock.monotonicMs() - startMs < longestScanMs;
+    });
+    this.#isListingInherited = false;
   }
 
   #sendEntries(entries: readonly SourceNatEntry[]): void {

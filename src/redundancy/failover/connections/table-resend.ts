@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { LvsError, type Clock } from '#base';
-import { readHandshake, readHashSize, readOpenConnection, type OpenConnection } from '#ipvs';
+import { readHashSize, readOpenConnection, type OpenConnection } from '#ipvs';
 
 const path = '/proc/net/ip_vs_conn';
 /**
@@ -63,10 +63,10 @@ export class TableResend {
     }
   }
 
-  /** @param take gets each handshake, and undefined for other entries. It returns whether to go on. */
-  async readHandshakes(take: (connection: OpenConnection | undefined) => boolean): Promise<void> {
+  /** @param take gets each line of the kernel's list, and returns whether to go on */
+  async scan(take: (line: string) => boolean): Promise<void> {
     try {
-      for await (const line of this.#readLines()) if (!take(readHandshake(line))) return;
+      for await (const line of this.#readLines()) if (!take(line)) return;
     } catch {
       // `read` reports a file that cannot be read.
     }

@@ -187,7 +187,7 @@ describe('an address of a VirtualService that was deleted', () => {
     const history = released({ pool: kept });
     history.service('new', ask, 'team');
     history.settle();
-    assert.match(messageOf(history, 'new'), /keepReleasedSeconds.*kubectl delete lvsvip 192.0.2.10/);
+    assert.match(messageOf(history, 'new'), /keepReleasedSeconds.*choose another address/);
     const { wakeAtMs } = history.settle({ directors: ['a', 'b'] });
     assert.deepEqual(history.vips('new', 'team'), []);
     assert.match(messageOf(history, 'new'), /kept for that name until 2026-01-01T00:02:00Z/);
@@ -234,14 +234,12 @@ describe('an address of a VirtualService that was deleted', () => {
 describe('within a namespace', () => {
   const kept = { ...atOnce, keepReleasedSeconds: 120 };
 
-  it('a VirtualService that names the address gets it as soon as no director serves it', () => {
+  it('a VirtualService that names the address gets it while directors still serve it', () => {
     const history = released({ pool: kept });
     history.service('far', ask, 'team');
     history.nowMs += 1000;
     history.service('new', ask);
     history.settle();
-    assert.deepEqual(history.vips('new'), []);
-    history.settle({ directors: ['a', 'b'] });
     assert.deepEqual(history.records, { [vip]: ['shop/new'] });
     history.service('old', ask);
     history.settle();

@@ -863,7 +863,7 @@ spec:
                 onFailure:
                   description: Action when a real server fails its health check. Quiesce stops new connections and lets open
                     ones continue for the drain time. Remove removes the server at once and terminates its
-                    connections.
+                    connections, and likewise the sorry server when the others return.
                   type: string
                   enum:
                     - Quiesce
@@ -1836,7 +1836,8 @@ spec:
                       maximum: 604800
                       format: int32
                     udpSeconds:
-                      description: "How long a draining real server keeps its UDP flows. Range: 0 to 604800. Default: 0."
+                      description: "How long a draining real server keeps its UDP flows, unless it has failed or its pod is gone.
+                        Range: 0 to 604800. Default: 0."
                       type: integer
                       default: 0
                       minimum: 0

@@ -120,6 +120,13 @@ spec:
                             - protocol
                             - port
                         x-kubernetes-list-type: atomic
+                      originalPort:
+                        description: "Port that the VirtualService had alone before others were added. A target port without a name
+                          serves it. Range: 1 to 65535."
+                        type: integer
+                        minimum: 1
+                        maximum: 65535
+                        format: int32
                       releasedAt:
                         description: Time when the VirtualService released the address or was deleted. After a deletion, the ports
                           stay reserved for the same namespace and name for keepReleasedSeconds of the

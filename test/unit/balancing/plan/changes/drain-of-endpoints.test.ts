@@ -50,7 +50,7 @@ describe('an endpoint that drains', () => {
     const cluster = new Cluster();
     cluster.connect(one);
     const plan = cluster.to([draining(one, cluster.nowMs + 30_000), two]).pass();
-    assert.deepEqual(summarize(plan), [`edit ${one}:80=0 Quiesced`]);
+    assert.deepEqual(summarizeTable(plan), [`edit ${one}:80=0 Quiesced`]);
     cluster.director.host.disconnectAll();
     assert.deepEqual(summarize(cluster.director.later(1000).pass()), [`delete ${one}:80 Drained`]);
     assert.deepEqual(cluster.director.later(1000).pass().changes, []);

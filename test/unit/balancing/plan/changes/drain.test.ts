@@ -24,13 +24,15 @@ function endingConnections(deletion: string): string[] {
   return ['sysctl net/ipv4/vs/expire_nodest_conn=1', deletion, 'sysctl net/ipv4/vs/expire_nodest_conn=0'];
 }
 
+const expire = 'sysctl net/ipv4/vs/expire_nodest_conn=1';
+
 describe('drain', () => {
   it('a removed server is quiesced at once and deleted when its last connection has gone', () => {
     const director = servingDirector();
     director.host.connect(key, '10.0.0.5:80', busy);
     director.read({ virtualServices: [web], realServers: [b] });
     const first = director.pass();
-    assert.deepEqual(summarize(first), ['edit 10.0.0.5:80=0 Quiesced']);
+    assert.deepEqual(summarize(first), [expire, 'edit 10.0.0.5:80=0 Quiesced']);
     assert.equal(first.wakeAtMs, director.nowMs + 1000);
     assert.deepEqual(director.later(1000).pass().changes, []);
     director.host.connect(key, '10.0.0.5:80', {});
@@ -61,10 +63,8 @@ describe('drain', () => {
     director.read({ virtualServices: director.input.virtualServices ?? [], realServers: [b] });
     director.pass();
     assert.equal(director.later(29_500).plan().wakeAtMs, director.nowMs + 500);
-    assert.deepEqual(
-      summarize(director.later(500).pass()),
-      endingConnections('delete 10.0.0.5:80 DrainDeadline'),
-    );
+    assert.equal(director.host.sysctls.get('net/ipv4/vs/expire_nodest_conn'), '1');
+    assert.deepEqual(summarize(director.later(500).pass()), ['delete 10.0.0.5:80 DrainDeadline']);
     assert.deepEqual(director.pass().changes, []);
   });
 
@@ -102,7 +102,7 @@ describe('drain', () => {
       const director = drained();
       director.pass();
       director.read({ virtualServices: director.input.virtualServices ?? [], realServers: [b] });
-      assert.deepEqual(summarize(director.later(1000).pass()), [`${quiescent}=1`]);
+      assert.deepEqual(summarize(director.later(1000).pass()), [expire, `${quiescent}=1`]);
     });
   });
 
@@ -146,7 +146,7 @@ describe('drain', () => {
     director.read({ virtualServices: [web], realServers: [b] });
     assert.deepEqual(summarize(director.later(1000).pass()), []);
     director.host.connect(key, '10.0.0.5:80', busy);
-    assert.deepEqual(summarize(director.later(1000).pass()), []);
+    assert.deepEqual(summarize(director.later(1000).pass()), [expire]);
     director.host.connect(key, '10.0.0.5:80', {});
     assert.deepEqual(summarize(director.later(1000).pass()), ['delete 10.0.0.5:80 Drained']);
   });
@@ -198,7 +198,7 @@ describe('drain', () => {
       assert.equal(fallback(), 0);
       director.host.connect(key, '10.0.0.5:80', busy);
       director.read({ virtualServices: director.input.virtualServices ?? [], realServers: [b] });
-      assert.deepEqual(summarize(director.pass()).slice(0, 2), [
+      assert.deepEqual(summarizeTable(director.pass()), [
         `edit ${key} FallbackWhileQuiesced`,
         'edit 10.0.0.5:80=0 Quiesced',
       ]);

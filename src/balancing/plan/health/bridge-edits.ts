@@ -1,0 +1,232 @@
+/**
+ * One change often takes several writes, and the controller adds its own. In between, the objects do not fit together.
+ * The servers that a port loses only for that reason keep serving, with their health checks, until the change is whole.
+ */
+import {
+  drainsAddress,
+  virtualServiceKeyOf,
+  type RealServerResource,
+  type RealServerSliceResource,
+} from '#api';
+import { cacheSlot, emptyMap, listEdits, objectKey, withEdits, type Caches, type Reason } from '#base';
+import { doPortsOverlap } from '../addresses/claims.ts';
+import { namedAddresses } from '../addresses/served-addresses.ts';
+import { formatEntry } from '../format-entry.ts';
+import { isGenerated } from '../real-servers/generated-server.ts';
+import { serviceOfSlice } from '../real-servers/group-real-servers.ts';
+import { joinPorts } from '../real-servers/port-join.ts';
+import type {
+  DesiredRealServer,
+  DesiredState,
+  DesiredVirtualService,
+  KeyedResources,
+  VirtualServiceDraft,
+} from '../types.ts';
+import { isMember } from './evaluate-service.ts';
+import type { HealthView } from './health-types.ts';
+
+/** A change that is not whole after this long is a mistake, and takes effect as it is. */
+export const longestEditMs = 5000;
+
+export interface BridgeInput {
+  readonly declared: DesiredState;
+  /** The objects from which `declared` was planned. */
+  readonly objects: KeyedResources;
+  /** Undefined if no checks run. */
+  readonly stateOf: HealthView['stateOf'] | undefined;
+  /** Monotonic. */
+  readonly nowMs: number;
+}
+
+/** A service as it was before the change, with the servers that it has lost. */
+interface Bridge {
+  readonly service: DesiredVirtualService;
+  readonly draft: VirtualServiceDraft;
+  readonly untilMs: number;
+}
+
+interface Memory extends BridgeInput {
+  readonly bridges: ReadonlyMap<string, Bridge>;
+  /** When each RealServer was written, for the recent ones. */
+  readonly writtenMs: ReadonlyMap<string, number>;
+}
+
+interface Context extends Omit<Memory, 'bridges'> {
+  readonly caches: Caches;
+}
+
+const lastMemory = cacheSlot<Memory>();
+
+/** Returns `declared` itself unless a change is under way. If one is, call it again soon. */
+export function bridgeEdits(input: BridgeInput, caches: Caches): DesiredState {
+  const { declared, objects, nowMs } = input;
+  const slot = caches.slot(lastMemory);
+  const last = slot.last ?? { ...input, bridges: emptyMap, writtenMs: emptyMap };
+  const writtenMs = new Map([...last.writtenMs].filter(([, atMs]) => nowMs - atMs < longestEditMs));
+  for (const { key, is } of listEdits(last.objects.realServers, objects.realServers))
+    if (is !== undefined) writtenMs.set(key, nowMs);
+  const bridges = new Map<string, Bridge>();
+  const services = new Map<string, DesiredVirtualService>();
+  for (const [key, bridge] of listCandidates(last, input)) {
+    const kept = listKept(key, bridge, { ...input, writtenMs, caches });
+    if (kept.length === 0) continue;
+    bridges.set(key, { ...bridge, service: { ...bridge.service, realServers: new Map(kept) } });
+    const now = declared.services.get(key);
+    const realServers = new Map([...kept, ...(now?.realServers ?? [])]);
+    services.set(key, { ...(now ?? bridge.service), realServers, bridged: now ? 'Servers' : 'Whole' });
+  }
+  slot.last = { ...input, bridges, writtenMs };
+  return services.size === 0 ? declared : { ...declared, services: withEdits(declared.services, services) };
+}
+
+function listCandidates(last: Memory, { declared, nowMs }: BridgeInput): ReadonlyMap<string, Bridge> {
+  const bridges = new Map([...last.bridges].filter(([, { untilMs }]) => nowMs < untilMs));
+  for (const { key, was } of listEdits(last.declared.services, declared.services)) {
+    const draft = was && last.declared.acceptedServices.drafts.get(objectKey(was.owner));
+    if (was === undefined || draft === undefined || was.isForProbes) continue;
+    const begun = bridges.get(key);
+    const realServers = begun ? new Map([...begun.service.realServers, ...was.realServers]) : was.realServers;
+    bridges.set(key, { draft, untilMs: nowMs + longestEditMs, ...begun, service: { ...was, realServers } });
+  }
+  return bridges;
+}
+
+function listKept(
+  key: string,
+  { service, draft }: Bridge,
+  context: Context,
+): readonly (readonly [string, DesiredRealServer])[] {
+  const { declared, objects } = context;
+  const now = declared.services.get(key);
+  if (now !== undefined && now.owner.namespace !== service.owner.namespace) return [];
+  const lost = [...service.realServers].filter(
+    ([name, { isSorry }]) => now === undefined || !(isSorry || now.realServers.has(name)),
+  );
+  if (lost.length === 0) return [];
+  const isUnprobed = now !== undefined && awaitsFirstProbe(key, now, context);
+  const name = objectKey(draft.owner);
+  return [...Map.groupBy(lost, ([, { owner }]) => objectKey(owner))].flatMap(([owner, servers]) => {
+    const realServer = objects.realServers.get(owner);
+    const isSamePair =
+      now !== undefined &&
+      objectKey(now.owner) === name &&
+      realServer !== undefined &&
+      virtualServiceKeyOf(realServer) === name;
+    const isUnderWay =
+      isUnprobed ||
+      (isSamePair
+        ? havePortsParted(realServer, context)
+        : hasHeir(draft, context) || awaitsRealServer(draft, now, context));
+    return isUnderWay ? servers.filter(([, server]) => !isTakenOut(server, realServer, context)) : [];
+  });
+}
+
+/** Whether the service needs new servers that have not been probed yet. */
+function awaitsFirstProbe(
+  key: string,
+  { realServers, policy }: DesiredVirtualService,
+  { stateOf }: Context,
+): boolean {
+  if (stateOf === undefined) return false;
+  const states = [...realServers]
+    .filter(([, server]) => isMember(server))
+    .map(
+      ([name, { check }]) =>
+        stateOf(formatEntry(key, name)) ?? { isUp: check?.initialState !== 'Down', isProven: false },
+    );
+  return (
+    states.some(({ isUp, isProven }) => !isUp && !isProven) &&
+    (policy.hasOwnQuorum || !states.some(({ isUp }) => isUp))
+  );
+}
+
+const portReasons: ReadonlySet<Reason> = new Set([
+  'PortNotFound',
+  'PortMissing',
+  'PortMismatch',
+  'PortRemapImpossible',
+] as const);
+
+function havePortsParted(realServer: RealServerResource, context: Context): boolean {
+  const { refusals, acceptedServices } = context.declared;
+  const name = objectKey(realServer.metadata);
+  if (!isGenerated(realServer))
+    return refusals.some(
+      ({ object, reason }) =>
+        portReasons.has(reason) && object.kind === 'RealServer' && objectKey(object) === name,
+    );
+  // The plan does not report this for the objects of a Service.
+  const { ports = [] } =
+    acceptedServices.drafts.get(virtualServiceKeyOf(realServer) ?? '')?.resource.spec ?? {};
+  return (
+    realServer.spec.virtualServiceRef?.port === undefined &&
+    listSlices(realServer, context).some(({ spec }) => joinPorts(spec.ports, ports, 'NAT').kind === 'refused')
+  );
+}
+
+/** Whether another VirtualService of the namespace waits for the VIP and a port of this one. */
+function hasHeir({ owner, vips, resource }: VirtualServiceDraft, { objects, declared }: Context): boolean {
+  const conflicted = declared.refusals.flatMap(({ object, reason }) =>
+    reason === 'Conflicted' && object.kind === 'VirtualService'
+      ? (objects.virtualServices.get(objectKey(object)) ?? [])
+      : [],
+  );
+  return [...objects.pendingVirtualServices.values(), ...conflicted].some(
+    (heir) =>
+      heir.metadata.namespace === owner.namespace &&
+      heir.metadata.name !== owner.name &&
+      namedAddresses(heir).some((ip) => vips.includes(ip)) &&
+      heir.spec.ports.some((port) => resource.spec.ports.some((held) => doPortsOverlap(held, port))),
+  );
+}
+
+/** Whether a RealServer that has just been written still lacks its VirtualService, or its endpoints for this service. */
+function awaitsRealServer(
+  { owner }: VirtualServiceDraft,
+  now: DesiredVirtualService | undefined,
+  context: Context,
+): boolean {
+  const { objects, writtenMs } = context;
+  if (now === undefined) return false;
+  return [...writtenMs.keys()].some((name) => {
+    const realServer = objects.realServers.get(name);
+    const target = realServer && virtualServiceKeyOf(realServer);
+    if (realServer === undefined || target === undefined || realServer.metadata.namespace !== owner.namespace)
+      return false;
+    if (target !== objectKey(now.owner))
+      return target !== objectKey(owner) && !objects.virtualServices.has(target);
+    return (
+      objects.realServerSlices !== undefined &&
+      realServer.spec.refuse === undefined &&
+      listSlices(realServer, context).length === 0
+    );
+  });
+}
+
+/** A drain does not wait for the rest of a change. */
+function isTakenOut(
+  { key: { rip } }: DesiredRealServer,
+  realServer: RealServerResource | undefined,
+  context: Context,
+): boolean {
+  if (realServer === undefined) return false;
+  return (
+    realServer.spec.weight === 0 ||
+    drainsAddress(realServer.spec, rip) ||
+    listSlices(realServer, context).some(({ spec }) =>
+      spec.endpoints.some(
+        ({ address, phase, lastResort }) => address === rip && phase === 'Draining' && lastResort !== true,
+      ),
+    )
+  );
+}
+
+function listSlices(
+  realServer: RealServerResource,
+  { objects, caches }: Context,
+): readonly RealServerSliceResource[] {
+  const ofService = caches
+    .group(serviceOfSlice, objects.realServerSlices ?? emptyMap)
+    .get(virtualServiceKeyOf(realServer) ?? '');
+  return ofService?.filter(({ spec }) => spec.realServerName === realServer.metadata.name) ?? [];
+}

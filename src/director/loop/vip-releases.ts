@@ -1,0 +1,30 @@
+import { listEdits, type IpAddress } from '#base';
+import { longestEditMs, type Change, type DesiredState } from '#plan';
+
+/**
+ * Keeps a shared VIP for a moment after its last service has gone, in case a successor follows. Getting it back would
+ * take seconds and a new election. Clients are refused meanwhile.
+ */
+export class VipReleases {
+  readonly #isShared: (vip: IpAddress) => boolean;
+  readonly #dueMs = new Map<IpAddress, number>();
+  #served: DesiredState['acceptedServices']['vips'] | undefined;
+
+  constructor(isShared: (vip: IpAddress) => boolean) {
+    this.#isShared = isShared;
+  }
+
+  /** Leaves out the releases that are not due yet. */
+  select(
+    changes: readonly Change[],
+    { acceptedServices: { vips } }: DesiredState,
+    nowMs: number,
+  ): readonly Change[] {
+    for (const [vip, dueMs] of this.#dueMs) if (dueMs <= nowMs || vips.has(vip)) this.#dueMs.delete(vip);
+    for (const { key, is } of listEdits(this.#served ?? vips, vips))
+      if (is === undefined && this.#isShared(key)) this.#dueMs.set(key, nowMs + longestEditMs);
+    this.#served = vips;
+    if (this.#dueMs.size === 0) return changes;
+    return changes.filter((change) => change.type !== 'releaseVip' || !this.#dueMs.has(change.binding.vip));
+  }
+}

@@ -1,0 +1,54 @@
+/** Histories that have broken a law, without the steps that did not matter. Release 0.5.0 fails each. */
+import { check, type EditHistory } from './draw-edits.ts';
+
+const pods = { source: 'podSelector', fields: { healthCheck: check } };
+const byHelm = [
+  'RealServer-shop-main',
+  'VirtualService-shop',
+  'RealServer-store-main',
+  'VirtualService-store',
+];
+const deletingFirst = [
+  'VirtualService-store',
+  'RealServer-store-main',
+  'VirtualService-shop',
+  'RealServer-shop-main',
+];
+
+export const foundEdits: Record<string, EditHistory> = {
+  'a chart renames a service and its ports': {
+    setUp: { isCluster: true },
+    start: { ...pods, ports: [1080, 1514], hasTargetPorts: true, hasSorryServer: true },
+    steps: [
+      { edit: { name: 'shop' }, order: byHelm, gapMs: 50 },
+      { edit: { portSuffix: '-a' }, gapMs: 1000 },
+    ],
+  },
+  'a server leaves, and then the master loses power': {
+    setUp: { hasFirewall: true },
+    start: { ports: [1080, 1514], fields: { scheduler: 'rr' } },
+    steps: [{ retire: 2 }, { failover: 'off' }],
+  },
+  'a server dies under ports that are grouped': {
+    setUp: {},
+    start: { ports: [1080, 1514], fields: { healthCheck: check, portGrouping: 'Together', scheduler: 'rr' } },
+    steps: [{ fail: 2 }],
+  },
+  'the only service is deleted before its successor is created': {
+    setUp: { isCluster: true },
+    start: { ...pods, ports: [1514] },
+    steps: [{ edit: { name: 'shop' }, order: deletingFirst, gapMs: 1000 }],
+  },
+  'a Service behind serviceRef changes its ports first, and a pod ends': {
+    setUp: { isCluster: true },
+    start: {
+      source: 'serviceRef',
+      ports: [1080, 1514],
+      fields: { drain: { udpSeconds: 120 }, scheduler: 'rr' },
+    },
+    steps: [
+      { edit: { portSuffix: '-a' }, order: ['Service-store-main', 'VirtualService-store'], gapMs: 1000 },
+      { retire: 1 },
+    ],
+  },
+};
