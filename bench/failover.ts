@@ -1,6 +1,6 @@
 /**
  * Power cuts: how long a client hears nothing. Beside it keepalived alone, which balances and elects with the same settings on
- * a network of its own. Both take turns.
+ * a network of its own. Both take turns. Then the README's objects in a cluster, with TCP and SNAT.
  */
 import type { ChildProcess } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -11,6 +11,7 @@ import { AddressWatch, layOutPair, pairGateway, startPair } from '../test/kernel
 import type { DirectorHost, LabNetwork } from '../test/lab/network.ts';
 import { LabSockets } from '../test/lab/sockets.ts';
 import { file, labPool, realServer, virtualService } from '../test/kernel/director-objects.ts';
+import { QuickStartSite } from '../test/site/quick-start-site.ts';
 import type { BenchmarkOptions } from './options.ts';
 import type { PartResult } from './report.ts';
 
@@ -55,17 +56,41 @@ export async function benchmarkFailover(
   sockets.close();
   for (const { network } of rivals) await network.remove();
   return {
-    measurements: rivals.map(({ name, silencesMs }) => ({
-      id: `silence-${name}`,
-      title: `power cut of the owner: silence at a client, ${name}`,
-      unit: 'ms',
-      samples: silencesMs,
-      ...(name === 'lvs-operator' ? { aim: { statistic: 'max', atMost: 1000 } as const } : {}),
-    })),
+    measurements: [
+      ...rivals.map(({ name, silencesMs }) => ({
+        id: `silence-${name}`,
+        title: `power cut of the owner: silence at a client, ${name}`,
+        unit: 'ms',
+        samples: silencesMs,
+        ...(name === 'lvs-operator' ? { aim: { statistic: 'max', atMost: 1000 } as const } : {}),
+      })),
+      ...(await measureQuickStart(rounds * cutsPerRound, progress)),
+    ],
     comparisons: [
       { title: 'lvs-operator / keepalived', of: 'silence-lvs-operator', to: 'silence-keepalived' },
     ],
   };
+}
+
+async function measureQuickStart(
+  count: number,
+  progress: (line: string) => void,
+): Promise<PartResult['measurements']> {
+  const site = new QuickStartSite();
+  await site.start(2);
+  const cuts: Awaited<ReturnType<QuickStartSite['cutPower']>>[] = [];
+  while (cuts.length < count) {
+    cuts.push(await site.cutPower());
+    progress(`power cut ${cuts.length}, the README's objects`);
+  }
+  await site.remove();
+  return (['new', 'open'] as const).map((kind) => ({
+    id: `readme-${kind}`,
+    title: `power cut under the README's objects: until the clients of ${kind} TCP connections work again`,
+    unit: 'ms',
+    samples: cuts.map((cut) => cut[`${kind}Ms`]),
+    aim: { statistic: 'max', atMost: 3000 },
+  }));
 }
 
 /** @returns the longest time between two questions that were answered */

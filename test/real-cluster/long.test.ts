@@ -6,6 +6,7 @@ import { announceByBgp } from './scenarios/bgp.ts';
 import { applySourceRanges, serveBesideIpvsMode } from './scenarios/kube-proxy.ts';
 import { followTutorial } from './scenarios/quick-start.ts';
 import { installShop } from './scenarios/shop.ts';
+import { keepSourceNat } from './scenarios/source-nat.ts';
 import { followRealMetrics } from './scenarios/weights.ts';
 
 const scenario = useCluster();
@@ -21,3 +22,4 @@ scenario('with metrics, the acceptance run tries weights and a planned move too'
 scenario('source ranges judge pods and nodes by their own addresses', applySourceRanges);
 scenario("VIPs in excludeCIDRs are served beside kube-proxy's ipvs mode", serveBesideIpvsMode);
 scenario('BGP with ECMP survives a restart, a drain, a rollout and a power cut', announceByBgp);
+scenario('with synchronizeSourceNAT, connections to pods survive the loss of the master', keepSourceNat);

@@ -13,6 +13,8 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'keeps a service closed': [],
   'reads the weights in the kernel': [],
   'CPU requests but no limits': [],
+  // test/long/lab/found-edits.test.ts compares who is served.
+  'UDP flows must finish': [],
   'exempts clients from SNAT': [],
   'inserted `ACCEPT`': ['an inserted ACCEPT'],
   'catch-all rule': ['a closing rule for one interface beside Docker'],
