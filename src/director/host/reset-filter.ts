@@ -13,12 +13,12 @@ const longestRepairMs = 30_000;
 /**
  * Gives NFQUEUE verdicts on the host's own replies, such as TCP resets, from the ports of our services. They are dropped
  * while services are missing, and for a moment after their repair or a takeover, so that the client retransmits and finds
- * its connection. Those for connections that have died with their director pass at once.
+ * its connection.
  */
 export class ResetFilter {
   readonly #link: Pick<Link, 'issueVerdicts'>;
   readonly #table: KernelTable;
-  readonly #failover: Pick<Failover, 'awaitsConnections' | 'packetRules'> | undefined;
+  readonly #failover: Pick<Failover, 'judgeAnswers'> | undefined;
   #lossesSeen = 0;
   #lostMs = Number.NEGATIVE_INFINITY;
   #dropsUntilMs = 0;
@@ -26,7 +26,7 @@ export class ResetFilter {
   constructor(
     link: Pick<Link, 'issueVerdicts'>,
     table: KernelTable,
-    failover?: Pick<Failover, 'awaitsConnections' | 'packetRules'>,
+    failover?: Pick<Failover, 'judgeAnswers'>,
   ) {
     this.#failover = failover;
     this.#link = link;
@@ -44,8 +44,7 @@ export class ResetFilter {
       const isServing = this.#table.isServing(family);
       isMissing ||= !isServing;
       if (!isServing || nowMs < this.#dropsUntilMs) return false;
-      const failover = this.#failover;
-      return failover?.awaitsConnections !== true || ((vip, port) => failover.packetRules.isLost(vip, port));
+      return this.#failover?.judgeAnswers() ?? true;
     });
     return isMissing;
   }

@@ -25,3 +25,4 @@ export { ringStates, type RingState } from './rules/ring-transitions.ts';
 export { findAdoptable } from './adoption.ts';
 export { nodePathAddress } from './routes/node-paths.ts';
 export { nodePathDevices } from './types.ts';
+export type { Tuple } from './netfilter/conntrack-codec.ts';

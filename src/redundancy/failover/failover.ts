@@ -1,6 +1,13 @@
 import type { DirectorConfiguration } from '#api';
 import { attempt, LvsError, type Clock, type IpAddress } from '#base';
-import { findAdoptable, passedPorts, vipAddressProtocol, type Link, type VipBinding } from '#host-network';
+import {
+  findAdoptable,
+  passedPorts,
+  vipAddressProtocol,
+  type Link,
+  type Tuple,
+  type VipBinding,
+} from '#host-network';
 import type { Peers } from '#peers';
 import type { VrrpRole } from '#plan';
 import type { SharedGroup } from './keepalived/address-groups.ts';
@@ -252,8 +259,22 @@ export class Failover {
     return this.peerSync.owesConnections;
   }
 
+  /**
+   * Returns a test for the host's queued responses. After a takeover they wait for the sync, except for the connections
+   * that have died with their director.
+   */
+  judgeAnswers(): (reset: Tuple | undefined) => boolean {
+    const [isEarly, { packetRules }] = [this.#awaitsConnections, this];
+    return (reset) => {
+      if (reset === undefined || !packetRules.hasPorts) return !isEarly;
+      if (isEarly && !packetRules.isLost(reset.source, reset.sourcePort)) return false;
+      this.#relayEntries.forget(reset);
+      return true;
+    };
+  }
+
   /** Whether VIPs have moved here so recently that this sync may not have arrived yet. */
-  get awaitsConnections(): boolean {
+  get #awaitsConnections(): boolean {
     const readHeld = () => {
       const held = attempt(() => this.#router.observeHeld());
       return held instanceof LvsError ? [] : held.map(({ vip }) => vip);

@@ -1,4 +1,4 @@
-import { ipFromBytes, type IpAddress, type IpFamily } from '#base';
+import { ipFromBytes, type IpFamily } from '#base';
 import {
   AF_INET6,
   NetlinkSocket,
@@ -9,6 +9,7 @@ import {
   type Libc,
 } from '#netlink';
 import { answerQueueNumber } from '../rules/rule-tables.ts';
+import type { Tuple } from './conntrack-codec.ts';
 
 /**
  * The queue in which the host's own responses wait for a verdict (nfnetlink_queue). Our rules queue the resets that the
@@ -44,8 +45,8 @@ const NF_ACCEPT = 1;
 const copiedBytes = 64;
 const IPPROTO_TCP = 6;
 
-/** Whether responses pass, or a test of their source for the TCP resets that do. */
-export type AnswerVerdict = boolean | ((source: IpAddress, port: number) => boolean);
+/** Whether a response passes. It gets the addresses of a TCP reset, and undefined for an ICMP error. */
+export type AnswerVerdict = boolean | ((reset: Tuple | undefined) => boolean);
 
 const messageType = (message: number): number => (NFNL_SUBSYS_QUEUE << 8) | message;
 
@@ -81,7 +82,7 @@ export class AnswerQueue {
       const isAccepted =
         typeof verdict === 'boolean'
           ? verdict
-          : isTcpFrom(readAttribute(message, NFQA_PAYLOAD), family, verdict);
+          : verdict(readTcp(readAttribute(message, NFQA_PAYLOAD), family));
       // struct nfqnl_msg_packet_hdr begins with the id.
       ids.push({ id: readAttribute(message, NFQA_PACKET_HDR)?.readUInt32BE() ?? 0, isAccepted });
     });
@@ -153,19 +154,15 @@ function readAttribute(message: MessageReader, type: number): Buffer | undefined
   return undefined;
 }
 
-function isTcpFrom(
-  packet: Buffer | undefined,
-  family: IpFamily,
-  test: Exclude<AnswerVerdict, boolean>,
-): boolean {
-  if (packet === undefined) return false;
-  const [protocol, source, portAt] =
-    family === 'IPv4'
-      ? [packet[9], packet.subarray(12, 16), 4 * (packet.readUInt8() & 0xf)]
-      : [packet[6], packet.subarray(8, 24), 40];
-  return (
-    protocol === IPPROTO_TCP &&
-    portAt + 2 <= packet.length &&
-    test(ipFromBytes(source), packet.readUInt16BE(portAt))
-  );
+function readTcp(packet: Buffer | undefined, family: IpFamily): Tuple | undefined {
+  if (packet === undefined) return undefined;
+  const [protocolAt, sourceAt, size, portsAt] =
+    family === 'IPv4' ? [9, 12, 4, 4 * (packet.readUInt8() & 0xf)] : [6, 8, 16, 40];
+  if (packet[protocolAt] !== IPPROTO_TCP || packet.length < portsAt + 4) return undefined;
+  return {
+    source: ipFromBytes(packet.subarray(sourceAt, sourceAt + size)),
+    sourcePort: packet.readUInt16BE(portsAt),
+    destination: ipFromBytes(packet.subarray(sourceAt + size, sourceAt + 2 * size)),
+    destinationPort: packet.readUInt16BE(portsAt + 2),
+  };
 }

@@ -185,6 +185,10 @@ function readEntry(message: MessageReader): ConntrackEntry {
   return entry;
 }
 
+export function decodeMark(message: MessageReader): number {
+  return readEntry(message).mark;
+}
+
 /** @returns undefined for an entry that is not ours */
 export function decodeSourceNat(message: MessageReader): ObservedSourceNat | undefined {
   const { original, reply, mark, state } = readEntry(message);

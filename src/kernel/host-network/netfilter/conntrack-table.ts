@@ -3,12 +3,14 @@ import {
   dumpInBackground,
   errno,
   NetlinkConnection,
+  type MessageReader,
   type NetlinkConnectionOptions,
   type NetlinkRequest,
 } from '#netlink';
 import {
   assureAdvertsRequest,
   createRequest,
+  decodeMark,
   decodeServedConnection,
   decodeSourceNat,
   listAllRequest,
@@ -72,6 +74,12 @@ export class ConntrackTable {
     this.#send(createRequest(entry, seconds));
   }
 
+  /** Deletes the entry that has this tuple in either direction, unless it has another mark. @throws LvsError */
+  deleteIfMarked(tuple: Tuple, mark: number): void {
+    if (this.#ask(tupleRequest('IPCTNL_MSG_CT_GET', tuple), decodeMark)[0] === mark)
+      this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', tuple));
+  }
+
   /** The deletion blocks while the kernel searches, so it first looks in the background. @throws LvsError */
   async deleteMarked(mark: number): Promise<void> {
     for await (const found of dumpInBackground(
@@ -109,8 +117,12 @@ export class ConntrackTable {
   }
 
   #send(request: NetlinkRequest): readonly (ObservedSourceNat | 'Foreign')[] {
+    return this.#ask(request, (message) => decodeSourceNat(message) ?? 'Foreign');
+  }
+
+  #ask<Result>(request: NetlinkRequest, decode: (message: MessageReader) => Result): readonly Result[] {
     try {
-      return this.#connect().request(request, (message) => decodeSourceNat(message) ?? 'Foreign');
+      return this.#connect().request(request, decode);
     } catch (error) {
       if (isLvsError(error) && raceErrors.includes(error.errno)) return [];
       throw error;

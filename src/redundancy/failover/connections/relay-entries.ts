@@ -1,5 +1,5 @@
-import { isLvsError, type LvsError } from '#base';
-import { passingMarks, type ConntrackTable } from '#host-network';
+import { attempt, isLvsError, type LvsError } from '#base';
+import { passingMarks, type ConntrackTable, type Tuple } from '#host-network';
 import { readConntrack } from '#runtime';
 
 /** The kernel searches its whole table, so a large one is swept less often. */
@@ -10,16 +10,21 @@ const pauseMs = { least: 3000, perEntry: 0.05 };
  * connection, and would capture a client that reconnects from the same port. A connection that lives needs none.
  */
 export class RelayEntries {
-  readonly #table: Pick<ConntrackTable, 'deleteMarked'>;
+  readonly #table: ConntrackTable;
   #dueMs = 0;
-  /** Why the last sweep has failed. */
+  /** Why the last deletion has failed. */
   problem: LvsError | undefined;
 
-  constructor(table: Pick<ConntrackTable, 'deleteMarked'>) {
+  constructor(table: ConntrackTable) {
     this.#table = table;
   }
 
-  /** Does nothing unless it is due. */
+  /** Call it before this host's reset leaves, because the client may reconnect at once. */
+  forget(reset: Tuple): void {
+    this.problem = attempt(() => this.#table.deleteIfMarked(reset, passingMarks.onward)) ?? undefined;
+  }
+
+  /** Covers the connections that have ended elsewhere. It does nothing unless it is due. */
   async sweep(nowMs: number): Promise<void> {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + Math.max(pauseMs.least, pauseMs.perEntry * (readConntrack()?.entries ?? 0));
