@@ -66,6 +66,8 @@ export interface KeyedResources {
   readonly realServers: ReadonlyMap<string, RealServerResource>;
   readonly realServerSlices: ReadonlyMap<string, RealServerSliceResource> | undefined;
   readonly pendingVirtualServices: ReadonlyMap<string, VirtualServiceResource>;
+  /** Served VirtualServices whose newest ports the controller has not accepted, with those ports. @default none */
+  readonly awaitingPorts?: ReadonlyMap<string, VirtualServiceResource>;
   /** The place of each RealServer in its list, which some schedulers follow. @default the order of their arrival */
   readonly serverOrder?: ReadonlyMap<string, number>;
   /** By address. */

@@ -12,7 +12,7 @@ import { storedStatus } from './stored-status.ts';
  * Returns the same object if nothing is passed on.
  */
 export function handOver(input: FirstAddressesInput): AddressRecords {
-  const { view, records, pools, owners, nowMs } = input;
+  const { view, records, pools, nowMs } = input;
   const hasLeft = departuresIn(input);
   const changed: Record<string, AddressRecords[string]> = {};
   const predecessors = (
@@ -23,7 +23,7 @@ export function handOver(input: FirstAddressesInput): AddressRecords {
       (holder) =>
         holder.namespace === metadata.namespace &&
         holder.name !== metadata.name &&
-        hasLeft(holder, ip, owners.ownerAt(objectKey(metadata)) !== undefined) &&
+        hasLeft(holder, ip, objectKey(metadata)) &&
         holder.ports.some((held) => spec.ports.some((port) => doPortsOverlap(held, port))),
     ) ?? [];
   const successors = view.virtualServices
@@ -52,25 +52,32 @@ export function handOver(input: FirstAddressesInput): AddressRecords {
 
 /**
  * Returns a test for whether a holder has left an address. The successor need not wait for directors, because they see
- * the two changes in this order and the address stays with its tenant. A hand-written one waits for a holder that no
- * leader saw go, which may be about to be restored.
+ * the two changes in this order and the address stays with its tenant. A hand-written one waits for a holder that may be
+ * about to be restored from a backup.
  */
 function departuresIn({
   view,
   records,
   pools,
   owners,
-}: FirstAddressesInput): (holder: AddressHolder, ip: IpAddress, isSuccessorOwned: boolean) => boolean {
+}: FirstAddressesInput): (holder: AddressHolder, ip: IpAddress, successor: ObjectKey) => boolean {
   let services: ReadonlyMap<ObjectKey, StoredObject<VirtualServiceResource>> | undefined;
   let wishes: AddressWishes | undefined;
-  return (holder, ip, isSuccessorOwned) => {
+  return (holder, ip, successor) => {
     const key = objectKey(holder);
     services ??= new Map(view.virtualServices.map((service) => [service.entry.key, service]));
     const service = services.get(key);
     if (service === undefined) {
       // The VirtualService of an existing Service is about to be written again.
       if (view.unreadableServices.has(key) || owners.ownerAt(key) !== undefined) return false;
-      return isSuccessorOwned || !hasUnknownVersion(holder, view);
+      if (owners.ownerAt(successor) !== undefined || !hasUnknownVersion(holder, view)) return true;
+      // It has left while no controller ran, because a restore brings neither statuses nor drains.
+      const stored = services.get(successor)?.entry.object;
+      const conditions = stored === undefined ? [] : storedStatus(stored).status.conditions;
+      return (
+        conditions.some(({ reason }) => reason === 'Conflicted') ||
+        view.possibleHolders.some(({ releasing }) => releasing.has(ip))
+      );
     }
     return (
       holder.releasedAt !== undefined &&

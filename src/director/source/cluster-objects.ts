@@ -1,5 +1,5 @@
 import { addressOfName, type VirtualAddressSpec, type VirtualServiceResource } from '#api';
-import { Caches, emptyMap, isSameInputs, keepIfEqual, objectKey, withEdits } from '#base';
+import { Caches, emptyMap, isEqualJson, isSameInputs, keepIfEqual, objectKey, withEdits } from '#base';
 import type { WatchedKind } from '#cluster';
 import {
   effectiveVirtualService,
@@ -55,6 +55,9 @@ export class ClusterObjects {
         stored && toEffective(stored, last.virtualServices.get(key)),
       ]),
     );
+    const awaiting = new Map(
+      [...effective].map(([key, one]) => [key, withAwaitedPorts(one, pending.get(key))]),
+    );
     for (const [key, resource] of effective) if (resource !== undefined) pending.set(key, undefined);
     const records = [...this.#take(kinds.virtualAddresses)].flatMap(([name, stored]) => {
       const ip = addressOfName(name);
@@ -63,6 +66,7 @@ export class ClusterObjects {
     const next = {
       virtualServices: withEdits(last.virtualServices, effective),
       pendingVirtualServices: withEdits(last.pendingVirtualServices, pending),
+      awaitingPorts: withEdits(last.awaitingPorts ?? emptyMap, awaiting),
       realServers: withEdits(last.realServers, this.#take(kinds.realServers)),
       realServerSlices: withEdits(last.realServerSlices ?? emptyMap, this.#take(kinds.realServerSlices)),
       addressRecords: withEdits(
@@ -90,6 +94,15 @@ function toEffective(
 ): VirtualServiceResource | undefined {
   const status = stored.status ?? (last?.metadata.uid === stored.metadata.uid ? last?.status : undefined);
   return status && keepIfEqual<typeof last>(last, effectiveVirtualService({ ...stored, status }));
+}
+
+function withAwaitedPorts(
+  effective: VirtualServiceResource | undefined,
+  stored: VirtualServiceResource | undefined,
+): VirtualServiceResource | undefined {
+  if (effective === undefined || stored === undefined || isEqualJson(effective.spec.ports, stored.spec.ports))
+    return undefined;
+  return { ...effective, spec: { ...effective.spec, ports: stored.spec.ports } };
 }
 
 /** The objects as lists, for statuses and the last good state. Each is made when it is first read. */

@@ -34,6 +34,14 @@ export const foundEdits: Record<string, EditHistory> = {
     start: { ports: [1080, 1514], fields: { healthCheck: check, portGrouping: 'Together', scheduler: 'rr' } },
     steps: [{ fail: 2 }],
   },
+  'servers leave without a drain, on the backup first': {
+    setUp: {},
+    start: {
+      groups: [{ name: 'main', servers: [1, 2, 3], weight: 1 }],
+      fields: { drain: { timeoutSeconds: 0 }, scheduler: 'rr' },
+    },
+    steps: [{ retire: 2 }, { retire: 3 }],
+  },
   'the only service is deleted before its successor is created': {
     setUp: { isCluster: true },
     start: { ...pods, ports: [1514] },
@@ -49,6 +57,11 @@ export const foundEdits: Record<string, EditHistory> = {
     steps: [
       { edit: { portSuffix: '-a' }, order: ['Service-store-main', 'VirtualService-store'], gapMs: 1000 },
       { retire: 1 },
+      {
+        edit: { name: 'shop' },
+        order: ['Service-shop-main', ...byHelm.toSpliced(2, 0, 'Service-store-main')],
+        gapMs: 1000,
+      },
     ],
   },
 };

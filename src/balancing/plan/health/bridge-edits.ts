@@ -104,21 +104,32 @@ function listKept(
   );
   if (lost.length === 0) return [];
   const isUnprobed = now !== undefined && awaitsFirstProbe(key, now, context);
-  const name = objectKey(draft.owner);
   return [...Map.groupBy(lost, ([, { owner }]) => objectKey(owner))].flatMap(([owner, servers]) => {
     const realServer = objects.realServers.get(owner);
-    const isSamePair =
-      now !== undefined &&
-      objectKey(now.owner) === name &&
-      realServer !== undefined &&
-      virtualServiceKeyOf(realServer) === name;
-    const isUnderWay =
-      isUnprobed ||
-      (isSamePair
-        ? havePortsParted(realServer, context)
-        : hasHeir(draft, context) || awaitsRealServer(draft, now, context));
-    return isUnderWay ? servers.filter(([, server]) => !isTakenOut(server, realServer, context)) : [];
+    return isUnprobed || isUnderWay(realServer, draft, now, context)
+      ? servers.filter(([, server]) => !isTakenOut(server, realServer, context))
+      : [];
   });
+}
+
+/** Whether there is a sign that more of a change is coming. `realServer` and `draft` had the lost servers. */
+function isUnderWay(
+  realServer: RealServerResource | undefined,
+  draft: VirtualServiceDraft,
+  now: DesiredVirtualService | undefined,
+  context: Context,
+): boolean {
+  if (now === undefined) return hasHeir(draft, context);
+  const name = objectKey(now.owner);
+  if (name !== objectKey(draft.owner))
+    return [...now.realServers.values()].every(({ isSorry }) => isSorry) || awaitsEndpoints(name, context);
+  const target = realServer && virtualServiceKeyOf(realServer);
+  if (realServer !== undefined && target === name)
+    return (
+      havePortsParted(realServer, context) || (lacksEndpoints(realServer, context) && hasHeir(draft, context))
+    );
+  const hasMovedAhead = target !== undefined && !context.objects.virtualServices.has(target);
+  return hasMovedAhead || hasHeir(draft, context) || awaitsEndpoints(name, context);
 }
 
 /** Whether the service needs new servers that have not been probed yet. */
@@ -171,7 +182,11 @@ function hasHeir({ owner, vips, resource }: VirtualServiceDraft, { objects, decl
       ? (objects.virtualServices.get(objectKey(object)) ?? [])
       : [],
   );
-  return [...objects.pendingVirtualServices.values(), ...conflicted].some(
+  return [
+    ...objects.pendingVirtualServices.values(),
+    ...(objects.awaitingPorts?.values() ?? []),
+    ...conflicted,
+  ].some(
     (heir) =>
       heir.metadata.namespace === owner.namespace &&
       heir.metadata.name !== owner.name &&
@@ -180,27 +195,16 @@ function hasHeir({ owner, vips, resource }: VirtualServiceDraft, { objects, decl
   );
 }
 
-/** Whether a RealServer that has just been written still lacks its VirtualService, or its endpoints for this service. */
-function awaitsRealServer(
-  { owner }: VirtualServiceDraft,
-  now: DesiredVirtualService | undefined,
-  context: Context,
-): boolean {
-  const { objects, writtenMs } = context;
-  if (now === undefined) return false;
-  return [...writtenMs.keys()].some((name) => {
-    const realServer = objects.realServers.get(name);
-    const target = realServer && virtualServiceKeyOf(realServer);
-    if (realServer === undefined || target === undefined || realServer.metadata.namespace !== owner.namespace)
-      return false;
-    if (target !== objectKey(now.owner))
-      return target !== objectKey(owner) && !objects.virtualServices.has(target);
-    return (
-      objects.realServerSlices !== undefined &&
-      realServer.spec.refuse === undefined &&
-      listSlices(realServer, context).length === 0
-    );
-  });
+/** Whether the controller has yet to resolve a RealServer of this VirtualService that has just been written. */
+function awaitsEndpoints(virtualService: string, context: Context): boolean {
+  return [...context.writtenMs.keys()]
+    .flatMap((name) => context.objects.realServers.get(name) ?? [])
+    .some((one) => virtualServiceKeyOf(one) === virtualService && lacksEndpoints(one, context));
+}
+
+function lacksEndpoints(realServer: RealServerResource, context: Context): boolean {
+  const isResolved = context.objects.realServerSlices !== undefined && realServer.spec.refuse === undefined;
+  return isResolved && listSlices(realServer, context).every(({ spec }) => spec.endpoints.length === 0);
 }
 
 /** A drain does not wait for the rest of a change. */

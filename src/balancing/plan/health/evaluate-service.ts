@@ -38,19 +38,26 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const members = listMembers(service, servers);
   const up = members.filter(({ isUp }) => isUp).length;
   const standbys = findStandbys(members, servers, up >= (policy.expectedUp ?? Infinity));
-  const panics = isPanicking(policy.panicThresholdPercent, up, members.length);
-  const isQuorate = isQuorumMet(
-    policy.quorum,
-    panics ? members.map((member) => ({ ...member, isUp: true })) : members,
-    before?.isQuorumMet,
-  );
+  // New servers change neither verdict for the worse before their first probe.
+  const unprobedUntilMs = before !== undefined && up > 0 ? findUnprobed(servers, nowMs) : undefined;
+  const held = unprobedUntilMs === undefined ? undefined : before;
+  const panics = held?.isPanicking !== false && isPanicking(policy.panicThresholdPercent, up, members.length);
+  const isQuorate =
+    held?.isQuorumMet === true ||
+    isQuorumMet(
+      policy.quorum,
+      panics ? members.map((member) => ({ ...member, isUp: true })) : members,
+      before?.isQuorumMet,
+    );
   const isSorryServing =
     !isQuorate &&
     [...service.realServers].some(([key, { isSorry }]) => isSorry && servers.get(key)?.isUp === true);
   const startsAtMs = findStart(input, up > 0);
   const hasStarted = startsAtMs === undefined;
   const isUp = (key: string): boolean => hasStarted && (panics || (servers.get(key)?.isUp ?? true));
-  const times: number[] = hasStarted || startsAtMs === Infinity ? [] : [startsAtMs];
+  const times: number[] = [startsAtMs, unprobedUntilMs].flatMap((atMs = Infinity) =>
+    atMs === Infinity ? [] : atMs,
+  );
   const effectiveServers = new Map<string, DesiredRealServer>();
   for (const [key, server] of withSharedWeights(service, isUp)) {
     const health = servers.get(key);
@@ -88,6 +95,17 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     startsAtMs,
     wakeAtMs: times.length === 0 ? undefined : Math.min(...times),
   };
+}
+
+/** A probe that cannot run, for example without its Secret, is not awaited for longer. */
+const firstProbeMs = 5000;
+
+/** Returns until when a first probe is awaited, if any is. */
+function findUnprobed(servers: ReadonlyMap<string, ServerHealth>, nowMs: number): number | undefined {
+  for (const { checkState } of servers.values())
+    if (checkState?.isProven === false && !checkState.isUp && nowMs < checkState.sinceMs + firstProbeMs)
+      return checkState.sinceMs + firstProbeMs;
+  return undefined;
 }
 
 interface Member {

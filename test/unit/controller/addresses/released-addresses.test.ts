@@ -254,6 +254,19 @@ describe('within a namespace', () => {
     assert.deepEqual(history.records, { [vip]: ['shop/old released', 'shop/https'] });
   });
 
+  it('a successor that has waited gets it although no leader saw the deletion', () => {
+    const history = new History();
+    history.pool('public', [`${vip}/32`], kept);
+    for (const name of ['old', 'new']) {
+      history.service(name, ask);
+      history.settle();
+    }
+    history.remove('VirtualService', 'shop/old');
+    history.failOver();
+    history.settle();
+    assert.deepEqual(history.records, { [vip]: ['shop/new'] });
+  });
+
   it('a restored record waits for its holder', () => {
     const history = released({ isWritten: false });
     history.failOver();

@@ -91,6 +91,12 @@ describe('while the ports of two objects disagree', () => {
 
   it('the control: a deletion applies at once', () => {
     assert.deepEqual(start().apply(service('http')).list(), []);
+    assert.deepEqual(
+      start()
+        .apply(service('http'), realServer('z', 'missing', [one]))
+        .list(),
+      [],
+    );
     assert.deepEqual(start().apply(servers).list(), []);
   });
 });
@@ -106,6 +112,19 @@ it('old servers stay until the new ones have had their first probe, whatever its
     assert.deepEqual(director.apply(service, realServer('a', 'web', [two])).list(), [one]);
     director.states.set(two, state);
     assert.deepEqual(director.wait(1).list(), served);
+  }
+});
+
+it('servers that await their first probe cause neither a lost quorum nor panic', () => {
+  for (const spec of [
+    { quorum: { minimumPercent: 60 }, sorryServer: { addresses: ['10.0.0.9'] } },
+    { panicThresholdPercent: 60 },
+  ]) {
+    const service = virtualService('web', { healthCheck, ...spec });
+    const director = new Editing().apply(service, realServer('a', 'web', [one]));
+    director.states.set(two, { isUp: false, isProven: false, sinceMs: director.nowMs });
+    assert.deepEqual(director.apply(service, realServer('a', 'web', [one, two])).list(), [one]);
+    assert.notDeepEqual(director.wait(5).list(), [one]);
   }
 });
 
