@@ -563,6 +563,8 @@ export interface ChangePlan {
   readonly sysctls: SysctlProfile;
   /** All drains after this reconcile. They must be in the state file before the changes are applied. */
   readonly drains: readonly DrainRecord[];
+  /** The services whose connection counts matter although they may have no drain. */
+  readonly recounted: readonly string[];
   /** Wall-clock time of the next reconcile if nothing happens earlier; undefined if none is needed. */
   readonly wakeAtMs: number | undefined;
   /** Whether another reconcile must follow at once, because rules and addresses depend on the services. */

@@ -113,6 +113,7 @@ export class ReconcilePlanner {
   #countAtMs = Number.NEGATIVE_INFINITY;
   /** The desired state that the last reconcile without a failure applied. */
   #previous: ({ readonly desired: DesiredState } & Pick<ChangePlan, 'packetRules' | 'sysctls'>) | undefined;
+  #recounted: ChangePlan['recounted'] = [];
   #healthWakeAtMs: number | undefined;
 
   constructor(options: ReconcilePlannerOptions) {
@@ -156,7 +157,10 @@ export class ReconcilePlanner {
     if (sharing !== undefined) host.conflicts.followSharing(sharing, startMs);
     await host.observeInBackground(check);
     const isCountDue = check.isDriftCheck || clock.wallMs() >= this.#countAtMs;
-    await host.readRealServers(this.#drainCounts.take(ledger.drains, isCountDue));
+    await host.readRealServers([
+      ...this.#drainCounts.take(ledger.drains, isCountDue),
+      ...(check.isDriftCheck ? this.#recounted : []),
+    ]);
     const nowMs = readTime?.() ?? clock.wallMs();
     const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
     const declared = await this.#declared.compute(view, ledger, this.#options.health?.stateOf);
@@ -191,6 +195,7 @@ export class ReconcilePlanner {
       ledger.sysctlsBefore,
       this.#caches,
     );
+    this.#recounted = plan.recounted;
     this.#countAtMs = Math.min(isCountDue ? Infinity : this.#countAtMs, plan.wakeAtMs ?? Infinity);
     return {
       view,

@@ -2,6 +2,7 @@
 import { check, type EditHistory } from './draw-edits.ts';
 
 const pods = { source: 'podSelector', fields: { healthCheck: check } };
+const [blue, green] = ['blue', 'green'].map((name, index) => ({ name, servers: [index + 1], weight: 1 }));
 const byHelm = [
   'RealServer-shop-main',
   'VirtualService-shop',
@@ -33,6 +34,11 @@ export const foundEdits: Record<string, EditHistory> = {
     setUp: {},
     start: { ports: [1080, 1514], fields: { healthCheck: check, portGrouping: 'Together', scheduler: 'rr' } },
     steps: [{ fail: 2 }],
+  },
+  'a server gets weight 0, and is then switched off': {
+    setUp: {},
+    start: { ports: [1080, 1514], groups: [blue, green], fields: { healthCheck: check, scheduler: 'rr' } },
+    steps: [{ edit: { groups: [{ ...blue, weight: 0 }, green] } }, { fail: 1 }],
   },
   'servers leave without a drain, on the backup first': {
     setUp: {},

@@ -13,11 +13,13 @@ import { formatEntry } from '../format-entry.ts';
 import { compareTables, type TableComparison } from './compare-tables.ts';
 import { nextDrainCheckMs } from './drain.ts';
 import { computeDesiredRules } from './desired-rules.ts';
+import type { DiffContext } from './leaving-servers.ts';
 import { emptyPhases, inOrder, type Phases } from './order.ts';
 import { holdBackOwnPods } from './own-pods.ts';
 import { computeVipOwnership, formatBinding, type VipOwnership } from './ownership.ts';
 import { pruneAllocations } from './prune-allocations.ts';
-import { addService, editService, removeService, type DiffContext } from './service-diff.ts';
+import { addService, editService, removeService } from './service-diff.ts';
+import { ifDeadAtZero } from './staying-clients.ts';
 import { withoutStrongerSysctls, type SysctlValues } from './stronger-sysctls.ts';
 import type { ChangePlan, ChangesInput, Rejection } from '../types.ts';
 import { entranceOf, leadsTo } from '../addresses/mark-allocation.ts';
@@ -48,7 +50,7 @@ export function computeChanges(
     phases,
     drains: [],
     hasCutConnections: false,
-    hasLostEntries: false,
+    withLostEntries: new Set(),
     keepingClients: new Set(),
     mustMoveClients: false,
   };
@@ -78,6 +80,7 @@ export function computeChanges(
     packetRules: rules,
     sysctls,
     drains: context.drains,
+    recounted: [...context.withLostEntries, ...caches.map(ifDeadAtZero, input.desired.services).keys()],
     warnings: context.mustMoveClients ? [...context.keepingClients].map(warnOfMovedClients) : [],
     wakeAtMs: earliest(context.drains.map((record) => nextDrainCheckMs(record, input.nowMs))),
     // iptables rules and addresses depend on services, and the default reject rule of an address depends on the
@@ -136,13 +139,13 @@ function diffSysctls(
 
 /** Adapts the profile to the host's own settings and to draining servers, which the desired state cannot know. */
 function desiredSysctls(
-  { input, keepingClients, mustMoveClients, hasLostEntries }: DiffContext,
+  { input, keepingClients, mustMoveClients, withLostEntries }: DiffContext,
   before: SysctlValues,
 ): SysctlProfile {
   const profile = withoutStrongerSysctls(input.desired.sysctls, input.observed.sysctls, before);
   const edits = [
     ...(keepingClients.size > 0 && !mustMoveClients ? [[expireQuiescentTemplatePath, '0'] as const] : []),
-    ...(hasLostEntries ? [[expireNodestConnPath, '1'] as const] : []),
+    ...(withLostEntries.size > 0 ? [[expireNodestConnPath, '1'] as const] : []),
   ].filter(([path]) => profile.has(path));
   return edits.length === 0 ? profile : new Map([...profile, ...edits]);
 }

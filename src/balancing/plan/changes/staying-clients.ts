@@ -12,7 +12,7 @@ import {
   type VirtualServiceKey,
 } from '#ipvs/pure';
 import { doPortsOverlap } from '../addresses/claims.ts';
-import type { DesiredRealServer, DesiredState, DrainRecord } from '../types.ts';
+import type { DesiredRealServer, DesiredState, DesiredVirtualService, DrainRecord } from '../types.ts';
 
 export function hasFailed(server: DesiredRealServer | undefined): boolean {
   return server?.isDead === true || server?.absence !== undefined;
@@ -21,6 +21,12 @@ export function hasFailed(server: DesiredRealServer | undefined): boolean {
 /** Whether a server has failed or is going away, as opposed to a healthy one that a user drains. */
 export function isLost(server: DesiredRealServer | undefined): boolean {
   return server === undefined || hasFailed(server) || server.drainDeadlineMs !== undefined;
+}
+
+/** Selects the services with a dead server that has a written weight of 0. */
+export function ifDeadAtZero({ realServers }: DesiredVirtualService): true | undefined {
+  for (const { isDead, isDrained } of realServers.values()) if (isDead && !isDrained) return true;
+  return undefined;
 }
 
 /** A half-closed connection counts like a UDP flow, and gets this long to finish. */

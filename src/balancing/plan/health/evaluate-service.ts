@@ -39,7 +39,9 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const up = members.filter(({ isUp }) => isUp).length;
   const standbys = findStandbys(members, servers, up >= (policy.expectedUp ?? Infinity));
   // New servers change neither verdict for the worse before their first probe.
-  const unprobedUntilMs = before !== undefined && up > 0 ? findUnprobed(servers, nowMs) : undefined;
+  const countsServers = policy.hasOwnQuorum || policy.panicThresholdPercent > 0;
+  const unprobedUntilMs =
+    countsServers && before !== undefined && up > 0 ? findUnprobed(servers, nowMs) : undefined;
   const held = unprobedUntilMs === undefined ? undefined : before;
   const panics = held?.isPanicking !== false && isPanicking(policy.panicThresholdPercent, up, members.length);
   const isQuorate =
@@ -301,8 +303,6 @@ function effectiveServerOf(input: EffectiveServerInput): {
   }
   if (!isUp && server.absence === 'Unready')
     return still({ ...server, absence: onFailure === 'Remove' ? undefined : 'Failed' });
-  // A weight of 0 keeps connections without a deadline, as an unready pod does.
-  if (server.isDead && !server.isDrained) return still({ ...server, isDrained: true, absence: 'Unready' });
   if (server.config.weight === 0) return still(server);
   if (isSorryServing) return still(quiesce(server, server.isDrained));
   if (slowStartMs === undefined) return still(server);

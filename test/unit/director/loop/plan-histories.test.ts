@@ -240,7 +240,9 @@ class Director {
     const view = { resources, cluster: isCluster ? { facts: world.cluster } : undefined } as never;
     const ledger = { allocations: this.#plan.allocations, vips: this.#plan.ownedVips } as never;
     const fresh = await this.#openState(new Caches(), this.#declared.current?.accepted).compute(view, ledger);
-    const declared = await this.#declared.compute(view, ledger);
+    await this.#declared.compute(view, ledger);
+    // Only the bridge of an unfinished edit may depend on the past.
+    const declared = this.#declared.current;
     assert.deepEqual(inAnyOrder(asReported(declared)), inAnyOrder(asReported(fresh)));
     assert.deepEqual(await this.#declared.resync(), []);
     return declared;

@@ -205,6 +205,13 @@ describe('clients that keep their port', () => {
       assert.deepEqual(director.list(webKey, 0), [one]);
     });
 
+  it('do not take a dead server of weight 0 out of the table if it has none', () => {
+    const director = new Editing();
+    director.states.set(one, dead);
+    director.apply(virtualService('web', { healthCheck }), realServer('a', 'web', [one], { weight: 0 }));
+    assert.deepEqual(director.wait(3).list(webKey, 0), [one]);
+  });
+
   it('leave a failed UDP server despite udpSeconds', () => {
     const key = 'UDP 192.0.2.10:80';
     const director = new Editing().apply(
