@@ -78,7 +78,7 @@ export const answerQueueNumber = 0x4c56;
  * | LVS-FTP    | raw    | PREROUTING         | gives FTP control connections the helper of conntrack        |
  * | LVS-MUTE   | raw    | OUTPUT             | drops the host's resets for responses to a VIP's SNAT ports  |
  * | LVS-SNAT   | raw    | PREROUTING         | hides the master's requests to servers on a backup           |
- * | LVS-ANSWER | raw    | PREROUTING, OUTPUT | hides their responses from conntrack too                     |
+ * | LVS-OWN    | raw    | PREROUTING, OUTPUT | hides their responses from conntrack too                     |
  * | LVS-AWAY   | raw    | PREROUTING         | hides packets from conntrack while this host lacks their VIP |
  * | LVS-PASS   | raw    | PREROUTING         | relays connections of routed VIPs, see ring-rules.ts         |
  * | LVS-PEERS-2| raw    | PREROUTING, OUTPUT | lets messages between directors pass a full conntrack table  |

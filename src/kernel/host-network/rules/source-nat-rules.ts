@@ -121,8 +121,9 @@ function atSourcePorts(root: string, by: 'source' | 'destination', target: strin
   };
 }
 
+// A rollback removes only chains with names that earlier releases have.
 export const transitRequestTree = atSourcePorts('LVS-SNAT', 'source', 'CT --notrack');
-export const transitResponseTree = atSourcePorts('LVS-ANSWER', 'destination', 'CT --notrack');
+export const transitResponseTree = atSourcePorts('LVS-OWN', 'destination', 'CT --notrack');
 
 /**
  * Hides from conntrack what the master exchanges with a pod or program on this backup. Those packets have the same
