@@ -182,7 +182,12 @@ function advanceDrain(
     nowMs,
     keepsClients,
   );
-  if (start.isUdp) return { record, end };
+  if (start.isUdp) {
+    // A backup could bind the sync of these flows to no other service, and would keep them whatever their server does.
+    const stays = server?.isDrained === false && !hasFailed(server);
+    const hasFlows = before === undefined || connectionsOf(there) > 0;
+    return { record, end: stays && hasFlows ? undefined : end };
+  }
   const isCutShort =
     hasUdp(service.key, state.allocations.marks) && mustFreeFlows(server, there.connections, record, nowMs);
   if (isCutShort) return { record, end: end ?? 'DrainDeadline' };

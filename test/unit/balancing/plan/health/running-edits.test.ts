@@ -166,6 +166,25 @@ it('connections outlive a change of portGrouping, but not a later drain', () => 
   );
 });
 
+it('UDP flows outlive a change of portGrouping, but not their server', () => {
+  const [key, ports] = ['UDP 192.0.2.10:80', [{ port: 80, protocol: 'UDP' }]];
+  const objects = (portGrouping: string) => [
+    virtualService('web', { ports, healthCheck, portGrouping }),
+    realServer('a', 'web', [one, two]),
+  ];
+  const director = new Editing().apply(...objects('Separate'));
+  director.host.connect(key, `${one}:80`, { inactive: 1 });
+  assert.deepEqual(
+    director
+      .apply(...objects('Together'))
+      .wait(130)
+      .list(key, 0),
+    [one],
+  );
+  director.states.set(one, dead);
+  assert.deepEqual(director.wait(1).list(key, 0), []);
+});
+
 describe('a RealServer with a nameless target port', () => {
   const stable = realServer('stable', 'web', [one], { ports: [{ port: 8080 }] });
   const service = virtualService('web', { ports: named('http', 'rpc').ports.toReversed() });
