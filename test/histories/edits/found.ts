@@ -1,4 +1,4 @@
-/** Histories that have broken a law, without the steps that did not matter. Release 0.5.0 fails each. */
+/** Histories that have broken a law, without the steps that did not matter. */
 import { check, type EditHistory } from './draw-edits.ts';
 
 const pods = { source: 'podSelector', fields: { healthCheck: check } };
