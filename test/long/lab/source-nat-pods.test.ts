@@ -6,6 +6,7 @@ import { addPods } from '../../lab/kube-proxy.ts';
 import { LabSockets } from '../../lab/sockets.ts';
 import { query } from '../../histories/edits/clients.ts';
 import { Site } from '../../site/site.ts';
+import { until } from '../../support/until.ts';
 
 it('with synchronizeSourceNAT, connections to pods on the directors survive a drain and a power cut', async (test) => {
   const [site, sockets] = [await Site.layOut(), new LabSockets()];
@@ -27,6 +28,10 @@ it('with synchronizeSourceNAT, connections to pods on the directors survive a dr
     file(pool, virtualService('web', vip, { forwarding: { sourceNAT: true } }), realServer('web', rips)),
     { synchronizeSourceNAT: true },
   );
+  await until('the service responds', async () => {
+    const { outcome } = await sockets.ask(client, vip, 80, { text: '?', timeoutMs: 1000 });
+    return nodes.some(({ name }) => name === outcome);
+  });
   const open = Array.from({ length: 6 }, () => sockets.connect(client, vip, 80));
   const ask = async (some = open) =>
     (await Promise.all(some.map((socket) => query(socket, 20_000)))).map(({ server }) => server);
