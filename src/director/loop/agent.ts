@@ -194,7 +194,7 @@ export class DirectorAgent {
       host.keepTimeouts();
       host.showNodePath();
     }
-    await host.orphans?.adopt();
+    await host.orphans?.adopt(this.desired?.allocations.marks);
     if (!isDriftCheck) return;
     host.conflicts.check(clock.monotonicMs());
     host.checkForFlood(clock.monotonicMs());

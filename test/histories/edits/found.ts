@@ -3,6 +3,7 @@ import { check, type EditHistory } from './draw-edits.ts';
 
 const pods = { source: 'podSelector', fields: { healthCheck: check } };
 const [blue, green] = ['blue', 'green'].map((name, index) => ({ name, servers: [index + 1], weight: 1 }));
+const undrained = { scheduler: 'wrr', drain: { timeoutSeconds: 0 } };
 const byHelm = [
   'RealServer-shop-main',
   'VirtualService-shop',
@@ -29,6 +30,15 @@ export const foundEdits: Record<string, EditHistory> = {
     setUp: { hasFirewall: true },
     start: { ports: [1080, 1514], fields: { scheduler: 'rr' } },
     steps: [{ retire: 2 }, { failover: 'off' }],
+  },
+  'ports are grouped, a server leaves, and the master loses power': {
+    setUp: { hasFirewall: true },
+    start: { ports: [1080, 1514], forwarding: 'NAT', fields: undrained },
+    steps: [
+      { edit: { fields: { ...undrained, portGrouping: 'Together' } } },
+      { retire: 2 },
+      { failover: 'off' },
+    ],
   },
   'a server dies under ports that are grouped': {
     setUp: {},
