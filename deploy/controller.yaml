@@ -168,6 +168,15 @@ spec:
           emptyDir: { medium: Memory, sizeLimit: 1Mi }
       nodeSelector:
         kubernetes.io/os: linux
+      tolerations:
+        - effect: NoExecute
+          key: node.kubernetes.io/not-ready
+          operator: Exists
+          tolerationSeconds: 15
+        - effect: NoExecute
+          key: node.kubernetes.io/unreachable
+          operator: Exists
+          tolerationSeconds: 15
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

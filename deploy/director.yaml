@@ -58,6 +58,9 @@ spec:
       hostNetwork: true
       # The director tells keepalived by a signal that its configuration has changed.
       shareProcessNamespace: true
+      securityContext:
+        appArmorProfile:
+          type: Unconfined
       dnsPolicy: Default
       # A director that was told to withdraw needs a moment for it.
       terminationGracePeriodSeconds: 60

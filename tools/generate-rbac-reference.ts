@@ -22,6 +22,7 @@ interface RbacObject {
 const purposes: Readonly<Record<string, string>> = {
   addresspools: 'allowed VIPs and static servers',
   applications: 'outside Helm: whether Argo CD deletes the directors too',
+  customresourcedefinitions: 'whether HTTPRoutes can have retries',
   backendtlspolicies: 'TLS to backends',
   balancingpolicies: 'settings of Services and Gateways',
   bgppeers: 'the routers that get routed VIPs',

@@ -1,4 +1,5 @@
-import { reasonTable } from '#base';
+import { applyMs, patience } from '#api';
+import { reasonTable, harmlessReasons, type Duration } from '#base';
 import { failureReasons, voidReasons } from '#health/pure';
 import { weightReasons } from '#weight';
 
@@ -19,6 +20,22 @@ The condition is the usual place of the reason. A VirtualService repeats the pro
 directors in its condition \`Warnings\`. Reasons without a condition appear only in events and in the output of commands.
 
 ${Object.entries(reasonTable).map(renderSection).join('\n\n')}
+
+## How long a wait may last
+
+These states need no repair at first:
+
+| Reason | How it ends |
+| --- | --- |
+${Object.entries(harmlessReasons).flatMap(renderDuration).join('\n')}
+
+An object that is not ready is \`Reconciling\`, and tools such as Helm and Flux wait for it. They fail once it is
+\`Stalled\`, which happens at once if only an edit can help, and otherwise after this time:
+
+| Reason | Seconds |
+| --- | --- |
+${[...Map.groupBy(patience, ([ms]) => ms)].map(([ms, rows]) => `| \`${rows.flatMap(([, names]) => names).join('`, `')}\` | ${ms / 1000} |`).join('\n')}
+| any other | ${applyMs / 1000} |
 
 ## Failed probes
 
@@ -42,6 +59,14 @@ endpoint.
 
 ${renderTable(weightReasons)}
 `;
+}
+
+function renderDuration([reason, duration]: [string, Duration]): readonly string[] {
+  if (duration === 'Settled') return [];
+  const row = (text: string): readonly string[] => [`| \`${reason}\` | ${text} |`];
+  if ('beside' in duration) return row(`It appears only beside a fault such as \`${duration.beside}\`.`);
+  if ('endsWith' in duration) return row(`It ends with ${duration.endsWith}.`);
+  return row(`It becomes \`${duration.becomes}\` after ${duration.seconds} seconds.`);
 }
 
 function renderTable(reasons: Readonly<Record<string, string>>): string {

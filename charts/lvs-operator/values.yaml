@@ -118,7 +118,7 @@ controller:
     limits: { memory: 1Gi }
   # Node selector for the controller pods.
   nodeSelector: { kubernetes.io/os: linux }
-  # Tolerations for the controller pods.
+  # Tolerations for the controller pods. A lost node is tolerated for 15 seconds, unless one of these covers its taint.
   tolerations: []
   # Affinity for the controller pods. It is merged with the zone anti-affinity of topologySpread.
   affinity: {}
@@ -210,6 +210,11 @@ director:
     # Number of directors that a rolling update replaces at once. Their kernels keep forwarding meanwhile, but get no
     # updates or repairs.
     maxUnavailable: 1
+  appArmorProfile:
+    # AppArmor profile of the director pods. On some nodes the runtime's default denies the signals that keepalived needs
+    # (docs/reference/platforms.md). If empty, or with a profile in podAnnotations, the chart sets none. Localhost needs
+    # localhostProfile too.
+    type: Unconfined
   # SELinux options. Set { type: spc_t } where SELinux confines containers, as on OpenShift and RKE2.
   seLinuxOptions: {}
   # Additional pod labels.
@@ -284,13 +289,15 @@ switch:
     requests: { cpu: 50m, memory: 192Mi }
     limits: { memory: 1Gi }
   haproxy:
+    # Maximum number of threads. Each can use 2 MiB in each of up to 21 workers, so raise the memory limit with it.
+    maxThreads: 4
     # Resources of the HAProxy container.
     resources:
       requests: { cpu: 100m, memory: 128Mi }
       limits: { memory: 1Gi }
   # Node selector for the L7 switch pods.
   nodeSelector: { kubernetes.io/os: linux }
-  # Tolerations for the L7 switch pods.
+  # Tolerations for the L7 switch pods. A lost node is tolerated for 60 seconds, unless one of these covers its taint.
   tolerations: []
   # Affinity for the L7 switch pods. It is merged with a default spread across nodes and zones.
   affinity: {}

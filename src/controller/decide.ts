@@ -75,7 +75,10 @@ export function decide(
   const routedPools = new Set(
     view.addressPools.flatMap(({ entry, specOnly }) => (specOnly.spec.announce?.routed ? entry.key : [])),
   );
-  const inUse = reportsByAddress(workingDirectors(view.directors, absent));
+  const inUse = reportsByAddress(
+    workingDirectors(view.directors, absent),
+    view.addressPools.map(({ specOnly }) => specOnly),
+  );
   const versions = new NeededVersionsOfServices(view);
   const behind = Map.groupBy(
     view.realServers.map(({ specOnly }) => specOnly),

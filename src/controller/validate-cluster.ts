@@ -6,6 +6,7 @@ import {
   parseResource,
   requestedAddresses,
   warnOfEmptySelector,
+  warnOfPool,
   type AddressPoolResource,
   type ChartValues,
   type FieldPath,
@@ -87,9 +88,10 @@ export function validateForCluster(
   );
   addServices(reading, all, report);
   for (const written of all.values()) {
-    const { kind, spec } = written.resource;
-    const warning = kind === 'RealServer' || kind === 'AddressPool' ? warnOfEmptySelector(spec) : undefined;
-    if (warning !== undefined) report(written, ['spec'], { ...warning, severity: 'warning' });
+    const { kind, metadata, spec } = written.resource;
+    const ofPool = kind === 'AddressPool' ? warnOfPool({ metadata, spec }, true) : [];
+    for (const warning of kind === 'RealServer' ? [warnOfEmptySelector(spec) ?? []].flat() : ofPool)
+      report(written, ['spec'], { ...warning, severity: 'warning' });
     if (kind !== 'RealServer' || spec.virtualServiceRef !== undefined) continue;
     const message =
       'spec.virtualServiceRef is required in a cluster; write { name: … } with the name of its VirtualService.';

@@ -48,3 +48,57 @@ describe('the chart on other platforms', () => {
     for (const name of schedulerNames) assert.match(stderr, new RegExp(`['"]${name}['"]`));
   });
 });
+
+describe('the pods of the chart', () => {
+  const podOf = (given: object, kind: string, name: string) =>
+    valueAt(find(render(given), kind, name), '.spec.template.spec');
+
+  it("leave a lost node early, unless a user's toleration covers its taint", () => {
+    const unreachable = 'node.kubernetes.io/unreachable';
+    for (const [tolerations, added] of [
+      [
+        [
+          { operator: 'Exists', effect: 'NoSchedule' },
+          { key: 'other', operator: 'Exists' },
+        ],
+        ['not-ready', 'unreachable'],
+      ],
+      [[{ key: unreachable, effect: 'NoExecute', tolerationSeconds: 5 }], ['not-ready']],
+      [[{ operator: 'Exists' }], []],
+    ])
+      for (const [name, tolerationSeconds] of [
+        ['lvs-controller', 15],
+        ['lvs-switch', 60],
+      ]) {
+        const given = { controller: { tolerations }, switch: { enabled: true, tolerations } };
+        const ours = added.map((taint) => ({
+          key: `node.kubernetes.io/${taint}`,
+          operator: 'Exists',
+          effect: 'NoExecute',
+          tolerationSeconds,
+        }));
+        assert.deepEqual(podOf(given, 'Deployment', name).tolerations, [...tolerations, ...ours]);
+      }
+  });
+
+  it("keep their AppArmor profile, except a director without one of the user's", () => {
+    const unconfined = render(values).filter((one) => JSON.stringify(one).includes('Unconfined'));
+    assert.deepEqual(
+      unconfined.map(({ kind, metadata }) => `${kind} ${metadata.name}`),
+      ['DaemonSet lvs-director'],
+    );
+    const own = { type: 'Localhost', localhostProfile: 'lvs' };
+    for (const [director, expected] of [
+      [{ appArmorProfile: own }, own],
+      [{ appArmorProfile: { type: '' } }, undefined],
+      [
+        { podAnnotations: { 'container.apparmor.security.beta.kubernetes.io/director': 'localhost/lvs' } },
+        undefined,
+      ],
+    ])
+      assert.deepEqual(
+        podOf({ director }, 'DaemonSet', 'lvs-director').securityContext?.appArmorProfile,
+        expected,
+      );
+  });
+});

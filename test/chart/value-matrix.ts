@@ -117,6 +117,7 @@ export const valueMatrix: readonly (readonly [what: string, values: object])[] =
         tolerations: [],
         affinity: { nodeAffinity: { preferredDuringSchedulingIgnoredDuringExecution: [] } },
         update: { maxUnavailable: '25%' },
+        appArmorProfile: { type: 'Localhost', localhostProfile: 'lvs' },
         seLinuxOptions: { type: 'spc_t' },
         podLabels: { team: 'net' },
         podAnnotations: { 'example.org/a': 'true' },

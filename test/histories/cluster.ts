@@ -40,6 +40,11 @@ export class HistoryCluster {
     this.#controller.start();
   }
 
+  async restartController(): Promise<void> {
+    await this.#controller.stop();
+    this.#controller.start();
+  }
+
   async remove(): Promise<void> {
     await this.#controller.kill();
     await this.api.close();

@@ -44,6 +44,9 @@ export function drawEverydayHistory(seed: number, isCluster: boolean, length = 6
       list.map((toggle) => ({ toggle })),
     );
     const kinds: Event[][] = [...toggles, world.faults.size === 0 ? faults : listEnds(world)];
+    if (isCluster) kinds.push([{ restart: 'the controller' }]);
+    if (isCluster && world.faults.size === 0)
+      kinds.push(world.directors.map((one) => ({ begin: `director ${one} cut off` })));
     const event = pick(pick(kinds.filter((kind) => kind.length > 0)));
     world.apply(event);
     return [event];

@@ -31,7 +31,8 @@ export const directorFaults = [
   /** Its port in the servers' network forwards nothing, while the link stays up. */
   'without servers',
 ] as const;
-export type DirectorFault = (typeof directorFaults)[number];
+/** In a cluster, a director can also be cut off from the API server. */
+export type DirectorFault = (typeof directorFaults)[number] | 'cut off';
 
 /** A fault of the whole site, or of one host, which is named by its number from 1. */
 export type Fault =
@@ -47,6 +48,7 @@ export type Event =
   /** A power cut and a boot. With a late port, the switches forward only some seconds after the director has started. */
   | { readonly reboot: number; readonly hasLatePort: boolean }
   | { readonly killKeepalived: number }
+  | { readonly restart: 'the controller' }
   /** Adds or removes the service `extra` in the manifests of all directors. */
   | { readonly edit: 'add' | 'remove' }
   /** Makes a mistake with the service `shop`, or corrects it. The first one adds that service. */

@@ -1,5 +1,5 @@
-/** The two laws about what users are told. Each function returns a sentence for each violation. */
-import { formatObjectRef } from '#api';
+/** The laws about what users are told. Each function returns a sentence for each violation. */
+import { formatObjectRef, isProgress } from '#api';
 import { lookUpReason } from '#base';
 import { describeStatus } from '../../src/director/stats/describe-status.ts';
 import { sleep } from '../kernel/director-eyes.ts';
@@ -45,6 +45,9 @@ async function judgePorts(world: World, site: Site, service: ServiceName): Promi
     outcomes[at].some((outcome) => !/^(answered|HTTP\S+ 200)/.test(outcome)),
   );
   const { isReady, isDegraded, text } = await readTold(world, site, service, holders);
+  // Nobody knows what a director does that cannot report, so the conditions may name it instead of being ready.
+  const isUnknown = holders.some((one) => world.has(one, 'cut off'));
+  if (isUnknown && !isReady && text.includes('DirectorAbsent')) return [];
   const isRight =
     failed.length === ports.length
       ? !isReady
@@ -90,9 +93,9 @@ function findHiddenOnHosts(world: World, site: Site): string[] {
 
 async function findHiddenInCluster(world: World, site: Site): Promise<string[]> {
   const stated = await site.cluster.readProblems(site.director(1).program);
-  // What a drained director sees concerns no client.
+  // What a drained director sees concerns no client, and one that is cut off cannot tell.
   const live = overviewsOf(world, site).flatMap(({ number, problems }) =>
-    world.has(number, 'drained') ? [] : problems,
+    world.has(number, 'drained', 'cut off') ? [] : problems,
   );
   const conditions = await site.cluster.readConditions();
   return [...stated, ...live].flatMap(({ service, object, directors, reason, message }) => {
@@ -106,13 +109,46 @@ async function findHiddenInCluster(world: World, site: Site): Promise<string[]> 
   });
 }
 
+/** Longer than the controller waits for a silent director, and than a report of failing clients lasts. */
+const quietMs = 65_000;
+
+/** A restart of the controller changes no condition, not even for a moment. */
+export async function judgeNewController(site: Site, restart: () => Promise<void>): Promise<string[]> {
+  const read = async (): Promise<string[]> =>
+    [...(await site.cluster.readConditions())].flatMap(([object, conditions]) =>
+      conditions
+        // These two follow the clock.
+        .filter((one) => !isProgress(one))
+        .map(
+          ({ type, status, reason, lastTransitionTime }) =>
+            `${object} ${type}=${status} ${reason} ${lastTransitionTime}`,
+        ),
+    );
+  let before = await read();
+  for (let last; String(last) !== String(before); [last, before] = [before, await read()])
+    await sleep(quietMs);
+  await restart();
+  for (const endMs = performance.now() + quietMs; performance.now() < endMs; await sleep(1000)) {
+    const differences = compareLines(before, await read());
+    if (differences.length > 0) return differences;
+  }
+  return [];
+}
+
+function compareLines(before: string[], after: string[]): string[] {
+  return [
+    ...before.filter((line) => !after.includes(line)).map((line) => `only before the restart: ${line}`),
+    ...after.filter((line) => !before.includes(line)).map((line) => `only after the restart: ${line}`),
+  ];
+}
+
 /** Evidence from traffic and flap damping describe the past, which a new process has not seen. */
 const isOfThePast = (reason: string): boolean =>
   reason === 'Flapping' || lookUpReason(reason).condition === 'ClientsServed';
 
 /** A restarted director reports the same problems, with the same details, as the running one. */
 export async function judgeRestart(world: World, site: Site): Promise<string[]> {
-  const number = world.directors.find((one) => world.isAwake(one));
+  const number = world.directors.find((one) => world.isAwake(one) && !world.has(one, 'cut off'));
   if (number === undefined) return [];
   const read = (): string[] =>
     describeStatus(site.statusOf(number), 'this')
@@ -129,10 +165,6 @@ export async function judgeRestart(world: World, site: Site): Promise<string[]> 
   await site.director(number).start();
   return onceSettled(() => {
     if (site.statusOf(number).pid === pid) return ['the new process has written no status'];
-    const after = read();
-    return [
-      ...before.filter((line) => !after.includes(line)).map((line) => `only before the restart: ${line}`),
-      ...after.filter((line) => !before.includes(line)).map((line) => `only after the restart: ${line}`),
-    ];
+    return compareLines(before, read());
   });
 }

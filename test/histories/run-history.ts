@@ -4,7 +4,7 @@ import { until } from '../support/until.ts';
 import { listEnds } from './draw-history.ts';
 import { World, type Event, type History } from './history.ts';
 import { findViolations } from './laws.ts';
-import { judgeConditions, judgeRestart, onceSettled } from './report-laws.ts';
+import { judgeConditions, judgeRestart, onceSettled, judgeNewController } from './report-laws.ts';
 import { Site } from './site.ts';
 import { slackSeconds, startSeconds, statedSeconds } from './stated-times.ts';
 
@@ -21,7 +21,8 @@ export async function runHistory({ setUp, steps }: History): Promise<void> {
   const perform = async (event: Event): Promise<void> => {
     played.at(-1)?.push(event);
     world.apply(event);
-    await site.perform(event);
+    if ('restart' in event) failAt(await judgeNewController(site, () => site.perform(event)));
+    else await site.perform(event);
     dueMs = Math.max(dueMs, performance.now() + statedSeconds(event, world) * 1000);
   };
   const judge = async (): Promise<void> => {

@@ -121,6 +121,7 @@ export class Site {
     if ('begin' in event) await this.#setFault(event.begin, true);
     else if ('end' in event) await this.#setFault(event.end, false);
     else if ('edit' in event || 'toggle' in event) await this.#applyManifest();
+    else if ('restart' in event) await this.cluster.restartController();
     else if ('reboot' in event) await this.#reboot(event.reboot, event.hasLatePort);
     else if ('killKeepalived' in event)
       for (const pid of keepalivedPids(this.director(event.killKeepalived))) process.kill(pid, 'SIGKILL');
@@ -179,6 +180,8 @@ export class Site {
     if (kind === 'off') return isPresent ? this.#cutPower(host) : this.#boot(host);
     if (kind === 'killed') return isPresent ? this.director(host).kill() : this.director(host).start();
     if (kind === 'frozen') return this.director(host).host.killAll(isPresent ? 'SIGSTOP' : 'SIGCONT');
+    if (kind === 'cut off')
+      return this.cluster.api[isPresent ? 'refuse' : 'acceptFrom'](this.director(host).host);
     if (kind !== 'drained')
       return this.#wires.ip([...this.#powered].flatMap((number) => this.#portLines(number)));
     if (this.cluster !== undefined) return this.cluster.drain(host, isPresent);

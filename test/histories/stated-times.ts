@@ -33,6 +33,7 @@ export function statedSeconds(event: Event, world: World): number {
 
 function secondsOf(event: Event): number {
   if ('wait' in event) return preemption + move;
+  if ('restart' in event) return 0;
   if ('edit' in event) return 3;
   if ('toggle' in event) return serverDown + 1;
   if ('killKeepalived' in event) return takeover + move;
@@ -47,6 +48,7 @@ function secondsOf(event: Event): number {
     'second uplink down': [move, move],
     'second switch off': [move, move],
     'without servers': [serverDown + handover, serverUp + handover],
+    'cut off': [0, 0],
     down: [serverDown, serverUp],
     partition: [takeover, splitBrainEnds],
   }[parseFault(fault).kind] as [number, number];

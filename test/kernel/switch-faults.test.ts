@@ -17,6 +17,7 @@ import { productFile } from '../lab/director-process.ts';
 import { until } from '../support/until.ts';
 import { file, objectText } from './director-objects.ts';
 import { httpRoute, switchedService } from './switch-objects.ts';
+import { sendSettings } from '../../src/l7/switch/haproxy/run-time-changes.ts';
 
 /** A whole switch on loopback, with its state on a small disk. Its route is a redirect, which needs no real server. */
 
@@ -123,3 +124,28 @@ it('a second switch with the same state directory says so and ends', () => {
   assert.match(stderr, /Another lvs-operator switch uses/);
   assert.equal(status, 1);
 });
+
+it('a denied signal is reported, and the reload follows once it is allowed', async (t) => {
+  redirectTo('allowed');
+  await until('it serves', () => leadsTo('allowed'));
+  const denial = t.mock.method(process, 'kill', () => {
+    throw Object.assign(new Error('kill EACCES'), { code: 'EACCES' });
+  });
+  redirectTo('denied');
+  const isReported = async () =>
+    (await running.report()).problems.join().includes('SIGUSR2 cannot be sent to haproxy (EACCES)');
+  await until('it says so', isReported);
+  await assert.rejects(
+    finishHaproxy(stateDirectory, { delayMs: 0, timers: systemTimers }),
+    /SIGUSR1 cannot be sent/,
+  );
+  assert.ok(running.isReady && (await leadsTo('allowed')));
+  denial.mock.restore();
+  await until('it has reloaded', async () => (await leadsTo('denied')) && !(await isReported()));
+});
+
+it('a command that HAProxy refuses is an error', () =>
+  assert.rejects(
+    sendSettings(join(folder, 'haproxy.sock'), ['set server b99/s1 weight 1']),
+    /No such backend/,
+  ));

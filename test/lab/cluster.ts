@@ -30,7 +30,8 @@ export class LabCluster {
   readonly #folder: string;
   readonly #hosts: readonly LabHost[];
   readonly #connection: ClusterConnection;
-  #relay: LabSockets | undefined;
+  /** By the namespace of the host. */
+  readonly #relays = new Map<string, LabSockets>();
 
   private constructor(server: ApiServer, hosts: readonly LabHost[], token?: string) {
     this.server = server;
@@ -114,8 +115,9 @@ export class LabCluster {
   /** One more host reaches it, until `refuse`. */
   async acceptFrom(host: LabHost): Promise<void> {
     const { port: target } = new URL(this.server.url);
-    this.#relay ??= new LabSockets();
-    await this.#relay.serve(host, 'TCP', labApiServerPort, {
+    const relay = this.#relays.get(host.namespace) ?? new LabSockets();
+    this.#relays.set(host.namespace, relay);
+    await relay.serve(host, 'TCP', labApiServerPort, {
       address: '127.0.0.1',
       onConnection: (socket) => {
         const upstream = net.connect(Number(target), '127.0.0.1');
@@ -126,10 +128,12 @@ export class LabCluster {
     });
   }
 
-  /** The hosts are refused, and what was open is cut. */
-  refuse(): void {
-    this.#relay?.close();
-    this.#relay = undefined;
+  /** One host or all are refused, and what was open is cut. */
+  refuse(host?: LabHost): void {
+    for (const namespace of host ? [host.namespace] : [...this.#relays.keys()]) {
+      this.#relays.get(namespace)?.close();
+      this.#relays.delete(namespace);
+    }
   }
 
   async close(): Promise<void> {

@@ -22,6 +22,13 @@ export function provideExampleServers(progress: (line: string) => void): Promise
   return provideBesideRoot(exampleServersRoot, servers, progress);
 }
 
+/** For what probes do to it. */
+export const mariaDbRoot = 'build/mariadb';
+
+export function provideMariaDb(progress: (line: string) => void): Promise<void> {
+  return provideBesideRoot(mariaDbRoot, ['mariadb-server-core', 'mariadb-client-core'], progress);
+}
+
 /** For the transparent cache. */
 export const squidRoot = 'build/squid';
 

@@ -130,7 +130,12 @@ for (const mode of ['--server-side=true', '--server-side=false']) {
       spec: { addresses: [{ ip: '192.0.2.1' }], ports: [{ port: 80 }] },
     });
     await shows('lvspool/first', (text) => /Allocated: +1/.test(text));
-    await cluster.helm('upgrade', today, values({ used: 1, spare: 2 }));
+    await cluster.helm(
+      'upgrade',
+      today,
+      values({ used: 1, spare: 2 }),
+      '--set=addressPools.used.default=true',
+    );
     await cluster.expect({ used: 1, spare: 2 });
     await shows('lvspool/used', (text) => /Allocated: +1/.test(text));
 
@@ -139,6 +144,7 @@ for (const mode of ['--server-side=true', '--server-side=false']) {
     assert.deepEqual(notes.match(/kubectl delete .*/g), [command]);
     await cluster.expect({ used: 1 });
     await shows('lvspool/used', (text) => text.includes(command) && cluster.log.includes(command));
+    await shows('lvspool/used', (text) => /Default: +false/.test(text) && text.includes('LeftChartValues'));
     const widen = ['patch', 'lvspool/used', '--type=merge', '--patch={"spec":{"default":true}}'];
     const { stderr } = await kubectl([...widen, '--as=system:serviceaccount:lvs-system:lvs-controller']);
     assert.match(stderr, /changes only the specs/);
@@ -152,7 +158,7 @@ for (const mode of ['--server-side=true', '--server-side=false']) {
     if (mode.endsWith('false')) await assert.rejects(cluster.helm('rollback', '2'));
     await cluster.helm('rollback', '2');
     await cluster.expect({ used: 1, spare: 2 });
-    await shows('lvspool/used', (text) => !text.includes(command));
+    await shows('lvspool/used', (text) => !text.includes(command) && /Default: +true/.test(text));
     await cluster.helm('upgrade', today, values({}));
     await cluster.expect({});
   });

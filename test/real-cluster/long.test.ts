@@ -8,6 +8,7 @@ import { followTutorial } from './scenarios/quick-start.ts';
 import { installShop } from './scenarios/shop.ts';
 import { keepSourceNat } from './scenarios/source-nat.ts';
 import { followRealMetrics } from './scenarios/weights.ts';
+import { loseControllers } from './scenarios/lost-node.ts';
 
 const scenario = useCluster();
 
@@ -23,3 +24,4 @@ scenario('source ranges judge pods and nodes by their own addresses', applySourc
 scenario("VIPs in excludeCIDRs are served beside kube-proxy's ipvs mode", serveBesideIpvsMode);
 scenario('BGP with ECMP survives a restart, a drain, a rollout and a power cut', announceByBgp);
 scenario('with synchronizeSourceNAT, connections to pods survive the loss of the master', keepSourceNat);
+scenario('the controllers return after the loss of their only node', loseControllers);

@@ -15,6 +15,10 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'CPU requests but no limits': [],
   // test/long/lab/found-edits.test.ts compares who is served.
   'UDP flows must finish': [],
+  'AppArmor profile': [],
+  'four processors': [],
+  // test/long/helm-histories.test.ts covers it.
+  'default pool out of': [],
   'exempts clients from SNAT': [],
   'inserted `ACCEPT`': ['an inserted ACCEPT'],
   'catch-all rule': ['a closing rule for one interface beside Docker'],

@@ -219,3 +219,25 @@ topologySpreadConstraints:
 {{- end }}
 {{- join "," $items }}
 {{- end }}
+
+{{/*
+A user's tolerations, and ours for a lost node where none of them covers the taint: (list TOLERATIONS SECONDS). A drain can
+leave all replicas on one node, and Kubernetes would wait 300 s before it replaces them.
+*/}}
+{{- define "lvs-operator.tolerations" -}}
+{{- $all := first . | default list }}
+{{- $seconds := last . }}
+{{- range $taint := list "node.kubernetes.io/not-ready" "node.kubernetes.io/unreachable" }}
+{{- $isCovered := false }}
+{{- range $all }}
+{{- $hasKey := has (.key | default "") (list "" $taint) }}
+{{- $hasEffect := has (.effect | default "") (list "" "NoExecute") }}
+{{- if and $hasKey $hasEffect (not .value) }}{{ $isCovered = true }}{{ end }}
+{{- end }}
+{{- if not $isCovered }}
+{{- $all = append $all (dict "key" $taint "operator" "Exists" "effect" "NoExecute" "tolerationSeconds" $seconds) }}
+{{- end }}
+{{- end -}}
+tolerations:
+  {{- toYaml $all | nindent 2 }}
+{{- end }}

@@ -101,7 +101,7 @@ rules:
   - apiGroups: [networking.lvs-operator.io]
     resources: [addresspools, bgppeers]
     verbs: [list, delete]
-  # To annotate a pool that has left the values and is still in use. An admission policy protects the rest.
+  # To hand over a pool that has left the values and is still in use. An admission policy protects the rest.
   - apiGroups: [networking.lvs-operator.io]
     resources: [addresspools]
     verbs: [patch]

@@ -139,10 +139,7 @@ spec:
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.controller.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "lvs-operator.tolerations" (list .Values.controller.tolerations 15) | nindent 6 }}
       {{- if .Values.controller.topologySpread.enabled }}
       {{- include "lvs-operator.spread" (list "controller" .Values.controller.affinity .Values.controller.topologySpread.whenUnsatisfiable) | nindent 6 }}
       {{- else if .Values.controller.affinity }}

@@ -66,6 +66,13 @@ spec:
       hostNetwork: true
       # The director tells keepalived by a signal that its configuration has changed.
       shareProcessNamespace: true
+      {{- /* The older way to choose a profile is an annotation, which the field must not contradict. */}}
+      {{- $isAnnotated := .Values.director.podAnnotations | default dict | keys | join " " | contains "container.apparmor.security.beta.kubernetes.io/" }}
+      {{- if and (.Values.director.appArmorProfile | default dict).type (not $isAnnotated) }}
+      securityContext:
+        appArmorProfile:
+          {{- toYaml .Values.director.appArmorProfile | nindent 10 }}
+      {{- end }}
       dnsPolicy: Default
       # A director that was told to withdraw needs a moment for it.
       terminationGracePeriodSeconds: 60

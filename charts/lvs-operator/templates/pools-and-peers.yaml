@@ -106,7 +106,10 @@ spec:
         oldObject.metadata.?labels[?'app.kubernetes.io/name'].orValue('') == 'lvs-operator'
       reason: Forbidden
       message: the controller of lvs-operator deletes only the AddressPools and BGPPeers of its chart, and changes no others
-    - expression: request.operation == 'DELETE' || object.spec == oldObject.spec
+    # A pool that has left the values may only stop being a default.
+    - expression: >-
+        request.operation == 'DELETE' || size(object.spec) == size(oldObject.spec) && object.spec.all(field,
+        field in oldObject.spec && object.spec[field] == oldObject.spec[field] || field == 'default' && !object.spec[field])
       reason: Forbidden
       message: the controller of lvs-operator changes only the specs of the AddressPools in its chart's values
 ---

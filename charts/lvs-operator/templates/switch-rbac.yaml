@@ -164,6 +164,10 @@ rules:
   - apiGroups: [gateway.networking.k8s.io]
     resources: [backendtlspolicies/status]
     verbs: [patch]
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    resourceNames: [httproutes.gateway.networking.k8s.io]
+    verbs: [list, watch]
   {{- if .Values.ingress.enabled }}
   - apiGroups: [networking.k8s.io]
     resources: [ingressclasses, ingresses]

@@ -60,6 +60,9 @@ spec:
             - --max-connections={{ .Values.switch.maxConnections | int }}
             - --max-connections-per-client={{ .Values.switch.maxConnectionsPerClient | int | default (max 2000 (div (mul (int .Values.switch.maxConnections) 9) 10)) }}
             - --max-connections-per-director={{ max (int .Values.switch.maxConnections) (int .Values.switch.maxConnectionsPerClient) }}
+            {{- with .Values.switch.haproxy.maxThreads }}
+            - --max-threads={{ int . }}
+            {{- end }}
             - --access-log={{ .Values.switch.accessLog }}
             {{- if .Values.ingress.enabled }}
             - --ingresses
@@ -158,10 +161,7 @@ spec:
       nodeSelector:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.switch.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "lvs-operator.tolerations" (list .Values.switch.tolerations 60) | nindent 6 }}
       {{- include "lvs-operator.spread" (list "switch" .Values.switch.affinity "ScheduleAnyway") | nindent 6 }}
 {{- if gt (int .Values.switch.replicas) 1 }}
 ---

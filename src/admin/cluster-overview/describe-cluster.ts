@@ -1,4 +1,4 @@
-import { formatObjectRef, objectRefOf, warnOfEmptySelector, type ObjectRef } from '#api';
+import { formatObjectRef, objectRefOf, warnOfEmptySelector, readWarnings, type ObjectRef } from '#api';
 import { compareText, formatCidr, formatTime, objectKey, parseObjectKey } from '#base';
 import { gatewayType, isOwnerOf, serviceType } from '#cluster';
 import { isOurListenerSet } from '#controller';
@@ -257,9 +257,9 @@ function problemsOfPool(pool: PoolRecord): readonly ReportedProblem[] {
   if (ready === undefined || ready.status === 'Unknown' || isOutdated) return [notReconciled(object)];
   if (ready.status !== 'True') return [problemOf('error', object, ready)];
   const outside = conditionOf(pool.status.conditions, 'OutsidePool', 'True');
-  return [outside, warnOfEmptySelector(pool.spec)].flatMap((one) =>
-    one ? problemOf('warning', object, one) : [],
-  );
+  const empty = warnOfEmptySelector(pool.spec);
+  const stated = readWarnings(pool.status.conditions).filter(({ reason }) => reason !== empty?.reason);
+  return [outside, empty, ...stated].flatMap((one) => (one ? problemOf('warning', object, one) : []));
 }
 
 function problemsOfMalformed({ type: { kind }, malformed }: Listing<unknown>): readonly ReportedProblem[] {

@@ -5,6 +5,7 @@ import {
   isOfRealServer,
   listDestinations,
   objectRefOf,
+  isStalled,
 } from '#api';
 import type { ReportedProblem, ServiceOverview } from '#overview';
 import { serviceOnDirector } from './describe-directors.ts';
@@ -86,7 +87,8 @@ function problemsOf(
   const inUse = conditionOf(conditions, 'AddressInUse', 'True');
   const programmed = conditionOf(conditions, 'Programmed', 'False');
   // Directors report one after the other, and the first already serves.
-  const isSpreading = programmed?.reason === 'DirectorsPending' && (counts?.programmed ?? 0) > 0;
+  const isSpreading =
+    programmed?.reason === 'DirectorsPending' && (counts?.programmed ?? 0) > 0 && !isStalled(conditions);
   const outside = conditions.filter(({ reason }) => reason === 'OutsidePool');
   const blind =
     conditionOf(conditions, 'LoadSourcesAvailable', 'False') ??

@@ -91,6 +91,8 @@ export { formatEntry, serviceOfEntry } from './format-entry.ts';
 export { hasUdp, moveDrain } from './changes/drain.ts';
 export {
   describeContestedVip,
+  findUnelected,
+  type Unelected,
   findDirectServer,
   listForeignAddresses,
   rejectContestedVips,

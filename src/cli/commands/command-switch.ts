@@ -1,4 +1,4 @@
-import { hostname } from 'node:os';
+import { hostname, cpus } from 'node:os';
 import type { Logger } from '#base';
 import { connectCluster, type ClusterConnection } from '#cluster';
 import { makeGuard } from '#http-server';
@@ -27,6 +27,11 @@ import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
 import { answerRoutesQuestion } from './command-routes.ts';
 import { answerAsSwitch } from './stats-question.ts';
+
+/** Each thread of each worker has a cache, and the memory limit of a pod does not grow with its node. */
+const podThreads = 4;
+/** More would need thread groups. */
+const mostThreads = 64;
 
 export const switchCommand: Command = {
   name: 'switch',
@@ -127,6 +132,12 @@ SIGTERM and SIGINT stop the process, and HAProxy keeps serving. SIGHUP reloads t
         'director have its address. Default: the limit per client.',
     },
     {
+      name: 'max-threads',
+      type: 'string',
+      placeholder: 'NUMBER',
+      description: `Maximum number of HAProxy's threads. Default: ${podThreads} with --haproxy=wait, and otherwise one for each processor.`,
+    },
+    {
       name: 'access-log',
       type: 'string',
       placeholder: 'off|errors|all',
@@ -154,6 +165,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
   const quotas = readQuotas(input);
   if (input.strings['quotas'] !== undefined && input.strings['manifests'] !== undefined)
     throw new UsageError('--quotas is for a cluster; the routes of --manifests have no quotas');
+  const threads = readThreads(input);
   const stopped = waitForStop();
   const { logger } = openLog(input, io);
   const maxConnections = readMaxConnections(input, logger);
@@ -198,6 +210,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
       // HAProxy drops to the unprivileged uid 65534, since it needs no privileges once it has bound its ports.
       uid: process.getuid?.() === 0 ? 65_534 : undefined,
       maxConnections,
+      threads,
       ...divideFiles(maxConnections),
       maxConnectionsOfClient: readNumber(input, 'max-connections-per-client'),
       maxConnectionsOfDirector:
@@ -224,8 +237,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
   const signal = await stopped;
   logger.info('stopping', { signal, onStop });
   await control?.close();
-  await running.stop(onStop === 'finish');
-  await close();
+  await running.stop(onStop === 'finish').finally(close);
   return 0;
 }
 
@@ -247,6 +259,15 @@ function readNumber(input: CommandInput, name: string): number {
   const number = Number(text);
   if (/^[1-9][0-9]{0,6}$/.test(text)) return number;
   throw new UsageError(`--${name} must be a whole number from 1 to 9999999, not "${text}"`);
+}
+
+/** @returns undefined to let HAProxy start one for each processor */
+function readThreads(input: CommandInput): number | undefined {
+  const isGiven = input.strings['max-threads'] !== undefined;
+  if (!isGiven && input.strings['haproxy'] !== 'wait') return undefined;
+  // Unlike availableParallelism, this ignores the CPU limit of our container, which is not that of HAProxy.
+  const processors = cpus().length || 1;
+  return Math.min(isGiven ? readNumber(input, 'max-threads') : podThreads, processors, mostThreads);
 }
 
 /** @returns undefined to let HAProxy accept as many connections as its open file limit allows */

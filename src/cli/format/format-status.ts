@@ -58,8 +58,9 @@ function formatHeadline({ source, services, gaps }: Overview, groups: readonly P
   const well = isPartial ? 'no problems in what you may read' : 'no problems';
   const summary = counts.join(', ') || (gaps.some(isFailure) ? 'incomplete' : well);
   const place = source.kind === 'Cluster' ? `Context ${source.name}, ${scope}` : `Host ${source.name}`;
+  const warning = groups[0]?.reason === 'ControllerSilent' ? 'No controller works. ' : '';
   return wrap(
-    `${place}: ${formatNumber(serving.length)} of ${formatCount(ours.length, 'service')} ready; ${summary}.`,
+    `${warning}${place}: ${formatNumber(serving.length)} of ${formatCount(ours.length, 'service')} ready; ${summary}.`,
   );
 }
 

@@ -1,5 +1,6 @@
 import { readPidNamespace, type DirectorStatus } from '#director';
 import { findDirectorOf } from '#restart';
+import { errnoOf } from '#runtime';
 import type { StatusAge } from '../format/format-host-details.ts';
 
 /** @param sinceMs the time since the director wrote or confirmed the status; negative after a clock step */
@@ -18,12 +19,12 @@ export function ageOfStatus(
   return isOld ? { kind: 'old', sinceMs: Math.abs(sinceMs) } : { kind: 'current' };
 }
 
-/** Signal 0 only checks whether the process exists. EPERM: it exists and belongs to another user. */
+/** Signal 0 only checks whether the process exists. A denial proves that too. */
 export function isRunning(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    return error instanceof Error && 'code' in error && error.code === 'EPERM';
+    return ['EPERM', 'EACCES'].includes(errnoOf(error));
   }
 }

@@ -1,9 +1,4 @@
-import {
-  countPoolAddresses,
-  warnOfEmptySelector,
-  type AddressPoolResource,
-  type AddressPoolStatus,
-} from '#api';
+import { countPoolAddresses, warnOfPool, type AddressPoolResource, type AddressPoolStatus } from '#api';
 import { isEqualJson, objectKey, type IpAddress, type ObjectKey, type Problem } from '#base';
 import { compilePools, type AddressRecords } from '#plan';
 import { reportedProblems, type LiveDirector } from '../directors/live-directors.ts';
@@ -28,14 +23,14 @@ export interface AddressPoolDecision {
 
 export function addPoolWarnings(
   decisions: ReadonlyMap<string, AddressPoolDecision>,
-  { addressPools }: ClusterView,
+  { addressPools, possibleHolders }: ClusterView,
   directors: readonly LiveDirector[],
 ): ReadonlyMap<string, AddressPoolDecision> {
   const all = new Map(decisions);
-  for (const { entry, specOnly } of addressPools) {
+  for (const { entry } of addressPools) {
     const decision = all.get(entry.key);
     const warnings = reportedProblems(directors, `AddressPool ${entry.key}`).concat(
-      warnOfEmptySelector(specOnly.spec) ?? [],
+      warnOfPool(entry.object, possibleHolders.length > 1),
     );
     if (decision !== undefined && warnings.length > 0) all.set(entry.key, { ...decision, warnings });
   }

@@ -1,10 +1,11 @@
-import type { DirectorStatus } from '#api';
+import type { DirectorStatus, AddressPoolResource } from '#api';
 import { isEqualJson, memoizeWith, type IpAddress } from '#base';
-import { listForeignAddresses, type DirectorFacts } from '#plan';
+import { listForeignAddresses, findUnelected, type DirectorFacts, type Unelected } from '#plan';
 import type { LiveDirector } from '../directors/live-directors.ts';
 
 /** An address that another host of the network has, as a director reports it. */
-export type AddressInUse = DirectorStatus['addressesInUse'][number] & { readonly director: string };
+export type AddressInUse = DirectorStatus['addressesInUse'][number] &
+  Unelected & { readonly director: string };
 
 type NetworkFacts = Pick<DirectorFacts, 'addressesOfOthers' | 'unservableAddresses'>;
 
@@ -32,10 +33,15 @@ const withNetwork = memoizeWith(
 /** Groups the address conflicts that directors report by address. Usually there are none. */
 export function reportsByAddress(
   directors: readonly LiveDirector[],
+  pools: readonly AddressPoolResource[],
 ): ReadonlyMap<IpAddress, readonly AddressInUse[]> {
   return Map.groupBy(
     directors.flatMap(({ name, addressesInUse }) =>
-      addressesInUse.map((report) => ({ ...report, director: name })),
+      addressesInUse.map((report) => ({
+        ...report,
+        ...(directors.length > 1 && findUnelected(pools, report.ip)),
+        director: name,
+      })),
     ),
     ({ ip }) => ip,
   );

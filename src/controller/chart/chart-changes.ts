@@ -1,4 +1,4 @@
-import { apiGroup, apiVersion } from '#api';
+import { apiGroup, apiVersion, describeLeftPool, leftValues } from '#api';
 import { fieldsOf, isRestored } from '#cluster';
 import type { KubeObject } from '#kube';
 import {
@@ -29,11 +29,16 @@ export interface ChartApply {
   readonly preparation?: object | undefined;
 }
 
+export interface Handover extends ChartApply {
+  /** To apply first, if the pool is a default. */
+  readonly demotion: ChartApply | undefined;
+}
+
 export interface ChartChanges {
   readonly applies: readonly ChartApply[];
   readonly deletions: readonly KubeObject[];
   /** These give the user the pools that have left the values with addresses in use. */
-  readonly handovers: readonly ChartApply[];
+  readonly handovers: readonly Handover[];
   /** Whether deletions are held back until a listed object exists, which may be the same under a new name. */
   readonly isWaiting: boolean;
 }
@@ -52,7 +57,6 @@ const marks = { [resourcePolicy]: 'keep', [fromValues]: 'true' };
  * the user, on each pool that would be missed.
  */
 const handoverManager = 'lvs-handover';
-const leftValues = `${apiGroup}/left-values`;
 
 /**
  * What Helm leaves undone. An edit by hand stays until the values of its object change. Pure.
@@ -81,18 +85,34 @@ export function planChartChanges(
       .filter((object) => !awaited.includes(object) && findIn(foreign, object) === undefined)
       .flatMap((object) => appliesFor(object, findIn(stored, object))),
     deletions: due.filter((object) => !used.includes(object)),
-    handovers: used.map((pool) =>
-      asUser(pool, { [resourcePolicy]: 'keep', [leftValues]: describeHandover(pool) }),
-    ),
+    handovers: used.map((pool) => ({
+      ...asUser(pool, {
+        [resourcePolicy]: 'keep',
+        [leftValues]: describeLeftPool(pool.metadata.name, false),
+      }),
+      demotion: fieldsOf(pool['spec'])['default'] === true ? endDefault(pool) : undefined,
+    })),
     isWaiting: !isComplete && removed.length > 0,
   };
 }
 
-export function describeHandover({ metadata }: KubeObject): string {
-  return (
-    'The pool has left the chart values with addresses in use, so it stays and is now yours. To delete it, run: ' +
-    `kubectl delete lvspool ${metadata.name}`
+/**
+ * Writes in Helm's name, because Helm 4 would fail on the field of another manager when the pool returns to the values.
+ * The empty checksum then has the pool applied again.
+ */
+function endDefault({ metadata, spec }: KubeObject): ChartApply {
+  const { name, resourceVersion, labels } = metadata;
+  const own = Object.entries(fieldsOf(metadata['annotations'])).filter(
+    ([key]) => key.startsWith('meta.helm.sh/') || key in marks,
   );
+  const annotations = { ...Object.fromEntries(own), [checksum]: '' };
+  const object = {
+    apiVersion,
+    kind: 'AddressPool',
+    metadata: { name, labels, annotations, ...(resourceVersion && { resourceVersion }) },
+    spec: { ...fieldsOf(spec), default: false },
+  };
+  return { object, fieldManager: helmManager };
 }
 
 function asUser({ metadata: { name } }: KubeObject, annotations?: object): ChartApply {

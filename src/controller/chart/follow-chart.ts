@@ -1,3 +1,4 @@
+import { describeLeftPool } from '#api';
 import { LvsError, formatErrorForPeople, objectKey, type Logger } from '#base';
 import {
   addressPoolType,
@@ -17,11 +18,11 @@ import {
   type ResourceType,
 } from '#kube';
 import {
-  describeHandover,
   planChartChanges,
   type ChartApply,
   type ChartChanges,
   type ChartObjects,
+  type Handover,
 } from './chart-changes.ts';
 
 export interface FollowChartOptions {
@@ -124,10 +125,11 @@ async function remove({ connection, logger }: FollowChartOptions, object: KubeOb
   logger.info('deleted an object that has left the chart values', { kind: object.kind, name });
 }
 
-async function handOver({ connection, logger }: FollowChartOptions, handover: ChartApply): Promise<void> {
+async function handOver({ connection, logger }: FollowChartOptions, handover: Handover): Promise<void> {
+  if (handover.demotion !== undefined) await apply(connection.client, handover.demotion);
   await apply(connection.client, handover);
-  const { object } = handover;
-  logger.warn('kept an AddressPool', { name: object.metadata.name, reason: describeHandover(object) });
+  const { name } = handover.object.metadata;
+  logger.warn('kept an AddressPool', { name, reason: describeLeftPool(name, false) });
 }
 
 async function apply(client: KubeClient, { object, fieldManager, preparation }: ChartApply): Promise<void> {

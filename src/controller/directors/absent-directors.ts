@@ -1,5 +1,5 @@
-import type { DirectorResource } from '#api';
-import { compareText, isEqualJson } from '#base';
+import { findObstacle, type DirectorResource } from '#api';
+import { compareText, isEqualJson, harmlessReasons } from '#base';
 import { isDirectorNode, type DirectorPodRecord, type NodeRecord } from '#cluster';
 import type { ReadableStore, StoreEntry } from '#kube';
 import { describeTrouble, isMarkedAbsent, type DirectorTrouble } from './director-trouble.ts';
@@ -21,7 +21,7 @@ export function areWithdrawn(absent: readonly AbsentDirector[]): boolean {
 }
 
 export interface DirectorStores extends Readonly<
-  Record<ProgrammedKind, Pick<ReadableStore<unknown>, 'observedVersion'>>
+  Record<ProgrammedKind, Pick<ReadableStore<unknown>, 'changedVersion'>>
 > {
   readonly nodes: Pick<ReadableStore<NodeRecord>, 'values'>;
   readonly directors: Pick<ReadableStore<DirectorResource>, 'entry'>;
@@ -36,7 +36,7 @@ const patienceMs = 30_000;
 /** The grace period for a silent director, which retries a failed write within 30 seconds. */
 const silenceMs = 45_000;
 /** The grace period for a joining node, which must first set up its network and pull images. */
-const joiningMs = 120_000;
+const joiningMs = harmlessReasons.NoReport.seconds * 1000;
 /** A crash-looping director runs briefly, so it counts as recovered only after running this long. */
 const recoveredMs = 20_000;
 
@@ -48,8 +48,8 @@ interface Watched {
   /** The resource version of the Director. A newer one proves that the director works. */
   readonly version: string | undefined;
   readonly isMarked: boolean;
-  /** Whether the director has overwritten the controller's absence mark. */
-  readonly hasAnswered: boolean;
+  /** The trouble whose mark the director has overwritten. It is not reported again while it lasts. */
+  readonly refuted: DirectorTrouble['kind'] | undefined;
 }
 
 const kinds: readonly ProgrammedKind[] = [
@@ -93,7 +93,7 @@ export class AbsentDirectors {
       const seen = this.#see(node, { entry, pods: own, nowMs });
       if (seen === undefined) continue;
       watched.set(name, seen);
-      if (seen.hasAnswered) continue;
+      if (seen.refuted === seen.trouble.kind) continue;
       const { trouble, sinceMs, runningSinceMs } = seen;
       const dueMs = sinceMs + patienceFor(trouble, entry !== undefined);
       if (dueMs > nowMs) dues.push(dueMs);
@@ -122,13 +122,19 @@ export class AbsentDirectors {
     const runningSinceMs =
       isRunning && before?.trouble.kind === 'Crashing' ? (before.runningSinceMs ?? nowMs) : undefined;
     const isInLoop = runningSinceMs !== undefined && nowMs - runningSinceMs < recoveredMs;
-    const found = isInLoop ? before?.trouble : this.#findTrouble(node, seen);
-    if (found === undefined) return undefined;
-    // A director's response refutes only the problem that was reported. The node itself may fail later.
-    const last = before?.hasAnswered === true && before.trouble.kind !== found.kind ? undefined : before;
+    const first = isInLoop ? before?.trouble : this.#findTrouble(node, seen);
+    if (first === undefined) return undefined;
     const isMarked = entry !== undefined && isMarkedAbsent(entry.object);
-    // A director that runs as a service of its host has no pod.
-    const canAnswer = found.kind === 'Silent' || found.kind === 'NodeNotReady' || found.kind === 'NoPod';
+    const hasAnswered = before?.refuted === first.kind || (before?.isMarked === true && !isMarked);
+    // A director may outlive its kubelet, or run as a service of its host. One that is behind must name a fault.
+    const canAnswer =
+      first.kind === 'Silent' ? reportsFault(entry) : ['NodeNotReady', 'NoPod'].includes(first.kind);
+    const refuted = hasAnswered && canAnswer ? first.kind : undefined;
+    // A director's response refutes only the problem that was reported. It may still fall silent, or lose its node.
+    const found: DirectorTrouble =
+      refuted !== undefined && this.#isBehind(entry) ? { kind: 'Silent' } : first;
+    const wasExcused = before !== undefined && before.refuted === before.trouble.kind;
+    const last = wasExcused && before.trouble.kind !== found.kind ? undefined : before;
     const hasReported = found.kind === 'Silent' && !isMarked && last?.version !== entry?.resourceVersion;
     // A director that has never run has no object to mark, so only the services show what the previous leader found.
     const isOverdue =
@@ -141,7 +147,7 @@ export class AbsentDirectors {
       runningSinceMs: isInLoop ? runningSinceMs : undefined,
       version: entry?.resourceVersion,
       isMarked,
-      hasAnswered: canAnswer && !isMarked && (last?.hasAnswered === true || last?.isMarked === true),
+      refuted,
     };
   }
 
@@ -161,9 +167,8 @@ export class AbsentDirectors {
   #isBehind(entry: StoreEntry<DirectorResource> | undefined): boolean {
     const through = entry && statusOfDirector(entry.object).programmedThrough;
     return kinds.some((kind) => {
-      const newest = this.#stores[kind].observedVersion;
       const reached = through?.[kind];
-      return newest !== undefined && (reached === undefined || compareVersions(reached, newest) < 0);
+      return reached === undefined || compareVersions(reached, this.#stores[kind].changedVersion) < 0;
     });
   }
 }
@@ -180,6 +185,10 @@ function patienceFor({ kind, detail }: DirectorTrouble, hasReported: boolean): n
   // A detail always indicates an error, so a node with one is not merely joining.
   if (!hasReported && detail === undefined) return joiningMs;
   return kind === 'Silent' ? silenceMs : patienceMs;
+}
+
+function reportsFault(entry: StoreEntry<DirectorResource> | undefined): boolean {
+  return entry !== undefined && findObstacle(statusOfDirector(entry.object).conditions) !== undefined;
 }
 
 /** Checks both spec and status, because a dead director cannot report that its maintenance has ended. */

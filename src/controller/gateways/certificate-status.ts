@@ -3,6 +3,7 @@ import {
   caCertificatesName,
   lastGoodName,
   listenerName,
+  describeMissing,
   type CertificateReport,
   type GatewayListener,
   type GatewayRecord,
@@ -27,6 +28,8 @@ export interface CertificateWorld extends CertificateRights {
 export interface CertificateTrouble extends Pick<DesiredCondition, 'status' | 'reason' | 'message'> {
   /** Whether the listener has no usable certificate, and therefore accepts no clients. */
   readonly isWithout: boolean;
+  /** Whether an object is missing that another controller may be about to create, as cert-manager does. */
+  readonly isAwaited?: boolean;
 }
 
 /** Returns warnings about certificates that clients may reject, as text to append to another message. */
@@ -61,7 +64,7 @@ export function checkClientCas(
 ): CertificateTrouble | undefined {
   if (validationOf(gateway, listener) === undefined) return undefined;
   const refs = findClientCaRefs(gateway, listener, world);
-  const troubles = refs.flatMap((ref) =>
+  const troubles = refs.flatMap<Omit<CertificateTrouble, 'isWithout'>>((ref) =>
     typeof ref === 'string'
       ? (checkReported(
           caCertificatesName(ref),
@@ -92,7 +95,12 @@ export function clientCertificateConditions(
       ? checkReported(`Secret ${own}`, world.report.get(own), 'InvalidClientCertificateRef')
       : { ...own, status: 'False' as const };
   const type = 'ResolvedRefs';
-  return [...ofMode, trouble ? { type, ...trouble } : holds(type, type, 'Its client certificate is found.')];
+  return [
+    ...ofMode,
+    trouble
+      ? { type, status: trouble.status, reason: trouble.reason, message: trouble.message }
+      : holds(type, type, 'Its client certificate is found.'),
+  ];
 }
 
 /** @param problem what the L7 switches report about the object */
@@ -108,7 +116,7 @@ function checkReported(
         reason: 'Pending',
         message: `No L7 switch has reported yet whether it can use ${object}.`,
       }
-    : { status: 'False', reason, message: problem };
+    : { status: 'False', reason, message: problem, isAwaited: problem === describeMissing(object) };
 }
 
 /** Whether a listener takes all its certificates from Ingresses, and none asks for TLS. That needs no repair. */
@@ -133,7 +141,7 @@ function checkServed(
     (ingresses?.passed?.size ?? 0) > 0 || [...(ingresses?.secrets.keys() ?? [])].some(isUsable);
   if (refs.length === 0 && !hasOthers) {
     const message = 'No Ingress has a usable certificate yet.';
-    return { status: 'False', reason: 'InvalidCertificateRef', message, isWithout: true };
+    return { status: 'False', reason: 'InvalidCertificateRef', message, isWithout: true, isAwaited: true };
   }
   const troubles = refs.flatMap((ref): Omit<CertificateTrouble, 'isWithout'>[] => {
     if (ref.kind === 'invalid') return [{ status: 'False', reason: ref.reason, message: ref.message }];

@@ -76,12 +76,14 @@ export function classStatus(
     missing,
     hasSwitches,
     hasListenerSets,
+    hasRetries,
     now,
   }: {
     readonly problem: Problem | undefined;
     readonly missing: readonly string[];
     readonly hasSwitches: boolean;
     readonly hasListenerSets: boolean;
+    readonly hasRetries: boolean;
     readonly now: string;
   },
 ): GatewayClassStatus {
@@ -102,6 +104,7 @@ export function classStatus(
     supportedFeatures: [...features, ...(hasSwitches && !missing.includes('HTTPRoute') ? switchFeatures : [])]
       .filter((name) => !missing.some((kind) => name.startsWith(kind)))
       .filter((name) => hasListenerSets || name !== 'ListenerSet')
+      .filter((name) => hasRetries || !name.startsWith('HTTPRouteRetry'))
       .toSorted()
       .map((name) => ({ name })),
   };

@@ -109,6 +109,7 @@ import {
   gatewayOutline,
   listenerSetsBy,
   wholeGateway,
+  mayEncryptBackends,
 } from './store-world.ts';
 import { SupersededServers } from './superseded-servers.ts';
 import { SwitchPorts } from './switch-ports.ts';
@@ -208,6 +209,9 @@ export class GatewayReconciler {
       missing: missingKinds(this.#options.kinds),
       ...listenerRules(this.#options.kinds),
       hasListenerSets: !this.#options.kinds.listenerSets.isAbsent,
+      hasRetries: [...(this.#options.kinds.routeDefinitions?.store.values() ?? [])].some(
+        (one) => one.hasRetries,
+      ),
       now: this.#now(),
     });
     const { conditions, supportedFeatures } = gatewayClass;
@@ -553,7 +557,7 @@ export class GatewayReconciler {
     const { namespace, targets } = policy;
     const parents = targets
       .flatMap(({ name }) => routesBy(kinds, 'service', objectKey({ namespace, name })))
-      .flatMap((route) => ('rules' in route ? route.parentRefs : []));
+      .flatMap((route) => route.parentRefs.filter((parent) => mayEncryptBackends(route, parent, kinds)));
     const gateways = [...new Set(parents.flatMap((parent) => gatewayOfParent(parent, kinds) ?? []))]
       .filter((gateway) => this.#isOurs(gateway) !== false)
       .toSorted((a, b) => compareText(objectKey(a), objectKey(b)));

@@ -5,6 +5,7 @@ import {
   readWarnings,
   warningsCondition,
   withProgress,
+  isStalled,
   type VirtualServiceResource,
   type VirtualServiceStatus,
   type Obstacle,
@@ -80,7 +81,12 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
       !passingTypes.includes(type) || desired.some((desiredCondition) => desiredCondition.type === type),
   );
   const failed = [accepted, programmed].find((one) => one.status !== 'True');
-  const obstacle = failed && { ...toObstacle(failed, served), observedGeneration: generation };
+  // The Gateway API asks for the reason Invalid even if the certificate is about to be issued.
+  const isAwaiting = ofDirectors.status === 'True' && awaitsCertificate(input);
+  const obstacle = failed && {
+    ...toObstacle(isAwaiting ? { ...failed, reason: 'Pending' } : failed, served),
+    observedGeneration: generation,
+  };
   return {
     conditions: withProgress(conditions, obstacle, { stored: status.conditions, now }),
     addresses: addressesOf(status.addresses, served),
@@ -150,6 +156,12 @@ function toObstacle({ reason, message }: Problem, served: VirtualServiceStatus |
   return { reason, message, isFinal: !mayEnd };
 }
 
+function awaitsCertificate({ gateway, listeners, certificates }: GatewayStatusInput): boolean {
+  return listeners
+    .filter((one) => one.problem === undefined && isOwn(one))
+    .some((one) => checkListenerCertificates(gateway, one, certificates)?.isAwaited === true);
+}
+
 function acceptedCondition({
   gateway,
   listeners,
@@ -201,9 +213,11 @@ function programmedCondition(
     return fails(type, reasonOfRejection(rejection.reason, gateway), rejection.message);
   const unassigned = own.find((condition) => condition.type === 'AddressAssigned');
   if (unassigned?.reason === 'AddressNotStored') return fails(type, 'AddressNotAssigned', unassigned.message);
+  const pending = own.find((condition) => condition.type === 'Programmed');
+  if (pending?.reason === 'DirectorsPending' && isStalled(status.conditions))
+    return fails(type, 'Pending', pending.message);
   if ((status.counts?.programmed ?? 0) > 0)
     return holds(type, 'Programmed', 'Directors have programmed its listeners.');
-  const pending = own.find((condition) => condition.type === 'Programmed');
   if (pending?.reason === 'NoDirectors') return fails(type, 'NoResources', pending.message);
   const last = gateway.status.conditions.find((condition) => condition.type === type);
   // Directors keep serving the previous version until they have programmed a new pod or weight.

@@ -23,6 +23,8 @@ import {
   translateIngress,
   validateListeners,
   withListenerSets,
+  attach,
+  endsTls,
   type Backend,
   type AttachedListener,
   type ListenerRules,
@@ -157,6 +159,16 @@ export function gatewayOfParent(parent: ParentRef, kinds: TrackedKinds): Gateway
   return gateway && refersTo(parent, gateway) ? gateway : undefined;
 }
 
+/** Whether a BackendTLSPolicy applies behind this parent. A connection that is passed through has the client's TLS. */
+export function mayEncryptBackends(route: ServedRoute, parent: ParentRef, kinds: TrackedKinds): boolean {
+  if (route.kind !== 'TLSRoute') return 'rules' in route;
+  const gateway = gatewayOfParent(parent, kinds);
+  if (gateway === undefined) return false;
+  const listeners = validateListeners(wholeGateway(gateway, kinds), listenerRules(kinds));
+  const attachment = attach(route, parent, gateway, { listeners, labelsOf: labelsIn(kinds) });
+  return attachment.kind === 'attached' && attachment.listeners.some(({ listener }) => endsTls(listener));
+}
+
 export function labelsIn({ namespaces }: TrackedKinds) {
   return (namespace: string) => namespaces.store.get(namespace)?.labels;
 }
@@ -164,8 +176,8 @@ export function labelsIn({ namespaces }: TrackedKinds) {
 /** Whether every kind of the Gateway API has been listed, or is known to be missing. */
 export function areListed(kinds: TrackedKinds): boolean {
   const { gatewayClasses, gateways, referenceGrants, switchServices, certificateReports } = kinds;
-  const { backendTlsPolicies } = kinds;
-  const ofSwitches = [switchServices, certificateReports, backendTlsPolicies];
+  const { backendTlsPolicies, routeDefinitions } = kinds;
+  const ofSwitches = [switchServices, certificateReports, backendTlsPolicies, routeDefinitions];
   const all = [
     gatewayClasses,
     gateways,

@@ -2,6 +2,7 @@ import {
   blocksReady,
   hasWorkingPort,
   readRealServerStatus,
+  isStalled,
   type Condition,
   type RealServerResource,
   type VirtualServiceResource,
@@ -40,7 +41,9 @@ export function outagesOf(
   const clients = failed('ClientsServed');
   const isOutage = clients !== undefined && blocksReady(clients, conditions);
   return [
-    ...(programmed === undefined ? [] : ofDirectors(programmed, (counts?.programmed ?? 0) > 0)),
+    ...(programmed === undefined
+      ? []
+      : ofDirectors(programmed, (counts?.programmed ?? 0) > 0, isStalled(conditions))),
     ...(servers === undefined
       ? []
       : [
@@ -52,9 +55,14 @@ export function outagesOf(
   ];
 }
 
-function ofDirectors({ reason, message }: Condition, isServed: boolean): readonly Outage[] {
+function ofDirectors(
+  { reason, message }: Condition,
+  isServed: boolean,
+  isOverdue: boolean,
+): readonly Outage[] {
   // Directors report one after the other, and each write of a Service wakes the Service proxy of every node.
-  if (reason === 'DirectorsPending' && isServed) return [];
+  if (reason === 'DirectorsPending' && isServed)
+    return isOverdue ? [{ reason, message, isQuiet: false }] : [];
   return [{ reason, message, isQuiet: isServed || reason === uninstalled.reason }];
 }
 

@@ -10,7 +10,7 @@ import {
   type VirtualServiceConditionType,
   type VirtualServiceStatus,
 } from '#api';
-import { compareText } from '#base';
+import { compareText, type Reason } from '#base';
 import { directorLabel } from '#cluster';
 import { describeContestedVip } from '#plan';
 import type { WeightVerdict } from '../weights/weight-loop.ts';
@@ -97,15 +97,20 @@ export function virtualServiceConditions(
   return [describeReady(decision, conditions, warnings), ...conditions, ...warningsCondition(warnings)];
 }
 
+/** The pool may come later in the same apply, or from the controller that completes the chart. */
+const lacksPool: readonly Reason[] = ['PoolNotFound', 'NoDefaultPool', 'AddressNotInPool'];
+
 /** Whether only a user can solve the problem. */
 function isRefused({ acceptance, assignment, programming: { verdict } }: VirtualServiceDecision): boolean {
-  if (acceptance.kind !== 'accepted') return acceptance.kind === 'refused';
+  if (acceptance.kind !== 'accepted')
+    return acceptance.kind === 'refused' && !lacksPool.includes(acceptance.reason);
   // A new session or election takes some seconds, and another program may hold the lock of iptables for as long.
   return (
     assignment !== undefined &&
     verdict.kind === 'refused' &&
     verdict.reason !== noBgpSession &&
     verdict.reason !== 'NoElection' &&
+    verdict.reason !== 'CheckReferenceNotFound' &&
     verdict.reason !== 'LVS_NETFILTER_UNAVAILABLE'
   );
 }

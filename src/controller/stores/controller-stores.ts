@@ -61,6 +61,9 @@ import {
   virtualAddressType,
   virtualServiceType,
   watchKind,
+  definitionType,
+  httpRouteDefinition,
+  parseRouteDefinition,
   type BackendTlsPolicyRecord,
   type ClusterConnection,
   type GatewayRecord,
@@ -228,6 +231,13 @@ function watchKindsOfSwitches(basics: ReturnType<typeof basicsOf>, namespace: st
       isOptional: true,
       parse: parseBackendTlsPolicy,
       indexes: { namespace: ({ namespace }: BackendTlsPolicyRecord) => [namespace] },
+    }),
+    routeDefinitions: watchKind({
+      ...basics(definitionType),
+      ...httpRouteDefinition,
+      isOptional: true,
+      mayBeDenied: true,
+      parse: parseRouteDefinition,
     }),
     /** The Services through which directors find the L7 switches of each Gateway. */
     switchServices: watchKind({

@@ -53,6 +53,7 @@ export class Host implements HostWriter {
   readonly #sysctls: HostSysctls;
   readonly #rules: HostRules;
   readonly #nodePaths: NodePathReconciler;
+  #failedRestore: LvsError | undefined;
   #announcementProblem: LvsError | undefined;
   #isFirstCheck = true;
   #hasSetTimeouts = false;
@@ -223,9 +224,12 @@ export class Host implements HostWriter {
 
   /** Moves VIPs behind the host's own address, by adding them again. `restoreLosses` adds the shared ones. */
   keepOwnAddressFirst(): void {
-    const { link, logger, failover } = this.#options;
-    if (!this.#isOrderInDoubt) return;
+    if (this.#isOrderInDoubt) this.#moveVipsBack();
     this.#isOrderInDoubt = false;
+  }
+
+  #moveVipsBack(): void {
+    const { link, logger, failover } = this.#options;
     const gateways = failover?.gatewayBindings ?? [];
     const vips = new Set([...ourBindings(this.#addresses), ...gateways].map(({ vip }) => vip));
     const find = (addresses: readonly ObservedAddress[]) =>
@@ -249,7 +253,7 @@ export class Host implements HostWriter {
    * @returns whether another VIP is lost, which a reconcile restores
    */
   restoreLosses(isDriftCheck: boolean): boolean {
-    const { link, failover, repairs, logger } = this.#options;
+    const { link, failover, repairs } = this.#options;
     if (repairs === undefined || this.#isFirstCheck) return false;
     try {
       const { addresses, routing } = link.guard.poll();
@@ -257,13 +261,18 @@ export class Host implements HostWriter {
       if (addresses.length > 0) failover?.restoreAddresses();
       if (routing === 'Likely' || (isDriftCheck && this.#isRoutingInDoubt))
         this.#isRoutingInDoubt = !repairs.run(repairSubjects.routing, () => link.guard.restore());
+      if (isDriftCheck) this.#failedRestore = undefined;
       return addresses.some((ip) => this.#conflicts.isBound(ip) && failover?.vips.has(ip) !== true);
     } catch (error) {
       if (!isLvsError(error)) throw error;
-      // The reconcile reads the same, and reports an error that lasts.
-      logger.debug('the network of this host could not be read', { error });
+      this.#failedRestore = error;
       return false;
     }
+  }
+
+  /** The refusals of the kernel outside the plan. Each request is repeated. */
+  get failedRepairs(): readonly LvsError[] {
+    return [this.#failedRestore ?? [], this.#options.failover?.failedRepairs ?? []].flat();
   }
 
   /** The recent repairs outside the plan. */
@@ -278,7 +287,7 @@ export class Host implements HostWriter {
 
   /** Must be called periodically, so that Ethernet switches keep the path to this director's pods. */
   showNodePath(): void {
-    this.#nodePaths.show();
+    if (this.#nodePaths.refresh()) this.#version++;
   }
 
   /**

@@ -1,4 +1,4 @@
-import { isLvsError, type Logger } from '#base';
+import { isLvsError, attempt, type Logger } from '#base';
 import { coversNodePaths, type NodePaths, type ObservedLink } from '#host-network';
 import type { HostOptions } from './host-state.ts';
 
@@ -8,7 +8,7 @@ export class NodePathReconciler {
   readonly #logger: Logger;
   /** The paths that were last created, and the host's links at that time. */
   #made: { readonly paths: NodePaths; readonly links: readonly ObservedLink[] } | undefined;
-  /** False after the kernel has rejected the devices. It may accept them once the links have changed. */
+  /** False after the kernel has rejected the devices. */
   isPossible = true;
 
   constructor(link: HostOptions['link'], logger: Logger) {
@@ -16,9 +16,13 @@ export class NodePathReconciler {
     this.#logger = logger;
   }
 
-  /** Announces the path to this director's pods. */
-  show(): void {
-    if (this.isPossible && this.#made !== undefined) this.#link.showNodePath(this.#made.paths);
+  /** Announces the path to this director's pods, or tries rejected devices again. @returns whether they exist now */
+  refresh(): boolean {
+    const paths = this.#made?.paths;
+    if (paths === undefined) return false;
+    if (!this.isPossible) return (this.isPossible = !isLvsError(attempt(() => this.#make(paths))));
+    this.#link.showNodePath(paths);
+    return false;
   }
 
   /** Creates the missing devices. @returns false if the kernel rejects them in this call */

@@ -40,6 +40,7 @@ import { DirectorWeights } from '../weights/director-weights.ts';
 import type { WeightLoopOptions } from '../weights/weight-loop.ts';
 import { FailoverFollower } from './failover-follower.ts';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
+import { followFailedActions } from './failed-actions.ts';
 
 /** Options of every director, with manifests and in a cluster. */
 export interface DirectorOptions {
@@ -145,7 +146,13 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       peers,
       bgp,
       // Hooks need the state of the election.
-      followers: [bgp, failover, scripts && runHooks(scripts), follower].filter((one) => one !== undefined),
+      followers: [
+        bgp,
+        failover,
+        scripts && runHooks(scripts),
+        follower,
+        followFailedActions(host, options.stateDirectory),
+      ].filter((one) => one !== undefined),
       statusReporter,
     });
     const current = () => ({ table: host.state.table, desired: agent.desired });

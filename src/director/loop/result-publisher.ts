@@ -91,6 +91,7 @@ export class ResultPublisher {
       ...findFirewallProblems(desired, { host: host.state, configuration }, this.#caches),
     ];
     const { addressPools } = view.resources;
+    const sharedPools = (view.cluster?.facts.peers?.length ?? 0) > 1 ? addressPools : [];
     const isServing = view.isComplete && desired.services.size > 0 && awaited.length + contested.length === 0;
     const lacksElection = isServing && host.failover?.sharesAddresses !== true;
     const dropsMovedConnections =
@@ -110,7 +111,7 @@ export class ResultPublisher {
       ...outcome,
       view,
       programmed: this.#programmed.after(view.cluster?.versions ?? noVersions, awaited),
-      desired: this.#addRejections(desired, ofHost, rejectContestedVips(desired, contested)),
+      desired: this.#addRejections(desired, ofHost, rejectContestedVips(desired, contested, sharedPools)),
       ...this.#findings,
       health,
       host: host.state,

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Logger } from '#base';
-import { loadStoredFile, readText, stored, writeFileAtomically, type StoredFormat } from '#runtime';
+import { orUndefined, type Logger } from '#base';
+import { loadStoredFile, readText, stored, saveFile, type StoredFormat } from '#runtime';
 
 /** What scripts have been told and have found, so that a restart of the director changes nothing for them. */
 export interface ScriptMemory {
@@ -59,19 +59,11 @@ export class ScriptMemoryFile {
     });
     if (content === this.#written) return;
     this.#written = content;
-    try {
-      writeFileAtomically(this.#path, content, { sync: false });
-    } catch (error) {
-      this.#logger.warn('the state of the scripts could not be saved, so a restart repeats hooks', { error });
-      this.remove();
-    }
+    // After a restart, a stale file would skip hooks, while a missing one only repeats them.
+    if (!saveFile(this.#path, content, { sync: false })) orUndefined(() => rmSync(this.#path));
   }
 
   remove(): void {
-    try {
-      rmSync(this.#path, { force: true });
-    } catch {
-      // The disk is read-only, which the status reports.
-    }
+    saveFile(this.#path, undefined);
   }
 }

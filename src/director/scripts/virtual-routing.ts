@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { VirtualRoutingSpec } from '#api';
 import { isSameList, type IpAddress, type Logger } from '#base';
 import { openRoutingWatch, runCommand, startCommand, type ObservedAddress } from '#host-network';
-import { loadStoredFile, stored, writeFileAtomically, type StoredFormat } from '#runtime';
+import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
 import type { ScriptOptions } from './hook-runner.ts';
 import { computeEntries, listArguments, locateAddresses, type RoutingEntry } from './routing-entries.ts';
 
@@ -56,6 +56,8 @@ export class VirtualRouting {
   #passedMs = Number.NEGATIVE_INFINITY;
   #pauseMs = shortestPauseMs;
   #cancel = (): void => {};
+  /** The entries that the kernel has refused to remove. */
+  #leftovers: readonly RoutingEntry[] = [];
 
   /** @param onChange called when entries have moved, or `failures` has changed */
   constructor(specs: readonly VirtualRoutingSpec[], options: ScriptOptions & Place, onChange: () => void) {
@@ -65,7 +67,7 @@ export class VirtualRouting {
     this.#applied = readRouting(options, true);
   }
 
-  /** A sentence for each entry that the kernel lacks. */
+  /** A sentence for each entry that the kernel refuses. */
   get failures(): readonly string[] {
     return [...this.#failures.values()];
   }
@@ -114,10 +116,13 @@ export class VirtualRouting {
   async #apply(desired: readonly RoutingEntry[], isRepair: boolean): Promise<void> {
     const { clock, logger } = this.#options;
     this.#mayHaveDrifted = false;
-    for (const entry of this.#applied.filter((one) => !desired.includes(one)).toReversed())
-      await startCommand('ip', listArguments('del', entry));
-    if (!isRepair) this.#save(desired);
-    const failures = new Map<RoutingEntry, string>();
+    const hadLeftovers = this.#leftovers.length > 0;
+    const failures = await removeEntries(
+      [...this.#leftovers, ...this.#applied].filter((one) => !desired.includes(one)),
+    );
+    this.#leftovers = [...failures.keys()];
+    if (!isRepair || hadLeftovers) this.#save([...this.#leftovers, ...desired]);
+    this.#mayHaveDrifted ||= failures.size > 0;
     const added: RoutingEntry[] = [];
     for (const entry of desired) {
       const { status, stderr } = await startCommand('ip', listArguments('add', entry));
@@ -136,12 +141,20 @@ export class VirtualRouting {
   }
 
   #save(entries: readonly RoutingEntry[]): void {
-    const { stateDirectory, logger } = this.#options;
     const text = JSON.stringify({ schemaVersion: routingFormat.version, entries });
-    try {
-      writeFileAtomically(join(stateDirectory, routingFile), text, { sync: false });
-    } catch (error) {
-      logger.warn('the list of routes and rules could not be saved', { error });
-    }
+    saveFile(join(this.#options.stateDirectory, routingFile), text, { sync: false });
   }
+}
+
+/** @returns a sentence for each entry that may still exist. Other errors mean that it has gone, or never was valid. */
+async function removeEntries(entries: readonly RoutingEntry[]): Promise<Map<RoutingEntry, string>> {
+  const failures = new Map<RoutingEntry, string>();
+  for (const entry of entries.toReversed()) {
+    const { stderr } = await startCommand('ip', listArguments('del', entry));
+    const cause = /Operation not permitted|Permission denied|No buffer space|Cannot allocate memory/.exec(
+      stderr,
+    )?.[0];
+    if (cause !== undefined) failures.set(entry, `"${entry}" cannot be removed (${cause}).`);
+  }
+  return failures;
 }

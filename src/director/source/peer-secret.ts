@@ -4,7 +4,7 @@ import { formatErrorForPeople } from '#base';
 import { fieldsOf, secretType, textOf, type ClusterConnection } from '#cluster';
 import { isKubeError } from '#kube';
 import { parseKeys, peersFolder, type KeyReading } from '#peers';
-import { ensureDirectory, readText, writeFileAtomically } from '#runtime';
+import { readText, saveFile } from '#runtime';
 
 export interface SecretName {
   readonly namespace: string;
@@ -101,11 +101,6 @@ export class PeerSecret {
     const key = before.keys?.length === 1 ? before.keys.find((one) => !keys.includes(one)) : undefined;
     const untilMs = this.#options.connection.clock.monotonicMs() + overlapMs;
     this.#replaced = key === undefined ? undefined : { key, untilMs };
-    try {
-      ensureDirectory(this.#folder);
-      writeFileAtomically(join(this.#folder, entry), [`# ${origin}`, ...keys, ''].join('\n'));
-    } catch {
-      // Without the copy, only a restart without the API server lacks the key.
-    }
+    saveFile(join(this.#folder, entry), [`# ${origin}`, ...keys, ''].join('\n'));
   }
 }

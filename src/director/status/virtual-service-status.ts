@@ -108,11 +108,8 @@ function gatherOwnedParts(
   }
   addRefusals(pass, byOwner);
   const cut = [...findCutAddresses(pass)];
-  const { problem, groups = [] } = pass.failover ?? {};
-  const unheld = new Set(problem && groups.flatMap(({ isOwner, vips }) => (isOwner ? [] : vips)));
   for (const parts of byOwner.values())
-    parts.problem ??=
-      findNetworkProblem(parts, cut, unheld, pass) ?? findBgpProblem(parts.addresses, pass.bgp);
+    parts.problem ??= findNetworkProblem(parts, cut, pass) ?? findBgpProblem(parts.addresses, pass.bgp);
   return byOwner;
 }
 
@@ -146,7 +143,6 @@ function addRefusals(pass: ReconcileResult, byOwner: ReadonlyMap<string, OwnedPa
 function findNetworkProblem(
   { addresses, serving, deadLinks }: OwnedParts,
   cut: readonly (readonly [IpAddress, string])[],
-  unheld: ReadonlySet<IpAddress>,
   { failover }: ReconcileResult,
 ): OwnedParts['problem'] {
   const own = cut.filter(([vip]) => addresses.has(vip));
@@ -154,7 +150,7 @@ function findNetworkProblem(
   if (serving > 0 && deadLinks.length === serving)
     return { reason: noLink, message: `${deadLinks[0]} has no link, so no real server can be reached.` };
   if (failover?.problem === undefined) return undefined;
-  const isUnheld = [...addresses].some((vip) => unheld.has(vip));
+  const isUnheld = failover.unelected?.some((vip) => addresses.has(vip)) === true;
   return isUnheld ? { reason: 'NoElection', message: formatErrorForPeople(failover.problem) } : undefined;
 }
 

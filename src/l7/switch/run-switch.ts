@@ -242,9 +242,12 @@ class SwitchAgent implements RunningSwitch {
     this.#names.close();
     this.#protocols.close();
     await this.#health.close();
-    if (withHaproxy) await this.#reconciler.stop();
-    this.#accessLog?.close();
-    this.#unlock();
+    try {
+      if (withHaproxy) await this.#reconciler.stop();
+    } finally {
+      this.#accessLog?.close();
+      this.#unlock();
+    }
   }
 
   async #reconcile(): Promise<boolean> {
@@ -278,8 +281,6 @@ class SwitchAgent implements RunningSwitch {
     const { version: weights } = this.#loads;
     const { isRunning } = this.#reconciler;
     if (!isRunning) this.#watchdog.logExit();
-    // In a pod, leftover workers end with their container.
-    if (!isRunning && this.#options.startsHaproxy !== false) await this.#reconciler.killLeftovers();
     const isDue =
       clock.monotonicMs() - this.#comparedMs >= compareMs ||
       !isRunning ||
@@ -293,6 +294,8 @@ class SwitchAgent implements RunningSwitch {
     const compute = () => this.#resync.compute(this.#source, () => this.#compute(ownAddresses), isAtRest);
     let desired: DesiredSwitchState | undefined;
     try {
+      // In a pod, leftover workers end with their container.
+      if (!isRunning && this.#options.startsHaproxy !== false) await this.#reconciler.killLeftovers();
       // With thousands of servers, the weight of one changes nearly every second.
       desired = last === undefined ? compute() : reweigh(last.desired, this.#weightOf);
       if (this.#applied === undefined) desired = await this.#learnServers(desired, ownAddresses);

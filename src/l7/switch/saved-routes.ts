@@ -1,8 +1,7 @@
-import { dirname } from 'node:path';
 import type { Resource } from '#api';
 import type { Logger, Timers } from '#base';
 import { readSavedObjects, takeSource, writeNetworksAsText, type ManifestObject } from '#manifests';
-import { ensureDirectory, loadStoredFile, stored, writeFileAtomically, type StoredFormat } from '#runtime';
+import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
 import { mostToSaveFirst, saveDelayMs } from './haproxy/files.ts';
 
 type Objects = ReadonlyMap<string, ManifestObject>;
@@ -18,7 +17,6 @@ export const savedRoutesFormat: StoredFormat<readonly { readonly file: string; r
 /** The last good objects of an L7 switch that runs from files. */
 export class SavedRoutes {
   readonly #file: string;
-  readonly #logger: Logger;
   readonly #timers: Timers;
   readonly #texts = new WeakMap<Resource, string>();
   /**
@@ -32,7 +30,6 @@ export class SavedRoutes {
   constructor(file: string, { logger, timers }: { readonly logger: Logger; readonly timers: Timers }) {
     this.#timers = timers;
     this.#file = file;
-    this.#logger = logger;
     const options = { logger, keepAside: true };
     const saved = loadStoredFile(file, savedRoutesFormat, options) ?? [];
     this.#loaded = readSavedObjects(
@@ -64,14 +61,8 @@ export class SavedRoutes {
     this.#unsaved = this.#cancel = undefined;
     if (objects === undefined) return;
     const text = `[${[...objects.values()].map((object) => this.#format(object)).join(',\n')}]\n`;
-    if (text === this.#saved) return;
-    try {
-      ensureDirectory(dirname(this.#file));
-      writeFileAtomically(this.#file, text);
-      this.#saved = text;
-    } catch (error) {
-      this.#logger.warn('the last good routes were not saved', { error });
-    }
+    if (text !== this.#saved) saveFile(this.#file, text);
+    this.#saved = text;
   }
 
   /** Stores an object as it was written, because loading applies defaults and parses addresses again. */

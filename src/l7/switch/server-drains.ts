@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Clock, Logger } from '#base';
 import { defaultDrainSettings } from '#plan';
-import { loadStoredFile, stored, writeFileAtomically, type StoredFormat } from '#runtime';
+import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import { folderOf, readAllocations } from './haproxy/files.ts';
 
@@ -135,12 +135,7 @@ export class ServerDrains {
   #write(): void {
     const document = { schemaVersion: drainsFormat.version, ...Object.fromEntries(this.#drains) };
     const text = JSON.stringify(document, (key, value: unknown) => (key === 'beganMs' ? undefined : value));
-    if (text === this.#written) return;
-    try {
-      writeFileAtomically(this.#file, text, { sync: false });
-      this.#written = text;
-    } catch {
-      // On a full disk, the next desired state retries. Only a process that starts in between would restart the drains.
-    }
+    if (text !== this.#written) saveFile(this.#file, text, { sync: false });
+    this.#written = text;
   }
 }

@@ -9,7 +9,7 @@ import {
   type Logger,
   type Timers,
 } from '#base';
-import { loadStoredFile, stored, writeFileAtomically, type StoredFormat } from '#runtime';
+import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
 
 export const namesFormat: StoredFormat<{
   readonly names: readonly { readonly name: string; readonly addresses: readonly string[] }[];
@@ -104,13 +104,10 @@ export class ServerNames {
       name,
       addresses: [...answers.IPv4, ...answers.IPv6],
     }));
-    try {
-      const text = JSON.stringify({ schemaVersion: namesFormat.version, names });
-      writeFileAtomically(this.#options.file, text, { sync: false });
-      this.#savedVersion = this.#version;
-    } catch {
-      // A full disk is reported for HAProxy's files, and the next call tries again.
-    }
+    saveFile(this.#options.file, JSON.stringify({ schemaVersion: namesFormat.version, names }), {
+      sync: false,
+    });
+    this.#savedVersion = this.#version;
   }
 
   close(): void {

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
-import { isEqualJson, isLvsError, type Clock, type Logger } from '#base';
+import { isEqualJson, isLvsError, formatErrorForPeople, type Clock, type Logger } from '#base';
 import type { Responses } from '#overview';
-import { warnUnusable } from '#runtime';
+import { warnUnusable, retrySaving } from '#runtime';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import { findReachedLimit } from './haproxy/counters.ts';
 import { isLarge, type HaproxyReconciler, type SwitchChange } from './haproxy/haproxy-reconciler.ts';
@@ -22,7 +22,7 @@ export interface SwitchReporterOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly reconciler: Pick<HaproxyReconciler, 'process' | 'readCounters' | 'countOldWorkers'>;
-  readonly watchdog: Pick<Watchdog, 'isResponding'>;
+  readonly watchdog: Pick<Watchdog, 'isResponding' | 'failure'>;
 }
 
 /** `lvs-operator status` shows numbers of at most this age. */
@@ -37,7 +37,8 @@ export class SwitchReporter {
   /** Whether HAProxy has had all routes at least once. After that, it can lack only later changes. */
   #hasServed = false;
   #problems: readonly SwitchProblem[] = [];
-  #full: readonly string[] = [];
+  /** Full limits and failed actions at the last `update`. */
+  #findings: readonly string[] = [];
   #logged = new Set<string>();
   #last: SwitchReport | undefined;
   #writtenMs = Number.NEGATIVE_INFINITY;
@@ -118,7 +119,7 @@ export class SwitchReporter {
 
   /** Called once a second. */
   async update(): Promise<void> {
-    const { clock, stateDirectory, logger } = this.#options;
+    const { clock, stateDirectory, logger, watchdog } = this.#options;
     if (clock.monotonicMs() - this.#writtenMs < writeMs) return;
     const ofSwitch = await this.#describeFullSwitch();
     const report = await this.read();
@@ -127,7 +128,12 @@ export class SwitchReporter {
     const limits = new Map(
       this.#desired?.configuration.listeners.map(({ name, maxConnections }) => [name, maxConnections]),
     );
-    this.#full = [...findFullLimits(report, this.#last, limits), ...ofSwitch];
+    this.#findings = [
+      ...findFullLimits(report, this.#last, limits),
+      ...ofSwitch,
+      ...retrySaving(stateDirectory),
+      ...(watchdog.failure === undefined ? [] : [formatErrorForPeople(watchdog.failure)]),
+    ];
     this.#last = report;
     this.#recent.add(report, this.#writtenMs);
     this.#log();
@@ -152,7 +158,7 @@ export class SwitchReporter {
   }
 
   #listProblems(): Pick<SwitchReport, 'problems' | 'causes'> {
-    const causes = [...this.#problems, ...this.#full.map((message) => ({ message }))];
+    const causes = [...this.#problems, ...this.#findings.map((message) => ({ message }))];
     return { problems: causes.map(formatSwitchProblem), causes };
   }
 

@@ -57,5 +57,7 @@ export {
   networksOfRange,
   overlapsNetworks,
 } from './networks.ts';
-export { lookUpReason, reasonTable, type Reason } from './reasons/reasons.ts';
+export { harmlessReasons, type Duration } from './reasons/harmless-reasons.ts';
+export { reasonTable } from './reasons/reason-table.ts';
+export { lookUpReason, type Reason } from './reasons/reasons.ts';
 export { inTurns } from './in-turns.ts';

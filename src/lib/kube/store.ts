@@ -92,6 +92,11 @@ export interface ReadableStore<T, I extends string = never> {
    * objects count as seen, although the store has an older version of them.
    */
   readonly observedVersion: string | undefined;
+  /**
+   * The newest version of an object or event, which the `observedVersion` of every other process reaches. The version
+   * of a list belongs to no object, so a process that has listed earlier never reaches that.
+   */
+  readonly changedVersion: string;
   subscribe(listener: (change: StoreChange<T>) => void): () => void;
   /** Resolves at the first complete list, or at once if there was one. @throws the signal's reason */
   whenSynced(signal?: AbortSignal): Promise<void>;
@@ -119,6 +124,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
    */
   #hasGap = false;
   #observedVersion: string | undefined;
+  #changedVersion = '0';
 
   constructor(options: StoreOptions<T, I>) {
     this.#options = options;
@@ -144,6 +150,10 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
 
   get observedVersion(): string | undefined {
     return this.#observedVersion;
+  }
+
+  get changedVersion(): string {
+    return this.#changedVersion;
   }
 
   get(key: ObjectKey): T | undefined {
@@ -215,6 +225,9 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
     }
     this.#hasGap = !list.isComplete;
     if (this.#hasEveryChange) this.#observedVersion = list.resourceVersion;
+    // A restored backup has older versions. Otherwise the last change may have been a deletion, which no list shows.
+    if (isOlderVersion(list.resourceVersion, this.#changedVersion)) this.#changedVersion = '0';
+    for (const { resourceVersion } of list.entries.values()) this.#noteChange(resourceVersion);
     const lists = this.#state.kind === 'synced' ? this.#state.lists : 0;
     this.#state = { kind: 'synced', resourceVersion: list.resourceVersion, lists: lists + 1 };
     for (const change of changes) this.#notify(change);
@@ -257,9 +270,14 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
   /** An event proves whether its object exists, so it ends a held removal. */
   #observe(key: ObjectKey, version: string): void {
     this.#heldRemovals.delete(key);
+    this.#noteChange(version);
     const last = this.#observedVersion;
     if (last !== undefined && this.#hasEveryChange && isOlderVersion(last, version))
       this.#observedVersion = version;
+  }
+
+  #noteChange(version: string): void {
+    if (isOlderVersion(this.#changedVersion, version)) this.#changedVersion = version;
   }
 
   #isEcho({ key, uid, resourceVersion }: StoreEntry<T> | MalformedObject): boolean {

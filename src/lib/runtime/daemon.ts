@@ -2,11 +2,19 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { readText } from './files.ts';
+import { LvsError, type ErrorCode } from '#base';
+import { readText, errnoOf } from './files.ts';
 
 /** Finds a system daemon's executable. The PATH of a service or of an ordinary user often lacks these folders. */
 export function findDaemonProgram(name: string): string | undefined {
   return ['/usr/local/sbin', '/usr/sbin', '/sbin'].map((folder) => join(folder, name)).find(existsSync);
+}
+
+interface DaemonOptions {
+  readonly pidFile: string;
+  readonly logFile: string;
+  /** The code of the error for a denied signal. */
+  readonly errorCode: ErrorCode;
 }
 
 /**
@@ -17,9 +25,11 @@ export class Daemon {
   readonly pidFile: string;
   readonly logFile: string;
   readonly #name: string;
+  readonly #errorCode: ErrorCode;
 
   /** @param name the name of the executable */
-  constructor(name: string, { pidFile, logFile }: { readonly pidFile: string; readonly logFile: string }) {
+  constructor(name: string, { pidFile, logFile, errorCode }: DaemonOptions) {
+    this.#errorCode = errorCode;
     this.#name = name;
     this.pidFile = pidFile;
     this.logFile = logFile;
@@ -68,12 +78,16 @@ export class Daemon {
     return caught !== undefined && (BigInt(`0x${caught}`) & bit) === 0n;
   }
 
-  /** Sends a signal. A process that has already exited is not an error. */
+  /** Sends a signal. A process that has already exited is not an error. @throws LvsError if it is denied */
   signal(pid: number | undefined, signal: NodeJS.Signals): void {
     try {
       if (pid !== undefined) process.kill(pid, signal);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+      const code = errnoOf(error);
+      if (code === 'ESRCH') return;
+      throw new LvsError(this.#errorCode, `${signal} cannot be sent to ${this.#name} (${code}).`, {
+        hint: 'It is tried again. AppArmor or SELinux may deny signals; see docs/reference/platforms.md.',
+      });
     }
   }
 }

@@ -25,6 +25,7 @@ export {
   type Script,
   type ScriptResult,
 } from './script.ts';
+export { noteWrite, retrySaving, saveFile } from './saved-files.ts';
 export { checkSchema, stored, type Schema } from './schema.ts';
 export {
   copyAside,

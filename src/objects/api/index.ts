@@ -213,7 +213,16 @@ export { findPrometheusMistake, type PrometheusSettings } from './director/prome
 export { preferenceId, routedMasterId } from './director/router-ids.ts';
 export { blocksReady, mergeCondition, type Condition, type UndatedCondition } from './schema/conditions.ts';
 export { firstOf, formatWeightRange } from './schema/column-texts.ts';
-export { againAtDeadline, findObstacle, isProgress, withProgress, type Obstacle } from './schema/progress.ts';
+export {
+  againAtDeadline,
+  applyMs,
+  findObstacle,
+  isProgress,
+  isStalled,
+  patience,
+  withProgress,
+  type Obstacle,
+} from './schema/progress.ts';
 export { customResourceDefinitions } from './custom-resource.ts';
 export { kindReferences, type KindReference } from './reference.ts';
 export type { OpenApiSchema } from './schema/open-api.ts';
@@ -223,3 +232,9 @@ export { readBgpPeerStatus, type BgpPeerStatus } from './bgp-peer/bgp-peer-statu
 export { hasWorkingPort, isOfRealServer, readWarnings, warningsCondition } from './schema/warnings.ts';
 export { maxAddressRoles, usualRole, type AddressRole } from './director/address-roles.ts';
 export { defaultCookieName } from './balancing-policy/requests.ts';
+export {
+  describeLeftPool,
+  lacksAnnounce,
+  leftValues,
+  warnOfPool,
+} from './address-pool/address-pool-warnings.ts';

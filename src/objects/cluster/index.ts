@@ -21,6 +21,7 @@ export {
   formatCertificateReport,
   lastGoodInUse,
   lastGoodName,
+  describeMissing,
   listenerName,
   parseCertificateReport,
   type CertificateReport,
@@ -177,3 +178,4 @@ export {
 export { parseTlsRoute, type TlsRoute } from './gateway-api/tls-route.ts';
 export { watchKind, type WatchedKind, type WatchKindOptions } from './watch-kind.ts';
 export { defaultQuotas, makeQuotas, type Quotas } from './quotas.ts';
+export { definitionType, httpRouteDefinition, parseRouteDefinition } from './gateway-api/route-definition.ts';

@@ -41,6 +41,7 @@ export class BirdProcess {
     this.#daemon = new Daemon('bird', {
       pidFile: join(stateDirectory, 'bird.pid'),
       logFile: join(this.#folder, 'bird.log'),
+      errorCode: 'LVS_BGP_UNAVAILABLE',
     });
     this.#clock = clock;
     this.#mode = mode;
@@ -89,6 +90,8 @@ export class BirdProcess {
   /** Ends all sessions. BIRD in its own container idles until it gets a configuration again. */
   async stop(): Promise<void> {
     rmSync(this.#file, { force: true });
+    // If the stop fails, `ensure` must write the file again.
+    this.#written &&= '';
     const { pid } = this.#daemon;
     if (this.#mode === 'Start') this.#daemon.signal(pid, 'SIGTERM');
     // A BIRD that does not run has no sessions, and reads the files when it starts.
@@ -116,8 +119,8 @@ export class BirdProcess {
         ? unavailable('BIRD does not run.', 'The log of its container shows why.')
         : unavailable(`BIRD does not run (${code}). ${this.#lastWords}`.trimEnd(), 'It is started again.');
     if (++this.#silences >= mostSilences) {
-      this.#silences = 0;
       this.#daemon.signal(this.#daemon.pid, 'SIGKILL');
+      this.#silences = 0;
     }
     return unavailable('BIRD does not respond.', 'It is restarted if that lasts for 15 seconds.');
   }

@@ -45,6 +45,8 @@ export interface FailoverState extends ElectionState {
   readonly hasSplitBrain: boolean;
   /** The VIPs that another director should hold, and for which no host replies. */
   readonly unheld: readonly VipBinding[];
+  /** With a `problem`, the shared VIPs that this host lacks, also those that keepalived has never got. */
+  readonly unelected?: readonly IpAddress[] | undefined;
   /** The VIPs that no director is allowed to hold. */
   readonly unassigned: readonly IpAddress[];
   /** The gateway addresses, which move with the VIPs that have no preferred director. */
@@ -284,6 +286,11 @@ export class Failover {
     );
   }
 
+  /** The last refusals of the kernel that stop neither the election nor the sync. */
+  get failedRepairs(): readonly LvsError[] {
+    return [this.#adverts.failure, this.#lifetimes.failure].filter((one) => one !== undefined);
+  }
+
   /** Why some connections to routed VIPs break when routers move them. */
   get relayProblem(): LvsError | undefined {
     return this.#relayProblem;
@@ -316,6 +323,7 @@ export class Failover {
       isAlone: election.observeIsolation(nowMs),
       hasSplitBrain: this.#hasSplitBrain,
       unheld: this.probes.holders.unheld,
+      unelected: problem && election.listLacking(),
       unassigned: this.#router.policy.listUnassigned(this.vips.all),
       gatewayAddresses: this.#options.configuration.gatewayAddresses,
       groups: election.groups,
@@ -381,8 +389,9 @@ export class Failover {
 
   #findProblem(): LvsError | undefined {
     const { isRunning, isStarting, lastLogLine } = this.#router.keepalived;
-    if (!this.#needsElection || isRunning || isStarting) return undefined;
-    return new LvsError('LVS_FAILOVER_UNAVAILABLE', `keepalived does not run: ${lastLogLine}`);
+    if (!this.#needsElection || ((isRunning || isStarting) && !this.#election.isOverdue)) return undefined;
+    const subject = isRunning ? "keepalived's VRRP process" : 'keepalived';
+    return new LvsError('LVS_FAILOVER_UNAVAILABLE', `${subject} does not run: ${lastLogLine}`);
   }
 
   /** @returns an error if keepalived could not be configured, or was killed because it hung */

@@ -1,14 +1,14 @@
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { orUndefined, tryParseIpAddress, type IpAddress } from '#base';
-import { ensureDirectory } from '#runtime';
+import { saveFile } from '#runtime';
 
 /** The folder of the state directory that has an empty file for each proven director, and a cluster's key. */
 export const peersFolder = 'peers';
 
 /**
  * The directors that have ever proven the key. Their plain messages are ignored. The list survives a
- * restart, or a forger would only have to wait for one. On a full or read-only disk, it is kept in memory.
+ * restart, or a forger would only have to wait for one.
  */
 export class ProvenPeers {
   readonly #folder: string;
@@ -27,17 +27,14 @@ export class ProvenPeers {
   add(ip: IpAddress): void {
     if (this.#ips.has(ip)) return;
     this.#ips.add(ip);
-    orUndefined(() => {
-      ensureDirectory(this.#folder);
-      writeFileSync(join(this.#folder, ip), '');
-    });
+    saveFile(join(this.#folder, ip), '', { sync: false });
   }
 
   keepOnly(ips: readonly IpAddress[]): void {
     for (const ip of this.#ips) {
       if (ips.includes(ip)) continue;
       this.#ips.delete(ip);
-      orUndefined(() => rmSync(join(this.#folder, ip), { force: true }));
+      saveFile(join(this.#folder, ip), undefined);
     }
   }
 }

@@ -31,3 +31,14 @@ it('a routed master that loses its real servers withdraws its VIPs, once another
       [{ begin: 'director 1 without servers' }],
     ],
   }));
+
+it('a new controller calls no working director silent, and notices one that is cut off', () =>
+  runHistory({
+    setUp: { ...pair, isCluster: true },
+    steps: [
+      [{ restart: 'the controller' }],
+      [{ begin: 'director 1 cut off' }, { begin: 'director 2 cut off' }],
+      [{ toggle: 'a field has no effect' }],
+      [{ restart: 'the controller' }],
+    ],
+  }));

@@ -10,6 +10,7 @@ import {
   provideFrr,
   provideLdirectord,
   provideSquid,
+  provideMariaDb,
 } from '../../lab/example-servers.ts';
 import { provideOtherIptables } from '../../lab/other-iptables.ts';
 import { labRoot } from '../../lab/root.ts';
@@ -177,6 +178,7 @@ async function prepare({ files, progress }: Preparation): Promise<void> {
     await provideExampleServers(progress);
   if (files.some((file) => file.includes('/bgp-peers'))) await provideFrr(progress);
   if (files.includes('test/long/lab/import-ldirectord.test.ts')) await provideLdirectord(progress);
+  if (files.includes('test/long/lab/probe-effects.test.ts')) await provideMariaDb(progress);
   if (files.includes('test/long/lab/older-iptables.test.ts')) await provideOtherIptables(progress);
   if (files.includes('test/long/lab/intercept-squid.test.ts')) await provideSquid(progress);
   if (files.some((file) => /\/(intercept-cluster|moves-upgrade)\./.test(file))) buildRelease('084eba8');

@@ -12,6 +12,7 @@ import { DropWatch } from './drop-watch.ts';
 import { Prober } from './prober.ts';
 import { sharedNowMs } from './shared-clock.ts';
 import type { ProberCommand, ProberReport } from './worker-protocol.ts';
+import { OrderlyCloser } from '../probes/orderly-closer.ts';
 
 /**
  * The prober thread. The main thread starts the worker from this same file, which in a release is the whole bundle. The
@@ -94,7 +95,8 @@ const timers: Timers = {
 function runProber(port: NonNullable<typeof parentPort>, settings: WorkerSettings): void {
   const echoSockets = new EchoSockets(loadLibc, timers);
   const chance = () => randomInt(2 ** 32) / 2 ** 32;
-  const environment = { timers, chance, libc: loadLibc, echoSockets, scripts: settings.scripts };
+  const closer = new OrderlyCloser();
+  const environment = { timers, chance, libc: loadLibc, echoSockets, closer, scripts: settings.scripts };
   /** Targets of one service have the same spec object, also after it was copied to this thread. */
   const prepared = new WeakMap<ProbeSpec, ProbeFunction>();
   const prepare = (spec: ProbeSpec): ProbeFunction => {

@@ -4,6 +4,7 @@ import type { Script } from '#runtime';
 import type { EchoSockets } from './icmp/echo-sockets.ts';
 import { voided, type ProbeOutcome } from '../policy/outcome.ts';
 import type { Target } from '../probe-spec.ts';
+import type { OrderlyCloser } from './orderly-closer.ts';
 
 /** One running probe. */
 export interface Attempt {
@@ -31,6 +32,7 @@ export interface ProbeEnvironment {
   /** Loads the C library at the first call. Only marked routes and pings need it. */
   readonly libc: () => Libc;
   readonly echoSockets: EchoSockets;
+  readonly closer: OrderlyCloser;
   /** The programs that checks may run. @default none */
   readonly scripts?: readonly Script[] | undefined;
 }

@@ -23,6 +23,8 @@ export interface StreamOptions {
   readonly timeoutMs: number;
   readonly environment: ProbeEnvironment;
   readonly onOutcome: OutcomeCallback;
+  /** Whether to close with a FIN. @default by a reset, which leaves no TIME_WAIT */
+  readonly closesInOrder?: boolean;
   /** Called once, when a connection is established. */
   readonly onConnect: (connection: ProbeConnection) => void;
 }
@@ -33,10 +35,7 @@ export interface StreamOptions {
  */
 const secondTryShare = 0.4;
 
-/**
- * One probe over TCP. At its end every socket is closed by a reset, because a reset leaves no TIME_WAIT, which would
- * use up the local ports.
- */
+/** One probe over TCP. At its end every socket is closed. */
 export class StreamAttempt implements Attempt {
   readonly #options: StreamOptions;
   /** There are at most two, because of the second connection attempt. */
@@ -115,6 +114,8 @@ export class StreamAttempt implements Attempt {
     socket.on('error', () => {});
     // During a connect, resetAndDestroy() would wait for the connection.
     if (socket.connecting) socket.destroy();
+    else if (this.#options.closesInOrder === true && !socket.destroyed)
+      this.#options.environment.closer.close(socket);
     else socket.resetAndDestroy();
   }
 }

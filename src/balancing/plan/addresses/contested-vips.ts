@@ -1,7 +1,9 @@
+import { lacksAnnounce, type AddressPoolResource } from '#api';
 import { ipFamily, type IpAddress } from '#base';
 import type { DesiredState, Rejection } from '../types.ts';
 import { vipsByMark } from './mark-allocation.ts';
 import { reportVipFaults } from './vip-faults.ts';
+import { ipSet } from './ip-set.ts';
 
 /** A VIP that another host also has. */
 export interface ContestedVip {
@@ -17,10 +19,12 @@ export interface ContestedVip {
 /**
  * Messages for the VirtualServices of contested addresses: an error if this director does not serve the address,
  * otherwise a warning.
+ * @param sharedPools the pools, if other directors of a cluster serve them too
  */
 export function rejectContestedVips(
   desired: Pick<DesiredState, 'services' | 'allocations' | 'acceptedServices'>,
   contested: readonly ContestedVip[],
+  sharedPools: readonly AddressPoolResource[] = [],
 ): readonly Rejection[] {
   return reportVipFaults(
     desired,
@@ -28,9 +32,26 @@ export function rejectContestedVips(
       ip: found.ip,
       reason: 'AddressInUse',
       severity: found.isHeld ? 'warning' : 'error',
-      message: describeContestedVip({ ...found, ...findDirectServer(desired, found) }),
+      message: describeContestedVip({
+        ...found,
+        ...findDirectServer(desired, found),
+        ...findUnelected(sharedPools, found.ip),
+      }),
     })),
   );
+}
+
+export interface Unelected {
+  /** The pool of the VIP, if it has no `announce`. The other host is then probably a director. */
+  readonly poolWithoutAnnounce?: string;
+}
+
+export function findUnelected(pools: readonly AddressPoolResource[], ip: IpAddress): Unelected {
+  const holding = pools.filter(({ spec }) => ipSet([], spec.addresses).has(ip));
+  const [first] = holding;
+  return first !== undefined && holding.every(({ spec }) => lacksAnnounce(spec))
+    ? { poolWithoutAnnounce: first.metadata.name }
+    : {};
 }
 
 interface DirectServer {
@@ -61,7 +82,9 @@ export function describeContestedVip({
   isHeld,
   directReturn,
   realServer,
+  poolWithoutAnnounce,
 }: Pick<ContestedVip, 'ip' | 'isHeld'> &
+  Unelected &
   DirectServer & { readonly hardwareAddress?: string | undefined }): string {
   if (hardwareAddress === undefined) return `${ip} is a router of the network. Choose another address.`;
   const other = `the host with the hardware address ${hardwareAddress}`;
@@ -72,6 +95,11 @@ export function describeContestedVip({
   const effect = isHeld ? 'some clients bypass this director' : 'this director leaves the address alone';
   if (realServer !== undefined)
     return `The real server ${realServer} (${hardwareAddress}) answers ${question} for ${ip}, so ${effect}. ${silence}`;
+  if (poolWithoutAnnounce !== undefined)
+    return (
+      `Set announce.l2 in AddressPool ${poolWithoutAnnounce}. Without it, the directors contend for ${ip}: ` +
+      `${hardwareAddress} replies for it, so ${effect}.`
+    );
   const symptom = isHeld
     ? `${ip} is claimed by ${other} as well, so some clients reach that host.`
     : `${ip} belongs to ${other}, which replies for it. This director leaves it alone and probes again every few seconds.`;

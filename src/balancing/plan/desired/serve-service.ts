@@ -20,6 +20,7 @@ import { computeForwardingNeeds, type ForwardingNeeds } from '../host/sysctl-nee
 import { hasTargetPort, ignoresTargetPorts, warnOfIgnoredFields } from '../services/ignored-fields.ts';
 import { draftSeparately } from '../services/service-draft.ts';
 import type { DesiredVirtualService, Rejection, Uplink, VirtualServiceDraft } from '../types.ts';
+import { adviseOnChecks } from '../checks/check-advice.ts';
 
 /** A VirtualService with its real servers, and everything that follows from them. */
 export interface ServedVirtualService {
@@ -70,7 +71,8 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   if (knowsServers && !realServers.some(isGenerated)) warnOfEmptyPorts(draft, warnings);
   enterSorryServers(draft, rules, warnings);
   warnOfTunnelMtu(draft, uplinks, warnings);
-  for (const warning of warnOfIgnoredFields(draft, served)) warnings.warn(warning);
+  for (const warning of [...warnOfIgnoredFields(draft, served), ...adviseOnChecks(draft.resource, served)])
+    warnings.warn(warning);
   if (!hasSourceNat) {
     warnOfReturnPath(draft, rules, uplinks, warnings);
     warnOfOwnNetwork(draft, rules, uplinks, warnings);

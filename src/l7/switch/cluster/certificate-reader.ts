@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parseObjectKey } from '#base';
-import { lastGoodInUse, type ClusterConnection } from '#cluster';
+import { lastGoodInUse, describeMissing, type ClusterConnection } from '#cluster';
 import { isKubeError, type KubeObject, type ResourceType } from '#kube';
 
 /** A kind of object with certificates. */
@@ -155,7 +155,7 @@ function miss(
     // Some tools replace an object by deleting it first.
     if (held.content === undefined || held.isMissing) {
       held.content = undefined;
-      held.problem = `There is no ${name}.`;
+      held.problem = describeMissing(name);
     }
     held.isMissing = true;
   } else if (error.status !== undefined) held.problem ??= `${name} cannot be read: ${error.answer}`;

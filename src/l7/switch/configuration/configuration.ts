@@ -95,6 +95,7 @@ export function formatConfiguration(
       'ssl-load-extra-files none',
       // A second HAProxy on the same port must fail, instead of taking half of the connections.
       'noreuseport',
+      ...(settings.threads === undefined ? [] : [`nbthread ${settings.threads}`]),
       ...(maxConnections === undefined ? [] : [`maxconn ${maxConnections}`]),
       // HAProxy allows itself two file descriptors for each connection and pipe. It opens no pipes without splicing.
       ...(spareFiles < 2 ? [] : [`maxpipes ${Math.floor(spareFiles / 2)}`]),

@@ -51,6 +51,8 @@ export interface ProcessSettings {
   readonly socket: string;
   /** The user to which HAProxy drops its privileges, or undefined if it runs unprivileged. */
   readonly uid: number | undefined;
+  /** @default one for each processor */
+  readonly threads?: number | undefined;
   /** The global connection limit. If undefined, it follows from the limit of open files. */
   readonly maxConnections: number | undefined;
   /** About how many connections HAProxy takes. @default maxConnections */

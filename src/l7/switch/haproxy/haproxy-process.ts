@@ -44,6 +44,7 @@ export class HaproxyProcess {
     this.#daemon = new Daemon('haproxy', {
       pidFile: join(folder, 'haproxy.pid'),
       logFile: join(folder, 'haproxy.log'),
+      errorCode: 'LVS_SWITCH_UNAVAILABLE',
     });
   }
 
@@ -151,7 +152,13 @@ export class HaproxyProcess {
     const pid = this.pid;
     if (pid === undefined) return;
     replaceLink(this.#finishingMark, String(pid));
-    this.stop();
+    try {
+      this.stop();
+    } catch (error) {
+      // HAProxy goes on serving, so it must go on following its routes.
+      rmSync(this.#finishingMark, { force: true });
+      throw error;
+    }
   }
 
   /** Whether HAProxy is finishing its last requests. A reload would cancel that shutdown. */

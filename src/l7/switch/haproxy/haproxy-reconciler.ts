@@ -8,7 +8,6 @@ import { listEntries } from '../configuration/route-map.ts';
 import { withServersOf } from '../desired/backend-allocations.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { exchangeCertificate, isTooLong } from './certificates.ts';
-import { sendCommand } from './command-socket.ts';
 import { readCounters, readServerCounters, type Counters, type ServerCounters } from './counters.ts';
 import {
   configurationFile,
@@ -25,7 +24,14 @@ import { HaproxyProcess, type RunningWorker } from './haproxy-process.ts';
 import { planMapEdits } from './map-edits.ts';
 import { findSurplusWorkers } from './old-workers.ts';
 import { exchangeSessionKeys, formatSessionKeys } from './session-keys.ts';
-import { editMap, findServerChanges, hasEntries, readServers, replaceMap } from './run-time-changes.ts';
+import {
+  editMap,
+  findServerChanges,
+  hasEntries,
+  readServers,
+  replaceMap,
+  sendSettings,
+} from './run-time-changes.ts';
 import { StateFiles, type FileOptions } from './state-files.ts';
 import { listWorkers, askWorker } from './workers.ts';
 
@@ -144,9 +150,16 @@ export class HaproxyReconciler {
       mark,
     };
     const live = trustsItself && this.#live?.worker === running?.id ? this.#live : undefined;
+    const before = this.#live;
     // A process that starts from now on reads the files that are written below.
     this.#live = undefined;
-    if (!isCurrent) return this.#load(desired, options, running);
+    if (!isCurrent)
+      return this.#load(desired, options, running).catch(async (error: unknown) => {
+        // The old worker goes on, and must not keep sending requests to servers that have gone.
+        this.#live = before;
+        await this.ensureServers(desired);
+        throw error;
+      });
     const canWait = live !== undefined && isLarge(desired) && desired.certificates === this.#certificates;
     const isWritten = canWait ? this.#writeLater(desired, options) : this.#write(desired, options);
     this.#haproxy.restorePidFile();
@@ -182,7 +195,7 @@ export class HaproxyReconciler {
     const allocations = withServersOf(live.allocations, desired.allocations);
     const { additions, removals } = findServerChanges(allocations, live.allocations);
     this.#live = undefined;
-    for (const command of [...additions, ...removals]) await sendCommand(this.#haproxy.socket, command);
+    await sendSettings(this.#haproxy.socket, [...additions, ...removals]);
     this.#live = { ...live, allocations };
   }
 
@@ -275,19 +288,19 @@ export class HaproxyReconciler {
     );
     const sharing = formatSharing(allocations);
     if (live === undefined || sharing !== formatSharing(live.allocations))
-      await sendCommand(socket, `experimental-mode on; set var ${sharing}`);
+      await sendSettings(socket, [`experimental-mode on; set var ${sharing}`]);
     const edits = live && planMapEdits(live.rows, rows);
     // HAProxy loads the map only if a listener uses it.
     const isSame =
       configuration.listeners.length === 0 ||
       (live === undefined ? await hasEntries(socket, listEntries(rows)) : edits?.length === 0);
     // Servers are added before the map routes to them, and removed only after the last request has reached them.
-    for (const command of additions) await sendCommand(socket, command);
+    await sendSettings(socket, additions);
     if (!isSame) {
       await (edits === undefined ? replaceMap(socket, listEntries(rows)) : editMap(socket, edits));
       if (removals.length > 0) await pause(this.#options.timers, removalDelayMs);
     }
-    for (const command of removals) await sendCommand(socket, command);
+    await sendSettings(socket, removals);
     return !isSame || additions.length + removals.length > 0;
   }
 

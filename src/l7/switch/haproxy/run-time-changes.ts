@@ -56,6 +56,17 @@ export async function editMap(socket: string, edits: readonly MapEdit[]): Promis
   }
 }
 
+/**
+ * Sends `set` commands. HAProxy confirms only a new address, and is silent about other successes.
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE
+ */
+export async function sendSettings(socket: string, commands: readonly string[]): Promise<void> {
+  for (const command of commands) {
+    const answer = await sendCommand(socket, command);
+    if (!/^$|changed|no need to change/.test(answer)) throw refused(command, answer);
+  }
+}
+
 export interface ServerChanges {
   /** The commands that add servers, or replace the server in a slot. */
   readonly additions: readonly string[];

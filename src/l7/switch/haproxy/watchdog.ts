@@ -1,5 +1,5 @@
 /** HAProxy is killed only if it neither responds nor is runnable, so overload causes no restart. */
-import { isLvsError, type Logger, type Timers } from '#base';
+import { isLvsError, attempt, type Logger, type Timers, type LvsError } from '#base';
 import { sendCommand } from './command-socket.ts';
 import type { HaproxyProcess } from './haproxy-process.ts';
 import { readProcessState, type ProcessState } from './processes.ts';
@@ -35,6 +35,8 @@ export class Watchdog {
   /** The last exit that was logged, until HAProxy responds again. A crash loop would log it every second. */
   #loggedExit: string | undefined;
   #cancel = (): void => {};
+  /** Why a process that hangs could not be killed at the last tick. */
+  failure: LvsError | undefined;
 
   constructor(options: WatchdogOptions) {
     const { haproxy } = options;
@@ -68,6 +70,7 @@ export class Watchdog {
     const { pid } = haproxy;
     const [wasResponding, isNew] = [this.isResponding, pid !== this.#master];
     this.#master = pid;
+    this.failure = undefined;
     this.logExit();
     // A finishing HAProxy has closed its sockets.
     const isWatched = pid !== undefined && !haproxy.isFinishing;
@@ -92,11 +95,13 @@ export class Watchdog {
     for (const [pid, strikes] of this.#strikes) {
       if (strikes < hangTicks) continue;
       const isOld = this.#workers.some((worker) => worker.pid === pid && worker.isOld);
-      logger.error('HAProxy hangs and is killed', {
-        pid,
-        process: pid === master ? 'master' : isOld ? 'old worker' : 'worker',
-      });
-      haproxy.kill(isOld ? [pid] : undefined);
+      const outcome = attempt(() => haproxy.kill(isOld ? [pid] : undefined));
+      if (isLvsError(outcome)) this.failure = outcome;
+      else
+        logger.error('HAProxy hangs and is killed', {
+          pid,
+          process: pid === master ? 'master' : isOld ? 'old worker' : 'worker',
+        });
     }
   }
 

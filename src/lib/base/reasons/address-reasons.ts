@@ -126,9 +126,26 @@ export const addressReasons = [
       [
         ['AddressInUse', 'ClaimedByAnotherHost', 'HeldByAnotherHost'],
         'Another host replies to ARP or neighbour discovery for the VIP.',
-        'On a DR or TUN server, keep the VIP on lo, with arp_ignore=1 and arp_announce=2. Remove it from ' +
-          'any other host, or ask for another VIP. If another director has it, set announce.l2 in the pool. ' +
+        'If another director has it, set announce.l2 in the pool. On a DR or TUN server, keep the VIP on lo, ' +
+          'with arp_ignore=1 and arp_announce=2. Remove it from any other host, or ask for another VIP. ' +
           'Behind proxy ARP, set "addressCheck: Off".',
+      ],
+    ],
+  },
+  {
+    severity: 'warning',
+    condition: 'Warnings',
+    rows: [
+      [
+        ['AnnounceMissing'],
+        'A pool has no announce, and there are several directors.',
+        'Write "announce: { l2: {} }" in the pool.',
+      ],
+      [['NoNamespaces'], 'A pool admits no namespace.', 'Set namespaces or namespaceSelector.'],
+      [
+        ['LeftChartValues'],
+        "A pool has left the chart's values with addresses in use.",
+        'Keep or delete it, as the message says.',
       ],
     ],
   },

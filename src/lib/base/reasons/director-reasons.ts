@@ -115,7 +115,7 @@ export const directorReasons = [
     condition: 'ApiServerReachable',
     rows: [
       [
-        ['Unreachable', 'Denied', 'NoCredentials', 'NotInstalled'],
+        ['Starting', 'Unreachable', 'Denied', 'NoCredentials', 'NotInstalled'],
         'The director cannot watch the API server, and keeps its last objects.',
         "Check the route to the API server, and that the chart's CRDs and roles are installed.",
       ],
@@ -182,7 +182,7 @@ export const directorReasons = [
     rows: [
       [
         ['WriteFailed'],
-        'The state file cannot be written.',
+        'A file of the state directory cannot be written.',
         'Check whether the disk of the state directory is full or read-only.',
       ],
     ],
@@ -256,8 +256,13 @@ export const directorReasons = [
       ],
       [
         ['RouteFailed'],
-        'A route or rule of virtualRouting cannot be added.',
+        'A route or rule of virtualRouting cannot be added or removed.',
         'Correct virtualRouting, or the interface or gateway that it names.',
+      ],
+      [
+        ['RepairFailed'],
+        'The kernel refuses a request that protects or restores the VIPs or their routing. The director repeats it.',
+        'Run "lvs-operator doctor", and look for denials of SELinux or AppArmor in the log of the host.',
       ],
     ],
   },

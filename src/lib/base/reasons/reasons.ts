@@ -1,30 +1,10 @@
-/** The table of reasons. Conditions, `status`, the page and docs/reference/reasons.md read it. */
 import type { ErrorCode } from '../errors.ts';
-import { addressReasons } from './address-reasons.ts';
-import { checkReasons } from './check-reasons.ts';
-import { directorReasons } from './director-reasons.ts';
-import { failoverReasons } from './failover-reasons.ts';
-import { gatewayReasons } from './gateway-reasons.ts';
-import type { HarmlessReason } from './harmless-reason.ts';
-import { manifestReasons } from './manifest-reasons.ts';
+import type { harmlessReasons } from './harmless-reasons.ts';
 import type { ReasonGroup } from './reason-group.ts';
-import { serverReasons } from './server-reasons.ts';
-
-/** By the heading in the reference. */
-export const reasonTable = {
-  'Addresses and Services': addressReasons,
-  'Real servers': serverReasons,
-  'Health checks and clients': checkReasons,
-  Directors: directorReasons,
-  'Failover and BGP': failoverReasons,
-  'Gateways, routes and Ingresses': gatewayReasons,
-  Manifests: manifestReasons,
-} as const;
-
-type ListedReason = (typeof reasonTable)[keyof typeof reasonTable][number]['rows'][number][0][number];
+import { reasonTable, type FaultReason } from './reason-table.ts';
 
 /** What a condition or a problem may give as its reason. An error brings its own hint, so its code needs no row. */
-export type Reason = ListedReason | HarmlessReason | ErrorCode;
+export type Reason = FaultReason | keyof typeof harmlessReasons | ErrorCode;
 
 interface ReasonRow extends Omit<ReasonGroup, 'rows'> {
   readonly remedy: string | undefined;

@@ -255,6 +255,11 @@ export const serverReasons = [
       ],
       [['HealthCheckPort'], 'A check that needs TCP has only a UDP port.', 'Set healthCheck.port.'],
       [
+        ['CheckMayBlockDirector'],
+        'MySQL and MariaDB block a host after many tcp probes without a login.',
+        'Set skip_name_resolve on the servers, or check another port. The director cannot see that setting.',
+      ],
+      [
         ['TunnelMtu'],
         'Full packets do not fit the tunnel.',
         "Raise the MTU between the directors and the servers, or lower the servers' MSS.",

@@ -10,11 +10,12 @@ export interface Obstacle extends Problem {
 }
 
 /** The objects of one apply arrive one by one, and may contradict each other meanwhile. */
-const applyMs = 15_000;
+export const applyMs = 15_000;
 /** A pod that is about to start looks like one that never will. This is the default progress deadline of a Deployment. */
 const startMs = 600_000;
 
-const patience: readonly (readonly [ms: number, reasons: readonly Reason[]])[] = [
+/** How long each obstacle may last before its object is Stalled. All others have `applyMs`. */
+export const patience: readonly (readonly [ms: number, reasons: readonly Reason[]])[] = [
   [0, ['Invalid', 'DirectorsInMaintenance', 'Uninstalled', 'VirtualServiceMissing']],
   [0, ['Maintenance', 'Retired', 'Withdrawn']],
   [
@@ -24,8 +25,12 @@ const patience: readonly (readonly [ms: number, reasons: readonly Reason[]])[] =
   [startMs, ['NoRealServers', 'NoneServing', 'NoneUp', 'QuorumLost', 'SorryServer']],
   [startMs, ['NoMatchingPods', 'NoEndpoints', 'NoEndpointServes', 'VirtualServiceNotAccepted']],
   [startMs, ['Pending', 'NoResources', 'AddressNotAssigned']],
-  // A director that does not report becomes absent, and a drain has its own timeout.
-  [Infinity, ['DirectorsPending', 'AddressNotFree']],
+  // Another controller may be about to create these, as cert-manager or the operator of a database does.
+  [startMs, ['ServiceNotFound', 'CheckReferenceNotFound']],
+  // A director that reports nothing is absent sooner.
+  [300_000, ['DirectorsPending']],
+  // This outlasts the defaults of a drain and of keepReleasedSeconds together.
+  [900_000, ['AddressNotFree']],
 ];
 
 export function isProgress({ type }: Pick<Condition, 'type'>): boolean {
@@ -49,8 +54,8 @@ export function withProgress(
     (one) => isProgress(one) && one.reason === reason && one.observedGeneration === observedGeneration,
   );
   const since = last?.lastTransitionTime ?? now;
-  const isStalled = isFinal || last?.type === 'Stalled' || deadlineMs(reason, since) <= Date.parse(now);
-  const type = isStalled ? 'Stalled' : 'Reconciling';
+  const isOver = isFinal || last?.type === 'Stalled' || deadlineMs(reason, since) <= Date.parse(now);
+  const type = isOver ? 'Stalled' : 'Reconciling';
   const lastTransitionTime = last?.type === type ? since : now;
   const observed = observedGeneration === undefined ? {} : { observedGeneration };
   return [...others, { type, status: 'True', reason, message, ...observed, lastTransitionTime }];
@@ -59,6 +64,11 @@ export function withProgress(
 /** Returns the condition Ready, unless it holds. */
 export function findObstacle(conditions: readonly Condition[]): Obstacle | undefined {
   return conditions.find(({ type, status }) => type === 'Ready' && status !== 'True');
+}
+
+/** Whether the time for waiting is over. */
+export function isStalled(conditions: readonly Condition[]): boolean {
+  return conditions.some(({ type }) => type === 'Stalled');
 }
 
 /** Asks for another reconcile at the time when Reconciling turns into Stalled. */

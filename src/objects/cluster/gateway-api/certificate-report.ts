@@ -14,6 +14,11 @@ export type CertificateReport = ReadonlyMap<string, string>;
 /** Release 0.3.0 has no `lastGoodName`, and writes and expects this end of a problem instead. */
 export const lastGoodInUse = 'Its last good certificate is in use.';
 
+/** The controller knows a missing object by this text, which is the same in all releases. */
+export function describeMissing(object: string): string {
+  return `There is no ${object}.`;
+}
+
 /** Returns the report key that exists while a Secret has a problem, and its last good certificate is in use. */
 export function lastGoodName(key: string): string {
   return `${key} LastGood`;

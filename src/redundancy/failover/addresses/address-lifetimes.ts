@@ -1,4 +1,4 @@
-import { attempt, ipBits, ipFamily } from '#base';
+import { attempt, ipBits, ipFamily, type LvsError } from '#base';
 import type { Link, ObservedAddress, VipBinding } from '#host-network';
 import { repairSubjects } from '#plan';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
@@ -46,6 +46,8 @@ export class AddressLifetimes {
   #mastered: readonly number[] = [];
   #owned: readonly number[] | undefined;
   #renewAtMs = 0;
+  /** Why the addresses of an instance that has moved away are still here. */
+  failure: LvsError | undefined;
 
   constructor(router: VrrpRouter, link: AddressLink, gate: RepairGate) {
     this.#router = router;
@@ -60,9 +62,9 @@ export class AddressLifetimes {
     if (owned.some((id) => this.#owned?.includes(id) !== true)) this.#renewAtMs = nowMs + firstRenewalMs;
     this.#owned = owned;
     if (owned.length === 0 || nowMs < this.#renewAtMs) return;
-    this.#renewAtMs = nowMs + renewMs;
     const own = this.#listOwn(this.#link.observeAddresses());
     this.#put([...this.#router.observeHeld(), ...own.map(watchdogOf).map(toBinding)], own);
+    this.#renewAtMs = nowMs + renewMs;
   }
 
   /**
@@ -75,7 +77,7 @@ export class AddressLifetimes {
     this.#removeLeftOvers(current);
     const own = this.#listOwn(current);
     const missing = this.#findMissing(own, current, nowMs);
-    this.#complete = missing.length === 0 ? host : undefined;
+    this.#complete = missing.length === 0 && this.failure === undefined ? host : undefined;
     const lost = this.#selectRestorable(missing, current, nowMs);
     if (lost.length === 0) return;
     const isRestored = this.#gate.run(repairSubjects.sharedVips, () => {
@@ -97,7 +99,9 @@ export class AddressLifetimes {
     this.#mastered = configured
       .map(({ virtualRouterId }) => virtualRouterId)
       .filter((id) => isMasterOf(id, host));
-    for (const id of before) if (!this.#mastered.includes(id)) this.#remove(listAddresses(configured, id));
+    const lost = before.filter((id) => !this.#mastered.includes(id));
+    this.failure = this.#remove(lost.flatMap((id) => listAddresses(configured, id)));
+    if (this.failure !== undefined) this.#mastered = [...this.#mastered, ...lost];
   }
 
   #findMissing(
@@ -148,13 +152,13 @@ export class AddressLifetimes {
     if (resigned.length > 0) this.#remove([...listAddresses(resigned), ...resigned.map(watchdogOf)]);
   }
 
-  #remove(addresses: readonly AddressOnDevice[]): void {
+  #remove(addresses: readonly AddressOnDevice[]): LvsError | undefined {
+    if (addresses.length === 0) return undefined;
     const names = new Set(addresses.map(nameOf));
     const found = this.#link
       .observeAddresses()
       .filter((address) => address.prefixLength === ipBits(address.family) && names.has(nameOf(address)));
-    // What stays expires.
-    if (found.length > 0) attempt(() => this.#link.removeAddresses(found));
+    return found.length === 0 ? undefined : attempt(() => void this.#link.removeAddresses(found));
   }
 
   /** Up to version 0.3.0, the placeholder of an instance without a VIP on the VRRP interface had a lifetime. */

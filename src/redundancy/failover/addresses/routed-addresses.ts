@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ipBits, ipFamily, isSameList, type IpAddress } from '#base';
 import { isOwnAddress, routedVipDevice, type Link, type VipBinding } from '#host-network';
-import { writeFileAtomically } from '#runtime';
+import { writeFileAtomically, noteWrite } from '#runtime';
 import type { RoutedMaster } from '../keepalived/keepalived-configuration.ts';
 
 type RoutedLink = Pick<Link, 'observeAddresses' | 'limitVips' | 'keepLocalRoutes'>;
@@ -90,8 +90,11 @@ export class RoutedAddresses {
       ] as const)
         replaceFile(file, vips.map((vip) => formatCommand(vip, lifetime)).join(''));
       this.#written = vips;
-    } catch {
+      noteWrite(keep);
+    } catch (error) {
       // The next reconcile retries. The director itself needs none of these files.
+      this.#written = undefined;
+      noteWrite(keep, error);
     }
   }
 }

@@ -1,9 +1,9 @@
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { compareIpAddresses, ipToBigInt, LvsError } from '#base';
 import type { IpvsClient, SyncDaemon } from '#ipvs';
 import { repairSubjects } from '#plan';
-import { readText } from '#runtime';
+import { readText, saveFile } from '#runtime';
 import { openGate, type RepairGate } from '../repair-gate.ts';
 import type { VrrpInterface } from '../keepalived/keepalived-configuration.ts';
 
@@ -30,6 +30,8 @@ export class ConnectionSync {
    */
   #boundTo: string;
   #isStarted = false;
+  /** Whether this process has started the daemons. On a full disk, no file says so. */
+  #isOurs = false;
 
   constructor(daemons: SyncDaemons, stateDirectory: string, gate = openGate) {
     this.#daemons = daemons;
@@ -53,7 +55,10 @@ export class ConnectionSync {
     const missing = roles.filter((state) => !found.some((one) => one.state === state && isWanted(one)));
     const start = (): readonly string[] => {
       for (const { state } of found.filter((one) => !isWanted(one))) this.#daemons.stopSyncDaemon(state);
-      if (missing.length > 0 || (this.#boundTo === '' && existsSync(this.#file))) this.#sign(boundTo);
+      if (missing.length > 0 || (this.#boundTo === '' && existsSync(this.#file))) {
+        this.#isOurs = true;
+        saveFile(this.#file, boundTo, { sync: false });
+      }
       this.#boundTo = boundTo;
       for (const state of missing) this.#daemons.startSyncDaemon({ state, ...desired });
       return missing.map((state) => `${state} sync daemon on ${desired.interface}`);
@@ -71,17 +76,10 @@ export class ConnectionSync {
   /** Stops the daemons, unless another program started them. It is idempotent. */
   end(): void {
     this.#isStarted = false;
-    if (!existsSync(this.#file)) return;
+    if (!this.#isOurs && !existsSync(this.#file)) return;
     for (const state of roles) this.#daemons.stopSyncDaemon(state);
-    rmSync(this.#file, { force: true });
-  }
-
-  #sign(boundTo: string): void {
-    try {
-      writeFileSync(this.#file, boundTo);
-    } catch {
-      // On a full disk, synchronizing connections matters more than letting a later process stop the daemons.
-    }
+    this.#isOurs = false;
+    saveFile(this.#file, undefined);
   }
 }
 

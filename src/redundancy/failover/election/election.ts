@@ -1,5 +1,5 @@
 import type { TrackedScriptSpec } from '#api';
-import { Caches, isAnyDestination, isEqualJson, type Clock, type IpAddress } from '#base';
+import { Caches, isAnyDestination, isEqualJson, harmlessReasons, type Clock, type IpAddress } from '#base';
 import type { Link, VipBinding } from '#host-network';
 import type { Peers } from '#peers';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
@@ -55,6 +55,7 @@ export class Election {
   readonly #priorities: PriorityExchange;
   readonly #caches = new Caches();
   #listeningSinceMs: number | undefined;
+  #undecidedSinceMs: number | undefined;
   #cordon: CandidacyFacts['cordon'];
   #probedMs = Number.NEGATIVE_INFINITY;
   #unreachable: readonly AddressOnDevice[] = [];
@@ -100,11 +101,21 @@ export class Election {
     return this.#candidacy.isSteady && this.#cordon !== 'Own';
   }
 
+  /** Whether keepalived should long have been listening for adverts. */
+  get isOverdue(): boolean {
+    const limitMs = Math.max(harmlessReasons.Electing.seconds * 1000, 2 * this.#electionMs);
+    return this.#clock.monotonicMs() - (this.#undecidedSinceMs ?? Infinity) >= limitMs;
+  }
+
+  get #electionMs(): number {
+    return startMs + 4 * this.#router.policy.configuration.advertMilliseconds;
+  }
+
   /** Call it once a second, after keepalived is configured. */
   observe(facts: ElectionFacts): ElectionState {
     const nowMs = this.#clock.monotonicMs();
     const { instances, peers, joining, keepalived, policy } = this.#router;
-    const electionMs = startMs + 4 * policy.configuration.advertMilliseconds;
+    const electionMs = this.#electionMs;
     const hasContact =
       this.#candidacy.hasContact || facts.hasClients || facts.hasConnections || this.#hearsPeer(nowMs);
     const deadVrrpDevice = [peers.vrrpInterface?.device].find(
@@ -129,10 +140,13 @@ export class Election {
       );
     }
     this.#followLinks(facts.hasLink);
+    const isDecided = nowMs - (this.#listeningSinceMs ?? nowMs) >= electionMs;
+    const isAwaited = !isDecided && deadVrrpDevice === undefined && instances.length > 0;
+    this.#undecidedSinceMs = isAwaited ? (this.#undecidedSinceMs ?? nowMs) : undefined;
     return {
       deadVrrpDevice,
       unreachable: this.#unreachable,
-      isDecided: nowMs - (this.#listeningSinceMs ?? nowMs) >= electionMs,
+      isDecided,
       hasLeft: instances.length > 0 && instances.every((instance) => this.#isFaulty(instance, facts)),
       isCordoned: this.#cordon === 'Own',
       heldUnheard: instances.flatMap(({ virtualRouterId: id, addresses }) =>
@@ -168,6 +182,12 @@ export class Election {
       this.#peers = { isAlone, checkedMs: nowMs };
     }
     return this.#peers.isAlone;
+  }
+
+  /** Lists the shared VIPs of which this director is not the master. */
+  listLacking(): readonly IpAddress[] {
+    const held = new Set(this.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])));
+    return this.#vips.all.map(({ ip }) => ip).filter((ip) => !held.has(ip));
   }
 
   /** Lists the VIPs of the instances in which this director is a backup, as far as it has a link to probe them. */

@@ -59,11 +59,12 @@ export class KeepalivedProcess {
     this.#daemon = new Daemon('keepalived', {
       pidFile: join(stateDirectory, 'keepalived.pid'),
       logFile: this.#path('keepalived.log'),
+      errorCode: 'LVS_FAILOVER_UNAVAILABLE',
     });
     this.#clock = clock;
     this.#mode = mode;
     this.#loaded = readText(this.#path('keepalived.conf'));
-    this.#informed = this.#pid;
+    this.#informed = existsSync(this.#unreadMark) ? undefined : this.#pid;
     // keepalived's container starts at the same time as the director.
     if (mode === 'Wait') this.#startedMs = clock.monotonicMs();
   }
@@ -129,6 +130,7 @@ export class KeepalivedProcess {
     else if (this.#mode === 'Start') this.#withFiles(() => this.#start());
     else this.#startedMs = this.#clock.monotonicMs();
     this.#informed = pid ?? this.#informed;
+    this.#withFiles(() => rmSync(this.#unreadMark, { force: true }));
   }
 
   /**
@@ -189,8 +191,8 @@ export class KeepalivedProcess {
     // A pause of the director itself counts as one check only, because it observed nothing in that time.
     else if (atMs - last.atMs >= hangCheckMs) this.#work = { count, checks: last.checks + 1, atMs };
     if ((this.#work?.checks ?? 0) < idleChecks) return undefined;
-    this.#work = undefined;
     for (const pid of [this.#pid, child]) this.#daemon.signal(pid, 'SIGKILL');
+    this.#work = undefined;
     this.#startedMs = Number.NEGATIVE_INFINITY;
     return new LvsError('LVS_FAILOVER_UNAVAILABLE', 'keepalived hung for 5 seconds and was terminated.', {
       hint: 'It is restarted. Check whether this host has free CPU time and memory.',
@@ -201,19 +203,22 @@ export class KeepalivedProcess {
   stop(): void {
     const pid = this.#pid;
     const file = this.#path('keepalived.conf');
-    const hadAny = existsSync(file);
     const { keep, limit } = this.commandFiles;
     // keepalived's last notify command would otherwise restore VIPs that have been released since.
-    for (const each of [keep, limit, file]) rmSync(each, { force: true });
+    for (const each of [keep, limit]) rmSync(each, { force: true });
+    // A rename works on a full disk.
+    if (existsSync(file)) renameSync(file, this.#unreadMark);
     this.#loaded = undefined;
     if (this.#mode === 'Start') this.#startedMs = Number.NEGATIVE_INFINITY;
     if (pid === undefined) {
       if (!this.#isJustStarted) this.removeStalePidFiles();
-      return;
+    } else if (this.#mode === 'Start') this.#daemon.signal(pid, 'SIGTERM');
+    else if (existsSync(this.#unreadMark)) {
+      if (!waitsForSignals(pid)) return;
+      // Without a configuration, keepalived in its own container idles until it gets one.
+      this.#daemon.signal(pid, 'SIGHUP');
     }
-    // Without a configuration, keepalived in its own container idles until it gets one.
-    if (this.#mode === 'Start') this.#daemon.signal(pid, 'SIGTERM');
-    else if (hadAny && waitsForSignals(pid)) this.#daemon.signal(pid, 'SIGHUP');
+    rmSync(this.#unreadMark, { force: true });
   }
 
   /**
@@ -259,7 +264,11 @@ export class KeepalivedProcess {
         `keepalived refuses its configuration: ${lastLine(stderr + stdout)}`,
         { hint: `This is ${keepalivedVersion(program)}. lvs-operator is tested with 2.2 and 2.3.` },
       );
-    this.#withFiles(() => renameSync(next, this.#path('keepalived.conf')));
+    this.#withFiles(() => {
+      writeFileSync(this.#unreadMark, '', { mode: 0o600 });
+      renameSync(next, this.#path('keepalived.conf'));
+    });
+    this.#informed = undefined;
     this.#loaded = configuration;
   }
 
@@ -285,6 +294,11 @@ export class KeepalivedProcess {
     const file = this.#daemon.logFile;
     const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
     if (size > logBytes) truncateSync(file);
+  }
+
+  /** This file exists until keepalived has been told of a change, so that the next process knows what is owed. */
+  get #unreadMark(): string {
+    return this.#path('unread');
   }
 
   get #pid(): number | undefined {

@@ -4,7 +4,7 @@
  * because a firewall that drops untracked packets may be loaded at any time. An established entry also passes a
  * stateful firewall whose reload has removed our rules.
  */
-import { attempt, ipFamily, type IpAddress } from '#base';
+import { attempt, ipFamily, type IpAddress, type LvsError } from '#base';
 import { isTracking, type Link, type PacketRules } from '#host-network';
 import type { VrrpRouter } from './vrrp-router.ts';
 
@@ -16,6 +16,7 @@ export class AdvertEntries {
   readonly #router: Pick<VrrpRouter, 'peers' | 'policy'>;
   readonly #link: Pick<Link, 'conntrack' | 'listFirewalls'>;
   #dueMs = Number.NEGATIVE_INFINITY;
+  failure: LvsError | undefined;
 
   constructor(router: Pick<VrrpRouter, 'peers' | 'policy'>, link: Pick<Link, 'conntrack' | 'listFirewalls'>) {
     this.#router = router;
@@ -26,11 +27,11 @@ export class AdvertEntries {
   keep(rules: PacketRules | undefined, nowMs: number): void {
     const own = this.#router.peers.vrrpInterface?.ip;
     if (own === undefined || rules === undefined || nowMs < this.#dueMs) return;
-    const failure = attempt(() => {
+    this.failure = attempt((): undefined => {
       if (!isTracking(rules, ipFamily(own)) && this.#link.listFirewalls().length === 0) return;
       for (const peer of this.#listPeers(own)) this.#link.conntrack.assureAdverts(own, peer);
     });
-    this.#dueMs = nowMs + (failure === undefined ? renewMs : retryMs);
+    this.#dueMs = nowMs + (this.failure === undefined ? renewMs : retryMs);
   }
 
   /** Directors of other subnets count too, because they take part in electing the routed master. */

@@ -8,12 +8,14 @@ import type { ProbeOutcome } from '../../../../src/balancing/health/policy/outco
 import { prepareProbe } from '../../../../src/balancing/health/probes/prepare-probe.ts';
 import type { ProbeSpec, Target } from '../../../../src/balancing/health/probe-spec.ts';
 import { realTimers } from './timers.ts';
+import { OrderlyCloser } from '../../../../src/balancing/health/probes/orderly-closer.ts';
 
 export const environment = {
   timers: realTimers,
   chance: Math.random,
   libc: loadLibc,
   echoSockets: new EchoSockets(loadLibc, realTimers),
+  closer: new OrderlyCloser(),
 };
 
 /** A listener on loopback that treats every connection in one way, and can be taken down with all of them. */

@@ -29,10 +29,10 @@ class Node {
     nodes: new Store<NodeRecord>({ onListenerError }),
     directors: new Store<DirectorResource>({ onListenerError }),
     pods: new Store<DirectorPodRecord>({ onListenerError }),
-    virtualServices: { observedVersion: '100' },
-    realServers: { observedVersion: '100' },
-    realServerSlices: { observedVersion: '100' },
-    addressPools: { observedVersion: '100' },
+    virtualServices: { changedVersion: '100' },
+    realServers: { changedVersion: '100' },
+    realServerSlices: { changedVersion: '100' },
+    addressPools: { changedVersion: '100' },
     isAbsenceReported: () => false,
   };
   absent = new AbsentDirectors(this.stores);
@@ -86,7 +86,7 @@ class Node {
   }
 
   changes(): void {
-    this.stores.realServerSlices.observedVersion = String(++this.#version);
+    this.stores.realServerSlices.changedVersion = String(++this.#version);
   }
 
   /** @returns why the director counts as absent after so many more seconds */
@@ -203,7 +203,7 @@ describe('a director that works counts', () => {
     for (let round = 0; round < 100; round++) {
       node.changes();
       node.after(1);
-      node.reports(String(Number(node.stores.realServerSlices.observedVersion) - 1));
+      node.reports(String(Number(node.stores.realServerSlices.changedVersion) - 1));
       assert.equal(node.after(1), undefined);
     }
   });
@@ -229,6 +229,9 @@ describe('a director that works counts', () => {
     node.reports('100');
     assert.equal(node.after(1), undefined);
     assert.equal(node.after(600), undefined);
+    node.changes();
+    assert.equal(node.after(0), undefined);
+    assert.equal(node.after(46), 'Silent', 'until it stops reporting');
   });
 
   it('when it contradicts the controller: it runs as a service of its host, without a pod', () => {

@@ -11,12 +11,14 @@ import {
   serviceType,
   switchPodLabels,
   virtualServiceType,
+  parseRouteDefinition,
   type SwitchServiceRecord,
 } from '#cluster';
 import type { KubeObject, ResourceType } from '#kube';
 import { onEveryServer } from '../../../apiserver/environment.ts';
 import { time } from '../../lib/kube/own-time.ts';
 import { GatewayRig, withGatewayApi } from './gateway-rig.ts';
+import { gatewayDefinitions } from '../../../apiserver/gateway-definitions.ts';
 
 const group = gatewayType.group;
 const http = (name: string, port = 80, more = {}) => ({ name, port, protocol: 'HTTP', ...more });
@@ -49,6 +51,17 @@ onEveryServer(
         JSON.stringify((await rig.read(gatewayClassType, rig.className))['supportedFeatures'] ?? []);
       await time.until('it names HTTPRoute', async () => (await features()).includes('"HTTPRoute"'));
       assert.doesNotMatch(await features(), /Mirror/);
+      // The in-process server shows no CRDs.
+      assert.equal((await features()).includes('Retry'), environment.kind !== 'in-process');
+      const definition = JSON.stringify(
+        gatewayDefinitions().find(({ metadata }) => metadata.name.startsWith('httproutes.')),
+      );
+      assert.deepEqual(
+        [definition, definition.replaceAll('"retry"', '"other"')].map(
+          (text) => parseRouteDefinition(JSON.parse(text)).hasRetries,
+        ),
+        [true, false],
+      );
     });
 
     it('HTTPRouteSimpleSameNamespace', async () => {

@@ -57,6 +57,21 @@ onEveryServer(
       ]);
     });
 
+    it('are waited for while their certificate is issued, but not with a broken one', async () => {
+      const name = 'same-namespace-with-https-listener';
+      for (const [problem, progress] of [
+        [`There is no Secret ${own('certificate')}.`, 'Reconciling'],
+        ['Its key is missing.', 'Stalled'],
+      ]) {
+        await rig.certificates({ [own('certificate')]: problem });
+        await time.until(`it is ${progress}`, async () => {
+          await rig.report();
+          const { conditions } = await rig.read(gatewayType, name);
+          return conditions.some(({ type, message }) => type === progress && message === problem);
+        });
+      }
+    });
+
     it('say in words which certificate clients refuse', async () => {
       const name = 'same-namespace-with-https-listener';
       const remark = 'The certificate of Secret web/certificate has expired.';

@@ -113,6 +113,24 @@ onEveryServer(
       }
     });
 
+    it('BackendTLSPolicyTLSRouteTerminate', async () => {
+      const modes = {
+        ended: { mode: 'Terminate', certificateRefs: [{ name: 'site' }] },
+        passed: { mode: 'Passthrough' },
+      };
+      for (const [name, tls] of Object.entries(modes))
+        await rig.gateway(name, [{ name, port: 443, protocol: 'TLS', tls }]);
+      await rig.service('queue', ['10.8.1.1']);
+      await rig.tlsRoute(
+        'queue',
+        [{ name: 'ended' }, { name: 'passed' }],
+        ['queue.example.com'],
+        [{ name: 'queue', port: 8080 }],
+      );
+      await policy('queue', { targetRefs: [target('queue')] });
+      await untilTold('queue', 'ended,True Accepted,True ResolvedRefs');
+    });
+
     it('BackendTLSPolicyInvalidKind', async () => {
       await backend('kind');
       await policy(

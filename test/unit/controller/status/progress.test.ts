@@ -23,6 +23,9 @@ const typesOf = (conditions: readonly Condition[]): string => conditions.map(({ 
 for (const [reason, seconds] of [
   ['VirtualServiceNotFound', 15],
   ['NoDirectors', 600],
+  ['ServiceNotFound', 600],
+  ['DirectorsPending', 300],
+  ['AddressNotFree', 900],
 ] as const)
   it(`${reason} is in progress for ${seconds} s, and again after an edit or for another reason`, () => {
     const first = at(0, reason);

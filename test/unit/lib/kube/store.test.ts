@@ -176,6 +176,7 @@ describe('store', () => {
     assert.equal(store.observedVersion, '7', 'an echo moves nothing back');
     store.remove('a', 'uid-a', '9');
     assert.equal(store.observedVersion, '9');
+    assert.equal(store.changedVersion, '9');
     store.putMalformed(malformed('b', 11));
     assert.equal(store.observedVersion, '11', 'seen; that it cannot be read is said by malformed');
     store.replace(listOf(4, []));
@@ -267,4 +268,17 @@ describe('age of versions', () => {
       assert.equal(isOlderVersion(version, than), isOlder);
     });
   }
+});
+
+it('the last change is that of an object, however new the list is', () => {
+  const store = new Store({ onListenerError: assert.ifError });
+  const list = (resourceVersion: string, ofObject: string) => {
+    const entries = new Map([['a', { key: 'a', uid: 'a', resourceVersion: ofObject, object: {} }]]);
+    store.replace({ resourceVersion, entries, malformed: new Map(), isComplete: true });
+    return store.changedVersion;
+  };
+  assert.deepEqual(
+    [list('90', '7'), list('95', '7'), list('99', '96'), list('5', '3')],
+    ['7', '7', '96', '3'],
+  );
 });

@@ -19,7 +19,14 @@ export function prepareTcp(
     else listen(connection, startSearch());
   };
   return (target, timeoutMs, onOutcome) =>
-    new StreamAttempt({ target, timeoutMs, environment, onOutcome, onConnect });
+    new StreamAttempt({
+      target,
+      timeoutMs,
+      environment,
+      onOutcome,
+      onConnect,
+      closesInOrder: expect === undefined,
+    });
 }
 
 function listen({ socket, finish }: ProbeConnection, search: StreamSearch): void {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { createServer as createHttp2Server, createSecureServer, type ServerHttp2Stream } from 'node:http2';
-import type { Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { describe, it } from 'node:test';
 import { TLSSocket, createServer as createTlsServer } from 'node:tls';
 import type { FetchedTls, ProbeSpec } from '../../../../../src/balancing/health/probe-spec.ts';
@@ -10,6 +10,7 @@ import { makeCertificate } from '../../../lib/kube/certificates.ts';
 import { until } from '../../../../support/until.ts';
 import { TestServer, probeOnce, countDescriptors, serve } from '../servers.ts';
 import { specOf } from '../checks.ts';
+import { OrderlyCloser } from '../../../../../src/balancing/health/probes/orderly-closer.ts';
 
 const certificate = makeCertificate('server');
 const expired = makeCertificate('late', '210101000000Z');
@@ -118,15 +119,35 @@ describe('tcp', () => {
     assert.equal(outcome, 'ConnectionRefused');
   });
 
-  it('probes end with a reset, so that no TIME_WAIT uses up our ports', async () => {
+  it('a plain probe ends with a FIN, and a flood of them with resets, which leave no TIME_WAIT', async () => {
     const ends: string[] = [];
     const server = await serve((socket) =>
-      socket.on('error', (error: NodeJS.ErrnoException) => ends.push(error.code ?? '')),
+      socket
+        .resume()
+        .on('end', () => ends.push('FIN'))
+        .on('error', ({ code }) => ends.push(code)),
     );
-    for (let i = 0; i < 20; i++) await probeOnce(specOf({ tcp: {} }), server.port);
-    await until('no connection is open', () => server.open === 0);
+    await probeOnce(specOf({ tcp: {} }), server.port);
+    await until('it has ended', () => ends.length === 1);
+    assert.deepEqual(ends.splice(0), ['FIN']);
+    const sockets = Array.from({ length: 150 }, () =>
+      connect(server.port, '127.0.0.1').on('error', () => {}),
+    );
+    await until('all are open', () => server.open === 150 && sockets.every(({ connecting }) => !connecting));
+    const closer = new OrderlyCloser();
+    for (const socket of sockets) closer.close(socket);
+    await until('all have ended', () => ends.length >= 150);
     await server.stop();
-    assert.deepEqual(new Set(ends), new Set(['ECONNRESET']));
+    assert.equal(ends.filter((end) => end === 'FIN').length, 100);
+  });
+
+  it('a server that keeps its half open does not keep our socket', async () => {
+    const server = await serve((socket) => void (socket.allowHalfOpen = true));
+    const socket = connect(server.port, '127.0.0.1');
+    await until('it is open', () => !socket.connecting);
+    new OrderlyCloser().close(socket);
+    await until('it is closed', () => socket.closed);
+    await server.stop();
   });
 });
 

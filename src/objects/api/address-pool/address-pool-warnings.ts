@@ -1,0 +1,43 @@
+import type { Problem } from '#base';
+import { warnOfEmptySelector } from '../schema/label-selector.ts';
+import { apiGroup } from '../schema/metadata.ts';
+import type { AddressPoolResource } from './address-pool.ts';
+
+/** The annotation of a pool that has left the chart's values with addresses in use. */
+export const leftValues = `${apiGroup}/left-values`;
+
+/** Returns why a valid pool of a cluster may not do its job. */
+export function warnOfPool(
+  { metadata, spec }: Pick<AddressPoolResource, 'metadata' | 'spec'>,
+  hasSeveralDirectors: boolean,
+): readonly Problem[] {
+  const warnings: Problem[] = [warnOfEmptySelector(spec) ?? []].flat();
+  const isOnlyFloating = spec.addresses.length === 0 && spec.floatingAddresses !== undefined;
+  if (hasSeveralDirectors && lacksAnnounce(spec) && (spec.addresses.length > 0 || isOnlyFloating))
+    warnings.push({
+      reason: 'AnnounceMissing',
+      message:
+        'The pool has no announce, so several directors contend for its VIPs, and there is no failover. Set ' +
+        'announce.l2, or announce.routed if routers choose the director.',
+    });
+  if (spec.namespaces.length === 0 && spec.namespaceSelector === undefined && !isOnlyFloating)
+    warnings.push({
+      reason: 'NoNamespaces',
+      message: 'The pool admits no namespace. List them in namespaces, or write ["*"] for all.',
+    });
+  if (metadata.annotations?.[leftValues] !== undefined)
+    warnings.push({ reason: 'LeftChartValues', message: describeLeftPool(metadata.name, spec.default) });
+  return warnings;
+}
+
+export function lacksAnnounce({ announce }: AddressPoolResource['spec']): boolean {
+  return (announce?.l2 ?? announce?.routed ?? announce?.none) === undefined;
+}
+
+export function describeLeftPool(name: string, isDefault: boolean): string {
+  const role = isDefault ? 'and is still a default pool' : 'for the services that name it or its addresses';
+  return (
+    `The pool has left the chart values with addresses in use, so it stays ${role}. To keep it, run ` +
+    `"kubectl annotate lvspool ${name} ${leftValues}-". To delete it, run: kubectl delete lvspool ${name}`
+  );
+}

@@ -1,0 +1,35 @@
+// It moves the clock, so it runs alone in its process.
+import assert from 'node:assert/strict';
+import { it } from 'node:test';
+import { leftValues, readWarnings } from '#api';
+import { addressPoolType } from '#cluster';
+import { Environment } from '../../../apiserver/environment.ts';
+import { time } from '../../lib/kube/own-time.ts';
+import { ClusterRig } from '../cluster-rig.ts';
+
+it('a pool says why it cannot do its job, for as long as that is so', async (t) => {
+  const environment = new Environment('in-process');
+  await environment.open();
+  const rig = new ClusterRig(environment);
+  t.after(() => rig.close().then(() => environment.close()));
+  await rig.pool('public', { addresses: ['192.0.2.10'], namespaces: [], announce: undefined });
+  await rig.director('a');
+  await rig.start();
+  const read = async () => (await rig.client.listPage(addressPoolType, {}, {})).items[0];
+  const patch = async (body: object) => rig.client.mergePatch(addressPoolType, (await read()).metadata, body);
+  const warns = (expected: string) =>
+    time.until(`it warns of [${expected}]`, async () => {
+      const warnings = readWarnings((await read()).status?.conditions ?? []);
+      return warnings.map(({ reason }) => reason).join() === expected;
+    });
+  await warns('NoNamespaces');
+  await rig.director('b');
+  await warns('AnnounceMissing,NoNamespaces');
+  await patch({ spec: { namespaces: ['*'], announce: { l2: {} }, default: true } });
+  await warns('');
+  await patch({ metadata: { annotations: { [leftValues]: 'by 0.5.0' } } });
+  await warns('LeftChartValues');
+  assert.match(JSON.stringify((await read()).status), /is still a default pool/);
+  await patch({ metadata: { annotations: null } });
+  await warns('');
+});
