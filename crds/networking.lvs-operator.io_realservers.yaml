@@ -73,7 +73,7 @@ spec:
                 podSelector:
                   description: Selects pods in the namespace as real servers. Ready pods get new connections, and terminating
                     pods are drained. An empty selector matches all pods in the namespace, and gets a warning.
-                    Requires a cluster.
+                    Requires a cluster. Use it instead of selector of Kubernetes.
                   type: object
                   properties:
                     matchLabels:
@@ -167,7 +167,7 @@ spec:
                     wrr, sh or mh."
                   type: object
                 ports:
-                  description: Target ports, matched to the virtual ports by name. If empty, the virtual ports are used. At most
+                  description: Target ports, matched to the virtual ports by name. If empty, their targetPort is used. At most
                     1024 entries.
                   type: array
                   default: []
@@ -247,6 +247,11 @@ spec:
                   enum:
                     - Server
                     - Group
+                backup:
+                  description: "Makes these servers the sorry server, for a maintenance page or a standby site. They get new
+                    connections only while no other server is up, or the quorum is lost, and only if they pass
+                    their health check. Default: false."
+                  type: boolean
                 state:
                   description: "Enabled servers get new connections. Drained servers get only their persistent clients, and are
                     removed when their open connections have ended and persistence has expired. Default:
@@ -362,7 +367,7 @@ spec:
                   properties:
                     tcp:
                       description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`.
+                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
                       type: object
                       properties:
                         send:
@@ -401,7 +406,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request.
+                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
                       type: object
                       properties:
                         method:
@@ -424,7 +429,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. At most 32 entries.
+                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
                           type: array
                           default: []
                           maxItems: 32
@@ -558,7 +563,8 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate.
+                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
+                        Kubernetes.
                       type: object
                       properties:
                         method:
@@ -1030,7 +1036,8 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Range: 1 to 3600. Default: 2."
+                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
+                        Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -1087,7 +1094,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Default: Down."
+                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
                       type: string
                       default: Down
                       enum:
@@ -1155,6 +1162,10 @@ spec:
                   message: "cannot be combined with refuse: there is no server"
                   fieldPath: .upperThreshold
                   reason: FieldValueForbidden
+                - rule: "!has(self.refuse) || !(has(self.backup) && self.backup)"
+                  message: "cannot be combined with refuse: there is no server"
+                  fieldPath: .backup
+                  reason: FieldValueForbidden
                 - rule: has(self.virtualServiceRef) || !(has(self.forwarding))
                   message: "needs a virtualServiceRef: it is about connections that a director forwards"
                   fieldPath: .forwarding
@@ -1162,6 +1173,10 @@ spec:
                 - rule: has(self.virtualServiceRef) || !(self.upperThreshold > 0)
                   message: "needs a virtualServiceRef: it is about connections that a director forwards"
                   fieldPath: .upperThreshold
+                  reason: FieldValueForbidden
+                - rule: has(self.virtualServiceRef) || !(has(self.backup) && self.backup)
+                  message: "needs a virtualServiceRef: it is about connections that a director forwards"
+                  fieldPath: .backup
                   reason: FieldValueForbidden
                 - rule: "!has(self.serviceRef) || !has(self.serviceRef.port) || self.ports.size() == 0"
                   message: "cannot be combined with serviceRef.port: the Service says where its pods listen; remove one of them"

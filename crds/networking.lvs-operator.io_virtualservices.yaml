@@ -48,7 +48,9 @@ spec:
                     type: object
                     properties:
                       ip:
-                        description: A static address. It must be in an AddressPool that allows the namespace.
+                        description: A static address. It must be in an AddressPool that allows the namespace. Use it instead of
+                          loadBalancerIP or externalIPs or clusterIP of Kubernetes. Use it instead of
+                          loadBalancerIPs of MetalLB.
                         type: string
                         maxLength: 100
                         x-kubernetes-validations:
@@ -64,7 +66,8 @@ spec:
                           - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
                             message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
                       pool:
-                        description: AddressPool to allocate the address from. If `ip` is set, it must be in this pool.
+                        description: AddressPool to allocate the address from. If `ip` is set, it must be in this pool. Use it instead
+                          of address-pool or ipAddressPool of MetalLB.
                         type: string
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         maxLength: 253
@@ -77,7 +80,7 @@ spec:
                       sharedAs:
                         description: "Sharing key. VirtualServices in the namespace with the same key share one allocated address, and
                           their ports must differ. Not valid with `ip`: to share a static address, specify it
-                          in each VirtualService."
+                          in each VirtualService. Use it instead of allow-shared-ip of MetalLB."
                         type: string
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                         maxLength: 63
@@ -99,7 +102,7 @@ spec:
                       message: An address is listed once.
                 addressFamilies:
                   description: "IP families to allocate from the default AddressPool if `addresses` is omitted. Default: IPv4.
-                    From 1 to 2 entries."
+                    Use it instead of ipFamilies or ipFamilyPolicy of Kubernetes. From 1 to 2 entries."
                   type: array
                   minItems: 1
                   maxItems: 2
@@ -161,6 +164,16 @@ spec:
                         minimum: 1
                         maximum: 65535
                         format: int32
+                      targetPort:
+                        description: "Port that the real servers listen on: a number, or the name of a container port. A RealServer
+                          overrides it with ports, containerPorts, or a matching port of its Service. Default:
+                          the same as `port`. Use it instead of containerPort of Kubernetes. Range: 1 to
+                          65535."
+                        pattern: ^([0-9][-0-9]*)?[a-z]([-a-z0-9]*[a-z0-9])?$
+                        maxLength: 15
+                        minimum: 1
+                        maximum: 65535
+                        x-kubernetes-int-or-string: true
                     required:
                       - port
                     x-kubernetes-validations:
@@ -260,7 +273,8 @@ spec:
                       description: "Where packets are delivered. Endpoint sends them to the pods. Node sends them by DR or TUN to
                         nodes with ready pods, where the Service proxy picks the pod; pods then see client
                         addresses and respond directly. Node requires the VIP to be in the status of a Service
-                        with externalTrafficPolicy: Local. Default: Endpoint."
+                        with externalTrafficPolicy: Local. Default: Endpoint. Use it instead of
+                        externalTrafficPolicy of Kubernetes."
                       type: string
                       enum:
                         - Endpoint
@@ -334,12 +348,13 @@ spec:
                       fieldPath: .deliverTo
                       reason: FieldValueForbidden
                 persistence:
-                  description: "Sticky sessions by client address: a returning client gets the same real server. Default: off."
+                  description: "Sticky sessions by client address: a returning client gets the same real server. Default: off.
+                    Use it instead of sessionAffinity of Kubernetes."
                   type: object
                   properties:
                     timeoutSeconds:
-                      description: "How long a client keeps its real server after its last connection has ended. Range: 1 to
-                        2678400. Default: 300."
+                      description: "How long a client keeps its real server after its last connection has ended. Use it instead of
+                        sessionAffinityConfig of Kubernetes. Range: 1 to 2678400. Default: 300."
                       type: integer
                       default: 300
                       minimum: 1
@@ -369,7 +384,7 @@ spec:
                   default: false
                 sourceRanges:
                   description: Client CIDRs that may connect. If empty, all clients may. With networks, other clients are routed
-                    as usual. At most 256 entries.
+                    as usual. Use it instead of loadBalancerSourceRanges of Kubernetes. At most 256 entries.
                   type: array
                   default: []
                   maxItems: 256
@@ -389,13 +404,13 @@ spec:
                     - Refuse
                 healthCheck:
                   description: "Health check for the real servers. A real server that fails gets no new connections. Each
-                    director runs its own probes. Default: no health check, so every real server counts as
-                    up."
+                    director runs its own probes. Default: no health check, so every real server counts as up.
+                    Use it instead of readinessProbe or livenessProbe of Kubernetes."
                   type: object
                   properties:
                     tcp:
                       description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`.
+                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
                       type: object
                       properties:
                         send:
@@ -434,7 +449,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request.
+                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
                       type: object
                       properties:
                         method:
@@ -457,7 +472,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. At most 32 entries.
+                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
                           type: array
                           default: []
                           maxItems: 32
@@ -591,7 +606,8 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate.
+                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
+                        Kubernetes.
                       type: object
                       properties:
                         method:
@@ -1063,7 +1079,8 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Range: 1 to 3600. Default: 2."
+                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
+                        Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -1120,7 +1137,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Default: Down."
+                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
                       type: string
                       default: Down
                       enum:
@@ -1202,8 +1219,8 @@ spec:
                   format: int32
                 sorryServer:
                   description: "Fallback server that gets new connections while the quorum is lost. The remaining real servers
-                    are then quiesced. A sorry server that fails its own health check is not used. Default:
-                    the remaining real servers continue to serve."
+                    are then quiesced. A sorry server that fails its own health check is not used. For pods,
+                    use a RealServer with `backup`. Default: the remaining real servers continue to serve."
                   type: object
                   properties:
                     addresses:
@@ -2105,7 +2122,8 @@ spec:
                     timeoutSeconds:
                       description: "Maximum time that a draining real server keeps its connections before they are terminated. 0
                         terminates them at once. With the default, a pod that is only unready keeps its TCP
-                        connections without a limit. Range: 0 to 604800. Default: 300."
+                        connections without a limit. Use it instead of terminationGracePeriodSeconds of
+                        Kubernetes. Range: 0 to 604800. Default: 300."
                       type: integer
                       default: 300
                       minimum: 0
@@ -2414,6 +2432,11 @@ spec:
                   message: "endPort needs portGrouping: Together; with Separate, list the ports one by one"
                   fieldPath: .ports
                   reason: FieldValueForbidden
+                - rule: self.ports.all(p, !has(p.targetPort) || type(p.targetPort) == string || p.targetPort == p.port ||
+                    (self.forwarding.method == 'NAT' && !has(p.endPort)))
+                  message: targetPort must equal port, because DR, TUN and ranges keep the port; let the servers listen on that
+                    port, or use NAT for a single port
+                  fieldPath: .ports
                 - rule: self.schedulerFlags.all(f, f.startsWith(self.scheduler + '-'))
                   message: sh- flags apply to scheduler sh only, and mh- flags to mh only
                   messageExpression: "self.schedulerFlags.filter(f, !f.startsWith(self.scheduler + '-')).map(f, '%s applies to

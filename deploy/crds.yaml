@@ -51,7 +51,9 @@ spec:
                     type: object
                     properties:
                       ip:
-                        description: A static address. It must be in an AddressPool that allows the namespace.
+                        description: A static address. It must be in an AddressPool that allows the namespace. Use it instead of
+                          loadBalancerIP or externalIPs or clusterIP of Kubernetes. Use it instead of
+                          loadBalancerIPs of MetalLB.
                         type: string
                         maxLength: 100
                         x-kubernetes-validations:
@@ -67,7 +69,8 @@ spec:
                           - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
                             message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
                       pool:
-                        description: AddressPool to allocate the address from. If `ip` is set, it must be in this pool.
+                        description: AddressPool to allocate the address from. If `ip` is set, it must be in this pool. Use it instead
+                          of address-pool or ipAddressPool of MetalLB.
                         type: string
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         maxLength: 253
@@ -80,7 +83,7 @@ spec:
                       sharedAs:
                         description: "Sharing key. VirtualServices in the namespace with the same key share one allocated address, and
                           their ports must differ. Not valid with `ip`: to share a static address, specify it
-                          in each VirtualService."
+                          in each VirtualService. Use it instead of allow-shared-ip of MetalLB."
                         type: string
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                         maxLength: 63
@@ -102,7 +105,7 @@ spec:
                       message: An address is listed once.
                 addressFamilies:
                   description: "IP families to allocate from the default AddressPool if `addresses` is omitted. Default: IPv4.
-                    From 1 to 2 entries."
+                    Use it instead of ipFamilies or ipFamilyPolicy of Kubernetes. From 1 to 2 entries."
                   type: array
                   minItems: 1
                   maxItems: 2
@@ -164,6 +167,16 @@ spec:
                         minimum: 1
                         maximum: 65535
                         format: int32
+                      targetPort:
+                        description: "Port that the real servers listen on: a number, or the name of a container port. A RealServer
+                          overrides it with ports, containerPorts, or a matching port of its Service. Default:
+                          the same as `port`. Use it instead of containerPort of Kubernetes. Range: 1 to
+                          65535."
+                        pattern: ^([0-9][-0-9]*)?[a-z]([-a-z0-9]*[a-z0-9])?$
+                        maxLength: 15
+                        minimum: 1
+                        maximum: 65535
+                        x-kubernetes-int-or-string: true
                     required:
                       - port
                     x-kubernetes-validations:
@@ -263,7 +276,8 @@ spec:
                       description: "Where packets are delivered. Endpoint sends them to the pods. Node sends them by DR or TUN to
                         nodes with ready pods, where the Service proxy picks the pod; pods then see client
                         addresses and respond directly. Node requires the VIP to be in the status of a Service
-                        with externalTrafficPolicy: Local. Default: Endpoint."
+                        with externalTrafficPolicy: Local. Default: Endpoint. Use it instead of
+                        externalTrafficPolicy of Kubernetes."
                       type: string
                       enum:
                         - Endpoint
@@ -337,12 +351,13 @@ spec:
                       fieldPath: .deliverTo
                       reason: FieldValueForbidden
                 persistence:
-                  description: "Sticky sessions by client address: a returning client gets the same real server. Default: off."
+                  description: "Sticky sessions by client address: a returning client gets the same real server. Default: off.
+                    Use it instead of sessionAffinity of Kubernetes."
                   type: object
                   properties:
                     timeoutSeconds:
-                      description: "How long a client keeps its real server after its last connection has ended. Range: 1 to
-                        2678400. Default: 300."
+                      description: "How long a client keeps its real server after its last connection has ended. Use it instead of
+                        sessionAffinityConfig of Kubernetes. Range: 1 to 2678400. Default: 300."
                       type: integer
                       default: 300
                       minimum: 1
@@ -372,7 +387,7 @@ spec:
                   default: false
                 sourceRanges:
                   description: Client CIDRs that may connect. If empty, all clients may. With networks, other clients are routed
-                    as usual. At most 256 entries.
+                    as usual. Use it instead of loadBalancerSourceRanges of Kubernetes. At most 256 entries.
                   type: array
                   default: []
                   maxItems: 256
@@ -392,13 +407,13 @@ spec:
                     - Refuse
                 healthCheck:
                   description: "Health check for the real servers. A real server that fails gets no new connections. Each
-                    director runs its own probes. Default: no health check, so every real server counts as
-                    up."
+                    director runs its own probes. Default: no health check, so every real server counts as up.
+                    Use it instead of readinessProbe or livenessProbe of Kubernetes."
                   type: object
                   properties:
                     tcp:
                       description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`.
+                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
                       type: object
                       properties:
                         send:
@@ -437,7 +452,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request.
+                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
                       type: object
                       properties:
                         method:
@@ -460,7 +475,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. At most 32 entries.
+                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
                           type: array
                           default: []
                           maxItems: 32
@@ -594,7 +609,8 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate.
+                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
+                        Kubernetes.
                       type: object
                       properties:
                         method:
@@ -1066,7 +1082,8 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Range: 1 to 3600. Default: 2."
+                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
+                        Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -1123,7 +1140,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Default: Down."
+                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
                       type: string
                       default: Down
                       enum:
@@ -1205,8 +1222,8 @@ spec:
                   format: int32
                 sorryServer:
                   description: "Fallback server that gets new connections while the quorum is lost. The remaining real servers
-                    are then quiesced. A sorry server that fails its own health check is not used. Default:
-                    the remaining real servers continue to serve."
+                    are then quiesced. A sorry server that fails its own health check is not used. For pods,
+                    use a RealServer with `backup`. Default: the remaining real servers continue to serve."
                   type: object
                   properties:
                     addresses:
@@ -2108,7 +2125,8 @@ spec:
                     timeoutSeconds:
                       description: "Maximum time that a draining real server keeps its connections before they are terminated. 0
                         terminates them at once. With the default, a pod that is only unready keeps its TCP
-                        connections without a limit. Range: 0 to 604800. Default: 300."
+                        connections without a limit. Use it instead of terminationGracePeriodSeconds of
+                        Kubernetes. Range: 0 to 604800. Default: 300."
                       type: integer
                       default: 300
                       minimum: 0
@@ -2417,6 +2435,11 @@ spec:
                   message: "endPort needs portGrouping: Together; with Separate, list the ports one by one"
                   fieldPath: .ports
                   reason: FieldValueForbidden
+                - rule: self.ports.all(p, !has(p.targetPort) || type(p.targetPort) == string || p.targetPort == p.port ||
+                    (self.forwarding.method == 'NAT' && !has(p.endPort)))
+                  message: targetPort must equal port, because DR, TUN and ranges keep the port; let the servers listen on that
+                    port, or use NAT for a single port
+                  fieldPath: .ports
                 - rule: self.schedulerFlags.all(f, f.startsWith(self.scheduler + '-'))
                   message: sh- flags apply to scheduler sh only, and mh- flags to mh only
                   messageExpression: "self.schedulerFlags.filter(f, !f.startsWith(self.scheduler + '-')).map(f, '%s applies to
@@ -2925,7 +2948,7 @@ spec:
                 podSelector:
                   description: Selects pods in the namespace as real servers. Ready pods get new connections, and terminating
                     pods are drained. An empty selector matches all pods in the namespace, and gets a warning.
-                    Requires a cluster.
+                    Requires a cluster. Use it instead of selector of Kubernetes.
                   type: object
                   properties:
                     matchLabels:
@@ -3019,7 +3042,7 @@ spec:
                     wrr, sh or mh."
                   type: object
                 ports:
-                  description: Target ports, matched to the virtual ports by name. If empty, the virtual ports are used. At most
+                  description: Target ports, matched to the virtual ports by name. If empty, their targetPort is used. At most
                     1024 entries.
                   type: array
                   default: []
@@ -3099,6 +3122,11 @@ spec:
                   enum:
                     - Server
                     - Group
+                backup:
+                  description: "Makes these servers the sorry server, for a maintenance page or a standby site. They get new
+                    connections only while no other server is up, or the quorum is lost, and only if they pass
+                    their health check. Default: false."
+                  type: boolean
                 state:
                   description: "Enabled servers get new connections. Drained servers get only their persistent clients, and are
                     removed when their open connections have ended and persistence has expired. Default:
@@ -3214,7 +3242,7 @@ spec:
                   properties:
                     tcp:
                       description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`.
+                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
                       type: object
                       properties:
                         send:
@@ -3253,7 +3281,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request.
+                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
                       type: object
                       properties:
                         method:
@@ -3276,7 +3304,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. At most 32 entries.
+                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
                           type: array
                           default: []
                           maxItems: 32
@@ -3410,7 +3438,8 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate.
+                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
+                        Kubernetes.
                       type: object
                       properties:
                         method:
@@ -3882,7 +3911,8 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Range: 1 to 3600. Default: 2."
+                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
+                        Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -3939,7 +3969,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Default: Down."
+                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
                       type: string
                       default: Down
                       enum:
@@ -4007,6 +4037,10 @@ spec:
                   message: "cannot be combined with refuse: there is no server"
                   fieldPath: .upperThreshold
                   reason: FieldValueForbidden
+                - rule: "!has(self.refuse) || !(has(self.backup) && self.backup)"
+                  message: "cannot be combined with refuse: there is no server"
+                  fieldPath: .backup
+                  reason: FieldValueForbidden
                 - rule: has(self.virtualServiceRef) || !(has(self.forwarding))
                   message: "needs a virtualServiceRef: it is about connections that a director forwards"
                   fieldPath: .forwarding
@@ -4014,6 +4048,10 @@ spec:
                 - rule: has(self.virtualServiceRef) || !(self.upperThreshold > 0)
                   message: "needs a virtualServiceRef: it is about connections that a director forwards"
                   fieldPath: .upperThreshold
+                  reason: FieldValueForbidden
+                - rule: has(self.virtualServiceRef) || !(has(self.backup) && self.backup)
+                  message: "needs a virtualServiceRef: it is about connections that a director forwards"
+                  fieldPath: .backup
                   reason: FieldValueForbidden
                 - rule: "!has(self.serviceRef) || !has(self.serviceRef.port) || self.ports.size() == 0"
                   message: "cannot be combined with serviceRef.port: the Service says where its pods listen; remove one of them"
@@ -4421,6 +4459,10 @@ spec:
                       notReady:
                         description: True for an endpoint that drains only because it is not ready.
                         type: boolean
+                      backup:
+                        description: True for a ready endpoint of a backup RealServer. Its phase is Draining, so that directors of
+                          0.5.0 send it no clients.
+                        type: boolean
                       unramped:
                         description: True if `advisedWeight` leaves the ramp of a new server to the directors, for those of 0.5.0.
                         type: boolean
@@ -4538,7 +4580,7 @@ spec:
               properties:
                 addresses:
                   description: VIPs of the pool, as CIDRs (192.0.2.0/24) or ranges (192.0.2.10-192.0.2.20). Every address of a
-                    CIDR is usable. At most 256 entries.
+                    CIDR is usable. Use it instead of avoidBuggyIPs of MetalLB. At most 256 entries.
                   type: array
                   default: []
                   maxItems: 256
@@ -4577,7 +4619,8 @@ spec:
                     - Host
                 namespaces:
                   description: Namespaces whose VirtualServices and RealServers may use the pool; "*" allows all. If it is empty
-                    and there is no namespaceSelector, no namespace may use the pool. At most 256 entries.
+                    and there is no namespaceSelector, no namespace may use the pool. Use it instead of
+                    serviceAllocation of MetalLB. At most 256 entries.
                   type: array
                   default: []
                   maxItems: 256
@@ -4589,7 +4632,8 @@ spec:
                 namespaceSelector:
                   description: Selects additional namespaces that may use the pool. Anyone who can label a namespace can then
                     grant access, except through kubernetes.io/metadata.name, which always equals its name. An
-                    empty selector matches all namespaces. Requires a cluster.
+                    empty selector matches all namespaces. Requires a cluster. Use it instead of
+                    namespaceSelectors of MetalLB.
                   type: object
                   properties:
                     matchLabels:
@@ -4651,8 +4695,8 @@ spec:
                       x-kubernetes-list-type: atomic
                   x-kubernetes-map-type: atomic
                 default:
-                  description: "Makes this the pool for VirtualServices that specify neither an address nor a pool. Default:
-                    false."
+                  description: "Makes this the pool for VirtualServices that specify neither an address nor a pool. Use it
+                    instead of autoAssign of MetalLB. Default: false."
                   type: boolean
                   default: false
                 shareAddressesWith:
@@ -4688,7 +4732,8 @@ spec:
                   format: int32
                 announce:
                   description: How the VIPs are announced to the network. Set one of l2, routed and none. If omitted, the first
-                    director in the subnet binds and announces them, and there is no failover.
+                    director in the subnet binds and announces them, and there is no failover. Use it instead
+                    of ipAddressPools of MetalLB.
                   type: object
                   properties:
                     l2:
@@ -4706,7 +4751,7 @@ spec:
                           default: false
                         allowedNodes:
                           description: "Restricts the VIPs to directors on nodes with these labels, even during a failover. Default: all
-                            directors. Requires a cluster."
+                            directors. Requires a cluster. Use it instead of nodeSelectors of MetalLB."
                           type: object
                           properties:
                             matchLabels:
@@ -6262,7 +6307,7 @@ spec:
                   properties:
                     tcp:
                       description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`.
+                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
                       type: object
                       properties:
                         send:
@@ -6301,7 +6346,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request.
+                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
                       type: object
                       properties:
                         method:
@@ -6324,7 +6369,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. At most 32 entries.
+                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
                           type: array
                           default: []
                           maxItems: 32
@@ -6458,7 +6503,8 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate.
+                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
+                        Kubernetes.
                       type: object
                       properties:
                         method:
@@ -6930,7 +6976,8 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Range: 1 to 3600. Default: 2."
+                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
+                        Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -6987,7 +7034,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Default: Down."
+                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
                       type: string
                       default: Down
                       enum:
@@ -7068,8 +7115,8 @@ spec:
                   format: int32
                 sorryServer:
                   description: "Fallback server that gets new connections while the quorum is lost. The remaining real servers
-                    are then quiesced. A sorry server that fails its own health check is not used. Default:
-                    the remaining real servers continue to serve."
+                    are then quiesced. A sorry server that fails its own health check is not used. For pods,
+                    use a RealServer with `backup`. Default: the remaining real servers continue to serve."
                   type: object
                   properties:
                     addresses:
@@ -8339,7 +8386,8 @@ spec:
               type: object
               properties:
                 address:
-                  description: Address of the router. The session carries the VIPs of this IP family.
+                  description: Address of the router. The session carries the VIPs of this IP family. Use it instead of
+                    peerAddress of MetalLB.
                   type: string
                   maxLength: 100
                   x-kubernetes-validations:
@@ -8350,20 +8398,21 @@ spec:
                       message: cannot be unspecified, multicast, broadcast or an IPv6 link-local address; use another address of the
                         router
                 port:
-                  description: "TCP port of the router. Range: 1 to 65535. Default: 179."
+                  description: "TCP port of the router. Use it instead of peerPort of MetalLB. Range: 1 to 65535. Default: 179."
                   type: integer
                   default: 179
                   minimum: 1
                   maximum: 65535
                   format: int32
                 asn:
-                  description: "AS number of the router. Range: 1 to 4294967294."
+                  description: "AS number of the router. Use it instead of peerASN of MetalLB. Range: 1 to 4294967294."
                   type: integer
                   minimum: 1
                   maximum: 4294967294
                   format: int64
                 localASN:
-                  description: "AS number of the directors. If it equals asn, the session is iBGP. Range: 1 to 4294967294."
+                  description: "AS number of the directors. If it equals asn, the session is iBGP. Use it instead of myASN of
+                    MetalLB. Range: 1 to 4294967294."
                   type: integer
                   minimum: 1
                   maximum: 4294967294
@@ -8378,27 +8427,30 @@ spec:
                       message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
                 multihop:
                   description: "Largest number of hops to the router. Without it, the router must be in a subnet of the
-                    director, except for iBGP without BFD. Range: 2 to 255."
+                    director, except for iBGP without BFD. Use it instead of ebgpMultiHop of MetalLB. Range: 2
+                    to 255."
                   type: integer
                   minimum: 2
                   maximum: 255
                   format: int32
                 holdSeconds:
-                  description: "Hold time to propose. The session uses the lower one of both sides. Range: 3 to 65535. Default:
-                    90."
+                  description: "Hold time to propose. The session uses the lower one of both sides. Use it instead of holdTime
+                    of MetalLB. Range: 3 to 65535. Default: 90."
                   type: integer
                   default: 90
                   minimum: 3
                   maximum: 65535
                   format: int32
                 keepaliveSeconds:
-                  description: "Interval between keepalive messages. Default: a third of the hold time. Range: 1 to 65534."
+                  description: "Interval between keepalive messages. Default: a third of the hold time. Use it instead of
+                    keepaliveTime of MetalLB. Range: 1 to 65534."
                   type: integer
                   minimum: 1
                   maximum: 65534
                   format: int32
                 connectRetrySeconds:
-                  description: "Interval between attempts to connect. Range: 1 to 65535. Default: 5."
+                  description: "Interval between attempts to connect. Use it instead of connectTime of MetalLB. Range: 1 to
+                    65535. Default: 5."
                   type: integer
                   default: 5
                   minimum: 1
@@ -8406,7 +8458,8 @@ spec:
                   format: int32
                 passwordSecretRef:
                   description: Secret with the TCP MD5 password (RFC 2385). Without a cluster, the password is in the file
-                    NAMESPACE/NAME/KEY below the certificateFolder of the director.
+                    NAMESPACE/NAME/KEY below the certificateFolder of the director. Use it instead of
+                    passwordSecret of MetalLB.
                   type: object
                   properties:
                     namespace:
@@ -8429,7 +8482,8 @@ spec:
                     - namespace
                     - name
                 bfd:
-                  description: Enables BFD, with which the router notices a dead director long before the hold time ends.
+                  description: Enables BFD, with which the router notices a dead director long before the hold time ends. Use it
+                    instead of bfdProfile of MetalLB.
                   type: object
                   properties:
                     receiveMilliseconds:

@@ -275,7 +275,7 @@ function renderCells(cells: readonly string[]): string {
 function typeWords({ type, items, enum: words, additionalProperties }: OpenApiSchema): string {
   if (additionalProperties !== undefined) return `map of ${typeWords(additionalProperties)}`;
   if (items !== undefined) return `array of ${typeWords(items)}`;
-  return words === undefined ? type : 'enum';
+  return words === undefined ? (type ?? 'integer or string') : 'enum';
 }
 
 function renderDefault(schema: OpenApiSchema): string {

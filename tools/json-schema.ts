@@ -39,7 +39,13 @@ const sharedKeyword = /^(?:description|default|required|min[a-zA-Z]+|max[a-zA-Z]
  * @param isOptional allows null, which the API server reads as a missing field
  */
 export function toJsonSchema(schema: OpenApiSchema, isOptional = false): JsonSchema {
-  const { type, properties = {}, required = [], items, additionalProperties: values } = schema;
+  const {
+    type = ['integer', 'string'],
+    properties = {},
+    required = [],
+    items,
+    additionalProperties: values,
+  } = schema;
   const fields = Object.entries(properties).map(([name, field]) => [
     name,
     toJsonSchema(field, !required.includes(name)),
@@ -51,7 +57,7 @@ export function toJsonSchema(schema: OpenApiSchema, isOptional = false): JsonSch
     }),
   );
   return {
-    type: isOptional ? [type, 'null'] : type,
+    type: isOptional ? [type, 'null'].flat() : type,
     ...Object.fromEntries([...ofRules, ...Object.entries(schema).filter(([key]) => sharedKeyword.test(key))]),
     // Validators in Go know no lookahead.
     ...(schema.pattern !== undefined && !/\(\?[!=]/.test(schema.pattern) && { pattern: schema.pattern }),

@@ -3,8 +3,8 @@ kind: VirtualService
 metadata: { name: web }
 spec:
   ports: [{ port: 80 }] # on a virtual IP (VIP) from the default pool
-  # scheduler: wrr # wlc by default; or rr, lc, sh, mh, sed, ...
-  forwarding: { method: NAT } # or DR, TUN
+  # scheduler: wrr # wlc by default; or sed, nq
+  forwarding: { method: NAT } # examples/forwarding has the other methods
   healthCheck: { http: { path: / } }
   weightPolicy: { type: CapacityEstimate } # from metrics-server
 ---
@@ -13,4 +13,4 @@ kind: RealServer
 metadata: { name: web }
 spec:
   virtualServiceRef: { name: web }
-  podSelector: { matchLabels: { app: web } } # or addresses of machines
+  podSelector: { matchLabels: { app: web } }

@@ -1,4 +1,4 @@
-import { readAddressPoolStatus, readDirectorStatus, type Condition } from '#api';
+import { readAddressPoolStatus, readDirectorStatus, phaseOf, type Condition } from '#api';
 import type { Clock } from '#base';
 import { provideQueueMetrics, provideWatchMetrics } from '#cluster';
 import type { WorkQueue } from '#kube';
@@ -9,6 +9,7 @@ import type { ControllerKinds } from './stores/controller-stores.ts';
 import type { QueueName } from './leader-session.ts';
 import { provideWeightMetrics } from './weights/weight-numbers.ts';
 import type { WeightPool } from '#weight-pools';
+import { listPodSeries } from './pod-metrics.ts';
 
 export interface ControllerMetricsSource {
   readonly kinds: ControllerKinds;
@@ -39,6 +40,9 @@ export function provideControllerMetrics(metrics: ControllerMetrics, source: Con
     (source.absentDirectors() ?? []).map(({ node, reason }) => [{ node, reason }, 1] as const),
   );
   provideSliceMetrics(metrics, kinds);
+  metrics.provideSeries('lvs_controller_real_server_info', () =>
+    controller.isLeading ? listPodSeries(kinds) : [],
+  );
   providePoolMetrics(metrics, kinds);
   provideWeightMetrics(metrics, () => [...(source.weightPools()?.values() ?? [])]);
   provideWatchMetrics(metrics, { ...kinds }, clock);
@@ -55,7 +59,7 @@ function provideSliceMetrics(metrics: ControllerMetrics, { realServerSlices }: C
   metrics.provide('lvs_controller_endpoints', () => {
     const counts = { Serving: 0, Draining: 0 };
     for (const { spec } of realServerSlices.store.values())
-      for (const { phase } of spec.endpoints) counts[phase]++;
+      for (const endpoint of spec.endpoints) counts[phaseOf(endpoint)]++;
     return Object.entries(counts).map(([phase, count]) => [{ phase }, count] as const);
   });
 }

@@ -33,6 +33,7 @@ import {
   sliceEntryOf,
   storedEntry,
   withoutNew,
+  backupEntryOf,
   type SliceEntry,
   type SliceOwner,
   type StoredSlice,
@@ -187,7 +188,11 @@ export class RealServerReconciler {
     };
     const weights = this.#weigh(realServer, entry.uid, resolution);
     const entries = memory.lingering.add(
-      resolution.endpoints.map((endpoint) => sliceEntryOf(endpoint, weights?.weights.get(endpoint.address))),
+      resolution.endpoints.map((endpoint) =>
+        realServer.spec.backup === true
+          ? backupEntryOf(endpoint)
+          : sliceEntryOf(endpoint, weights?.weights.get(endpoint.address)),
+      ),
       { realServer, resolution, world, stored: this.#slices.slicesOf(owner).own },
     );
     const rejection = await this.#writeSlices(owner, entries, signal);

@@ -27,6 +27,8 @@ import {
 import { computeDesiredState } from '#plan';
 import { judgeIngresses, type IngressVerdict } from './gateways/ingress-verdicts.ts';
 import { isOurService, objectsOf } from './services/service-objects.ts';
+import { strayAnnotations } from './services/annotations.ts';
+import { hintAtGroups } from './weights/group-hint.ts';
 
 export interface ClusterProblem extends Problem {
   /** `FILE:LINE:COLUMN` */
@@ -113,7 +115,7 @@ export function validateForCluster(
     },
     allocations: { addresses: {}, marks: {} },
   });
-  for (const { object, path, ...found } of refusals) {
+  for (const { object, path, ...found } of [...refusals, ...hintAtGroups(resources)]) {
     const written = all.get(formatObjectRef(object));
     // The VirtualService has its own message.
     if (written === undefined || found.reason === 'VirtualServiceNotAccepted') continue;
@@ -153,6 +155,8 @@ function addServices(reading: ManifestReading, all: Map<string, Written>, report
     if (!isOurService(service, Object.keys(service.annotations).length > 0)) continue;
     const { namespace, name } = service;
     const place = { source: { kind: 'Service', namespace, name }, locate: () => position };
+    for (const warning of strayAnnotations(service, 'Service'))
+      report(place, [], { ...warning, severity: 'warning' });
     const translated = objectsOf(service);
     if (translated.kind === 'refused')
       for (const problem of translated.problems) report(place, [], { ...problem, severity: 'error' });

@@ -43,7 +43,7 @@ describe('the pages about health checks', () => {
   it('gives the sorry server a check that a status of 503 passes', () => {
     const parsed = parseResource(exampleBelow('Show a maintenance page'));
     assert.ok(parsed.ok);
-    assert.ok(parsed.resource.spec.healthCheck.http);
-    assert.ok(parsed.resource.spec.sorryServer.healthCheck.tcp);
+    assert.ok(parsed.resource.spec.backup);
+    assert.ok(parsed.resource.spec.healthCheck.tcp);
   });
 });

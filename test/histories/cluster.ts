@@ -40,8 +40,9 @@ export class HistoryCluster {
     this.#controller.start();
   }
 
-  async restartController(): Promise<void> {
+  async restartController(program = this.#controller.program): Promise<void> {
     await this.#controller.stop();
+    this.#controller.program = program;
     this.#controller.start();
   }
 

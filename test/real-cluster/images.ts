@@ -47,6 +47,13 @@ export const nginxImage: ImageRecipe = {
   },
 };
 
+export const busyboxImage: ImageRecipe = {
+  name: 'library/busybox:latest',
+  script: `install_programs /usr/bin/busybox
+    for name in sh sleep ip sysctl; do ln -s busybox /image/bin/$name; done`,
+  settings: { Env: ['PATH=/bin'] },
+};
+
 /** What `docker build --tag lvs-operator:TAG CHECKOUT` makes. Earlier releases have no image archive. */
 export function productImage(tag: string, checkout: string): ImageRecipe {
   const { assemble, settings } = readDockerfile(checkout);

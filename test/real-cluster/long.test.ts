@@ -9,6 +9,8 @@ import { installShop } from './scenarios/shop.ts';
 import { keepSourceNat } from './scenarios/source-nat.ts';
 import { followRealMetrics } from './scenarios/weights.ts';
 import { loseControllers } from './scenarios/lost-node.ts';
+import { queryDashboard } from './scenarios/dashboard.ts';
+import { forwardToPods } from './scenarios/forwarding.ts';
 
 const scenario = useCluster();
 
@@ -20,6 +22,11 @@ scenario('with metrics, the acceptance run tries weights and a planned move too'
   await runAcceptance(cluster, test, true);
   await stopMonitoring();
 });
+scenario('Prometheus answers the queries of the dashboard', queryDashboard);
+for (const method of ['nat', 'dr', 'tun'] as const)
+  scenario(`examples/forwarding/${method}.yaml serves pods on and off the master`, (cluster) =>
+    forwardToPods(cluster, method),
+  );
 scenario('source ranges judge pods and nodes by their own addresses', applySourceRanges);
 scenario("VIPs in excludeCIDRs are served beside kube-proxy's ipvs mode", serveBesideIpvsMode);
 scenario('BGP with ECMP survives a restart, a drain, a rollout and a power cut', announceByBgp);

@@ -32,7 +32,11 @@ async function killDaemons({ sandbox }: Cluster): Promise<void> {
 }
 
 /** @param web its settings for TLS and passwords */
-export async function startPrometheus({ sandbox }: Cluster, web: object = {}): Promise<void> {
+export async function startPrometheus(
+  { sandbox }: Cluster,
+  web: object = {},
+  jobs: readonly object[] = [],
+): Promise<void> {
   const kubelets = {
     job_name: 'cadvisor',
     scrape_interval: '10s',
@@ -42,7 +46,7 @@ export async function startPrometheus({ sandbox }: Cluster, web: object = {}): P
     kubernetes_sd_configs: [{ role: 'node', kubeconfig_file: 'pki/root.conf' }],
   };
   await sandbox.run(['tee', '/run/root/cluster/prometheus.yml'], {
-    input: JSON.stringify({ scrape_configs: [kubelets] }),
+    input: JSON.stringify({ scrape_configs: [kubelets, ...jobs] }),
   });
   await sandbox.run(['tee', '/run/root/cluster/web.yml'], { input: JSON.stringify(web) });
   await sandbox.start('prometheus', [

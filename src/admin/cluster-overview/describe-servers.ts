@@ -51,6 +51,8 @@ export function describeEndpoints(
         health: { isUp: false, since: first.since },
       };
     }
+    if (realServer.spec.backup === true && phase === 'Serving')
+      return { ...row, state: 'Idle', reason: 'Standby' };
     const reason = endpoint.reason ?? endpoint.weightReason ?? 'Configured';
     return { ...row, state: phase === 'Excluded' ? 'Idle' : phase, weight: effectiveWeight, reason };
   });

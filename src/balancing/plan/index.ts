@@ -144,3 +144,4 @@ export {
 export { isGenerated } from './real-servers/generated-server.ts';
 export { ownerKindAnnotation } from './host/desired-rules.ts';
 export { isServedAnywhere } from './services/scheduled-alike.ts';
+export { staticPorts } from './real-servers/static-slices.ts';

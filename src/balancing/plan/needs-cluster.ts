@@ -51,6 +51,18 @@ export function nodesNeedCluster(resource: VirtualServiceResource): ObjectProble
   };
 }
 
+export function namedPortsNeedCluster(resource: VirtualServiceResource): ObjectProblem | undefined {
+  const index = resource.spec.ports.findIndex(({ targetPort }) => typeof targetPort === 'string');
+  if (index < 0) return undefined;
+  return {
+    object: objectRefOf(resource),
+    path: ['spec', 'ports', index, 'targetPort'],
+    reason: 'NeedsCluster',
+    message:
+      'The name of a container port needs a cluster, and this director runs from files; write its number.',
+  };
+}
+
 /** Whether a standalone director computes the weights. It knows neither the CPU limits nor the metrics of pods. */
 export function followsLoadWithoutCluster(spec: Pick<VirtualServiceSpec, 'weightPolicy'>): boolean {
   const { weightPolicy } = spec;

@@ -361,6 +361,7 @@ export interface DesiredRealServer {
   readonly check: ServerCheck | undefined;
   /** Set if the check goes to a confirmed pod of the owner's namespace, so that its tenant may see the results. */
   readonly checksOwnPod?: true;
+  readonly isPod?: true;
   /** A sorry server is drained except while the other servers do not serve; see `ServiceHealth`. */
   readonly isSorry: boolean;
   /** Set if the entry is not a server: the director itself rejects these clients (`reject` of a RealServer). */

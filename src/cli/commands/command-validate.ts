@@ -1,7 +1,7 @@
 import { formatCount } from '#base';
 import { validateForCluster } from '#controller';
 import { validateManifests } from '#director';
-import { readManifestPaths, type Counts, type Severity } from '#manifests';
+import { readManifestPaths, type Counts, type Severity, type ManifestReading } from '#manifests';
 import { formatPrintableJson } from '#overview';
 import { validateRoutes } from '#switch';
 import { oneOf, UsageError, type Command, type CommandIo } from '../command.ts';
@@ -72,6 +72,7 @@ Exit status: 0 without errors, 1 with errors.`,
       summary,
       omitted,
       ingresses = [],
+      seemsForCluster = false,
       ...found
     } = isCluster
       ? checkForCluster(paths, values)
@@ -106,6 +107,8 @@ Exit status: 0 without errors, 1 with errors.`,
       ...(warnings === 0 ? [] : [formatCount(warnings, 'warning')]),
     ];
     if (!isQuiet) io.out(`${formatVerdicts(ingresses)}${summary}: ${counts.join(', ')}\n`);
+    if (seemsForCluster && !isQuiet)
+      io.out('These manifests seem to be for a cluster. Check them with --to cluster.\n');
     return Promise.resolve(status);
   },
 };
@@ -126,6 +129,7 @@ function formatVerdicts(ingresses: Verdicts): string {
 
 interface Checked {
   readonly ingresses?: Verdicts;
+  readonly seemsForCluster?: boolean;
   readonly summary: string;
   readonly omitted: Counts;
   readonly problems: readonly {
@@ -142,7 +146,21 @@ function checkForHost(
 ): Checked {
   const read = (path: string | undefined) => (path === undefined ? undefined : readConfiguration(path));
   const found = validateManifests(paths, read(config), () => read(findHostConfiguration(io)));
-  return { ...found, problems: [...found.problems, ...validateRoutes(found.reading)] };
+  return {
+    ...found,
+    problems: [...found.problems, ...validateRoutes(found.reading)],
+    seemsForCluster: hasClusterObjects(found.reading),
+  };
+}
+
+function hasClusterObjects({ objects, services = [] }: ManifestReading): boolean {
+  return (
+    services.length > 0 ||
+    [...objects.values()].some(
+      ({ resource: { kind, spec } }) =>
+        kind === 'RealServer' && (spec.podSelector ?? spec.serviceRef) !== undefined,
+    )
+  );
 }
 
 function checkForCluster(paths: readonly string[], valuesFile: string | undefined): Checked {

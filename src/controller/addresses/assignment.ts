@@ -1,5 +1,6 @@
 import {
   requestedNetworks,
+  requestedPorts,
   type VirtualServiceSpec,
   type VirtualServiceStatus,
   type VirtualServiceStatusAddress,
@@ -46,5 +47,5 @@ export function assignNetworks(spec: VirtualServiceSpec): Assignment {
     network: formatCidr(network),
     pool,
   }));
-  return { addresses: [], ports: spec.ports, intercept: { networks } };
+  return { addresses: [], ports: requestedPorts(spec), intercept: { networks } };
 }

@@ -88,7 +88,7 @@ function listEnded(found: readonly SliceEntry[], { world, stored }: LingerInput)
     }) =>
       endpoints
         .filter((endpoint) => !present.has(endpoint.address) && hasEnded(endpoint, world))
-        .map(({ lastResort: _ready, notReady: _unready, ...endpoint }) =>
+        .map(({ lastResort: _ready, notReady: _unready, backup: _backup, ...endpoint }) =>
           storedEntry(ports, { ...endpoint, phase: 'Draining', deadline: formatTime(0) }),
         ),
   );

@@ -17,7 +17,7 @@ export function warnOfPodForwarding(
       ? 'A cache must redirect the intercepted packets to itself, and pods without hostNetwork or NET_ADMIN cannot, so ' +
         'their clients get no response. Give the pods hostNetwork: true, and load the REDIRECT rules on their nodes.'
       : `With ${method}, a server must have the VIP itself, and pods without hostNetwork or NET_ADMIN cannot add it, so ` +
-        'their clients get no response. Write forwarding: { method: NAT }, or use a Service with ' +
-        'externalTrafficPolicy: Local to keep the client address.';
+        'their clients get no response. Write forwarding: { method: NAT }. To keep the client address, use a Service ' +
+        `with externalTrafficPolicy: Local, or follow examples/forwarding/${method.toLowerCase()}.yaml.`;
   return { reason: 'PodsLackVIP', message };
 }

@@ -1,5 +1,6 @@
 import {
   warnOfEmptySelector,
+  warnOfAnnotations,
   type EndpointPhase,
   type LabelSelector,
   type RealServerResource,
@@ -22,13 +23,14 @@ import {
   type ServerPolicy,
   type ServerRejection,
 } from '#plan';
-import { findContainerPorts } from './container-ports.ts';
+import { findContainerPorts, type FoundPorts } from './container-ports.ts';
 import { portRanges } from './endpoint-policy.ts';
 import type { GrantState } from './granted-services.ts';
 import { joinSlicePorts, joinTargetPort, type SlicePort } from './join-slice-ports.ts';
 import { warnOfPodForwarding } from './pod-forwarding.ts';
 import { findServicePort } from './service-port.ts';
 import { effectivePorts, neededFamilies } from './virtual-service-needs.ts';
+import { completePorts, findTargetPorts, withTargetPorts, type TargetedPort } from './target-ports.ts';
 
 /** One endpoint of a RealServer, before it is in a slice. */
 export interface ResolvedEndpoint {
@@ -80,7 +82,9 @@ export interface EndpointWorld {
   podsWithAddress(ip: IpAddress): readonly PodRecord[];
   endpointSlicesOf(namespace: string, serviceName: string): readonly EndpointSliceRecord[];
   service(namespace: string, name: string): ServicePortsRecord | undefined;
-  node(name: string): Pick<NodeRecord, 'isDraining' | 'isUnschedulable'> | undefined;
+  node(name: string): Pick<NodeRecord, 'isDraining' | 'isUnschedulable' | 'strayAnnotation'> | undefined;
+  /** The ports of the RealServer's slices. */
+  storedPorts?(): readonly SlicePort[];
   readonly policy: ServerPolicy;
   /** Whether the RealServer may use its Service, if that is of another namespace. */
   readonly grant: GrantState;
@@ -123,7 +127,11 @@ export function resolveEndpoints(realServer: RealServerResource, world: Endpoint
     endpoints: [...endpoints].toSorted(([a], [b]) => compareText(a, b)).map(([, endpoint]) => endpoint),
     refused: gathering.refused.toSorted((a, b) => compareText(a.address, b.address)),
     absence: endpoints.size === 0 ? gathering.absence : undefined,
-    warnings: oneForEachReason([warnOfEmptySelector(realServer.spec), ...gathering.warnings]),
+    warnings: oneForEachReason([
+      warnOfEmptySelector(realServer.spec),
+      ...warnOfAnnotations('RealServer', realServer.metadata),
+      ...gathering.warnings,
+    ]),
   };
 }
 
@@ -139,15 +147,44 @@ export function formatPortsKey(ports: readonly SlicePort[]): string {
   return ports.map(({ name, port }) => `${name ?? ''}:${port}`).join(',');
 }
 
+/** The virtual ports whose target ports apply: none if the RealServer names its own. */
+function defaultTargets({ spec }: RealServerResource, world: EndpointWorld): readonly TargetedPort[] {
+  if (spec.ports.length > 0 || spec.serviceRef?.port !== undefined) return [];
+  return withTargetPorts(
+    effectivePorts(world.virtualService, spec) ?? [],
+    world.virtualService?.spec.ports ?? [],
+    () => (spec.serviceRef === undefined && world.storedPorts?.()) || [],
+  );
+}
+
+function findPorts(
+  { spec }: RealServerResource,
+  targets: readonly TargetedPort[],
+  pod?: PodRecord,
+): FoundPorts {
+  if (spec.ports.length > 0) return { ports: spec.ports, lack: undefined };
+  return spec.containerPorts !== undefined && pod !== undefined
+    ? findContainerPorts(spec.containerPorts, pod, targets)
+    : findTargetPorts(targets, pod);
+}
+
 function gatherStatic(
   realServer: RealServerResource,
   addresses: readonly IpAddress[],
   world: EndpointWorld,
   gathering: Gathering,
 ): void {
-  const { ports } = realServer.spec;
+  const { ports, lack } = findPorts(realServer, defaultTargets(realServer, world));
+  if (lack !== undefined && ports.length > 0)
+    gathering.warnings.push({
+      reason: 'PortNotFound',
+      message: `An address ${lack}, so it serves only the other ports.`,
+    });
   for (const address of addresses) {
-    const rejection = rejectionOf(realServer, { address, pod: undefined, ports }, world);
+    const rejection =
+      lack !== undefined && ports.length === 0
+        ? ({ reason: 'PortNotFound', why: lack } as const)
+        : rejectionOf(realServer, { address, pod: undefined, ports }, world);
     if (rejection === undefined) gathering.candidates.push(servingStatic(address, ports, undefined));
     else gathering.refused.push({ ...rejection, address, podName: undefined, nodeName: undefined });
   }
@@ -160,21 +197,18 @@ function gatherPods(
   gathering: Gathering,
 ): void {
   const { namespace } = realServer.metadata;
-  const { containerPorts } = realServer.spec;
-  const virtualPorts = effectivePorts(world.virtualService, realServer.spec);
+  const field = realServer.spec.containerPorts === undefined ? 'targetPort' : 'containerPorts';
+  const targets = defaultTargets(realServer, world);
   const pods = world.podsSelectedBy(namespace, selector);
   for (const pod of pods) {
     const state = stateOfPod(pod);
     if (state === undefined) continue;
     const { name: podName, nodeName } = pod;
-    const { ports, lack } =
-      containerPorts === undefined
-        ? { ports: realServer.spec.ports, lack: undefined }
-        : findContainerPorts(containerPorts, pod, virtualPorts);
+    const { ports, lack } = findPorts(realServer, targets, pod);
     if (lack !== undefined && ports.length > 0)
       gathering.warnings.push({
         reason: 'PortNotFound',
-        message: `Pod ${podName} ${lack}, so it serves only the other ports. Correct containerPorts or the pod.`,
+        message: `Pod ${podName} ${lack}, so it serves only the other ports. Correct ${field} or the pod.`,
       });
     for (const address of addressesOf(pod, realServer, world.virtualService)) {
       if (lack !== undefined && ports.length === 0)
@@ -231,6 +265,7 @@ function gatherService(
       message: `The endpoints of Service ${serviceName} are host names; only addresses can be balanced.`,
     };
   }
+  const targets = defaultTargets(realServer, world);
   const fitting = fittingSlices(slices, realServer, world.virtualService);
   for (const slice of fitting.toSorted((a, b) => compareText(a.name, b.name))) {
     const ports =
@@ -242,6 +277,7 @@ function gatherService(
     for (const endpoint of slice.endpoints) {
       gatherEndpoint(realServer, endpoint, {
         ports,
+        targets,
         lacksTargetPort,
         namespace,
         serviceName,
@@ -258,6 +294,7 @@ function gatherEndpoint(
   endpoint: EndpointRecord,
   context: {
     readonly ports: readonly SlicePort[] | undefined;
+    readonly targets: readonly TargetedPort[];
     readonly lacksTargetPort: boolean;
     /** The namespace of the Service. */
     readonly namespace: string;
@@ -267,20 +304,21 @@ function gatherEndpoint(
     readonly gathering: Gathering;
   },
 ): void {
-  const { ports, lacksTargetPort, namespace, serviceName, service, world, gathering } = context;
+  const { targets, lacksTargetPort, namespace, serviceName, service, world, gathering } = context;
   const { address, target, nodeName } = endpoint;
   const podName = target?.kind === 'Pod' ? target.name : undefined;
   const reject = (reason: Reason, why: string): void => {
     gathering.refused.push({ address, reason, why, podName, nodeName });
   };
+  const pod = confirmPod(endpoint, namespace, world);
+  if (pod !== undefined && 'why' in pod) return reject(pod.reason, pod.why);
+  const ports = completePorts(context.ports, targets, pod);
   if (ports === undefined) {
     const why = lacksTargetPort
       ? `has no container port that a targetPort of Service ${serviceName} names`
       : `has no port of Service ${serviceName} in common with the VirtualService`;
     return reject('PortNotFound', why);
   }
-  const pod = confirmPod(endpoint, namespace, world);
-  if (pod !== undefined && 'why' in pod) return reject(pod.reason, pod.why);
   if (pod !== undefined && stateOfPod(pod) === undefined) return undefined;
   const found = {
     address,
@@ -312,7 +350,11 @@ function add(
   if (rejection !== undefined) refused.push({ ...rejection, address, nodeName, podName: pod?.name });
   else {
     const node = nodeName === undefined ? undefined : world.node(nodeName);
-    warnings.push(pod && warnOfPodForwarding(realServer, world.virtualService, pod));
+    warnings.push(
+      pod && warnOfPodForwarding(realServer, world.virtualService, pod),
+      pod?.strayAnnotation,
+      node?.strayAnnotation,
+    );
     candidates.push({
       ...found,
       ...stateOnNode(found, node, world.virtualService?.spec.drain.onCordon === true),

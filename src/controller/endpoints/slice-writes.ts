@@ -122,6 +122,14 @@ export function sliceEntryOf(
   };
 }
 
+/** A director of 0.5.0 knows no backups, and would send clients to a serving endpoint or a last resort. */
+export function backupEntryOf(endpoint: ResolvedEndpoint): SliceEntry {
+  const draining = sliceEntryOf({ ...endpoint, phase: 'Draining', isLastResort: false });
+  return endpoint.phase === 'Serving'
+    ? { ...draining, entry: { ...draining.entry, backup: true } }
+    : draining;
+}
+
 /** An endpoint that stays as it is stored. */
 export function storedEntry(ports: readonly SlicePort[], entry: Endpoint): SliceEntry {
   return { address: entry.address, portsKey: formatPortsKey(ports), ports, entry };

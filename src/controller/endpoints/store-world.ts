@@ -20,6 +20,10 @@ export function worldOf(
     service: (inNamespace, serviceName) =>
       stores.servicePorts.get(objectKey({ namespace: inNamespace, name: serviceName })),
     node: (nodeName) => stores.nodes.get(nodeName),
+    storedPorts: () =>
+      stores.realServerSlices
+        .byIndex('realServer', objectKey(realServer.metadata))
+        .flatMap(({ spec }) => spec.ports),
     policy,
     grant,
   };

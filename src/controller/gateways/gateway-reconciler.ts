@@ -115,6 +115,7 @@ import { SupersededServers } from './superseded-servers.ts';
 import { SwitchPorts } from './switch-ports.ts';
 import { SwitchServices } from './switch-services.ts';
 import { policyAncestors } from './tls-policy-status.ts';
+import { strayAnnotations } from '../services/annotations.ts';
 
 export interface GatewayReconcilerOptions {
   readonly kinds: TrackedKinds;
@@ -383,6 +384,7 @@ export class GatewayReconciler {
       ...capturedAddresses(known, servicePorts.store),
       ...ignoredHints('Gateway', gateway, granted, addressPools.store),
       ...misplacedAnnotations(gateway),
+      ...strayAnnotations(gateway, 'Gateway'),
       ...lostAddresses('Gateway', { known, next }, granted),
     ]);
   }

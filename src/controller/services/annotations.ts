@@ -1,4 +1,4 @@
-import { apiGroup, type VirtualServiceSpec } from '#api';
+import { apiGroup, warnOfAnnotations, type VirtualServiceSpec } from '#api';
 import { tryParseIpAddress, type IpFamily, type Problem } from '#base';
 
 /** An object with the annotations of our group. */
@@ -83,9 +83,12 @@ export function describeField(field: string | number, kind: AnnotatedKind): stri
   return name === undefined ? `spec.${field}` : describeAnnotation(name);
 }
 
+/** These only get a warning on the wrong kind. Any other could be meant to keep clients out, or to pin an address. */
+const harmless = ['address-families', 'ip-mode', 'drain', 'director', 'weight'];
+
 export function unknownAnnotations({ annotations }: Annotated, kind: AnnotatedKind): Problem[] {
   const names = namesOf(kind);
-  const known: ReadonlySet<string> = new Set(names.map(annotationKey));
+  const known: ReadonlySet<string> = new Set([...names, ...harmless].map(annotationKey));
   return Object.keys(annotations)
     .filter((key) => key.startsWith(annotationKey('')) && !known.has(key))
     .map((key) => ({
@@ -129,4 +132,13 @@ export function addressRequests(
       ...families.map((family) => ({ family, ...ofPool, ...shared })),
     ],
   };
+}
+
+export function strayAnnotations(
+  { name, annotations }: Annotated & { readonly name: string },
+  kind: AnnotatedKind,
+): readonly Problem[] {
+  const keys = harmless.map(annotationKey);
+  const found = Object.entries(annotations).filter(([key]) => keys.includes(key));
+  return warnOfAnnotations(kind, { name, annotations: Object.fromEntries(found) });
 }

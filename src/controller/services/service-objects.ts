@@ -35,6 +35,16 @@ export function isOurService(
   return name === undefined ? servesWithoutClass : name === loadBalancerClass;
 }
 
+/** For a Service that is not ours, and that no other load balancer has given an address. */
+export function warnOfMissingClass(service: ServiceRecord): readonly Problem[] {
+  const [name] = Object.keys(readAnnotations(service));
+  if (name === undefined || service.loadBalancerClass !== undefined || service.ingress.length > 0) return [];
+  const message =
+    `The annotation ${annotationKey(name)} has no effect, because the Service has no class. Create it again with ` +
+    `spec.loadBalancerClass: ${loadBalancerClass}.`;
+  return [{ reason: 'AnnotationMisplaced', message }];
+}
+
 export type DesiredServiceObjects =
   | { readonly kind: 'served'; readonly objects: readonly DesiredObject[] }
   | { readonly kind: 'refused'; readonly problems: readonly Problem[] };

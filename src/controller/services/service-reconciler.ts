@@ -35,7 +35,7 @@ import { endpointsRefused } from '../status/real-server-status.ts';
 import { rejectionOfAll } from '../status/rejection-of-all.ts';
 import { sliceOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { ignoredHints, lostAddresses } from './address-warnings.ts';
-import { readAnnotations, describeAnnotation } from './annotations.ts';
+import { readAnnotations, describeAnnotation, strayAnnotations } from './annotations.ts';
 import { takenByCilium } from './cilium.ts';
 import { capturedAddresses } from './external-ips.ts';
 import {
@@ -47,7 +47,12 @@ import {
 import { joinPolicies, noPolicy } from './policies.ts';
 import { addressesOffNodes, hasPortRival, isHeldNoMore } from './port-rivals.ts';
 import { RepeatedWarnings } from './repeated-warnings.ts';
-import { isOurService, objectsOf, type DesiredServiceObjects } from './service-objects.ts';
+import {
+  isOurService,
+  objectsOf,
+  warnOfMissingClass,
+  type DesiredServiceObjects,
+} from './service-objects.ts';
 import { outagesOf } from './service-outages.ts';
 import { serviceStatus, ingressToHandBack, type ServiceStatus } from './service-status.ts';
 import { closedAddresses, closedByMistake, needsRangesOnNodes } from './source-ranges.ts';
@@ -102,6 +107,9 @@ export class ServiceReconciler {
     }
     if (entry !== undefined && this.#isOurs(entry.object)) return this.#serve(entry, signal);
     await this.#letGo(key, entry?.object, signal);
+    if (entry !== undefined)
+      return this.#warnings.update(referTo(entry.object), warnOfMissingClass(entry.object));
+    this.#warnings.forget(key);
     return { kind: 'done' };
   }
 
@@ -156,6 +164,7 @@ export class ServiceReconciler {
       ...(isRejected ? [{ ...accepted, after: 'Repeat' as const }] : []),
       ...outages.flatMap((outage) => (outage.isQuiet ? [] : [{ after: outageDelayMs, ...outage }])),
       ...this.#hazardsOf(service),
+      ...strayAnnotations(service, 'Service'),
       ...ignoredHints('Service', service, granted, kinds.addressPools.store),
       ...lostAddresses('Service', { known, next }, granted),
     ]);
@@ -267,7 +276,6 @@ export class ServiceReconciler {
    * some after startup.
    */
   async #letGo(key: ObjectKey, stored: ServiceRecord | undefined, signal: AbortSignal): Promise<void> {
-    this.#warnings.forget(key);
     this.#served.delete(key);
     // The Service was never ours.
     if (stored !== undefined && conditionsOf(stored).length === 0 && !this.#isOwned(key)) return;

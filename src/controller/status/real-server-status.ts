@@ -293,6 +293,12 @@ function readyCondition(
       realServer.spec.weight === 0
         ? 'are ready, but get no new connections with weight 0'
         : 'take new connections';
+    if (health === undefined && realServer.spec.backup === true && realServer.spec.weight > 0)
+      return {
+        holds: true,
+        reason: 'Standby',
+        message: 'Endpoints take new connections while too few other servers are up.',
+      };
     if (health === undefined) return { holds: true, reason: 'Serving', message: `Endpoints ${what}.` };
     const message = 'The directors have its endpoints, but health checks fail; see the condition Healthy.';
     // While other RealServers serve, this one's failure is a partial fault.

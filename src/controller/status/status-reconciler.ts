@@ -152,6 +152,7 @@ export class StatusReconciler {
       : undefined;
     const status = virtualServiceStatus(decision, { conditions }, this.#now, {
       weights,
+      metadata: entry.object.metadata,
       sliceRejection: sliceRejection(key),
       realServers: this.#options.kinds.realServers.store.byIndex('virtualService', key),
     });

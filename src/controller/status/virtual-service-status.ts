@@ -5,10 +5,12 @@ import {
   findObstacle,
   warningsCondition,
   withProgress,
+  warnOfAnnotations,
   type RealServerResource,
   type UndatedCondition,
   type VirtualServiceConditionType,
   type VirtualServiceStatus,
+  type VirtualServiceResource,
 } from '#api';
 import { compareText, type Reason } from '#base';
 import { directorLabel } from '#cluster';
@@ -33,6 +35,8 @@ export interface KnownBeside {
   /** Why the API server does not store endpoints of a RealServer. */
   readonly sliceRejection?: string | undefined;
   /** The RealServers that name it, with their statuses. */
+  /** Decisions do not follow its annotations. */
+  readonly metadata?: VirtualServiceResource['metadata'] | undefined;
   readonly realServers?: readonly RealServerResource[];
 }
 
@@ -76,7 +80,7 @@ export function virtualServiceStatus(
 /** The conditions that follow from the decision, with `Ready` first. */
 export function virtualServiceConditions(
   decision: VirtualServiceDecision,
-  { sliceRejection, realServers = [] }: KnownBeside = {},
+  { sliceRejection, realServers = [], metadata }: KnownBeside = {},
   ofLoad: readonly DesiredCondition[] = [],
 ): readonly DesiredCondition[] {
   const faults = realServers
@@ -93,7 +97,11 @@ export function virtualServiceConditions(
     ...addressInUse(decision),
     ...ofLoad,
   ];
-  const warnings = [...listWarnings(decision, conditions), ...faults];
+  const warnings = [
+    ...listWarnings(decision, conditions),
+    ...faults,
+    ...(metadata ? warnOfAnnotations('VirtualService', metadata) : []),
+  ];
   return [describeReady(decision, conditions, warnings), ...conditions, ...warningsCondition(warnings)];
 }
 

@@ -180,7 +180,11 @@ export class WeightLoop {
     stored: ReadonlyMap<string, Endpoint>,
   ): WeightsOfRealServer | undefined {
     const virtualService = virtualServiceKeyOf(realServer);
-    const pool = virtualService === undefined ? undefined : this.#poolOf(virtualService);
+    // A backup is idle, so its load says nothing about its capacity.
+    const pool =
+      virtualService === undefined || realServer.spec.backup === true
+        ? undefined
+        : this.#poolOf(virtualService);
     const key = objectKey(realServer.metadata);
     const last = this.#homes.get(key);
     if (last !== undefined && last !== pool) this.#setServers(last, key, []);
@@ -310,6 +314,7 @@ export class WeightLoop {
     const { realServers, realServerSlices } = this.#options.kinds;
     const lists = new Map<ObjectKey, readonly PoolServer[]>();
     for (const realServer of realServers.store.byIndex('virtualService', pool.key)) {
+      if (realServer.spec.backup === true) continue;
       const key = objectKey(realServer.metadata);
       const servers = realServerSlices.store
         .byIndex('realServer', key)

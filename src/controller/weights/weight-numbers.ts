@@ -27,11 +27,13 @@ export function provideWeightMetrics(metrics: ControllerMetrics, pools: () => re
       1,
     ]),
   );
-  metrics.provideSeries('lvs_controller_load_source_failing', function* (): Series {
+  metrics.provideSeries('lvs_controller_load_source_failing', function* () {
     for (const { key, fault } of pools())
       if (fault !== undefined) yield [labels({ virtual_service: key, reason: fault.reason }), 1];
   });
-  const ofServers = function* (value: (state: ServerState) => number | undefined): Series {
+  const ofServers = function* (
+    value: (state: ServerState) => number | undefined,
+  ): Series<'virtual_service' | 'address'> {
     for (const pool of pools()) {
       for (const state of pool.states()) {
         const now = value(state);

@@ -9,6 +9,8 @@ import {
   type LabelText,
   type Metrics,
   type Series,
+  type RealServerLabel,
+  type ServiceLabel,
 } from '#metrics';
 import { vipsByMark } from '#plan';
 import { readConntrack } from '#runtime';
@@ -122,7 +124,7 @@ function provideBgp(metrics: DirectorMetrics, director: DirectorMetricsSource['d
 }
 
 function provideLoadFaults(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
-  metrics.provideSeries('lvs_director_load_source_failing', function* (): Series {
+  metrics.provideSeries('lvs_director_load_source_failing', function* () {
     for (const [key, { reason }] of director()?.snapshot().loadFaults ?? [])
       yield [labels({ virtual_service: key, reason }), 1];
   });
@@ -130,12 +132,12 @@ function provideLoadFaults(metrics: DirectorMetrics, director: DirectorMetricsSo
 
 function provideEvidence(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
   const evidence = () => director()?.snapshot().lastReconcile?.evidence;
-  metrics.provideSeries('lvs_director_real_server_clients_failing', function* (): Series {
+  metrics.provideSeries('lvs_director_real_server_clients_failing', function* () {
     for (const { object, service, realServer, reason, extent } of evidence()?.servers ?? [])
       if (extent?.mayBeBan !== true)
         yield [withLabels(serviceLabels(object, service), { real_server: realServer, reason }), 1];
   });
-  metrics.provideSeries('lvs_director_virtual_service_outage', function* (): Series {
+  metrics.provideSeries('lvs_director_virtual_service_outage', function* () {
     for (const { object, service, isOutage, mayBeBan } of evidence()?.services.values() ?? [])
       if (mayBeBan !== true) yield [serviceLabels(object, service), Number(isOutage)];
   });
@@ -188,12 +190,12 @@ function provideHost(metrics: DirectorMetrics, director: DirectorMetricsSource['
 }
 
 interface LabelledService {
-  readonly text: LabelText;
+  readonly text: LabelText<ServiceLabel>;
   readonly service: ServiceTraffic;
 }
 
 interface LabelledRealServer {
-  readonly text: LabelText;
+  readonly text: LabelText<RealServerLabel>;
   readonly realServer: ObservedRealServer;
 }
 
@@ -227,15 +229,17 @@ function provideTraffic(
       services.map(({ service }) => service),
     ),
   );
-  const ofServices = function* (value: (stats: TrafficStats) => bigint): Series {
+  const ofServices = function* (value: (stats: TrafficStats) => bigint): Series<ServiceLabel> {
     for (const { text, service } of services)
       if (service.stats !== undefined) yield [text, value(service.stats)];
   };
-  const ofStats = function* (value: (stats: TrafficStats) => bigint): Series {
+  const ofStats = function* (value: (stats: TrafficStats) => bigint): Series<RealServerLabel> {
     for (const { text, realServer } of realServers)
       if (realServer.stats !== undefined) yield [text, value(realServer.stats)];
   };
-  const ofRealServers = function* (value: (realServer: ObservedRealServer) => number): Series {
+  const ofRealServers = function* (
+    value: (realServer: ObservedRealServer) => number,
+  ): Series<RealServerLabel> {
     for (const { text, realServer } of realServers) yield [text, value(realServer)];
   };
   for (const [name, value] of statistics) {
@@ -251,7 +255,7 @@ function provideTraffic(
     }
     return entries * bytesPerConnection;
   });
-  metrics.provideSeries('lvs_director_virtual_service_real_servers', function* (): Series {
+  metrics.provideSeries('lvs_director_virtual_service_real_servers', function* () {
     for (const service of services) yield* countStates(service);
   });
   metrics.provideSeries('lvs_director_real_server_active_connections', () =>
@@ -298,7 +302,7 @@ const statistics = [
   ['outgoing_bytes', (stats: TrafficStats) => stats.bytesOut],
 ] as const;
 
-function countStates({ text, service }: LabelledService): (readonly [LabelText, number])[] {
+function countStates({ text, service }: LabelledService): Series<ServiceLabel | 'state'> {
   const all = [...service.realServers.values()];
   const serving = all.filter(({ config }) => config.weight > 0).length;
   return [

@@ -10,6 +10,8 @@ import {
   type Metrics,
   type Series,
   type healthMetrics,
+  type RealServerLabel,
+  type ServiceLabel,
 } from '#metrics';
 import { formatEntry, type ServerHealth, type ServiceHealth } from '#plan';
 import type { HealthNumbers } from '../health/director-health.ts';
@@ -70,7 +72,7 @@ function* countReasons(reasons: readonly string[], totals: readonly ProbeTotals[
     yield [{ reason }, totals.reduce((sum, { outcomes }) => sum + (outcomes[reason] ?? 0), 0)] as const;
 }
 
-function* latencies(totals: readonly ProbeTotals[]): Series {
+function* latencies(totals: readonly ProbeTotals[]): Series<'check'> {
   for (const { type, latency, latencySumMs } of totals) {
     const counts = latencyBucketsMs.map((bound, index) => [bound / 1000, latency[index] ?? 0] as const);
     yield* histogramSeries({ check: type }, counts, latencySumMs / 1000);
@@ -99,7 +101,7 @@ const states = ['up', 'down', 'new', 'flapping', 'held', 'standby'] as const;
 type ServerState = (typeof states)[number];
 
 function provideServices(metrics: HealthMetrics, numbers: Numbers): void {
-  const ofServices = function* (value: (health: ServiceHealth) => boolean): Series {
+  const ofServices = function* (value: (health: ServiceHealth) => boolean): Series<ServiceLabel> {
     for (const [key, health] of numbers()?.memory.services ?? [])
       yield [serviceLabels(health.base.owner, key), value(health) ? 1 : 0];
   };
@@ -112,7 +114,7 @@ function provideServices(metrics: HealthMetrics, numbers: Numbers): void {
   metrics.provideSeries('lvs_director_virtual_service_health_ignored', () =>
     ofServices(({ isPanicking }) => isPanicking),
   );
-  metrics.provideSeries('lvs_director_virtual_service_checked_real_servers', function* (): Series {
+  metrics.provideSeries('lvs_director_virtual_service_checked_real_servers', function* () {
     for (const [key, health] of numbers()?.memory.services ?? []) {
       const text = serviceLabels(health.base.owner, key);
       const counts = countStates(health);
@@ -145,7 +147,7 @@ function stateOf(
 
 interface LabelledServer {
   /** Builds the labels lazily, because most servers have no certificate and need none. */
-  readonly text: () => LabelText;
+  readonly text: () => LabelText<RealServerLabel>;
   readonly entry: string;
   readonly known: ServerHealth;
 }
@@ -163,26 +165,23 @@ function* listServers(numbers: HealthNumbers | undefined): Generator<LabelledSer
 }
 
 function provideServers(metrics: HealthMetrics, numbers: Numbers): void {
-  metrics.provideSeries('lvs_director_real_server_up', function* (): Series {
+  metrics.provideSeries('lvs_director_real_server_up', function* () {
     for (const { text, known } of listServers(numbers())) yield [text(), known.isUp ? 1 : 0];
   });
-  metrics.provideSeries('lvs_director_real_server_probe_age_seconds', function* (): Series {
+  metrics.provideSeries('lvs_director_real_server_probe_age_seconds', function* () {
     const now = numbers();
     for (const { text, entry } of listServers(now)) {
       const record = now?.recordOf(entry);
       if (record !== undefined) yield [text(), Math.round(record.ageMs) / 1000];
     }
   });
-  metrics.provideSeries(
-    'lvs_director_real_server_certificate_expiry_timestamp_seconds',
-    function* (): Series {
-      const now = numbers();
-      for (const { text, entry } of listServers(now)) {
-        const endsMs = now?.recordOf(entry)?.certificateEndsMs;
-        if (endsMs !== undefined) yield [text(), Math.round(endsMs / 1000)];
-      }
-    },
-  );
+  metrics.provideSeries('lvs_director_real_server_certificate_expiry_timestamp_seconds', function* () {
+    const now = numbers();
+    for (const { text, entry } of listServers(now)) {
+      const endsMs = now?.recordOf(entry)?.certificateEndsMs;
+      if (endsMs !== undefined) yield [text(), Math.round(endsMs / 1000)];
+    }
+  });
 }
 
 /**
@@ -190,7 +189,7 @@ function provideServers(metrics: HealthMetrics, numbers: Numbers): void {
  * @param owner the VirtualService that owns it
  * @param name its key, as formatted by `formatVirtualServiceKey`
  */
-export function serviceLabels(owner: ObjectRef, name: string): LabelText {
+export function serviceLabels(owner: ObjectRef, name: string): LabelText<ServiceLabel> {
   return labels({
     virtual_service: objectKey({ namespace: owner.namespace ?? 'default', name: owner.name }),
     service: name,

@@ -7,6 +7,7 @@ export interface Facts {
   readonly reason: ClientFault;
   readonly method: KernelForwardingMethod | 'SNAT';
   readonly family: IpFamily;
+  readonly isPod?: boolean | undefined;
   readonly isOnePacket: boolean;
   /** Whether the service has destination networks instead of VIPs. */
   readonly isForNetworks: boolean;
@@ -51,7 +52,7 @@ function findObservedCause({
   return undefined;
 }
 
-function listChecks({ reason, method, isForNetworks }: Facts): string {
+function listChecks({ reason, method, isForNetworks, isPod }: Facts): string {
   if (reason === 'ResponsesStalled') return 'the MTUs on the path to the clients, and that ICMP errors pass';
   if (reason === 'EmptyResponses')
     return "the application's log, any proxy in front of it, and the MTUs on the path";
@@ -66,6 +67,8 @@ function listChecks({ reason, method, isForNetworks }: Facts): string {
     );
   if (reason === 'HandshakeIncomplete')
     return 'the routes and firewalls toward the clients, and whether the SYNs have forged addresses';
+  if (method !== 'SNAT' && isPod === true)
+    return 'forwarding.sourceNAT, which pods on other nodes need, and NetworkPolicies';
   return method === 'SNAT'
     ? "firewalls and NetworkPolicies, the application and its accept queue, and the director's nat table"
     : "that this director is the server's default gateway or route to the clients (or else set sourceNAT), " +

@@ -175,6 +175,7 @@ function gatherFacts(
   return {
     method: forwarding === 'NAT' && index.hasSourceNat(service) ? 'SNAT' : forwarding,
     family: familyOf(service),
+    isPod: server.isPod,
     isForNetworks: index.interceptionOf(service) !== undefined,
     isOnePacket: (service.config.flags & serviceFlags.ONEPACKET) !== 0,
     port:

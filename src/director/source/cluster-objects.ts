@@ -1,4 +1,4 @@
-import { addressOfName, type VirtualAddressSpec, type VirtualServiceResource } from '#api';
+import { addressOfName, requestedPorts, type VirtualAddressSpec, type VirtualServiceResource } from '#api';
 import { Caches, emptyMap, isEqualJson, isSameInputs, keepIfEqual, objectKey, withEdits } from '#base';
 import type { WatchedKind } from '#cluster';
 import {
@@ -100,9 +100,11 @@ function withAwaitedPorts(
   effective: VirtualServiceResource | undefined,
   stored: VirtualServiceResource | undefined,
 ): VirtualServiceResource | undefined {
-  if (effective === undefined || stored === undefined || isEqualJson(effective.spec.ports, stored.spec.ports))
-    return undefined;
-  return { ...effective, spec: { ...effective.spec, ports: stored.spec.ports } };
+  if (effective === undefined || stored === undefined) return undefined;
+  const ports = requestedPorts(stored.spec);
+  return isEqualJson(effective.spec.ports, ports)
+    ? undefined
+    : { ...effective, spec: { ...effective.spec, ports } };
 }
 
 /** The objects as lists, for statuses and the last good state. Each is made when it is first read. */

@@ -134,11 +134,11 @@ function explainDrained(
   { drained }: ServerFacts,
 ): Explanation {
   const because = (message: string): Explanation => ({ ...explainDrain('Drained'), message });
-  if (isSorry) return because('a sorry server that is no longer needed');
   const spec = drained.get(formatObjectRef(owner));
   if (spec?.state === 'Drained') return because('its RealServer has "state: Drained"');
   if (spec !== undefined && drainsAddress(spec, key.rip))
     return because('"drain server" or drainedAddresses names it');
+  if (isSorry) return because('a sorry server that is no longer needed');
   return because(
     drainDeadlineMs === undefined
       ? 'its endpoint is not ready, or its node is drained'

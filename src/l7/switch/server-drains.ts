@@ -135,7 +135,6 @@ export class ServerDrains {
   #write(): void {
     const document = { schemaVersion: drainsFormat.version, ...Object.fromEntries(this.#drains) };
     const text = JSON.stringify(document, (key, value: unknown) => (key === 'beganMs' ? undefined : value));
-    if (text !== this.#written) saveFile(this.#file, text, { sync: false });
-    this.#written = text;
+    if (text !== this.#written) this.#written = saveFile(this.#file, text, { sync: false }) ? text : '';
   }
 }

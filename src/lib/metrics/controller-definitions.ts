@@ -45,6 +45,13 @@ export const controllerMetrics = {
     labels: ['ready'],
   },
   lvs_controller_real_server_slices: { type: 'gauge', help: 'RealServerSlices.' },
+  lvs_controller_real_server_info: {
+    type: 'gauge',
+    help:
+      'Is 1 for each real server that is a pod. Join it with other series by virtual_service, and real_server or ' +
+      'address. Only the leader reports it.',
+    labels: ['virtual_service', 'real_server', 'address', 'pod_name', 'node_name'],
+  },
   lvs_controller_endpoints: {
     type: 'gauge',
     help: 'Endpoints in all RealServerSlices, by phase.',

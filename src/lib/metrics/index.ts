@@ -14,3 +14,4 @@ export { healthMetrics } from './health-definitions.ts';
 export { switchMetrics } from './switch-definitions.ts';
 export { weightMetrics } from './weight-definitions.ts';
 export type { MetricDefinition, MetricDefinitions, MetricGroup } from './definition.ts';
+export type { RealServerLabel, ServiceLabel } from './label-sets.ts';

@@ -1,16 +1,24 @@
 /** Labels in the text format: `{protocol="TCP",port="80"}`. Formatted once, used for all metrics of one real server. */
-export type LabelText = string & { readonly labels: unique symbol };
+export type LabelText<Name extends string> = string & {
+  /** Exists only for the compiler, which accepts neither more nor fewer names. */
+  readonly names: (name: Name) => Name;
+};
 
-export function labels(values: Readonly<Record<string, string>>): LabelText {
+export function labels<Values extends Readonly<Record<string, string>>>(
+  values: Values,
+): LabelText<keyof Values & string> {
   const written = Object.entries(values).map(([name, value]) => `${name}="${escape(value)}"`);
-  return (written.length === 0 ? '' : `{${written.join(',')}}`) as LabelText;
+  return (written.length === 0 ? '' : `{${written.join(',')}}`) as LabelText<keyof Values & string>;
 }
 
 /** Appends labels. */
-export function withLabels(text: LabelText, more: Readonly<Record<string, string>>): LabelText {
+export function withLabels<Name extends string, More extends Readonly<Record<string, string>>>(
+  text: LabelText<Name>,
+  more: More,
+): LabelText<Name | (keyof More & string)> {
   const added = labels(more);
-  if (text === '' || added === '') return text === '' ? added : text;
-  return `${text.slice(0, -1)},${added.slice(1)}` as LabelText;
+  const joined = text === '' || added === '' ? text + added : `${text.slice(0, -1)},${added.slice(1)}`;
+  return joined as LabelText<Name | (keyof More & string)>;
 }
 
 export function escape(value: string): string {

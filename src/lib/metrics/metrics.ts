@@ -1,7 +1,7 @@
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client';
 import { assert } from '#base';
 import { withDeprecatedNames, type MetricDefinition, type MetricDefinitions } from './definition.ts';
-import { writeStreams, type Series } from './streams.ts';
+import { writeStreams, type Series, type AnySeries } from './streams.ts';
 
 /** Families with a series for each virtual service or real server, and histograms that another folder counts. */
 type Streamed =
@@ -35,7 +35,7 @@ export class Metrics<D extends MetricDefinitions> {
   readonly #counters = new Map<string, Counter>();
   readonly #histograms = new Map<string, Histogram>();
   readonly #readers = new Map<string, () => Samples<MetricDefinition>>();
-  readonly #streams = new Map<string, () => Series>();
+  readonly #streams = new Map<string, () => AnySeries>();
   readonly #preparations: (() => Promise<void> | void)[] = [];
 
   constructor(definitions: D) {
@@ -89,7 +89,10 @@ export class Metrics<D extends MetricDefinitions> {
   }
 
   /** `provide` for a streamed family. */
-  provideSeries<Name extends StreamedNames<D>>(name: Name, read: () => Series): void {
+  provideSeries<Name extends StreamedNames<D>>(
+    name: Name,
+    read: () => Series<keyof LabelsOf<D[Name]> & string>,
+  ): void {
     for (const one of this.#namesOf(name)) this.#streams.set(one, read);
   }
 

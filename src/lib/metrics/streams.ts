@@ -8,14 +8,17 @@ import type { MetricDefinitions } from './definition.ts';
 import { labels, type LabelText } from './labels.ts';
 
 /** The series of one family, with formatted labels. */
-export type Series = Iterable<readonly [labels: LabelText, value: number | bigint]>;
+export type Series<Name extends string> = Iterable<
+  readonly [labels: LabelText<Name>, value: number | bigint]
+>;
+export type AnySeries = Iterable<readonly [labels: string, value: number | bigint]>;
 
 /** After about this many characters, the writer yields to the event loop. */
 const partLength = 32 * 1024;
 
 export async function* writeStreams(
   definitions: MetricDefinitions,
-  streams: ReadonlyMap<string, () => Series>,
+  streams: ReadonlyMap<string, () => AnySeries>,
 ): AsyncGenerator<string> {
   let part = '';
   for (const [name, read] of streams) {
@@ -35,17 +38,17 @@ export async function* writeStreams(
  * The series of a histogram that another folder counts.
  * @param counts for each upper bound, how many values are not above it. The last bound is Infinity.
  */
-export function* histogramSeries(
-  values: Readonly<Record<string, string>>,
+export function* histogramSeries<Name extends string>(
+  values: Readonly<Record<Name, string>>,
   counts: Iterable<readonly [bound: number, count: number]>,
   sum: number,
-): Series {
+): Series<Name> {
   let total = 0;
   for (const [bound, count] of counts) {
     const le = bound === Infinity ? '+Inf' : String(bound);
-    yield [`_bucket${labels({ ...values, le })}` as LabelText, count];
+    yield [`_bucket${labels({ ...values, le })}` as LabelText<Name>, count];
     total = count;
   }
-  yield [`_sum${labels(values)}` as LabelText, sum];
-  yield [`_count${labels(values)}` as LabelText, total];
+  yield [`_sum${labels(values)}` as LabelText<Name>, sum];
+  yield [`_count${labels(values)}` as LabelText<Name>, total];
 }

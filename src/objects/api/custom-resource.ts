@@ -4,6 +4,7 @@ import { openApiSchema, withRules, type OpenApiSchema } from './schema/open-api.
 import type { PrinterColumn } from './printer-columns.ts';
 import { withSpokenDefaults, withoutDefaultsInLists } from './schema/spoken-defaults.ts';
 import { statusOpenApi } from './schema/status-open-api.ts';
+import { withForeignWords } from './schema/foreign-words.ts';
 
 /** The part of apiextensions.k8s.io/v1 CustomResourceDefinition that we use. */
 export interface CustomResourceDefinition {
@@ -90,7 +91,7 @@ function objectSchema({
   status,
   rules,
 }: KindDescription): OpenApiSchema {
-  const specSchema = openApiSchema(spec, { forms: false });
+  const specSchema = withForeignWords(openApiSchema(spec, { forms: false }), kind);
   const schema: OpenApiSchema = {
     description: purpose,
     type: 'object',

@@ -35,6 +35,7 @@ export {
   isIntercepting,
   requestedAddresses,
   requestedNetworks,
+  requestedPorts,
   maxSourceRanges,
   type AddressRequest,
   type ClientFault,
@@ -93,6 +94,7 @@ export {
 export {
   maxAdvisedWeight,
   maxSliceEndpoints,
+  phaseOf,
   virtualServiceLabel,
   type Endpoint,
   type EndpointPhase,
@@ -238,3 +240,4 @@ export {
   leftValues,
   warnOfPool,
 } from './address-pool/address-pool-warnings.ts';
+export { warnOfAnnotations } from './stray-annotations.ts';

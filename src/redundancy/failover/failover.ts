@@ -220,9 +220,8 @@ export class Failover {
     return this.#priorityChanges;
   }
 
-  /** Undefined unless a host without a cluster has a shared VIP on `lo` too, as a DR server does. */
+  /** Undefined unless this host has a shared VIP on `lo` too, as a DR server does. */
   get role(): VrrpRole | undefined {
-    if (this.#options.configuration.directors === undefined) return undefined;
     const loopbackVips = this.vips.lastObserved.flatMap(({ ip, device, protocol }) =>
       device === 'lo' && protocol !== vipAddressProtocol && this.vips.has(ip) ? ip : [],
     );

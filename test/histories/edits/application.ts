@@ -29,6 +29,8 @@ export const usualApplication = {
   forwarding: 'sourceNAT',
   isRestricted: false,
   hasSorryServer: false,
+  /** Writes target ports as `targetPort`, and the sorry server as a RealServer with `backup`. */
+  isLikeService: false,
   /** Further fields of the VirtualService. */
   fields: {} as Record<string, object>,
 };
@@ -57,7 +59,17 @@ export function isValid(application: Application): boolean {
 
 /** By kind and name. */
 export function renderObjects(application: Application): Map<string, object> {
-  const { name, source, portSuffix, groups, fields, forwarding, hasTargetPorts } = application;
+  const {
+    name,
+    source,
+    portSuffix,
+    groups,
+    fields,
+    forwarding,
+    hasTargetPorts,
+    hasSorryServer,
+    isLikeService,
+  } = application;
   const ports = application.ports.map((number) => {
     const one = allPorts.find(({ port }) => port === number);
     const isNameless = application.ports.length === 1 && portSuffix === '';
@@ -78,9 +90,10 @@ export function renderObjects(application: Application): Map<string, object> {
   });
   const ofGroup = (group) => {
     const own = `${name}-${group.name}`;
-    const targets = hasTargetPorts
-      ? ports.map((one) => ({ name: one.name, port: targetOf(one.port) }))
-      : undefined;
+    const targets =
+      hasTargetPorts && !isLikeService
+        ? ports.map((one) => ({ name: one.name, port: targetOf(one.port) }))
+        : undefined;
     const drained = group.servers.filter((one) => application.drained.includes(one)).map(ripOf);
     const chosen = {
       addresses: {
@@ -98,6 +111,7 @@ export function renderObjects(application: Application): Map<string, object> {
     });
     return source === 'serviceRef' ? [realServer, service(own, group)] : [realServer];
   };
+  const sorry = { addresses: [ripOf(sorryServer)] };
   const objects =
     source === 'Service'
       ? [
@@ -117,16 +131,28 @@ export function renderObjects(application: Application): Map<string, object> {
       : [
           ownObject('VirtualService', name, {
             addresses: addresses.map((ip) => ({ ip })),
-            ports,
+            ports:
+              hasTargetPorts && isLikeService
+                ? ports.map((one) => ({ ...one, targetPort: targetOf(one.port) }))
+                : ports,
             // Pods get SNAT by default.
             ...(source === 'addresses' && {
               forwarding: forwarding === 'sourceNAT' ? { sourceNAT: true } : { method: forwarding },
             }),
             sourceRanges: ranges,
-            ...(application.hasSorryServer && { sorryServer: { addresses: [ripOf(sorryServer)] } }),
+            ...(hasSorryServer && !isLikeService && { sorryServer: sorry }),
             ...fields,
           }),
           ...groups.flatMap(ofGroup),
+          ...(hasSorryServer && isLikeService
+            ? [
+                ownObject('RealServer', `${name}-sorry`, {
+                  virtualServiceRef: { name },
+                  backup: true,
+                  ...sorry,
+                }),
+              ]
+            : []),
         ];
   return new Map(objects.map((one) => [`${one.kind}-${one.metadata.name}`, JSON.parse(JSON.stringify(one))]));
 }

@@ -44,6 +44,7 @@ export function drawEditHistory(seed: number, length = 7): EditHistory {
     fields,
     ports: pick([[1080], [1080, 1514], [1080, 1514]]),
     hasTargetPorts: pick([true, false]),
+    isLikeService: seed % 3 === 0,
   };
   let before = now;
   const [failed, retired] = [new Set<number>(), new Set<number>()];

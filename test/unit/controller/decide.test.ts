@@ -84,6 +84,11 @@ describe('a VirtualService', () => {
 
   it('is not rewritten because a director joins that has yet to report', () => {
     const history = served();
+    history.pool('public', ['192.0.2.10-192.0.2.12'], {
+      namespaces: ['*'],
+      default: true,
+      announce: { l2: {} },
+    });
     history.settle({ directors: ['a'] });
     history.node('b');
     history.put('Director', 'b', {});
@@ -123,10 +128,10 @@ describe('a VirtualService', () => {
         'Stalled',
       ],
       [
-        'an address in no pool',
+        'an address whose pool may still come',
         (history) => history.service('web', claim('203.0.113.1')),
         'False AddressNotInPool',
-        'Stalled',
+        'Reconciling',
       ],
     ];
   for (const [scenario, prepare, ready, kstatus] of obstacles) {

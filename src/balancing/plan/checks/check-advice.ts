@@ -1,27 +1,67 @@
-import { objectRefOf, type RealServerResource, type VirtualServiceResource } from '#api';
+/** Advises against checks that are valid, but do harm on a well-known port. */
+import {
+  objectRefOf,
+  type HealthCheckSpec,
+  type RealServerResource,
+  type VirtualPort,
+  type VirtualServiceResource,
+} from '#api';
+import type { Problem } from '#base';
 import type { ObjectProblem } from '../types.ts';
 
-const mysqlPort = 3306;
+type Servers = Partial<RealServerResource['spec']>;
 
-/** Advises against checks that are valid, but do harm on a well-known port. */
 export function adviseOnChecks(
   service: VirtualServiceResource,
   realServers: readonly RealServerResource[],
 ): readonly ObjectProblem[] {
-  const isBlocking = ({
-    healthCheck = service.spec.healthCheck,
-    ports = [],
-  }: Partial<RealServerResource['spec']>): boolean =>
-    healthCheck?.tcp !== undefined &&
-    (healthCheck.port === undefined
-      ? [...ports, ...service.spec.ports].some(({ port }) => port === mysqlPort)
-      : healthCheck.port === mysqlPort);
-  const specs = realServers.length === 0 ? [{}] : realServers.map(({ spec }) => spec);
-  if (!specs.some(isBlocking)) return [];
+  const specs: readonly Servers[] = realServers.length === 0 ? [{}] : realServers.map(({ spec }) => spec);
+  const found = specs.flatMap(({ healthCheck = service.spec.healthCheck, ports = [], virtualServiceRef }) => {
+    if (healthCheck === undefined) return [];
+    const served = service.spec.ports.filter(
+      ({ name }) =>
+        (virtualServiceRef?.port ?? name) === name &&
+        (ports.length === 0 || ports.some((one) => (one.name ?? name) === name)),
+    );
+    const numbers = [
+      ...ports.map(({ port }) => port),
+      ...served.flatMap(({ port, targetPort }) => [port, targetPort]),
+    ];
+    const probed = service.spec.portGrouping === 'Together' ? served.slice(0, 1) : served;
+    return adviseOnMysql(healthCheck, numbers) ?? adviseOnTls(healthCheck, served, probed) ?? [];
+  });
+  return [...new Map(found.map((one) => [one.reason, one])).values()].map((one) => ({
+    object: objectRefOf(service),
+    path: ['spec', 'healthCheck'],
+    ...one,
+  }));
+}
+
+const mysqlPort = 3306;
+
+function adviseOnMysql({ tcp, port }: HealthCheckSpec, served: readonly unknown[]): Problem | undefined {
+  if (tcp === undefined || !(port === undefined ? served : [port]).includes(mysqlPort)) return undefined;
   const message =
     'MySQL and MariaDB count each tcp probe as a failed handshake, and block a backup director after ' +
     'max_connect_errors, so clients can fail after a failover. Make sure that the servers have skip_name_resolve.';
-  return [
-    { object: objectRefOf(service), path: ['spec', 'healthCheck'], reason: 'CheckMayBlockDirector', message },
-  ];
+  return { reason: 'CheckMayBlockDirector', message };
+}
+
+const isTls = ({ port, name }: VirtualPort): boolean => port === 443 || port === 8443 || name === 'https';
+const isPlain = ({ port, name }: VirtualPort): boolean => port === 80 || port === 8080 || name === 'http';
+
+function adviseOnTls(
+  check: HealthCheckSpec,
+  served: readonly VirtualPort[],
+  probed: readonly VirtualPort[],
+): Problem | undefined {
+  if (check.port !== undefined || (check.http ?? check.https) === undefined) return undefined;
+  const [type, fits, misfits] =
+    check.http === undefined ? ['https', isTls, isPlain] : ['http', isPlain, isTls];
+  const other = probed.find((one) => one.protocol === 'TCP' && misfits(one) && !fits(one));
+  if (other === undefined || !served.some(fits)) return undefined;
+  const message =
+    `The ${type} check also probes the servers of port ${other.port}, which get no clients unless they speak ${type}. ` +
+    `Write the port on which the servers speak ${type} into healthCheck.port.`;
+  return { reason: 'HealthCheckPort', message };
 }

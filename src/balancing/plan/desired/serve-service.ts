@@ -1,5 +1,11 @@
 import { ipFamily, type IpAddress } from '#base';
-import { isIntercepting, objectRefOf, type RealServerResource, type VirtualServiceResource } from '#api';
+import {
+  isIntercepting,
+  objectRefOf,
+  warnOfAnnotations,
+  type RealServerResource,
+  type VirtualServiceResource,
+} from '#api';
 import { warnOfCheck } from '../checks/server-check.ts';
 import { computePacketRulesPart, smallestTunnelMtu, type PacketRulesPart } from '../host/desired-rules.ts';
 import { warnOfEmptyPorts } from '../real-servers/empty-ports.ts';
@@ -15,12 +21,13 @@ import type { RealServerRules } from '../real-servers/server-maker.ts';
 import { RejectionList } from '../rejections.ts';
 import { shareWeights } from '../real-servers/share-weights.ts';
 import { enterSorryServers } from '../real-servers/sorry-server.ts';
-import { staticSlices } from '../real-servers/static-slices.ts';
+import { staticSlices, staticPorts } from '../real-servers/static-slices.ts';
 import { computeForwardingNeeds, type ForwardingNeeds } from '../host/sysctl-needs.ts';
 import { hasTargetPort, ignoresTargetPorts, warnOfIgnoredFields } from '../services/ignored-fields.ts';
 import { draftSeparately } from '../services/service-draft.ts';
 import type { DesiredVirtualService, Rejection, Uplink, VirtualServiceDraft } from '../types.ts';
 import { adviseOnChecks } from '../checks/check-advice.ts';
+import { warnOfPanicBesideBackup } from '../real-servers/backup-servers.ts';
 
 /** A VirtualService with its real servers, and everything that follows from them. */
 export interface ServedVirtualService {
@@ -44,7 +51,8 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   const { draft: template, realServers } = input;
   const { hasSlices, uplinks } = rules;
   // A group that `limitServerEntries` has cut has its slices already.
-  const slices = hasSlices || input.slices.length > 0 ? input.slices : realServers.flatMap(staticSlices);
+  const slices =
+    hasSlices || input.slices.length > 0 ? input.slices : staticSlices(realServers, template.resource.spec);
   const draft = {
     ...template,
     services: template.services.map((part) => ({
@@ -71,8 +79,16 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   if (knowsServers && !realServers.some(isGenerated)) warnOfEmptyPorts(draft, warnings);
   enterSorryServers(draft, rules, warnings);
   warnOfTunnelMtu(draft, uplinks, warnings);
-  for (const warning of [...warnOfIgnoredFields(draft, served), ...adviseOnChecks(draft.resource, served)])
+  for (const warning of [
+    ...warnOfIgnoredFields(draft, served),
+    ...warnOfPanicBesideBackup(draft, served),
+    ...adviseOnChecks(draft.resource, served),
+  ])
     warnings.warn(warning);
+  // In a cluster, the plan sees only changes of specs, so the controller reports these itself.
+  for (const one of hasSlices ? [] : [draft.resource, ...served])
+    for (const warning of warnOfAnnotations(one.kind, one.metadata))
+      warnings.warn({ object: objectRefOf(one), path: ['metadata', 'annotations'], ...warning });
   if (!hasSourceNat) {
     warnOfReturnPath(draft, rules, uplinks, warnings);
     warnOfOwnNetwork(draft, rules, uplinks, warnings);
@@ -104,7 +120,7 @@ function needsSeparatePorts(
   // The pods are not known yet.
   const isMapped = ({ port }: { readonly port: number }): boolean =>
     resource.spec.ports.every((virtual) => virtual.port !== port && virtual.endPort === undefined);
-  return served.some(({ spec }) => spec.ports.some(isMapped));
+  return served.some(({ spec }) => staticPorts(spec, resource.spec).some(isMapped));
 }
 
 function serveSeparately(input: ServiceGroup, rules: ServeRules): ServedVirtualService {

@@ -5,6 +5,7 @@
 import {
   drainsAddress,
   virtualServiceKeyOf,
+  phaseOf,
   type RealServerResource,
   type RealServerSliceResource,
 } from '#api';
@@ -100,7 +101,7 @@ function listKept(
   const now = declared.services.get(key);
   if (now !== undefined && now.owner.namespace !== service.owner.namespace) return [];
   const lost = [...service.realServers].filter(
-    ([name, { isSorry }]) => now === undefined || !(isSorry || now.realServers.has(name)),
+    ([name, { owner }]) => now === undefined || (owner.kind === 'RealServer' && !now.realServers.has(name)),
   );
   if (lost.length === 0) return [];
   const isUnprobed = now !== undefined && awaitsFirstProbe(key, now, context);
@@ -219,7 +220,7 @@ function isTakenOut(
     drainsAddress(realServer.spec, rip) ||
     listSlices(realServer, context).some(({ spec }) =>
       spec.endpoints.some(
-        ({ address, phase, lastResort }) => address === rip && phase === 'Draining' && lastResort !== true,
+        (one) => one.address === rip && phaseOf(one) === 'Draining' && one.lastResort !== true,
       ),
     )
   );

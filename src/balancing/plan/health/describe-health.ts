@@ -10,7 +10,7 @@ export interface FailingServer {
   readonly service: string;
   /** The result of `formatRealServerKey`. */
   readonly realServer: string;
-  /** `RealServer namespace/name`; for a sorry server, its VirtualService. */
+  /** `RealServer namespace/name`; for `sorryServer`, its VirtualService. */
   readonly object: string;
   /**
    * `NotAskedYet` means that no probe has completed yet. `Flapping` means that the server passes now, but has failed
@@ -74,10 +74,11 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
       const known = health.servers.get(key);
       if (server.check === undefined || known === undefined) continue;
       checked++;
-      if (!isWanted(server)) continue;
+      // The failure of a server that drains or has weight 0 does not matter.
+      if (server.config.weight === 0) continue;
       const object = formatObjectRef(server.owner);
       const isWell = known.isUp || health.standbys.has(key);
-      if (!server.isSorry) noteAddress(addresses, object, server.key.rip, isWell);
+      if (server.owner.kind === 'RealServer') noteAddress(addresses, object, server.key.rip, isWell);
       if (isWell) continue;
       const cause = describeFailure(server, known);
       const isOwnPod = server.checksOwnPod === true && server.owner.namespace === health.base.owner.namespace;
@@ -120,11 +121,6 @@ export function describeServerCheck({ key, check }: DesiredRealServer): string |
   const { spec, target } = check.probe;
   const port = target.port === 0 || target.port === key.port ? '' : ` on port ${target.port}`;
   return `${describeCheck(spec)}${port}${check.goesThroughService ? ' through the VIP' : ''}`;
-}
-
-/** Whether a failure matters. It does not for a server that drains or has weight 0. */
-function isWanted({ config, isSorry }: DesiredRealServer): boolean {
-  return isSorry || config.weight > 0;
 }
 
 function noteAddress(

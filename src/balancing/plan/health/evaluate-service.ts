@@ -53,7 +53,9 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     );
   const isSorryServing =
     !isQuorate &&
-    [...service.realServers].some(([key, { isSorry }]) => isSorry && servers.get(key)?.isUp === true);
+    [...service.realServers].some(
+      ([key, { isSorry, config }]) => isSorry && config.weight > 0 && servers.get(key)?.isUp === true,
+    );
   const startsAtMs = findStart(input, up > 0);
   const hasStarted = startsAtMs === undefined;
   const isUp = (key: string): boolean => hasStarted && (panics || (servers.get(key)?.isUp ?? true));
@@ -293,7 +295,8 @@ function effectiveServerOf(input: EffectiveServerInput): {
   const still = (effective: DesiredRealServer) => ({ effective, nextStepAtMs: undefined });
   // The deadline lies in the past, so the next change deletes the server with its connections.
   const remove = () => still({ ...quiesce(server, true), drainDeadlineMs: 0 });
-  if (server.isSorry && isSorryServing) return still({ ...server, isDrained: false });
+  if (server.isSorry && isSorryServing && health?.isUp === true)
+    return still(server.config.weight > 0 ? { ...server, isDrained: false } : server);
   if (server.isSorry) return onFailure === 'Remove' ? remove() : still(quiesce(server, true));
   if (!isUp && (server.keepsClients || server.config.weight > 0)) {
     if (onFailure === 'Remove') return remove();

@@ -8,6 +8,12 @@ type Rules = Pick<RealServerRules, 'pools' | 'ownAddresses' | 'failover'>;
 
 const linkLocal = parseCidr('fe80::/10');
 const otherMethods = 'sourceNAT: true, DR or TUN';
+const podsNeedSourceNat: Problem = {
+  reason: 'PodsNeedSourceNAT',
+  message:
+    'Without SNAT, a pod responds through its own node, so only the clients of pods on the director get a response. ' +
+    'Write forwarding: { method: NAT, sourceNAT: true }.',
+};
 
 /**
  * Without SNAT, a NAT response reaches its client only through the director that translated the request. Real servers
@@ -19,17 +25,18 @@ export function warnOfReturnPath(
   uplinks: readonly Uplink[],
   refusals: RejectionList,
 ): void {
-  const rips = draft.services.flatMap(({ service }) =>
-    [...service.realServers.values()].flatMap(({ key, config }) =>
-      config.forwarding === 'NAT' && !rules.ownAddresses.has(key.rip) ? [key.rip] : [],
-    ),
-  );
+  const servers = draft.services
+    .flatMap(({ service }) => [...service.realServers.values()])
+    .filter(({ key, config }) => config.forwarding === 'NAT' && !rules.ownAddresses.has(key.rip));
+  const rips = servers.map(({ key }) => key.rip);
   // A program that moves a VIP may move a gateway address too.
   const vips = draft.vips.filter((vip) => !rules.pools.isManagedElsewhere(vip));
   if (rips.length === 0 || vips.length === 0) return;
   const finding =
     findSpread(vips, rules) ?? findStrayRoute(vips, rips, rules, uplinks) ?? findOtherInstance(vips, rules);
-  if (finding !== undefined) refusals.warn({ object: draft.owner, path: ['spec', 'forwarding'], ...finding });
+  if (finding === undefined) return;
+  const problem = servers.some(({ isPod }) => isPod) ? podsNeedSourceNat : finding;
+  refusals.warn({ object: draft.owner, path: ['spec', 'forwarding'], ...problem });
 }
 
 function findSpread(vips: readonly IpAddress[], { pools }: Rules): Problem | undefined {

@@ -22,6 +22,7 @@ export function warnOfEmptyPorts({ owner, services }: VirtualServiceDraft, warni
 }
 
 function takesClients({ service }: ServiceDraft): boolean {
-  for (const { config } of service.realServers.values()) if (config.weight > 0) return true;
+  for (const { config, isSorry } of service.realServers.values())
+    if (config.weight > 0 && !isSorry) return true;
   return false;
 }

@@ -6,6 +6,7 @@ import { nameTargetPorts } from './nameless-ports.ts';
 import { joinRealServer, pathOf } from './real-server-join.ts';
 import type { RealServerEntry, RealServerRules } from './server-maker.ts';
 import type { RejectionList } from '../rejections.ts';
+import { warnOfSharedBackup } from './backup-servers.ts';
 
 /** The RealServers of one VirtualService. */
 export interface RealServerGroup {
@@ -43,8 +44,12 @@ export function enterRealServers(
   );
   const displaced: Candidate[] = [];
   const problemsOf = new Map<RealServerResource, ObjectProblem[]>();
+  const backups = new Set(
+    realServers.flatMap(({ metadata, spec }) => (spec.backup === true ? metadata.name : [])),
+  );
+  const tiers = Map.groupBy(slices, ({ spec }) => backups.has(spec.realServerName));
   const slicesOf = Map.groupBy(
-    nameTargetPorts(draft, realServers, slices, refusals),
+    [...tiers.values()].flatMap((tier) => nameTargetPorts(draft, realServers, tier, refusals)),
     ({ spec }) => spec.realServerName,
   );
   for (const resource of realServers) {
@@ -71,9 +76,12 @@ export function enterRealServers(
   for (const [{ service }, place] of places) {
     for (const [key, { entry }] of place) service.realServers.set(key, entry.realServer);
   }
+  const sharedBackups = new Map<RealServerResource, RealServerResource>();
   for (const { entry, resource } of displaced) {
     const winner = places.get(entry.service)?.get(entry.key);
     if (winner === undefined || winner.resource === resource) continue;
+    if (entry.realServer.isSorry && !winner.entry.realServer.isDrained)
+      sharedBackups.set(resource, winner.resource);
     if (entry.realServer.isDrained || winner.entry.realServer.isDrained) continue;
     if (resource.spec.refuse !== undefined) {
       problemsOf.get(resource)?.push({
@@ -96,6 +104,7 @@ export function enterRealServers(
       endpoint: entry.realServer.key.rip,
     });
   }
+  for (const [backup, other] of sharedBackups) refusals.warn(warnOfSharedBackup(backup, other));
   const entered = new Set(
     [...places.values()].flatMap((place) => [...place.values()]).map(({ resource }) => resource),
   );
@@ -115,13 +124,18 @@ function ofWholeObject({ endpoint: _all, ...finding }: ObjectProblem): ObjectPro
   return finding;
 }
 
-/** Orders serving before draining, then by age of the RealServer, then by slice name, so that the order is stable. */
+/** Orders serving, backup and draining servers, then by age of the RealServer, then by slice name for a stable order. */
 function compareCandidates(a: Candidate, b: Candidate): number {
   return (
-    Number(a.entry.realServer.isDrained) - Number(b.entry.realServer.isDrained) ||
+    rankOf(a.entry) - rankOf(b.entry) ||
     compareByAge(a.resource, b.resource) ||
     compareText(a.entry.sliceName, b.entry.sliceName)
   );
+}
+
+function rankOf({ realServer: { isDrained, config } }: RealServerEntry): number {
+  if (!isDrained) return 0;
+  return config.weight > 0 ? 1 : 2;
 }
 
 /**

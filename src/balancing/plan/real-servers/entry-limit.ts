@@ -117,7 +117,9 @@ function demandOf(
   _name: string,
   { hasSlices }: { readonly hasSlices: boolean },
 ): Demand {
-  const whole = hasSlices ? group : { ...group, slices: group.realServers.flatMap(staticSlices) };
+  const whole = hasSlices
+    ? group
+    : { ...group, slices: staticSlices(group.realServers, draft.resource.spec) };
   const members = membersOf(draft, whole).toSorted((a, b) => compareByAge(a.resource, b.resource));
   return { draft, members, entries: sum(members.map(({ entries }) => entries)) };
 }

@@ -26,6 +26,8 @@ import {
 import { describeServerRejection, rejectServer } from './server-policy.ts';
 import type { ObjectProblem, VirtualServiceDraft } from '../types.ts';
 import { rejectCacheAddress, rejectCacheSettings } from './intercept-servers.ts';
+import { staticPorts } from './static-slices.ts';
+import { asBackup } from './backup-servers.ts';
 
 /** The entries that a RealServer object adds to kernel services, and the parts of it that are rejected. */
 export interface RealServerJoin {
@@ -63,6 +65,7 @@ export function joinRealServer(
     (asCache && { object: context.owner, path: ['spec'], ...asCache }) ??
     (rules.hasCluster ? undefined : realServerNeedsCluster(resource)) ??
     rejectVirtualPort(context) ??
+    rejectNamedPort(context) ??
     (resource.spec.refuse === undefined
       ? (rejectOwnCheck(context) ?? rejectThroughNat(context))
       : rejectRejectingServer(context));
@@ -99,6 +102,15 @@ function rejectVirtualPort(context: JoinContext): ObjectProblem | undefined {
   const message =
     'With portGrouping Together every real server serves every port; remove virtualServiceRef.port.';
   return { object: owner, path, reason: 'PortMissing', message };
+}
+
+function rejectNamedPort(context: JoinContext): ObjectProblem | undefined {
+  const { addresses, ports } = context.resource.spec;
+  if (addresses === undefined || ports.length > 0) return undefined;
+  const named = servedPorts(context).find(({ targetPort }) => typeof targetPort === 'string');
+  if (named === undefined) return undefined;
+  const message = `The targetPort ${named.targetPort} names a container port, and addresses have none; list the numbers under ports.`;
+  return { object: context.owner, path: ['spec', 'addresses'], reason: 'PortNotFound', message };
 }
 
 /** An endpoint, and where its packets go: to itself or to its node. */
@@ -252,11 +264,10 @@ function validateEndpoint(
 function isOnOwnVip(ip: IpAddress, { resource, virtualService, method, rules }: JoinContext): boolean {
   if (rules.hasCluster || method !== 'NAT' || !virtualService.vips.includes(ip)) return false;
   const { ports: virtual } = virtualService.resource.spec;
-  const isVirtual = (own: unknown): boolean =>
-    typeof own !== 'number' || virtual.some(({ port, endPort = port }) => port <= own && own <= endPort);
-  return (
-    resource.spec.ports?.every(({ port }) => !isVirtual(port)) === true && resource.spec.ports.length > 0
-  );
+  const isVirtual = (own: number): boolean =>
+    virtual.some(({ port, endPort = port }) => port <= own && own <= endPort);
+  const ports = staticPorts(resource.spec, virtualService.resource.spec);
+  return ports.length > 0 && ports.every(({ port }) => !isVirtual(port));
 }
 
 function validateControlPorts(
@@ -306,7 +317,8 @@ function enterServices(admitted: readonly AdmittedSlice[], context: JoinContext)
       }
     }
   }
-  return isToNodes ? joinOnNodes(entries) : entries;
+  const joined = isToNodes ? joinOnNodes(entries) : entries;
+  return context.resource.spec.backup === true ? joined.map(asBackup) : joined;
 }
 
 /** Merges the entries that have the same node in the same service. */

@@ -2,6 +2,7 @@ import {
   drainsAddress,
   fixesGroupShares,
   hasAdvisedWeights,
+  phaseOf,
   type Endpoint,
   type HealthCheckSpec,
   type ObjectRef,
@@ -98,10 +99,10 @@ export class ServerMaker {
     const { owner, resource, healthCheck, isToNodes: isNode, rules } = this.#context;
     // A pod on the host network does not own its address.
     const isPod = !isNode && endpoint.podUID !== undefined && !rules.nodeAddresses.has(host);
-    const { phase, deadline, lastResort } = endpoint;
-    const isEnding = phase === 'Draining';
+    const { deadline, lastResort } = endpoint;
+    const isEnding = phaseOf(endpoint) === 'Draining';
     const weight = effectiveWeight(this.#context, endpoint);
-    const isAdvised = rules.hasCluster && hasAdvisedWeights(this.#context.virtualService.resource.spec);
+    const isAdvised = followsController(this.#context);
     const isDrainedByName = drainsAddress(resource.spec, endpoint.address);
     const isDrained = isDrainedByName || isEnding;
     const config = this.#config(isDrained ? 0 : weight);
@@ -122,6 +123,7 @@ export class ServerMaker {
           ? undefined
           : serverCheck(healthCheck, { rip: host, isNode, ...asked }, rules.caches),
       ...(healthCheck !== undefined && isPod ? { checksOwnPod: true } : {}),
+      ...(endpoint.podUID !== undefined && { isPod: true }),
       isSorry: false,
       owner,
     };
@@ -141,13 +143,15 @@ export class ServerMaker {
  * The weight of the RealServer, or the one that the controller computed from the load. A configured 0 always wins, so
  * that it takes effect at once, even while the controller is down.
  */
-function effectiveWeight(
-  { resource: { spec }, virtualService: { resource }, rules }: JoinContext,
-  { weight = spec.weight, advisedWeight = weight }: Endpoint,
-): number {
-  if (spec.weight === 0) return 0;
-  if (!rules.hasCluster || !hasAdvisedWeights(resource.spec)) return spec.weight;
-  return effectiveWeightOf(resource.spec.scheduler, advisedWeight);
+function effectiveWeight(context: JoinContext, endpoint: Endpoint): number {
+  const { weight } = context.resource.spec;
+  if (weight === 0 || !followsController(context)) return weight;
+  const { scheduler } = context.virtualService.resource.spec;
+  return effectiveWeightOf(scheduler, endpoint.advisedWeight ?? endpoint.weight ?? weight);
+}
+
+function followsController({ resource, virtualService, rules }: JoinContext): boolean {
+  return rules.hasCluster && resource.spec.backup !== true && hasAdvisedWeights(virtualService.resource.spec);
 }
 
 function hasGroupWeight({ resource, virtualService }: JoinContext, isAdvised: boolean): boolean {

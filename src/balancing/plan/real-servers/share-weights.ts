@@ -11,18 +11,21 @@ import type { DesiredRealServer } from '../types.ts';
 export function shareWeights(scheduler: string, realServers: Map<string, DesiredRealServer>): void {
   if (!areWeightsShared(scheduler) && !hasGroups(realServers)) return;
   // Sorted by key, so that the remainder of a division goes to the same server whatever the order of the objects.
-  const servers = [...realServers].toSorted(([a], [b]) => (a < b ? -1 : 1));
-  const weights = sharedWeights(
-    scheduler,
-    groupWeights(
+  const sorted = [...realServers].toSorted(([a], [b]) => (a < b ? -1 : 1));
+  // Sorry servers never serve beside the others.
+  for (const servers of Map.groupBy(sorted, ([, { isSorry }]) => isSorry).values()) {
+    const weights = sharedWeights(
       scheduler,
-      servers.map(([, server]) => server),
-    ),
-  );
-  for (const [index, [key, server]] of servers.entries()) {
-    const weight = weights[index];
-    if (weight === undefined || weight === server.config.weight) continue;
-    realServers.set(key, { ...server, config: { ...server.config, weight } });
+      groupWeights(
+        scheduler,
+        servers.map(([, server]) => server),
+      ),
+    );
+    for (const [index, [key, server]] of servers.entries()) {
+      const weight = weights[index];
+      if (weight === undefined || weight === server.config.weight) continue;
+      realServers.set(key, { ...server, config: { ...server.config, weight } });
+    }
   }
 }
 
@@ -67,10 +70,7 @@ function restoreGroupShares(
   const groupOf = ({ hasGroupWeight, owner }: DesiredRealServer): string =>
     hasGroupWeight ? owner.name : '';
   const scales = new Map<string, number>();
-  for (const [name, group] of Map.groupBy(
-    serving.filter(({ isSorry }) => !isSorry),
-    groupOf,
-  )) {
+  for (const [name, group] of Map.groupBy(serving, groupOf)) {
     const configured =
       group.reduce((sum, one) => sum + one.configuredWeight, 0) / (name === '' ? 1 : group.length);
     scales.set(name, group.reduce((sum, { config }) => sum + config.weight, 0) / configured);

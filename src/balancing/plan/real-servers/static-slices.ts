@@ -1,20 +1,32 @@
-import type { RealServerResource, RealServerSliceResource } from '#api';
+import type { RealServerResource, RealServerSliceResource, RealServerSpec, VirtualServiceSpec } from '#api';
 
 /**
- * Builds the slices of a RealServer from a file, as the controller would for its addresses, so that the same rules
+ * Builds the slices of RealServers from files, as the controller would for their addresses, so that the same rules
  * apply to real servers from files and from a cluster.
  */
-export function staticSlices({
-  apiVersion,
-  metadata: { namespace, name },
-  spec: { addresses, ports, virtualServiceRef },
-}: RealServerResource): readonly RealServerSliceResource[] {
-  if (addresses === undefined || virtualServiceRef === undefined) return [];
-  const spec: RealServerSliceResource['spec'] = {
-    virtualServiceName: virtualServiceRef.name,
-    realServerName: name,
-    ports,
-    endpoints: addresses.map((address) => ({ address, phase: 'Serving' })),
-  };
-  return [{ apiVersion, kind: 'RealServerSlice', metadata: { namespace, name }, spec }];
+export function staticSlices(
+  realServers: readonly RealServerResource[],
+  service: VirtualServiceSpec,
+): readonly RealServerSliceResource[] {
+  return realServers.flatMap(({ apiVersion, metadata: { namespace, name }, spec: server }) => {
+    if (server.addresses === undefined || server.virtualServiceRef === undefined) return [];
+    const spec: RealServerSliceResource['spec'] = {
+      virtualServiceName: server.virtualServiceRef.name,
+      realServerName: name,
+      ports: staticPorts(server, service),
+      endpoints: server.addresses.map((address) => ({ address, phase: 'Serving' })),
+    };
+    return { apiVersion, kind: 'RealServerSlice', metadata: { namespace, name }, spec };
+  });
+}
+
+/** The target ports that are known without a pod. If there are none, the virtual ports are used. */
+export function staticPorts(server: RealServerSpec, service: VirtualServiceSpec): RealServerSpec['ports'] {
+  if (server.ports.length > 0 || service.ports.every(({ targetPort }) => targetPort === undefined))
+    return server.ports;
+  return service.ports.flatMap(({ name, port, targetPort = port }) =>
+    typeof targetPort === 'number' && (server.virtualServiceRef?.port ?? name) === name
+      ? { ...(name !== undefined && { name }), port: targetPort }
+      : [],
+  );
 }

@@ -26,7 +26,7 @@ interface Settings {
   readonly hasUdp: boolean;
   /** Whether a RealServer has an `upperThreshold`. */
   readonly hasLimit: boolean;
-  /** For each virtual port, the RealServers that have a weight. */
+  /** For each virtual port, the RealServers that have a weight, and the backups among them by themselves. */
   readonly rivals: readonly (readonly RealServerResource['spec'][])[];
   /** The real servers of each IPVS service. */
   readonly entries: readonly (readonly DesiredRealServer[])[];
@@ -201,7 +201,12 @@ export function warnOfIgnoredFields(
     traits: schedulerTraits(spec.scheduler) ?? {},
     hasUdp: spec.ports.some(({ protocol }) => protocol === 'UDP'),
     hasLimit: weighted.some(({ upperThreshold }) => upperThreshold > 0),
-    rivals: spec.ports.map(({ name }) => weighted.filter((one) => servesPort(one, name))),
+    rivals: spec.ports.flatMap(({ name }) => [
+      ...Map.groupBy(
+        weighted.filter((one) => servesPort(one, name)),
+        ({ backup }) => backup === true,
+      ).values(),
+    ]),
     entries: services.map(({ service }) => [...service.realServers.values()]),
   };
   return Object.values<Row>(ignoredFields)

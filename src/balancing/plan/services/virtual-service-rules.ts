@@ -11,7 +11,7 @@ import {
   type VirtualServiceResource,
 } from '#api';
 import { checkMessage, checkProblemOnHost, warnOfCheck } from '../checks/server-check.ts';
-import { hasCluster, nodesNeedCluster } from '../needs-cluster.ts';
+import { hasCluster, nodesNeedCluster, namedPortsNeedCluster } from '../needs-cluster.ts';
 import type { DirectorFacts, ObjectProblem } from '../types.ts';
 
 /** Returns the first error in a VirtualService that can be found before addresses are assigned, if any. */
@@ -20,7 +20,9 @@ export function rejectVirtualService(
   facts: DirectorFacts,
 ): ObjectProblem | undefined {
   const { scheduler } = resource.spec;
-  const needsCluster = hasCluster(facts) ? undefined : nodesNeedCluster(resource);
+  const needsCluster = hasCluster(facts)
+    ? undefined
+    : (nodesNeedCluster(resource) ?? namedPortsNeedCluster(resource));
   if (needsCluster !== undefined) return needsCluster;
   for (const [at, check] of checksOf(resource)) {
     const problem =

@@ -8,7 +8,7 @@ import { compareText, isEqualJson, objectKey, type IpAddress } from '#base';
 import type { GatewayListener, GatewayRecord } from '#cluster';
 import { validationOf } from '#gateway';
 import type { GroupedResources } from '#manifests';
-import { joinPorts } from '#plan';
+import { joinPorts, staticPorts } from '#plan';
 import { formatSocket } from '../desired/server-choice.ts';
 import type { BoundPort } from '../desired/switch-world.ts';
 import type { RouteObjectProblem } from './folder-world.ts';
@@ -200,7 +200,7 @@ function bindsOf(
   const own = (spec.addresses ?? []).filter(isOwn);
   const only = spec.virtualServiceRef?.port;
   const virtualPorts = virtualService.spec.ports.filter(({ name }) => (only ?? name) === name);
-  const join = joinPorts(spec.ports, virtualPorts, method);
+  const join = joinPorts(staticPorts(spec, virtualService.spec), virtualPorts, method);
   const joined =
     join.kind === 'joined' ? join.ports.find(({ virtual }) => virtual === virtualPort) : undefined;
   if (own.length === 0 || joined === undefined) return [];

@@ -67,7 +67,7 @@ export const checkReasons = [
       [
         ['NoResponse'],
         'The director sees no response of a real server to its clients.',
-        'Check what the message names. NAT servers with another gateway need forwarding.sourceNAT. If these ' +
+        'Check what the message names. NAT servers whose responses bypass the director need forwarding.sourceNAT. If these ' +
           'clients are meant to fail, list the reason in ignoredClientFaults.',
       ],
       [

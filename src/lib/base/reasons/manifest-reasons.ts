@@ -94,6 +94,7 @@ export const manifestReasons = [
           'SourceFamily',
           'SourceNATMismatch',
           'SourceNatNeedsSync',
+          'TargetPortMismatch',
           'TargetPortTwice',
           'ThresholdOrder',
           'TlsMismatch',

@@ -176,13 +176,13 @@ export const serverReasons = [
     ],
   },
   {
-    severity: 'advice',
+    severity: 'warning',
     condition: 'Misconfigured',
     rows: [
       [
         ['PodsLackVIP'],
         'DR and TUN need the VIP on each server, and pods usually lack it.',
-        'Use NAT, or "deliverTo: Node".',
+        'Use NAT, or prepare the pods as in examples/forwarding/dr.yaml or tun.yaml.',
       ],
     ],
   },
@@ -193,7 +193,7 @@ export const serverReasons = [
       [
         ['PortDown'],
         'No server of a port works, while another port has one that does.',
-        'Restore the real servers of that port, or remove the port.',
+        'Restore the real servers of that port, or remove the port. If the check does not fit it, set healthCheck.port.',
       ],
       [
         ['NodeOutOfReach', 'NodeIsDirector', 'PodsNotServed'],
@@ -216,6 +216,11 @@ export const serverReasons = [
     severity: 'warning',
     condition: 'Warnings',
     rows: [
+      [
+        ['PodsNeedSourceNAT'],
+        'Without SNAT, the responses of pods bypass the director.',
+        'Remove "sourceNAT: false". To keep the client address, use a Service with "externalTrafficPolicy: Local".',
+      ],
       [
         ['PortWithoutServers'],
         'A port has no real server, while another has one.',
@@ -253,7 +258,21 @@ export const serverReasons = [
         'The director has no address from which to probe through the VIP.',
         'Give the director an address of that IP family, or set "through: realServer".',
       ],
-      [['HealthCheckPort'], 'A check that needs TCP has only a UDP port.', 'Set healthCheck.port.'],
+      [
+        ['HealthCheckPort'],
+        'The check probes a port of another protocol, such as UDP or TLS.',
+        'Set healthCheck.port.',
+      ],
+      [
+        ['AnnotationMisplaced'],
+        'An annotation of ours has no effect on this object, or not the one that its value suggests.',
+        'Remove the annotation, and write what the message names.',
+      ],
+      [
+        ['WeightOfEachPod'],
+        'Groups of pods have weights that look like shares. Only validate reports it.',
+        'For shares, write "weightOf: Group".',
+      ],
       [
         ['CheckMayBlockDirector'],
         'MySQL and MariaDB block a host after many tcp probes without a login.',

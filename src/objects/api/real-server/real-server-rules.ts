@@ -29,9 +29,12 @@ const serverFields: readonly {
     isSet: ({ upperThreshold }) => upperThreshold > 0,
     cel: 'self.upperThreshold > 0',
   },
+  { name: 'backup', isSet: ({ backup }) => backup === true, cel: 'has(self.backup) && self.backup' },
 ];
 /** The L7 switch opens its own connections to servers, so these packet forwarding fields do not apply to it. */
-const directorFields = serverFields.filter(({ name }) => name === 'forwarding' || name === 'upperThreshold');
+const directorFields = serverFields.filter(({ name }) =>
+  ['forwarding', 'upperThreshold', 'backup'].includes(name),
+);
 const needsVirtualService = 'needs a virtualServiceRef: it is about connections that a director forwards';
 const refuseAloneMessage = 'cannot be combined with refuse: there is no server';
 const targetPortTwice =
@@ -52,7 +55,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   },
   {
     name: 'RefuseAlone',
-    promise: 'refuse cannot be combined with ports, forwarding, healthCheck or thresholds.',
+    promise: 'refuse cannot be combined with ports, forwarding, healthCheck, thresholds or backup.',
     violations: (spec) =>
       spec.refuse === undefined
         ? []
@@ -69,7 +72,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   },
   {
     name: 'NeedsVirtualService',
-    promise: 'forwarding and thresholds require a virtualServiceRef.',
+    promise: 'forwarding, thresholds and backup require a virtualServiceRef.',
     violations: (spec) =>
       spec.virtualServiceRef !== undefined
         ? []

@@ -44,6 +44,11 @@ const endpointSchema = lenientFields({
         'VirtualService are draining or failing.',
     ),
   notReady: flag().optional().describe('True for an endpoint that drains only because it is not ready.'),
+  backup: flag()
+    .optional()
+    .describe(
+      'True for a ready endpoint of a backup RealServer. Its phase is Draining, so that directors of 0.5.0 send it no clients.',
+    ),
   unramped: flag()
     .optional()
     .describe(
@@ -97,6 +102,11 @@ export type RealServerSliceSpec = Immutable<z.output<typeof realServerSliceSpecS
 /** One real server behind a VirtualService, on each port of its slice. */
 export type Endpoint = RealServerSliceSpec['endpoints'][number];
 export type EndpointPhase = Endpoint['phase'];
+
+/** The phase of an endpoint within its RealServer. A backup is stored as Draining only for older directors. */
+export function phaseOf({ phase, backup }: Endpoint): EndpointPhase {
+  return backup === true ? 'Serving' : phase;
+}
 
 /** A subset of the endpoints of one RealServer. Only the controller writes it, and directors program IPVS from it. */
 export interface RealServerSliceResource {

@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 import { objectKey } from '#base';
-import { choice, fields, integer, ipAddress, label, list, objectName, set } from '../schema/fields.ts';
+import { choice, fields, integer, ipAddress, label, list, objectName, set, flag } from '../schema/fields.ts';
 import { maxPorts } from '../schema/port-name-rules.ts';
 import { forwardingOverrideSchema } from '../virtual-service/forwarding.ts';
 import { healthCheckSchema } from '../virtual-service/health-check.ts';
@@ -90,7 +90,7 @@ export const realServerSpecSchema = fields({
     maxPorts,
   )
     .default([])
-    .describe('Target ports, matched to the virtual ports by name. If empty, the virtual ports are used.'),
+    .describe('Target ports, matched to the virtual ports by name. If empty, their targetPort is used.'),
   // This is no part of `ports`, because a director of 0.3.0 rejects a RealServer with an entry there that has no number.
   containerPorts: list(
     fields({
@@ -121,6 +121,12 @@ export const realServerSpecSchema = fields({
       'What the weight applies to. With Server, each server has the full weight. With Group, the servers divide ' +
         'it, so their total share does not depend on their number, as a canary needs. The share of a failed server ' +
         'goes to the rest of its group.',
+    ),
+  backup: flag()
+    .optional()
+    .describe(
+      'Makes these servers the sorry server, for a maintenance page or a standby site. They get new connections only ' +
+        'while no other server is up, or the quorum is lost, and only if they pass their health check. Default: false.',
     ),
   state: choice(['Enabled', 'Drained'])
     .default('Enabled')

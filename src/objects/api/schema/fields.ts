@@ -138,6 +138,16 @@ export function label(what: string) {
   );
 }
 
+/** The number of a port, or its name in a pod. Kubernetes allows a CRD this one union. */
+export function portOrName() {
+  const what = 'a port from 1 to 65535, or the name of a container port';
+  return z
+    .union([integer(1, 65535), text(what, /^([0-9][-0-9]*)?[a-z]([-a-z0-9]*[a-z0-9])?$/, 15)], {
+      error: (misfit: Misfit) => desired(what, misfit),
+    })
+    .meta({ 'x-kubernetes-int-or-string': true });
+}
+
 /** A DNS-1123 subdomain, as Kubernetes requires for object names. */
 export function objectName(what: string) {
   return text(

@@ -3,6 +3,7 @@ const server = (field: string): string => `spec.${field} of a RealServer`;
 const check = (field: string): string => `healthCheck.${field}`;
 const director = (field: string): string => `${field} of the DirectorConfiguration`;
 const pool = (field: string): string => `spec.${field} of an AddressPool`;
+const peer = (field: string): string => `spec.${field} of a BGPPeer`;
 
 /** Our field for each keyword of another load balancer. docs/hosts/import.md has the tables. */
 export const foreignKeywords: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -80,6 +81,24 @@ export const foreignKeywords: Readonly<Record<string, Readonly<Record<string, st
     httpmethod: check('http.method'),
   },
   Kubernetes: {
+    selector: server('podSelector'),
+    targetPort: service('ports[].targetPort'),
+    containerPort: service('ports[].targetPort'),
+    sessionAffinity: service('persistence'),
+    sessionAffinityConfig: service('persistence.timeoutSeconds'),
+    loadBalancerSourceRanges: service('sourceRanges'),
+    loadBalancerIP: service('addresses[].ip'),
+    externalIPs: service('addresses[].ip'),
+    clusterIP: service('addresses[].ip'),
+    ipFamilies: service('addressFamilies'),
+    ipFamilyPolicy: service('addressFamilies'),
+    externalTrafficPolicy: service('forwarding.deliverTo'),
+    terminationGracePeriodSeconds: service('drain.timeoutSeconds'),
+    readinessProbe: service('healthCheck'),
+    livenessProbe: service('healthCheck'),
+    initialDelaySeconds: check('initialState'),
+    scheme: check('https'),
+    httpHeaders: check('http.headers'),
     httpGet: check('http'),
     tcpSocket: check('tcp'),
     periodSeconds: check('intervalSeconds'),
@@ -89,6 +108,30 @@ export const foreignKeywords: Readonly<Record<string, Readonly<Record<string, st
     serviceAllocation: pool('namespaces'),
     ipAddressPools: pool('announce'),
     nodeSelectors: pool('announce.l2.allowedNodes'),
+    avoidBuggyIPs: pool('addresses'),
+    namespaceSelectors: pool('namespaceSelector'),
+    'address-pool': service('addresses[].pool'),
+    ipAddressPool: service('addresses[].pool'),
+    loadBalancerIPs: service('addresses[].ip'),
+    'allow-shared-ip': service('addresses[].sharedAs'),
+    myASN: peer('localASN'),
+    peerASN: peer('asn'),
+    peerAddress: peer('address'),
+    peerPort: peer('port'),
+    holdTime: peer('holdSeconds'),
+    keepaliveTime: peer('keepaliveSeconds'),
+    connectTime: peer('connectRetrySeconds'),
+    ebgpMultiHop: peer('multihop'),
+    bfdProfile: peer('bfd'),
+    passwordSecret: peer('passwordSecretRef'),
+  },
+  'other load balancers': {
+    addressPoolRef: service('addresses[].pool'),
+    algorithm: service('scheduler'),
+    backup: server('backup'),
+    drain: server('state'),
+    maxConnections: server('upperThreshold'),
+    maxconn: server('upperThreshold'),
   },
 };
 

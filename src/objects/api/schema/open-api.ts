@@ -8,7 +8,8 @@ import { formKey } from './fields.ts';
  * `additionalProperties` (a map with arbitrary keys) have children.
  */
 export interface OpenApiSchema {
-  readonly type: 'object' | 'array' | 'string' | 'integer' | 'number' | 'boolean';
+  /** Absent only with `x-kubernetes-int-or-string`. */
+  readonly type?: 'object' | 'array' | 'string' | 'integer' | 'number' | 'boolean';
   readonly description?: string;
   readonly format?: string;
   readonly default?: unknown;
@@ -27,6 +28,7 @@ export interface OpenApiSchema {
   /** The value schema of a map with arbitrary keys. It is never combined with `properties`. */
   readonly additionalProperties?: OpenApiSchema;
   readonly anyOf?: readonly object[];
+  readonly 'x-kubernetes-int-or-string'?: boolean;
   readonly 'x-kubernetes-map-type'?: 'atomic' | 'granular';
   readonly 'x-kubernetes-list-type'?: 'atomic' | 'set' | 'map';
   readonly 'x-kubernetes-list-map-keys'?: readonly string[];
@@ -57,6 +59,7 @@ const plainKeys = [
   'maxProperties',
 ] as const;
 const structureKeys = [
+  'x-kubernetes-int-or-string',
   'x-kubernetes-map-type',
   'x-kubernetes-list-type',
   'x-kubernetes-list-map-keys',
@@ -84,6 +87,12 @@ export function openApiSchema(schema: z.ZodType, options: OpenApiOptions): OpenA
 
 function structural(node: unknown, options: OpenApiOptions, path: readonly string[]): OpenApiSchema {
   assert(isRecord(node), `${path.join('.')} has no schema`);
+  const { anyOf, ...own } = node;
+  if (own['x-kubernetes-int-or-string'] === true && Array.isArray(anyOf)) {
+    // Each limit applies only to values of its own type.
+    const limits = anyOf.filter(isRecord).flatMap((form) => Object.entries(form));
+    return structural({ ...Object.fromEntries(limits), ...own, type: undefined }, options, path);
+  }
   const unknown = Object.keys(node).filter((key) => !knownKeys.has(key));
   assert(unknown.length === 0, `${path.join('.')} has no structural form: ${unknown.join(', ')}`);
   const written: Record<string, unknown> = {};
@@ -128,7 +137,7 @@ function assertIsStructural(
   path: readonly string[],
 ): asserts node is object & Pick<OpenApiSchema, 'type'> {
   assert(
-    'type' in node && typeof node.type === 'string',
+    'type' in node || 'x-kubernetes-int-or-string' in node,
     `${path.join('.')} has no type of its own; a union or a free-form value has no place in a CRD`,
   );
 }

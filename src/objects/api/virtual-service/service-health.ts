@@ -79,8 +79,8 @@ export const serviceHealthFields = {
     .optional()
     .describe(
       'Fallback server that gets new connections while the quorum is lost. The remaining real servers are then ' +
-        'quiesced. A sorry server that fails its own health check is not used. Default: the remaining real servers ' +
-        'continue to serve.',
+        'quiesced. A sorry server that fails its own health check is not used. For pods, use a RealServer with ' +
+        '`backup`. Default: the remaining real servers continue to serve.',
     ),
   panicThresholdPercent: integer(0, 100)
     .default(0)

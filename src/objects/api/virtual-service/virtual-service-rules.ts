@@ -9,6 +9,8 @@ import type { VirtualPort, VirtualServiceSpec } from './virtual-service.ts';
 import { weightPolicyRules } from './weight-policy-rules.ts';
 import { interceptRules } from './intercept-rules.ts';
 
+const keepsPort =
+  'must equal port, because DR, TUN and ranges keep the port; let the servers listen on that port, or use NAT for a single port';
 const rangeNeedsTogether = 'needs portGrouping: Together; with Separate, list the ports one by one';
 
 /**
@@ -130,6 +132,28 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
         message: `endPort ${rangeNeedsTogether}`,
         fieldPath: '.ports',
         reason: 'FieldValueForbidden',
+      },
+    ],
+  },
+  {
+    name: 'TargetPortMismatch',
+    promise: 'With DR, TUN or endPort, a targetPort that is a number equals port.',
+    violations: ({ ports, forwarding }) =>
+      ports.flatMap(({ port, endPort, targetPort }, index) =>
+        typeof targetPort === 'number' &&
+        targetPort !== port &&
+        (forwarding.method !== 'NAT' || endPort !== undefined)
+          ? [{ path: ['spec', 'ports', index, 'targetPort'], message: keepsPort }]
+          : [],
+      ),
+    cel: [
+      {
+        at: ['spec'],
+        rule:
+          'self.ports.all(p, !has(p.targetPort) || type(p.targetPort) == string || p.targetPort == p.port || ' +
+          "(self.forwarding.method == 'NAT' && !has(p.endPort)))",
+        message: `targetPort ${keepsPort}`,
+        fieldPath: '.ports',
       },
     ],
   },

@@ -12,6 +12,7 @@ import {
   namespaceOrAll,
   objectName,
   set,
+  portOrName,
 } from '../schema/fields.ts';
 import { maxPorts } from '../schema/port-name-rules.ts';
 import { forwardingSchema } from './forwarding.ts';
@@ -69,6 +70,12 @@ const portSchema = fields({
     'Port that clients connect to. With `endPort`, it is the first port of a range.',
   ),
   endPort: integer(1, 65535).optional().describe('Last port of a range. Requires portGrouping Together.'),
+  targetPort: portOrName()
+    .optional()
+    .describe(
+      'Port that the real servers listen on: a number, or the name of a container port. A RealServer overrides it ' +
+        'with ports, containerPorts, or a matching port of its Service. Default: the same as `port`.',
+    ),
 });
 
 const persistenceSchema = fields({
@@ -250,6 +257,11 @@ export function requestedAddresses(spec: VirtualServiceSpec): readonly AddressRe
 /** Whether a VirtualService has destination networks instead of VIPs. */
 export function isIntercepting({ addresses = [] }: Pick<VirtualServiceSpec, 'addresses'>): boolean {
   return addresses.some(({ network }) => network !== undefined);
+}
+
+/** The ports as a status records them. Target ports reach the directors through the slices. */
+export function requestedPorts({ ports }: VirtualServiceSpec): readonly Omit<VirtualPort, 'targetPort'>[] {
+  return ports.map(({ targetPort: _target, ...port }) => port);
 }
 
 export function requestedNetworks({

@@ -1,4 +1,5 @@
-import type { Cidr, IpAddress } from '#base';
+import { warnOfAnnotations } from '#api';
+import type { Cidr, IpAddress, Problem } from '#base';
 import type { KubeObject, V1Node } from '#kube';
 import { readAddresses, readNetworks } from './networks.ts';
 import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
@@ -19,6 +20,7 @@ export interface NodeRecord {
   readonly isUnschedulable: boolean;
   /** Whether a user has drained the node, so that its real servers get no new connections. */
   readonly isDraining: boolean;
+  readonly strayAnnotation?: Problem;
   readonly labels: Readonly<Record<string, string>>;
 }
 
@@ -56,6 +58,16 @@ export function parseNode(object: KubeObject): NodeRecord {
     ...(has('NetworkUnavailable') && { isNetworkUnavailable: true }),
     isUnschedulable: unschedulable === true,
     isDraining: Object.hasOwn(fieldsOf(metadata.annotations), drainAnnotation),
+    ...readStrayAnnotation('Node', object),
     labels: textMapOf(metadata.labels),
   };
+}
+
+export function readStrayAnnotation(
+  kind: 'Node' | 'Pod',
+  object: KubeObject,
+): Pick<NodeRecord, 'strayAnnotation'> {
+  const { name, annotations } = asModel<V1Node>(object).metadata;
+  const [strayAnnotation] = warnOfAnnotations(kind, { name, annotations: fieldsOf(annotations) });
+  return strayAnnotation === undefined ? {} : { strayAnnotation };
 }

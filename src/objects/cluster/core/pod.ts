@@ -1,7 +1,7 @@
-import type { IpAddress } from '#base';
+import type { IpAddress, Problem } from '#base';
 import type { KubeObject, ListOptions, V1Pod } from '#kube';
 import { readAddresses } from './networks.ts';
-import { drainAnnotation } from './node.ts';
+import { drainAnnotation, readStrayAnnotation } from './node.ts';
 import { SharedResources, type PodResources } from './pod-resources.ts';
 import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
 
@@ -51,6 +51,7 @@ export interface PodRecord {
   readonly deletionDeadlineMs: number | undefined;
   /** Set if it has the annotation of `lvs-operator drain server`. */
   readonly isDraining?: true;
+  readonly strayAnnotation?: Problem;
   /** Whether it shares its node's addresses, along with every other host-network pod there. */
   readonly isHostNetwork: boolean;
   /** Set if a container is privileged or has NET_ADMIN, so that it could add a VIP or a tunnel. */
@@ -91,6 +92,7 @@ function parsePod(object: KubeObject, shared: SharedValues, resources: SharedRes
     phase: phases.find((known) => known === phase) ?? (phase === undefined ? 'Pending' : 'Unknown'),
     deletionDeadlineMs: readTimeMs(metadata.deletionTimestamp),
     ...(Object.hasOwn(fieldsOf(metadata.annotations), drainAnnotation) && { isDraining: true }),
+    ...readStrayAnnotation('Pod', object),
     isHostNetwork: hostNetwork === true,
     ...(isNetworkAdmin(object) && { isNetworkAdmin: true }),
     ...(namedPorts.length > 0 && { namedPorts: shared.share(namedPorts) }),

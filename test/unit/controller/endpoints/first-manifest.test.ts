@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import type { RealServerSliceResource } from '#api';
-import { realServerSliceType, realServerType } from '#cluster';
+import { realServerSliceType, realServerType, podType, virtualServiceType } from '#cluster';
 import { onEveryServer } from '../../../apiserver/environment.ts';
 import { time } from '../../lib/kube/own-time.ts';
 import { ClusterRig, type Raw } from '../cluster-rig.ts';
@@ -61,6 +61,7 @@ onEveryServer('a RealServer for pods', (environment) => {
     ],
   };
   const named = (name: string) => ({ containerPorts: [{ name }] });
+  const target = (targetPort) => ({ ports: [{ port: 80, targetPort }] });
   const by = (method: string) => ({ forwarding: { method } });
   const rows: readonly (readonly [string, service: Raw, server: Raw, endpoints: string, RegExp])[] = [
     ['finds a named port in each pod, also in a sidecar', {}, named('http'), '1 :8080, 2 :9090', /^$/],
@@ -106,6 +107,24 @@ onEveryServer('a RealServer for pods', (environment) => {
       '1, 2, 3, 4',
       /^podSelector is empty/,
     ],
+    ['takes a targetPort', target(81), {}, '1 :81, 2 :81', /^$/],
+    ['finds a named targetPort in each pod', target('http'), {}, '1 :8080, 2 :9090', /^$/],
+    ['prefers its own ports to a targetPort', target('dns'), { ports: [{ port: 82 }] }, '1 :82, 2 :82', /^$/],
+    ['prefers its container ports to a targetPort', target(81), named('http'), '1 :8080, 2 :9090', /^$/],
+    [
+      'uses no other port if the targetPort is missing',
+      target('none'),
+      {},
+      '',
+      /has no container port none\/TCP/,
+    ],
+    [
+      'keeps the number of a port without targetPort',
+      { ports: [twoPorts.ports[0], { ...twoPorts.ports[1], targetPort: 'dns' }] },
+      {},
+      '1 web:80 dns:5353, 2 web:80',
+      /Correct targetPort/,
+    ],
     ['warns of DR to ordinary pods', by('DR'), {}, '1, 2', /^With DR.*method: NAT/],
     ['warns of its own TUN', {}, by('TUN'), '1, 2', /^With TUN/],
     ['accepts its own NAT', by('DR'), by('NAT'), '1, 2', /^$/],
@@ -127,6 +146,41 @@ onEveryServer('a RealServer for pods', (environment) => {
         complaint.test((await outcomeOf(name))[1]),
       );
       assert.equal((await outcomeOf(name))[0], endpoints);
+    });
+
+  it('makes the service Degraded if the pods cannot have the VIP, and names the example', async () => {
+    await rig.virtualService('direct', by('DR'));
+    await rig.realServer('direct', 'direct', { podSelector: { matchLabels: { app: 'web' } } });
+    await time.until('Ready has the remedy', async () => {
+      await rig.director('a');
+      const ready = (await rig.status('direct')).conditions.find(({ type }) => type === 'Ready');
+      assert.notEqual(ready?.reason, 'Ready');
+      return ready?.reason === 'Degraded' && /Fix: .*examples\/forwarding\/dr.yaml/.test(ready.message);
+    });
+  });
+
+  for (const [type, key, warning] of [
+    [podType, 'drain', /On Pod pod, .*drains whatever its value is/],
+    [realServerType, 'drain', /has no effect.*spec.state: Drained/],
+    [virtualServiceType, 'scheduler', /has no effect.*spec.scheduler/],
+  ])
+    it(`warns of ${key}=false on a ${type.kind}, until it is removed`, async () => {
+      const name = type.kind.toLowerCase();
+      await rig.pod(name, `10.8.1.${name.length}`, { app: name });
+      await rig.virtualService(name);
+      await rig.realServer(name, name, { podSelector: { matchLabels: { app: name } } });
+      await rig.waitFor(name, 'RealServersAvailable', 'True Serving');
+      for (const value of ['false', null]) {
+        await rig.client.mergePatch(
+          type,
+          { namespace: rig.namespace, name },
+          { metadata: { annotations: { [`networking.lvs-operator.io/${key}`]: value } } },
+        );
+        await time.until(
+          `the warning follows ${value}`,
+          async () => warning.test(JSON.stringify(await rig.status(name))) === (value !== null),
+        );
+      }
     });
 
   it('advises the host network, not NAT, for caches', async () => {

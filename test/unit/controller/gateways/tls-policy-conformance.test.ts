@@ -121,12 +121,10 @@ onEveryServer(
       for (const [name, tls] of Object.entries(modes))
         await rig.gateway(name, [{ name, port: 443, protocol: 'TLS', tls }]);
       await rig.service('queue', ['10.8.1.1']);
-      await rig.tlsRoute(
-        'queue',
-        [{ name: 'ended' }, { name: 'passed' }],
-        ['queue.example.com'],
-        [{ name: 'queue', port: 8080 }],
-      );
+      await rig.tlsRoute('queue', [{ name: 'ended' }, { name: 'passed' }], ['queue.example.com'], {
+        name: 'queue',
+        port: 8080,
+      });
       await policy('queue', { targetRefs: [target('queue')] });
       await untilTold('queue', 'ended,True Accepted,True ResolvedRefs');
     });

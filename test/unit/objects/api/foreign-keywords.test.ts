@@ -7,6 +7,7 @@ import { realServerSpecSchema } from '../../../../src/objects/api/real-server/re
 import { foreignKeywords } from '../../../../src/objects/api/schema/foreign-keywords.ts';
 import { virtualServiceSpecSchema } from '../../../../src/objects/api/virtual-service/virtual-service.ts';
 import { realServer, virtualService } from './objects.ts';
+import { bgpPeerSpecSchema } from '../../../../src/objects/api/bgp-peer/bgp-peer.ts';
 
 function messagesOf(object: unknown): readonly string[] {
   const parsed = parseResource(object);
@@ -42,11 +43,17 @@ describe('a keyword of another load balancer', () => {
       VirtualService: virtualServiceSpecSchema,
       RealServer: realServerSpecSchema,
       AddressPool: addressPoolSpecSchema,
+      BGPPeer: bgpPeerSpecSchema,
       DirectorConfiguration: directorConfigurationSchema,
     };
     for (const advice of Object.values(foreignKeywords).flatMap((keywords) => Object.values(keywords))) {
-      const [path = '', , , kind = 'VirtualService'] = advice.replace(/^spec\./, '').split(' ');
-      const value = path.split('.').reduceRight<unknown>((inner, key) => ({ [key]: inner }), null);
+      const [path = '', , , kind = 'VirtualService'] = advice
+        .replace(/^spec\./, '')
+        .replaceAll('[]', '.0')
+        .split(' ');
+      const value = path
+        .split('.')
+        .reduceRight<unknown>((inner, key) => (key === '0' ? [inner] : { [key]: inner }), null);
       const { error } = schemas[kind as keyof typeof schemas].safeParse(value);
       assert.ok(
         error?.issues.some((issue) => issue.path.join('.') === path),

@@ -299,6 +299,20 @@ export const refusals: readonly RefusalRow[] = [
     'PortRangeInvalid: spec.ports[0].endPort needs portGrouping: Together; with Separate, list the ports one ' +
       'by one',
   ],
+  ...[
+    { forwarding: { method: 'DR' }, ports: [{ port: 80, targetPort: 81 }] },
+    { portGrouping: 'Together', ports: [{ port: 80, endPort: 90, targetPort: 81 }] },
+  ].map((spec) => [
+    `a targetPort with ${Object.keys(spec)[0]}`,
+    virtualService(spec),
+    'TargetPortMismatch: spec.ports[0].targetPort must equal port, because DR, TUN and ranges keep the port; let the ' +
+      'servers listen on that port, or use NAT for a single port',
+  ]),
+  [
+    'a targetPort in quotes',
+    virtualService({ ports: [{ port: 80, targetPort: '81' }] }),
+    'InvalidValue: spec.ports[0].targetPort must be a port from 1 to 65535, or the name of a container port, not the text "81" (remove the quotes)',
+  ],
   // Scheduler
   [
     'an unknown scheduler',

@@ -40,6 +40,7 @@ describe('schemas from which a CRD and a reference can be made', () => {
   for (const [kind, schema] of Object.entries(kinds)) {
     it(`${kind}: every field has a type and no union hides one`, () => {
       for (const [path, field] of fieldsOf(schema)) {
+        if ('x-kubernetes-int-or-string' in field) continue;
         assert.equal(typeof field.type, 'string', path);
         assert.equal(field.anyOf ?? field.oneOf, undefined, path);
       }

@@ -113,7 +113,7 @@ spec:
                   properties:
                     tcp:
                       description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`.
+                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
                       type: object
                       properties:
                         send:
@@ -152,7 +152,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request.
+                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
                       type: object
                       properties:
                         method:
@@ -175,7 +175,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. At most 32 entries.
+                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
                           type: array
                           default: []
                           maxItems: 32
@@ -309,7 +309,8 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate.
+                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
+                        Kubernetes.
                       type: object
                       properties:
                         method:
@@ -781,7 +782,8 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Range: 1 to 3600. Default: 2."
+                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
+                        Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -838,7 +840,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Default: Down."
+                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
                       type: string
                       default: Down
                       enum:
@@ -919,8 +921,8 @@ spec:
                   format: int32
                 sorryServer:
                   description: "Fallback server that gets new connections while the quorum is lost. The remaining real servers
-                    are then quiesced. A sorry server that fails its own health check is not used. Default:
-                    the remaining real servers continue to serve."
+                    are then quiesced. A sorry server that fails its own health check is not used. For pods,
+                    use a RealServer with `backup`. Default: the remaining real servers continue to serve."
                   type: object
                   properties:
                     addresses:

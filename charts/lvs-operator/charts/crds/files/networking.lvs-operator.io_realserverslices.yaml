@@ -120,6 +120,10 @@ spec:
                       notReady:
                         description: True for an endpoint that drains only because it is not ready.
                         type: boolean
+                      backup:
+                        description: True for a ready endpoint of a backup RealServer. Its phase is Draining, so that directors of
+                          0.5.0 send it no clients.
+                        type: boolean
                       unramped:
                         description: True if `advisedWeight` leaves the ramp of a new server to the directors, for those of 0.5.0.
                         type: boolean

@@ -1,0 +1,33 @@
+/** The servers of a RealServer with `backup` are sorry servers. */
+import { objectRefOf, type RealServerResource } from '#api';
+import type { ObjectProblem, VirtualServiceDraft } from '../types.ts';
+import type { RealServerEntry } from './server-maker.ts';
+
+/** A sorry server is drained until it is needed, and has the weight that it gets then. */
+export function asBackup({ realServer, ...entry }: RealServerEntry): RealServerEntry {
+  const isDrained = realServer.isDrained || realServer.config.weight > 0;
+  return { ...entry, realServer: { ...realServer, isSorry: true, isDrained, lastResort: undefined } };
+}
+
+export function warnOfSharedBackup(backup: RealServerResource, other: RealServerResource): ObjectProblem {
+  return {
+    object: objectRefOf(backup),
+    path: ['spec', 'backup'],
+    reason: 'SorryServerIsRealServer',
+    message:
+      `RealServer ${other.metadata.name} has some of these servers too, so they get clients at all times. ` +
+      'Change the addresses, labels or ports, so that the two have no server in common.',
+  };
+}
+
+export function warnOfPanicBesideBackup(
+  { resource, owner }: VirtualServiceDraft,
+  served: readonly RealServerResource[],
+): readonly ObjectProblem[] {
+  const backup = served.find(({ spec }) => spec.backup === true);
+  if (backup === undefined || resource.spec.panicThresholdPercent === 0) return [];
+  const message =
+    'panicThresholdPercent keeps the clients on servers that fail their checks, so the backup ' +
+    `${backup.metadata.name} does not replace those. Remove one of the two.`;
+  return [{ object: owner, path: ['spec', 'panicThresholdPercent'], reason: 'FieldIgnored', message }];
+}

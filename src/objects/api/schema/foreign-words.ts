@@ -1,0 +1,26 @@
+import { foreignKeywords } from './foreign-keywords.ts';
+import type { OpenApiSchema } from './open-api.ts';
+
+/**
+ * Mentions the words of Kubernetes and MetalLB at our fields. The API server refuses them without a hint, so users
+ * search `kubectl explain` for them.
+ */
+export function withForeignWords(schema: OpenApiSchema, kind: string, path = 'spec'): OpenApiSchema {
+  const { description, properties, items } = schema;
+  const places = [`${path} of a ${kind}`, `${path} of an ${kind}`, path.replace(/^spec\./, '')];
+  const mentions = ['Kubernetes', 'MetalLB'].flatMap((program) => {
+    const words = Object.entries(foreignKeywords[program] ?? {}).flatMap(([word, field]) =>
+      places.includes(field) && !path.endsWith(`.${word}`) ? word : [],
+    );
+    return words.length === 0 ? [] : `Use it instead of ${words.join(' or ')} of ${program}.`;
+  });
+  const fields = Object.entries(properties ?? {}).map(
+    ([name, field]) => [name, withForeignWords(field, kind, `${path}.${name}`)] as const,
+  );
+  return {
+    ...schema,
+    ...(mentions.length > 0 && { description: [description, ...mentions].join(' ') }),
+    ...(properties && { properties: Object.fromEntries(fields) }),
+    ...(items && { items: withForeignWords(items, kind, `${path}[]`) }),
+  };
+}

@@ -1,0 +1,51 @@
+/** Warns of our annotations where they have no effect, or not the one that their value suggests. */
+import type { Problem } from '#base';
+import { apiGroup } from './schema/metadata.ts';
+
+const ofService = (field: string): string => `In a VirtualService, write spec.${field}.`;
+
+/** The kinds that read each annotation, and what to do elsewhere. */
+const annotations: Readonly<Record<string, readonly [kinds: readonly string[], advice: string]>> = {
+  addresses: [['Service', 'Gateway'], ofService('addresses')],
+  'address-pool': [['Service', 'Gateway'], ofService('addresses[].pool')],
+  'shared-address': [['Service', 'Gateway'], ofService('addresses[].sharedAs')],
+  scheduler: [['Service', 'Gateway'], ofService('scheduler')],
+  'weight-policy': [['Service', 'Gateway'], ofService('weightPolicy')],
+  forwarding: [['Service', 'Gateway'], ofService('forwarding')],
+  'address-families': [['Gateway'], `In a Service, write spec.ipFamilies. ${ofService('addressFamilies')}`],
+  'source-ranges': [['Gateway'], ofService('sourceRanges')],
+  policy: [['Service'], 'A VirtualService has the fields of a BalancingPolicy itself.'],
+  'ip-mode': [['Service'], 'Remove it.'],
+  drain: [['Pod', 'Node'], 'In a RealServer, write spec.state: Drained.'],
+  weight: [[], 'In a RealServer, write spec.weight.'],
+  backup: [[], 'In a RealServer, write spec.backup.'],
+  director: [[], 'Give a node the label of that name.'],
+};
+
+const prefix = `${apiGroup}/`;
+
+export function warnOfAnnotations(
+  kind: string,
+  {
+    name,
+    annotations: written = {},
+  }: { readonly name: string; readonly annotations?: Readonly<Record<string, unknown>> },
+): readonly Problem[] {
+  return Object.entries(written).flatMap(([key, value]) => {
+    const effect = key.startsWith(prefix) ? describeEffect(kind, key.slice(prefix.length), value) : undefined;
+    return effect === undefined
+      ? []
+      : { reason: 'AnnotationMisplaced', message: `On ${kind} ${name}, the annotation ${key} ${effect}` };
+  });
+}
+
+function describeEffect(kind: string, name: string, value: unknown): string | undefined {
+  const known = Object.hasOwn(annotations, name) ? annotations[name] : undefined;
+  if (known === undefined) return undefined;
+  const [kinds, advice] = known;
+  if (!kinds.includes(kind))
+    return `has no effect${kinds.length === 0 ? '' : `; it is for a ${kinds.join(' or ')}`}. ${advice}`;
+  return name === 'drain' && typeof value === 'string' && /^(false|no|off|0|disabled)$/i.test(value.trim())
+    ? 'drains whatever its value is. Remove it to end the drain.'
+    : undefined;
+}

@@ -1,0 +1,101 @@
+/** `backup` and `targetPort` with packets, also beside a director of 0.5.0 and through the steps of a rollback. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ripOf, selectorOf, vips } from '../../histories/edits/application.ts';
+import { Deployment } from '../../histories/edits/deployment.ts';
+import { check } from '../../histories/edits/draw-edits.ts';
+import { runEdits } from '../../histories/edits/run-edits.ts';
+import { Site } from '../../histories/site.ts';
+import { World } from '../../histories/history.ts';
+import { ownObject } from '../../support/objects.ts';
+import { locateRelease } from '../../upgrade/releases.ts';
+
+for (const source of ['addresses', 'podSelector'])
+  test(`ports with a targetPort are added, renamed and removed beside a backup, with ${source}`, () =>
+    runEdits({
+      setUp: { isCluster: source !== 'addresses' },
+      start: {
+        source,
+        isLikeService: true,
+        hasTargetPorts: true,
+        hasSorryServer: true,
+        fields: { healthCheck: check },
+      },
+      steps: [{ ports: [1080, 1081] }, { portSuffix: '-a' }, { ports: [1081] }].map((edit) => ({ edit })),
+    }));
+
+test('backup pods serve only when needed, and 0.5.0 does no harm with them', async (context) => {
+  const site = new Site(
+    new World({
+      directors: 2,
+      announce: 'L2',
+      uplinks: 1,
+      forwarding: 'sourceNAT',
+      servers: 6,
+      isEmpty: true,
+      isCluster: true,
+    }),
+  );
+  const deployment = new Deployment(site);
+  context.after(() => {
+    deployment.sockets.close();
+    return site.remove();
+  });
+  await site.start();
+  await deployment.start(true);
+  const write = (kind: string, name: string, spec?: object) =>
+    deployment.write(`${kind}-${name}`, spec && ownObject(kind, name, spec));
+  const pods = (...chosen: number[]) => ({
+    virtualServiceRef: { name: 'store' },
+    podSelector: { matchLabels: selectorOf(chosen) },
+  });
+  // No server listens on port 1090.
+  const service = {
+    addresses: [{ ip: vips[0] }],
+    ports: [{ port: 1090, targetPort: 1080 }],
+    scheduler: 'wrr',
+  };
+  const sample = async () => {
+    const answers = [];
+    for (let count = 0; count < 6; count++)
+      answers.push(await deployment.sockets.ask(site.client, vips[0], 1090, { text: 'who' }));
+    return [...new Set(answers.map(({ server }) => server?.at(-1) ?? 'none'))].toSorted().join();
+  };
+  const expectServers = async (wanted: string) => {
+    for (let tries = 0; tries < 100 && (await sample()) !== wanted; tries++) await sleep(300);
+    await sleep(1500);
+    assert.equal(await sample(), wanted);
+  };
+  await write('VirtualService', 'store', service);
+  await write('RealServer', 'main', pods(1));
+  await write('RealServer', 'page', { ...pods(2, 3), backup: true });
+  await expectServers('1');
+  await deployment.setPod(1, false);
+  await expectServers('2,3');
+  await deployment.setPod(2, false);
+  await expectServers('3');
+  await deployment.setPod(1, true);
+  await expectServers('1');
+
+  const { program } = locateRelease('553a870');
+  for (const director of [site.director(1), site.director(2)]) {
+    await director.stop();
+    director.program = program;
+    await director.start();
+  }
+  await expectServers('1');
+
+  // The steps of docs/upgrade.md, after which the controller may go back too.
+  await write('RealServer', 'main', { ...pods(1), ports: [{ port: 1080 }] });
+  await write('RealServer', 'page');
+  await write('VirtualService', 'store', {
+    ...service,
+    ports: [{ port: 1090 }],
+    sorryServer: { addresses: [ripOf(6)], port: 1080 },
+  });
+  await site.cluster.restartController(program);
+  await expectServers('1');
+  await deployment.setPod(1, false);
+  await expectServers('6');
+});
