@@ -116,6 +116,8 @@ async function awaitStatuses({
       const services = await client.listPage(serviceType, loadBalancerServices, {});
       const published = (services.items as readonly KubeObject[])
         .map(parseService)
+        // The address of MetalLB stays. Without a class, the objects are deleted instead.
+        .filter(({ hints, loadBalancerClass }) => !hints.isFromMetalLB || loadBalancerClass === undefined)
         .filter(({ uid, ingress }) => ingress.length > 0 && owners.has(uid));
       const ready = objects.filter(isReady).length + published.length;
       if (ready === 0) return;

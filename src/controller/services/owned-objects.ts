@@ -185,6 +185,15 @@ export class OwnedObjects {
     return isBehind && last.uid === owner.uid && isEqualJson(last.spec, spec);
   }
 
+  /** Makes directors remove an owner's VirtualService without a drain once it is deleted. */
+  async skipDrain({ namespace, name, uid }: Owner, signal: AbortSignal): Promise<void> {
+    const { client, fieldManager, kinds } = this.#options;
+    const stored = kinds.virtualServices.store.get(objectKey({ namespace, name }));
+    if (stored?.metadata.controller?.uid !== uid || stored.spec.drain.timeoutSeconds === 0) return;
+    const patch = { spec: { drain: { timeoutSeconds: 0, settleSeconds: 0, udpSeconds: 0 } } };
+    await client.mergePatch(virtualServiceType, { namespace, name }, patch, { fieldManager, signal });
+  }
+
   /** Deletes an object if this owner has it. */
   async remove(type: ResourceType, key: ObjectKey, ownerUid: string, signal: AbortSignal): Promise<void> {
     const found = await this.#find(type, key, signal);

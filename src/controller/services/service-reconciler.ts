@@ -19,6 +19,7 @@ import {
   serviceType,
   virtualServiceType,
   type ServiceRecord,
+  type DirectorPodRecord,
 } from '#cluster';
 import {
   apiVersionOf,
@@ -70,6 +71,13 @@ export interface ServiceReconcilerOptions extends Omit<OwnedObjectsOptions, 'own
 /** The kinds that a Service owns, in the order in which they are written. */
 const ownedTypes = [virtualServiceType, realServerType];
 
+/** Directors go on serving an address that returns to MetalLB for this long, while kube-proxy writes its rules. */
+const handBackMs = 3000;
+
+const returnsToMetalLB = ({ hints, loadBalancerClass }: ServiceRecord): boolean =>
+  hints.isFromMetalLB && loadBalancerClass === undefined;
+const runsCleanup = ({ trouble }: DirectorPodRecord): boolean => trouble?.kind === 'Withdrawn';
+
 /** A new Service lacks directors for a moment, which needs no Warning. */
 const outageDelayMs = 5000;
 
@@ -87,6 +95,8 @@ export class ServiceReconciler {
   readonly #warnings: RepeatedWarnings;
   /** The uids of Services that have had a VirtualService. The record of a released address may be gone at once. */
   readonly #served = new Map<ObjectKey, string>();
+  /** When each Service got its address back for MetalLB, until its objects are deleted. Monotonic. */
+  readonly #handedBackMs = new Map<ObjectKey, number>();
 
   constructor(options: ServiceReconcilerOptions) {
     this.#options = options;
@@ -106,7 +116,8 @@ export class ServiceReconciler {
       return { kind: 'done' };
     }
     if (entry !== undefined && this.#isOurs(entry.object)) return this.#serve(entry, signal);
-    await this.#letGo(key, entry?.object, signal);
+    if (!(await this.#letGo(key, entry?.object, signal))) return { kind: 'again', afterMs: handBackMs / 4 };
+    this.#handedBackMs.delete(key);
     if (entry !== undefined)
       return this.#warnings.update(referTo(entry.object), warnOfMissingClass(entry.object));
     this.#warnings.forget(key);
@@ -122,12 +133,19 @@ export class ServiceReconciler {
   }
 
   #isOurs(service: ServiceRecord): boolean {
-    return isOurService(service, this.#options.servesWithoutClass);
+    if (!isOurService(service, this.#options.servesWithoutClass)) return false;
+    // Its objects must not outlive an uninstall, or the next installation would take the address from MetalLB.
+    return !(returnsToMetalLB(service) && this.#isWithdrawn());
+  }
+
+  #isWithdrawn(): boolean {
+    return [...(this.#options.kinds.directorPods?.store.part(runsCleanup).values() ?? [])].includes(true);
   }
 
   async #serve(entry: StoreEntry<ServiceRecord>, signal: AbortSignal): Promise<WorkResult> {
     const { key, object: service } = entry;
     const { kinds, clock } = this.#options;
+    this.#handedBackMs.delete(key);
     const { problems, rejection } = await this.#writeObjects(service, signal);
     const virtualService = ownedBy(service, kinds.virtualServices.store.get(key));
     const realServer = ownedBy(service, kinds.realServers.store.get(key));
@@ -274,20 +292,31 @@ export class ServiceReconciler {
    * Deletes the objects and our status fields of a Service that is no longer ours. The garbage collector handles
    * deleted Services. The API server is queried, because the store has only Services of type LoadBalancer and may lack
    * some after startup.
+   * @returns false if it must be called again
    */
-  async #letGo(key: ObjectKey, stored: ServiceRecord | undefined, signal: AbortSignal): Promise<void> {
+  async #letGo(key: ObjectKey, stored: ServiceRecord | undefined, signal: AbortSignal): Promise<boolean> {
     this.#served.delete(key);
     // The Service was never ours.
-    if (stored !== undefined && conditionsOf(stored).length === 0 && !this.#isOwned(key)) return;
+    if (stored !== undefined && conditionsOf(stored).length === 0 && !this.#isOwned(key)) return true;
     const service = await this.#read(key, signal);
-    if (service === undefined || service.object.isDeleting) return;
-    if (service.type === 'LoadBalancer' && this.#isOurs(service.object)) return;
+    if (service === undefined || service.object.isDeleting) return true;
+    if (service.type === 'LoadBalancer' && this.#isOurs(service.object)) return true;
     if (conditionsOf(service.object).length > 0) {
       const ingress = service.type === 'LoadBalancer' ? ingressToHandBack(service.object) : [];
-      if (service.type === 'LoadBalancer') this.#recordNotServed(service.object, ingress.length > 0);
+      if (service.type === 'LoadBalancer' && !this.#isWithdrawn())
+        this.#recordNotServed(service.object, ingress.length > 0);
       await this.#write(service, ingress.length > 0 ? { loadBalancer: { ingress } } : {}, [], signal);
     }
+    if (service.type === 'LoadBalancer' && returnsToMetalLB(service.object) && !this.#isWithdrawn()) {
+      // A director that drains keeps the address, and refuses MetalLB's clients.
+      await this.#objects.skipDrain(service.object, signal);
+      const nowMs = this.#options.clock.monotonicMs();
+      const sinceMs = this.#handedBackMs.get(key) ?? nowMs;
+      this.#handedBackMs.set(key, sinceMs);
+      if (nowMs - sinceMs < handBackMs) return false;
+    }
     for (const type of ownedTypes) await this.#objects.remove(type, key, service.object.uid, signal);
+    return true;
   }
 
   /** Warns that a Service is no longer served. Its class is immutable, so `servesWithoutClass` must have changed. */

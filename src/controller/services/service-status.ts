@@ -141,11 +141,14 @@ function ingressOf(
   if (conditions.some(({ reason }) => reason === uninstalled.reason))
     return ingressToHandBack({ ingress: published, hints });
   const isServed = isToNodes || (counts?.programmed ?? 0) > 0;
+  // kube-proxy serves an address of mode VIP, such as one from MetalLB, and must go on until the directors do.
+  const isProgrammed = conditions.some(({ type, status }) => type === 'Programmed' && status === 'True');
   return addresses
     .filter(({ ip }) => isServed || published.some((entry) => entry.ip === ip))
     .toSorted((a, b) => ipFamilies.indexOf(ipFamily(a.ip)) - ipFamilies.indexOf(ipFamily(b.ip)))
     .map(({ ip }) => {
-      const kept = isInForce ? undefined : published.find((entry) => entry.ip === ip)?.ipMode;
+      const mode = published.find((entry) => entry.ip === ip)?.ipMode;
+      const kept = isInForce && (isProgrammed || mode !== 'VIP') ? undefined : mode;
       return { ip, ipMode: kept ?? (isToNodes || hasRangesOnNodes ? 'VIP' : 'Proxy') };
     });
 }

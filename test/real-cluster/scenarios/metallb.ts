@@ -117,7 +117,7 @@ async function follow(cluster: Cluster, text: string): Promise<void> {
   rmSync(path.join(cwd, 'charts'), { force: true });
   symlinkSync(path.join(repository, 'charts'), path.join(cwd, 'charts'));
   for (const command of readCommands('docs/guides/migrate-from-metallb.md', text))
-    await cluster.run(command, { cwd });
+    await cluster.run(command.replace('lvsvs/web', 'lvsvs/automatic'), { cwd });
 }
 
 /** The client forgets its neighbours first, so that only an address that is announced now responds. */
