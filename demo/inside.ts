@@ -28,8 +28,9 @@ const master = await web.findMaster();
 showCommand('ipvsadm -Ln    # on the master', await master.check(['ipvsadm', '-Ln']));
 await observeShares(stage, web, stage.pods);
 
-await failCheck(stage, web);
+// This comes first, because the return of a failed pod would unsettle the weights.
 await slowDown(stage, web);
+await failCheck(stage, web);
 await compareForwarding(stage, web);
 await failOver(stage, web);
 

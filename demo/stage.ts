@@ -1,9 +1,10 @@
 /** The hosts and programs of the tour. The controller and the directors have only the rights that the chart grants. */
+import { writeFileSync } from 'node:fs';
+import { apiVersion } from '#api';
 import { nodeType } from '#cluster';
 import { directorAudience } from '#http-server';
 import { PodMetrics } from '../test/apiserver/pod-metrics.ts';
 import { controllerAccount, directorAccount } from '../test/chart/deployment.ts';
-import { configFlags } from '../test/kernel/director-eyes.ts';
 import { layOutPair, pairGateway } from '../test/kernel/director-pair.ts';
 import { LabCluster } from '../test/lab/cluster.ts';
 import { LabController } from '../test/lab/controller-process.ts';
@@ -29,7 +30,24 @@ export interface Stage {
   readonly machine: RealServerHost;
 }
 
+const configuration = '/tmp/director.json';
+
+/** The gateway address is only for the chapter on NAT without SNAT. */
+function configure(failover: object = {}): void {
+  const settings = { failover: { gatewayAddresses: [pairGateway], ...failover } };
+  writeFileSync(configuration, JSON.stringify({ apiVersion, kind: 'DirectorConfiguration', ...settings }));
+}
+
+export async function restartDirectors({ directors }: Stage, failover: object): Promise<void> {
+  configure(failover);
+  for (const director of directors) {
+    await director.stop();
+    await director.start();
+  }
+}
+
 export async function setStage(): Promise<Stage> {
+  configure();
   const network = await layOutPair(4);
   const [first, second, third, machine] = network.realServers;
   if (!first || !second || !third || !machine) throw new Error('The network lacks a server.');
@@ -72,8 +90,7 @@ async function startDirector(
   await cluster.objects.patch(nodeType, nodeName, { status }, 'status');
   await cluster.objectsIn(directorAccount.namespace).createDirectorPod(nodeName);
   const kubeconfig = await cluster.kubeconfigOf({ ...directorAccount, nodeName }, 'host');
-  const failover = { gatewayAddresses: [pairGateway], synchronizeSourceNAT: true };
-  const director = LabDirector.ofCluster(host, { nodeName, kubeconfig }, configFlags({ failover }));
+  const director = LabDirector.ofCluster(host, { nodeName, kubeconfig }, ['--config', configuration]);
   await director.start();
   return director;
 }

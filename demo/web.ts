@@ -51,6 +51,10 @@ export class Web {
     await until(`${serving.length} pods serve`, () => this.#stage.pods.every(isRight));
   }
 
+  async untilEqualWeights(): Promise<void> {
+    await until('the weights are equal', async () => new Set(await this.readWeights()).size === 1);
+  }
+
   async setWeightPolicy(type: string): Promise<void> {
     await this.#stage.cluster.objects.patch(virtualServiceType, 'web', { spec: { weightPolicy: { type } } });
   }
