@@ -3,7 +3,7 @@
 # "npm run release" builds the same image without Docker. It reads the Debian release, the packages and the settings from this
 # file, and calls tools/assemble-image.ts too.
 FROM node:24-trixie-slim AS build
-RUN apt-get update && apt-get install --yes --no-install-recommends bird2 haproxy iproute2 iptables keepalived libatomic1
+RUN apt-get update && apt-get install --yes --no-install-recommends bird2 haproxy iproute2 iptables keepalived libatomic1 nftables
 WORKDIR /build
 COPY .npmrc package.json package-lock.json ./
 COPY tools/prepare-package.mjs tools/

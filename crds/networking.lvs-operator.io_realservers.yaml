@@ -263,8 +263,8 @@ spec:
                     - Drained
                 drainedAddresses:
                   description: 'Drains only the servers with these addresses, as state: Drained does for all. An address that is
-                    not among the servers has no effect. "lvs-operator drain server" sets it. At most 256
-                    entries.'
+                    not among the servers has no effect. "lvs-operator drain server" sets it. To drain a pod
+                    by name, give it the annotation networking.lvs-operator.io/drain. At most 256 entries.'
                   type: array
                   maxItems: 256
                   items:

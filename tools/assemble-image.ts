@@ -46,6 +46,8 @@ export async function assembleImage(
   for (const file of ['/usr/sbin/keepalived', '/usr/bin/test', '/usr/sbin/ip', '/usr/sbin/haproxy'])
     debian.addProgram(file);
   debian.addProgram('/usr/sbin/bird');
+  // Only the support bundle runs it.
+  debian.addProgram('/usr/sbin/nft');
   // keepalived 2.3 does not start without it.
   const buildOptions = '/etc/keepalived/keepalived.config-opts';
   if (existsSync(debian.locate(buildOptions))) debian.addFile(buildOptions);

@@ -16,6 +16,7 @@ import { renderReasonsReference } from './generate-reasons-reference.ts';
 import { renderSchemas, renderValuesSchema } from './generate-schemas.ts';
 import { renderVersionedFiles } from './generate-version.ts';
 import type { GeneratedFile } from './generated-file.ts';
+import { renderPacketPath } from './generate-packet-path.ts';
 
 const root = path.resolve(import.meta.dirname, '..');
 
@@ -31,6 +32,7 @@ export function computeGeneratedFiles(): GeneratedFile[] {
     { path: 'docs/reference/metrics.md', content: renderMetricsReference() },
     { path: 'docs/reference/api.md', content: renderApiReference() },
     { path: 'docs/reference/reasons.md', content: renderReasonsReference() },
+    renderPacketPath(),
     ...definitions,
     ...renderChartDefinitions(definitions),
     ...renderDeployment(definitions),

@@ -10,7 +10,9 @@ export async function benchmarkForwarding(
   _folder: string,
   progress: (line: string) => void,
 ): Promise<PartResult> {
-  const results: PartResult[] = [];
+  progress('forwarding: the default path');
+  const results = [await measurePacketCost('sourceNAT', options, true)];
+  if (process.env['LVS_BENCH_ONLY'] === 'default') return joinResults(results);
   for (const method of ['NAT', 'sourceNAT', 'DR', 'TUN'] as const) {
     progress(`forwarding: packets with ${method}`);
     const result = await measurePacketCost(method, options);

@@ -8,7 +8,15 @@ import { makeNode } from '../real-node.ts';
 import { joinResults, type Measurement, type PartResult } from '../report.ts';
 import { summarize } from '../statistics.ts';
 import { compareWith } from '../turns.ts';
-import { layOutSite, programByDirector, programByHand, runInSysfs, type Method, type Site } from './site.ts';
+import {
+  layOutSite,
+  programByDirector,
+  programByHand,
+  runInSysfs,
+  portOf,
+  type Method,
+  type Site,
+} from './site.ts';
 
 /** Batches in a round. Each new connection stays for a minute, and makes the kernel's lookups longer. */
 const batches = { known: 100, new: 10 } as const;
@@ -17,28 +25,39 @@ type Packets = keyof typeof batches;
 /** Sends a batch, and returns the nanoseconds for a packet. */
 type Sender = (packets: Packets) => Promise<number>;
 
-const sourceNatAims = { known: 1.15, new: 1.3 } as const;
+const sourceNatAims = { known: 1.2, new: 1.3 } as const;
 
-export async function measurePacketCost(method: Method, options: BenchmarkOptions): Promise<PartResult> {
+/** @param isAsUsed whether the director runs throughout, with failover and services on different ports */
+export async function measurePacketCost(
+  method: Method,
+  options: BenchmarkOptions,
+  isAsUsed = false,
+): Promise<PartResult> {
   const sites: Site[] = [];
   const directors: LabDirector[] = [];
   for (const build of [undefined, options, ...(options.against === undefined ? [] : [options.against])]) {
-    const site = await layOutSite(options.services);
+    const site = await layOutSite(options.services, isAsUsed);
     sites.push(site);
     await makeNode(site.network.director, options);
     if (build === undefined) await programByHand(site, method);
     else directors.push(await programByDirector(site, method, build.product));
   }
   const senders = await Promise.all(sites.map((site) => startSender(site, method, options)));
-  const results = [
-    describe(`${method}, known, while sampled`, await time(senders, 'known', options), options),
-  ];
-  // A director varies its sample with the traffic, and would take the lab's only CPU in the middle of a batch.
-  for (const director of directors) await director.stop();
+  const results: PartResult[] = [];
+  // The other rows compare the methods, without the director's sample of connections.
+  for (const director of isAsUsed ? [] : directors) await director.stop();
   for (const packets of ['known', 'new'] as const) {
-    const atMost = method === 'sourceNAT' ? sourceNatAims[packets] : undefined;
-    results.push(describe(`${method}, ${packets}`, await time(senders, packets, options), options, atMost));
+    const what = `${isAsUsed ? 'the default path' : `${method}, rules alone`}, ${packets}`;
+    results.push(
+      describe(
+        what,
+        await time(senders, packets, options),
+        options,
+        isAsUsed ? sourceNatAims[packets] : undefined,
+      ),
+    );
   }
+  for (const director of isAsUsed ? directors : []) await director.stop();
   const [expected = 0, ...received] = await Promise.all(
     sites.map(async ({ server }) => Number(await runInSysfs(server, 'cat eth0/statistics/rx_packets'))),
   );
@@ -85,12 +104,14 @@ function describe(
     : joinResults([today, compareWith(against.name, [{ ...ours, samples: released }])]);
 }
 
-async function startSender(
-  { network: { client, director }, server, vips }: Site,
-  method: Method,
-  { senderProgram }: BenchmarkOptions,
-): Promise<Sender> {
-  const child = client.spawn([process.execPath, senderProgram, client.ip4, ...vips]);
+async function startSender(site: Site, method: Method, { senderProgram }: BenchmarkOptions): Promise<Sender> {
+  const {
+    network: { client, director },
+    server,
+    vips,
+  } = site;
+  const services = vips.map((vip, index) => `${vip}:${portOf(site, index)}`);
+  const child = client.spawn([process.execPath, senderProgram, client.ip4, ...services]);
   if (child.stdout === null) throw new Error('the sender has no output');
   child.stderr?.pipe(process.stderr);
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();

@@ -1,5 +1,5 @@
 /**
- * `sender.mjs SOURCE VIP…` sends TCP packets of 40 bytes to port 80 of the VIPs in turn. For each line `known` or `new`
+ * `sender.mjs SOURCE VIP[:PORT]…` sends TCP packets of 40 bytes to the VIPs in turn, by default to port 80. For each line `known` or `new`
  * on its input it sends one batch, and prints the nanoseconds that a packet took. The kernel forwards each packet within
  * the system call, so that time includes the director.
  */
@@ -23,7 +23,7 @@ const sendmmsg = libc.func('int sendmmsg(int, void *, uint32_t, int)') as (
   flags: number,
 ) => number;
 
-const [source = [], ...vips] = process.argv.slice(2).map((ip) => ip.split('.').map(Number));
+const [source = [], ...vips] = process.argv.slice(2).map((ip) => ip.split(/[.:]/).map(Number));
 const fd = socket(AF_INET, SOCK_RAW, IPPROTO_RAW);
 
 /** For each packet: its bytes, a sockaddr_in at 48 and an iovec at 64. */
@@ -43,11 +43,12 @@ for (let index = 0; index < batchSize; index++) {
 
 function writePacket(slot: Buffer, connection: number, flags: number): void {
   // A prime stride spreads a batch over the whole table.
-  const vip = vips[(connection * 7919) % vips.length] ?? [];
+  const target = vips[(connection * 7919) % vips.length] ?? [];
+  const vip = target.slice(0, 4);
   slot.fill(0, 0, packetBytes);
   slot.set([0x45, 0, 0, packetBytes, 0, 0, 0, 0, 64, 6, 0, 0, ...source, ...vip]);
   slot.writeUInt16BE(1024 + connection, 20);
-  slot.writeUInt16BE(80, 22);
+  slot.writeUInt16BE(target[4] ?? 80, 22);
   slot.writeUInt32BE(flags === SYN ? 1 : 2, 24);
   slot.writeUInt32BE(flags === SYN ? 0 : 1, 28);
   slot.set([0x50, flags, 0x40], 32);

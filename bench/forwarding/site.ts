@@ -1,9 +1,12 @@
 /** A client, a director with many services, and the real server that they all share. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { LabDirector } from '../../test/lab/director-process.ts';
 import type { LabHost } from '../../test/lab/host.ts';
 import { layOutNetwork, type LabNetwork, type RealServerHost } from '../../test/lab/network.ts';
 import { ownObject } from '../../test/support/objects.ts';
 import { createContent } from '../content.ts';
+import { until } from '../../test/support/until.ts';
+import { configFlags } from '../../test/kernel/director-eyes.ts';
 
 export const methods = {
   NAT: { forwarding: { method: 'NAT' }, flag: '-m' },
@@ -17,24 +20,39 @@ export interface Site {
   readonly network: LabNetwork;
   readonly server: RealServerHost;
   readonly vips: readonly string[];
+  /** Whether it has a second director, and services with different ports, which share no rules. */
+  readonly isAsUsed: boolean;
 }
 
 const vipNetwork = '198.18.0.0/16';
 
-export async function layOutSite(services: number): Promise<Site> {
-  const network = await layOutNetwork({ realServers: 1 });
+export const portOf = ({ isAsUsed }: Site, index: number): number => (isAsUsed ? 20_000 + index : 80);
+
+export async function layOutSite(services: number, isAsUsed = false): Promise<Site> {
+  const network = await layOutNetwork({ realServers: 1, directors: isAsUsed ? 2 : 1 });
   const [server] = network.realServers;
   if (server === undefined) throw new Error('the network has no real server');
-  return { network, server, vips: createContent({ services, realServers: 0 }).map(({ vip }) => vip) };
+  // Failover by ARP needs the VIPs in a subnet of the directors.
+  for (const [index, host] of (isAsUsed ? network.directors : []).entries())
+    await host.ip([`addr add 198.19.0.${index + 1}/15 dev eth0`]);
+  return {
+    network,
+    server,
+    isAsUsed,
+    vips: createContent({ services, realServers: 0 }).map(({ vip }) => vip),
+  };
 }
 
 /** The least that forwards: addresses, the table, and one rule for SNAT. */
-export async function programByHand({ network, server, vips }: Site, method: Method): Promise<void> {
+export async function programByHand(site: Site, method: Method): Promise<void> {
+  const { network, server, vips } = site;
   const { director } = network;
   await director.ip(vips.map((vip) => `addr add ${vip}/32 dev lo`));
-  const lines = vips.map(
-    (vip) => `-A -t ${vip}:80 -s rr\n-a -t ${vip}:80 -r ${server.rip4}:80 ${methods[method].flag}\n`,
-  );
+  const lines = vips
+    .map((vip, index) => `${vip}:${portOf(site, index)}`)
+    .map(
+      (service) => `-A -t ${service} -s rr\n-a -t ${service} -r ${server.rip4}:80 ${methods[method].flag}\n`,
+    );
   await director.check(['ipvsadm', '--restore'], { input: lines.join('') });
   if (method !== 'sourceNAT') return;
   await director.sysctl({ 'net/ipv4/vs/conntrack': 1 });
@@ -42,11 +60,8 @@ export async function programByHand({ network, server, vips }: Site, method: Met
 }
 
 /** The director keeps running with its defaults, so packets also pass the socket that samples connections. */
-export async function programByDirector(
-  { network, server, vips }: Site,
-  method: Method,
-  product: string,
-): Promise<LabDirector> {
+export async function programByDirector(site: Site, method: Method, product: string): Promise<LabDirector> {
+  const { network, server, vips, isAsUsed } = site;
   const object = (kind: string, name: string, spec: object): string =>
     JSON.stringify(ownObject(kind, name, spec));
   const { forwarding } = methods[method];
@@ -55,23 +70,42 @@ export async function programByDirector(
       addresses: [vipNetwork],
       realServerCIDRs: [server.rip4],
       namespaces: ['*'],
+      ...(isAsUsed && { announce: { l2: {} } }),
     }),
     ...vips.flatMap((ip, index) => {
       const name = `service-${index}`;
       return [
         object('VirtualService', name, {
           addresses: [{ ip }],
-          ports: [{ port: 80 }],
+          ports: [{ port: portOf(site, index) }],
           scheduler: 'rr',
           forwarding,
         }),
-        object('RealServer', name, { virtualServiceRef: { name }, addresses: [server.rip4] }),
+        object('RealServer', name, {
+          virtualServiceRef: { name },
+          addresses: [server.rip4],
+          ports: [{ port: 80 }],
+        }),
       ];
     }),
   ];
-  const director = new LabDirector(network.director, { 'all.yaml': objects.join('\n---\n') });
+  // The backup only replies to ARP, because its program would take the lab's one CPU.
+  const flags = isAsUsed
+    ? configFlags({ failover: { directors: network.directors.map(({ uplink }) => uplink.ip4) } })
+    : [];
+  const director = new LabDirector(network.director, { 'all.yaml': objects.join('\n---\n') }, flags);
   director.program = product;
   await director.start();
+  const isMaster = `ip -o address | grep -qw ${vips.at(-1)} && iptables -t mangle -S LVS-JUDGE`;
+  if (isAsUsed)
+    await until(
+      'the director is master, with the rules of the relay',
+      async () => {
+        await sleep(5000);
+        return (await network.director.run(['sh', '-c', isMaster])).code === 0;
+      },
+      { timeoutMs: 180_000 },
+    );
   return director;
 }
 

@@ -278,7 +278,7 @@ switch:
   # TUN. Other Gateways see only the addresses of directors, which may use all of maxConnections. With 0, it is nine
   # tenths of maxConnections, and at least 2,000.
   maxConnectionsPerClient: 0
-  # Quotas that differ from the defaults in the reference of limits, such as { namespace: { conditions: 500 } }.
+  # Quotas that differ from the defaults in docs/http/routing.md, such as { namespace: { conditions: 500 } }.
   quotas: {}
   # How long a terminating pod keeps accepting connections, so that all directors can learn of its termination.
   finishAfterSeconds: 10

@@ -23,6 +23,7 @@ import { relist, whenKindsSynced, type UnreadableKinds } from './stores/controll
 import { ViewBuilder } from './stores/view-builder.ts';
 import type { WeightPool, WeightsExplanation } from '#weight-pools';
 import { RejectedWrites } from './rejected-writes.ts';
+import { logDecisions } from './decision-log.ts';
 
 export interface LeaderSessionOptions extends EndpointSessionOptions {
   readonly unreadable: UnreadableKinds;
@@ -202,6 +203,7 @@ export class LeaderSession {
     const wasWithdrawn = areWithdrawn(this.absentDirectors);
     const { names, wakeInMs } = this.#directors.check(beganMs);
     const part = this.#decisions.update(cluster, nowMs, this.absentDirectors);
+    logDecisions(this.#options.logger, [...(cluster.changed.kinds ?? [])], part);
     const { view, last, next } = part;
     for (const name of names) this.#queue.add(`Director ${name}`);
     if (wasWithdrawn !== areWithdrawn(this.absentDirectors)) this.#enqueueAll();

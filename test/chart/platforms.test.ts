@@ -71,7 +71,7 @@ describe('the pods of the chart', () => {
         ['lvs-switch', 60],
       ]) {
         const given = { controller: { tolerations }, switch: { enabled: true, tolerations } };
-        const ours = added.map((taint) => ({
+        const ours = added.map((taint: string) => ({
           key: `node.kubernetes.io/${taint}`,
           operator: 'Exists',
           effect: 'NoExecute',

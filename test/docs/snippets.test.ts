@@ -71,7 +71,9 @@ for (const page of manualPages) {
 
     it('shows YAML that the product accepts', () => {
       assert.deepEqual(
-        blocks.map(({ language }) => language).filter((language) => !/^(?:sh|yaml|text|)$/.test(language)),
+        blocks
+          .map(({ language }) => language)
+          .filter((language) => !/^(?:sh|yaml|text|mermaid|)$/.test(language)),
         [],
       );
       blocks.filter(({ language }) => language === 'yaml').forEach(checkYaml);

@@ -85,7 +85,7 @@ export class FrrRouter {
   }
 
   /** Waits until the router's kernel leads an IPv4 VIP to these directors. */
-  async untilLed(vip: string, hosts: readonly DirectorHost[]): Promise<void> {
+  async untilRouted(vip: string, hosts: readonly DirectorHost[]): Promise<void> {
     await until(
       `the router leads ${vip} to ${hosts.length} directors`,
       async () => {

@@ -104,7 +104,7 @@ suite('directors with BGPPeers', () => {
       ...Object.fromEntries(uplinks('ip4').map((ip) => [ip, external])),
       ...Object.fromEntries(uplinks('ip6').map((ip) => [ip, [`remote-as ${routerAsn}`]])),
     });
-    await router.untilLed(vip4, network.directors);
+    await router.untilRouted(vip4, network.directors);
     await router.untilLearnt(vip6, uplinks('ip6'));
     const paths = [...(await router.paths(vip4)), ...(await router.paths(vip6))];
     for (const { community, largeCommunity } of paths)
@@ -187,7 +187,7 @@ suite('directors with BGPPeers', () => {
 
   test('end BIRD with the last peer', async () => {
     first.remove('peers.yaml');
-    await router.untilLed(vip4, network.directors.slice(1));
+    await router.untilRouted(vip4, network.directors.slice(1));
     await first.waitUntil('BIRD has ended', () => !existsSync(join(first.stateDirectory, 'bird.ctl')));
     await first.waitUntil('the status has no BGP', () => readStatus(first).bgpSessions === undefined);
   });

@@ -106,7 +106,7 @@ export class BgpRig {
     await Promise.all(rig.nodes.map(({ director }) => director.start()));
     for (const host of network.directors) startBird(host, documented(network.client.ip4));
     startBird(network.client, routerConfiguration(network.directors));
-    await rig.untilLed(rig.nodes);
+    await rig.untilRouted(rig.nodes);
     return rig;
   }
 
@@ -123,7 +123,7 @@ export class BgpRig {
     return this.network.directors.filter(({ uplink }) => route.includes(`via ${uplink.ip4} `));
   }
 
-  untilLed(nodes: readonly Pick<BgpNode, 'host'>[], to = this.vip): Promise<number> {
+  untilRouted(nodes: readonly Pick<BgpNode, 'host'>[], to = this.vip): Promise<number> {
     return timeUntil('the router leads clients to the right directors', async () => {
       const found = await this.ways(to);
       return found.length === nodes.length && nodes.every(({ host }) => found.includes(host));

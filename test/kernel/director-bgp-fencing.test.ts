@@ -35,14 +35,14 @@ suite('addresses that directors announce by BGP', () => {
         await dying.director.kill();
         await sleep(10_000);
         assert.equal((await rig.ways()).length, 2, 'a restart would move nothing: the control');
-        t.diagnostic(`withdrawn after ${await rig.untilLed([last])} ms`);
+        t.diagnostic(`withdrawn after ${await rig.untilRouted([last])} ms`);
         await last.director.kill();
         await sleep(lifetimeMs);
         assert.deepEqual(await rig.ways(), [last.host]);
       });
       await dying.director.start();
       await last.director.start();
-      await rig.untilLed([first, second]);
+      await rig.untilRouted([first, second]);
     });
 
   test('leave a director that alone has lost their real servers, and the others stay', async (t) => {
@@ -50,18 +50,18 @@ suite('addresses that directors announce by BGP', () => {
       const other = node === first ? second : first;
       const [server = assert.fail()] = rig.network.realServers;
       await node.host.ip([`route add blackhole ${server.rip4}`]);
-      t.diagnostic(`withdrawn after ${await rig.untilLed([other], rig.singleVip)} ms`);
+      t.diagnostic(`withdrawn after ${await rig.untilRouted([other], rig.singleVip)} ms`);
       assert.equal((await rig.ways()).length, 2);
       await node.host.ip([`route del blackhole ${server.rip4}`]);
-      await rig.untilLed([first, second], rig.singleVip);
+      await rig.untilRouted([first, second], rig.singleVip);
     }
   });
 
   test('leave a director that has lost its way to all real servers', async () => {
     await first.host.ip([`link set ${first.host.inside.device} down`]);
-    await rig.untilLed([second]);
+    await rig.untilRouted([second]);
     await first.host.ip([`link set ${first.host.inside.device} up`]);
-    await rig.untilLed([first, second]);
+    await rig.untilRouted([first, second]);
   });
 
   test('stay at a director that is drained until another one works', async () => {
@@ -70,7 +70,7 @@ suite('addresses that directors announce by BGP', () => {
     // When this test runs alone, directors have only just met.
     await sleep(10_000);
     await second.director.kill();
-    await rig.untilLed([first]);
+    await rig.untilRouted([first]);
     const job = { host: rig.vip, port: 7, connections: 10, everyMs: 500 };
     const held = await holdConnections(rig.network.client, job);
     await sleep(2000);
@@ -78,11 +78,11 @@ suite('addresses that directors announce by BGP', () => {
     await sleep(15_000);
     assert.deepEqual(await rig.ways(), [first.host]);
     await second.director.start();
-    await rig.untilLed([second]);
+    await rig.untilRouted([second]);
     await sleep(2000);
     const { opened, broken } = await held.stop();
     assert.deepEqual([opened, broken], [10, 0]);
     await maintain(null);
-    await rig.untilLed([first, second]);
+    await rig.untilRouted([first, second]);
   });
 });

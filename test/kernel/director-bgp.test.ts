@@ -32,7 +32,7 @@ suite('addresses that directors announce by BGP', () => {
     const [, second = assert.fail()] = rig.nodes;
     const { kept, failed } = await rig.during(async () => {
       await maintain({ drain: true, reason: 'new disks' });
-      t.diagnostic(`withdrawn after ${await rig.untilLed([second])} ms`);
+      t.diagnostic(`withdrawn after ${await rig.untilRouted([second])} ms`);
       await untilDrained();
     });
     t.diagnostic(JSON.stringify({ kept, failed }));
@@ -42,7 +42,7 @@ suite('addresses that directors announce by BGP', () => {
   test('are announced again when it comes back, and no client notices', async (t) => {
     const { kept, failed } = await rig.during(async () => {
       await maintain(null);
-      await rig.untilLed(rig.nodes);
+      await rig.untilRouted(rig.nodes);
     });
     t.diagnostic(JSON.stringify({ kept, failed }));
     assert.deepEqual([kept.broken, failed], [0, 0]);
@@ -60,7 +60,7 @@ suite('addresses that directors announce by BGP', () => {
     assert.ok(listed > 0, 'the control: the kernel would list them for 15 minutes');
     await held.stop();
     await maintain(null);
-    await rig.untilLed(rig.nodes);
+    await rig.untilRouted(rig.nodes);
   });
 
   test('do hold up a drain while a static route leads clients there, and it says so', async () => {
@@ -82,19 +82,19 @@ suite('addresses that directors announce by BGP', () => {
     await client.ip([`route del ${rig.controlVip} via ${first.host.uplink.ip4} metric 1`]);
     await untilDrained();
     await maintain(null);
-    await rig.untilLed(rig.nodes);
+    await rig.untilRouted(rig.nodes);
   });
 
   test('lead past a director without power, and open connections go on', async (t) => {
     const [first = assert.fail(), second = assert.fail()] = rig.nodes;
     const { kept, control } = await rig.during(async () => {
       await rig.network.unplug(second.host);
-      t.diagnostic(`withdrawn after ${await rig.untilLed([first])} ms`);
+      t.diagnostic(`withdrawn after ${await rig.untilRouted([first])} ms`);
     }, [rig.vip, rig.controlVip]);
     t.diagnostic(JSON.stringify({ kept, control }));
     assert.equal(kept.broken, 0);
     assert.ok(control !== undefined && control.broken > 0, 'the control: with another scheduler they end');
     await rig.network.plugIn(second.host);
-    await rig.untilLed(rig.nodes);
+    await rig.untilRouted(rig.nodes);
   });
 });

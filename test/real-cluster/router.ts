@@ -71,7 +71,7 @@ export class Router {
   }
 
   /** Waits until the kernel leads the VIP to these nodes, and to no other. */
-  async untilLed(vip: string, nodes: readonly ClusterNode[]): Promise<void> {
+  async untilRouted(vip: string, nodes: readonly ClusterNode[]): Promise<void> {
     await untilPasses(
       `the router leads ${vip} to ${nodes.map(({ name }) => name).join(' and ')}`,
       async () => {

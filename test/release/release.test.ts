@@ -182,6 +182,7 @@ describe('the image', () => {
       'haproxy -v': 'HAProxy version 3.0',
       'keepalived --version': 'Keepalived v2.3',
       'bird --version': 'BIRD version 2.',
+      'nft --version': 'nftables',
       'ip -V': 'iproute2',
       'iptables-legacy --match conntrack --help': '--ctstate',
     };

@@ -86,7 +86,7 @@ const setUps = {
   ],
   'local-service': [inCluster, applyLocal],
   routed: [{ announce: 'routed' }, fromFiles({ forwarding: { sourceNAT: true } })],
-};
+} as const;
 
 const printRules = `echo '# iptables'; for table in raw mangle nat filter; do iptables-save -t $table | grep -e '^\\*' -e LVS- | sed 's/ - .0:0.$//'; done
   echo '# nftables'; nft list tables | grep lvs-operator | sort | while read -r table; do nft list $table; done

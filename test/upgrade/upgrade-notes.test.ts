@@ -15,6 +15,11 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'CPU requests but no limits': [],
   // test/long/lab/found-edits.test.ts compares who is served.
   'UDP flows must finish': [],
+  // The real cluster runs examples/forwarding and the guide for MetalLB.
+  'DR or TUN pods': [],
+  'back to MetalLB': [],
+  'unready pod must': [],
+  'sticky clients must': [],
   'AppArmor profile': [],
   'four processors': [],
   // test/long/helm-histories.test.ts covers it.

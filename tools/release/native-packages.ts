@@ -38,7 +38,10 @@ function download(name: string, version: string, integrity?: string): string {
     // The flags undo what an outer "npm pack" passes down in the environment.
     const flags = ['--json', '--ignore-scripts', '--dry-run=false', '--pack-destination=.'];
     const output = run(['npm', 'pack', ...flags, `${name}@${version}`], own);
-    const [archive] = JSON.parse(output) as [{ filename: string; integrity: string }];
+    // npm 11 prints an array, and npm 12 an object by package name.
+    const [archive] = Object.values(JSON.parse(output) as object) as [
+      { filename: string; integrity: string },
+    ];
     if (integrity !== undefined && archive.integrity !== integrity)
       throw new Error(
         `${name} has the checksum ${archive.integrity}, but package-lock.json says ${integrity}.`,

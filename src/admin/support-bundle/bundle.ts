@@ -9,6 +9,8 @@ export const networkCommands: Readonly<Record<string, readonly [string, ...strin
   routes: ['ip', 'route', 'show', 'table', 'all'],
   rules: ['ip', 'rule'],
   neighbours: ['ip', 'neighbour'],
+  // Without the elements of sets, which can be millions of connections.
+  nftables: ['nft', '--terse', 'list', 'ruleset'],
   ...Object.fromEntries(
     ['iptables-nft', 'iptables-legacy', 'ip6tables-nft', 'ip6tables-legacy'].map((name) => [
       name,

@@ -111,7 +111,7 @@ export {
   withholdRepairs,
   type RepairLog,
 } from './changes/conflicting-writer.ts';
-export { formatPlan } from './changes/format.ts';
+export { formatChange, formatPlan } from './changes/format.ts';
 export {
   hasOwnerFlag,
   ownerFlag,

@@ -237,7 +237,11 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
   const signal = await stopped;
   logger.info('stopping', { signal, onStop });
   await control?.close();
-  await running.stop(onStop === 'finish').finally(close);
+  try {
+    await running.stop(onStop === 'finish');
+  } finally {
+    await close();
+  }
   return 0;
 }
 

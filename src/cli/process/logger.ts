@@ -65,6 +65,7 @@ function wrap(logger: pino.Logger, threshold: LogThreshold): Logger {
     if (logLevels.indexOf(level) >= logLevels.indexOf(threshold.level)) logger[level](keys ?? {}, message);
   };
   return {
+    isDebugging: () => threshold.level === 'debug',
     debug: print('debug'),
     info: print('info'),
     warn: print('warn'),

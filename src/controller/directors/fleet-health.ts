@@ -118,7 +118,7 @@ function sequelOf(reason: string): string {
     case 'QuorumLost':
       return 'that is below the quorum, and they keep serving';
     case 'SorryServer':
-      return 'that is below the quorum, and the sorry server takes over';
+      return 'that is below the quorum, and the backup or sorry server takes over';
     case 'NoneUp':
       return 'none passes its health check there';
     default:

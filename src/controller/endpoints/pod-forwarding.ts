@@ -2,6 +2,14 @@ import { isIntercepting, type RealServerResource, type VirtualServiceResource } 
 import type { Problem } from '#base';
 import type { PodRecord } from '#cluster';
 
+const nodesLackVip: Problem = {
+  reason: 'PodsLackVIP',
+  message:
+    'With deliverTo: Node, a node accepts only the VIP of a Service, and this RealServer has no serviceRef. Write ' +
+    'forwarding: { method: NAT }. To keep the client address, replace both objects by a Service of type ' +
+    'LoadBalancer with externalTrafficPolicy: Local.',
+};
+
 /** DR and TUN deliver packets that are still addressed to the VIP. An ordinary pod drops them. */
 export function warnOfPodForwarding(
   { spec }: RealServerResource,
@@ -10,8 +18,8 @@ export function warnOfPodForwarding(
 ): Problem | undefined {
   const inherited = virtualService?.spec.forwarding;
   const method = spec.forwarding?.method ?? inherited?.method ?? 'NAT';
-  if (method === 'NAT' || inherited?.deliverTo === 'Node' || pod.isHostNetwork || pod.isNetworkAdmin)
-    return undefined;
+  if (method === 'NAT' || pod.isHostNetwork || pod.isNetworkAdmin) return undefined;
+  if (inherited?.deliverTo === 'Node') return spec.serviceRef === undefined ? nodesLackVip : undefined;
   const message =
     virtualService !== undefined && isIntercepting(virtualService.spec)
       ? 'A cache must redirect the intercepted packets to itself, and pods without hostNetwork or NET_ADMIN cannot, so ' +

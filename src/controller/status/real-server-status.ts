@@ -130,14 +130,14 @@ interface Found {
 /** Groups the endpoints by state. Rejections come from both endpoint resolution and `plan`. */
 function sortOut({ realServer, resolution, refusals }: RealServerStatusInput): Found {
   const { name } = realServer.metadata;
-  const desired = new Map(
+  const rejectionByAddress = new Map(
     refusals.flatMap((rejection) =>
       rejection.endpoint === undefined || rejection.severity === 'warning'
         ? []
         : [[rejection.endpoint, rejection] as const],
     ),
   );
-  const isLeft = ({ address }: ResolvedEndpoint): boolean => !desired.has(address);
+  const isAccepted = ({ address }: ResolvedEndpoint): boolean => !rejectionByAddress.has(address);
   return {
     refused: [
       ...resolution.refused.map((one) => ({
@@ -145,14 +145,14 @@ function sortOut({ realServer, resolution, refusals }: RealServerStatusInput): F
         message: `${one.address} ${one.why}, so RealServer ${name} cannot use it.`,
       })),
       ...resolution.endpoints.flatMap(({ address, nodeName, pod }) => {
-        const rejection = desired.get(address);
+        const rejection = rejectionByAddress.get(address);
         if (rejection === undefined) return [];
         const { reason, message } = rejection;
         return [{ address, reason, message, nodeName, podName: pod?.name }];
       }),
     ],
-    draining: resolution.endpoints.filter((one) => one.phase === 'Draining' && isLeft(one)),
-    serving: resolution.endpoints.filter((one) => one.phase === 'Serving' && isLeft(one)),
+    draining: resolution.endpoints.filter((one) => one.phase === 'Draining' && isAccepted(one)),
+    serving: resolution.endpoints.filter((one) => one.phase === 'Serving' && isAccepted(one)),
   };
 }
 

@@ -69,7 +69,7 @@ export interface ClusterPart {
 export interface ClusterLookup {
   readonly context: ClusterContext;
   /** What has changed since the last lookup, apart from the context. */
-  readonly changed: ClusterPart;
+  readonly changed: ClusterPart & { readonly kinds?: ReadonlySet<string> };
   everything(): ClusterPart;
   objectsOf(key: ObjectKey): ServiceObjects;
   recordOf(ip: IpAddress): VirtualAddressSpec | undefined;

@@ -142,7 +142,7 @@ function describeService(
   reason: keyof typeof serviceTransitions,
 ): Transition {
   const [type, line] = serviceTransitions[reason];
-  const sorry = isSorryServing ? '; the sorry server takes over' : '';
+  const sorry = isSorryServing ? '; the backup or sorry server takes over' : '';
   const cause = `${counts.up} of ${counts.total} real servers are up${sorry}`;
   const message = `${ipvsService}: ${line}: ${cause}.`;
   return { owner: base.owner, type, reason, message, line, keys: { ipvsService, cause } };

@@ -6,7 +6,7 @@ import {
   type TrafficStats,
   type VirtualServiceKey,
 } from '#ipvs';
-import { passedPorts, type Link, type PacketRules } from '#host-network';
+import { relayedPorts, type Link, type PacketRules } from '#host-network';
 import type { HostOptions } from './host-state.ts';
 import type { KernelTable } from './kernel-table.ts';
 import { PassedConnections, type MovedPort } from './passed-connections.ts';
@@ -76,7 +76,7 @@ export class HostTraffic {
     const { failover } = this.#options;
     // The new master serves connections itself if it has their SNAT state.
     const synchronized = new Set(rules.sourceVips);
-    const moved = passedPorts(rules).filter(({ vip }) =>
+    const moved = relayedPorts(rules).filter(({ vip }) =>
       synchronized.has(vip) ? failover?.isHandingOver(vip) : failover?.passesConnectionsOf(vip),
     );
     const most = moved.length === 0 ? 0 : this.countConnections(this.#listServicesOn(moved)).active;

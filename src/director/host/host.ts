@@ -119,7 +119,7 @@ export class Host implements HostWriter {
       { ...options, keepalived: configuration.keepalived, syncDaemons: client, link },
       heir,
     );
-    link.keepPassingRoutes(undefined);
+    link.keepVrrpRelayRoutes(undefined);
     link.keepRingRoutes(undefined);
     return left;
   }

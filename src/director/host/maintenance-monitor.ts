@@ -78,7 +78,7 @@ export class MaintenanceMonitor {
     const own = isLast ? keys : keys.filter((key) => !isServedElsewhere(key, desired));
     const routedVips = new Set(isLast ? [] : desired && listRoutedVips(desired));
     const routed = own.filter((key) => this.#isOn(key, desired, (vip) => routedVips.has(vip)));
-    const { quiet, isStillLed } = this.#routed.check(
+    const { quiet, isStillRoutedHere } = this.#routed.check(
       routed,
       routed.length === 0 ? new Map() : this.#host.traffic.observeServiceStats(),
       nowMs,
@@ -86,13 +86,13 @@ export class MaintenanceMonitor {
     const { active, inactive } = this.#host.traffic.countConnections(own.filter((key) => !quiet.has(key)));
     const passed = desired === undefined ? 0 : this.#host.traffic.countPassedConnections(desired.packetRules);
     const idle = routed.length === 0 ? undefined : this.#countRelayed(quiet);
-    if (idle !== undefined) this.#routed.excuse(nowMs);
+    if (idle !== undefined) this.#routed.restartConvergenceTimer(nowMs);
     const found = {
       ...maintenance,
       isQuiesced,
-      isStillLed:
+      isStillRoutedHere:
         idle === undefined
-          ? isStillLed
+          ? isStillRoutedHere
           : this.#routed.hasNewClients(
               this.#host.failover?.routedRelay.countOwnConnections('new') ?? 0,
               nowMs,

@@ -20,29 +20,29 @@ export class RoutedTraffic {
   /**
    * Must be called once a second.
    * @param services the services with withdrawn VIPs
-   * @returns `quiet`: the services that have received no packet for `quietMs`. `isStillLed`: whether another service
+   * @returns `quiet`: the services that have received no packet for `quietMs`. `isStillRoutedHere`: whether another service
    * still receives packets, although routers have had that long to converge.
    */
   check(
     services: readonly string[],
     stats: ReadonlyMap<string, Pick<TrafficStats, 'packetsIn'> | undefined>,
     nowMs: number,
-  ): { readonly quiet: ReadonlySet<string>; readonly isStillLed: boolean } {
+  ): { readonly quiet: ReadonlySet<string>; readonly isStillRoutedHere: boolean } {
     const quiet = new Set<string>();
-    let isStillLed = false;
+    let isStillRoutedHere = false;
     for (const service of services) {
       const packets = stats.get(service)?.packetsIn ?? 0n;
       const last = this.#counts.get(service) ?? { packets, sinceMs: nowMs, firstMs: nowMs };
       const sinceMs = last.packets === packets ? last.sinceMs : nowMs;
       this.#counts.set(service, { ...last, packets, sinceMs });
       if (nowMs - sinceMs >= quietMs) quiet.add(service);
-      else isStillLed ||= sinceMs - last.firstMs >= quietMs;
+      else isStillRoutedHere ||= sinceMs - last.firstMs >= quietMs;
     }
-    return { quiet, isStillLed };
+    return { quiet, isStillRoutedHere };
   }
 
   /** Notes that the packets so far may have come from other directors, and not from routers. */
-  excuse(nowMs: number): void {
+  restartConvergenceTimer(nowMs: number): void {
     for (const [service, count] of this.#counts) this.#counts.set(service, { ...count, firstMs: nowMs });
   }
 

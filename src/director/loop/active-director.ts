@@ -128,14 +128,16 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     const transitionLog = new TransitionLog(logger, timers);
     const status = openStatus({ ...options, kernel, transitionLog, peers }, () => weights);
     const { statusReporter, wasIsolated } = status;
-    const { health, scripts } = openChecks({ ...options, wasIsolated }, host, () => agent.wake());
+    const { health, scripts } = openChecks({ ...options, wasIsolated }, host, () => agent.wake('health'));
     const weights: DirectorWeights | undefined = openWeights({ ...options, host, health }, peers, {
-      onWeights: () => agent.wake(),
+      onWeights: () => agent.wake('weights'),
       onBasisChange: () => statusReporter.refresh(),
     });
-    const bgp = new BgpFollower({ ...options, host, peers }, () => agent.wake());
+    const bgp = new BgpFollower({ ...options, host, peers }, () => agent.wake('BGP'));
     const failover = host.failover && new FailoverFollower(host.failover, { ...options, host, scripts });
     const { evidence, follower } = openEvidenceWatch(options, { host, statusReporter, transitionLog });
+    const hooks = scripts && runHooks(scripts);
+    const failedActions = followFailedActions(host, options.stateDirectory);
     const agent: DirectorAgent = new DirectorAgent({
       ...options,
       host,
@@ -146,13 +148,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       peers,
       bgp,
       // Hooks need the state of the election.
-      followers: [
-        bgp,
-        failover,
-        scripts && runHooks(scripts),
-        follower,
-        followFailedActions(host, options.stateDirectory),
-      ].filter((one) => one !== undefined),
+      followers: [bgp, failover, hooks, follower, failedActions].filter((one) => one !== undefined),
       statusReporter,
     });
     const current = () => ({ table: host.state.table, desired: agent.desired });
@@ -248,7 +244,7 @@ function watchHost({ timers, clock }: DirectorOptions, host: Host, agent: Direct
     // After an error, the slower probes of the reconcile do the same, and report theirs.
     attempt(() => host.failover?.watchForTakeover());
     const hasLostVip = host.restoreLosses(false);
-    if (host.resets.filterQueued(clock.monotonicMs()) || hasLostVip) agent.wake();
+    if (host.resets.filterQueued(clock.monotonicMs()) || hasLostVip) agent.wake('kernel event');
   };
   filter();
   return () => cancel();

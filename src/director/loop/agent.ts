@@ -16,6 +16,7 @@ import { timerSlackMs } from '../host/maintenance-monitor.ts';
 import { notifyFollowers, type Follower } from './follower.ts';
 import { KernelWriter } from './kernel-writer.ts';
 import { ResultPublisher, type ResultPublisherOptions } from './result-publisher.ts';
+import { RoundLog, type RoundCause } from './round-log.ts';
 
 export interface DirectorAgentOptions
   extends Omit<ReconcilePlannerOptions, 'source' | 'lastGood'>, ResultPublisherOptions {
@@ -46,6 +47,9 @@ export class DirectorAgent {
   readonly #writer: KernelWriter;
   readonly #publisher: ResultPublisher;
   readonly #timer: ReconcileTimer;
+  readonly #log: RoundLog;
+  /** The events since the last round began. */
+  readonly #causes = new Set<RoundCause>();
   #lastFullCheckMs = Number.NEGATIVE_INFINITY;
   #lastDriftCheckMs = Number.NEGATIVE_INFINITY;
   #lastResources: DesiredView['resources'] | undefined;
@@ -62,6 +66,7 @@ export class DirectorAgent {
     this.#planner = new ReconcilePlanner(options);
     this.#ledger = new LedgerCache({ store: ledgerStore, onWrite: (error) => this.#noteLedger(error) });
     this.#timer = new ReconcileTimer({ run: () => this.#runReconcile(), nextInMs: () => this.#nextInMs() });
+    this.#log = new RoundLog(logger);
     this.#writer = new KernelWriter(options);
     this.#publisher = new ResultPublisher(options);
     const { damage } = this.#ledger;
@@ -74,7 +79,8 @@ export class DirectorAgent {
   }
 
   /** Requests a reconcile as soon as possible. Repeated calls are coalesced. */
-  wake(): void {
+  wake(cause: RoundCause = 'objects'): void {
+    this.#causes.add(cause);
     this.#timer.wake();
   }
 
@@ -124,6 +130,7 @@ export class DirectorAgent {
       for (let round = 0; round < roundsPerReconcile; round++) {
         const isFollowedUp = await this.#round(this.#nextCheck(isDriftCheckDue && round === 0));
         if (!isFollowedUp) break;
+        this.#causes.add('follow-up');
       }
       outcome = 'done';
     } finally {
@@ -173,10 +180,12 @@ export class DirectorAgent {
   /** @returns true when another round has to follow at once. */
   async #round(check: HostCheck): Promise<boolean> {
     const { host, followers = [] } = this.#options;
+    const causes = this.#takeCauses(check);
     await this.#check(check);
     const planned = await this.#planner.plan(this.#ledger.current, check, () => this.#readLedgerTime());
     this.#record(planned);
     const written = await this.#writer.write(planned);
+    this.#log.record(causes, planned, written);
     if (written.result.failures.length === 0) this.#planner.noteApplied(planned);
     const reconciled = { ...planned, ...check, host: host.state };
     const report = notifyFollowers(followers, reconciled);
@@ -184,6 +193,13 @@ export class DirectorAgent {
     this.#hasReconciledFully ||= planned.view.isComplete;
     this.#verdict = planned.verdict;
     return planned.plan.isFollowedUp && written.result.applied.length > 0;
+  }
+
+  #takeCauses({ isFull, isDriftCheck }: HostCheck): readonly RoundCause[] {
+    if (isDriftCheck) this.#causes.add(isFull ? 'full check' : 'drift check');
+    const causes = [...this.#causes];
+    this.#causes.clear();
+    return causes.length > 0 ? causes : ['deadline'];
   }
 
   /** Looks for what no event announces. */

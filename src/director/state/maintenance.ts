@@ -15,7 +15,7 @@ export interface MaintenanceProgress extends Maintenance {
   /** Whether every real server had weight 0 when the connections were counted. Before that, new ones may come. */
   readonly isQuiesced: boolean;
   /** Whether routers still send clients here although the VIPs are withdrawn. */
-  readonly isStillLed: boolean;
+  readonly isStillRoutedHere: boolean;
   /** Connections of this director's services, including draining ones. */
   readonly connections: ProcConnections;
 }
@@ -57,12 +57,12 @@ export function describeMaintenance({ reason }: Maintenance): string {
 /** Returns a sentence such as `12 connections are left (9 open, 3 closing).` */
 export function describeConnections({
   connections: { active, inactive },
-  isStillLed,
-}: Pick<MaintenanceProgress, 'connections' | 'isStillLed'>): string {
+  isStillRoutedHere,
+}: Pick<MaintenanceProgress, 'connections' | 'isStillRoutedHere'>): string {
   const total = active + inactive;
   if (total === 0) return 'No connection is left.';
   const left = `${total} ${total === 1 ? 'connection is' : 'connections are'} left (${active} open, ${inactive} closing).`;
-  if (!isStillLed) return left;
+  if (!isStillRoutedHere) return left;
   return (
     `${left} Routers still send clients here. Remove static routes to this director, ` +
     'and let its BGP speaker announce lvs0 only.'

@@ -26,7 +26,7 @@ import type {
   ObservedAddress,
   ObservedLink,
   PacketRules,
-  PassingRoute,
+  VrrpRelayRoute,
   RingRoute,
   VipBinding,
   VipOutcome,
@@ -107,7 +107,7 @@ export interface Link {
    */
   observePacketRules(options?: { readonly isFull: boolean }): PacketRules | undefined;
   /** What the relay rules named at the last `observePacketRules`, even if that returned undefined. */
-  observePassing(): PacketRules['passing'];
+  observeVrrpRelay(): PacketRules['passing'];
   /** What those rules and other nftables tables do with the states of conntrack, in a fixed order. */
   listStateRules(): readonly StateRule[];
   /** Lists default-deny firewalls that have their own nftables tables. Returns the same array while nothing changes. */
@@ -136,12 +136,12 @@ export interface Link {
    * Sets up policy routing for the packets that `PacketRules.passing` marks. Undefined removes it. Idempotent.
    * @throws LvsError LVS_KERNEL_REFUSED
    */
-  keepPassingRoutes(route: PassingRoute | undefined): void;
+  keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined): void;
   /** Notices what the host loses, and restores the routing that was set up here. */
   readonly guard: Pick<RoutingGuard, 'keep' | 'poll' | 'restore'>;
   /** The conntrack entries of `PacketRules.sourceVips` and of VRRP. */
   readonly conntrack: ConntrackTable;
-  /** Like `keepPassingRoutes`, for `PacketRules.ring`. */
+  /** Like `keepVrrpRelayRoutes`, for `PacketRules.ring`. */
   keepRingRoutes(route: RingRoute | undefined): void;
   /** The two places for the record of `PacketRules.ring`. */
   readonly ringTable: Pick<RingTable, 'isAvailable' | 'keep' | 'add' | 'count' | 'remove'>;
@@ -224,7 +224,7 @@ export function openLink(options: LinkOptions = {}): Link {
       ringSets.remove();
       ringTable.remove();
       intercepts.removeAll();
-      routes.keepPassingRoutes(undefined);
+      routes.keepVrrpRelayRoutes(undefined);
       routes.removeRoutedDevice();
       routes.removeNodePaths();
     },
@@ -286,7 +286,7 @@ function accessRoutes(routes: RouteClient) {
     askForVips: (bindings) => routes.resolveNeighbours(bindings),
     answeredVips: (bindings) => routes.listNeighbours(bindings),
     probeNeighbours: (bindings) => routes.probeNeighbours(bindings),
-    keepPassingRoutes: (route) => routes.keepPassingRoutes(route),
+    keepVrrpRelayRoutes: (route) => routes.keepVrrpRelayRoutes(route),
     keepRingRoutes: (route) => routes.keepRingRoutes(route),
   } satisfies Partial<Link>;
 }
@@ -319,7 +319,7 @@ function accessPacketRules(
     };
   };
   return {
-    observePassing: () => netfilter.passing,
+    observeVrrpRelay: () => netfilter.passing,
     observePacketRules: (scope) => {
       const rules = netfilter.observe(scope?.isFull);
       // This adopts the routing of an earlier process, and restores the XFRM policy, which the guard does not watch.

@@ -32,8 +32,8 @@ export function serviceMark(number: number): number {
 /** Matches all service marks, as value and mask. */
 export const serviceMarks = `${formatMark(serviceMarkBase)}/${formatMark(serviceMarkMask)}`;
 
-/** Marks for packets that directors relay to each other. `passing-routes.ts` has the policy rules for them. */
-export const passingMarks = {
+/** Marks for packets that directors relay to each other. `vrrp-relay-routes.ts` has the policy rules for them. */
+export const vrrpRelayMarks = {
   /** Routes the packet to the next director. It is also set as the connection mark. */
   onward: 0x60000001,
   /** Delivers the packet to this host's IPVS, although the host does not have the VIP. */
@@ -78,7 +78,7 @@ export const legacyMarkBase = 0x4c560000;
 /** All marks of version 0.1.0, as value and mask. A service that is in use keeps such a mark. */
 export const legacyMarks = `${formatMark(legacyMarkBase)}/0xffff0000`;
 
-export const legacyPassingMarks = { onward: 0x4c56fffd, here: 0x4c56fffe, lost: 0x4c56ffff } as const;
+export const legacyVrrpRelayMarks = { onward: 0x4c56fffd, here: 0x4c56fffe, lost: 0x4c56ffff } as const;
 
 export function isLegacyMark(mark: number): boolean {
   return mark >>> 16 === 0x4c56;
@@ -88,3 +88,28 @@ export function isLegacyMark(mark: number): boolean {
 export function formatMark(mark: number): string {
   return `0x${mark.toString(16)}`;
 }
+
+/** For docs/reference/packet-path.md. */
+export const markPurposes: readonly (readonly [marks: string, purpose: string, feature: string])[] = [
+  [serviceMarks, 'Selects an IPVS service.', '`portGrouping: Together`, and probes through a VIP'],
+  [formatMark(vrrpRelayMarks.onward), 'Routes the packet to the next director.', 'SNAT with VRRP failover'],
+  [formatMark(vrrpRelayMarks.here), 'Routes it to IPVS, although this host lacks the VIP.', 'the same'],
+  [formatMark(vrrpRelayMarks.lost), 'Resets a connection that no director knows.', 'the same'],
+  [
+    formatMark(sourceNatMarks.own),
+    'Marks a connection whose source port this host chose.',
+    '`synchronizeSourceNAT`',
+  ],
+  [formatMark(sourceNatMarks.replica), 'Marks one whose port another director chose.', 'the same'],
+  [formatMark(ownClientMark), "Routes a backup's own client to IPVS.", 'a real server on a director'],
+  [formatMark(ringMarks.onward), 'Routes the packet to the next director.', 'routed VIPs with failover'],
+  [formatMark(ringMarks.unwrapped), "Notes that it has left the directors' tunnel.", 'the same'],
+  [formatMark(ringMarks.unclassified), 'Hands it from iptables to nftables.', 'the same'],
+  [
+    `${formatMark(interceptMarks.first)}/${formatMark(interceptMarks.mask)}`,
+    'Routes the packet to the IPVS service of its caches.',
+    'transparent caches',
+  ],
+  [formatMark(refusedMark), 'Rejects it while no cache is up.', 'the same'],
+  [legacyMarks, 'Selects an IPVS service that has run since version 0.1.0.', 'an upgrade'],
+];

@@ -25,7 +25,7 @@ export {
   type AddressRules,
   type HostWideRules,
 } from './rules/address-rules.ts';
-export { clipToSpans, passedPorts, subtractSpans } from './rules/port-spans.ts';
+export { clipToSpans, relayedPorts, subtractSpans } from './rules/port-spans.ts';
 export { countSourcePorts } from './rules/source-nat-rules.ts';
 export { readRuleTables } from './rules/read-rules.ts';
 export { renderRuleTables } from './rules/chain-layout.ts';
@@ -41,9 +41,10 @@ export {
   interceptMarks,
   isInterceptMark,
   isLegacyMark,
-  passingMarks,
+  vrrpRelayMarks,
   serviceMark,
   serviceMarkCount,
+  markPurposes,
 } from './marks.ts';
 export { coversNodePaths } from './routes/node-path-cover.ts';
 export {
@@ -65,8 +66,8 @@ export {
   type ObservedAddress,
   type ObservedLink,
   type PacketRules,
-  type Passing,
-  type PassingRoute,
+  type VrrpRelayPath,
+  type VrrpRelayRoute,
   type Ring,
   type RingRoute,
   ringTunnel,
@@ -81,3 +82,4 @@ export { computeUplinks, findUplink } from './routes/uplinks.ts';
 export type { InputFirewalls } from './firewall/catch-alls.ts';
 export { surveyFirewalls, warnOfFirewall, type FirewallSurvey } from './firewall-warnings.ts';
 export { withoutAdoptable } from './adoption.ts';
+export { iptablesChains, nftablesChains } from './own-chains.ts';

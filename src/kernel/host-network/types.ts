@@ -145,8 +145,8 @@ export interface PacketRules {
   readonly directTracking?: DirectTracking | undefined;
   /** Whether packets for local pods arrive on a path that bypasses IPVS (`NodePaths`). @default false */
   readonly hasNodePaths?: boolean;
-  /** The directors to which this one relays packets of unknown connections. @default none */
-  readonly passing?: Passing | undefined;
+  /** The directors to which this one relays packets of unknown connections. Saved tables fix its name. @default none */
+  readonly passing?: VrrpRelayPath | undefined;
   /**
    * The TCP ports of routed VIPs whose connections only one director can serve. A VIP has port 0 if only its ICMP
    * errors are relayed. @default none
@@ -189,7 +189,7 @@ export interface SourceNatEntry {
 }
 
 /** The directors with which this one shares addresses. */
-export interface Passing {
+export interface VrrpRelayPath {
   /** The interface that leads to them. */
   readonly device: string;
   /** Other interfaces on which clients of shared VIPs arrive. @default none */
@@ -199,7 +199,7 @@ export interface Passing {
 }
 
 /** The route to the next director, which receives relayed packets first. */
-export interface PassingRoute {
+export interface VrrpRelayRoute {
   readonly device: string;
   /** Other interfaces on which clients of shared VIPs arrive. */
   readonly clientDevices?: readonly string[];

@@ -1,5 +1,7 @@
 /** The logging interface: a constant message plus keys. `cli` implements it with pino; pure folders never log. */
 export interface Logger {
+  /** Whether debug lines are printed, for those that take time to prepare. */
+  isDebugging?(): boolean;
   debug(message: string, keys?: LogKeys): void;
   info(message: string, keys?: LogKeys): void;
   warn(message: string, keys?: LogKeys): void;

@@ -2,7 +2,7 @@ import type { DirectorConfiguration } from '#api';
 import { attempt, LvsError, type Clock, type IpAddress } from '#base';
 import {
   findAdoptable,
-  passedPorts,
+  relayedPorts,
   vipAddressProtocol,
   type Link,
   type Tuple,
@@ -13,7 +13,7 @@ import type { VrrpRole } from '#plan';
 import type { SharedGroup } from './keepalived/address-groups.ts';
 import { AddressLifetimes } from './addresses/address-lifetimes.ts';
 import { AdvertEntries } from './vrrp/advert-entries.ts';
-import { ConnectionPassing, type Ring } from './connections/connection-passing.ts';
+import { VrrpRelay, type Ring } from './connections/vrrp-relay.ts';
 import { ConnectionSync, syncId, type SyncDaemons } from './connections/connection-sync.ts';
 import { Election, type ElectionFacts, type ElectionState } from './election/election.ts';
 import type { FailoverConfiguration, VrrpInterface } from './keepalived/keepalived-configuration.ts';
@@ -94,7 +94,7 @@ export class Failover {
   readonly vips: SharedVips;
   readonly probes: SharedProbes;
   /** Adds the rules that relay connections to those of the director. */
-  readonly packetRules: ConnectionPassing;
+  readonly packetRules: VrrpRelay;
   readonly routedRelay: RoutedRelay;
   readonly peerSync: PeerSync;
   readonly #takeover = new Takeover();
@@ -144,7 +144,7 @@ export class Failover {
     this.#syncFilter = new SyncFilter(link);
     this.#lifetimes = new AddressLifetimes(router, link, repairs);
     this.routedRelay = new RoutedRelay(this.#syncFilter, options);
-    this.packetRules = new ConnectionPassing(link, this.routedRelay);
+    this.packetRules = new VrrpRelay(link, this.routedRelay);
     this.#adverts = new AdvertEntries(router, link);
     this.#sync = new ConnectionSync(syncDaemons, stateDirectory, repairs);
     this.#comparison = new SyncComparison(options.peers);
@@ -226,12 +226,16 @@ export class Failover {
       device === 'lo' && protocol !== vipAddressProtocol && this.vips.has(ip) ? ip : [],
     );
     if (loopbackVips.length === 0) return undefined;
+    // In a cluster, directors exchange no settings. Up to 0.3.0, they report no fitness.
+    const heard = (['settings', 'fitness'] as const).flatMap((kind) => [
+      ...(this.#options.peers?.heard(kind).keys() ?? []),
+    ]);
     return {
       loopbackVips,
       heldVips: this.#hasSplitBrain
         ? []
         : this.#election.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])),
-      livePeers: [...(this.#options.peers?.heard('settings').keys() ?? [])].toSorted(),
+      livePeers: [...new Set(heard)].toSorted(),
     };
   }
 
@@ -436,7 +440,7 @@ export class Failover {
     const count: CountConnections = (lists) => {
       // A new backup does not get the idle connections that it could only relay.
       const { rules } = this.packetRules;
-      const relayed = new Set(rules && passedPorts(rules).map(({ vip }) => vip));
+      const relayed = new Set(rules && relayedPorts(rules).map(({ vip }) => vip));
       for (const vip of rules?.sourceVips ?? []) relayed.delete(vip);
       return countConnections(lists.map((vips) => vips.filter((vip) => !relayed.has(vip))));
     };

@@ -121,7 +121,7 @@ async function cutPower(): Promise<number> {
   await sleep(1000);
   await network.wires.ip([`link set ${hosts[1].name}-eth0 nomaster`]);
   const cutMs = performance.now();
-  await router.untilLed(vip, [hosts[0]]);
+  await router.untilRouted(vip, [hosts[0]]);
   monitor.kill();
   return Math.round((changedMs ?? Number.NaN) - cutMs);
 }
@@ -192,7 +192,7 @@ suite('directors of a cluster with BGPPeers', () => {
     );
     const data = { password: Buffer.from('secret').toString('base64') };
     await cluster.objects.create(secretType, 'bgp', { data });
-    await router.untilLed(vip, hosts);
+    await router.untilRouted(vip, hosts);
     await until(
       'the status has the route',
       async () => {
@@ -246,7 +246,7 @@ suite('directors of a cluster with BGPPeers', () => {
       cluster.objects.patch(directorType, 'n1', { spec: { maintenance } });
     const losses = await lossesDuring(async () => {
       await maintain({ drain: true });
-      await router.untilLed(vip, [hosts[1]]);
+      await router.untilRouted(vip, [hosts[1]]);
       await until(
         'it is drained',
         async () =>
@@ -258,7 +258,7 @@ suite('directors of a cluster with BGPPeers', () => {
     });
     assert.deepEqual(losses, [0, 0]);
     await maintain(null);
-    await router.untilLed(vip, hosts);
+    await router.untilRouted(vip, hosts);
   });
 
   for (const [what, cause] of Object.entries(faults))
@@ -267,10 +267,10 @@ suite('directors of a cluster with BGPPeers', () => {
       for (const index of [0, 1]) {
         const fewest = await fewestPathsDuring(async () => {
           await cause(index, true);
-          await router.untilLed(vip, [hosts[1 - index]]);
+          await router.untilRouted(vip, [hosts[1 - index]]);
           await untilReady(hosts.map((_, at) => at !== index || staysReady));
           await cause(index, false);
-          await router.untilLed(vip, hosts);
+          await router.untilRouted(vip, hosts);
         });
         assert.equal(fewest, 1);
       }
@@ -308,7 +308,7 @@ suite('directors of a cluster with BGPPeers', () => {
     await untilReady([true, true]);
     assert.deepEqual(await router.paths(vip), []);
     for (const host of hosts) await refuse(host, '-D');
-    await router.untilLed(vip, hosts);
+    await router.untilRouted(vip, hosts);
   });
 
   test('apply an edit in turn, and stop a wrong one at the first director', async () => {
@@ -322,7 +322,7 @@ suite('directors of a cluster with BGPPeers', () => {
       assert.deepEqual(await countDrops(), [earlier[0] + 1, earlier[1]]);
       await cluster.objects.patch(bgpPeerType, 'router', { spec: { localASN: 64512, holdSeconds: 60 } });
       await until('it has had its turn', async () => (await countDrops())[1] > earlier[1], rarely);
-      await router.untilLed(vip, hosts);
+      await router.untilRouted(vip, hosts);
     });
     assert.equal(fewest, 1);
   });
@@ -330,7 +330,7 @@ suite('directors of a cluster with BGPPeers', () => {
   test('are avoided within a second of a power cut, but only with BFD', async (t) => {
     const restore = async (): Promise<void> => {
       await network.wires.ip([`link set ${hosts[1].name}-eth0 master clients`]);
-      await router.untilLed(vip, hosts);
+      await router.untilRouted(vip, hosts);
     };
     await outlastBfd();
     const defaults = { receiveMilliseconds: null, transmitMilliseconds: null };
@@ -343,7 +343,7 @@ suite('directors of a cluster with BGPPeers', () => {
         rarely,
       );
       await sleep(10_000);
-      await router.untilLed(vip, hosts);
+      await router.untilRouted(vip, hosts);
     });
     assert.notEqual(fewest, 0);
     let withBfd = Number.NaN;
@@ -357,7 +357,7 @@ suite('directors of a cluster with BGPPeers', () => {
       async () => (await sessions()).every(({ drops, bfd }, at) => drops > earlier[at].drops && bfd !== 'Up'),
       rarely,
     );
-    await router.untilLed(vip, hosts);
+    await router.untilRouted(vip, hosts);
     const without = await cutPower();
     await restore();
     t.diagnostic(JSON.stringify({ withBfd, without, broken }));
@@ -374,6 +374,6 @@ suite('directors of a cluster with BGPPeers', () => {
       async () => !(await hosts[0].check(['ss', '-Hltn'])).includes(':9179'),
       rarely,
     );
-    await router.untilLed(vip, [hosts[1]]);
+    await router.untilRouted(vip, [hosts[1]]);
   });
 });

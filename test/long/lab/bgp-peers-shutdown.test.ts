@@ -49,7 +49,7 @@ for (const [index, isControl] of [false, true].entries())
       debian.write('/etc/lvs-operator/manifests/all.yaml', manifests);
       if (isControl) await debian.check('systemctl mask lvs-operator-withdraw');
       await debian.check('systemctl start networking lvs-operator-director');
-      await router.untilLed(vip, [host]);
+      await router.untilRouted(vip, [host]);
       await debian.check('systemctl restart lvs-operator-director');
       assert.equal((await router.session(host.uplink.ip4)).drops, 0, 'a restart ends no session');
 

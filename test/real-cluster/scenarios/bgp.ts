@@ -89,12 +89,12 @@ export async function announceByBgp(cluster: Cluster, test: TestContext): Promis
   const drops = async () => (await router.neighbour(first))?.connectionsDropped;
   const before = await drops();
   await crashDirector(cluster, first);
-  await router.untilLed(vip, cluster.nodes);
+  await router.untilRouted(vip, cluster.nodes);
   await cluster.run(`lvs-operator drain director ${first.name}`);
-  await router.untilLed(vip, [second]);
+  await router.untilRouted(vip, [second]);
   await traffic.flows();
   await cluster.run(`lvs-operator undrain director ${first.name}`);
-  await router.untilLed(vip, cluster.nodes);
+  await router.untilRouted(vip, cluster.nodes);
   await assertSurvived([traffic], 0);
   assert.equal(await drops(), before, 'neither the restart nor the drain ends the session');
 
@@ -113,7 +113,7 @@ async function rollOut(cluster: Cluster, test: TestContext, router: Router): Pro
   const transcript = readCodeBlock('docs/guides/bgp.md', '$ kubectl get lvspeer');
   await expectTranscript(cluster, transcript.replace('192.0.2.254', clientAddress));
   await cluster.apply(relayedService);
-  await router.untilLed(relayedVip, cluster.nodes);
+  await router.untilRouted(relayedVip, cluster.nodes);
   for (const node of cluster.nodes)
     await untilPasses(`${node.name} serves and relays`, async () =>
       /Masq +[1-9][^]*--ttl-set 20/.test(
@@ -142,14 +142,14 @@ async function rollOut(cluster: Cluster, test: TestContext, router: Router): Pro
   );
   for (const node of cluster.nodes) await node.run(`iptables -w -D ${refusal}`);
   await cluster.waitForRollout(directorSet);
-  await router.untilLed(vip, cluster.nodes);
+  await router.untilRouted(vip, cluster.nodes);
   await untilPeerHas('2/2');
   await assertSurvived([traffic, relayed], 0);
 }
 
 /** Each director schedules new connections, and all pods see the client's address. */
 async function untilBothServe(cluster: Cluster, router: Router): Promise<void> {
-  await router.untilLed(vip, cluster.nodes);
+  await router.untilRouted(vip, cluster.nodes);
   const countConnections = async (node: ClusterNode): Promise<number> =>
     Number(/^TCP +\S+ +(\d+)/m.exec(await node.run(`ipvsadm -Ln --stats --exact -t ${vip}:80`))?.[1]);
   // The kernel sums its counters up every two seconds, so they need not grow within one sample.
@@ -186,7 +186,7 @@ async function cutPower(
   await traffic.flows();
   await victim.run('sync');
   await router.untilBfd(defaultMs);
-  await router.untilLed(vip, cluster.nodes);
+  await router.untilRouted(vip, cluster.nodes);
   const startMs = performance.now();
   await Promise.all([
     victim.cutPower(),

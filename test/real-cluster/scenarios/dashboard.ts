@@ -40,7 +40,9 @@ export async function queryDashboard(cluster: Cluster): Promise<void> {
     return JSON.parse(answer).data.result.map(({ metric }) => metric);
   };
   const podsIn = (series) =>
-    [...new Set(series.flatMap(({ pod_name }) => (pod_name?.startsWith('shop') ? pod_name : [])))].toSorted();
+    [
+      ...new Set<string>(series.flatMap(({ pod_name }) => (pod_name?.startsWith('shop') ? pod_name : []))),
+    ].toSorted();
   const pods = await listPodNames(cluster, shopPods);
   const ofGuide = /^sum by[^`]+/m.exec(readFileSync('docs/guides/grafana.md', 'utf8'))[0];
   await untilPasses('the query of the guide names the pods', async () => {

@@ -19,11 +19,11 @@ export const fakeLink = {
   answeredVips: () => new Map(),
   probeNeighbours: () => undefined,
   keepLocalRoutes: () => undefined,
-  keepPassingRoutes: () => undefined,
+  keepVrrpRelayRoutes: () => undefined,
   keepRingRoutes: () => undefined,
   ringTable: { isAvailable: false, remove: () => {} },
   ringSets: { create: () => false, count: () => 0, remove: () => {} },
-  observePassing: () => undefined,
+  observeVrrpRelay: () => undefined,
   probeDuplicates: () => undefined,
   receiveClaims: () => new Map(),
   routes: {

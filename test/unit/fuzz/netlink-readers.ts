@@ -22,7 +22,7 @@ export const netlinkReaders: Readonly<Record<string, (libc: Libc, procRoot: stri
   'links and addresses': (libc) => RouteClient.open({ libc }).listAddresses(),
   'routes, rules and neighbours': (libc) => {
     const client = RouteClient.open({ libc });
-    client.keepPassingRoutes(undefined);
+    client.keepVrrpRelayRoutes(undefined);
     client.keepLocalRoutes([]);
     return [client.listRoutes(), client.listNeighbours([neighbour])];
   },

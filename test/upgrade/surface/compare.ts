@@ -93,9 +93,9 @@ function withoutRulesOfNewFields(name: string, facts: Facts, release: Surface, t
   const isNew = (field: string): boolean => field in today && !(field in release);
   const isAboutNewField = (rule: unknown): boolean =>
     [...String(rule).matchAll(/(?<=\bself)(?:\.\w+)+/g)].some(([fields]) => isNew(name + fields)) ||
-    [...String(rule).matchAll(/\bself((?:\.\w+)+)\.exists\((\w+), has\(\2(\.\w+)\)\)/g)].some(
-      ([, list, , field]) => isNew(`${name}${list}[]${field}`),
-    );
+    [
+      ...String(rule).matchAll(/\bself((?:\.\w+)+)\.(?:exists|all)\((\w+), !?has\(\2(\.\w+)\)(?:\)| \|\|)/g),
+    ].some(([, list, , field]) => isNew(`${name}${list}[]${field}`));
   return { ...facts, rules: listOf(facts['rules']).filter((rule) => !isAboutNewField(rule)) };
 }
 

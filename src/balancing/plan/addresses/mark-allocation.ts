@@ -128,15 +128,15 @@ export function forgetIdleLegacyMarks(
 }
 
 /** What leads packets to an IPVS service: its VIP, or its mark. */
-export type Entrance = IpAddress | number;
+export type VipOrMark = IpAddress | number;
 
-export function entranceOf({ key }: { readonly key: VirtualServiceKey }): Entrance {
+export function vipOrMarkOf({ key }: { readonly key: VirtualServiceKey }): VipOrMark {
   return key.kind === 'address' ? key.vip : key.mark;
 }
 
 /** Returns a test of whether a VIP leads to any of these entrances. */
 export function leadsTo(
-  entrances: ReadonlyMap<Entrance, unknown>,
+  entrances: ReadonlyMap<VipOrMark, unknown>,
   marks: Readonly<Record<string, MarkAllocation>>,
 ): (vip: IpAddress) => boolean {
   const marked = new Set(Object.values(marks).flatMap(({ mark, vip }) => (entrances.has(mark) ? vip : [])));

@@ -22,7 +22,7 @@ import { addService, editService, removeService } from './service-diff.ts';
 import { ifDeadAtZero } from './staying-clients.ts';
 import { withoutStrongerSysctls, type SysctlValues } from './stronger-sysctls.ts';
 import type { ChangePlan, ChangesInput, Rejection } from '../types.ts';
-import { entranceOf, leadsTo } from '../addresses/mark-allocation.ts';
+import { vipOrMarkOf, leadsTo } from '../addresses/mark-allocation.ts';
 import { withInterceptions } from './intercept-actions.ts';
 
 /**
@@ -198,7 +198,7 @@ function diffVips(
   return stray.some(({ vip }) => unbound.has(vip));
 }
 
-const entrancesOf = (service: ObservedVirtualService) => [entranceOf(service)];
+const entrancesOf = (service: ObservedVirtualService) => [vipOrMarkOf(service)];
 
 function earliest(times: readonly (number | undefined)[]): number | undefined {
   let first: number | undefined;

@@ -1,6 +1,6 @@
 import { Caches, emptyMap, keepIfEqual, type IpAddress } from '#base';
 import { longestTurnMs } from '#health/pure';
-import { entranceOf, vipsByMark, type Entrance } from '../addresses/mark-allocation.ts';
+import { vipOrMarkOf, vipsByMark, type VipOrMark } from '../addresses/mark-allocation.ts';
 import type { Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
 import { isMember } from './evaluate-service.ts';
 import type { HealthMemory, ServiceHealth } from './health-types.ts';
@@ -24,7 +24,7 @@ interface ReachRules {
   readonly deadLinkTo: (rip: IpAddress) => string | undefined;
 }
 
-type OwnReach = Omit<Reach, 'name' | 'vips'> & { readonly entrance: Entrance };
+type OwnReach = Omit<Reach, 'name' | 'vips'> & { readonly vipOrMark: VipOrMark };
 
 /**
  * Tells for each virtual service whether this director has a working real server, for the election.
@@ -55,7 +55,7 @@ function reachOf(
   const check = members.find((server) => server.check !== undefined)?.check;
   const intervalMs = check === undefined ? 0 : longestTurnMs(check.probe);
   return keepIfEqual(last, {
-    entrance: entranceOf(service),
+    vipOrMark: vipOrMarkOf(service),
     isLost: counts?.up === 0 || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
     hasFallback: isSorryServing || isPanicking || service.policy.hasBypass === true,
     intervalMs,
@@ -69,8 +69,8 @@ function withVips(
 ): readonly Reach[] {
   const vipsOfMark = vipsByMark(marks);
   const list: Reach[] = [];
-  services.forEach(({ entrance, isLost, hasFallback, intervalMs, detectionMs }, name) => {
-    const vips = typeof entrance === 'number' ? (vipsOfMark.get(entrance) ?? []) : [entrance];
+  services.forEach(({ vipOrMark, isLost, hasFallback, intervalMs, detectionMs }, name) => {
+    const vips = typeof vipOrMark === 'number' ? (vipsOfMark.get(vipOrMark) ?? []) : [vipOrMark];
     list.push({ name, vips, isLost: isLost || unrouted.has(name), hasFallback, intervalMs, detectionMs });
   });
   return list;
@@ -81,9 +81,9 @@ export function listCheckIntervals({ services, allocations }: DesiredState): Rea
   const vipsOfMark = vipsByMark(allocations.marks);
   const intervals = new Map<IpAddress, number>();
   for (const service of services.values()) {
-    const [check, entrance] = [checkOf(service), entranceOf(service)];
+    const [check, vipOrMark] = [checkOf(service), vipOrMarkOf(service)];
     if (check === undefined) continue;
-    for (const vip of typeof entrance === 'number' ? (vipsOfMark.get(entrance) ?? []) : [entrance])
+    for (const vip of typeof vipOrMark === 'number' ? (vipsOfMark.get(vipOrMark) ?? []) : [vipOrMark])
       intervals.set(vip, Math.max(intervals.get(vip) ?? 0, longestTurnMs(check.probe)));
   }
   return intervals;

@@ -2,7 +2,7 @@ import type { AddressPoolResource } from '#api';
 import { Caches, emptyMap, type IpAddress } from '#base';
 import { routedVipDevice, withdrawnVipDevice, type VipBinding } from '#host-network/pure';
 import { ipSet } from '../addresses/ip-set.ts';
-import { entranceOf, leadsTo, type Entrance } from '../addresses/mark-allocation.ts';
+import { vipOrMarkOf, leadsTo, type VipOrMark } from '../addresses/mark-allocation.ts';
 import type { AcceptedServices, Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
 
 /**
@@ -85,11 +85,12 @@ function emptyIfUnreached(
   return service && isUnreached ? { ...service, realServers: emptyMap } : service;
 }
 
-const entranceIfUp = (service: DesiredVirtualService) => (takesClients(service) ? [entranceOf(service)] : []);
+const entranceIfUp = (service: DesiredVirtualService) =>
+  takesClients(service) ? [vipOrMarkOf(service)] : [];
 const entranceIfDown = (service: DesiredVirtualService) =>
-  takesClients(service) ? [] : [entranceOf(service)];
+  takesClients(service) ? [] : [vipOrMarkOf(service)];
 
-type Entrances = ReadonlyMap<Entrance, unknown>;
+type Entrances = ReadonlyMap<VipOrMark, unknown>;
 type Serving = { readonly up: Entrances } & Pick<DesiredState, 'vips'> & Pick<Allocations, 'marks'>;
 
 function listLost(down: Entrances, { up, vips, marks }: Serving): ReadonlySet<IpAddress> {
@@ -115,11 +116,11 @@ export function withdrawUnservedVips(effective: DesiredState, caches = new Cache
   return withdrawRoutedVips(effective, caches.memo(listUnserved, acceptedServices.floating, inputs), caches);
 }
 
-function entranceIfServed(service: DesiredVirtualService): readonly Entrance[] {
+function entranceIfServed(service: DesiredVirtualService): readonly VipOrMark[] {
   const isServed = [...service.realServers.values()].some(
     ({ config, refuses }) => config.weight > 0 && refuses !== true,
   );
-  return isServed && service.isForProbes !== true ? [entranceOf(service)] : [];
+  return isServed && service.isForProbes !== true ? [vipOrMarkOf(service)] : [];
 }
 
 function listUnserved(

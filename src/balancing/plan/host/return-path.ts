@@ -12,7 +12,8 @@ const podsNeedSourceNat: Problem = {
   reason: 'PodsNeedSourceNAT',
   message:
     'Without SNAT, a pod responds through its own node, so only the clients of pods on the director get a response. ' +
-    'Write forwarding: { method: NAT, sourceNAT: true }.',
+    'Write forwarding: { method: NAT, sourceNAT: true }. To keep the client address, use a Service of type ' +
+    'LoadBalancer with externalTrafficPolicy: Local.',
 };
 
 /**

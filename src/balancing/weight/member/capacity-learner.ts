@@ -10,15 +10,15 @@ export class CapacityLearner {
   #estimate: number | undefined;
   #learnt = 0;
   #lastDeviation = 0;
-  #unrest = usualUnrest;
+  #variation = usualVariation;
 
   get estimate(): number | undefined {
     return this.#estimate;
   }
 
   /** The noise of successive values: a moving average of the absolute log ratio of each value to the estimate. */
-  get unrest(): number {
-    return this.#unrest;
+  get variation(): number {
+    return this.#variation;
   }
 
   /**
@@ -45,13 +45,13 @@ export class CapacityLearner {
   /** The unit of the work or the server has changed, so the estimate is no longer valid. */
   reset(): void {
     this.#estimate = undefined;
-    this.#unrest = usualUnrest;
+    this.#variation = usualVariation;
     this.#done = this.#busy = this.#seconds = this.#samples = this.#learnt = this.#lastDeviation = 0;
   }
 
   #take(found: number): void {
     const old = this.#estimate;
-    if (old !== undefined) this.#unrest += slowGain * (Math.abs(Math.log(found / old)) - this.#unrest);
+    if (old !== undefined) this.#variation += slowGain * (Math.abs(Math.log(found / old)) - this.#variation);
     this.#learnt++;
     if (old === undefined) this.#estimate = found;
     else if (this.#learnt <= runningMean) this.#estimate = old + (found - old) / this.#learnt;
@@ -82,7 +82,7 @@ const slowGain = 0.2;
 const fastGain = 0.7;
 const clearDeviation = 0.25;
 /** With few requests, successive values differ by a tenth to a fifth. */
-const usualUnrest = 0.2;
+const usualVariation = 0.2;
 /** The number of completions at which the gain is half of its maximum. */
 const gainHalfWork = 100;
 const manyTimes = Math.log(3);

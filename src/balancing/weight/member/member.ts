@@ -39,7 +39,7 @@ export class Member {
   /** The doubt, 0..1, that its CPU is as slow as its metric claims. Response times must confirm the claim first. */
   doubt = 1;
   /** Whether it responds so fast that it is probably failing. */
-  isTooFast = false;
+  isFailingFast = false;
   /** Whether it responded as fast as the others while it was new. */
   isProven = false;
   /** The share last claimed for it: the larger of what its metrics suggest and its start share. */

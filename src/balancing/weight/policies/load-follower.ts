@@ -1,5 +1,10 @@
 import { capAtCompletions, drainFactor, saturatedBelow } from '../shares/backlog.ts';
-import { beyondChance, confirmShares, noteClaims, type Answers } from '../shares/confirm-shares.ts';
+import {
+  confirmedWithoutNoise,
+  confirmShares,
+  noteClaims,
+  type PoolResponseTimes,
+} from '../shares/confirm-shares.ts';
 import { FailingFast } from '../shares/failing-fast.ts';
 import { IdleConnections } from '../shares/idle-connections.ts';
 import { LimitBelief } from '../shares/limit-belief.ts';
@@ -8,7 +13,7 @@ import type { Member, PolicyEngine, PolicyOutcome, Pool } from '../member/member
 import type { BasePolicy } from '../policy.ts';
 import {
   certaintyOf,
-  collectAnswers,
+  collectResponseTimes,
   comparePool,
   hasSlowServer,
   hasSpareCapacity,
@@ -81,23 +86,26 @@ export class LoadFollower implements PolicyEngine {
     this.#chooseUnit(members, residences);
     if (hasMetrics) takeMetrics(pool, nowMs, this.#unit);
     const freshness = measureFreshness(members, nowMs, this.#firstStepMs);
-    const answers = collectAnswers(members, residences, { nowMs, areKeptOpen: this.#unit !== 'Completions' });
-    this.#limits.learn(pool, answers, steps);
+    const responseTimes = collectResponseTimes(members, residences, {
+      nowMs,
+      areKeptOpen: this.#unit !== 'Completions',
+    });
+    this.#limits.learn(pool, responseTimes, steps);
     fadeFallbacks(pool, residences, hasMetrics, elapsedMs);
-    setRelatives(pool, nowMs, this.#limits.partsOf(pool));
+    setRelatives(pool, nowMs, this.#limits.usableFractions(pool));
     noteClaims(members);
     const isHarmful = this.#guard.evaluate(members, nowMs);
-    const heardMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
-    const hasReadings = nowMs - heardMs < silentAfterMs;
+    const lastReadingMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
+    const hasReadings = nowMs - lastReadingMs < silentAfterMs;
     const isIdle = (poolUtilisation(members) ?? 1) < idleUtilisation && !hasSlowServer(residences);
-    if (hasReadings) this.#setFactors(members, residences, { nowMs, steps, isIdle, answers });
+    if (hasReadings) this.#setFactors(members, residences, { nowMs, steps, isIdle, responseTimes });
     else forgetFactors(members);
-    const isUntested = hasReadings && this.#isUntested(answers, residences, nowMs);
+    const isUntested = hasReadings && this.#isUntested(responseTimes, residences, nowMs);
     if (isHarmful || isUntested) returnToStart(members);
     const { countsConnections, countsClosed } = this.#options;
-    const drawnMs = countsConnections ? drawingTime(residences, countsClosed ? closedMs : 0) : 0;
-    this.#setLevels(pool, { nowMs, elapsedMs, isIdle, drawnMs });
-    const least = this.#mayWrite(residences, nowMs) ? leastChange(drawnMs) : Infinity;
+    const catchUpMs = countsConnections ? catchUpTime(residences, countsClosed ? closedMs : 0) : 0;
+    this.#setLevels(pool, { nowMs, elapsedMs, isIdle, catchUpMs });
+    const least = this.#mayWrite(residences, nowMs) ? minChange(catchUpMs) : Infinity;
     for (const member of members) if (chooseWeight(member, least)) this.#writtenMs = nowMs;
     return explainOutcome(members, { ...freshness, hasReadings, isIdle, isUntested, isHarmful, hasMetrics });
   }
@@ -113,7 +121,7 @@ export class LoadFollower implements PolicyEngine {
    * Whether metrics cannot be verified. With long-lived connections, only a health check that the application itself
    * responds to can contradict a metric.
    */
-  #isUntested({ probes }: Answers, residences: readonly Residence[], nowMs: number): boolean {
+  #isUntested({ probes }: PoolResponseTimes, residences: readonly Residence[], nowMs: number): boolean {
     if (this.#unit === 'Completions' || !areKeptOpen(residences, nowMs - (this.#firstStepMs ?? nowMs)))
       return false;
     return this.#options.hasKernelChecks || probes.every(({ ms }) => ms === undefined);
@@ -127,7 +135,7 @@ export class LoadFollower implements PolicyEngine {
     if (this.#options.countsConnections) return true;
     const arrivals = sum(residences.map((one) => one.arrivalsPerSecond));
     return (
-      nowMs - this.#writtenMs >= (passesBetweenWrites * 1000 * residences.length) / Math.max(1e-9, arrivals)
+      nowMs - this.#writtenMs >= (roundsBetweenWrites * 1000 * residences.length) / Math.max(1e-9, arrivals)
     );
   }
 
@@ -153,12 +161,12 @@ export class LoadFollower implements PolicyEngine {
   #setFactors(
     members: readonly Member[],
     residences: readonly Residence[],
-    { nowMs, steps, isIdle, answers }: Observed,
+    { nowMs, steps, isIdle, responseTimes }: Observed,
   ): void {
     const pool = comparePool(residences);
     const saturated = new Set<number>();
     // Connections that clients keep open do not show how busy a server is.
-    const isBlind = pool === undefined || this.#unit !== 'Completions';
+    const isLoadHidden = pool === undefined || this.#unit !== 'Completions';
     for (const [index, member] of members.entries()) {
       const { trace } = member;
       const residence = residences[index];
@@ -166,49 +174,55 @@ export class LoadFollower implements PolicyEngine {
       trace.residenceMs = residence.residenceMs;
       trace.typicalResidenceMs = pool?.typicalMs;
       trace.active = residence.active;
-      member.isProven ||= !isBlind && isAsFastAsOthers(residence, pool);
+      member.isProven ||= !isLoadHidden && isAsFastAsOthers(residence, pool);
       trace.arrivalsPerSecond = residence.arrivalsPerSecond;
       // wlc and sed react to a backlog themselves, with the next connection.
-      const isSeen = isBlind || this.#options.countsConnections;
-      trace.drain = isSeen ? 1 : drainFactor(residence, timeWithoutBacklog(pool));
+      const needsNoDrain = isLoadHidden || this.#options.countsConnections;
+      trace.drain = needsNoDrain ? 1 : drainFactor(residence, timeWithoutBacklog(pool));
       if (trace.drain < saturatedBelow) saturated.add(index);
       else if (hasTrustedCapacity(member)) member.backoff *= trustedRecovery ** steps;
-      else if (!isBlind && hasSpareCapacity(residence.residenceMs, pool))
+      else if (!isLoadHidden && hasSpareCapacity(residence.residenceMs, pool))
         member.backoff *= recovery ** (steps * certaintyOf(residence));
     }
     // While a server is new, the others carry more than their share. Idle servers show nothing about their capacity.
     const isSteady = !isIdle && members.every((member) => rampOf(member, nowMs) === 1);
     if (isSteady) {
       const ageMs = nowMs - (this.#firstStepMs ?? nowMs);
-      confirmShares(members, answers, { steps, ageMs, isStrict: this.#options.countsConnections });
+      confirmShares(members, responseTimes, {
+        steps,
+        ageMs,
+        countsConnections: this.#options.countsConnections,
+      });
     }
     // Other schedulers need every correction, and beside a failing server none is chance.
-    const isCalm = this.#options.countsClosed && !members.some(({ isTooFast }) => isTooFast);
-    for (const member of members) member.trace.confirmed = isCalm ? beyondChance(member) : member.confirmed;
+    const ignoresNoise = this.#options.countsClosed && !members.some(({ isFailingFast }) => isFailingFast);
+    for (const member of members)
+      member.trace.confirmed = ignoresNoise ? confirmedWithoutNoise(member) : member.confirmed;
     capAtCompletions(members, residences, saturated);
     decayBackoffs(members, pool !== undefined && hasSpareCapacity(pool.typicalMs, pool));
   }
 
-  #setLevels({ members, shares }: Pool, { nowMs, elapsedMs, isIdle, drawnMs }: Circumstances) {
+  #setLevels({ members, shares }: Pool, { nowMs, elapsedMs, isIdle, catchUpMs }: Circumstances) {
     const { policy, meanWeight, leavesRamp } = this.#options;
     const { minPercent = 10, maxPercent = 400 } = policy;
     const ramps = members.map((member) => (leavesRamp ? 1 : rampOf(member, nowMs)));
-    const fullest = Math.max(...ramps);
-    const kept = ({ trace }: Member): number => trace.backoff * trace.confirmed;
+    const highestRamp = Math.max(...ramps);
+    const correctionOf = ({ trace }: Member): number => trace.backoff * trace.confirmed;
     // Metrics lag, and may still show an idle pool when the first backlog appears.
     const hasBacklog = members.some(({ trace }) => trace.drain < saturatedBelow);
     const mayHold = isIdle && !hasBacklog;
-    const meanKept = sum(members.map(kept)) / members.length;
+    const meanCorrection = sum(members.map(correctionOf)) / members.length;
     for (const member of members) {
       const { trace } = member;
       trace.factor = shares.base === 'Policy' ? trace.configured : 1;
       trace.lower = (trace.start * trace.factor * minPercent) / 100;
       trace.upper = (trace.start * trace.factor * maxPercent) / 100;
       const isHeld = mayHold && member.level !== undefined;
-      const product = (trace.relative * trace.factor * trace.drain * kept(member)) / meanKept;
+      const product = (trace.relative * trace.factor * trace.drain * correctionOf(member)) / meanCorrection;
       if (!isHeld) trace.wanted = clamp(product, trace.lower, trace.upper);
       const { level = trace.wanted } = member;
-      const targetLevel = trace.wanted + (level - trace.wanted) * Math.exp(-elapsedMs / Math.max(1, drawnMs));
+      const targetLevel =
+        trace.wanted + (level - trace.wanted) * Math.exp(-elapsedMs / Math.max(1, catchUpMs));
       member.level = limitStep(member.level, targetLevel, {
         elapsedMs,
         isSaturated: trace.drain < saturatedBelow,
@@ -217,7 +231,7 @@ export class LoadFollower implements PolicyEngine {
     for (const [index, member] of members.entries()) {
       const { trace } = member;
       // If all servers are new, none can take load from the others.
-      trace.ramp = (ramps[index] ?? 1) / fullest;
+      trace.ramp = (ramps[index] ?? 1) / highestRamp;
       trace.level = (member.level ?? 1) * trace.ramp;
       trace.exactWeight = trace.level * meanWeight;
     }
@@ -232,7 +246,7 @@ export class LoadFollower implements PolicyEngine {
  * The result is the time for which a connection is counted, multiplied by how far closed connections outweigh open
  * ones: after short requests, a server would need many times the usual number of open connections to make up for them.
  */
-function drawingTime(residences: readonly Residence[], closedMs: number): number {
+function catchUpTime(residences: readonly Residence[], closedMs: number): number {
   const arrivals = sum(residences.map((one) => one.arrivalsPerSecond));
   const active = sum(residences.map((one) => one.active));
   if (arrivals === 0) return 0;
@@ -241,8 +255,8 @@ function drawingTime(residences: readonly Residence[], closedMs: number): number
 }
 
 /** The smallest relative change that is written: a tenth, or less if a change attracts new connections for long. */
-function leastChange(drawnMs: number): number {
-  return Math.min(usualChange, Math.max(leastWritten, mostDrawnMs / drawnMs));
+function minChange(catchUpMs: number): number {
+  return Math.min(usualChange, Math.max(minWrittenChange, maxCatchUpMs / catchUpMs));
 }
 
 interface Observed {
@@ -250,15 +264,15 @@ interface Observed {
   /** The time since the last step, in units of the usual period. */
   readonly steps: number;
   readonly isIdle: boolean;
-  readonly answers: Answers;
+  readonly responseTimes: PoolResponseTimes;
 }
 
 interface Circumstances {
   readonly nowMs: number;
   readonly elapsedMs: number;
   readonly isIdle: boolean;
-  /** How long a server would attract new connections after its share rises; see `drawingTime`. */
-  readonly drawnMs: number;
+  /** How long a server would attract new connections after its share rises; see `catchUpTime`. */
+  readonly catchUpMs: number;
 }
 
 /**
@@ -318,10 +332,10 @@ function forgetFactors(members: readonly Member[]): void {
 const usualPeriodMs = 5000;
 const usualChange = 0.1;
 /** Smaller changes would cause too many writes. */
-const leastWritten = 0.03;
-const passesBetweenWrites = 10;
+const minWrittenChange = 0.03;
+const roundsBetweenWrites = 10;
 /** A written change attracts as many connections as the server usually gets in this time. */
-const mostDrawnMs = 500;
+const maxCatchUpMs = 500;
 /** wlc counts a closed connection for 120 s, as 1/256 of an open one (ip_vs_dest_conn_overhead). */
 const closedMs = 120_000 / 256;
 /** This floor keeps a share from taking longer to rise than closed connections are counted. */
@@ -337,7 +351,7 @@ const rampMs = 60_000;
 /** The ramp time of a server that responds as fast as the others. */
 const provenRampMs = 20_000;
 /** With a lower start, the other servers would have to carry a rollout, in which many servers are new at once. */
-const firstRamp = 0.5;
+const initialRamp = 0.5;
 const smallestBackoff = 0.1;
 /** The factor doubles in two minutes, so that a slower server does not get a backlog every minute. */
 const recovery = 1.03;
@@ -367,7 +381,7 @@ function decayBackoffs(members: readonly Member[], isEven: boolean): void {
 
 function rampOf({ rampSinceMs, isProven }: Member, nowMs: number): number {
   const ms = isProven ? provenRampMs : rampMs;
-  return rampSinceMs === undefined ? 1 : clamp((nowMs - rampSinceMs) / ms, firstRamp, 1);
+  return rampSinceMs === undefined ? 1 : clamp((nowMs - rampSinceMs) / ms, initialRamp, 1);
 }
 
 function poolUtilisation(members: readonly Member[]): number | undefined {

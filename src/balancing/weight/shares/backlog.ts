@@ -25,18 +25,18 @@ export function drainFactor(residence: Residence, typicalMs: number): number {
   const backlogSeconds = active / completionsPerSecond - (2 * typicalMs) / 1000;
   // If requests themselves take seconds, the limit is a number of requests and not a time.
   const withinSeconds = Math.max(shortestDrainSeconds, (5 * typicalMs) / 1000);
-  const bySeconds = Math.max(smallestPart, 1 - backlogSeconds / withinSeconds);
-  const byResidence = Math.max(smallestByResidence, Math.sqrt((crowdedFrom * typicalMs) / residenceMs));
+  const bySeconds = Math.max(minFactorBySeconds, 1 - backlogSeconds / withinSeconds);
+  const byResidence = Math.max(minFactorByResidence, Math.sqrt((backlogRatio * typicalMs) / residenceMs));
   return Math.min(1, bySeconds, byResidence);
 }
 
 /** One step of the controller: a change of weights shows its effect in the next one. */
 const shortestDrainSeconds = 5;
-const smallestPart = 0.1;
+const minFactorBySeconds = 0.1;
 const fewConnections = 4;
 /** In a busy pool, connections stay twice as long at one server as at another by chance. */
-const crowdedFrom = 3;
-const smallestByResidence = 0.5;
+const backlogRatio = 3;
+const minFactorByResidence = 0.5;
 /** Below this factor a server works at full capacity. */
 export const saturatedBelow = 0.9;
 
@@ -52,22 +52,22 @@ export function capAtCompletions(
   const arrivals = sumBy(residences, ({ arrivalsPerSecond }) => arrivalsPerSecond);
   if (saturated.size === 0 || arrivals <= 0) return;
   const share = (index: number): number => (residences[index]?.completionsPerSecond ?? 0) / arrivals;
-  const taken = sumBy([...saturated], share);
+  const saturatedShare = sumBy([...saturated], share);
   let others = 0;
   for (const [index, { trace, backoff }] of members.entries())
     if (!saturated.has(index)) others += trace.relative * backoff;
   // If nearly all servers have a backlog, moving load between them does not help.
-  if (taken > mostTaken || others <= 0) return;
+  if (saturatedShare > maxSaturatedShare || others <= 0) return;
   for (const index of saturated) {
     const member = members[index];
     if (member === undefined) continue;
-    const level = (share(index) / (1 - taken)) * others;
+    const level = (share(index) / (1 - saturatedShare)) * others;
     const most = level / Math.max(1e-9, member.trace.relative);
     if (most < member.backoff) member.backoff = Math.max(most, member.backoff / 4);
   }
 }
 
-const mostTaken = 0.95;
+const maxSaturatedShare = 0.95;
 
 function sumBy<T>(values: readonly T[], value: (one: T) => number): number {
   return values.reduce((sum, one) => sum + value(one), 0);

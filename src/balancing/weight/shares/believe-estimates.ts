@@ -8,7 +8,7 @@ import type { Pool } from '../member/member.ts';
  * metric misses some of its CPU use. It then gets no more than its size justifies. A server that needs more is trusted
  * as far as its response times confirm it.
  */
-export function believeEstimates({ members, shares }: Pool): readonly Belief[] {
+export function believeEstimates({ members, shares }: Pool): readonly PlausibleEstimate[] {
   const sizes = shares.capacities ?? shares.start;
   const speeds = members.map(({ learner, lastSample }, index) => {
     // A source that reports only utilisation already accounts for the size of the server.
@@ -18,27 +18,27 @@ export function believeEstimates({ members, shares }: Pool): readonly Belief[] {
       : learner.estimate / (sizes[index] ?? 1);
   });
   const known = speeds
-    .flatMap((speed, index) => (speed === undefined || members[index]?.isTooFast === true ? [] : [speed]))
+    .flatMap((speed, index) => (speed === undefined || members[index]?.isFailingFast === true ? [] : [speed]))
     .toSorted((a, b) => a - b);
   // Of two servers, the faster one is the reference, because the other may be degraded.
   const typical = known[Math.floor(known.length / 2)] ?? 0;
   return members.map(({ learner: { estimate }, doubt }, index) => {
     const found = speeds[index];
     if (found === undefined) return { estimate, speed: undefined };
-    const speed = Math.min(mostFaster, Math.max(1 / mostFaster, found / typical));
+    const speed = Math.min(maxSpeedRatio, Math.max(1 / maxSpeedRatio, found / typical));
     if (found < typical) {
       const hidden = (found / typical) ** doubt;
       return { estimate: (found / hidden) * (sizes[index] ?? 1), speed, cost: typical / found };
     }
-    if (found <= mostFaster * typical) return { estimate, speed };
+    if (found <= maxSpeedRatio * typical) return { estimate, speed };
     return {
-      estimate: Math.max(typical, 2 * mostFaster * typical - found) * (sizes[index] ?? 1),
+      estimate: Math.max(typical, 2 * maxSpeedRatio * typical - found) * (sizes[index] ?? 1),
       speed,
     };
   });
 }
 
-interface Belief {
+interface PlausibleEstimate {
   readonly estimate: number | undefined;
   /** The connections that its CPU completes per second, relative to a typical one; undefined if its size is unknown. */
   readonly speed: number | undefined;
@@ -47,4 +47,4 @@ interface Belief {
 }
 
 /** Beyond this the advantage shrinks, and at twice the typical speed nothing is left of it. */
-const mostFaster = 1.5;
+const maxSpeedRatio = 1.5;

@@ -1,7 +1,7 @@
 import type { Member } from '../member/member.ts';
 
 /** The response time of a server. */
-export interface AnswerTime {
+export interface ResponseTime {
   /** Undefined if unknown. */
   readonly ms: number | undefined;
   /** The number of observations behind `ms`; Infinity for a direct measurement. */
@@ -12,10 +12,10 @@ export interface AnswerTime {
   readonly active?: number;
 }
 
-export interface Answers {
+export interface PoolResponseTimes {
   /** Undefined if clients keep idle connections open, so that only health checks show response times. */
-  readonly connections: readonly AnswerTime[] | undefined;
-  readonly probes: readonly AnswerTime[];
+  readonly connections: readonly ResponseTime[] | undefined;
+  readonly probes: readonly ResponseTime[];
   /** Whether connections stay open for seconds. They may be mostly idle, and then hide slow responses. */
   readonly areLong: boolean;
 }
@@ -33,17 +33,17 @@ export interface Answers {
  */
 export function confirmShares(
   members: readonly Member[],
-  { connections, probes, areLong }: Answers,
-  { steps, ageMs, isStrict }: Pace,
+  { connections, probes, areLong }: PoolResponseTimes,
+  { steps, ageMs, countsConnections }: Pace,
 ): void {
   const times = connections ?? [];
-  const typicalMs = quantile(times, middle);
-  const fastMs = quantile(times, fastQuarter);
-  const shortMs = isStrict ? fastMs : typicalMs;
-  const typicalProbeMs = quantile(probes, middle);
-  const haste = isStrict ? 1 + firstHaste * Math.exp(-ageMs / hasteMs) : 1;
-  const pace = steps * (isStrict || areLong ? haste : calmOf(times));
-  const least = isStrict ? mostStrictFall ** haste : mostFall;
+  const typicalMs = quantile(times, median);
+  const fastMs = quantile(times, lowerQuartile);
+  const shortMs = countsConnections ? fastMs : typicalMs;
+  const typicalProbeMs = quantile(probes, median);
+  const startupGain = countsConnections ? 1 + initialStartupGain * Math.exp(-ageMs / startupMs) : 1;
+  const pace = steps * (countsConnections || areLong ? startupGain : wrrDamping(times));
+  const minFactor = countsConnections ? maxFallIfCounted ** startupGain : maxFall;
   for (const [index, member] of members.entries()) {
     const { level = 1 } = member;
     const allowed = Math.log(tolerance * Math.max(1, 1 / level));
@@ -51,26 +51,26 @@ export function confirmShares(
     const probe = byProbes - allowed;
     const { ms, seen = 0 } = times[index] ?? {};
     // A single health check is noisy, so connections count more if there are enough of them.
-    const trust = seen / (seen + halfTrusted);
+    const trust = seen / (seen + samplesForHalfTrust);
     // On a slow CPU each request takes longer, which the estimate already reflects.
     const known = Math.min(0, Math.log(member.trace.speed));
-    const measureMs = level > clearlyLarge ? shortMs : typicalMs;
-    const waiting = compare(ms, measureMs, usualDistanceMs) + known;
+    const referenceMs = level > largeShare ? shortMs : typicalMs;
+    const waiting = compare(ms, referenceMs, usualDistanceMs) + known;
     const excess =
       connections === undefined
-        ? keptOpenPart * probe
+        ? keptOpenGain * probe
         : Math.max(
             // If few connections were seen, fast health checks are enough for a share to recover.
             trust * (waiting - allowed) + (1 - trust) * Math.min(0, probe),
-            Math.min(probe - probeReserve, slowestPossible(times[index], typicalMs) - allowed),
-            areLong && probe > 0 ? longPart * probe : -Infinity,
+            Math.min(probe - probeMargin, slowestPossible(times[index], typicalMs) - allowed),
+            areLong && probe > 0 ? longLivedGain * probe : -Infinity,
           );
     // Without fresh metrics, weights stop rising.
-    const isHeld = member.lastSample !== undefined && !member.trace.isFresh;
-    const most = isHeld ? 1 : mostRise;
-    member.confirmed *= Math.min(most, Math.max(least, Math.exp(-gain * pace * excess)));
+    const hasStaleMetrics = member.lastSample !== undefined && !member.trace.isFresh;
+    const maxFactor = hasStaleMetrics ? 1 : maxRise;
+    member.confirmed *= Math.min(maxFactor, Math.max(minFactor, Math.exp(-gain * pace * excess)));
     const { start, relative } = member.trace;
-    member.confirmed = Math.max(member.confirmed, leastConfirmed * Math.min(1, start / relative));
+    member.confirmed = Math.max(member.confirmed, minConfirmed * Math.min(1, start / relative));
     if (connections !== undefined) weighDoubt(member, compare(ms, typicalMs), trust * steps);
     else if (probes[index]?.ms !== undefined) weighDoubt(member, byProbes, steps);
   }
@@ -81,18 +81,18 @@ export function confirmShares(
  * Updates the doubt in a server's metric. A slow CPU shows at least partly in response times, so the slower a metric
  * claims it to be, the sooner typical response times refute the claim.
  *
- * @param shown the logarithm of its response time relative to the typical one
+ * @param logSlowness the logarithm of its response time relative to the typical one
  */
-function weighDoubt(member: Member, shown: number, steps: number): void {
+function weighDoubt(member: Member, logSlowness: number, steps: number): void {
   const cost = Math.log(member.trace.cost);
-  const missing = leastShown * cost - shown;
+  const missing = minVisibleCost * cost - logSlowness;
   member.doubt = Math.min(1, Math.max(0, member.doubt + doubtGain * steps * missing));
 }
 
 /** The factor that applies. Among equal servers, chance lowers `confirmed` a little, which must not move weights. */
-export function beyondChance({ confirmed, trace }: Member): number {
-  const isTypical = Math.abs(trace.relative / trace.start - 1) < byChance;
-  return isTypical ? Math.min(1, confirmed + Math.max(0, confirmed - (1 - 2 * byChance))) : confirmed;
+export function confirmedWithoutNoise({ confirmed, trace }: Member): number {
+  const isTypical = Math.abs(trace.relative / trace.start - 1) < noiseBand;
+  return isTypical ? Math.min(1, confirmed + Math.max(0, confirmed - (1 - 2 * noiseBand))) : confirmed;
 }
 
 export interface Pace {
@@ -104,7 +104,7 @@ export interface Pace {
    * Whether the scheduler counts connections. It then diverts connections before a server gets slow, so a larger server
    * has to respond like the faster ones.
    */
-  readonly isStrict: boolean;
+  readonly countsConnections: boolean;
 }
 
 /** Treats capacity claimed beyond the start share as unconfirmed, so that it takes effect over minutes. */
@@ -122,9 +122,9 @@ export function noteClaims(members: readonly Member[]): void {
  * Returns a damping factor for wrr. The fuller a pool is, the more its response times vary, both with weights and by
  * chance. Shares therefore adapt more slowly if even the faster servers have many requests in flight.
  */
-function calmOf(times: readonly AnswerTime[]): number {
+function wrrDamping(times: readonly ResponseTime[]): number {
   const active = times.flatMap(({ active }) => active ?? []).toSorted((a, b) => a - b);
-  return Math.min(1, fewActive / (active[Math.floor((active.length - 1) * fastQuarter)] ?? 0));
+  return Math.min(1, fewActive / (active[Math.floor((active.length - 1) * lowerQuartile)] ?? 0));
 }
 
 /** The log ratio of two times; 0 if `ms` is unknown or network distance explains the difference. */
@@ -138,12 +138,12 @@ function compare(ms: number | undefined, otherMs: number, distanceMs = 0): numbe
  * An upper bound on a server's slowness, as a log ratio, given how few of its connections were seen open. It is needed
  * because a health check can be slow for reasons of its own.
  */
-function slowestPossible(time: AnswerTime | undefined, typicalMs: number): number {
+function slowestPossible(time: ResponseTime | undefined, typicalMs: number): number {
   const { seen = 0, completions = 0 } = time ?? {};
   return Math.log((seen + 2 * Math.sqrt(seen) + 2) / ((completions * typicalMs) / 1000));
 }
 
-function quantile(times: readonly AnswerTime[], part: number): number {
+function quantile(times: readonly ResponseTime[], part: number): number {
   const known = times.flatMap(({ ms }) => (ms === undefined ? [] : [ms])).toSorted((a, b) => a - b);
   return known[Math.floor((known.length - 1) * part)] ?? 0;
 }
@@ -151,39 +151,39 @@ function quantile(times: readonly AnswerTime[], part: number): number {
 /** Normalizes the factors, since only ratios count. The faster half gets 1, so that chance alone lowers no share. */
 function normalize(members: readonly Member[]): void {
   const sorted = members.map(({ confirmed }) => Math.min(1, confirmed)).toSorted((a, b) => a - b);
-  const usual = sorted[Math.ceil((sorted.length - 1) * fasterHalf)] ?? 1;
+  const usual = sorted[Math.ceil((sorted.length - 1) * referenceQuantile)] ?? 1;
   for (const member of members)
-    member.confirmed = Math.min(member.isTooFast ? ofFailing : 1, member.confirmed / usual);
+    member.confirmed = Math.min(member.isFailingFast ? failFastCap : 1, member.confirmed / usual);
 }
 
 /** With this tolerance, a claim is confirmed if all servers respond alike, as when network latency dominates. */
 const tolerance = 1.15;
-const byChance = 0.2;
-const middle = 0.5;
-const fastQuarter = 0.25;
+const noiseBand = 0.2;
+const median = 0.5;
+const lowerQuartile = 0.25;
 const fewActive = 2;
-const clearlyLarge = 1.1;
-const firstHaste = 3;
-const hasteMs = 40_000;
+const largeShare = 1.1;
+const initialStartupGain = 3;
+const startupMs = 40_000;
 const doubtGain = 0.2;
-const leastShown = 0.25;
-const probeReserve = Math.log(2);
+const minVisibleCost = 0.25;
+const probeMargin = Math.log(2);
 /** At twice the allowed time, a share falls by a third in half a minute. With more gain, weights would follow noise. */
 const gain = 0.1;
 /** Long-lived connections follow a weight late, so the full gain would overshoot. */
-const keptOpenPart = 0.3;
+const keptOpenGain = 0.3;
 /** Connections that stay open for only seconds follow a weight sooner. */
-const longPart = 0.5;
-const halfTrusted = 10;
-const mostRise = 1.05;
-const mostFall = 0.8;
+const longLivedGain = 0.5;
+const samplesForHalfTrust = 10;
+const maxRise = 1.05;
+const maxFall = 0.8;
 /** A scheduler that counts connections avoids a hung server by itself. A low weight would only keep it idle later. */
-const mostStrictFall = 0.93;
+const maxFallIfCounted = 0.93;
 /** Without a floor, a server that was slow for an hour would need hours to recover. */
-const leastConfirmed = 0.1;
-const fasterHalf = 0.6;
+const minConfirmed = 0.1;
+const referenceQuantile = 0.6;
 /** The cap for a server that fails fast. `sed` sends nearly everything to an idle server with the highest weight. */
-const ofFailing = 0.8;
+const failFastCap = 0.8;
 /** Differences below this are network noise. */
 const networkMs = 1;
 /** A connection takes several round trips, so one to another zone takes a few milliseconds more at any load. */

@@ -1,4 +1,4 @@
-import { usualDistanceMs, type Answers, type AnswerTime } from './confirm-shares.ts';
+import { usualDistanceMs, type PoolResponseTimes, type ResponseTime } from './confirm-shares.ts';
 import type { Pool } from '../member/member.ts';
 
 /**
@@ -12,24 +12,27 @@ export class LimitBelief {
   #belief = 1;
 
   /** Returns the fraction of each server's start share that counts; 1 for the smallest server. */
-  partsOf({ shares: { start, origin } }: Pool): readonly number[] {
+  usableFractions({ shares: { start, origin } }: Pool): readonly number[] {
     const smallest = Math.min(...start);
     return start.map((share) => (origin === 'CpuLimits' ? (share / smallest) ** (this.#belief - 1) : 1));
   }
 
   /** @param steps the time since the last call, in units of the usual period */
-  learn(pool: Pool, { connections = [], probes, areLong }: Answers, steps: number): void {
+  learn(pool: Pool, { connections = [], probes, areLong }: PoolResponseTimes, steps: number): void {
     const { start } = pool.shares;
     const spread = Math.log(Math.max(...start) / Math.min(...start));
-    if (spread < leastSpread) return;
-    const gap = measureGap(pool, connections) + (areLong ? ofProbes * measureGap(pool, probes) : 0);
-    const excess = Math.max(-mostRise, Math.min(mostFall, gap + ofLoss * measureLoss(pool) - forgetting));
+    if (spread < minSpread) return;
+    const gap = measureGap(pool, connections) + (areLong ? probeGain * measureGap(pool, probes) : 0);
+    const excess = Math.max(
+      -maxRise,
+      Math.min(maxFall, gap + lostShareGain * measureLoss(pool) - recoveryPerStep),
+    );
     this.#belief = Math.max(0, Math.min(1, this.#belief - (gain * steps * excess) / spread));
   }
 }
 
 /** The log ratio of the response times of a typical large and a typical small server, beyond what chance explains. */
-function measureGap({ members, shares: { start } }: Pool, times: readonly AnswerTime[]): number {
+function measureGap({ members, shares: { start } }: Pool, times: readonly ResponseTime[]): number {
   const known = times.flatMap(({ ms, seen, active = Infinity }, index) => {
     if (ms === undefined) return [];
     const isLarge = isLargeAt(start, index);
@@ -65,13 +68,13 @@ function isLargeAt(start: readonly number[], index: number): boolean {
   return (start[index] ?? 1) > 1;
 }
 
-const leastSpread = 0.1;
+const minSpread = 0.1;
 /** If large servers take twice as long, the largest loses a tenth against the smallest in each step. */
 const gain = 0.15;
 /** Long-lived connections send their requests later, so their health checks count more, as an early signal. */
-const ofProbes = 2;
-const ofLoss = 0.5;
-const mostFall = 3;
-const mostRise = 1;
+const probeGain = 2;
+const lostShareGain = 0.5;
+const maxFall = 3;
+const maxRise = 1;
 /** Without evidence against them, limits count again within half an hour. */
-const forgetting = 0.03;
+const recoveryPerStep = 0.03;

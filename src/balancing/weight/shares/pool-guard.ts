@@ -7,21 +7,21 @@ import type { Member } from '../member/member.ts';
  */
 export class PoolGuard {
   #worseSinceMs: number | undefined;
-  #restUntilMs = -Infinity;
-  #restMs = firstRestMs;
+  #suspendedUntilMs = -Infinity;
+  #suspensionMs = firstSuspensionMs;
 
   /** @returns whether the start weights are to be used */
   evaluate(members: readonly Member[], nowMs: number): boolean {
-    if (nowMs < this.#restUntilMs) return true;
+    if (nowMs < this.#suspendedUntilMs) return true;
     if (!isWorse(members, nowMs)) {
       this.#worseSinceMs = undefined;
       return false;
     }
     this.#worseSinceMs ??= nowMs;
-    if (nowMs - this.#worseSinceMs < patienceMs) return false;
+    if (nowMs - this.#worseSinceMs < toleratedMs) return false;
     this.#worseSinceMs = undefined;
-    this.#restUntilMs = nowMs + this.#restMs;
-    this.#restMs = Math.min(longestRestMs, 2 * this.#restMs);
+    this.#suspendedUntilMs = nowMs + this.#suspensionMs;
+    this.#suspensionMs = Math.min(maxSuspensionMs, 2 * this.#suspensionMs);
     return true;
   }
 }
@@ -37,10 +37,10 @@ function isWorse(members: readonly Member[], nowMs: number): boolean {
     sums.byStart += trace.start * trace.factor * timeMs;
     sums.starts += trace.start * trace.factor;
   }
-  return sums.byLevel / sums.levels > mostWorse * (sums.byStart / sums.starts);
+  return sums.byLevel / sums.levels > maxSlowdown * (sums.byStart / sums.starts);
 }
 
-const mostWorse = 1.2;
-const patienceMs = 60_000;
-const firstRestMs = 300_000;
-const longestRestMs = 6 * 3_600_000;
+const maxSlowdown = 1.2;
+const toleratedMs = 60_000;
+const firstSuspensionMs = 300_000;
+const maxSuspensionMs = 6 * 3_600_000;

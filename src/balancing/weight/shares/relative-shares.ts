@@ -31,7 +31,8 @@ export function setRelatives({ members, shares }: Pool, nowMs: number, usable: r
     const found = trace.estimate ?? fallback ?? trace.start;
     trace.speed = speed ?? 1;
     trace.cost = cost;
-    trace.trust = trace.estimate === undefined ? 1 : trustIn(Math.log(found / trace.start), learner.unrest);
+    trace.trust =
+      trace.estimate === undefined ? 1 : trustIn(Math.log(found / trace.start), learner.variation);
     const known = found ** trace.trust * trace.start ** (1 - trace.trust);
     const reported = trace.isFresh ? Math.min(1, lastSample?.failing ?? 0) : 0;
     trace.failing = Math.max(reported, responses.failing(nowMs));
@@ -43,6 +44,6 @@ export function setRelatives({ members, shares }: Pool, nowMs: number, usable: r
  * How far to trust an estimate that differs from the start share. A difference no larger than the variation between
  * successive values is chance, or a noisy metric.
  */
-function trustIn(difference: number, unrest: number): number {
-  return difference === 0 ? 1 : difference ** 2 / (difference ** 2 + unrest ** 2);
+function trustIn(difference: number, variation: number): number {
+  return difference === 0 ? 1 : difference ** 2 / (difference ** 2 + variation ** 2);
 }

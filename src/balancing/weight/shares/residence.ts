@@ -1,4 +1,4 @@
-import { usualDistanceMs, type Answers, type AnswerTime } from './confirm-shares.ts';
+import { usualDistanceMs, type PoolResponseTimes, type ResponseTime } from './confirm-shares.ts';
 import type { Member } from '../member/member.ts';
 
 /** What the connection counts of the last seconds say about a server. */
@@ -12,21 +12,21 @@ export interface Residence {
 }
 
 /** Collects the response times of each server, from connections and from health checks. */
-export function collectAnswers(
+export function collectResponseTimes(
   members: readonly Member[],
   residences: readonly Residence[],
   { nowMs, areKeptOpen }: { readonly nowMs: number; readonly areKeptOpen: boolean },
-): Answers {
+): PoolResponseTimes {
   const pool = comparePool(residences);
   return {
-    connections: areKeptOpen || pool === undefined ? undefined : answerTimes(residences),
+    connections: areKeptOpen || pool === undefined ? undefined : toResponseTimes(residences),
     probes: members.map(({ responses }) => ({ ms: responses.meanMs(nowMs), seen: Infinity })),
     areLong: areKeptOpen || (pool?.shortMs ?? 0) > longMs,
   };
 }
 
 /** Derives the response time of each server from its connections. */
-export function answerTimes(residences: readonly Residence[]): readonly AnswerTime[] {
+export function toResponseTimes(residences: readonly Residence[]): readonly ResponseTime[] {
   return residences.map(({ residenceMs, completionsPerSecond }) => {
     const completions = completionsPerSecond * (usualSpanMs / 1000);
     // Directors sample once a second, and see only the connections that are open at that moment.
@@ -39,7 +39,7 @@ export function answerTimes(residences: readonly Residence[]): readonly AnswerTi
 /** The confidence in a server's residence time, 0..1. */
 export function certaintyOf({ completionsPerSecond }: Residence): number {
   const completions = completionsPerSecond * (usualSpanMs / 1000);
-  return completions / (completions + halfCertain);
+  return completions / (completions + completionsForHalfCertainty);
 }
 
 export function measureResidence({ connections }: Member, nowMs: number): Residence {
@@ -95,14 +95,15 @@ export function hasSpareCapacity(residenceMs: number | undefined, { shortMs }: P
 /** Whether a new server keeps up with the others, with enough confidence. */
 export function isAsFastAsOthers(residence: Residence, pool: PoolResidence | undefined): boolean {
   const { residenceMs = Infinity } = residence;
-  return pool !== undefined && certaintyOf(residence) > certain && residenceMs < 1.3 * pool.typicalMs;
+  return pool !== undefined && certaintyOf(residence) > minCertainty && residenceMs < 1.3 * pool.typicalMs;
 }
 
 /** Whether connections stay open much longer on one server than on the others, with enough confidence. */
 export function hasSlowServer(residences: readonly Residence[]): boolean {
   const typicalMs = comparePool(residences)?.typicalMs ?? Infinity;
   return residences.some(
-    (one) => certaintyOf(one) > certain && (one.residenceMs ?? 0) > muchSlower * (typicalMs + samplingMs),
+    (one) =>
+      certaintyOf(one) > minCertainty && (one.residenceMs ?? 0) > slowServerRatio * (typicalMs + samplingMs),
   );
 }
 
@@ -112,9 +113,9 @@ const spansMs = [usualSpanMs, 30_000, 60_000];
 const shortestSpanMs = 4000;
 /** Few requests take so long, and web servers keep a connection open for some seconds. */
 const longMs = 1500;
-const halfCertain = 20;
-const certain = 0.7;
-const muchSlower = 5;
+const completionsForHalfCertainty = 20;
+const minCertainty = 0.7;
+const slowServerRatio = 5;
 /** Sampling once a second cannot resolve shorter times. */
 const samplingMs = 10;
 const enoughCompletions = 10;

@@ -14,7 +14,6 @@ import {
   type TableName,
 } from '../rules/chain-parts.ts';
 import { isGate } from '../rules/extra-jumps.ts';
-import { ownChainPattern } from '../rules/rule-tables.ts';
 import { findOwnRules, movesJumps, respell } from '../rules/saved-rules.ts';
 import type { HostChainName, StateRule } from '../types.ts';
 import type { Steps } from './run-command.ts';
@@ -26,6 +25,7 @@ import {
   type SavedChain,
   type SavedChains,
 } from './saved-chains.ts';
+import { ownChainPattern } from '../own-chains.ts';
 
 /** Returns those of the chains that exist. */
 export type ReadChains = (table: TableName, names: readonly string[]) => Steps<SavedChains>;

@@ -13,7 +13,7 @@ import {
   type FamilyTables,
 } from './iptables-commands.ts';
 import { emptyPacketRules, hasTrait, isSamePacketRules, withHostWide } from '../rules/packet-rules.ts';
-import { readPassing, readRuleTables } from '../rules/read-rules.ts';
+import { readVrrpRelay, readRuleTables } from '../rules/read-rules.ts';
 import type { RunCommand, StartCommand, Steps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { RuleMirror, type RuleMirrorOptions } from './rule-mirror.ts';
@@ -125,7 +125,7 @@ export class Netfilter {
 
   /** What the relay rules named at the last read. */
   get passing(): PacketRules['passing'] {
-    return this.#openMirror && readPassing(this.#openMirror.tables);
+    return this.#openMirror && readVrrpRelay(this.#openMirror.tables);
   }
 
   /** The backend that is in use, or that is tried first. */

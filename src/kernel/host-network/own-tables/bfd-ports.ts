@@ -24,6 +24,7 @@ import {
   type Rule,
 } from './expressions.ts';
 import { encodeRemoval, encodeTable } from './table-codec.ts';
+import { nftablesChains } from '../own-chains.ts';
 
 /** Single-hop and multihop control packets. */
 const bfdPorts = [3784, 4784];
@@ -65,7 +66,7 @@ export class BfdPorts {
 
 /** The name tells a new process whether the rules are current. */
 function nameChain(routers: readonly IpAddress[]): string {
-  return `routers-${createHash('sha256').update(routers.join()).digest('hex').slice(0, 8)}`;
+  return `${nftablesChains.bfd.name}-${createHash('sha256').update(routers.join()).digest('hex').slice(0, 8)}`;
 }
 
 function encodeRouters(family: IpFamily, routers: readonly IpAddress[]) {

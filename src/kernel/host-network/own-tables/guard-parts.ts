@@ -32,6 +32,7 @@ import {
   portSets,
   type TablePart,
 } from './table-part.ts';
+import { nftablesChains } from '../own-chains.ts';
 
 const NFT_REJECT_ICMP_UNREACH = 0;
 const NFT_REJECT_TCP_RST = 1;
@@ -61,7 +62,7 @@ export function sourceRangesPart(family: IpFamily): TablePart {
     sets: portSets(stem, true),
     chains: [
       {
-        name: 'source-ranges',
+        name: nftablesChains.sourceRanges.name,
         base,
         rules: [acceptOpenTcp, ...lookUpPorts(stem, family, { lookUp: followMap })],
       },
@@ -95,7 +96,7 @@ export function otherPortsPart(family: IpFamily, hasFtp: boolean): TablePart {
   return {
     key: `other ports ${hasFtp}`,
     sets: [addressSet(closed), addressSet(withUdp), ...portSets(stem)],
-    chains: [{ name: 'other-ports', base, rules }],
+    chains: [{ name: nftablesChains.otherPorts.name, base, rules }],
     listElements: ({ vips, claims, sharedVips, openVips }) =>
       sharedVips.length + openVips.length > 0
         ? []

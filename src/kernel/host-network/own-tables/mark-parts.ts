@@ -8,12 +8,12 @@ import {
   isLegacyMark,
   legacyMarkBase,
   ownClientMark,
-  passingMarks,
+  vrrpRelayMarks,
   policyBits,
   serviceMarkBase,
   serviceMarkMask,
 } from '../marks.ts';
-import { passedPorts } from '../rules/port-spans.ts';
+import { relayedPorts } from '../rules/port-spans.ts';
 import type { Interception } from '../types.ts';
 import {
   accept,
@@ -32,6 +32,7 @@ import {
   type Rule,
 } from './expressions.ts';
 import { lookUpPorts, portElements, portSets, type TablePart } from './table-part.ts';
+import { nftablesChains } from '../own-chains.ts';
 
 const ESTABLISHED = 2;
 const RELATED = 4;
@@ -54,7 +55,7 @@ export const spentMarksPart: TablePart = {
   sets: [],
   chains: [
     {
-      name: 'spent-marks',
+      name: nftablesChains.spentMarks.name,
       base: afterNat,
       rules: [
         [...matchMark(0), accept],
@@ -80,14 +81,14 @@ export function keptConnectionsPart(family: IpFamily, devices: readonly string[]
       ...isRelayed,
       ...isKnown,
       ...matchLocalDestination('!='),
-      ...setMark(passingMarks.here),
+      ...setMark(vrrpRelayMarks.here),
     ]),
   );
   return {
     key: `kept connections ${devices.join()}`,
     sets: portSets(stem),
-    chains: [{ name: 'kept-connections', base: afterMangle, rules }],
-    listElements: (own) => passedPorts(own).flatMap((span) => portElements(stem, span)),
+    chains: [{ name: nftablesChains.keptConnections.name, base: afterMangle, rules }],
+    listElements: (own) => relayedPorts(own).flatMap((span) => portElements(stem, span)),
   };
 }
 
@@ -103,7 +104,7 @@ export function interceptedPart(interceptions: readonly Interception[]): TablePa
   return {
     key: `intercepted ${taking.map(({ mark, action }) => mark + action).join()}`,
     sets: [],
-    chains: [{ name: 'intercepted', base: afterMangle, rules }],
+    chains: [{ name: nftablesChains.intercepted.name, base: afterMangle, rules }],
     listElements: () => [],
   };
 }
@@ -122,7 +123,7 @@ export function exactMarksPart(family: IpFamily): TablePart {
   return {
     key: 'exact marks',
     sets: portSets(stem),
-    chains: [{ name: 'exact-marks', base: afterFilter, rules }],
+    chains: [{ name: nftablesChains.exactMarks.name, base: afterFilter, rules }],
     listElements: ({ claims }) =>
       claims
         .filter(({ mark }) => mark !== undefined && !isLegacyMark(mark))

@@ -36,6 +36,7 @@ import {
   portSets,
   type TablePart,
 } from './table-part.ts';
+import { nftablesChains } from '../own-chains.ts';
 
 /** The lowest priority that the kernel accepts for a chain of type nat. */
 export const bypassPriority = -199;
@@ -83,7 +84,7 @@ export function bypassPart(bypass: Bypass): TablePart {
     sets: [addressSet('vips'), ...(bypass.hasPorts ? portSets('') : [])],
     chains: listChains(bypass),
     listElements: ({ vips, claims, sharedVips, openVips }) => {
-      // Addresses that other programs use too keep their DNAT, as in `renderEvasion`.
+      // Addresses that other programs use too keep their DNAT, as in `renderUntracked`.
       if (sharedVips.length > 0) return [];
       return openVips.length > 0
         ? claims.flatMap((claim) => portElements('', claim))
@@ -112,20 +113,20 @@ function listChains({ family, hasPorts, uplinks, ...wanted }: Bypass): readonly 
       toVips(...arrival, ...isHeld, ...keep(family, 'destination')),
     );
     chains.push(
-      firstChain('clients', 'nat', 'prerouting', rules),
-      firstChain('probes', 'nat', 'output', [[...isProbe, ...keep(family, 'destination')]]),
+      firstChain(nftablesChains.clients.name, 'nat', 'prerouting', rules),
+      firstChain(nftablesChains.probes.name, 'nat', 'output', [[...isProbe, ...keep(family, 'destination')]]),
     );
   }
   if (wanted.keepsSource) {
     const rules = toVips(...matchInterface('oifname', '!=', 'lo'), ...isHeld, ...keep(family, 'source'));
-    chains.push(firstChain('direct', 'nat', 'postrouting', rules));
+    chains.push(firstChain(nftablesChains.direct.name, 'nat', 'postrouting', rules));
   }
   if (wanted.hidesInvalid) {
     const untrack = expression('notrack');
     const fromVips = [loadAddress(family, 'source'), isIn('vips'), untrack];
     chains.push(
-      firstChain('input', 'filter', 'input', toVips(untrack)),
-      firstChain('forward', 'filter', 'forward', [...toVips(untrack), fromVips]),
+      firstChain(nftablesChains.invalidInput.name, 'filter', 'input', toVips(untrack)),
+      firstChain(nftablesChains.invalidForward.name, 'filter', 'forward', [...toVips(untrack), fromVips]),
     );
   }
   return chains;
@@ -142,7 +143,7 @@ export function clientAddressesPart(family: IpFamily): TablePart {
   return {
     key: 'client addresses',
     sets: [addressSet(set)],
-    chains: [firstChain('client-addresses', 'nat', 'postrouting', rules)],
+    chains: [firstChain(nftablesChains.clientAddresses.name, 'nat', 'postrouting', rules)],
     listElements: ({ vips }) => addressElements(set, vips),
   };
 }

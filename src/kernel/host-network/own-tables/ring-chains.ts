@@ -13,6 +13,7 @@ import type { Ring } from '../types.ts';
 import * as nft from './expressions.ts';
 import { jhash } from './jhash.ts';
 import type { SetElement, TableContents } from './table-codec.ts';
+import { nftablesChains } from '../own-chains.ts';
 
 const NFT_DYNSET_OP_UPDATE = 1;
 const NFT_DYNSET_OP_DELETE = 2;
@@ -41,7 +42,11 @@ export function describeRingTable(ring: Ring, family: IpFamily): TableContents {
   return {
     sets: ringSets.map((set) => ({ name: nameSet(set), keyParts: ['mark'], capacity: capacities[set] })),
     chains: [
-      { name: 'marked', base, rules: [[...nft.matchMark(ringMarks.unclassified), nft.goto('classify')]] },
+      {
+        name: nftablesChains.ringMarked.name,
+        base,
+        rules: [[...nft.matchMark(ringMarks.unclassified), nft.goto('classify')]],
+      },
       { name: 'hash-connection', rules: hashConnection(family) },
       ...ringStages.map((name) => ({ name, rules: transitions[name].map((row) => row.flat()) })),
     ],

@@ -18,6 +18,7 @@ import {
   encodeTable,
   encodeTrial,
   request,
+  NFTA_SET_ELEM_LIST,
   type Table,
 } from './table-codec.ts';
 
@@ -87,7 +88,7 @@ export class RingTable {
     let count = 0;
     try {
       const counts = connection.dump(
-        request(tableOf(family), 'GETSETELEM', { 2: nameSet(state) }),
+        request(tableOf(family), 'GETSETELEM', { [NFTA_SET_ELEM_LIST.SET]: nameSet(state) }),
         (message) => {
           const own = countElements(message);
           // Only closing its socket ends a dump.

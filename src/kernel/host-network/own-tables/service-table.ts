@@ -7,8 +7,8 @@ import { ipFamilies } from '../netfilter/iptables-commands.ts';
 import { isNative, isOwnTable, listTables, type BaseChain } from '../netfilter/nftables-client.ts';
 import type { NetfilterBackend } from '../netfilter/rule-change-probe.ts';
 import { emptyPacketRules, hasTrait, indexRules } from '../rules/packet-rules.ts';
-import { inputDevices } from '../rules/passing-rules.ts';
-import type { PacketRules, Passing } from '../types.ts';
+import { inputDevices } from '../rules/vrrp-relay-rules.ts';
+import type { PacketRules, VrrpRelayPath } from '../types.ts';
 import { families } from './expressions.ts';
 import { FamilyTable, type Nftables } from './family-table.ts';
 import { otherPortsPart, sourceRangesPart } from './guard-parts.ts';
@@ -29,7 +29,7 @@ export interface Surroundings {
   /** See the function of this name. */
   readonly acceptsInMangle?: boolean;
   /** The relay that iptables has. Failover adds it to the planned rules. */
-  readonly passing?: Passing | undefined;
+  readonly passing?: VrrpRelayPath | undefined;
 }
 
 export class ServiceTable {
@@ -109,7 +109,8 @@ function chooseParts(
   const parts: TablePart[] = [];
   if (hasTrait(rules, 'restricted', family)) parts.push(sourceRangesPart(family));
   if (isBehindPodNetwork) parts.push(otherPortsPart(family, hasTrait(rules, 'ftp', family)));
-  if (hasTrait(rules, 'sourceNat', family)) parts.push(sourceNatPart(family));
+  const protocols = (['TCP', 'UDP', 'SCTP'] as const).filter((protocol) => hasTrait(rules, protocol, family));
+  if (hasTrait(rules, 'sourceNat', family)) parts.push(sourceNatPart(family, protocols));
   // Beside an SNAT service, every release has let the host's own rules translate NAT services.
   if (keepsClientAddresses && !hasTrait(rules, 'sourceNat') && foreign.some(canMasquerade))
     parts.push(clientAddressesPart(family));
@@ -124,8 +125,8 @@ function chooseMarkParts(
   const { interceptions = [] } = indexRules(rules).host;
   const intercepted = interceptions.filter((one) => one.family === family);
   if (!hasTrait(rules, 'claims', family) && intercepted.length === 0) return [];
-  // The rules do not tell which services have probes with a mark.
-  const parts = [spentMarksPart];
+  const setsMarks = (['marked', 'probed', 'servedHere'] as const).some((trait) => hasTrait(rules, trait));
+  const parts = setsMarks || interceptions.length > 0 ? [spentMarksPart] : [];
   if (hasTrait(rules, 'marked', family) || intercepted.length > 0) parts.push(exactMarksPart(family));
   if (!acceptsInMangle) return parts;
   if (passing !== undefined && hasTrait(rules, 'relayed', family))

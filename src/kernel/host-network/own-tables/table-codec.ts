@@ -32,6 +32,22 @@ const elementsPerMessage = 500;
 /** Each garbage collection walks the whole set. */
 const collectionMs = 5000;
 
+const NFTA_LIST_ELEM = 1;
+const NFTA_CHAIN = { NAME: 3, HOOK: 4, TYPE: 7 } as const;
+const NFTA_RULE = { CHAIN: 2, EXPRESSIONS: 4 } as const;
+const NFTA_SET = {
+  NAME: 2,
+  FLAGS: 3,
+  KEY_TYPE: 4,
+  KEY_LEN: 5,
+  DATA_TYPE: 6,
+  DESC: 9,
+  ID: 10,
+  GC_INTERVAL: 12,
+} as const;
+const NFTA_SET_ELEM = { KEY: 1, DATA: 2, TIMEOUT: 4 } as const;
+export const NFTA_SET_ELEM_LIST = { SET: 2, ELEMENTS: 3 } as const;
+
 export interface Table {
   readonly family: IpFamily;
   readonly name: string;
@@ -97,15 +113,15 @@ function encodeSet(
 ): NetlinkRequest {
   const { keyType, length } = families[table.family];
   return request(table, 'NEWSET', {
-    2: name,
-    4: keyParts.reduce<number>((type, part) => (type << 6) | keyTypes[part], keyType),
-    5: length + 4 * keyParts.length,
-    10: id,
-    ...(isMap === true && { 3: NFT_SET_MAP, 6: NFT_DATA_VERDICT }),
+    [NFTA_SET.NAME]: name,
+    [NFTA_SET.KEY_TYPE]: keyParts.reduce<number>((type, part) => (type << 6) | keyTypes[part], keyType),
+    [NFTA_SET.KEY_LEN]: length + 4 * keyParts.length,
+    [NFTA_SET.ID]: id,
+    ...(isMap === true && { [NFTA_SET.FLAGS]: NFT_SET_MAP, [NFTA_SET.DATA_TYPE]: NFT_DATA_VERDICT }),
     ...(capacity !== undefined && {
-      3: NFT_SET_TIMEOUT | NFT_SET_EVAL,
-      9: numbered(capacity),
-      12: collectionMs,
+      [NFTA_SET.FLAGS]: NFT_SET_TIMEOUT | NFT_SET_EVAL,
+      [NFTA_SET.DESC]: numbered(capacity),
+      [NFTA_SET.GC_INTERVAL]: collectionMs,
     }),
   });
 }
@@ -114,18 +130,26 @@ export function encodeChains(table: Table, chains: readonly Chain[]): readonly N
   return [
     ...chains.map(({ name, base }) =>
       request(table, 'NEWCHAIN', {
-        3: name,
-        ...(base && { 4: numbered(hooks[base.hook], base.priority), 7: base.type }),
+        [NFTA_CHAIN.NAME]: name,
+        ...(base && {
+          [NFTA_CHAIN.HOOK]: numbered(hooks[base.hook], base.priority),
+          [NFTA_CHAIN.TYPE]: base.type,
+        }),
       }),
     ),
     ...chains.flatMap(({ name, rules }) =>
-      rules.map((rule) => request(table, 'NEWRULE', { 2: name, 4: rule })),
+      rules.map((rule) =>
+        request(table, 'NEWRULE', { [NFTA_RULE.CHAIN]: name, [NFTA_RULE.EXPRESSIONS]: rule }),
+      ),
     ),
   ];
 }
 
 export function encodeChainRemoval(table: Table, name: string): readonly NetlinkRequest[] {
-  return [request(table, 'DELRULE', { 2: name }), request(table, 'DELCHAIN', { 3: name })];
+  return [
+    request(table, 'DELRULE', { [NFTA_RULE.CHAIN]: name }),
+    request(table, 'DELCHAIN', { [NFTA_CHAIN.NAME]: name }),
+  ];
 }
 
 export function encodeElements(
@@ -134,14 +158,18 @@ export function encodeElements(
   elements: readonly SetElement[],
 ): readonly NetlinkRequest[] {
   const encode = ({ key, target, seconds }: SetElement): Attribute => {
-    const attributes: Attribute[] = [[1, data(key)]];
-    if (target !== undefined && message === 'NEWSETELEM') attributes.push([2, gotoData(target.name)]);
-    if (seconds !== undefined) attributes.push([4, BigInt(1000 * seconds)]);
-    return [1, attributes];
+    const attributes: Attribute[] = [[NFTA_SET_ELEM.KEY, data(key)]];
+    if (target !== undefined && message === 'NEWSETELEM')
+      attributes.push([NFTA_SET_ELEM.DATA, gotoData(target.name)]);
+    if (seconds !== undefined) attributes.push([NFTA_SET_ELEM.TIMEOUT, BigInt(1000 * seconds)]);
+    return [NFTA_LIST_ELEM, attributes];
   };
   return [...Map.groupBy(elements, ({ set }) => set)].flatMap(([set, ofSet]) =>
     inParts(ofSet, elementsPerMessage).map((part) =>
-      request(table, message, { 2: set, 3: part.map(encode) }),
+      request(table, message, {
+        [NFTA_SET_ELEM_LIST.SET]: set,
+        [NFTA_SET_ELEM_LIST.ELEMENTS]: part.map(encode),
+      }),
     ),
   );
 }

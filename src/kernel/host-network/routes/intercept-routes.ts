@@ -2,13 +2,13 @@ import { attempt, type IpFamily, type LvsError } from '#base';
 import { errno, NETLINK_ROUTE, NetlinkConnection, NLM_F_CREATE, NLM_F_EXCL, type Libc } from '#netlink';
 import { interceptMarks } from '../marks.ts';
 import type { PacketRules } from '../types.ts';
-import { listRules, send, type PassingHost } from './passing-routes.ts';
+import { listRules, send, type VrrpRelayHost } from './vrrp-relay-routes.ts';
 import { deleteRouteRequest, ownRuleRequest, replaceRouteRequest } from './policy-codec.ts';
 import type { RoutingGuard } from './routing-guard.ts';
 import { RT_TABLE_MAIN } from './rtnetlink-uapi.ts';
 import { addBlockRequest, deleteBlockRequest, NETLINK_XFRM } from './xfrm-codec.ts';
 
-type Kernel = Pick<PassingHost, 'connection'>;
+type Kernel = Pick<VrrpRelayHost, 'connection'>;
 
 /** "LX" in ASCII. */
 const table = 0x4c58;

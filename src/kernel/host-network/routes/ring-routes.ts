@@ -6,7 +6,7 @@ import { ringGateways } from '../rules/ring-rules.ts';
 import { ringTunnel, type ObservedLink, type RingRoute } from '../types.ts';
 import { deleteNeighbourRequest, formatHardwareAddress } from './neighbour-codec.ts';
 import { addLinkAddressRequest, setNeighbourRequest, setRouteRequest } from './node-path-codec.ts';
-import { keepFirstRules, linkErrors, removeAllRules, send, type PassingHost } from './passing-routes.ts';
+import { keepFirstRules, linkErrors, removeAllRules, send, type VrrpRelayHost } from './vrrp-relay-routes.ts';
 import { deleteRouteRequest, replaceRouteRequest } from './policy-codec.ts';
 import { addVxlanRequest, deleteHostRouteRequest, setRemoteRequest, withLockedMtu } from './ring-codec.ts';
 import { deleteLinkRequest, setLinkUpRequest, type RouteRequest } from './rtnetlink-codec.ts';
@@ -34,7 +34,7 @@ export function tunnelHardwareAddress(director: IpAddress): string {
  * @param route undefined removes it
  * @throws LvsError LVS_KERNEL_REFUSED
  */
-export function keepRingRoutes(route: RingRoute | undefined, host: PassingHost): void {
+export function keepRingRoutes(route: RingRoute | undefined, host: VrrpRelayHost): void {
   const tunnel = keepTunnel(route?.tunnelSource, host);
   if (route === undefined) return removeRoutes(host);
   const { next, devices, copies } = route;
@@ -60,7 +60,7 @@ export function keepRingRoutes(route: RingRoute | undefined, host: PassingHost):
   }
 }
 
-function keepTunnel(source: IpAddress | undefined, host: PassingHost): ObservedLink | undefined {
+function keepTunnel(source: IpAddress | undefined, host: VrrpRelayHost): ObservedLink | undefined {
   const find = () =>
     host.listLinks().find(({ name, kind }) => name === ringTunnel.device && kind === 'vxlan');
   const old = find();
@@ -76,7 +76,7 @@ function keepTunnel(source: IpAddress | undefined, host: PassingHost): ObservedL
   return { ...link, isUp: true };
 }
 
-function removeRoutes(host: PassingHost): void {
+function removeRoutes(host: VrrpRelayHost): void {
   if (!removeAllRules([table], host)) return;
   const links = host.listLinks();
   const requests = families

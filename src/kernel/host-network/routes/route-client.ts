@@ -41,7 +41,7 @@ import { rtnetlinkNames } from './debug-names.ts';
 import { makeNodePaths, readNodePaths, removeNodePaths } from './node-paths.ts';
 import { keepRingRoutes } from './ring-routes.ts';
 import { keepLocalRoutes } from './local-routes.ts';
-import { keepPassingRoutes } from './passing-routes.ts';
+import { keepVrrpRelayRoutes } from './vrrp-relay-routes.ts';
 import { RoutingGuard } from './routing-guard.ts';
 import { keepTunnelEnds, removeTunnelEnds, type TunnelHost } from './tunnel-ends.ts';
 import {
@@ -54,7 +54,7 @@ import {
   type ObservedAddress,
   type ObservedLink,
   type ObservedRoutes,
-  type PassingRoute,
+  type VrrpRelayRoute,
   type RingRoute,
   type SysctlProfile,
   type VipBinding,
@@ -344,9 +344,9 @@ export class RouteClient {
   }
 
   /** Sets up policy routing for packets that this host relays to other directors. Undefined removes it. */
-  keepPassingRoutes(route: PassingRoute | undefined): void {
+  keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined): void {
     const make = () =>
-      keepPassingRoutes(route, { connection: this.#connection, listLinks: () => this.listLinks() });
+      keepVrrpRelayRoutes(route, { connection: this.#connection, listLinks: () => this.listLinks() });
     this.guard.keep('relay', route && make);
     make();
   }

@@ -7,7 +7,7 @@ import {
   type Cidr,
   type IpAddress,
 } from '#base';
-import { clipToSpans, passedPorts, subtractSpans } from './port-spans.ts';
+import { clipToSpans, relayedPorts, subtractSpans } from './port-spans.ts';
 import type { HostChainName, PacketRules, PortSpan, VipClaim } from '../types.ts';
 
 export const addressLists = [
@@ -67,13 +67,23 @@ export function splitByAddress(rules: Partial<AddressRules>): ReadonlyMap<IpAddr
 }
 
 /** What the host-wide rules need to know of an address. The name of a list means that it is not empty. */
-export type Trait = AddressList | 'evading' | 'marked' | 'relayed' | 'restricted' | 'tcp';
+export type Trait =
+  | AddressList
+  | 'evading'
+  | 'marked'
+  | 'relayed'
+  | 'restricted'
+  | PortSpan['protocol']
+  /** It may have DR or TUN servers, whose probes through the VIP carry a mark. */
+  | 'probed';
 
 export function listTraits(rules: AddressRules): readonly Trait[] {
   const traits: Trait[] = addressLists.filter((name) => rules[name].length > 0);
   if (canEvade(rules)) traits.push('evading');
-  if (passedPorts(rules).length > 0) traits.push('relayed');
-  if (rules.claims.some(({ protocol }) => protocol === 'TCP')) traits.push('tcp');
+  if (relayedPorts(rules).length > 0) traits.push('relayed');
+  traits.push(...new Set(rules.claims.map(({ protocol }) => protocol)));
+  if (rules.mixed.length > 0 || subtractSpans(rules.claims, rules.sourceNat).length > 0)
+    traits.push('probed');
   if (rules.claims.some(({ sourceRanges }) => sourceRanges.length > 0)) traits.push('restricted');
   if (rules.claims.some(({ mark }) => mark !== undefined)) traits.push('marked');
   return traits;
@@ -120,7 +130,7 @@ export function normalizeAddressRules(
   const openVips = listIf(isOwn && rules.openVips.length > 0);
   const isEvading = accepts('PREROUTING') && canEvade({ vips, claims, sharedVips, openVips });
   const sourceNat = spansOf(rules.sourceNat);
-  const translated = passedPorts({ sourceNat });
+  const translated = relayedPorts({ sourceNat });
   const tracked = isEvading ? spansOf(rules.tracked) : none;
   const asked = accepts('INPUT') ? clipToSpans(claims, rules.acceptedFirst) : none;
   const clamps = rules.mssClamps.map(({ port, endPort, mss }) => ({ port, endPort, value: mss }));

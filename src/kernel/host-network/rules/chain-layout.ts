@@ -68,7 +68,7 @@ export class ChainLayout {
       accepts,
       opensFirewall: leavesFirewall !== true,
       holdsAnswers,
-      isPassing: passing !== undefined,
+      hasVrrpRelay: passing !== undefined,
     };
     const edited = new Set(listEdited(index.byAddress, this.#index.byAddress));
     if (!isEqualJson(settings, this.#settings))
@@ -125,7 +125,7 @@ export class ChainLayout {
     return {
       ...settings,
       host,
-      hasTcp: this.#index.traits.has(`${settings.family} tcp`),
+      has: (trait) => this.#index.traits.has(`${settings.family} ${trait}`),
       isTracking: isTracking(normal, settings.family),
       uses: (dispatch) => this.#trees.get(dispatch) !== undefined,
       enter: (dispatch, jumps, preamble = []) => {

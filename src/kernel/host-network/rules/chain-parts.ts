@@ -5,7 +5,7 @@ import type { Destinations } from '../firewall/destinations.ts';
 import { formatMark } from '../marks.ts';
 import type { HostChainName, PortSpan, VipClaim } from '../types.ts';
 import { fanOut } from './address-map.ts';
-import type { AddressRules, HostWideRules } from './address-rules.ts';
+import type { AddressRules, HostWideRules, Trait } from './address-rules.ts';
 
 // The building blocks of our chains.
 
@@ -93,13 +93,14 @@ export interface LeafSettings {
   readonly opensFirewall: boolean;
   /** Whether an `AnswerQueue` issues verdicts. */
   readonly holdsAnswers: boolean;
-  readonly isPassing: boolean;
+  readonly hasVrrpRelay: boolean;
 }
 
 /** What the fixed chains of one family are rendered from. */
 export interface FamilyRules extends LeafSettings {
   readonly host: HostWideRules;
-  readonly hasTcp: boolean;
+  /** Whether any address has the trait. */
+  readonly has: (trait: Trait) => boolean;
   readonly isTracking: boolean;
   /** Whether the tree has an address. */
   readonly uses: (dispatch: Dispatch) => boolean;

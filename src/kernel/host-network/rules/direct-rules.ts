@@ -1,6 +1,7 @@
 import { isSameList } from '#base';
 import { directTrackings, type DirectTracking, type PortSpan } from '../types.ts';
 import { matchPorts, type RuleTable } from './chain-parts.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /**
  * conntrack sees no response of a DR or TUN server. Once it has kept a client's SYN, as it does with
@@ -9,7 +10,7 @@ import { matchPorts, type RuleTable } from './chain-parts.ts';
  */
 
 /** Earlier releases take this name for one of their own chains, so a rollback removes it. */
-export const directChain = 'LVS-JUDGE';
+export const directChain = iptablesChains.directTracking.name;
 
 /** "LV" in ASCII. */
 const synZone = 0x4c56;

@@ -9,9 +9,10 @@ import {
 } from './chain-parts.ts';
 import { matchDirect } from './direct-rules.ts';
 import { serviceMarks } from '../marks.ts';
-import { acceptPassedRule, relayTree } from './passing-rules.ts';
+import { acceptRelayedRule, vrrpRelayTree } from './vrrp-relay-rules.ts';
 import { proxyBypassTree } from './proxy-firewall.ts';
 import { matchTcpRange, unclaimedPorts } from './source-nat-rules.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /**
  * Matches the ports that conntrack must keep tracking: those with NAT real servers, and the TCP ports without a service
@@ -28,15 +29,15 @@ function matchTracked({ claims, tracked, sourceVips, ftp }: AddressRules): reado
  * in the status of a Service.
  *
  * - Requests to NAT real servers stay tracked, because only conntrack recognizes their responses
- *   (`net.ipv4.vs.conntrack`). See `keptTree`.
+ *   (`net.ipv4.vs.conntrack`). See `dnatBypassTree`.
  * - Those to DR and TUN servers stay tracked as far as a firewall needs it. See direct-rules.ts.
  * - A director that does not currently have the VIP leaves the packet to those programs.
  * - So does every director for packets from its own pods, which arrive on no uplink and are served correctly.
  * - A probe through a service has its mark from the start, whereas clients on the director have none yet.
  */
-export const evasionTree: Dispatch = {
+export const untrackedTree: Dispatch = {
   table: 'raw',
-  root: 'LVS-EVADE',
+  root: iptablesChains.evasion.name,
   by: 'destination',
   leaf: (rules, { family, accepts }) => {
     const direct = matchDirect(rules.direct);
@@ -53,18 +54,22 @@ export const evasionTree: Dispatch = {
   },
 };
 
-export function renderEvasion({
+export function renderUntracked({
   host: { uplinks = [] },
   accepts,
+  has,
   enter,
 }: FamilyRules): RuleTable | undefined {
   const evasion = enter(
-    evasionTree,
-    uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j ${evasionTree.root}` })),
+    untrackedTree,
+    uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j ${untrackedTree.root}` })),
   );
   if (evasion === undefined || !accepts.PREROUTING) return evasion;
+  // The empty chain tells the next process what these rules were rendered from.
+  if (has('sourceNat') && !has('probed'))
+    return mergeTables(evasion, { chains: new Map([[iptablesChains.probes.name, []]]), jumps: [] });
   return mergeTables(evasion, {
-    chains: new Map([['LVS-PROBES', ['-j CT --notrack']]]),
+    chains: new Map([[iptablesChains.probes.name, ['-j CT --notrack']]]),
     jumps: [{ chain: 'OUTPUT', rule: `-m mark --mark ${serviceMarks} -j LVS-PROBES` }],
   });
 }
@@ -73,9 +78,9 @@ export function renderEvasion({
  * Accepts tracked packets for services in PREROUTING before foreign rules can translate them. In nf_tables, the chains
  * of other tables still follow, and kube-proxy in `nftables` mode has its own.
  */
-export const keptTree: Dispatch = {
+export const dnatBypassTree: Dispatch = {
   table: 'nat',
-  root: 'LVS-KEEP',
+  root: iptablesChains.kept.name,
   by: 'destination',
   leaf: (rules, { accepts }) =>
     accepts.PREROUTING
@@ -87,11 +92,15 @@ export const keptTree: Dispatch = {
       : undefined,
 };
 
-export function renderKept({ host: { uplinks = [] }, enter, uses }: FamilyRules): RuleTable | undefined {
+export function renderDnatBypass({
+  host: { uplinks = [] },
+  enter,
+  uses,
+}: FamilyRules): RuleTable | undefined {
   return enter(
-    keptTree,
-    uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j ${keptTree.root}` })),
+    dnatBypassTree,
+    uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j ${dnatBypassTree.root}` })),
     // On a backup director, kube-proxy would translate a connection that it is to relay.
-    uses(relayTree) && uses(proxyBypassTree) ? [acceptPassedRule] : [],
+    uses(vrrpRelayTree) && uses(proxyBypassTree) ? [acceptRelayedRule] : [],
   );
 }

@@ -1,5 +1,6 @@
 import { unlessEmpty, type Dispatch, type FamilyRules, type RuleTable } from './chain-parts.ts';
 import { matchTcpRange } from './source-nat-rules.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /**
  * Admits a data connection in LVS-GUARD, for the client and port of a PASV or EPSV response only. Leaving that to IPVS
@@ -14,7 +15,7 @@ export const admitRelatedRule = '-p tcp -m conntrack --ctstate RELATED -j RETURN
  */
 export const ftpTree: Dispatch = {
   table: 'raw',
-  root: 'LVS-FTP',
+  root: iptablesChains.ftp.name,
   by: 'destination',
   leaf: ({ ftp }) =>
     unlessEmpty(

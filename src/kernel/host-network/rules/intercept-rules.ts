@@ -3,6 +3,7 @@ import { formatMark, interceptMarks, refusedMark } from '../marks.ts';
 import type { Interception } from '../types.ts';
 import { matchPorts, type RuleTable, type TableName } from './chain-parts.ts';
 import { readPortRule } from './port-tree.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /**
  * Marks routed packets for the services of destination networks. Each has three chains in the table `mangle`, so that
@@ -13,8 +14,8 @@ import { readPortRule } from './port-tree.ts';
  * The chains have names that release 0.3.0 takes for its own, so it removes them after a rollback.
  */
 
-const root = 'LVS-ENTER-0';
-const refusalChain = 'LVS-ENTER-1';
+const root = iptablesChains.intercept.name;
+const refusalChain = iptablesChains.interceptRefusal.name;
 const anyMark = `${formatMark(interceptMarks.first)}/${formatMark(interceptMarks.mask)}`;
 const everywhere = { IPv4: parseCidr('0.0.0.0/0'), IPv6: parseCidr('::/0') };
 

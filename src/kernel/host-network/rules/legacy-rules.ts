@@ -1,16 +1,17 @@
-import { formatMark, legacyMarks, legacyPassingMarks, passingMarks, serviceMarks } from '../marks.ts';
+import { formatMark, legacyMarks, legacyVrrpRelayMarks, vrrpRelayMarks, serviceMarks } from '../marks.ts';
 import { mapRules, mapTables, type RuleTables } from './chain-parts.ts';
-import { isNotPassedOn, unroutedChain } from './passing-rules.ts';
+import { isNotRelayed } from './vrrp-relay-rules.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /** The order matters, because the first pattern contains a mark that a later one replaces. */
 const replacements: readonly (readonly [string, string])[] = [
-  [`-m connmark ! --mark ${formatMark(legacyPassingMarks.onward)}`, isNotPassedOn],
+  [`-m connmark ! --mark ${formatMark(legacyVrrpRelayMarks.onward)}`, isNotRelayed],
   [`${legacyMarks} -j LVS-PROBES`, `${serviceMarks} -j LVS-PROBES`],
   ...['-p icmp -m icmp --icmp-type 3/3', '-p ipv6-icmp -m icmp6 --icmpv6-type 1/4'].map(
     (match) => [`${match} -m conntrack ! --ctstatus`, '-m conntrack ! --ctstatus'] as const,
   ),
   ...(['onward', 'here', 'lost'] as const).map(
-    (name) => [formatMark(legacyPassingMarks[name]), formatMark(passingMarks[name])] as const,
+    (name) => [formatMark(legacyVrrpRelayMarks[name]), formatMark(vrrpRelayMarks[name])] as const,
   ),
 ];
 
@@ -24,14 +25,14 @@ export function translateLegacyRules(tables: RuleTables): RuleTables {
   return mapTables(tables, (table) => mapRules(table, translate));
 }
 
-/** Version 0.3.0 relays without `unroutedChain`. Its rules must stay known, so the chain is optional when reading. */
-export function omitLaterChain(rendered: RuleTables, observed: RuleTables): RuleTables {
-  const mangle = rendered.get('mangle');
-  if (!mangle?.chains.has(unroutedChain) || observed.get('mangle')?.chains.has(unroutedChain))
-    return rendered;
-  return new Map(rendered).set('mangle', {
-    ...mangle,
-    chains: new Map([...mangle.chains].filter(([name]) => name !== unroutedChain)),
-    jumps: mangle.jumps.filter(({ rule }) => !rule.endsWith(unroutedChain)),
-  });
+/** Up to version 0.5.0, the host's answers were queued for protocols that no service has. */
+export function withoutIdleHolds(observed: RuleTables, rendered: RuleTables): RuleTables {
+  const filter = observed.get('filter');
+  const wanted = new Set(rendered.get('filter')?.jumps.map(({ rule }) => rule));
+  const jumps = filter?.jumps.filter(
+    ({ rule }) => wanted.has(rule) || !rule.endsWith(iptablesChains.heldAnswers.name),
+  );
+  return filter === undefined || jumps === undefined
+    ? observed
+    : new Map(observed).set('filter', { ...filter, jumps });
 }

@@ -7,6 +7,7 @@ import {
   type RuleTable,
 } from './chain-parts.ts';
 import { isOnRing, ringTree } from './ring-rules.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /**
  * Sets the whole mark, because IPVS compares all 32 bits with the service's mark (ip_vs_service_find). Marked packets
@@ -14,7 +15,7 @@ import { isOnRing, ringTree } from './ring-rules.ts';
  */
 export const markTree: Dispatch = {
   table: 'mangle',
-  root: 'LVS-MARK',
+  root: iptablesChains.marks.name,
   by: 'destination',
   leaf: ({ claims }) => {
     const marked = claims.filter(({ mark }) => mark !== undefined);

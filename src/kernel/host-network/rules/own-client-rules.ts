@@ -2,6 +2,7 @@ import { formatCidr } from '#base';
 import { formatMark, ownClientMark } from '../marks.ts';
 import { matchPorts, unlessEmpty, type Dispatch, type FamilyRules, type RuleTable } from './chain-parts.ts';
 import { clipToSpans } from './port-spans.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 const mark = formatMark(ownClientMark);
 
@@ -13,7 +14,7 @@ const mark = formatMark(ownClientMark);
  */
 export const ownClientTree: Dispatch = {
   table: 'mangle',
-  root: 'LVS-OWN',
+  root: iptablesChains.ownClients.name,
   by: 'destination',
   isInline: true,
   leaf: ({ servedHere }) =>
@@ -39,7 +40,7 @@ export function renderOwnClients({ enter }: FamilyRules): RuleTable | undefined 
  */
 export const ownRangeTree: Dispatch = {
   table: 'filter',
-  root: 'LVS-OWN',
+  root: iptablesChains.ownRanges.name,
   by: 'originalDestination',
   leaf: ({ claims, acceptedFirst }, { accepts }) => {
     if (!accepts.OUTPUT || acceptedFirst.length === 0) return undefined;

@@ -3,7 +3,7 @@ import {
   hostChainNames,
   type HostChainName,
   type PacketRules,
-  type Passing,
+  type VrrpRelayPath,
   type PortSpan,
   type Ring,
 } from '../types.ts';
@@ -213,7 +213,7 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
       ? [...new Set(rules.uplinks)].toSorted()
       : [];
   const { passing, ring } = rules;
-  const isPassing = passing !== undefined && passing.directors.length > 0 && isCounted(traits, 'relayed');
+  const hasVrrpRelay = passing !== undefined && passing.directors.length > 0 && isCounted(traits, 'relayed');
   const peers = isServing ? sortAddresses(rules.peers) : [];
   const syncSources = isServing ? sortAddresses(rules.syncSources) : [];
   const untrackedPeers = sortAddresses(rules.untrackedPeers).filter((ip) =>
@@ -223,7 +223,7 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
     ...(peers.length > 0 && { peers }),
     ...(untrackedPeers.length > 0 && { untrackedPeers }),
     ...(syncSources.length > 0 && { syncSources }),
-    ...(isPassing && { passing: normalizePassing(passing) }),
+    ...(hasVrrpRelay && { passing: normalizeVrrpRelay(passing) }),
     ...(ring !== undefined && isCounted(traits, 'routed') && { ring: normalizeRing(ring, traits) }),
     ...(acceptIn.length > 0 && { acceptIn }),
     ...(rules.leavesFirewall === true &&
@@ -256,7 +256,7 @@ function normalizeRing(
   };
 }
 
-function normalizePassing({ device, directors, clientDevices = [] }: Passing): Passing {
+function normalizeVrrpRelay({ device, directors, clientDevices = [] }: VrrpRelayPath): VrrpRelayPath {
   const others = [...new Set(clientDevices)].filter((name) => name !== device).toSorted();
   return {
     device,

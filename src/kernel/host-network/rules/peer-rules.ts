@@ -1,11 +1,12 @@
 import { formatCidr, ipBits, ipFamily, type IpAddress } from '#base';
 import { inlineDirectorsMax, nameChain, type Chains, type RuleTable } from './chain-parts.ts';
 import { syncGroup } from '../types.ts';
+import { iptablesChains } from '../own-chains.ts';
 
-export const peersChain = 'LVS-PEERS';
+export const peersChain = iptablesChains.peers.name;
 /** Release 0.2.0 takes this name for one of its own chains, so a rollback removes it. */
-export const syncSourcesChain = 'LVS-PEERS-1';
-const toPeersChain = 'LVS-TELL';
+export const syncSourcesChain = iptablesChains.syncSources.name;
+const toPeersChain = iptablesChains.toPeers.name;
 
 /**
  * Accepts VRRP and connection sync between directors on a default-deny host. The jumps follow the foreign rules, so

@@ -44,7 +44,7 @@ export function subtractSpans(spans: readonly PortSpan[], taken: readonly PortSp
 }
 
 /** Returns the ports on which connections are relayed after a VRRP failover. */
-export function passedPorts({
+export function relayedPorts({
   sourceNat,
   mixed = [],
   routed = [],

@@ -10,6 +10,7 @@ import {
   type RuleTable,
 } from './chain-parts.ts';
 import { clipToSpans } from './port-spans.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /**
  * With `ipMode: VIP`, kube-proxy drops a new connection that it has not translated if the Service has source ranges, or
@@ -19,7 +20,7 @@ import { clipToSpans } from './port-spans.ts';
  */
 
 /** Earlier releases take this name for one of their own chains, so a rollback removes it. */
-export const proxyBypassChain = 'LVS-KEEP';
+export const proxyBypassChain = iptablesChains.proxyBypass.name;
 export const proxyBypassJump = `-m conntrack --ctstate NEW -j ${proxyBypassChain}`;
 
 /**

@@ -4,9 +4,9 @@ import { renderRuleTables } from './chain-layout.ts';
 import { digestPattern, type Dispatch, type RuleTables } from './chain-parts.ts';
 import { directChain, readDirectTracking } from './direct-rules.ts';
 import { readDispatched } from './dispatch-tree.ts';
-import { evasionTree } from './evasion-rules.ts';
+import { untrackedTree } from './evasion-rules.ts';
 import { ftpTree } from './ftp-rules.ts';
-import { omitLaterChain, translateLegacyRules } from './legacy-rules.ts';
+import { translateLegacyRules, withoutIdleHolds } from './legacy-rules.ts';
 import { markTree } from './mark-rules.ts';
 import { toPlainTables } from './older-iptables.ts';
 import { normalizePacketRules, withHostWide } from './packet-rules.ts';
@@ -24,7 +24,7 @@ import { peersChain, syncSourcesChain } from './peer-rules.ts';
 import { readPortRule } from './port-tree.ts';
 import { proxyBypassTree } from './proxy-firewall.ts';
 import { fitToHost, isSameRuleTables } from './saved-rules.ts';
-import { enterChain, classifyChain } from './passing-rules.ts';
+import { enterChain, classifyChain } from './vrrp-relay-rules.ts';
 import { readRing, ringTree } from './ring-rules.ts';
 import { sourceNatTree } from './source-nat-rules.ts';
 import { readUntrackedPeers, withTrackedAdverts } from './untracked-peers.ts';
@@ -32,11 +32,12 @@ import {
   hostChainNames,
   type HostChainName,
   type PacketRules,
-  type Passing,
+  type VrrpRelayPath,
   type PortSpan,
   type VipClaim,
 } from '../types.ts';
 import { readInterceptions } from './intercept-rules.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /**
  * Parses our chains back into `PacketRules`. Parsing is lenient, and the result is then verified: it is rendered again
@@ -50,10 +51,10 @@ const families = ['IPv4', 'IPv6'] as const;
 
 /** For each built-in chain, our chain that exists only to get packets past foreign rules there. */
 const acceptingChains: Readonly<Record<HostChainName, string>> = {
-  PREROUTING: 'LVS-PROBES',
-  INPUT: 'LVS-REPLY',
-  FORWARD: 'LVS-ANSWER',
-  OUTPUT: 'LVS-SENT',
+  PREROUTING: iptablesChains.probes.name,
+  INPUT: iptablesChains.replies.name,
+  FORWARD: iptablesChains.answers.name,
+  OUTPUT: iptablesChains.sent.name,
 };
 
 /**
@@ -72,11 +73,10 @@ export function readRuleTables(
     const isProven = families.every((family) => {
       const there = withTrackedAdverts(observed[family]);
       const hasQueue = holdsAnswers ?? there.get('filter')?.chains.has(heldAnswersChain);
-      const rendered = omitLaterChain(
-        fitToHost(toPlainTables(render(rules, family, hasQueue)), there),
-        there,
+      const rendered = fitToHost(toPlainTables(render(rules, family, hasQueue)), there);
+      return (
+        isSameRuleTables(rendered, withoutIdleHolds(there, rendered)) || isEarlierLayout(there, rendered)
       );
-      return isSameRuleTables(rendered, there) || isEarlierLayout(there, rendered);
     });
     return isProven ? rules : undefined;
   };
@@ -86,20 +86,27 @@ export function readRuleTables(
   return legacy === undefined ? read(tables) : withHostWide(legacy, { hasLegacyMarks: true });
 }
 
-/** Whether each address has the rendered rules, but without blocks as in 0.4.0, or in the lists of 0.3.0. */
+/**
+ * Whether each address has the rendered rules, but with its VIP in each SNAT rule as in 0.5.0, without blocks as in
+ * 0.4.0, or in the lists of 0.3.0.
+ */
 function isEarlierLayout(observed: RuleTables, rendered: RuleTables): boolean {
   const hasDigests = (tables: RuleTables): boolean =>
     [...tables.values()].some(({ chains }) => [...chains.keys()].some((name) => digestPattern.test(name)));
   const flatten = (tables: RuleTables, dispatch: Dispatch): readonly string[] =>
     [
       ...new Set(
-        readTree(tables, dispatch).flatMap(([address, rules]) => rules.map((rule) => `${address} ${rule}`)),
+        readTree(tables, dispatch).flatMap(([address, rules]) =>
+          rules.map((rule) => `${address} ${rule.replace(` --vaddr ${address}`, '')}`),
+        ),
       ),
     ].toSorted();
   const hasBlocks = (tables: RuleTables): boolean =>
     dispatches.some((tree) => readDispatched(tree, tables.get(tree.table)?.chains).hasBlocks);
+  const sharesSourceNat = (tables: RuleTables): boolean =>
+    readTree(tables, sourceNatTree).every(([, rules]) => !rules.some((rule) => rule.includes(' --vaddr ')));
   return (
-    [hasDigests, hasBlocks].some((has) => !has(observed) && has(rendered)) &&
+    [hasDigests, hasBlocks, sharesSourceNat].some((has) => !has(observed) && has(rendered)) &&
     dispatches.every((tree) => isSameList(flatten(observed, tree), flatten(rendered, tree)))
   );
 }
@@ -136,8 +143,8 @@ export function readAddresses(tables: Tables): AddressRules {
       ...span,
       mss: Number(span.rule.split(' ').at(-1)),
     })),
-    tracked: readSpans(leavesOf(evasionTree), /--dports \S+ -j RETURN$/),
-    direct: readSpans(leavesOf(evasionTree), new RegExp(`-g ${directChain}$`)),
+    tracked: readSpans(leavesOf(untrackedTree), /--dports \S+ -j RETURN$/),
+    direct: readSpans(leavesOf(untrackedTree), new RegExp(`-g ${directChain}$`)),
     ftp: readSpans(leavesOf(ftpTree), / --helper ftp$/),
   };
 }
@@ -166,7 +173,7 @@ function readHostWide(tables: Tables): HostWideRules {
     untrackedPeers: both.flatMap((each) => readUntrackedPeers(each.get('raw'))),
     hasNodePaths: both.some((each) => each.get('filter')?.chains.has(strayChain) === true),
     interceptions: families.flatMap((family) => readInterceptions(tables[family].get('mangle'), family)),
-    passing: readPassing(tables),
+    passing: readVrrpRelay(tables),
     ring: readRing(tables),
   };
 }
@@ -179,7 +186,7 @@ function readSources(tables: RuleTables, chain: string): IpAddress[] {
 }
 
 /** Unlike `readRuleTables`, it also reads chains that another release or program has written. */
-export function readPassing(tables: Tables): Passing | undefined {
+export function readVrrpRelay(tables: Tables): VrrpRelayPath | undefined {
   for (const family of families) {
     const mangle = tables[family].get('mangle');
     const [device, ...clientDevices] = (mangle?.chains.get(enterChain) ?? []).flatMap(

@@ -26,6 +26,7 @@ import {
   type RingSet,
   type RingStage,
 } from './ring-transitions.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /**
  * Routers move connections of a routed VIP whenever a director comes or goes. Each director therefore records the TCP
@@ -49,16 +50,16 @@ export function nameRingSet(set: RingSet, family: IpFamily): string {
 
 // Earlier releases take these names for their own chains, so a rollback removes them.
 const chains = {
-  classify: 'LVS-ENTER-1',
-  open: 'LVS-ENTER-2',
-  known: 'LVS-ENTER-3',
-  unwrap: 'LVS-ENTER',
-  send: 'LVS-AWAY',
-  accept: 'LVS-AWAY-1',
-  members: 'LVS-PEERS-3',
+  classify: iptablesChains.ringClassify.name,
+  open: iptablesChains.ringOpen.name,
+  known: iptablesChains.ringKnown.name,
+  unwrap: iptablesChains.ringUnwrap.name,
+  send: iptablesChains.ringSend.name,
+  accept: iptablesChains.ringAccept.name,
+  members: iptablesChains.ringMembers.name,
 } as const;
 
-/** A placeholder gateway, with a permanent neighbour entry for the next director; see `passing-routes.ts`. */
+/** A placeholder gateway, with a permanent neighbour entry for the next director; see `vrrp-relay-routes.ts`. */
 export const ringGateways = { IPv4: '169.254.76.89', IPv6: 'fd4c:5600::59' } as const;
 
 export const isOnRing = `-m mark --mark ${formatMark(ringMarks.onward)}`;
@@ -73,7 +74,7 @@ const icmpErrors: Readonly<Record<IpFamily, readonly string[]>> = {
 
 export const ringTree: Dispatch = {
   table: 'raw',
-  root: 'LVS-PASS',
+  root: iptablesChains.ring.name,
   by: 'destination',
   leaf: ({ routed }, { family }) =>
     routed.length === 0

@@ -12,16 +12,16 @@ import {
   type RuleTable,
 } from './chain-parts.ts';
 import { renderDirectTracking } from './direct-rules.ts';
-import { evasionTree, keptTree, renderEvasion, renderKept } from './evasion-rules.ts';
+import { untrackedTree, dnatBypassTree, renderUntracked, renderDnatBypass } from './evasion-rules.ts';
 import { admitRelatedRule, ftpTree, renderFtpHelper } from './ftp-rules.ts';
 import {
   absentVipTree,
-  acceptPassedRule,
-  relayTree,
+  acceptRelayedRule,
+  vrrpRelayTree,
   renderAbsentVips,
-  renderPassing,
+  renderVrrpRelay,
   resetLostRules,
-} from './passing-rules.ts';
+} from './vrrp-relay-rules.ts';
 import { renderRing, ringTree } from './ring-rules.ts';
 import { markTree, renderMarks } from './mark-rules.ts';
 import { ownClientTree, ownRangeTree, renderOwnClients } from './own-client-rules.ts';
@@ -39,60 +39,21 @@ import {
 import { renderUntrackedPeers } from './untracked-peers.ts';
 import { nodePathDevices, type NatAnswer, type PortSpan } from '../types.ts';
 import { renderInterceptions } from './intercept-rules.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /** The queue of netfilter that `AnswerQueue` reads: "LV" in ASCII. */
 export const answerQueueNumber = 0x4c56;
 
 /**
  * Renders `PacketRules` as our own chains, one set of tables per family. The spelling is exactly that of
- * `iptables-save`, so that desired and observed rules can be compared as text.
- *
- * | chain      | table  | jumped to from     | purpose                                                      |
- * |------------|--------|--------------------|--------------------------------------------------------------|
- * | LVS-GUARD  | filter | INPUT              | rejects what no virtual service of a VIP claims              |
- * | LVS-HOLD   | filter | OUTPUT             | queues the host's own resets for a VIP, see answer-queue.ts  |
- * | LVS-OPEN   | filter | INPUT, LVS-GUARD   | accepts packets for VIPs on a default-deny host              |
- * | LVS-KEEP   | filter | INPUT              | leads a Service's clients past kube-proxy's firewall         |
- * | LVS-REPLY  | filter | INPUT              | accepts replies to the host's own connections on such a host |
- * | LVS-ANSWER | filter | FORWARD            | accepts responses of NAT real servers on such a host         |
- * | LVS-SENT   | filter | OUTPUT             | accepts what IPVS sends to real servers on such a host       |
- * | LVS-OWN    | filter | LVS-SENT           | applies a Service's source ranges to the host's own clients  |
- * | LVS-PEERS  | filter | INPUT              | accepts VRRP and sync from other directors on such a host    |
- * | LVS-PEERS-1| filter | INPUT              | drops the kernel's sync if its sender is no director         |
- * | LVS-TELL   | filter | OUTPUT             | accepts VRRP and sync to them                                |
- * | LVS-STRAY  | filter | INPUT, FORWARD     | drops packets for local pods that no Service has translated  |
- * | LVS-MARK   | mangle | PREROUTING, OUTPUT | marks the ports of a service with `portGrouping: Together`   |
- * | LVS-HOLD   | mangle | FORWARD            | queues resets that clients send to NAT real servers          |
- * | LVS-ENTER  | mangle | PREROUTING         | jumps to LVS-PASS first, and then to LVS-MARK                |
- * | LVS-ENTER-0| several| several            | takes routed packets for networks, see intercept-rules.ts    |
- * | LVS-PASS   | mangle | LVS-ENTER          | relays connections that another director knows               |
- * | LVS-STRAY  | mangle | FORWARD            | drops packets of known connections that have lost their route|
- * | LVS-OWN    | mangle | OUTPUT             | routes a backup's own clients to its own real server         |
- * | LVS-MSS    | mangle | FORWARD            | lowers the MSS that a tunnelled server's SYN-ACK offers      |
- * | LVS-SNAT   | nat    | POSTROUTING        | gives NAT traffic an address of the director (`sourceNAT`)   |
- * | LVS-EVADE  | raw    | PREROUTING         | exempts packets for VIPs from foreign address translation    |
- * | LVS-KEEP   | nat    | PREROUTING         | exempts packets for NAT real servers from it                 |
- * | LVS-PROBES | raw    | OUTPUT             | exempts health checks that go through a service from it      |
- * | LVS-JUDGE  | raw    | LVS-EVADE          | decides which packets for DR and TUN servers are tracked     |
- * | LVS-JUDGE  | nat    | POSTROUTING        | exempts the tracked ones from foreign SNAT                   |
- * | LVS-FTP    | raw    | PREROUTING         | gives FTP control connections the helper of conntrack        |
- * | LVS-MUTE   | raw    | OUTPUT             | drops the host's resets for responses to a VIP's SNAT ports  |
- * | LVS-SNAT   | raw    | PREROUTING         | hides the master's requests to servers on a backup           |
- * | LVS-OWN    | raw    | PREROUTING, OUTPUT | hides their responses from conntrack too                     |
- * | LVS-AWAY   | raw    | PREROUTING         | hides packets from conntrack while this host lacks their VIP |
- * | LVS-PASS   | raw    | PREROUTING         | relays connections of routed VIPs, see ring-rules.ts         |
- * | LVS-PEERS-2| raw    | PREROUTING, OUTPUT | lets messages between directors pass a full conntrack table  |
+ * `iptables-save`, so that desired and observed rules can be compared as text. own-chains.ts lists them.
  *
  * IPVS takes packets at LOCAL_IN, priority 99 (ip_vs_core.c, ip_vs_ops4), after filter INPUT at 0. So LVS-GUARD sees
  * them first, and after it returns, the host's own INPUT rules still apply. Packets of local clients reach IPVS in
  * LOCAL_OUT at -98, after mangle OUTPUT at -150, and never pass LVS-GUARD on their way out.
  */
 
-/** A chain of ours, in any table. */
-export const ownChainPattern =
-  /^LVS-(?:ANSWER|AWAY|ENTER|EVADE|FTP|GUARD|HOLD|JUDGE|KEEP|MARK|MSS|MUTE|OPEN|OWN|PASS|PEERS|PROBES|REPLY|SENT|SNAT|STRAY|TELL)(?:-\d+)?$/;
-
-export const heldAnswersChain = 'LVS-HOLD';
+export const heldAnswersChain = iptablesChains.heldAnswers.name;
 
 /** Renders the jumps, the roots of the trees and all chains outside them. A later jump ends up before an earlier one. */
 export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName, RuleTable | undefined>> {
@@ -117,17 +78,17 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       ring.filter,
     ].reduce(mergeTables),
     mangle: [
-      renderMarks(rules, uses(relayTree)),
+      renderMarks(rules, uses(vrrpRelayTree)),
       enter(mssTree, [{ chain: 'FORWARD', rule: `${synAck} -j ${mssTree.root}` }]),
-      holdsAnswers && rules.hasTcp ? renderStrayResets() : undefined,
+      holdsAnswers && rules.has('TCP') ? renderStrayResets() : undefined,
       renderOwnClients(rules),
-      renderPassing(rules),
+      renderVrrpRelay(rules),
       intercepts.mangle,
       ring.mangle,
     ].reduce(mergeTables),
-    nat: [renderSourceNat(rules), renderKept(rules), direct.nat, intercepts.nat].reduce(mergeTables),
+    nat: [renderSourceNat(rules), renderDnatBypass(rules), direct.nat, intercepts.nat].reduce(mergeTables),
     raw: [
-      renderEvasion(rules),
+      renderUntracked(rules),
       direct.raw,
       renderAbsentVips(rules),
       renderDroppedResets(rules),
@@ -158,7 +119,7 @@ export const leaveToHostRule = '-j RETURN';
  */
 export const guardTree: Dispatch = {
   table: 'filter',
-  root: 'LVS-GUARD',
+  root: iptablesChains.guard.name,
   by: 'destination',
   leaf: ({ vips, claims, sharedVips, openVips, ftp }, { family }) => {
     if (vips.length === 0) return undefined;
@@ -182,7 +143,7 @@ export const guardTree: Dispatch = {
 
 function renderGuard({ family, accepts, opensFirewall, enter, uses }: FamilyRules): RuleTable | undefined {
   const preamble = [
-    ...(uses(relayTree) ? resetLostRules : []),
+    ...(uses(vrrpRelayTree) ? resetLostRules : []),
     // Established traffic is accepted before foreign rules, as in most firewalls, because conntrack knows these
     // connections only in part.
     ...(accepts.INPUT && opensFirewall
@@ -210,7 +171,7 @@ const icmpErrors: Readonly<Record<IpFamily, string>> = {
 /** Accepts packets for VIPs after LVS-GUARD and the foreign rules, so that explicitly denied clients stay blocked. */
 const openTree: Dispatch = {
   table: 'filter',
-  root: 'LVS-OPEN',
+  root: iptablesChains.open.name,
   by: 'destination',
   leaf: ({ vips, claims, sharedVips, openVips }, { family, accepts, opensFirewall }) => {
     if (!accepts.INPUT || !opensFirewall || vips.length === 0) return undefined;
@@ -225,9 +186,9 @@ const openTree: Dispatch = {
 /** Accepts replies to the host's own connections. Otherwise health checks would mark every real server down. */
 function renderReplies({ opensFirewall }: FamilyRules): RuleTable {
   // The empty chain tells the next process what these rules were rendered from.
-  if (!opensFirewall) return { chains: new Map([['LVS-REPLY', []]]), jumps: [] };
+  if (!opensFirewall) return { chains: new Map([[iptablesChains.replies.name, []]]), jumps: [] };
   return {
-    chains: new Map([['LVS-REPLY', ['-j ACCEPT']]]),
+    chains: new Map([[iptablesChains.replies.name, ['-j ACCEPT']]]),
     jumps: [
       {
         chain: 'INPUT',
@@ -238,7 +199,7 @@ function renderReplies({ opensFirewall }: FamilyRules): RuleTable {
   };
 }
 
-export const answersChain = 'LVS-ANSWER';
+export const answersChain = iptablesChains.answers.name;
 
 /** The prefix length of a real server's network in `NatAnswer`. */
 export const serverNetworkBits: Readonly<Record<IpFamily, number>> = { IPv4: 24, IPv6: 64 };
@@ -268,7 +229,7 @@ export const answerTree: Dispatch = {
 
 function renderOpenForward({ enter, uses }: FamilyRules): RuleTable {
   const jumps = [{ chain: 'FORWARD', rule: `-j ${answersChain}` }];
-  const preamble = uses(relayTree) ? [acceptPassedRule] : [];
+  const preamble = uses(vrrpRelayTree) ? [acceptRelayedRule] : [];
   return enter(answerTree, jumps, preamble) ?? { chains: new Map([[answersChain, preamble]]), jumps };
 }
 
@@ -294,7 +255,7 @@ function renderStrays(): RuleTable {
   };
 }
 
-export const strayChain = 'LVS-STRAY';
+export const strayChain = iptablesChains.strays.name;
 
 /** Accepts what IPVS sends to real servers, because those packets were already accepted on arrival. */
 function renderOpenOutput({ opensFirewall, enter }: FamilyRules): RuleTable {
@@ -302,7 +263,10 @@ function renderOpenOutput({ opensFirewall, enter }: FamilyRules): RuleTable {
   const toRanges = `-m addrtype --src-type LOCAL -m conntrack --ctstate NEW -j ${ownRangeTree.root}`;
   return {
     chains: new Map([
-      ['LVS-SENT', [...(ownRanges === undefined ? [] : [toRanges]), ...(opensFirewall ? ['-j ACCEPT'] : [])]],
+      [
+        iptablesChains.sent.name,
+        [...(ownRanges === undefined ? [] : [toRanges]), ...(opensFirewall ? ['-j ACCEPT'] : [])],
+      ],
       ...(ownRanges?.chains ?? []),
     ]),
     jumps: [{ chain: 'OUTPUT', rule: '-m ipvs --ipvs -j LVS-SENT' }],
@@ -332,12 +296,12 @@ function renderStrayResets(): RuleTable {
  * So are the ICMP errors of IPVS, and the resets of LVS-GUARD for connections that no director knows. conntrack
  * confirms a connection only after both, and a queue loses a response to an unconfirmed connection (nf_queue.c).
  */
-function renderHeldAnswers({ family, isTracking, enter }: FamilyRules): RuleTable | undefined {
-  const matches = [
+function renderHeldAnswers({ family, isTracking, has, enter }: FamilyRules): RuleTable | undefined {
+  const resets = [
     '-p tcp -m tcp --tcp-flags RST,ACK RST',
     '-p tcp -m tcp --tcp-flags RST,ACK RST,ACK -m owner --socket-exists',
-    portUnreachable[family],
   ];
+  const matches = [...(has('TCP') ? resets : []), ...(has('UDP') ? [portUnreachable[family]] : [])];
   return enter(
     heldAnswerTree,
     matches.map((match) => ({ chain: 'OUTPUT', rule: `${match} -j ${heldAnswersChain}` })),
@@ -374,7 +338,7 @@ const synAck = '-p tcp -m tcp --tcp-flags SYN,RST,ACK SYN,ACK';
  */
 export const mssTree: Dispatch = {
   table: 'mangle',
-  root: 'LVS-MSS',
+  root: iptablesChains.mss.name,
   by: 'source',
   leaf: ({ mssClamps }) =>
     unlessEmpty(
@@ -397,11 +361,11 @@ export const dispatches: readonly Dispatch[] = [
   markTree,
   mssTree,
   ownClientTree,
-  relayTree,
+  vrrpRelayTree,
   ringTree,
   sourceNatTree,
-  keptTree,
-  evasionTree,
+  dnatBypassTree,
+  untrackedTree,
   absentVipTree,
   droppedResetTree,
   transitRequestTree,

@@ -19,7 +19,8 @@ import {
 import { areExtraJumpsInPlace, isExtraJump, isGate, placeAmongForeignRules } from './extra-jumps.ts';
 import { findJumpPlaces, findStarts } from './jump-places.ts';
 import { callProxyFirewall, moveProxyJumps, proxyBypassChain, proxyBypassJump } from './proxy-firewall.ts';
-import { answersChain, ownChainPattern, strayChain } from './rule-tables.ts';
+import { answersChain, strayChain } from './rule-tables.ts';
+import { ownChainPattern } from '../own-chains.ts';
 
 /**
  * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. Foreign

@@ -7,8 +7,9 @@ import {
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
-import { formatMark, passingMarks, sourceNatMarks } from '../marks.ts';
+import { formatMark, vrrpRelayMarks, sourceNatMarks } from '../marks.ts';
 import type { PortSpan, VipClaim } from '../types.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 const protocolNumbers = { TCP: 6, UDP: 17, SCTP: 132 } as const;
 const unprivilegedPorts: PortRange = { port: 1024, endPort: 65535 };
@@ -56,7 +57,7 @@ export function matchTcpRange(option: '--dport' | '--sport', { port, endPort }: 
  */
 export const sourceNatTree: Dispatch = {
   table: 'nat',
-  root: 'LVS-SNAT',
+  root: iptablesChains.sourceNat.name,
   by: 'originalDestination',
   leaf: ({ claims, sourceNat, sourceVips, mixed }) =>
     sourceNat.length === 0
@@ -77,11 +78,12 @@ export function renderSourceNat({ enter }: FamilyRules): RuleTable | undefined {
   return enter(sourceNatTree, [{ chain: 'POSTROUTING', rule: `-m ipvs --ipvs -j ${sourceNatTree.root}` }]);
 }
 
-function matchService({ vip, protocol, port, endPort }: PortSpan): string {
+/** The tree has matched the VIP. Without it here, VIPs with the same ports share their rules. */
+function matchService({ protocol, port, endPort }: PortSpan): string {
   const match =
     port === endPort
-      ? `-m ipvs --vproto ${protocolNumbers[protocol]} --vaddr ${vip} --vport ${port}`
-      : `-m conntrack --ctorigdstport ${port}:${endPort} -m ipvs --vaddr ${vip}`;
+      ? `-m ipvs --vproto ${protocolNumbers[protocol]} --vport ${port}`
+      : `-m conntrack --ctorigdstport ${port}:${endPort} -m ipvs`;
   return `${match} --vdir ORIGINAL --vmethod MASQ`;
 }
 
@@ -97,7 +99,7 @@ function renderVipSource(
 ): readonly string[] {
   const { port, endPort } = chooseSourcePorts(unclaimed);
   const mark = formatMark(sourceNatMarks.own);
-  const isNewClient = `-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN -m addrtype ! --src-type LOCAL -m mark ! --mark ${formatMark(passingMarks.here)}`;
+  const isNewClient = `-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN -m addrtype ! --src-type LOCAL -m mark ! --mark ${formatMark(vrrpRelayMarks.here)}`;
   const source = ipFamily(vip) === 'IPv4' ? vip : `[${vip}]`;
   return [
     ...spans
@@ -121,9 +123,16 @@ function atSourcePorts(root: string, by: 'source' | 'destination', target: strin
   };
 }
 
-// A rollback removes only chains with names that earlier releases have.
-export const transitRequestTree = atSourcePorts('LVS-SNAT', 'source', 'CT --notrack');
-export const transitResponseTree = atSourcePorts('LVS-OWN', 'destination', 'CT --notrack');
+export const transitRequestTree = atSourcePorts(
+  iptablesChains.transitRequests.name,
+  'source',
+  'CT --notrack',
+);
+export const transitResponseTree = atSourcePorts(
+  iptablesChains.transitResponses.name,
+  'destination',
+  'CT --notrack',
+);
 
 /**
  * Hides from conntrack what the master exchanges with a pod or program on this backup. Those packets have the same
@@ -145,7 +154,7 @@ export function renderTransit({ enter }: FamilyRules): RuleTable | undefined {
  * Drops the host's resets for unknown responses. After a planned move, a response
  * can arrive before the SNAT state of its connection, and the real server then sends it again.
  */
-export const droppedResetTree = atSourcePorts('LVS-MUTE', 'source', 'DROP');
+export const droppedResetTree = atSourcePorts(iptablesChains.droppedResets.name, 'source', 'DROP');
 
 export function renderDroppedResets({ enter }: FamilyRules): RuleTable | undefined {
   return enter(droppedResetTree, [

@@ -1,9 +1,10 @@
 import { formatCidr, ipBits, ipFamily, tryParseIpAddress, type IpAddress } from '#base';
 import type { RuleTable, RuleTables } from './chain-parts.ts';
 import { syncGroup } from '../types.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /** Release 0.2.0 takes this name for one of its own chains, so a rollback removes it. */
-const chain = 'LVS-PEERS-2';
+const chain = iptablesChains.untrackedPeers.name;
 
 /** Returns the tables without the rules by which version 0.3.0 exempts VRRP too. */
 export function withTrackedAdverts(tables: RuleTables): RuleTables {

@@ -172,7 +172,7 @@ export const addressReasons = [
       [
         ['NoClass'],
         'The Service has no loadBalancerClass.',
-        'Set our loadBalancerClass by changing the type to ClusterIP and back, or set the chart value ' +
+        'Set our loadBalancerClass as docs/guides/migrate-from-metallb.md moves a Service, or set the chart value ' +
           'services.withoutClass.',
       ],
       [

@@ -138,7 +138,8 @@ export const realServerSpecSchema = fields({
     .optional()
     .describe(
       'Drains only the servers with these addresses, as state: Drained does for all. An address that is not among ' +
-        'the servers has no effect. "lvs-operator drain server" sets it.',
+        'the servers has no effect. "lvs-operator drain server" sets it. To drain a pod by name, give it the ' +
+        'annotation networking.lvs-operator.io/drain.',
     ),
   upperThreshold: integer(0, maxThreshold)
     .default(0)

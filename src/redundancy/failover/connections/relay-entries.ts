@@ -1,5 +1,5 @@
 import { attempt, isLvsError, type LvsError } from '#base';
-import { passingMarks, type ConntrackTable, type Tuple } from '#host-network';
+import { vrrpRelayMarks, type ConntrackTable, type Tuple } from '#host-network';
 import { readConntrack } from '#runtime';
 
 /** The kernel searches its whole table, so a large one is swept less often. */
@@ -21,7 +21,7 @@ export class RelayEntries {
 
   /** Call it before this host's reset leaves, because the client may reconnect at once. */
   forget(reset: Tuple): void {
-    this.problem = attempt(() => this.#table.deleteIfMarked(reset, passingMarks.onward)) ?? undefined;
+    this.problem = attempt(() => this.#table.deleteIfMarked(reset, vrrpRelayMarks.onward)) ?? undefined;
   }
 
   /** Covers the connections that have ended elsewhere. It does nothing unless it is due. */
@@ -29,7 +29,7 @@ export class RelayEntries {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + Math.max(pauseMs.least, pauseMs.perEntry * (readConntrack()?.entries ?? 0));
     try {
-      await this.#table.deleteMarked(passingMarks.onward);
+      await this.#table.deleteMarked(vrrpRelayMarks.onward);
       this.problem = undefined;
     } catch (error) {
       if (!isLvsError(error)) throw error;

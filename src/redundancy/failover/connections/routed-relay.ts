@@ -16,7 +16,7 @@ import {
   type RingState,
 } from '#host-network';
 import type { FailoverConfiguration, VrrpInterface } from '../keepalived/keepalived-configuration.ts';
-import { nextDirector } from './connection-passing.ts';
+import { nextDirector } from './vrrp-relay.ts';
 import type { SyncDaemons } from './connection-sync.ts';
 import {
   describeRecording,

@@ -9,7 +9,7 @@ import { inParts, ipFamily, isLvsError, type LvsError, type Clock, type IpAddres
 import {
   findMark,
   hasTrait,
-  passedPorts,
+  relayedPorts,
   rulesOfVip,
   subtractSpans,
   syncGroup,
@@ -223,7 +223,7 @@ export class SyncSession {
     this.#areHandshakesDue = false;
     const isSynchronized = (span: PortSpan): boolean => {
       const ofVip = rulesOfVip(rules, span.vip);
-      const isRelayed = subtractSpans([span], [...passedPorts(ofVip), ...ofVip.routed]).length === 0;
+      const isRelayed = subtractSpans([span], [...relayedPorts(ofVip), ...ofVip.routed]).length === 0;
       return span.protocol === 'TCP' && !isRelayed && !this.#role.held.has(span.vip);
     };
     if (!rules.claims.some(isSynchronized)) return;
@@ -278,7 +278,7 @@ export class SyncSession {
  * such a connection there, and its drain would wait for it.
  */
 function findRelayed(rules: PacketRules | undefined): (connection: OpenConnection) => boolean {
-  const spans = rules === undefined ? [] : passedPorts(rules);
+  const spans = rules === undefined ? [] : relayedPorts(rules);
   const spansByVip = Map.groupBy(spans, ({ vip }) => vip);
   for (const vip of rules?.sourceVips ?? []) spansByVip.delete(vip);
   return ({ protocol, vip, port }) =>

@@ -450,3 +450,19 @@ describe('an explanation', () => {
     assert.equal(feed.controller.explain('unknown'), undefined);
   });
 });
+
+it('under wrr, a quiet service gets new weights less often than a busy one, so that each round ends', () => {
+  const secondsToWrite = (perSecond) => {
+    const feed = new Feed(estimate, two, 'wrr');
+    const load = even.map((server) => ({ ...server, perSecond }));
+    feed.run(120, load);
+    return [4, 8].map((cpuLimitCores) => {
+      const before = feed.weight('b');
+      feed.controller.observeRealServers([{ name: 'a', cpuLimitCores }, two[1]]);
+      let seconds = 0;
+      for (; seconds < 60 && feed.weight('b') === before; seconds++) feed.run(1, load);
+      return seconds;
+    })[1];
+  };
+  assert.ok(secondsToWrite(0.1) > secondsToWrite(100) + 10);
+});

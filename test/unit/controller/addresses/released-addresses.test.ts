@@ -218,6 +218,18 @@ describe('an address of a VirtualService that was deleted', () => {
     assert.deepEqual(history.vips('new', 'team'), [vip]);
   });
 
+  it('passes within its namespace without a wait for directors, when its holder has moved to another', () => {
+    const history = new History();
+    history.pool('public', ['192.0.2.10-192.0.2.11'], kept);
+    history.director('a');
+    history.service('old', ask);
+    history.settle({ directors: ['a'] });
+    history.service('old', { addresses: [{ ip: '192.0.2.11' }] });
+    history.service('new', ask);
+    history.settle();
+    assert.deepEqual([history.vips('old'), history.vips('new')], [['192.0.2.11'], [vip]]);
+  });
+
   it('is not kept when the VirtualService gave it up for another', () => {
     const history = new History();
     history.pool('public', ['192.0.2.10-192.0.2.11'], kept);

@@ -127,3 +127,20 @@ for (const [what, spec, listed, records, stays] of [
     const { handovers, deletions } = planChartChanges({ ...empty, byHelm: listed }, stored, records);
     assert.deepEqual([handovers.length, deletions.length], stays ? [1, 0] : [0, 1]);
   });
+
+it('a default pool in use is demoted only in the version that was read', () => {
+  const stored = {
+    ...a,
+    metadata: { ...a.metadata, resourceVersion: '7' },
+    spec: { addresses: ['192.0.2.0/24'], default: true },
+  };
+  const record = {
+    metadata: { name: '192.0.2.1' },
+    spec: { ip: '192.0.2.1', pool: 'a', holders: [{ namespace: 'shop', name: 'web' }] },
+  };
+  const [{ demotion }] = planChartChanges(empty, [stored], [record]).handovers;
+  assert.partialDeepStrictEqual(demotion.object, {
+    metadata: { resourceVersion: '7' },
+    spec: { default: false },
+  });
+});

@@ -67,6 +67,7 @@ describe('a Director', () => {
   for (const [scenario, nodes, answers, isDeleted] of scenarios) {
     it(scenario, async () => {
       const { garbage, transport, time, deleted } = open(nodes, answers);
+      time.advance(3_600_000);
       const first = await garbage.collect('a');
       assert.deepEqual(deleted, [], 'never at the first look');
       if (first.kind === 'again') {

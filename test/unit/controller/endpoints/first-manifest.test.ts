@@ -127,6 +127,13 @@ onEveryServer('a RealServer for pods', (environment) => {
     ],
     ['warns of DR to ordinary pods', by('DR'), {}, '1, 2', /^With DR.*method: NAT/],
     ['warns of its own TUN', {}, by('TUN'), '1, 2', /^With TUN/],
+    [
+      'warns of nodes without a Service',
+      { forwarding: { method: 'DR', deliverTo: 'Node' } },
+      {},
+      '1, 2',
+      /has no serviceRef/,
+    ],
     ['accepts its own NAT', by('DR'), by('NAT'), '1, 2', /^$/],
     [
       'accepts DR to pods that can have the VIP',
@@ -163,7 +170,7 @@ onEveryServer('a RealServer for pods', (environment) => {
     [podType, 'drain', /On Pod pod, .*drains whatever its value is/],
     [realServerType, 'drain', /has no effect.*spec.state: Drained/],
     [virtualServiceType, 'scheduler', /has no effect.*spec.scheduler/],
-  ])
+  ] as const)
     it(`warns of ${key}=false on a ${type.kind}, until it is removed`, async () => {
       const name = type.kind.toLowerCase();
       await rig.pod(name, `10.8.1.${name.length}`, { app: name });

@@ -269,8 +269,19 @@ onEveryServer('a Service with clients', (environment) => {
     await rig.settled();
     assert.deepEqual(await ingressOf('kept'), [{ ip: '192.0.2.81', ipMode: 'VIP' }]);
     await apply('kept', { loadBalancerIP: '192.0.2.81', externalTrafficPolicy: 'Cluster' });
+    await rig.waitFor('kept', 'Accepted', 'True Accepted');
+    await rig.settled();
+    assert.equal((await ingressOf('kept'))[0].ipMode, 'VIP', 'nodes serve it until the director does');
+    await rig.director('a');
     await untilModeIs('kept', 'Proxy');
     await rig.remove(serviceType, 'kept');
+  });
+
+  it("gets its first address from the pool that MetalLB's annotation names", async () => {
+    await rig.pool('hinted', { addresses: ['203.0.113.9'] });
+    await apply('hinted', {}, { 'metallb.io/address-pool': environment.clusterName('hinted') });
+    assert.deepEqual(await untilItHas('hinted'), ['203.0.113.9']);
+    await rig.remove(serviceType, 'hinted');
   });
 
   it('keeps its address from one that waits for it, also when the controller starts again', async () => {

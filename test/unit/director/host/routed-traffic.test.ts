@@ -3,12 +3,15 @@ import { describe, it } from 'node:test';
 import { RoutedTraffic } from '../../../../src/director/host/routed-traffic.ts';
 
 /** Looks once a second at one service with these counts of packets. */
-function lookAt(counts: readonly bigint[]): { readonly isQuiet: boolean; readonly isStillLed: boolean } {
+function lookAt(counts: readonly bigint[]): {
+  readonly isQuiet: boolean;
+  readonly isStillRoutedHere: boolean;
+} {
   const traffic = new RoutedTraffic();
   let last = traffic.check([], new Map(), 0);
   for (const [second, packetsIn] of counts.entries())
     last = traffic.check(['web'], new Map([['web', { packetsIn }]]), second * 1000);
-  return { isQuiet: last.quiet.has('web'), isStillLed: last.isStillLed };
+  return { isQuiet: last.quiet.has('web'), isStillRoutedHere: last.isStillRoutedHere };
 }
 
 const seconds = (length: number, count: (second: number) => number): bigint[] =>
@@ -16,19 +19,19 @@ const seconds = (length: number, count: (second: number) => number): bigint[] =>
 
 describe('routers', () => {
   it('have the time to lead clients elsewhere', () => {
-    assert.deepEqual(lookAt(seconds(10, () => 5)), { isQuiet: false, isStillLed: false });
-    assert.deepEqual(lookAt(seconds(5, (second) => second)), { isQuiet: false, isStillLed: false });
+    assert.deepEqual(lookAt(seconds(10, () => 5)), { isQuiet: false, isStillRoutedHere: false });
+    assert.deepEqual(lookAt(seconds(5, (second) => second)), { isQuiet: false, isStillRoutedHere: false });
   });
 
   it('lead nobody here any more when packets have stopped', () => {
     assert.deepEqual(lookAt(seconds(13, (second) => Math.min(second, 2))), {
       isQuiet: true,
-      isStillLed: false,
+      isStillRoutedHere: false,
     });
   });
 
   it('still lead clients here when packets do not stop', () => {
-    assert.deepEqual(lookAt(seconds(12, (second) => second)), { isQuiet: false, isStillLed: true });
+    assert.deepEqual(lookAt(seconds(12, (second) => second)), { isQuiet: false, isStillRoutedHere: true });
   });
 });
 

@@ -98,7 +98,7 @@ function start(
   };
   /** Leaves the loop idle, so that the next pass has nothing to do. */
   const converge = () => pass().then(pass).then(pass);
-  return { source, failover, reconcile, pass, converge };
+  return { source, link, host, clock, failover, reconcile, pass, converge };
 }
 
 describe('a director is fit as routed master', () => {
@@ -197,4 +197,51 @@ it('an idle loop publishes a change of BGP', async (t) => {
 
   bgp.state = { sessions: [] };
   assert.equal((await pass()).published.bgp, bgp.state);
+});
+
+it("a service is lost while its servers' link is down, beside another link that is up", async (t) => {
+  const { link, converge } = start(t);
+  const eth0 = {
+    name: 'eth0',
+    index: 2,
+    mtu: 1500,
+    isUp: true,
+    hasCarrier: true,
+    hadCarrier: true,
+    hasArp: true,
+    hardwareAddress: new Uint8Array(6),
+  };
+  link.observeLinks = () => [
+    { ...eth0, hasCarrier: false },
+    { ...eth0, name: 'eth1', index: 9 },
+  ];
+  link.observeAddresses = () => [ownAddress, { ...ownAddress, ip: '172.16.0.1', device: 'eth1' }];
+  assert.deepEqual(
+    (await converge()).ability.services.map(({ isLost }) => isLost),
+    [true],
+  );
+});
+
+it('the status gets what the host has found, such as a VIP that another host claims', async (t) => {
+  const { host, converge } = start(t);
+  const contested = [{ ip: '192.0.2.10', hardwareAddress: '02:00:00:00:00:09', isHeld: true }];
+  t.mock.getter(host.conflicts, 'contested', () => contested);
+  assert.match(JSON.stringify((await converge()).published.desired.refusals), /02:00:00:00:00:09/);
+});
+
+it('health does not take the weights of a maintenance that has just ended for failures', async (t) => {
+  const seen = [];
+  const evaluate = (desired, table) => {
+    seen.push([...(table.get('TCP 192.0.2.10:80')?.realServers.values() ?? [])][0]?.config.weight);
+    return { desired, health: noHealth };
+  };
+  const { source, clock, converge } = start(t, { health: { evaluate } });
+  await converge();
+  seen.length = 0;
+  for (const maintenance of [{ drain: true }, { drain: true }, undefined]) {
+    source.ownDirector = { maintenance };
+    await converge();
+    clock.advance(10_000);
+  }
+  assert.deepEqual(new Set(seen), new Set([100]));
 });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, rmdirSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, rmdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, beforeEach, describe, it } from 'node:test';
@@ -14,6 +14,7 @@ import { StatusReporter } from '../../../../src/director/status/status-reporter.
 import type { DirectorStatus } from '../../../../src/director/status/director-status.ts';
 import {
   formatVirtualServiceKey,
+  formatRealServerKey,
   type IpvsClient,
   type IpvsOperation,
   type ObservedVirtualService,
@@ -38,7 +39,11 @@ function object(kind: string, name: string, spec: unknown): { ref: string; resou
   return { ref: `${kind} ${name}`, resource: toParsed(ownObject(kind, name, spec)) };
 }
 
-const pool = object('AddressPool', 'all', { addresses: ['192.0.2.0/24'], namespaces: ['*'] });
+const pool = object('AddressPool', 'all', {
+  addresses: ['192.0.2.0/24'],
+  namespaces: ['*'],
+  realServerCIDRs: ['10.0.0.0/8'],
+});
 
 function services(count: number) {
   return Array.from({ length: count }, (_, index) =>
@@ -64,6 +69,9 @@ class World {
   sysctlFailure: LvsError | undefined;
   /** The services of the table that was last saved for a reboot. */
   saved: readonly string[] | undefined;
+  /** The ledger on disk at the first write to the table. */
+  firstLedger: string | undefined;
+  isDebugging = false;
   writesAtOnce = 0;
   maxWritesAtOnce = 0;
   view: DesiredView = this.list([]);
@@ -76,7 +84,14 @@ class World {
     const clock = { wallMs: () => this.wallMs, monotonicMs: () => this.wallMs };
     const write = (message: string, keys?: object): void =>
       void this.log.push(`${message} ${JSON.stringify(keys ?? {})}`);
-    const logger: Logger = { debug: write, info: write, warn: write, error: write, child: () => logger };
+    const logger: Logger = {
+      debug: write,
+      info: write,
+      warn: write,
+      error: write,
+      isDebugging: () => this.isDebugging,
+      child: () => logger,
+    };
     const kernel = { release: '6.1', ipvsVersion: '1.2.1', connectionTableSize: 4096 };
     this.statusReporter = new StatusReporter({
       version: 'test',
@@ -150,14 +165,27 @@ class World {
         if (this.dumpFailure !== undefined) throw this.dumpFailure;
         return new Map(this.table);
       },
-      observeRealServers: () => new Map(),
+      observeRealServers: (key) => new Map(this.table.get(formatVirtualServiceKey(key))?.realServers),
       isSchedulerAvailable: () => true,
       applyYielding: async (operations: readonly IpvsOperation[]) => {
         this.maxWritesAtOnce = Math.max(this.maxWritesAtOnce, ++this.writesAtOnce);
+        const file = join(this.stateDirectory, 'ledger.json');
+        this.firstLedger ??= existsSync(file) ? readFileSync(file, 'utf8') : '';
         await this.gate;
         this.writesAtOnce--;
         for (const operation of operations) {
           const key = formatVirtualServiceKey(operation.service);
+          if (operation.type === 'addRealServer' || operation.type === 'editRealServer') {
+            const { realServers } = this.table.get(key);
+            const name = formatRealServerKey(operation.realServer);
+            const connections = { active: 0, inactive: 0, persistent: 0 };
+            realServers.set(name, {
+              key: operation.realServer,
+              connections,
+              ...realServers.get(name),
+              config: operation.config,
+            });
+          }
           if (operation.type === 'deleteVirtualService') this.table.delete(key);
           if (operation.type === 'addVirtualService' || operation.type === 'editVirtualService') {
             const { service, config } = operation;
@@ -175,6 +203,57 @@ describe('the director', () => {
   let world: World;
   beforeEach(() => {
     world = new World();
+  });
+
+  const withServers = (...addresses: string[]) =>
+    world.list([
+      pool,
+      ...services(1),
+      object('RealServer', 'web', { virtualServiceRef: { name: 's0' }, addresses }),
+    ]);
+
+  it('has a new VIP in the ledger before it writes to the kernel', async () => {
+    world.view = withServers('10.0.0.1');
+    await world.agent.pass();
+    assert.match(world.firstLedger, /"192\.0\.2\.1"/);
+  });
+
+  it('is not ready before all objects are read', async () => {
+    for (const isComplete of [false, true]) {
+      world.view = { ...withServers('10.0.0.1'), isComplete };
+      await world.agent.pass();
+      assert.equal(world.agent.hasReconciledFully, isComplete);
+    }
+  });
+
+  for (const inactive of [0, 12_000])
+    it(`ramps a new server by the counts in the kernel: ${inactive} closed connections`, async () => {
+      world.view = withServers('10.0.0.1');
+      await world.agent.pass();
+      const [{ realServers }] = world.table.values();
+      const stats = { connections: BigInt(inactive), connectionsPerSecond: BigInt(inactive / 120) };
+      realServers.set('10.0.0.1:80', {
+        ...realServers.get('10.0.0.1:80'),
+        stats,
+        connections: { active: 0, inactive, persistent: 0 },
+      });
+      world.view = withServers('10.0.0.1', '10.0.0.2');
+      await world.agent.pass(false);
+      const [old, added] = [...realServers.values()].map(({ config }) => config.weight);
+      assert.ok(inactive === 0 ? added === old : added < old / 4, `${added} beside ${old}`);
+    });
+
+  it('logs why a round ran, and what it decided for which service', async () => {
+    await world.agent.pass();
+    world.isDebugging = true;
+    world.view = withServers('10.0.0.1');
+    world.agent.wake('health');
+    await world.agent.pass(false);
+    await world.agent.stop();
+    assert.match(
+      world.log.join('\n'),
+      /round {"causes":\["health"\].*\n.*default\/s0.*10.0.0.1:80 weight 100[^]*change applied.*10.0.0.1/,
+    );
   });
 
   it('tells of a new problem although no object changed', async () => {

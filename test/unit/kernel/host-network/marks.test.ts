@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   ownClientMark,
-  passingMarks,
+  vrrpRelayMarks,
   ringMarks,
   serviceMark,
   serviceMarkCount,
@@ -10,7 +10,7 @@ import {
 } from '../../../../src/kernel/host-network/marks.ts';
 
 const ofServices = Array.from({ length: serviceMarkCount }, (_, index) => serviceMark(index + 1));
-const all = [...ofServices, ...Object.values(passingMarks), ...Object.values(ringMarks), ownClientMark];
+const all = [...ofServices, ...Object.values(vrrpRelayMarks), ...Object.values(ringMarks), ownClientMark];
 
 for (const [program, bits] of Object.entries({
   Cilium: 0x1f00,

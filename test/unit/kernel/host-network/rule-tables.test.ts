@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { globSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import {
@@ -15,6 +16,7 @@ import {
   normalizePacketRules,
   readRuleTables,
   renderRuleTables,
+  iptablesChains,
   type PacketRules,
 } from '#host-network/pure';
 import type { RuleTable, RuleTables } from '../../../../src/kernel/host-network/rules/chain-parts.ts';
@@ -108,8 +110,8 @@ test('rule tables: IPv4, rule by rule', () => {
     '-A POSTROUTING -m ipvs --ipvs -j LVS-SNAT',
     '-A LVS-SNAT -m conntrack --ctorigdst 192.0.2.1 -g LVS-SNAT-1',
     '-A LVS-SNAT -m conntrack --ctorigdst 192.0.2.2 -g LVS-SNAT-2',
-    '-A LVS-SNAT-1 -m ipvs --vproto 6 --vaddr 192.0.2.1 --vport 80 --vdir ORIGINAL --vmethod MASQ -j MASQUERADE --random-fully',
-    '-A LVS-SNAT-2 -p udp -m conntrack --ctorigdstport 5000:5100 -m ipvs --vaddr 192.0.2.2 --vdir ORIGINAL --vmethod MASQ -j MASQUERADE --random-fully',
+    '-A LVS-SNAT-1 -m ipvs --vproto 6 --vport 80 --vdir ORIGINAL --vmethod MASQ -j MASQUERADE --random-fully',
+    '-A LVS-SNAT-2 -p udp -m conntrack --ctorigdstport 5000:5100 -m ipvs --vdir ORIGINAL --vmethod MASQ -j MASQUERADE --random-fully',
   ]);
 });
 
@@ -185,10 +187,10 @@ test('rule tables: connections that another director knows are passed on', () =>
     '*mangle',
     '-A PREROUTING -j LVS-ENTER',
     '-A FORWARD -m mark --mark 0x60000002 -j LVS-STRAY',
+    '-A LVS-PASS -m conntrack ! --ctstate INVALID,NEW -m addrtype --dst-type LOCAL -j RETURN',
     '-A LVS-PASS -d 192.0.2.1/32 -g LVS-PASS-1',
     '-A LVS-PASS-1 -p tcp -m multiport --dports 80 -g LVS-JUDGE',
     '-A LVS-ENTER -i eth0 -p tcp -j LVS-PASS',
-    '-A LVS-JUDGE -m conntrack ! --ctstate INVALID,NEW -m addrtype --dst-type LOCAL -j RETURN',
     '-A LVS-JUDGE -m conntrack ! --ctstate INVALID,NEW -j MARK --set-xmark 0x60000002/0xffffffff',
     `-A LVS-JUDGE ${isSyn} -m addrtype ! --dst-type LOCAL -m mac --mac-source 02:00:5e:10:00:0a -j MARK --set-xmark 0x60000002/0xffffffff`,
     '-A LVS-JUDGE -m mark --mark 0x60000002 -j ACCEPT',
@@ -405,7 +407,7 @@ test('guard: a thousand VIPs cost a packet a few dozen rules, and an established
   assert.deepEqual(established, { verdict: 'passed', rulesWalked: 1 });
 });
 
-test('rule tables: the relay rules of version 0.3.0 are read, although they lack a chain', () => {
+test('rule tables: the relay rules of earlier releases are read, with the VIP in their SNAT rules', () => {
   const passing = { device: 'eth0', directors: ['02:00:5e:10:00:0a'] };
   const vip = ip('192.0.2.1');
   const sourceNat = [{ vip, protocol: 'TCP', port: 80, endPort: 80 }] as const;
@@ -416,5 +418,33 @@ test('rule tables: the relay rules of version 0.3.0 are read, although they lack
     readRuleTables({ IPv4: new Map(tables).set('mangle', { chains, jumps }), IPv6: new Map() });
   assert.equal(read(), undefined, 'a missing jump alone is damage');
   chains.delete('LVS-STRAY');
+  const nat = tables.get('nat').chains;
+  nat.set('LVS-SNAT-1', [nat.get('LVS-SNAT-1')[0].replace('--vport', `--vaddr ${vip} --vport`)]);
   assert.deepEqual(read()?.passing.directors, passing.directors);
+});
+
+test('rule tables: 72 equal SNAT VIPs need no more chains in nat than in filter', () => {
+  const claims = Array.from({ length: 72 }, (_, index) => ({
+    ...example.claims[0],
+    vip: `198.18.0.${index}`,
+  }));
+  const tables = renderRuleTables({ ...emptyPacketRules, claims, sourceNat: claims }, 'IPv4');
+  assert.deepEqual([tables.get('nat').chains.size, tables.get('filter').chains.size], [2, 2]);
+});
+
+test('rule tables: the table of chains has every chain of the golden files', () => {
+  const known = new Set(Object.values(iptablesChains).map(({ table, name }) => `${table} ${name}`));
+  const text = globSync('test/scenarios/golden-rules/*')
+    .map((file) => readFileSync(file, 'utf8'))
+    .join('');
+  const found = text
+    .split(/^\*/m)
+    .flatMap((part) =>
+      [...part.matchAll(/^:(LVS-(?!JUDGE-\d{9})\S+)/gm)].map(([, name]) => `${part.split('\n', 1)} ${name}`),
+    );
+  assert.ok(found.length > 50);
+  assert.deepEqual(
+    found.filter((one) => !known.has(one) && !known.has(one.replace(/-\d+$/, ''))),
+    [],
+  );
 });

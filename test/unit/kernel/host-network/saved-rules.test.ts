@@ -181,7 +181,7 @@ test('saved rules: the next address of a pool rewrites only the chains that lead
   const whole = formatRestore(render(1000), parseSavedRules(''));
   fake.restore(whole);
   const input = formatRestore(render(1001), parseSavedRules(fake.save()));
-  assert.ok(input.length < whole.length / 50, input);
+  assert.ok(input.match(/^:/gm).length <= 3, input);
   assert.equal(fake.restore(input), undefined);
   assert.ok(isSameRuleTables(parseSavedRules(fake.save()), render(1001)));
 });

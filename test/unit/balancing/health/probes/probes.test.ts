@@ -451,7 +451,9 @@ describe('grpc', () => {
       const server = isSecure ? createSecureServer(certificate) : createHttp2Server();
       server.on('sessionError', () => {});
       server.on('session', (session) => session.on('error', () => {}));
-      server.on('stream', onStream);
+      server.on('stream', (stream, headers) =>
+        headers[':scheme'] === (isSecure ? 'https' : 'http') ? onStream(stream) : stream.close(),
+      );
       return new TestServer(server).start();
     };
   const serving = respond('00000000020801', { 'grpc-status': '0' });

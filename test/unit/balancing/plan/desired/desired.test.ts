@@ -490,6 +490,27 @@ describe('what is programmed', () => {
     });
   }
 
+  it('warns of large datagrams if any port is UDP', () => {
+    const ports = ['TCP', 'UDP'].map((protocol) => ({ name: protocol.toLowerCase(), protocol, port: 53 }));
+    const { refusals } = desire({
+      virtualServices: [virtualService('web', { ...method('TUN'), ports })],
+      realServers: [realServer('a', 'web', ['10.0.0.5'])],
+    });
+    assert.match(refusals[0].message, /smaller datagrams/);
+  });
+
+  it('takes one of several own VIPs as the sorry server', () => {
+    const addresses = [{ ip: '192.0.2.10' }, { ip: '192.0.2.11' }];
+    const { refusals } = desire({
+      virtualServices: [
+        virtualService('web', { ...method('DR'), addresses, sorryServer: { addresses: ['192.0.2.10'] } }),
+      ],
+      realServers: [realServer('a', 'web', ['10.0.0.5'])],
+      addressPools: [addressPool('public', { realServerCIDRs: ['0.0.0.0/0'] })],
+    });
+    assert.deepEqual(refusals, []);
+  });
+
   it('does not warn of the MTU where the network has room for the tunnel', () => {
     const jumbo = { ...facts, uplinks: facts.uplinks.map((uplink) => ({ ...uplink, mtu: 9000 })) };
     const state = desire({

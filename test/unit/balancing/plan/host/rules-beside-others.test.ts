@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseCidr } from '#base';
-import { passedPorts } from '#host-network/pure';
+import { relayedPorts } from '#host-network/pure';
 import { clientDevices } from '../../../../../src/balancing/plan/host/desired-rules.ts';
 import { ModelDirector, busy, facts, realServer, virtualService } from '../world.ts';
 
@@ -86,7 +86,7 @@ describe('a port with SNAT is not relayed while it has a DR server', () => {
   const translated = virtualService('web', { ports, forwarding: { method: 'NAT', sourceNAT: true } });
   const direct = virtualService('web', { ports, forwarding: { method: 'DR' } });
   const [old, next] = [realServer('old', 'web', ['10.0.0.5']), realServer('next', 'web', ['10.0.0.6'])];
-  const countRelayed = ({ host }: ModelDirector): number => passedPorts(host.packetRules).length;
+  const countRelayed = ({ host }: ModelDirector): number => relayedPorts(host.packetRules).length;
 
   for (const [name, from, to] of [
     ['from NAT to DR', translated, direct],

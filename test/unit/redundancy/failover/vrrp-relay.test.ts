@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { LvsError, parseIpAddress } from '#base';
-import { ConnectionPassing } from '../../../../src/redundancy/failover/connections/connection-passing.ts';
+import { VrrpRelay } from '../../../../src/redundancy/failover/connections/vrrp-relay.ts';
 import type { RulesLink } from '../../../../src/redundancy/failover/connections/sync-filter.ts';
-import { emptyPacketRules, type PacketRules, type PassingRoute } from '#host-network';
+import { emptyPacketRules, type PacketRules, type VrrpRelayRoute } from '#host-network';
 
 const ip = parseIpAddress;
 const vip = ip('192.0.2.10');
@@ -17,17 +17,17 @@ const others = ['192.0.2.1', '192.0.2.3'].map((text) => ({ vip: ip(text), device
 const place = { neighbours: others, own: ip('192.0.2.2'), devices: ['eth0', 'eth1'] };
 
 let host: PacketRules;
-let route: PassingRoute | undefined;
+let route: VrrpRelayRoute | undefined;
 /** Hardware addresses of the directors that answer. */
 let answers: Record<string, string>;
 /** The next writes fail with these. */
 const errors: LvsError[] = [];
-let passing: ConnectionPassing;
+let passing: VrrpRelay;
 
-function open(refuses = false, isDamaged = false): ConnectionPassing {
-  const link: ConstructorParameters<typeof ConnectionPassing>[0] & RulesLink = {
+function open(refuses = false, isDamaged = false): VrrpRelay {
+  const link: ConstructorParameters<typeof VrrpRelay>[0] & RulesLink = {
     observePacketRules: () => (isDamaged ? undefined : host),
-    observePassing: () => host.passing,
+    observeVrrpRelay: () => host.passing,
     writePacketRules: (wanted) => {
       const error = errors.shift();
       if (error !== undefined) throw error;
@@ -35,7 +35,7 @@ function open(refuses = false, isDamaged = false): ConnectionPassing {
         throw new LvsError('LVS_NETFILTER_UNAVAILABLE', 'The kernel has no xt_mac.');
       host = wanted;
     },
-    keepPassingRoutes: (wanted) => {
+    keepVrrpRelayRoutes: (wanted) => {
       const { keepsNext, ...rest } = wanted ?? {};
       route = wanted && { ...rest, next: wanted.next ?? (keepsNext === true ? route?.next : undefined) };
     },
@@ -48,7 +48,7 @@ function open(refuses = false, isDamaged = false): ConnectionPassing {
         }),
       ),
   };
-  return new ConnectionPassing(link, link);
+  return new VrrpRelay(link, link);
 }
 
 beforeEach(() => {

@@ -24,27 +24,31 @@ import {
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
-import { formatMark, legacyMarks, passingMarks } from '../marks.ts';
+import { formatMark, legacyMarks, vrrpRelayMarks } from '../marks.ts';
 import { markTree } from './mark-rules.ts';
-import { passedPorts } from './port-spans.ts';
-import type { Passing } from '../types.ts';
+import { relayedPorts } from './port-spans.ts';
+import type { VrrpRelayPath } from '../types.ts';
+import { iptablesChains } from '../own-chains.ts';
 
 /**
  * Matches connections that are not relayed. It tests legacy marks too, because conntrack entries outlive an upgrade.
  */
-export const isNotPassedOn = `-m connmark ! --mark ${formatMark(passingMarks.onward)} -m connmark ! --mark ${legacyMarks}`;
+export const isNotRelayed = `-m connmark ! --mark ${formatMark(vrrpRelayMarks.onward)} -m connmark ! --mark ${legacyMarks}`;
 
-export const classifyChain = 'LVS-JUDGE';
-export const enterChain = 'LVS-ENTER';
-export const unroutedChain = 'LVS-STRAY';
+export const classifyChain = iptablesChains.relayClassify.name;
+export const enterChain = iptablesChains.relayEntry.name;
+export const unroutedChain = iptablesChains.unrouted.name;
 
-export const relayTree: Dispatch = {
+const isKnown = '-m conntrack ! --ctstate INVALID,NEW';
+const isOwner = '-m addrtype --dst-type LOCAL';
+
+export const vrrpRelayTree: Dispatch = {
   table: 'mangle',
-  root: 'LVS-PASS',
+  root: iptablesChains.relay.name,
   by: 'destination',
-  leaf: (rules, { isPassing }) =>
-    isPassing
-      ? unlessEmpty(matchPorts(passedPorts(rules)).map((match) => `${match} -g ${classifyChain}`))
+  leaf: (rules, { hasVrrpRelay }) =>
+    hasVrrpRelay
+      ? unlessEmpty(matchPorts(relayedPorts(rules)).map((match) => `${match} -g ${classifyChain}`))
       : undefined,
 };
 
@@ -52,11 +56,13 @@ export const relayTree: Dispatch = {
  * Renders the relay rules for the table `mangle`. The service marks come second, because a packet that is relayed must
  * not get one. A packet that is delivered locally gets its mark after routing.
  */
-export function renderPassing({ host: { passing }, enter, uses }: FamilyRules): RuleTable | undefined {
-  const dispatch = enter(relayTree, [{ chain: 'PREROUTING', rule: `-j ${enterChain}` }]);
+export function renderVrrpRelay({ host: { passing }, enter, uses }: FamilyRules): RuleTable | undefined {
+  // Nearly all packets end at this rule, and need no search for their VIP and port.
+  const preamble = [`${isKnown} ${isOwner} -j RETURN`];
+  const dispatch = enter(vrrpRelayTree, [{ chain: 'PREROUTING', rule: `-j ${enterChain}` }], preamble);
   if (passing === undefined || dispatch === undefined) return undefined;
   const toMarks = uses(markTree) ? [`-j ${markTree.root}`] : [];
-  const isForHere = `-m mark --mark ${formatMark(passingMarks.here)}`;
+  const isForHere = `-m mark --mark ${formatMark(vrrpRelayMarks.here)}`;
   return mergeTables(dispatch, {
     chains: new Map([
       [enterChain, [...inputDevices(passing).map((device) => `-i ${device} -p tcp -j LVS-PASS`), ...toMarks]],
@@ -78,22 +84,19 @@ export function renderPassing({ host: { passing }, enter, uses }: FamilyRules): 
  * unknown too, because a client's only packet after a failover may be the one that closes the connection.
  */
 function renderClassifyChains(directors: readonly string[]): Chains {
-  const { onward, here, lost } = passingMarks;
+  const { onward, here, lost } = vrrpRelayMarks;
   const isSyn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
-  const isOwner = '-m addrtype --dst-type LOCAL';
   const isStandby = '-m addrtype ! --dst-type LOCAL';
-  const isKnown = '-m conntrack ! --ctstate INVALID,NEW';
   const isFromDirector = directors.map((address) => `-m mac --mac-source ${address}`);
   const keepRelayedSyn = isFromDirector.map((match) => `${isSyn} ${isStandby} ${match} -j ${setMark(here)}`);
   const synChain = directors.length > inlineDirectorsMax ? nameChain(classifyChain, isSyn) : undefined;
   const rules = [
-    `${isKnown} ${isOwner} -j RETURN`,
     `${isKnown} -j ${setMark(here)}`,
     ...(synChain === undefined ? keepRelayedSyn : [`${isSyn} ${isStandby} -j ${synChain}`]),
     `-m mark --mark ${formatMark(here)} -j ACCEPT`,
     // conntrack may still have an untranslated entry for a relayed connection. If the client reuses the port, the new
     // connection has to take the same path.
-    `${isSyn} ${isNotPassedOn} -j RETURN`,
+    `${isSyn} ${isNotRelayed} -j RETURN`,
     ...isFromDirector.map((match) => `${isOwner} ${match} -j ${setMark(lost)}`),
     `-m mark --mark ${formatMark(lost)} -j ACCEPT`,
     `-j CONN${setMark(onward)}`,
@@ -113,12 +116,12 @@ function renderClassifyChains(directors: readonly string[]): Chains {
  */
 export const absentVipTree: Dispatch = {
   table: 'raw',
-  root: 'LVS-AWAY',
+  root: iptablesChains.absentVips.name,
   by: 'destination',
-  leaf: (rules, { family, isPassing }) =>
-    isPassing && rules.vips.length > 0
+  leaf: (rules, { family, hasVrrpRelay }) =>
+    hasVrrpRelay && rules.vips.length > 0
       ? [
-          ...matchPorts(passedPorts(rules)).map((match) => `${match} -j ACCEPT`),
+          ...matchPorts(relayedPorts(rules)).map((match) => `${match} -j ACCEPT`),
           `! -p ${family === 'IPv4' ? 'icmp' : 'ipv6-icmp'} -j CT --notrack`,
         ]
       : undefined,
@@ -136,16 +139,16 @@ export function renderAbsentVips({ host: { passing }, enter }: FamilyRules): Rul
 export function inputDevices({
   device,
   clientDevices = [],
-}: Pick<Passing, 'device' | 'clientDevices'>): readonly string[] {
+}: Pick<VrrpRelayPath, 'device' | 'clientDevices'>): readonly string[] {
   return [device, ...clientDevices];
 }
 
 /**
  * Rules for LVS-GUARD that reset unknown connections. Packets marked `onward` get there if there is no other director.
  */
-export const resetLostRules: readonly string[] = [passingMarks.onward, passingMarks.lost].map(
+export const resetLostRules: readonly string[] = [vrrpRelayMarks.onward, vrrpRelayMarks.lost].map(
   (mark) => `-p tcp -m mark --mark ${formatMark(mark)} -j REJECT --reject-with tcp-reset`,
 );
 
 /** Accepts relayed packets on hosts with a default-deny FORWARD chain. */
-export const acceptPassedRule = `-m mark --mark ${formatMark(passingMarks.onward)} -j ACCEPT`;
+export const acceptRelayedRule = `-m mark --mark ${formatMark(vrrpRelayMarks.onward)} -j ACCEPT`;

@@ -5,17 +5,20 @@ import {
   withHostWide,
   isSamePacketRules,
   normalizePacketRules,
-  passedPorts,
+  relayedPorts,
   rulesOfVip,
   WriteQueue,
   type Link,
   type PacketRules,
-  type Passing,
+  type VrrpRelayPath,
   type VipBinding,
 } from '#host-network';
 import type { RulesLink } from './sync-filter.ts';
 
-type PassingLink = Pick<Link, 'answeredVips' | 'keepPassingRoutes' | 'observePassing' | 'probeNeighbours'>;
+type VrrpRelayLink = Pick<
+  Link,
+  'answeredVips' | 'keepVrrpRelayRoutes' | 'observeVrrpRelay' | 'probeNeighbours'
+>;
 
 export interface Ring {
   /** The other directors. */
@@ -32,17 +35,17 @@ const answerMs = 4000;
 
 /**
  * Lets directors relay SNAT (`sourceNAT`) connections to each other, so that they survive a planned failover (see
- * `host-network/rules/passing-rules.ts`). The rules are in place before a VIP moves, and need no process. This class
+ * `host-network/rules/vrrp-relay-rules.ts`). The rules are in place before a VIP moves, and need no process. This class
  * only learns the other directors' MAC addresses and which of them is down, so that its clients get an error at once.
  */
-export class ConnectionPassing {
-  readonly #link: PassingLink;
+export class VrrpRelay {
+  readonly #link: VrrpRelayLink;
   readonly #iptables: RulesLink;
   readonly #writes = new WriteQueue();
   /** The MAC address of each other director. One that is temporarily down keeps its place in the rules. */
   readonly #hardwareAddresses = new Map<IpAddress, string>();
   /** The directors and devices that the relay rules name. */
-  #passing: Passing | undefined;
+  #passing: VrrpRelayPath | undefined;
   /** All other iptables rules, as last read or written. Undefined if the director does not manage iptables. */
   #rules: PacketRules | undefined;
   #whole: PacketRules | undefined;
@@ -58,7 +61,7 @@ export class ConnectionPassing {
   /** Why the kernel rejected the relay rules. */
   #rejection: LvsError | undefined;
 
-  constructor(link: PassingLink, iptables: RulesLink) {
+  constructor(link: VrrpRelayLink, iptables: RulesLink) {
     this.#link = link;
     this.#iptables = iptables;
   }
@@ -85,9 +88,9 @@ export class ConnectionPassing {
     const whole = this.#iptables.observePacketRules(options);
     this.#whole = whole;
     // Adopt the peers that an earlier director process wrote into the rules, also if those need a repair.
-    this.#passing ??= whole === undefined ? this.#link.observePassing() : whole.passing;
+    this.#passing ??= whole === undefined ? this.#link.observeVrrpRelay() : whole.passing;
     if (whole === undefined) return undefined;
-    this.#rules = this.#withoutPassing(whole);
+    this.#rules = this.#withoutVrrpRelay(whole);
     return this.#rules;
   }
 
@@ -97,7 +100,7 @@ export class ConnectionPassing {
 
   async #write(rules: PacketRules): Promise<void> {
     this.#rules = rules;
-    const whole = this.#withPassing(rules);
+    const whole = this.#withVrrpRelay(rules);
     if (!this.isInUse) await this.#commit(rules);
     else if ((await this.#tryWhole(whole)) !== undefined) {
       // This kernel may lack a match that only the relay rules need, and the other rules matter more.
@@ -110,7 +113,7 @@ export class ConnectionPassing {
   async #commit(whole: PacketRules): Promise<void> {
     await this.#iptables.writePacketRules(whole);
     this.#whole = whole;
-    this.#rules = this.#withoutPassing(whole);
+    this.#rules = this.#withoutVrrpRelay(whole);
   }
 
   async #tryWhole(whole: PacketRules): Promise<LvsError | undefined> {
@@ -142,7 +145,7 @@ export class ConnectionPassing {
     }
     if (hasChanged || nowMs - this.#keptMs >= keepMs) {
       this.#keptMs = nowMs;
-      this.#keepRoutes(this.#withPassing(this.#rules));
+      this.#keepRoutes(this.#withVrrpRelay(this.#rules));
     }
     this.#keepRules();
   }
@@ -157,7 +160,7 @@ export class ConnectionPassing {
     this.#readAnswers(neighbours, own, devices);
     this.#hasAsked = true;
     this.#hasLostDirector = this.#answering < Math.max(1, before);
-    this.#keepRoutes(this.#withPassing(this.#rules));
+    this.#keepRoutes(this.#withVrrpRelay(this.#rules));
   }
 
   /** Whether a director has died in the last takeover, and no other can continue its connections to this TCP port. */
@@ -166,7 +169,7 @@ export class ConnectionPassing {
     const rules = rulesOfVip(this.rules, vip);
     return (
       rules.sourceVips.length === 0 &&
-      passedPorts(rules).some((span) => span.port <= port && port <= span.endPort)
+      relayedPorts(rules).some((span) => span.port <= port && port <= span.endPort)
     );
   }
 
@@ -175,7 +178,7 @@ export class ConnectionPassing {
     if (this.#passing === undefined || this.#writes.isBusy) return;
     this.#passing = undefined;
     this.#keepRules();
-    this.#link.keepPassingRoutes(undefined);
+    this.#link.keepVrrpRelayRoutes(undefined);
   }
 
   /** @returns whether something has changed */
@@ -203,7 +206,7 @@ export class ConnectionPassing {
   #keepRoutes(whole: PacketRules): void {
     // `passing` is undefined if no service has connections to relay.
     const { passing } = normalizePacketRules(whole);
-    this.#link.keepPassingRoutes(
+    this.#link.keepVrrpRelayRoutes(
       passing && {
         device: passing.device,
         clientDevices: passing.clientDevices ?? [],
@@ -220,18 +223,18 @@ export class ConnectionPassing {
   #keepRules(): void {
     const rules = this.#rules;
     if (rules === undefined) return;
-    const desired = this.#withPassing(rules);
+    const desired = this.#withVrrpRelay(rules);
     if (this.#whole !== undefined && isSamePacketRules(this.#whole, desired)) return;
     this.#writes.repair(() => this.#write(rules));
   }
 
-  #withPassing(rules: PacketRules): PacketRules {
+  #withVrrpRelay(rules: PacketRules): PacketRules {
     const passing = this.#rejection === undefined ? this.#passing : undefined;
     return passing === undefined ? rules : withHostWide(rules, { passing });
   }
 
   /** Strips the relay rules. Equal input yields the same object, because the director detects changes by identity. */
-  #withoutPassing(whole: PacketRules): PacketRules {
+  #withoutVrrpRelay(whole: PacketRules): PacketRules {
     if (whole.passing === undefined) return whole;
     const known = this.#parts.get(whole);
     if (known !== undefined) return known;

@@ -2,8 +2,8 @@ import { errno, type NetlinkConnection } from '#netlink';
 import { isLvsError, type IpAddress, type IpFamily } from '#base';
 import { decodeNeighbour, deleteNeighbourRequest, listNeighboursRequest } from './neighbour-codec.ts';
 import { setNeighbourRequest } from './node-path-codec.ts';
-import { legacyPassingMarks, ownClientMark, passingMarks } from '../marks.ts';
-import { inputDevices } from '../rules/passing-rules.ts';
+import { legacyVrrpRelayMarks, ownClientMark, vrrpRelayMarks } from '../marks.ts';
+import { inputDevices } from '../rules/vrrp-relay-rules.ts';
 import {
   decodeRule,
   deleteRouteRequest,
@@ -15,9 +15,9 @@ import {
 } from './policy-codec.ts';
 import type { RouteRequest } from './rtnetlink-codec.ts';
 import { RT_TABLE_LOCAL } from './rtnetlink-uapi.ts';
-import type { ObservedLink, PassingRoute } from '../types.ts';
+import type { ObservedLink, VrrpRelayRoute } from '../types.ts';
 
-/** A routing table for each mark that `passing-rules.ts` routes by. The numbers are "LV" and "LW" in ASCII. */
+/** A routing table for each mark that `vrrp-relay-rules.ts` routes by. The numbers are "LV" and "LW" in ASCII. */
 const tables = { onward: 0x4c56, here: 0x4c57 } as const;
 
 /**
@@ -38,7 +38,7 @@ export const linkErrors = [errno.ENETDOWN, errno.ENODEV, errno.EACCES];
 
 const families = ['IPv4', 'IPv6'] as const;
 
-export interface PassingHost {
+export interface VrrpRelayHost {
   readonly connection: Pick<NetlinkConnection, 'batch' | 'dump'>;
   readonly listLinks: () => readonly ObservedLink[];
 }
@@ -48,7 +48,7 @@ export interface PassingHost {
  * @param route undefined removes them
  * @throws LvsError LVS_KERNEL_REFUSED if the kernel has no policy routing
  */
-export function keepPassingRoutes(route: PassingRoute | undefined, host: PassingHost): void {
+export function keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined, host: VrrpRelayHost): void {
   const links = host.listLinks();
   const device = links.find(({ name }) => name === route?.device);
   const loopback = links.find(({ isLoopback }) => isLoopback);
@@ -79,7 +79,7 @@ export function keepPassingRoutes(route: PassingRoute | undefined, host: Passing
 }
 
 /** Removes the policy rules that lead to these tables. @returns whether there were any */
-export function removeAllRules(ours: readonly number[], host: PassingHost): boolean {
+export function removeAllRules(ours: readonly number[], host: VrrpRelayHost): boolean {
   const isOurs = ({ table }: PolicyRule): boolean => ours.includes(table);
   try {
     return families
@@ -92,7 +92,7 @@ export function removeAllRules(ours: readonly number[], host: PassingHost): bool
   }
 }
 
-function removeEverything(host: PassingHost): void {
+function removeEverything(host: VrrpRelayHost): void {
   if (!removeAllRules(Object.values(tables), host)) return;
   const names = new Map(host.listLinks().map((link) => [link.index, link]));
   const next = host.connection.dump(listNeighboursRequest, decodeNeighbour).flatMap(({ ip, linkIndex }) => {
@@ -107,8 +107,8 @@ function removeEverything(host: PassingHost): void {
   send(host, [...routes, ...next], [errno.ESRCH, errno.ENOENT, errno.ENODEV]);
 }
 
-function keepRules(family: IpFamily, route: PassingRoute, host: PassingHost): void {
-  const marks = route.hasLegacyMarks === true ? [passingMarks, legacyPassingMarks] : [passingMarks];
+function keepRules(family: IpFamily, route: VrrpRelayRoute, host: VrrpRelayHost): void {
+  const marks = route.hasLegacyMarks === true ? [vrrpRelayMarks, legacyVrrpRelayMarks] : [vrrpRelayMarks];
   const relaying = inputDevices(route).flatMap((device) =>
     marks.flatMap(({ onward, here }) => [
       { mark: onward, table: tables.onward, device },
@@ -135,7 +135,7 @@ interface FirstRules {
 export function keepFirstRules(
   family: IpFamily,
   { tables: ours, desired }: FirstRules,
-  host: PassingHost,
+  host: VrrpRelayHost,
 ): void {
   const rules = listRules(family, host);
   const found = desired.map(({ mark, table, device }) =>
@@ -159,7 +159,7 @@ export function keepFirstRules(
 }
 
 /** @returns whether there were any */
-function removeRules(family: IpFamily, rules: readonly PolicyRule[], host: PassingHost): boolean {
+function removeRules(family: IpFamily, rules: readonly PolicyRule[], host: VrrpRelayHost): boolean {
   send(
     host,
     rules.map((rule) => ownRuleRequest(family, rule, 'RTM_DELRULE')),
@@ -170,14 +170,14 @@ function removeRules(family: IpFamily, rules: readonly PolicyRule[], host: Passi
 
 export function listRules(
   family: IpFamily,
-  { connection }: Pick<PassingHost, 'connection'>,
+  { connection }: Pick<VrrpRelayHost, 'connection'>,
 ): readonly PolicyRule[] {
   return connection.dump(listRulesRequest(family), decodeRule);
 }
 
 /** @param harmless errors that mean there is nothing to do */
 export function send(
-  { connection }: Pick<PassingHost, 'connection'>,
+  { connection }: Pick<VrrpRelayHost, 'connection'>,
   requests: readonly RouteRequest[],
   harmless: number[] = [],
 ): void {

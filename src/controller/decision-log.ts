@@ -1,0 +1,22 @@
+import type { Logger } from '#base';
+import type { DecidedPart } from './cluster-decisions.ts';
+
+/** The debug log of a round. @param changed the kinds whose objects have changed since the last one */
+export function logDecisions(
+  logger: Logger,
+  changed: readonly string[],
+  { services, next }: DecidedPart,
+): void {
+  if (logger.isDebugging?.() !== true) return;
+  logger.debug('reconcile round', { causes: changed.length > 0 ? changed : ['deadline or resync'] });
+  for (const key of services) {
+    const { acceptance, assignment, endpoints, programming } = next.virtualServices.get(key) ?? {};
+    logger.debug('decision for a service', {
+      object: `VirtualService ${key}`,
+      acceptance: acceptance?.kind ?? 'absent',
+      assignment,
+      endpoints,
+      programming,
+    });
+  }
+}

@@ -1,0 +1,62 @@
+/** The debug log of the reconcile loop. */
+import { formatObjectRef } from '#api';
+import { listEdits, type Logger } from '#base';
+import { formatChange } from '#plan';
+import type { Written } from './kernel-writer.ts';
+import type { PlannedReconcile } from './reconcile-planner.ts';
+
+/** Why a round runs. A `deadline` is that of a drain, a ramp, a retry or a held health state. */
+export type RoundCause =
+  | 'objects'
+  | 'health'
+  | 'weights'
+  | 'BGP'
+  | 'kernel event'
+  | 'drift check'
+  | 'full check'
+  | 'deadline'
+  | 'follow-up';
+
+export class RoundLog {
+  readonly #logger: Logger;
+  #services: PlannedReconcile['desired']['services'] | undefined;
+
+  constructor(logger: Logger) {
+    this.#logger = logger;
+  }
+
+  record(
+    causes: readonly RoundCause[],
+    { desired, plan, health }: PlannedReconcile,
+    { result }: Written,
+  ): void {
+    const logger = this.#logger;
+    const before = this.#services;
+    this.#services = desired.services;
+    if (logger.isDebugging?.() !== true) return;
+    logger.debug('reconcile round', { causes, changes: plan.changes.length, drains: plan.drains.length });
+    for (const { key, is: service } of listEdits(before, desired.services)) {
+      if (service === undefined) continue;
+      const servers = [...service.realServers].map(([name, { config, isDrained, isRamping, isSorry }]) => {
+        const isDown = health.memory.services.get(key)?.servers.get(name)?.isUp === false;
+        const states = [
+          isSorry && 'backup',
+          isDown && 'down',
+          isDrained && 'drained',
+          isRamping && 'in its ramp',
+        ];
+        return [`${name} weight ${config.weight}`, ...states.filter(Boolean)].join(', ');
+      });
+      logger.debug('desired state of a service', {
+        object: formatObjectRef(service.owner),
+        service: key,
+        servers,
+      });
+    }
+    const applied = new Set(result.applied);
+    for (const change of plan.changes)
+      logger.debug(applied.has(change) ? 'change applied' : 'change waits or has failed', {
+        change: formatChange(change),
+      });
+  }
+}
