@@ -1,6 +1,7 @@
 /**
  * All rules of the first of two directors, as its kernel has them. The lab cannot write them, so it prints a patch:
  *
+ *   npm run build
  *   LVS_IPTABLES=nft npm run -s lab -- --own-time node test/scenarios/golden-rules.test.ts | patch -p0
  */
 import assert from 'node:assert/strict';
