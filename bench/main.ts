@@ -168,7 +168,10 @@ async function main(argv: readonly string[]): Promise<number> {
   const scale = chosen.includes('director') ? await measureDirectorNatively(options, progress) : undefined;
   let report: Report | undefined;
   const result = await bootLab(
-    { argv: [process.execPath, inside.file, JSON.stringify(options), resultFile] },
+    {
+      argv: [process.execPath, inside.file, JSON.stringify(options), resultFile],
+      env: { LVS_BENCH_ONLY: process.env['LVS_BENCH_ONLY'] ?? '' },
+    },
     {
       onStdout: (text) => process.stderr.write(text),
       onScratch: (folder) => {
