@@ -81,17 +81,20 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
       (spec as Raw)['healthCheckNodePort'],
     );
     await apply('local', { externalTrafficPolicy: 'Cluster' });
-    await time.until('packets go to pods', async () =>
-      isEqualJson(await ingressOf('local'), [{ ip, ipMode: 'Proxy' }]),
-    );
+    await time.until('packets go to pods', async () => {
+      await rig.director('a');
+      return isEqualJson(await ingressOf('local'), [{ ip, ipMode: 'Proxy' }]);
+    });
     await rig.remove(serviceType, 'local');
   });
 
   it('leaves its own pods to each node if it has source ranges that kube-proxy reads', async () => {
+    let report = {};
     const untilMode = (ipMode: string) =>
-      time.until(`ipMode is ${ipMode}`, async () =>
-        isEqualJson(await ingressOf('web'), [{ ip: '192.0.2.10', ipMode }]),
-      );
+      time.until(`ipMode is ${ipMode}`, async () => {
+        await rig.director('a', report);
+        return isEqualJson(await ingressOf('web'), [{ ip: '192.0.2.10', ipMode }]);
+      });
     const legacy = 'service.beta.kubernetes.io/load-balancer-source-ranges';
     const setRanges = (ranges: readonly string[] | null, annotations: Raw = {}) =>
       rig.client.mergePatch(
@@ -105,14 +108,14 @@ onEveryServer('a Service of type LoadBalancer', (environment) => {
       () => setRanges(['0.0.0.0/0']),
       () => setRanges(null, { [legacy]: '10.0.0.0/8' }),
       () => annotate('web', { [annotation('ip-mode')]: 'Proxy' }),
-      () => rig.director('a', { version: '0.2.0' }),
+      async () => (report = { version: '0.2.0' }),
     ]) {
       await untilMode('VIP');
       await keepProxy();
       await untilMode('Proxy');
       await undo();
     }
-    await rig.director('a', { version: '0.3.0' });
+    report = { version: '0.3.0' };
     await untilMode('VIP');
     await setRanges(null);
     await untilMode('Proxy');

@@ -204,7 +204,7 @@ describe('the layout of chains', () => {
         .get('mangle')
         .chains.get('LVS-JUDGE')
         .findLastIndex((rule) => rule.endsWith('RETURN')),
-      4,
+      3,
     );
     assert.deepEqual(readRuleTables({ IPv4: tables, IPv6: new Map() }), normalizePacketRules(rules));
   });
