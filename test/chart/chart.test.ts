@@ -405,9 +405,11 @@ function pathsOfSchema(schema: unknown, at: string): string[] {
   );
 }
 
-/** Empty by default, whatever may be in them. */
+/** Their defaults do not list all that may be in them. */
 function isOpen(at: string): boolean {
-  return /\.(?:configuration|seLinuxOptions|resources|quotas|prometheusServiceAccount)$/.test(at);
+  return /\.(?:configuration|appArmorProfile|seLinuxOptions|resources|quotas|prometheusServiceAccount)$/.test(
+    at,
+  );
 }
 
 function propertiesOf(schema: unknown): Mapping | undefined {

@@ -169,7 +169,11 @@ onRealServer(
 
     it('names a missing director once for all services', async () => {
       controller = await rig.start();
-      await rig.pool('public', { addresses: ['192.0.2.10-192.0.2.99'], default: true });
+      await rig.pool('public', {
+        addresses: ['192.0.2.10-192.0.2.99'],
+        default: true,
+        announce: { none: {} },
+      });
       await rig.pod('web-1', '10.244.1.5', { app: 'web' });
       for (const name of ['web', 'www1', 'www2', 'www3', 'www4']) {
         await rig.virtualService(name, name === 'web' ? { addresses: [{ ip: '192.0.2.10' }] } : {});

@@ -71,7 +71,7 @@ onRealServer(
       for (const [, value] of rows) {
         const said = new Set(
           (await admit(server, value)).problems.map(({ message }) =>
-            message.replace(/^(?:endPort|name) /, ''),
+            message.replace(/^(?:endPort|targetPort|name) /, ''),
           ),
         );
         for (const { name, message } of ruleMessages(value)) if (said.has(message)) same.add(name);
