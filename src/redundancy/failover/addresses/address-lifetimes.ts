@@ -158,7 +158,10 @@ export class AddressLifetimes {
     const found = this.#link
       .observeAddresses()
       .filter((address) => address.prefixLength === ipBits(address.family) && names.has(nameOf(address)));
-    return found.length === 0 ? undefined : attempt(() => void this.#link.removeAddresses(found));
+    if (found.length === 0) return undefined;
+    return attempt((): undefined => {
+      this.#link.removeAddresses(found);
+    });
   }
 
   /** Up to version 0.3.0, the placeholder of an instance without a VIP on the VRRP interface had a lifetime. */

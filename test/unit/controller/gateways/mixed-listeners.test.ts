@@ -9,7 +9,7 @@ for (const [setting, annotations, fields, reason] of [
   ['default settings', {}, {}, undefined],
   ['forwarding to nodes', toNodes, {}, 'UnsupportedProtocol'],
   ['a quorum', {}, { quorum: {} }, 'UnsupportedProtocol'],
-])
+] as const)
   it(`an HTTP Gateway with ${setting} ${reason ? 'rejects' : 'accepts'} the TCP listener of a ListenerSet`, () => {
     const checked = withoutMixing({ namespace: 'shop', name: 'web', annotations }, listeners, { fields });
     assert.deepEqual(
