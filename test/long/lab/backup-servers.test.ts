@@ -22,7 +22,7 @@ for (const source of ['addresses', 'podSelector'])
         hasSorryServer: true,
         fields: { healthCheck: check },
       },
-      steps: [{ ports: [1080, 1081] }, { portSuffix: '-a' }, { ports: [1081] }].map((edit) => ({ edit })),
+      steps: [{ ports: [1080, 1081] }, { portSuffix: '-a' }, { ports: [1080] }].map((edit) => ({ edit })),
     }));
 
 test('backup pods serve only when needed, and 0.5.0 does no harm with them', async (context) => {
