@@ -10,8 +10,8 @@ const resendBeats = [1, 15];
 /** Tracks which ports are heard, and decides when a director needs the whole connection table. */
 export class SyncMonitor {
   #beat = 0;
-  /** The beat in which a director last appeared. */
-  #appeared = Number.NEGATIVE_INFINITY;
+  /** The beats since a director last appeared. Those in which none is heard do not count, so no copy is skipped. */
+  #sinceAppeared = Number.POSITIVE_INFINITY;
   #lastGreeted = Number.NEGATIVE_INFINITY;
   /** The beat in which each port was last heard, or in which there was no master to hear. */
   readonly #heard = { kernelPort: 0, directorPort: 0 };
@@ -27,13 +27,13 @@ export class SyncMonitor {
 
   /** @param hasAppeared whether it is new, has restarted or was silent, so that it may have missed connections */
   hearDirector(hasAppeared: boolean): void {
-    if (hasAppeared) this.#appeared = this.#beat;
+    if (hasAppeared) this.#sinceAppeared = 0;
     this.#lastGreeted = this.#heard.directorPort = this.#beat;
   }
 
   /** Has the table sent as if a director had appeared. */
   resend(): void {
-    this.#appeared = this.#beat + 1;
+    this.#sinceAppeared = 0;
   }
 
   /**
@@ -46,7 +46,7 @@ export class SyncMonitor {
     if (!isBackup) this.#heard.kernelPort = this.#heard.directorPort = this.#beat;
     // Reading a large table takes a core for up to a minute, which is wasted on a director that is gone again.
     const isHeard = this.#beat - this.#lastGreeted <= silentBeats;
-    return isHeard && resendBeats.includes(this.#beat - this.#appeared);
+    return isHeard && resendBeats.includes(++this.#sinceAppeared);
   }
 
   /** @param needsDirectorPort false if only idle connections depend on it; a master of version 0.1.0 does not use it */

@@ -78,6 +78,15 @@ describe('a master', () => {
     );
   });
 
+  for (const unheardBeats of [0, 1, 2, 20])
+    it(`makes up for a gap as soon as it hears a known director, after ${unheardBeats} beats`, () => {
+      const watch = new SyncMonitor();
+      watch.resend();
+      assert.equal(resendsIn(watch, unheardBeats), 0);
+      watch.hearDirector(false);
+      assert.ok(watch.beat(false));
+    });
+
   it('sends no second copy to a director that has fallen silent', () => {
     const watch = new SyncMonitor();
     assert.deepEqual([resendsIn(watch, 2, 3), resendsIn(watch, 40)], [1, 0]);
