@@ -24,9 +24,9 @@ export interface DirectorObjectOptions {
 const leastIntervalMs = 1000;
 
 /**
- * Creates this node's Director object if it is missing, and writes the newest report to its status. It writes at most
- * once a second, and only on change. While the API server is unreachable, it retries until the newest report is
- * written.
+ * Creates this node's Director object if it is missing, and writes the newest report to its status. It writes only on
+ * change, and undoes edits at most once a second. While the API server is unreachable, it retries until the newest
+ * report is written.
  */
 export class DirectorObject {
   readonly #options: DirectorObjectOptions;
@@ -78,10 +78,10 @@ export class DirectorObject {
     if (kind === 'healthy') this.#enqueue();
   }
 
-  /** Sets the report to write. */
+  /** Writes this report now. The caller limits the rate. */
   publish(report: DirectorReport): void {
     this.#report = report;
-    this.#enqueue();
+    this.#queue.add(this.#options.nodeName);
   }
 
   /** Writes the last report if the API server accepts it within this time. */

@@ -90,7 +90,7 @@ const firstDelayMs = 20;
 const heldMessage = 'Most objects are missing. They are kept until a second list confirms the removal.';
 
 /**
- * Builds the status from the result of a reconcile. This costs as much as the reconcile itself, so it happens at most
+ * Builds the status from the result of a reconcile. This costs as much as the reconcile itself, so it happens about
  * once a second, when the status is written.
  */
 export class StatusReporter {
@@ -106,6 +106,7 @@ export class StatusReporter {
     delays: () => ({ quietMs: this.#quietMs, longestMs: leastIntervalMs }),
   });
   #lastWriteMs = Number.NEGATIVE_INFINITY;
+  #lastVipMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: StatusReporterOptions) {
     this.#options = options;
@@ -156,6 +157,15 @@ export class StatusReporter {
     for (const type of Object.keys(conditionRules))
       this.#applyRule(type as keyof typeof conditionRules, this.#lastReconcile);
     this.#writer.writeSoon();
+    if (pass.view.cluster !== undefined && result.applied.some(({ type }) => type === 'bindVip'))
+      this.#reportNewVip();
+  }
+
+  /** A new Service shows its address only after this report, so the first of a burst does not wait. */
+  #reportNewVip(): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - this.#lastVipMs > leastIntervalMs) this.flush();
+    this.#lastVipMs = nowMs;
   }
 
   /** Evidence sets its own conditions, and never `Ready` or `Programmed`. */

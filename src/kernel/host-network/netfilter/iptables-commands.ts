@@ -75,8 +75,11 @@ export class IptablesCommands {
   }
 
   /** Runs `iptables-save`. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
-  *save(backend: NetfilterBackend): Steps<Record<IpFamily, string>> {
-    const families = ipFamilies.filter((family) => this.#hasTables(backend, family));
+  *save(
+    backend: NetfilterBackend,
+    wanted: readonly IpFamily[] = ipFamilies,
+  ): Steps<Record<IpFamily, string>> {
+    const families = wanted.filter((family) => this.#hasTables(backend, family));
     const results = yield families.map((family) => [this.#command(backend, family, 'save'), []]);
     const textOf = (family: IpFamily): string =>
       savedText(this.#command(backend, family, 'save'), results[families.indexOf(family)]);

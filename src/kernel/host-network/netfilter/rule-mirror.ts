@@ -1,5 +1,5 @@
 /**
- * Keeps a copy of the iptables rules of one backend. A small host is read at once and as a whole. A large one is read in
+ * Keeps a copy of the iptables rules of one backend. A small host is read at once, by IP family. A large one is read in
  * the background, and with nf_tables only in the chains that have changed and concern us.
  *
  * Notifications of nf_tables name those chains. Of kube-proxy's NAT rules, only one path to a DNAT is watched.
@@ -74,6 +74,8 @@ export class RuleMirror {
   /** Whether another program has created a chain since the last full check. A renamed chain looks the same. */
   #hasNewChains = false;
   #ruleCount = 0;
+  /** At the last `iptables-save`. */
+  readonly #savedLines = { IPv4: 0, IPv6: 0 };
   /** The error of a background read. The next `poll` throws it. */
   #error: unknown;
 
@@ -252,7 +254,7 @@ export class RuleMirror {
   }
 
   #beginRead(exact: string | undefined): Steps<void> {
-    const stale = this.isLarge ? this.#stale : 'All';
+    const stale = this.#stale;
     this.#stale = [];
     this.#reading = this.#read(stale, exact);
     return this.#reading;
@@ -266,8 +268,12 @@ export class RuleMirror {
     let unread = stale;
     try {
       for (const family of ipFamilies) this.#families[family].beginRead();
-      if (stale === 'All' || !(yield* this.#tryChains(stale))) {
-        if (!(yield* this.#tryWithoutServices())) yield* this.#readAll();
+      const changed = ipFamilies.filter(
+        (each) => stale === 'All' || stale.some(({ family }) => family === each),
+      );
+      if (!this.isLarge && changed.length === 1) yield* this.#readWhole(changed);
+      else if (stale === 'All' || !this.isLarge || !(yield* this.#tryChains(stale))) {
+        if (!(yield* this.#tryWithoutServices())) yield* this.#readWhole(ipFamilies);
         this.#exact = exact;
       }
       for (const family of ipFamilies) yield* this.#families[family].analyse(this.isLarge);
@@ -279,17 +285,16 @@ export class RuleMirror {
     }
   }
 
-  *#readAll(): Steps<void> {
-    const texts = yield* this.#options.commands.save(this.#options.backend);
-    let ruleCount = 0;
-    for (const family of ipFamilies) {
+  *#readWhole(families: readonly IpFamily[]): Steps<void> {
+    const texts = yield* this.#options.commands.save(this.#options.backend, families);
+    for (const family of families) {
       const { tables, lines } = yield* cutChains(texts[family]);
-      ruleCount += lines;
+      this.#savedLines[family] = lines;
       for (const table of tableNames)
         yield* this.#families[family].load(table, tables.get(table) ?? new Map());
     }
     // More events may have been lost meanwhile.
-    if (this.#stale !== 'All') this.#ruleCount = ruleCount;
+    if (this.#stale !== 'All') this.#ruleCount = this.#savedLines.IPv4 + this.#savedLines.IPv6;
   }
 
   /**
