@@ -6,7 +6,10 @@ import { answerMs, repeatMs } from '#restart';
 
 /** An address in use by another host is probed again after this time. */
 const recheckMs = 10_000;
-/** The director that holds a VIP when it becomes shared gets this head start in the VRRP election. */
+/**
+ * The first of these probes comes sooner, because a load balancer that we replace may be about to let go. A director that
+ * holds a VIP when it becomes shared gets the same head start in the VRRP election.
+ */
 const headStartMs = 2000;
 /**
  * A host that takes one of our VIPs may not announce it: Linux does not when a user adds an address. Each VIP is
@@ -208,7 +211,8 @@ export class AddressConflicts {
       const hardwareAddress = answers.get(binding);
       if (hardwareAddress !== undefined) {
         this.#inquiries.delete(binding.vip);
-        this.#take(new Map([...this.#taken, [binding.vip, { binding, hardwareAddress, heardMs: nowMs }]]));
+        const heardMs = this.#taken.has(binding.vip) ? nowMs : nowMs + headStartMs - recheckMs;
+        this.#take(new Map([...this.#taken, [binding.vip, { binding, hardwareAddress, heardMs }]]));
       } else if (inquiry === undefined) {
         ask.push(binding);
         this.#inquiries.set(binding.vip, { binding, askedMs: nowMs, isRepeated: false });

@@ -48,14 +48,20 @@ export class KernelWriter {
     return this.#dueAtMs;
   }
 
-  async write({ plan, desired, isRampStep, view: { isComplete } }: PlannedReconcile): Promise<Written> {
+  async write({
+    plan,
+    desired,
+    isRampStep,
+    view: { isComplete, resources },
+  }: PlannedReconcile): Promise<Written> {
     const { host, clock } = this.#options;
     const nowMs = clock.monotonicMs();
     const { version, table } = host.state;
     const inputs = { desired, isComplete, version, table, rules: plan.packetRules };
     // A write that the host has accepted without effect would otherwise be repeated each second.
     const due = isSameInputs(this.#settled, inputs) ? [] : plan.changes;
-    const uncontested = this.#conflictingWriter.select(this.#releases.select(due, desired, nowMs), nowMs);
+    const unheld = this.#releases.select(due, desired, resources.addressPools, nowMs);
+    const uncontested = this.#conflictingWriter.select(unheld, nowMs);
     const { changes, wakeAfterMs = Infinity } = host.conflicts.select(uncontested.changes, nowMs);
     const drainsInMs = (plan.wakeAtMs ?? Infinity) - clock.wallMs();
     this.#dueAtMs = Math.min(

@@ -1,9 +1,11 @@
+import type { AddressPoolResource } from '#api';
 import { listEdits, type IpAddress } from '#base';
+import { isInPool } from '#failover';
 import { longestEditMs, type Change, type DesiredState } from '#plan';
 
 /**
  * Keeps a shared VIP for a moment after its last service has gone, in case a successor follows. Getting it back would
- * take seconds and a new election. Clients are refused meanwhile.
+ * take seconds and a new election. Clients are refused meanwhile, so an address that has left all pools goes at once.
  */
 export class VipReleases {
   readonly #isShared: (vip: IpAddress) => boolean;
@@ -18,6 +20,7 @@ export class VipReleases {
   select(
     changes: readonly Change[],
     { acceptedServices: { vips } }: DesiredState,
+    pools: readonly AddressPoolResource[],
     nowMs: number,
   ): readonly Change[] {
     for (const [vip, dueMs] of this.#dueMs) if (dueMs <= nowMs || vips.has(vip)) this.#dueMs.delete(vip);
@@ -25,6 +28,8 @@ export class VipReleases {
       if (is === undefined && this.#isShared(key)) this.#dueMs.set(key, nowMs + longestEditMs);
     this.#served = vips;
     if (this.#dueMs.size === 0) return changes;
-    return changes.filter((change) => change.type !== 'releaseVip' || !this.#dueMs.has(change.binding.vip));
+    const isKept = (vip: IpAddress): boolean =>
+      this.#dueMs.has(vip) && pools.some((pool) => isInPool(vip, pool));
+    return changes.filter((change) => change.type !== 'releaseVip' || !isKept(change.binding.vip));
   }
 }

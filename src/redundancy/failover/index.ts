@@ -5,7 +5,7 @@
  * as if it had bound them itself. This folder knows nothing about services: it only receives addresses and hands them
  * to keepalived.
  */
-export { formatVips } from './keepalived/address-groups.ts';
+export { formatVips, isInPool } from './keepalived/address-groups.ts';
 export { endFailover, type Heir } from './end-failover.ts';
 export { Failover, type Ability, type FailoverOptions, type FailoverState } from './failover.ts';
 export { findVrrpInterface, rejectStrangers } from './keepalived/keepalived-configuration.ts';
