@@ -24,6 +24,13 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     why: "The director opened an allow-list to everybody unless it named a service's port.",
   })),
   {
+    setUp: 'one of two UDP servers, with a closed check port',
+    releases: [v040, v050],
+    was: { flow: 'stays' },
+    ground: 'corrected result',
+    why: 'A crashed server looks the same, and kept its flows for drain.udpSeconds.',
+  },
+  {
     setUp: 'an inserted ACCEPT',
     releases: [v020, v030, v040],
     was: { outsideRanges: true },

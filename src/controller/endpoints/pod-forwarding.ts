@@ -1,11 +1,18 @@
 import { isIntercepting, type RealServerResource, type VirtualServiceResource } from '#api';
-import type { Problem } from '#base';
+import type { Problem, IpAddress } from '#base';
 import type { PodRecord } from '#cluster';
+import { storedStatus } from '../addresses/stored-status.ts';
+
+export interface ForwardingWorld {
+  readonly virtualService: VirtualServiceResource | undefined;
+  /** Whether a Service has this address, so that kube-proxy serves it on the nodes. */
+  readonly isAcceptedByNodes: (ip: IpAddress) => boolean;
+}
 
 const nodesLackVip: Problem = {
   reason: 'PodsLackVIP',
   message:
-    'With deliverTo: Node, a node accepts only the VIP of a Service, and this RealServer has no serviceRef. Write ' +
+    'With deliverTo: Node, a node accepts only the VIP of a Service, and no Service has this one. Write ' +
     'forwarding: { method: NAT }. To keep the client address, replace both objects by a Service of type ' +
     'LoadBalancer with externalTrafficPolicy: Local.',
 };
@@ -13,13 +20,18 @@ const nodesLackVip: Problem = {
 /** DR and TUN deliver packets that are still addressed to the VIP. An ordinary pod drops them. */
 export function warnOfPodForwarding(
   { spec }: RealServerResource,
-  virtualService: VirtualServiceResource | undefined,
+  { virtualService, isAcceptedByNodes }: ForwardingWorld,
   pod: PodRecord,
 ): Problem | undefined {
   const inherited = virtualService?.spec.forwarding;
   const method = spec.forwarding?.method ?? inherited?.method ?? 'NAT';
   if (method === 'NAT' || pod.isHostNetwork || pod.isNetworkAdmin) return undefined;
-  if (inherited?.deliverTo === 'Node') return spec.serviceRef === undefined ? nodesLackVip : undefined;
+  if (virtualService !== undefined && inherited?.deliverTo === 'Node') {
+    const vips = [...(virtualService.spec.addresses ?? []), ...storedStatus(virtualService).status.addresses];
+    const isAccepted =
+      spec.serviceRef !== undefined || vips.some(({ ip }) => ip !== undefined && isAcceptedByNodes(ip));
+    return isAccepted ? undefined : nodesLackVip;
+  }
   const message =
     virtualService !== undefined && isIntercepting(virtualService.spec)
       ? 'A cache must redirect the intercepted packets to itself, and pods without hostNetwork or NET_ADMIN cannot, so ' +

@@ -27,7 +27,7 @@ import { findContainerPorts, type FoundPorts } from './container-ports.ts';
 import { portRanges } from './endpoint-policy.ts';
 import type { GrantState } from './granted-services.ts';
 import { joinSlicePorts, joinTargetPort, type SlicePort } from './join-slice-ports.ts';
-import { warnOfPodForwarding } from './pod-forwarding.ts';
+import { warnOfPodForwarding, type ForwardingWorld } from './pod-forwarding.ts';
 import { findServicePort } from './service-port.ts';
 import { effectivePorts, neededFamilies } from './virtual-service-needs.ts';
 import { completePorts, findTargetPorts, withTargetPorts, type TargetedPort } from './target-ports.ts';
@@ -75,8 +75,7 @@ export interface Resolution {
 }
 
 /** The parts of the stores that concern one RealServer. */
-export interface EndpointWorld {
-  readonly virtualService: VirtualServiceResource | undefined;
+export interface EndpointWorld extends ForwardingWorld {
   podsSelectedBy(namespace: string, selector: LabelSelector): readonly PodRecord[];
   pod(namespace: string, name: string): PodRecord | undefined;
   podsWithAddress(ip: IpAddress): readonly PodRecord[];
@@ -351,7 +350,7 @@ function add(
   else {
     const node = nodeName === undefined ? undefined : world.node(nodeName);
     warnings.push(
-      pod && warnOfPodForwarding(realServer, world.virtualService, pod),
+      pod && warnOfPodForwarding(realServer, world, pod),
       pod?.strayAnnotation,
       node?.strayAnnotation,
     );

@@ -19,6 +19,7 @@ export function worldOf(
       stores.endpointSlices.byIndex('service', objectKey({ namespace: inNamespace, name: serviceName })),
     service: (inNamespace, serviceName) =>
       stores.servicePorts.get(objectKey({ namespace: inNamespace, name: serviceName })),
+    isAcceptedByNodes: (ip) => stores.servicePorts.byIndex('onNodes', ip).length > 0,
     node: (nodeName) => stores.nodes.get(nodeName),
     storedPorts: () =>
       stores.realServerSlices

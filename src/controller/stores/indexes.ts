@@ -31,7 +31,7 @@ export interface EndpointStores {
   readonly realServerSlices: ReadableStore<RealServerSliceResource, RealServerSliceIndex>;
   readonly virtualServices: ReadableStore<VirtualServiceResource>;
   readonly nodes: ReadableStore<NodeRecord>;
-  readonly servicePorts: ReadableStore<ServicePortsRecord>;
+  readonly servicePorts: ReadableStore<ServicePortsRecord, 'onNodes'>;
 }
 
 /**
@@ -73,6 +73,11 @@ export const realServerSliceIndexes: Readonly<
 
 export const servicePortsIndexes = {
   externalIp: ({ externalIps = [] }: ServicePortsRecord): readonly string[] => externalIps,
+  /** The addresses that nodes accept when a director delivers to them. */
+  onNodes: ({ externalIps = [], localIps = [] }: ServicePortsRecord): readonly string[] => [
+    ...externalIps,
+    ...localIps,
+  ],
 };
 
 export const directorIndexes = {

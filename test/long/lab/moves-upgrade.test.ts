@@ -37,3 +37,29 @@ test('directors of 0.3.0 keep their routed connections through an upgrade and a 
     assert.doesNotMatch(rules, /lvs-open|0x60000008|LVS-PEERS-3/);
   }
 });
+
+for (const [version, release] of [
+  ['0.4.0', '4448d51'],
+  ['0.5.0', '553a870'],
+])
+  test(`a drain after a rollback to ${version} keeps the routed connections`, async (t) => {
+    const moves = await Moves.layOut('announcement=BGP SNAT DR', 2);
+    const { site } = moves;
+    t.after(() => site.remove());
+    const [first, second] = site.directors;
+    await site.start(undefined, { gatewayAddresses: [] });
+    await moves.untilRing();
+    await moves.leadTo(second);
+    const [busy, idle] = [await moves.open(2), await moves.open(2)];
+    for (const director of site.directors) {
+      director.program = locateRelease(release).program;
+      await site.restart(director);
+    }
+    await moves.untilRing();
+    assert.equal(await countLost(busy), 0);
+    const young = await moves.open(2);
+    await second.command(['drain', 'director', '--state-dir', second.stateDirectory]);
+    await moves.leadTo(first);
+    await sleep(5000);
+    assert.deepEqual([await countLost(young), await countLost(busy), await countLost(idle)], [0, 0, 0]);
+  });

@@ -22,6 +22,7 @@ import {
 import {
   realServerIndexes,
   realServerSliceIndexes,
+  servicePortsIndexes,
   type EndpointStores,
 } from '../../../src/controller/stores/indexes.ts';
 import { GrantedServices } from '../../../src/controller/endpoints/granted-services.ts';
@@ -115,7 +116,14 @@ export async function openRig(
       namespace,
     }),
     nodes: watchKind({ connection, type: nodeType, parse: parseNode, logger }),
-    servicePorts: watchKind({ connection, type: serviceType, parse: parseServicePorts, logger, namespace }),
+    servicePorts: watchKind({
+      connection,
+      type: serviceType,
+      parse: parseServicePorts,
+      indexes: servicePortsIndexes,
+      logger,
+      namespace,
+    }),
     virtualServices: watchKind({
       connection,
       type: virtualServiceType,

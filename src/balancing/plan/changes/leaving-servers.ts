@@ -29,7 +29,7 @@ import {
 } from './drain.ts';
 import { ipvsChange, type Phases } from './order.ts';
 import { isParked } from './parked.ts';
-import { findRegrouped, hasFailed, isLost, mustFreeFlows } from './staying-clients.ts';
+import { areFlowsStranded, findRegrouped, hasFailed, isLost, mustFreeFlows } from './staying-clients.ts';
 
 /** The input and the results of one comparison with the IPVS table. */
 export interface DiffContext {
@@ -174,7 +174,9 @@ function advanceDrain(
   const { key, service, serverKey, there, desired, desiredServer, context } = input;
   const { nowMs, desired: state } = context.input;
   const start = drainStart({ key, serverKey, desiredServer, desired, context });
-  const ownDeadlineMs = start.isUdp && hasFailed(server) ? 0 : server?.drainDeadlineMs;
+  const hasFlows = hasUdp(service.key, state.allocations.marks);
+  const isStranded = hasFlows && areFlowsStranded(server, desired);
+  const ownDeadlineMs = start.isUdp && isStranded ? 0 : server?.drainDeadlineMs;
   const before = context.before.get(formatEntry(key, serverKey));
   const { record, end } = stepDrain(
     drainRecord({ ...start, ownDeadlineMs }, before),
@@ -185,11 +187,10 @@ function advanceDrain(
   if (start.isUdp) {
     // A backup could bind the sync of these flows to no other service, and would keep them whatever their server does.
     const stays = server?.isDrained === false && !hasFailed(server);
-    const hasFlows = before === undefined || connectionsOf(there) > 0;
-    return { record, end: stays && hasFlows ? undefined : end };
+    const isInUse = before === undefined || connectionsOf(there) > 0;
+    return { record, end: stays && isInUse ? undefined : end };
   }
-  const isCutShort =
-    hasUdp(service.key, state.allocations.marks) && mustFreeFlows(server, there.connections, record, nowMs);
+  const isCutShort = hasFlows && mustFreeFlows({ server, isStranded }, there.connections, record, nowMs);
   if (isCutShort) return { record, end: end ?? 'DrainDeadline' };
   // A server that stays has no deadline.
   return { record, end: server?.isDrained === false && end === 'DrainDeadline' ? undefined : end };

@@ -29,22 +29,32 @@ export function ifDeadAtZero({ realServers }: DesiredVirtualService): true | und
   return undefined;
 }
 
+/** Whether UDP flows leave a server despite `udpSeconds`: it may not respond any more, and another one would. */
+export function areFlowsStranded(
+  server: DesiredRealServer | undefined,
+  service: DesiredVirtualService | undefined,
+): boolean {
+  if (server?.isDead !== true && server?.absence !== 'Unready') return false;
+  return service === undefined || [...service.realServers.values()].some(({ config }) => config.weight > 0);
+}
+
 /** A half-closed connection counts like a UDP flow, and gets this long to finish. */
 const closingMs = 3000;
 
 /**
  * Whether a server of a service for both TCP and UDP must be deleted before its drain ends. Nothing else moves its UDP
- * flows, but it also cuts the TCP connections, so it waits for those unless the server is known to be dead.
+ * flows, but it also cuts the TCP connections, so it waits for those unless the server is silent.
  */
 export function mustFreeFlows(
-  server: DesiredRealServer | undefined,
+  { server, isStranded }: { readonly server: DesiredRealServer | undefined; readonly isStranded: boolean },
   { inactive }: ConnectionCounts,
   { sinceMs, idleSinceMs = Infinity, settings }: DrainRecord,
   nowMs: number,
 ): boolean {
   if (inactive === 0) return false;
-  if (server?.isDead === true) return nowMs - sinceMs >= closingMs;
-  const isDue = server === undefined ? nowMs - sinceMs >= settings.udpMs : hasFailed(server);
+  if (isStranded && server?.isDead === true && server.isClosed !== true) return nowMs - sinceMs >= closingMs;
+  const isDue =
+    isStranded || ((server === undefined || hasFailed(server)) && nowMs - sinceMs >= settings.udpMs);
   return isDue && nowMs - idleSinceMs >= closingMs;
 }
 

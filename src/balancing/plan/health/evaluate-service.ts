@@ -206,7 +206,8 @@ function withSharedWeights(
 
 function markIfDead(server: DesiredRealServer, health: ServerHealth | undefined): DesiredRealServer {
   const { isUp = true, reason } = health?.checkState ?? {};
-  return isUp || reason === undefined || isDeclined(reason) ? server : { ...server, isDead: true };
+  if (isUp || reason === undefined || isDeclined(reason)) return server;
+  return { ...server, isDead: true, ...(reason === 'ConnectionRefused' && { isClosed: true }) };
 }
 
 const maxKernelWeight = 65_535;

@@ -12,14 +12,21 @@ export interface ServicePortsRecord {
   readonly ports: readonly ServicePort[];
   /** `spec.externalIPs` in canonical form, if there are any. */
   readonly externalIps?: readonly string[];
+  /** With `externalTrafficPolicy: Local`, the addresses in its status. */
+  readonly localIps?: readonly string[];
   /** With `externalTrafficPolicy: Local`, the port on which each node reports whether it has ready pods. */
   readonly healthCheckNodePort?: number;
 }
 
 export function parseServicePorts(object: KubeObject): ServicePortsRecord {
-  const { metadata, spec } = asModel<V1Service>(object);
+  const { metadata, spec, status } = asModel<V1Service>(object);
   const { type, externalName, ports, externalIPs, healthCheckNodePort } = fieldsOf(spec);
   const externalIps = textsOf(externalIPs).map(canonicalAddress);
+  const { ingress } = fieldsOf(fieldsOf(status)['loadBalancer']);
+  const localIps =
+    healthCheckNodePort === undefined
+      ? []
+      : listOf(ingress).flatMap((one) => textOf(fieldsOf(one)['ip']) ?? []);
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
@@ -28,6 +35,7 @@ export function parseServicePorts(object: KubeObject): ServicePortsRecord {
     }),
     ports: listOf(ports).map((port) => parseServicePort(fieldsOf(port))),
     ...(externalIps.length > 0 && { externalIps }),
+    ...(localIps.length > 0 && { localIps }),
     ...(typeof healthCheckNodePort === 'number' && { healthCheckNodePort }),
   };
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import type { RealServerSliceResource } from '#api';
-import { realServerSliceType, realServerType, podType, virtualServiceType } from '#cluster';
+import { realServerSliceType, realServerType, podType, virtualServiceType, serviceType } from '#cluster';
 import { onEveryServer } from '../../../apiserver/environment.ts';
 import { time } from '../../lib/kube/own-time.ts';
 import { ClusterRig, type Raw } from '../cluster-rig.ts';
@@ -35,6 +35,7 @@ onEveryServer('a RealServer for pods', (environment) => {
     await rig.director('a');
     for (const [index, [app, spec]] of pods.entries())
       await rig.pod(`${app}-${index + 1}`, `10.8.0.${index + 1}`, { app }, {}, spec);
+    await rig.put(serviceType, 'holder', { externalIPs: ['192.0.2.40'], ports: [{ port: 80 }] });
     await rig.start();
   });
   after(() => rig.close());
@@ -132,7 +133,14 @@ onEveryServer('a RealServer for pods', (environment) => {
       { forwarding: { method: 'DR', deliverTo: 'Node' } },
       {},
       '1, 2',
-      /has no serviceRef/,
+      /no Service has this one/,
+    ],
+    [
+      'accepts nodes whose Service has the VIP',
+      { addresses: [{ ip: '192.0.2.40' }], forwarding: { method: 'DR', deliverTo: 'Node' } },
+      {},
+      '1, 2',
+      /^$/,
     ],
     ['accepts its own NAT', by('DR'), by('NAT'), '1, 2', /^$/],
     [

@@ -14,6 +14,7 @@ import {
 import {
   realServerIndexes,
   realServerSliceIndexes,
+  servicePortsIndexes,
   type RealServerIndex,
   type RealServerSliceIndex,
 } from '../../../../src/controller/stores/indexes.ts';
@@ -37,7 +38,10 @@ export class MemoryStores {
   });
   readonly virtualServices = new Store<VirtualServiceResource>({ onListenerError });
   readonly nodes = new Store<NodeRecord>({ onListenerError });
-  readonly servicePorts = new Store<ServicePortsRecord>({ onListenerError });
+  readonly servicePorts = new Store<ServicePortsRecord, 'onNodes'>({
+    indexes: servicePortsIndexes,
+    onListenerError,
+  });
   #version = 0;
 
   putPod(pod: PodRecord): void {

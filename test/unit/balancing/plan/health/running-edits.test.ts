@@ -231,19 +231,26 @@ describe('clients that keep their port', () => {
     assert.deepEqual(director.wait(3).list(webKey, 0), [one]);
   });
 
-  it('leave a failed UDP server despite udpSeconds', () => {
-    const key = 'UDP 192.0.2.10:80';
-    const director = new Editing().apply(
-      virtualService('web', { healthCheck, ports: [udp], drain: { udpSeconds: 60 } }),
-      realServer('a', 'web', [one, two]),
-    );
-    director.host.connect(key, `${one}:80`, { inactive: 1 });
-    director.states.set(one, dead);
-    assert.deepEqual(director.wait(1).list(key, 0), [two]);
-  });
+  for (const [what, reason, servers, left] of [
+    ['leave a silent UDP server despite', 'ConnectTimeout', [one, two], [two]],
+    ['stay with one that declines for', 'StatusUnexpected', [one, two], [one, two]],
+    ['stay with the only one for', 'ConnectTimeout', [one], [one]],
+  ] as const)
+    it(`${what} udpSeconds`, () => {
+      const key = 'UDP 192.0.2.10:80';
+      const director = new Editing().apply(
+        virtualService('web', { healthCheck, ports: [udp], drain: { udpSeconds: 60 } }),
+        realServer('a', 'web', servers),
+      );
+      director.host.connect(key, `${one}:80`, { inactive: 1 });
+      director.states.set(one, { isUp: false, reason });
+      assert.deepEqual(director.wait(1).list(key, 0), left);
+    });
 
   for (const [reason, active, left] of [
     ['ConnectTimeout', 1, []],
+    ['ConnectionRefused', 0, []],
+    ['ConnectionRefused', 1, [one]],
     ['StatusUnexpected', 0, []],
     ['StatusUnexpected', 1, [one]],
   ] as const)
@@ -253,10 +260,10 @@ describe('clients that keep their port', () => {
         ports: [...named('http').ports, udp],
         portGrouping: 'Together',
       });
-      const director = new Editing().apply(service, realServer('a', 'web', [one]));
+      const director = new Editing().apply(service, realServer('a', 'web', [one, two]));
       director.host.connect(markKey, `${one}:0`, { active, inactive: 1 });
       director.states.set(one, { isUp: false, reason });
-      assert.deepEqual(director.wait(6).list(markKey, 0), left);
+      assert.deepEqual(director.wait(6).list(markKey, 0), [...left, two]);
     });
 });
 
