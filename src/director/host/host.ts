@@ -12,6 +12,7 @@ import {
   type PacketRules,
   type SysctlProfile,
   type VipBinding,
+  type ConntrackTable,
 } from '#host-network';
 import { noRepairs, repairSubjects, type RepairLog } from '#plan';
 import { AddressConflicts } from './address-conflicts.ts';
@@ -273,6 +274,10 @@ export class Host implements HostWriter {
   /** The refusals of the kernel outside the plan. Each request is repeated. */
   get failedRepairs(): readonly LvsError[] {
     return [this.#failedRestore ?? [], this.#options.failover?.failedRepairs ?? []].flat();
+  }
+
+  get conntrack(): ConntrackTable {
+    return this.#options.link.conntrack;
   }
 
   /** The recent repairs outside the plan. */

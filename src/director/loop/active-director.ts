@@ -41,6 +41,7 @@ import type { WeightLoopOptions } from '../weights/weight-loop.ts';
 import { FailoverFollower } from './failover-follower.ts';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
 import { followFailedActions } from './failed-actions.ts';
+import { UntranslatedFlows } from './untranslated-flows.ts';
 
 /** Options of every director, with manifests and in a cluster. */
 export interface DirectorOptions {
@@ -137,6 +138,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     const failover = host.failover && new FailoverFollower(host.failover, { ...options, host, scripts });
     const { evidence, follower } = openEvidenceWatch(options, { host, statusReporter, transitionLog });
     const hooks = scripts && runHooks(scripts);
+    const flows = new UntranslatedFlows(host.conntrack, clock);
     const failedActions = followFailedActions(host, options.stateDirectory);
     const agent: DirectorAgent = new DirectorAgent({
       ...options,
@@ -148,7 +150,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       peers,
       bgp,
       // Hooks need the state of the election.
-      followers: [bgp, failover, hooks, follower, failedActions].filter((one) => one !== undefined),
+      followers: [bgp, failover, hooks, follower, flows, failedActions].filter((one) => one !== undefined),
       statusReporter,
     });
     const current = () => ({ table: host.state.table, desired: agent.desired });

@@ -139,7 +139,7 @@ export interface Link {
   keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined): void;
   /** Notices what the host loses, and restores the routing that was set up here. */
   readonly guard: Pick<RoutingGuard, 'keep' | 'poll' | 'restore'>;
-  /** The conntrack entries of `PacketRules.sourceVips` and of VRRP. */
+  /** The conntrack entries of SNAT and of VRRP. */
   readonly conntrack: ConntrackTable;
   /** Like `keepVrrpRelayRoutes`, for `PacketRules.ring`. */
   keepRingRoutes(route: RingRoute | undefined): void;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sleep } from '../../kernel/director-eyes.ts';
+import { readStatus, sleep } from '../../kernel/director-eyes.ts';
 import { productFile } from '../../lab/director-process.ts';
 import { Moves } from '../../site/moves.ts';
 import { countLost } from '../../site/streams.ts';
@@ -55,8 +55,14 @@ for (const [version, release] of [
       director.program = locateRelease(release).program;
       await site.restart(director);
     }
-    await moves.untilRing();
+    // 0.4.0 cannot read the record in nftables, and relays nothing until it has seen each connection.
     assert.equal(await countLost(busy), 0);
+    if (version === '0.4.0') {
+      await sleep(15_000);
+      assert.match(JSON.stringify(readStatus(second).problems), /relays nothing yet/);
+      assert.equal(await countLost(idle), 0);
+    }
+    await moves.untilRing();
     const young = await moves.open(2);
     await second.command(['drain', 'director', '--state-dir', second.stateDirectory]);
     await moves.leadTo(first);

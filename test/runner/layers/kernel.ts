@@ -183,7 +183,11 @@ async function prepare({ files, progress }: Preparation): Promise<void> {
   if (files.includes('test/long/lab/intercept-squid.test.ts')) await provideSquid(progress);
   if (files.some((file) => /\/(intercept-cluster|moves-upgrade)\./.test(file))) buildRelease('084eba8');
   if (files.includes('test/long/lab/moves-upgrade.test.ts')) buildRelease('4448d51');
-  if (files.some((file) => /\/(backup-servers|firewall-seeds|found-edits|moves-upgrade)\./.test(file)))
+  if (
+    files.some((file) =>
+      /\/(backup-servers|firewall-seeds|found-edits|moves-upgrade|untranslated-flows)\./.test(file),
+    )
+  )
     buildRelease('553a870');
   if (files.includes('test/kernel/image.test.ts'))
     await assembleImage('build/image', { root: labRoot, architecture: 'amd64' });

@@ -24,6 +24,7 @@ const CTA = {
   MARK: 8,
   ZONE: 18,
   MARK_MASK: 21,
+  STATUS_MASK: 26,
 };
 const CTA_TUPLE = { IP: 1, PROTO: 2 };
 const CTA_PROTO = { NUM: 1, SRC_PORT: 2, DST_PORT: 3 };
@@ -43,12 +44,16 @@ const advertSeconds = 600;
 /** IPS_SEEN_REPLY, IPS_ASSURED and IPS_CONFIRMED. */
 const establishedStatus = 0b1110;
 const IPS_DST_NAT = 0b100000;
+/** IPS_SEEN_REPLY, IPS_SRC_NAT and IPS_DST_NAT. */
+const servedStatus = 0b110010;
 const TCP_CONNTRACK_ESTABLISHED = 3;
 const TCP_CONNTRACK_CLOSE_WAIT = 5;
 const IP_CT_TCP_FLAG_BE_LIBERAL = 8;
 
-/** The addresses and ports of a TCP packet. */
+/** The addresses and ports of a packet. */
 export interface Tuple {
+  /** @default that of TCP */
+  readonly protocolNumber?: number;
   readonly source: IpAddress;
   readonly sourcePort: number;
   readonly destination: IpAddress;
@@ -162,6 +167,20 @@ export function decodeServedConnection(message: MessageReader): Tuple | undefine
   return isDirect ? undefined : original;
 }
 
+/** Lists the entries without a response or NAT. Linux before 5.15 ignores this filter. */
+export const listUntranslatedRequest = request('IPCTNL_MSG_CT_GET', undefined, (writer) => {
+  writer.attributeU32be(CTA.STATUS, 0);
+  writer.attributeU32be(CTA.STATUS_MASK, servedStatus);
+});
+
+/** @returns the client's packets, or undefined if the entry has a response or NAT, or is relayed to another director */
+export function decodeUntranslated(message: MessageReader): Tuple | undefined {
+  const { original, status, mark } = readEntry(message);
+  return (status & servedStatus) === 0 && mark === 0 && original?.destinationPort !== 0
+    ? original
+    : undefined;
+}
+
 interface ConntrackEntry {
   original?: Tuple | undefined;
   reply?: Tuple | undefined;
@@ -244,7 +263,7 @@ function writeTuple(writer: MessageWriter, type: number, tuple: Tuple): void {
   nest(writer, type, () => {
     writeAddresses(writer, tuple.source, tuple.destination);
     nest(writer, CTA_TUPLE.PROTO, () => {
-      writer.attributeU8(CTA_PROTO.NUM, IPPROTO_TCP);
+      writer.attributeU8(CTA_PROTO.NUM, tuple.protocolNumber ?? IPPROTO_TCP);
       writer.attributeU16be(CTA_PROTO.SRC_PORT, tuple.sourcePort);
       writer.attributeU16be(CTA_PROTO.DST_PORT, tuple.destinationPort);
     });
@@ -261,6 +280,7 @@ function writeEstablished(writer: MessageWriter): void {
 
 function readTuple(attributes: AttributeReader): Tuple | undefined {
   const addresses: IpAddress[] = [];
+  let protocolNumber = 0;
   let sourcePort = 0;
   let destinationPort = 0;
   while (attributes.next()) {
@@ -271,13 +291,14 @@ function readTuple(attributes: AttributeReader): Tuple | undefined {
     } else if (attributes.type === CTA_TUPLE.PROTO) {
       const ports = attributes.nested('CTA_TUPLE_PROTO');
       while (ports.next()) {
-        if (ports.type === CTA_PROTO.SRC_PORT) sourcePort = ports.u16be('CTA_PROTO_SRC_PORT');
+        if (ports.type === CTA_PROTO.NUM) protocolNumber = ports.u8('CTA_PROTO_NUM');
+        else if (ports.type === CTA_PROTO.SRC_PORT) sourcePort = ports.u16be('CTA_PROTO_SRC_PORT');
         else if (ports.type === CTA_PROTO.DST_PORT) destinationPort = ports.u16be('CTA_PROTO_DST_PORT');
       }
     }
   }
   const [source, destination] = addresses;
-  return source && destination && { source, sourcePort, destination, destinationPort };
+  return source && destination && { protocolNumber, source, sourcePort, destination, destinationPort };
 }
 
 function readTcpState(attributes: AttributeReader): number {

@@ -13,8 +13,10 @@ import {
   decodeMark,
   decodeServedConnection,
   decodeSourceNat,
+  decodeUntranslated,
   listAllRequest,
   listRequest,
+  listUntranslatedRequest,
   markRequest,
   renewRequest,
   requestTuple,
@@ -91,6 +93,16 @@ export class ConntrackTable {
       this.#send(markRequest('IPCTNL_MSG_CT_DELETE', mark));
       return;
     }
+  }
+
+  /** Deletes some of the entries that have neither a response nor NAT. @throws LvsError */
+  async deleteUntranslated(isStale: (request: Tuple) => boolean): Promise<void> {
+    for await (const found of dumpInBackground(this.#options, listUntranslatedRequest, decodeUntranslated))
+      for (const tuple of found.filter(isStale)) {
+        // A working entry may have replaced it since the dump.
+        if (this.#ask(tupleRequest('IPCTNL_MSG_CT_GET', tuple), decodeUntranslated)[0] !== undefined)
+          this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', tuple));
+      }
   }
 
   /** Creates or renews an established entry for the VRRP adverts between two hosts. @throws LvsError */

@@ -1,0 +1,62 @@
+import { isLvsError, formatErrorForPeople, type Clock, type LvsError } from '#base';
+import { hasTrait, rulesOfVip, type ConntrackTable, type PacketRules } from '#host-network';
+import type { Change } from '#plan';
+import { readConntrack } from '#runtime';
+import type { Follower, FollowerReport, Reconciled } from './follower.ts';
+
+/** The kernel searches its whole table, so a large one is searched less often. */
+const pauseMs = { least: 1000, perEntry: 0.05 };
+
+const opensPath = (change: Change): boolean =>
+  change.type === 'setPacketRules' ||
+  (change.type === 'ipvs' && change.operation.type === 'addVirtualService');
+
+/**
+ * Deletes the conntrack entries of clients that came while a service or its SNAT rule was missing. Only the first packet
+ * of an entry can get SNAT, so a client that keeps its port would fail for as long as it keeps trying.
+ */
+export class UntranslatedFlows implements Follower {
+  readonly #table: Pick<ConntrackTable, 'deleteUntranslated'>;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** The last process may have ended too early. */
+  #isNeeded = true;
+  #earliestMs = 0;
+  #failure: LvsError | undefined;
+
+  constructor(table: Pick<ConntrackTable, 'deleteUntranslated'>, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#table = table;
+    this.#clock = clock;
+  }
+
+  follow({ plan, host: { packetRules } }: Reconciled): FollowerReport {
+    this.#isNeeded ||= plan.changes.some(opensPath);
+    if (packetRules === undefined || !hasTrait(packetRules, 'sourceNat')) this.#failure = undefined;
+    else if (this.#isNeeded && this.#clock.monotonicMs() >= this.#earliestMs) void this.#search(packetRules);
+    if (this.#failure === undefined) return {};
+    const message = formatErrorForPeople(this.#failure);
+    return {
+      problems: [
+        { where: 'this host', object: undefined, severity: 'warning', reason: 'RepairFailed', message },
+      ],
+    };
+  }
+
+  async #search(rules: PacketRules): Promise<void> {
+    this.#isNeeded = false;
+    this.#earliestMs = Infinity;
+    try {
+      await this.#table.deleteUntranslated(({ destination, destinationPort }) =>
+        rulesOfVip(rules, destination).sourceNat.some(
+          ({ port, endPort }) => port <= destinationPort && destinationPort <= endPort,
+        ),
+      );
+      this.#failure = undefined;
+    } catch (error) {
+      if (!isLvsError(error)) throw error;
+      this.#failure = error;
+      this.#isNeeded = true;
+    }
+    const entries = readConntrack()?.entries ?? 0;
+    this.#earliestMs = this.#clock.monotonicMs() + Math.max(pauseMs.least, pauseMs.perEntry * entries);
+  }
+}
