@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { virtualServiceType } from '#cluster';
 import type { LabLoad } from '../lab/load.ts';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';
@@ -48,8 +49,11 @@ describe('browsers that keep connections open, and three equal servers under wlc
       assert.ok((await largestShare('CapacityEstimate')) < 0.55, 'one server gets most of them');
   });
 
-  it('gives most new connections to a server whose weight doubles: the control', async () => {
+  it('gives most new connections to a server whose weight doubles without a ramp: the control', async () => {
     await rig.setPolicy({ type: 'Static' });
+    await rig.cluster.objects.patch(virtualServiceType, 'web', {
+      spec: { slowStart: { durationSeconds: 0 } },
+    });
     await until('weights are as written', () => rig.weights().join() === '100,100,100');
     // A server that had a lower weight draws new connections too, until it has as many as the others.
     await sleep(30_000);

@@ -551,6 +551,8 @@ export type Change =
   | {
       readonly type: 'ipvs';
       readonly operation: IpvsOperation;
+      /** Set if the connections of an edited server must end first. */
+      readonly endsEntries?: true;
       readonly reason: ChangeReason;
       readonly owner: ObjectRef | undefined;
     }

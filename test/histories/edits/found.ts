@@ -58,6 +58,27 @@ export const foundEdits: Record<string, EditHistory> = {
     },
     steps: [{ retire: 2 }, { retire: 3 }],
   },
+  'NAT becomes DR under steady senders': {
+    setUp: { hasFirewall: true, hasKubeProxy: true },
+    start: {
+      ports: [1080, 1514],
+      hasTargetPorts: true,
+      forwarding: 'sourceNAT',
+      groups: [{ name: 'main', servers: [2], weight: 1 }],
+    },
+    steps: [{ edit: { hasTargetPorts: false } }, { edit: { forwarding: 'DR' } }],
+  },
+  'servers return under onFailure Remove while the sorry server serves': {
+    setUp: {},
+    start: { hasSorryServer: true, fields: { healthCheck: check, onFailure: 'Remove' } },
+    steps: [
+      {
+        edit: { groups: [{ name: 'next', servers: [1, 2], weight: 1 }] },
+        order: ['RealServer-store-main', 'RealServer-store-next'],
+        gapMs: 1000,
+      },
+    ],
+  },
   'the only service is deleted before its successor is created': {
     setUp: { isCluster: true },
     start: { ...pods, ports: [1514] },

@@ -135,6 +135,9 @@ class Play {
     }
     const lastMs = performance.now();
     this.#application = after;
+    // An exception of the manual: until all objects have a new port, it can have the target port of another.
+    const isNewPort = after.ports.includes(udpPort) && !before.ports.includes(udpPort);
+    if (isNewPort && after.hasTargetPorts && after.fields.drain?.udpSeconds > 0) await sleep(newServiceMs);
     this.#clients.ports = after.ports;
     const working = this.#listWorking();
     for (const server of working) admitted.add(server);
@@ -153,6 +156,14 @@ class Play {
       this.#clients.requests.filter(
         ({ client, port, server }) => client === 'new' && port === one.port && server === undefined,
       ).length === 1;
+    // An exception of the manual: the only server is deleted for a moment.
+    const turnsDirect = before.forwarding !== 'DR' && after.forwarding === 'DR';
+    const isInTurn = (one: Request) =>
+      turnsDirect &&
+      this.#clients.requests.every(
+        ({ client, server, atMs }) =>
+          client !== 'new' || server !== undefined || Math.abs(atMs - one.atMs) < 250,
+      );
     // The default drain outlasts the moment in which no object names a server.
     const staying = before.fields.drain?.timeoutSeconds === undefined ? working : throughout;
     const afterwards = await this.#judgeAllServed(newServiceMs + 1000);
@@ -172,6 +183,7 @@ class Play {
           isKept(one) &&
           !isInGap(one) &&
           !admitted.has(one.server) &&
+          !(working.length === 1 && isInTurn(one)) &&
           !isInFlight(one),
       ),
       ...this.#report(

@@ -72,6 +72,6 @@ export function ipvsChange(
   operation: IpvsOperation,
   reason: ChangeReason,
   owner: ObjectRef | undefined,
-): Change {
+): Extract<Change, { type: 'ipvs' }> {
   return { type: 'ipvs', operation, reason, owner };
 }

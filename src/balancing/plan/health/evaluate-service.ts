@@ -300,7 +300,8 @@ function effectiveServerOf(input: EffectiveServerInput): {
     return still(server.config.weight > 0 ? { ...server, isDrained: false } : server);
   if (server.isSorry) return onFailure === 'Remove' ? remove() : still(quiesce(server, true));
   if (!isUp && (server.keepsClients || server.config.weight > 0)) {
-    if (onFailure === 'Remove') return remove();
+    // A server that returns during its drain has connections, but has not failed.
+    if (onFailure === 'Remove' && health?.checkState?.isProven !== false) return remove();
     const effective = quiesce(server, true);
     const isLeaving = server.keepsClients || server.lastResort !== undefined;
     return still(isLeaving ? effective : { ...effective, absence: 'Failed' });
