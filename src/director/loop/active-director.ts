@@ -118,8 +118,8 @@ export interface ActiveDirector extends DirectorReadings {
  * @throws LvsError when the state directory is not writable, or this kernel cannot be used.
  */
 export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirector {
-  const { lastGood, configuration, clock, timers, logger, version, pid } = options;
-  const ledgerStore = new LedgerStore(options.stateDirectory);
+  const { lastGood, configuration, clock, timers, logger, version, pid, stateDirectory } = options;
+  const ledgerStore = new LedgerStore(stateDirectory);
   const peers = openPeers(options);
   const host = openHost({ ...options, peers, holdsAnswers: true });
   try {
@@ -138,8 +138,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     const failover = host.failover && new FailoverFollower(host.failover, { ...options, host, scripts });
     const { evidence, follower } = openEvidenceWatch(options, { host, statusReporter, transitionLog });
     const hooks = scripts && runHooks(scripts);
-    const flows = new UntranslatedFlows(host.conntrack, clock);
-    const failedActions = followFailedActions(host, options.stateDirectory);
+    const repairs = [new UntranslatedFlows(host.conntrack, clock), followFailedActions(host, stateDirectory)];
     const agent: DirectorAgent = new DirectorAgent({
       ...options,
       host,
@@ -150,7 +149,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       peers,
       bgp,
       // Hooks need the state of the election.
-      followers: [bgp, failover, hooks, follower, flows, failedActions].filter((one) => one !== undefined),
+      followers: [bgp, failover, hooks, follower, ...repairs].filter((one) => one !== undefined),
       statusReporter,
     });
     const current = () => ({ table: host.state.table, desired: agent.desired });
