@@ -1,7 +1,11 @@
-import { isIntercepting, type RealServerResource, type VirtualServiceResource } from '#api';
+import {
+  isIntercepting,
+  readVirtualServiceStatus,
+  type RealServerResource,
+  type VirtualServiceResource,
+} from '#api';
 import type { Problem, IpAddress } from '#base';
 import type { PodRecord } from '#cluster';
-import { storedStatus } from '../addresses/stored-status.ts';
 
 export interface ForwardingWorld {
   readonly virtualService: VirtualServiceResource | undefined;
@@ -27,10 +31,12 @@ export function warnOfPodForwarding(
   const method = spec.forwarding?.method ?? inherited?.method ?? 'NAT';
   if (method === 'NAT' || pod.isHostNetwork || pod.isNetworkAdmin) return undefined;
   if (virtualService !== undefined && inherited?.deliverTo === 'Node') {
-    const vips = [...(virtualService.spec.addresses ?? []), ...storedStatus(virtualService).status.addresses];
-    const isAccepted =
-      spec.serviceRef !== undefined || vips.some(({ ip }) => ip !== undefined && isAcceptedByNodes(ip));
-    return isAccepted ? undefined : nodesLackVip;
+    if (spec.serviceRef !== undefined) return undefined;
+    const vips = [
+      ...(virtualService.spec.addresses ?? []),
+      ...readVirtualServiceStatus(virtualService).addresses,
+    ];
+    return vips.some(({ ip }) => ip !== undefined && isAcceptedByNodes(ip)) ? undefined : nodesLackVip;
   }
   const message =
     virtualService !== undefined && isIntercepting(virtualService.spec)

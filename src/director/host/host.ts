@@ -358,6 +358,7 @@ export class Host implements HostWriter {
   }
 
   applyOperations(operations: readonly IpvsOperation[]): Promise<readonly OperationOutcome[]> {
+    if (operations.some(({ type }) => type === 'deleteRealServer')) this.failover?.noteDeletedServers();
     return this.#table.apply(operations);
   }
 

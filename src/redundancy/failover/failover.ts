@@ -289,6 +289,11 @@ export class Failover {
     );
   }
 
+  /** The old master still synchronizes its relayed connections, which can bring back the entries of a deleted server. */
+  noteDeletedServers(): void {
+    if (this.isOwner && this.#relayEntries.areInUse) this.peerSync.inheritAgain();
+  }
+
   /** The last refusals of the kernel that stop neither the election nor the sync. */
   get failedRepairs(): readonly LvsError[] {
     return [this.#adverts.failure, this.#lifetimes.failure].filter((one) => one !== undefined);

@@ -79,6 +79,15 @@ export const foundEdits: Record<string, EditHistory> = {
       },
     ],
   },
+  'pods end after a planned move, while their connections are relayed': {
+    setUp: { isCluster: true, hasKubeProxy: true },
+    start: {
+      source: 'serviceRef',
+      groups: [{ name: 'main', servers: [1, 2, 3], weight: 1 }],
+      fields: { scheduler: 'rr' },
+    },
+    steps: [{ failover: 'drained' }, { retire: 2 }, { retire: 3 }],
+  },
   'the only service is deleted before its successor is created': {
     setUp: { isCluster: true },
     start: { ...pods, ports: [1514] },

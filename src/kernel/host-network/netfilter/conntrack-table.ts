@@ -82,8 +82,12 @@ export class ConntrackTable {
       this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', tuple));
   }
 
-  /** The deletion blocks while the kernel searches, so it first looks in the background. @throws LvsError */
-  async deleteMarked(mark: number): Promise<void> {
+  /**
+   * The deletion blocks while the kernel searches, so it first looks in the background.
+   * @returns whether there were any
+   * @throws LvsError
+   */
+  async deleteMarked(mark: number): Promise<boolean> {
     for await (const found of dumpInBackground(
       this.#options,
       markRequest('IPCTNL_MSG_CT_GET', mark),
@@ -91,8 +95,9 @@ export class ConntrackTable {
     )) {
       if (found.length === 0) continue;
       this.#send(markRequest('IPCTNL_MSG_CT_DELETE', mark));
-      return;
+      return true;
     }
+    return false;
   }
 
   /** Deletes some of the entries that have neither a response nor NAT. @throws LvsError */

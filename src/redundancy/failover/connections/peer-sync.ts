@@ -77,6 +77,11 @@ export class PeerSync {
     await this.#session?.bindConnections(connections);
   }
 
+  /** See `SyncSession.inheritAgain`. */
+  inheritAgain(): void {
+    this.#session?.inheritAgain();
+  }
+
   get owesConnections(): boolean {
     return this.#session?.owesConnections === true;
   }

@@ -12,6 +12,8 @@ const pauseMs = { least: 3000, perEntry: 0.05 };
 export class RelayEntries {
   readonly #table: ConntrackTable;
   #dueMs = 0;
+  /** Whether the last sweep found relayed connections. */
+  areInUse = false;
   /** Why the last deletion has failed. */
   problem: LvsError | undefined;
 
@@ -29,7 +31,7 @@ export class RelayEntries {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + Math.max(pauseMs.least, pauseMs.perEntry * (readConntrack()?.entries ?? 0));
     try {
-      await this.#table.deleteMarked(vrrpRelayMarks.onward);
+      this.areInUse = await this.#table.deleteMarked(vrrpRelayMarks.onward);
       this.problem = undefined;
     } catch (error) {
       if (!isLvsError(error)) throw error;

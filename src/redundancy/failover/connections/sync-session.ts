@@ -142,6 +142,12 @@ export class SyncSession {
     }
   }
 
+  /** Lists the inherited connections again, once the sync that is under way has arrived. */
+  inheritAgain(): void {
+    const dueMs = this.#options.clock.monotonicMs() + flushMs;
+    this.#inheritedDueMs = [...this.#inheritedDueMs.slice(0, 1), dueMs];
+  }
+
   /** Sends the whole table again. */
   resend(): void {
     this.#watch.resend();
