@@ -14,6 +14,7 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'reads the weights in the kernel': [],
   'CPU requests but no limits': [],
   // test/long/lab/found-edits.test.ts compares who is served.
+  'change a running service to DR': [],
   'UDP flows must finish': ['one of two UDP servers, with a closed check port'],
   // The real cluster runs examples/forwarding and the guide for MetalLB.
   'DR or TUN pods': [],

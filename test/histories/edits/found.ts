@@ -84,7 +84,7 @@ export const foundEdits: Record<string, EditHistory> = {
     start: {
       source: 'serviceRef',
       groups: [{ name: 'main', servers: [1, 2, 3], weight: 1 }],
-      fields: { scheduler: 'rr' },
+      fields: { scheduler: 'rr', drain: { timeoutSeconds: 0 } },
     },
     steps: [{ failover: 'drained' }, { retire: 2 }, { retire: 3 }],
   },
