@@ -88,6 +88,15 @@ export const foundEdits: Record<string, EditHistory> = {
     },
     steps: [{ failover: 'drained' }, { retire: 2 }, { retire: 3 }],
   },
+  'a server leaves, udpSeconds is raised, and the master loses power': {
+    setUp: {},
+    start: { ports: [1514], fields: { scheduler: 'rr' } },
+    steps: [
+      { retire: 2 },
+      { edit: { fields: { scheduler: 'rr', drain: { udpSeconds: 120 } } } },
+      { failover: 'off' },
+    ],
+  },
   'the only service is deleted before its successor is created': {
     setUp: { isCluster: true },
     start: { ...pods, ports: [1514] },

@@ -172,12 +172,17 @@ function advanceDrain(
   keepsClients: boolean,
 ): DrainStep {
   const { key, service, serverKey, there, desired, desiredServer, context } = input;
-  const { nowMs, desired: state } = context.input;
+  const { nowMs, previous, desired: state } = context.input;
   const start = drainStart({ key, serverKey, desiredServer, desired, context });
   const hasFlows = hasUdp(service.key, state.allocations.marks);
-  const isStranded = hasFlows && areFlowsStranded(server, desired);
-  const ownDeadlineMs = start.isUdp && isStranded ? 0 : server?.drainDeadlineMs;
   const before = context.before.get(formatEntry(key, serverKey));
+  // A new master adds the departed servers of inherited flows with weight 0. Those have had their drain.
+  const isLongGone =
+    (server ?? before) === undefined &&
+    there.config.weight === 0 &&
+    previous?.services.get(key)?.realServers.has(serverKey) === false;
+  const isStranded = hasFlows && (isLongGone || areFlowsStranded(server, desired));
+  const ownDeadlineMs = start.isUdp && isStranded ? 0 : server?.drainDeadlineMs;
   const { record, end } = stepDrain(
     drainRecord({ ...start, ownDeadlineMs }, before),
     there,
