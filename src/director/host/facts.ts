@@ -72,7 +72,9 @@ export function computeFacts(input: FactsInput): DirectorFacts {
     ownAddresses: [...new Set(usable.map((address) => address.ip))].toSorted(),
     additionalAddresses: input.cluster === undefined ? listAdditional(hostAddresses, uplinks) : [],
     directReturnAddresses:
-      configuration.failover?.directors === undefined ? [] : listDirectReturn(hostAddresses, uplinks),
+      (input.cluster ?? configuration.failover?.directors) === undefined
+        ? []
+        : listDirectReturn(hostAddresses, uplinks),
     uplinks,
     knownUplinks: input.knownUplinks,
     // A single configured uplink leads to the clients, wherever the default route is.
