@@ -212,9 +212,9 @@ director:
     maxUnavailable: 1
   appArmorProfile:
     # AppArmor profile of the director pods. On some nodes the runtime's default denies the signals that keepalived needs
-    # (docs/reference/platforms.md). If empty, or with a profile in podAnnotations, the chart sets none. Localhost needs
-    # localhostProfile too.
-    type: Unconfined
+    # (docs/reference/platforms.md). Auto is Unconfined in a new installation, and keeps the profile in a helm upgrade. If
+    # empty, or with a profile in podAnnotations, the chart sets none. Localhost needs localhostProfile too.
+    type: Auto
   # SELinux options. Set { type: spc_t } where SELinux confines containers, as on OpenShift and RKE2.
   seLinuxOptions: {}
   # Additional pod labels.

@@ -44,8 +44,12 @@ for (const release of earlierReleases)
     }
 
     async function upgrade(flag: string): Promise<void> {
+      const isUnconfined = async () =>
+        (await environment.kubectl()(['get', 'daemonsets', '-A', '-o=yaml'])).stdout.includes('Unconfined');
+      const wasUnconfined = await isUnconfined();
       await cluster.helm('upgrade', chartIn('.'), flag);
       assert.equal((await cluster.container()).image, `example.org/lvs-operator:${version}`);
+      assert.equal(await isUnconfined(), wasUnconfined, 'the AppArmor profile has changed');
       await cluster.replaceController(productFile);
       await assertUnchanged();
       const { byRecord, byStatus } = listHolders(await exportObjects(environment));

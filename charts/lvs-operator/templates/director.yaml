@@ -68,10 +68,16 @@ spec:
       shareProcessNamespace: true
       {{- /* The older way to choose a profile is an annotation, which the field must not contradict. */}}
       {{- $isAnnotated := .Values.director.podAnnotations | default dict | keys | join " " | contains "container.apparmor.security.beta.kubernetes.io/" }}
-      {{- if and (.Values.director.appArmorProfile | default dict).type (not $isAnnotated) }}
+      {{- $profile := .Values.director.appArmorProfile | default dict }}
+      {{- if eq ($profile.type | default "") "Auto" }}
+      {{- /* An upgrade must not take a profile away, because an admission policy may require it. */}}
+      {{- $running := lookup "apps/v1" "DaemonSet" .Values.director.namespace.name "lvs-director" }}
+      {{- $profile = ternary (dict "type" "Unconfined") (dig "spec" "template" "spec" "securityContext" "appArmorProfile" dict $running) (empty $running) }}
+      {{- end }}
+      {{- if and $profile.type (not $isAnnotated) }}
       securityContext:
         appArmorProfile:
-          {{- toYaml .Values.director.appArmorProfile | nindent 10 }}
+          {{- toYaml $profile | nindent 10 }}
       {{- end }}
       dnsPolicy: Default
       # A director that was told to withdraw needs a moment for it.
