@@ -31,6 +31,37 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     why: 'A crashed server looks the same, and kept its flows for drain.udpSeconds.',
   },
   {
+    setUp: 'TUN becomes DR under a busy connection',
+    releases: [v040, v050],
+    was: { isConnected: true, served: 0 },
+    ground: 'corrected result',
+    why: 'The older connection made all new clients fail.',
+  },
+  {
+    setUp: 'a sorry server under Remove',
+    releases: [v040, v050],
+    was: { isConnected: true },
+    ground: 'corrected result',
+    why: 'A standby database kept its writers after the primary had returned.',
+  },
+  {
+    setUp: 'DR pods on both directors',
+    releases: [v040, v050],
+    was: { servers: 1 },
+    ground: 'corrected result',
+    why: 'In a cluster, the master took all other directors for silent.',
+  },
+  ...[
+    'DR pods that have the VIP before the directors',
+    'a DR pod that has the VIP before the only director',
+  ].map((setUp) => ({
+    setUp,
+    releases: [v040, v050],
+    was: { failed: 8, servers: 0 },
+    ground: 'corrected result' as const,
+    why: 'The director took the VIP on lo for an address of its host.',
+  })),
+  {
     setUp: 'an inserted ACCEPT',
     releases: [v020, v030, v040],
     was: { outsideRanges: true },

@@ -11,13 +11,17 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'admits only some clients': ['an allow-list without a port', 'an allow-list in a chain'],
   // test/upgrade/lab/firewalls.test.ts compares who is served.
   'keeps a service closed': [],
-  'reads the weights in the kernel': [],
+  'reads the weights in the kernel': ['a change from blue to green by weights'],
   'CPU requests but no limits': [],
-  // test/long/lab/found-edits.test.ts compares who is served.
-  'change a running service to DR': [],
+  'change a running service to DR': ['TUN becomes DR under a busy connection'],
+  'sorry server must finish': ['a sorry server under Remove'],
   'UDP flows must finish': ['one of two UDP servers, with a closed check port'],
-  // The real cluster runs examples/forwarding and the guide for MetalLB.
-  'DR or TUN pods': [],
+  'DR or TUN pods': [
+    'DR pods on both directors',
+    'DR pods that have the VIP before the directors',
+    'a DR pod that has the VIP before the only director',
+  ],
+  // The real cluster runs the guide for MetalLB.
   'back to MetalLB': [],
   'unready pod must': [],
   'sticky clients must': [],

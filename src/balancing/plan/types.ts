@@ -97,7 +97,8 @@ export interface DirectorFacts {
    */
   readonly additionalAddresses?: readonly IpAddress[] | undefined;
   /**
-   * The subset of `ownAddresses` that this host has on `lo` as a DR or TUN server. With failover, they may be VIPs.
+   * The subset of `ownAddresses` that this host has on `lo` as a DR or TUN server. With failover or in a cluster,
+   * they may be VIPs.
    * @default none
    */
   readonly directReturnAddresses?: readonly IpAddress[] | undefined;
@@ -551,7 +552,7 @@ export type Change =
   | {
       readonly type: 'ipvs';
       readonly operation: IpvsOperation;
-      /** Set if the connections of an edited server must end first. */
+      /** Set if the older entries of an edited server can make its new clients fail; see `endEntries`. */
       readonly endsEntries?: true;
       readonly reason: ChangeReason;
       readonly owner: ObjectRef | undefined;

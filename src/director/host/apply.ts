@@ -12,7 +12,6 @@ import type { Change, DesiredState } from '#plan';
 import type { HostState } from './host-state.ts';
 import { findRestrictedServers } from './restricted-servers.ts';
 import type { RetryGate } from './retry-gate.ts';
-import { endEntries } from './end-entries.ts';
 
 /** Everything that a change can do to the host. Each method throws or returns an LvsError. */
 export interface HostWriter {
@@ -206,7 +205,6 @@ async function applyRun(run: readonly Change[], host: HostWriter): Promise<reado
         run.flatMap((change) => (change.type === 'releaseVip' ? [change.binding] : [])),
       );
     case 'ipvs':
-      await endEntries(run, (operations) => host.applyOperations(operations));
       return host.applyOperations(
         run.flatMap((change) => (change.type === 'ipvs' ? [change.operation] : [])),
       );

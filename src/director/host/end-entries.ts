@@ -1,26 +1,48 @@
+/**
+ * IPVS caches one route for each server. If a packet of an older entry fills that cache after a change to DR, the route
+ * lacks its next hop (__ip_vs_get_out_rt). The host then looks for the VIP by ARP, and all new clients fail.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { IpvsOperation } from '#ipvs';
 import type { Change } from '#plan';
 
 /** The time for the kernel's worker to expire the entries of deleted servers. */
 const expiryMs = 30;
+/** The reconcile waits meanwhile, so a later failure is only reported. */
+const watchMs = 2000;
+const pollMs = 50;
 
-/**
- * Deletes and adds the servers whose edit must end their entries, in two halves so that the others serve meanwhile. The
- * edits follow, and report what has failed.
- */
-export async function endEntries(
-  changes: readonly Change[],
-  apply: (operations: readonly IpvsOperation[]) => Promise<unknown>,
-): Promise<void> {
-  const edits = changes.flatMap((change) =>
+interface EditedHost {
+  apply(operations: readonly IpvsOperation[]): Promise<unknown>;
+  isVipUnresolved(): boolean;
+}
+
+/** Ends the older entries of servers that have just changed to DR. Open connections stay unless new clients fail. */
+export async function endEntries(applied: readonly Change[], host: EditedHost): Promise<void> {
+  const edits = applied.flatMap((change) =>
     change.type === 'ipvs' && change.endsEntries === true && change.operation.type === 'editRealServer'
       ? change.operation
       : [],
   );
+  const { flows = [], connected = [] } = Object.groupBy(edits, ({ service }) =>
+    service.kind === 'address' && service.protocol === 'UDP' ? 'flows' : 'connected',
+  );
+  await replaceServers(flows, host);
+  for (let waitedMs = 0; connected.length > 0 && waitedMs < watchMs; waitedMs += pollMs) {
+    await sleep(pollMs);
+    if (host.isVipUnresolved()) return replaceServers(connected, host);
+  }
+}
+
+type Edit = Extract<IpvsOperation, { realServer: unknown; config: unknown }>;
+
+/** Works in two halves, so that the others serve meanwhile. */
+async function replaceServers(edits: readonly Edit[], host: EditedHost): Promise<void> {
   for (const half of Map.groupBy(edits, (_, index) => index % 2).values()) {
-    await apply(half.map(({ service, realServer }) => ({ type: 'deleteRealServer', service, realServer })));
+    await host.apply(
+      half.map(({ service, realServer }) => ({ type: 'deleteRealServer', service, realServer })),
+    );
     await sleep(expiryMs);
-    await apply(half.map((edit) => ({ ...edit, type: 'addRealServer' })));
+    await host.apply(half.map((edit) => ({ ...edit, type: 'addRealServer' })));
   }
 }

@@ -45,8 +45,8 @@ export class HostTraffic {
     return this.#options.link.routes.hasRoute(ip);
   }
 
-  listUnresolved(): readonly IpAddress[] {
-    return this.#options.link.routes.listUnresolved();
+  listUnresolved(which?: 'pending'): readonly IpAddress[] {
+    return this.#options.link.routes.listUnresolved(which);
   }
 
   /**

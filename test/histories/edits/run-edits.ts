@@ -156,7 +156,7 @@ class Play {
       this.#clients.requests.filter(
         ({ client, port, server }) => client === 'new' && port === one.port && server === undefined,
       ).length === 1;
-    // An exception of the manual: the only server is deleted for a moment.
+    // An exception of the manual: new clients fail until the older entries have ended.
     const turnsDirect = before.forwarding !== 'DR' && after.forwarding === 'DR';
     const isInTurn = (one: Request) =>
       turnsDirect &&
@@ -183,7 +183,7 @@ class Play {
           isKept(one) &&
           !isInGap(one) &&
           !admitted.has(one.server) &&
-          !(working.length === 1 && isInTurn(one)) &&
+          !isInTurn(one) &&
           !isInFlight(one),
       ),
       ...this.#report(

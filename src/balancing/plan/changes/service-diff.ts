@@ -165,8 +165,6 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
     reason,
     server.owner,
   );
-  // IPVS caches one route for each server. If a packet of an older entry fills that cache, the route lacks the next hop
-  // that DR needs, and all new clients fail (__ip_vs_get_out_rt).
   const endsEntries =
     config.forwarding === 'DR' && there.config.forwarding !== 'DR' && !isDrift && !isAdopted;
   if (endsEntries) context.withLostEntries.add(key);

@@ -147,9 +147,10 @@ export function decodeNeighbour(message: MessageReader): Neighbour | undefined {
 }
 
 /** @returns the address of a neighbour that has been asked in vain */
-export function decodeUnresolved(message: MessageReader): IpAddress | undefined {
+export function decodeUnresolved(message: MessageReader, onlyPending: boolean): IpAddress | undefined {
+  const states = onlyPending ? NUD_INCOMPLETE : NUD_INCOMPLETE | NUD_FAILED;
   const isIp = message.type === RTM_NEWNEIGH && [AF_INET, AF_INET6].includes(message.u8(0));
-  if (!isIp || (message.u16(8) & (NUD_INCOMPLETE | NUD_FAILED)) === 0) return undefined;
+  if (!isIp || (message.u16(8) & states) === 0) return undefined;
   const attributes = message.attributes(NDMSG_LENGTH, 'RTM_NEWNEIGH');
   while (attributes.next()) if (attributes.type === NDA_DST) return ipFromBytes(attributes.bytes('NDA_DST'));
   return undefined;

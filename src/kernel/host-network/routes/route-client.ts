@@ -292,9 +292,11 @@ export class RouteClient {
     return this.#connection.dump(listNeighboursRequest, decodeNeighbour);
   }
 
-  /** Lists the neighbours that do not reply to ARP or neighbour discovery. */
-  listUnresolved(): readonly IpAddress[] {
-    return this.#connection.dump(listNeighboursRequest, decodeUnresolved);
+  /** Lists the neighbours that do not reply to ARP or neighbour discovery. The kernel still asks `pending` ones. */
+  listUnresolved(which?: 'pending'): readonly IpAddress[] {
+    return this.#connection.dump(listNeighboursRequest, (message) =>
+      decodeUnresolved(message, which === 'pending'),
+    );
   }
 
   listRoutes(): ObservedRoutes {
