@@ -27,6 +27,8 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'sticky clients must': [],
   'AppArmor profile': [],
   'four processors': [],
+  'silent kubelet': [],
+  'have rejected objects': [],
   // test/long/helm-histories.test.ts covers it.
   'default pool out of': [],
   'exempts clients from SNAT': [],

@@ -342,8 +342,8 @@ export interface DesiredRealServer {
   readonly absence?: 'Failed' | 'Unready' | undefined;
   /** Set if it fails its check, and not by a response that declines, so its clients are probably not served either. */
   readonly isDead?: true;
-  /** Set if a dead server refuses its probes. It may be finishing its TCP connections, and a crash would end them. */
-  readonly isClosed?: true;
+  /** Set if no packet comes from a dead server. Any other may still serve its open TCP connections. */
+  readonly isSilent?: true;
   /** The endpoint's own drain deadline (a terminating pod), in wall-clock time. If undefined, `DrainSettings` apply. */
   readonly drainDeadlineMs: number | undefined;
   /**

@@ -52,7 +52,7 @@ export function mustFreeFlows(
   nowMs: number,
 ): boolean {
   if (inactive === 0) return false;
-  if (isStranded && server?.isDead === true && server.isClosed !== true) return nowMs - sinceMs >= closingMs;
+  if (isStranded && server?.isSilent === true) return nowMs - sinceMs >= closingMs;
   const isDue =
     isStranded || ((server === undefined || hasFailed(server)) && nowMs - sinceMs >= settings.udpMs);
   return isDue && nowMs - idleSinceMs >= closingMs;

@@ -5,6 +5,7 @@ import {
   isDeclined,
   isPanicking,
   isQuorumMet,
+  mayBeNetworkFault,
   newFlapHistory,
   rampWeight,
 } from '#health/pure';
@@ -207,7 +208,9 @@ function withSharedWeights(
 function markIfDead(server: DesiredRealServer, health: ServerHealth | undefined): DesiredRealServer {
   const { isUp = true, reason } = health?.checkState ?? {};
   if (isUp || reason === undefined || isDeclined(reason)) return server;
-  return { ...server, isDead: true, ...(reason === 'ConnectionRefused' && { isClosed: true }) };
+  const type = server.check?.probe.spec.type ?? 'script';
+  const isSilent = type !== 'script' && mayBeNetworkFault(type, reason);
+  return { ...server, isDead: true, ...(isSilent && { isSilent }) };
 }
 
 const maxKernelWeight = 65_535;

@@ -142,6 +142,11 @@ export const failoverReasons = [
     condition: 'Warnings',
     rows: [
       [
+        ['PodsNeedSourceNAT'],
+        'Without SNAT, the responses of pods bypass the director.',
+        'Remove "sourceNAT: false". To keep the client address, use a Service with "externalTrafficPolicy: Local".',
+      ],
+      [
         ['NoMovingGateway'],
         'NAT servers have no gateway that moves with the VIP.',
         'Add one of failover.gatewayAddresses in the subnet of the servers, or set "sourceNAT: true".',

@@ -217,11 +217,6 @@ export const serverReasons = [
     condition: 'Warnings',
     rows: [
       [
-        ['PodsNeedSourceNAT'],
-        'Without SNAT, the responses of pods bypass the director.',
-        'Remove "sourceNAT: false". To keep the client address, use a Service with "externalTrafficPolicy: Local".',
-      ],
-      [
         ['PortWithoutServers'],
         'A port has no real server, while another has one.',
         "Give the port ready servers of the VIP's IP family. A RealServer that lists ports must list this " +

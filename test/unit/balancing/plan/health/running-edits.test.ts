@@ -249,6 +249,9 @@ describe('clients that keep their port', () => {
 
   for (const [reason, active, left] of [
     ['ConnectTimeout', 1, []],
+    ['HostUnreachable', 1, []],
+    ['AnswerTimeout', 1, [one]],
+    ['CertificateExpired', 1, [one]],
     ['ConnectionRefused', 0, []],
     ['ConnectionRefused', 1, [one]],
     ['StatusUnexpected', 0, []],
