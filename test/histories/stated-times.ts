@@ -18,6 +18,8 @@ const drain = 5;
 /** A process that has just started probes its VIPs and its servers, and joins the election. */
 export const startSeconds = serverDown + handover;
 const preemption = 60;
+/** The longest pause before a failed watch is tried again. */
+const watchBackoff = 30;
 /** The routed master withdraws a VIP only once another director has been elected, and has had time to announce it. */
 const routedMasterYields = 10;
 
@@ -48,7 +50,7 @@ function secondsOf(event: Event): number {
     'second uplink down': [move, move],
     'second switch off': [move, move],
     'without servers': [serverDown + handover, serverUp + handover],
-    'cut off': [0, 0],
+    'cut off': [0, watchBackoff],
     down: [serverDown, serverUp],
     partition: [takeover, splitBrainEnds],
   }[parseFault(fault).kind] as [number, number];
