@@ -196,7 +196,12 @@ function holdOne(
   sockets: Set<net.Socket>,
 ): Promise<void> {
   return new Promise((resolve) => {
-    const socket = net.connect({ host: wanted.host, port: wanted.port, noDelay: true });
+    const socket = net.connect({
+      host: wanted.host,
+      port: wanted.port,
+      localAddress: wanted.localAddress,
+      noDelay: true,
+    });
     sockets.add(socket);
     const line = wanted.http === true ? 'GET / HTTP/1.1\r\nHost: lab\r\n\r\n' : 'x\n';
     let lastMs = performance.now();

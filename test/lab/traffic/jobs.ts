@@ -35,6 +35,7 @@ export type ClientJob =
     }
   | {
       readonly job: 'hold';
+      readonly localAddress?: string;
       readonly host: string;
       readonly port: number;
       readonly connections: number;

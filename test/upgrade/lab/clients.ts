@@ -41,6 +41,8 @@ export async function startClients(
       held: await holdConnections(client, {
         host,
         port: 7,
+        // Bound sockets have unique ports. Two VIPs with one source port and one server reset each other's connection.
+        localAddress: host.includes(':') ? '::' : '0.0.0.0',
         connections: connectionsPerAddress,
         everyMs: 500,
         longestMs,
