@@ -34,6 +34,9 @@ for (const release of testedReleases('0579a42')) {
     await director.waitUntil('it has noticed the firewall', async () =>
       (await readChains()).includes('LVS-OPEN'),
     );
+    // The rules are written while the VIPs are still being probed.
+    for (const vip of vips)
+      await director.waitUntil(`${vip} is served`, () => isServed(vip, { from: admitted }));
     const before = await readChains();
 
     const replaceWith = async (program: string): Promise<string> => {
