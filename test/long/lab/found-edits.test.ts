@@ -11,6 +11,6 @@ for (const [name, history] of Object.entries(foundEdits)) {
   it(`the control: 0.5.0 loses clients when ${name}`, () =>
     assert.rejects(
       runEdits(history, locateRelease('553a870').program),
-      /clients (were not served|still fail)/,
+      /clients (were not served|still fail)|connections were cut/,
     ));
 }
