@@ -77,7 +77,12 @@ export {
 } from './checks/health-checks.ts';
 export type { HealthMemory, HealthView, ServerHealth, ServiceHealth } from './health/health-types.ts';
 export { quiesceDirector, tableWithoutMaintenance } from './health/maintenance.ts';
-export { listCheckIntervals, listIsolatedServices, listServiceReach } from './health/service-reach.ts';
+export {
+  listCheckIntervals,
+  listIsolatedServices,
+  listServiceReach,
+  listStartingVips,
+} from './health/service-reach.ts';
 export { reportVipFaults } from './addresses/vip-faults.ts';
 export { findUnannouncedVips } from './addresses/vip-placement.ts';
 export {

@@ -95,10 +95,13 @@ export class AddressConflicts {
   /**
    * Returns the changes that may be applied now. A binding is withheld while its probe is pending, and `wakeAfterMs`
    * tells when to call again. If another host replies, the binding is dropped and its address appears in `contested`.
+   * @param listStarting tells which VIPs refuse clients until a known time. Their probes stay pending, because
+   * binding ends the path through a load balancer that we replace.
    */
   select(
     changes: readonly Change[],
     nowMs: number,
+    listStarting?: () => ReadonlyMap<IpAddress, number>,
   ): { readonly changes: readonly Change[]; readonly wakeAfterMs: number | undefined } {
     const desired = changes.flatMap((change) =>
       change.type === 'bindVip' && this.#needsProbe(change.binding) ? [change.binding] : [],
@@ -110,6 +113,7 @@ export class AddressConflicts {
     const free = this.#inquire(
       desired.filter(({ vip }) => !this.#taken.has(vip) && !freed.has(vip)),
       nowMs,
+      listStarting?.(),
     );
     this.#awaited = desired.flatMap(({ vip }) =>
       this.#inquiries.has(vip) && !this.#taken.has(vip) ? [vip] : [],
@@ -200,7 +204,11 @@ export class AddressConflicts {
   }
 
   /** Sends, repeats and evaluates probes. @returns the addresses for which no other host replied in time */
-  #inquire(bindings: readonly VipBinding[], nowMs: number): ReadonlySet<IpAddress> {
+  #inquire(
+    bindings: readonly VipBinding[],
+    nowMs: number,
+    starting?: ReadonlyMap<IpAddress, number>,
+  ): ReadonlySet<IpAddress> {
     if (bindings.length === 0) return new Set();
     const open = bindings.filter(({ vip }) => this.#inquiries.has(vip));
     const answers = open.length === 0 ? new Map<VipBinding, string>() : this.#link.answeredVips(open);
@@ -216,7 +224,7 @@ export class AddressConflicts {
       } else if (inquiry === undefined) {
         ask.push(binding);
         this.#inquiries.set(binding.vip, { binding, askedMs: nowMs, isRepeated: false });
-      } else if (nowMs - inquiry.askedMs >= answerMs) {
+      } else if (nowMs - inquiry.askedMs >= answerMs && !Number.isFinite(starting?.get(binding.vip))) {
         this.#inquiries.delete(binding.vip);
         free.add(binding.vip);
       } else if (!inquiry.isRepeated && nowMs - inquiry.askedMs >= repeatMs) {

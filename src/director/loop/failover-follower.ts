@@ -9,7 +9,13 @@ import {
   type Logger,
 } from '#base';
 import { formatVips, type Ability, type Failover } from '#failover';
-import { isServedAnywhere, listRoutedVips, listServiceReach, type DesiredState } from '#plan';
+import {
+  isServedAnywhere,
+  listRoutedVips,
+  listServiceReach,
+  listStartingVips,
+  type DesiredState,
+} from '#plan';
 import { ClientMonitor } from '../host/client-monitor.ts';
 import type { Host } from '../host/host.ts';
 import { hasOnlyVips, SharedConnections, type SharingState } from '../host/shared-connections.ts';
@@ -64,7 +70,7 @@ export class FailoverFollower implements Follower {
   }
 
   follow(reconciled: Reconciled): FollowerReport {
-    const { view, desired, host, isDriftCheck } = reconciled;
+    const { view, desired, health, host, isDriftCheck } = reconciled;
     const nowMs = this.#options.clock.monotonicMs();
     const fitness = this.#assess(reconciled);
     const { links, addresses, packetRules } = host;
@@ -80,7 +86,12 @@ export class FailoverFollower implements Follower {
     // The election handles all VIPs at once, and a new weight or pod is no reason for that.
     if (isDriftCheck || nowMs + timerSlackMs >= (this.dueAtMs ?? 0) || !isSameInputs(this.#inputs, inputs))
       this.#update(
-        { ...fitness, hasLink: hasLinkIn(links), relay: this.#describeRelay(reconciled) },
+        {
+          ...fitness,
+          hasLink: hasLinkIn(links),
+          relay: this.#describeRelay(reconciled),
+          startingVips: [...listStartingVips(health.memory, desired).keys()],
+        },
         desired,
         nowMs,
       );

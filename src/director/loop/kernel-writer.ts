@@ -1,6 +1,6 @@
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
 import { isSameInputs, type Clock, type Logger } from '#base';
-import { isRepair, type ChangePlan } from '#plan';
+import { isRepair, listStartingVips, type ChangePlan } from '#plan';
 import {
   applyChanges,
   countByKind,
@@ -52,6 +52,7 @@ export class KernelWriter {
   async write({
     plan,
     desired,
+    health,
     isRampStep,
     view: { isComplete, resources },
   }: PlannedReconcile): Promise<Written> {
@@ -63,7 +64,9 @@ export class KernelWriter {
     const due = isSameInputs(this.#settled, inputs) ? [] : plan.changes;
     const unheld = this.#releases.select(due, desired, resources.addressPools, nowMs);
     const uncontested = this.#conflictingWriter.select(unheld, nowMs);
-    const { changes, wakeAfterMs = Infinity } = host.conflicts.select(uncontested.changes, nowMs);
+    const { changes, wakeAfterMs = Infinity } = host.conflicts.select(uncontested.changes, nowMs, () =>
+      listStartingVips(health.memory, desired),
+    );
     const drainsInMs = (plan.wakeAtMs ?? Infinity) - clock.wallMs();
     this.#dueAtMs = Math.min(
       uncontested.wakeAtMs ?? Infinity,

@@ -196,6 +196,8 @@ export interface VrrpRelayPath {
   readonly clientDevices?: readonly string[];
   /** Their hardware addresses: `02:00:5e:10:00:01`. */
   readonly directors: readonly string[];
+  /** VIPs that no director has taken yet. kube-proxy may still serve them, so they stay tracked. @default none */
+  readonly pendingVips?: readonly IpAddress[];
 }
 
 /** The route to the next director, which receives relayed packets first. */

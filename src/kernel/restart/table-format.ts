@@ -100,7 +100,11 @@ const packetRules = object<Omit<PacketRules, 'ring'>>({
   hasNodePaths: optional(flag),
   hasLegacyMarks: optional(flag),
   passing: optional(
-    object<Rule<'passing'>>({ device: text, clientDevices: optional(list(text)), directors: list(text) }),
+    object<Omit<Rule<'passing'>, 'pendingVips'>>({
+      device: text,
+      clientDevices: optional(list(text)),
+      directors: list(text),
+    }),
   ),
 });
 

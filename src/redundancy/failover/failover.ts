@@ -68,6 +68,8 @@ export interface Ability extends ElectionFacts {
   readonly hasHealthyServers: boolean;
   /** The VIPs that this director wants on `lvs0`, or undefined if none of its VIPs is routed. */
   readonly routedVips: readonly IpAddress[] | undefined;
+  /** The VIPs of services that get no clients yet. @default none */
+  readonly startingVips?: readonly IpAddress[];
   /** Without it, the directors do not compare their connections. */
   readonly countConnections?: CountConnections;
   /** Undefined leaves the relay for routed VIPs as it is. */
@@ -316,7 +318,7 @@ export class Failover {
     const nowMs = this.#options.clock.monotonicMs();
     this.#adverts.keep(this.packetRules.rules, nowMs);
     this.#announceRouted(ability, problem === undefined, nowMs);
-    const syncProblem = this.#shareConnections(nowMs);
+    const syncProblem = this.#shareConnections(ability, nowMs);
     const lag = this.#compareConnections(ability, nowMs);
     this.#relayProblem = attempt(() => this.#relayRouted(ability));
     this.#followTakeover(state, nowMs);
@@ -389,7 +391,10 @@ export class Failover {
   }
 
   /** Relay and sync both need the current groups, and each must keep working while the other does not. */
-  #shareConnections(nowMs: number): LvsError | undefined {
+  #shareConnections({ startingVips = [] }: Ability, nowMs: number): LvsError | undefined {
+    this.packetRules.pendingVips = startingVips.filter(
+      (vip) => !this.vips.has(vip) && this.#router.policy.isShared(vip),
+    );
     const hasTurned = this.#election.observeGroups();
     const relayProblem = attempt(() => this.#relayConnections(hasTurned, nowMs));
     return attempt(() => this.#synchronize()) ?? relayProblem;

@@ -70,7 +70,7 @@ function withVips(
   const vipsOfMark = vipsByMark(marks);
   const list: Reach[] = [];
   services.forEach(({ vipOrMark, isLost, hasFallback, intervalMs, detectionMs }, name) => {
-    const vips = typeof vipOrMark === 'number' ? (vipsOfMark.get(vipOrMark) ?? []) : [vipOrMark];
+    const vips = listVips(vipOrMark, vipsOfMark);
     list.push({ name, vips, isLost: isLost || unrouted.has(name), hasFallback, intervalMs, detectionMs });
   });
   return list;
@@ -83,10 +83,28 @@ export function listCheckIntervals({ services, allocations }: DesiredState): Rea
   for (const service of services.values()) {
     const [check, vipOrMark] = [checkOf(service), vipOrMarkOf(service)];
     if (check === undefined) continue;
-    for (const vip of typeof vipOrMark === 'number' ? (vipsOfMark.get(vipOrMark) ?? []) : [vipOrMark])
+    for (const vip of listVips(vipOrMark, vipsOfMark))
       intervals.set(vip, Math.max(intervals.get(vip) ?? 0, longestTurnMs(check.probe)));
   }
   return intervals;
+}
+
+/** Returns the VIPs of the services whose start delay has not ended, each with its end: Infinity while no server is up. */
+export function listStartingVips(
+  health: HealthMemory,
+  { allocations }: DesiredState,
+): ReadonlyMap<IpAddress, number> {
+  const vipsOfMark = vipsByMark(allocations.marks);
+  const starts = new Map<IpAddress, number>();
+  health.services.forEach(({ base, startsAtMs }) => {
+    if (startsAtMs !== undefined)
+      for (const vip of listVips(vipOrMarkOf(base), vipsOfMark)) starts.set(vip, startsAtMs);
+  });
+  return starts;
+}
+
+function listVips(vipOrMark: VipOrMark, vipsOfMark: ReturnType<typeof vipsByMark>): readonly IpAddress[] {
+  return typeof vipOrMark === 'number' ? (vipsOfMark.get(vipOrMark) ?? []) : [vipOrMark];
 }
 
 /**

@@ -18,6 +18,7 @@ import type { Interception } from '../types.ts';
 import {
   accept,
   compare,
+  hasDnat,
   hostOrder,
   isTcp,
   loadMeta,
@@ -87,7 +88,13 @@ export function keptConnectionsPart(family: IpFamily, devices: readonly string[]
   return {
     key: `kept connections ${devices.join()}`,
     sets: portSets(stem),
-    chains: [{ name: nftablesChains.keptConnections.name, base: afterMangle, rules }],
+    chains: [
+      {
+        name: nftablesChains.keptConnections.name,
+        base: afterMangle,
+        rules: [[...hasDnat, accept], ...rules],
+      },
+    ],
     listElements: (own) => relayedPorts(own).flatMap((span) => portElements(stem, span)),
   };
 }

@@ -256,12 +256,18 @@ function normalizeRing(
   };
 }
 
-function normalizeVrrpRelay({ device, directors, clientDevices = [] }: VrrpRelayPath): VrrpRelayPath {
+function normalizeVrrpRelay({
+  device,
+  directors,
+  clientDevices = [],
+  pendingVips = [],
+}: VrrpRelayPath): VrrpRelayPath {
   const others = [...new Set(clientDevices)].filter((name) => name !== device).toSorted();
   return {
     device,
     directors: directors.toSorted(),
     ...(others.length === 0 ? {} : { clientDevices: others }),
+    ...(pendingVips.length > 0 && { pendingVips: pendingVips.toSorted() }),
   };
 }
 

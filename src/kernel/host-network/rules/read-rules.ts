@@ -24,7 +24,7 @@ import { peersChain, syncSourcesChain } from './peer-rules.ts';
 import { readPortRule } from './port-tree.ts';
 import { proxyBypassTree } from './proxy-firewall.ts';
 import { fitToHost, isSameRuleTables } from './saved-rules.ts';
-import { enterChain, classifyChain } from './vrrp-relay-rules.ts';
+import { absentVipTree, enterChain, classifyChain } from './vrrp-relay-rules.ts';
 import { readRing, ringTree } from './ring-rules.ts';
 import { sourceNatTree } from './source-nat-rules.ts';
 import { readUntrackedPeers, withTrackedAdverts } from './untracked-peers.ts';
@@ -187,6 +187,9 @@ function readSources(tables: RuleTables, chain: string): IpAddress[] {
 
 /** Unlike `readRuleTables`, it also reads chains that another release or program has written. */
 export function readVrrpRelay(tables: Tables): VrrpRelayPath | undefined {
+  const pendingVips = families
+    .flatMap((family) => tables[family].get('raw')?.chains.get(absentVipTree.root) ?? [])
+    .flatMap((rule) => tryParseIpAddress(/^-d (\S+)\/\d+ -j RETURN$/.exec(rule)?.[1] ?? '') ?? []);
   for (const family of families) {
     const mangle = tables[family].get('mangle');
     const [device, ...clientDevices] = (mangle?.chains.get(enterChain) ?? []).flatMap(
@@ -195,7 +198,12 @@ export function readVrrpRelay(tables: Tables): VrrpRelayPath | undefined {
     const rules = mangle?.chains.get(classifyChain) ?? [];
     const directors = rules.flatMap((rule) => / --mac-source (\S+) /.exec(rule)?.[1] ?? []);
     if (device !== undefined && directors.length > 0)
-      return { device, clientDevices, directors: [...new Set(directors)] };
+      return {
+        device,
+        clientDevices,
+        directors: [...new Set(directors)],
+        ...(pendingVips.length > 0 && { pendingVips }),
+      };
   }
   return undefined;
 }

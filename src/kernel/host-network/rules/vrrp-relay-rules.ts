@@ -12,6 +12,7 @@
  *
  * The policy routing for relayed packets comes before the local table.
  */
+import { ipBits, ipFamily } from '#base';
 import {
   inlineDirectorsMax,
   matchPorts,
@@ -91,12 +92,14 @@ function renderClassifyChains(directors: readonly string[]): Chains {
   const keepRelayedSyn = isFromDirector.map((match) => `${isSyn} ${isStandby} ${match} -j ${setMark(here)}`);
   const synChain = directors.length > inlineDirectorsMax ? nameChain(classifyChain, isSyn) : undefined;
   const rules = [
-    `${isKnown} -j ${setMark(here)}`,
+    `${isKnown},DNAT -j ${setMark(here)}`,
     ...(synChain === undefined ? keepRelayedSyn : [`${isSyn} ${isStandby} -j ${synChain}`]),
     `-m mark --mark ${formatMark(here)} -j ACCEPT`,
     // conntrack may still have an untranslated entry for a relayed connection. If the client reuses the port, the new
     // connection has to take the same path.
     `${isSyn} ${isNotRelayed} -j RETURN`,
+    // Another program serves this connection, as kube-proxy does until a director has taken the VIP over from MetalLB.
+    '-m conntrack --ctstate DNAT -j RETURN',
     ...isFromDirector.map((match) => `${isOwner} ${match} -j ${setMark(lost)}`),
     `-m mark --mark ${formatMark(lost)} -j ACCEPT`,
     `-j CONN${setMark(onward)}`,
@@ -127,12 +130,15 @@ export const absentVipTree: Dispatch = {
       : undefined,
 };
 
-export function renderAbsentVips({ host: { passing }, enter }: FamilyRules): RuleTable | undefined {
+export function renderAbsentVips({ family, host: { passing }, enter }: FamilyRules): RuleTable | undefined {
   const jumps = (passing === undefined ? [] : inputDevices(passing)).map((device) => ({
     chain: 'PREROUTING',
     rule: `-i ${device} -m addrtype ! --dst-type LOCAL -j ${absentVipTree.root}`,
   }));
-  return enter(absentVipTree, jumps);
+  const exemptions = passing?.pendingVips?.flatMap((vip) =>
+    ipFamily(vip) === family ? `-d ${vip}/${ipBits(family)} -j RETURN` : [],
+  );
+  return enter(absentVipTree, jumps, exemptions);
 }
 
 /** Returns the devices on which packets for shared VIPs arrive, from clients or from other directors. */

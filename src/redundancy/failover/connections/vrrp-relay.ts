@@ -39,6 +39,8 @@ const answerMs = 4000;
  * only learns the other directors' MAC addresses and which of them is down, so that its clients get an error at once.
  */
 export class VrrpRelay {
+  /** See `VrrpRelayPath`. The next `reconcile` writes them. */
+  pendingVips: readonly IpAddress[] = [];
   readonly #link: VrrpRelayLink;
   readonly #iptables: RulesLink;
   readonly #writes = new WriteQueue();
@@ -230,7 +232,9 @@ export class VrrpRelay {
 
   #withVrrpRelay(rules: PacketRules): PacketRules {
     const passing = this.#rejection === undefined ? this.#passing : undefined;
-    return passing === undefined ? rules : withHostWide(rules, { passing });
+    return passing === undefined
+      ? rules
+      : withHostWide(rules, { passing: { ...passing, pendingVips: this.pendingVips } });
   }
 
   /** Strips the relay rules. Equal input yields the same object, because the director detects changes by identity. */

@@ -46,6 +46,16 @@ describe('an address is asked for before it is bound', () => {
     assert.equal(others.questions, 2);
   });
 
+  it('and bound only when its service has started, unless it is a repair', () => {
+    const conflicts = new AddressConflicts(new Neighbours());
+    const starting = () => new Map([[ip, 3000]]);
+    for (const nowMs of [0, 200, 500, 2900])
+      assert.deepEqual(conflicts.select([bind], nowMs, starting), { changes: [], wakeAfterMs: 200 });
+    assert.deepEqual(conflicts.select([bind], 3000).changes, [bind]);
+    conflicts.record([bind]);
+    assert.deepEqual(conflicts.select([bind], 4000, starting).changes, [bind]);
+  });
+
   it('and left alone while another host has it, and bound when that host is gone', () => {
     const others = new Neighbours();
     const conflicts = new AddressConflicts(others);

@@ -105,7 +105,9 @@ export const arbitraryPacketRules: fc.Arbitrary<PacketRules> = fc
     mixed: sourceNat
       .slice(first % 12)
       .map(([vip, protocol, ports]) => ({ vip, protocol, ...ports, port: ports.endPort })),
-    ...(passing === null ? {} : { passing }),
+    ...(passing === null
+      ? {}
+      : { passing: { ...passing, pendingVips: [...new Set(vips.slice(0, first % 3))] } }),
     tracked: tracked.map(([vip, protocol, ports]) => ({ vip, protocol, ...ports })),
     answers: answers.map(([network, protocol, ports]) => ({
       network: parseIpAddress(network),
