@@ -3,6 +3,7 @@
  * lacks its next hop (__ip_vs_get_out_rt). The host then looks for the VIP by ARP, and all new clients fail.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { IpAddress } from '#base';
 import type { IpvsOperation } from '#ipvs';
 import type { Change } from '#plan';
 
@@ -14,7 +15,8 @@ const pollMs = 50;
 
 interface EditedHost {
   apply(operations: readonly IpvsOperation[]): Promise<unknown>;
-  isVipUnresolved(): boolean;
+  /** The bound VIPs that the host is looking for by ARP. */
+  listUnresolvedVips(): readonly IpAddress[];
 }
 
 /** Ends the older entries of servers that have just changed to DR. Open connections stay unless new clients fail. */
@@ -28,9 +30,14 @@ export async function endEntries(applied: readonly Change[], host: EditedHost): 
     service.kind === 'address' && service.protocol === 'UDP' ? 'flows' : 'connected',
   );
   await replaceServers(flows, host);
-  for (let waitedMs = 0; connected.length > 0 && waitedMs < watchMs; waitedMs += pollMs) {
+  let watched = connected;
+  for (let waitedMs = 0; watched.length > 0 && waitedMs < watchMs; waitedMs += pollMs) {
     await sleep(pollMs);
-    if (host.isVipUnresolved()) return replaceServers(connected, host);
+    const vips = host.listUnresolvedVips();
+    const fails = ({ service }: Edit): boolean =>
+      vips.some((vip) => service.kind !== 'address' || service.vip === vip);
+    await replaceServers(watched.filter(fails), host);
+    watched = watched.filter((edit) => !fails(edit));
   }
 }
 

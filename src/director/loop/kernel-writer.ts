@@ -82,8 +82,12 @@ export class KernelWriter {
     });
     await endEntries(result.applied, {
       apply: (operations) => host.applyOperations(operations),
-      isVipUnresolved: () =>
-        host.traffic.listUnresolved('pending').some((one) => desired.vips.some(({ vip }) => vip === one)),
+      listUnresolvedVips: () =>
+        host.traffic
+          .listUnresolved('pending')
+          .filter(
+            (one) => desired.vips.some(({ vip }) => vip === one) && !host.conflicts.awaited.includes(one),
+          ),
     });
     const isDone = result.applied.length === due.length && plan.drains.length === 0 && !plan.isFollowedUp;
     this.#settled = isDone ? inputs : {};
