@@ -203,7 +203,7 @@ describe('the layout of chains', () => {
       tables
         .get('mangle')
         .chains.get('LVS-JUDGE')
-        .findLastIndex((rule) => rule.endsWith('RETURN')),
+        .findIndex((rule) => rule.endsWith('RETURN')),
       3,
     );
     assert.deepEqual(readRuleTables({ IPv4: tables, IPv6: new Map() }), normalizePacketRules(rules));
