@@ -95,13 +95,13 @@ export class AddressConflicts {
   /**
    * Returns the changes that may be applied now. A binding is withheld while its probe is pending, and `wakeAfterMs`
    * tells when to call again. If another host replies, the binding is dropped and its address appears in `contested`.
-   * @param listStarting tells which VIPs refuse clients until a known time. Their probes stay pending, because
+   * @param listStarting returns the VIPs that would refuse clients for a moment. Their probes stay pending, because
    * binding ends the path through a load balancer that we replace.
    */
   select(
     changes: readonly Change[],
     nowMs: number,
-    listStarting?: () => ReadonlyMap<IpAddress, number>,
+    listStarting?: () => ReadonlySet<IpAddress>,
   ): { readonly changes: readonly Change[]; readonly wakeAfterMs: number | undefined } {
     const desired = changes.flatMap((change) =>
       change.type === 'bindVip' && this.#needsProbe(change.binding) ? [change.binding] : [],
@@ -207,7 +207,7 @@ export class AddressConflicts {
   #inquire(
     bindings: readonly VipBinding[],
     nowMs: number,
-    starting?: ReadonlyMap<IpAddress, number>,
+    starting?: ReadonlySet<IpAddress>,
   ): ReadonlySet<IpAddress> {
     if (bindings.length === 0) return new Set();
     const open = bindings.filter(({ vip }) => this.#inquiries.has(vip));
@@ -224,7 +224,7 @@ export class AddressConflicts {
       } else if (inquiry === undefined) {
         ask.push(binding);
         this.#inquiries.set(binding.vip, { binding, askedMs: nowMs, isRepeated: false });
-      } else if (nowMs - inquiry.askedMs >= answerMs && !Number.isFinite(starting?.get(binding.vip))) {
+      } else if (nowMs - inquiry.askedMs >= answerMs && starting?.has(binding.vip) !== true) {
         this.#inquiries.delete(binding.vip);
         free.add(binding.vip);
       } else if (!inquiry.isRepeated && nowMs - inquiry.askedMs >= repeatMs) {

@@ -90,7 +90,7 @@ export class FailoverFollower implements Follower {
           ...fitness,
           hasLink: hasLinkIn(links),
           relay: this.#describeRelay(reconciled),
-          startingVips: [...listStartingVips(health.memory, desired).keys()],
+          startingVips: [...listStartingVips(health.memory, desired)],
         },
         desired,
         nowMs,

@@ -58,11 +58,10 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
       ([key, { isSorry, config }]) => isSorry && config.weight > 0 && servers.get(key)?.isUp === true,
     );
   const startsAtMs = findStart(input, up > 0);
+  const startingUntilMs = startsAtMs === Infinity ? findUnprobed(servers, nowMs) : startsAtMs;
   const hasStarted = startsAtMs === undefined;
   const isUp = (key: string): boolean => hasStarted && (panics || (servers.get(key)?.isUp ?? true));
-  const times: number[] = [startsAtMs, unprobedUntilMs].flatMap((atMs = Infinity) =>
-    atMs === Infinity ? [] : atMs,
-  );
+  const times: number[] = [startingUntilMs, unprobedUntilMs].filter((atMs) => atMs !== undefined);
   const effectiveServers = new Map<string, DesiredRealServer>();
   for (const [key, server] of withSharedWeights(service, isUp)) {
     const health = servers.get(key);
@@ -98,6 +97,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     isPanicking: panics,
     isSorryServing,
     startsAtMs,
+    isStarting: startingUntilMs !== undefined,
     wakeAtMs: times.length === 0 ? undefined : Math.min(...times),
   };
 }

@@ -40,6 +40,8 @@ export interface ServiceHealth {
   readonly isSorryServing: boolean;
   /** No server gets clients before this time. Undefined if there is no delay, and Infinity while no server is up. */
   readonly startsAtMs: number | undefined;
+  /** Whether it waits for its start delay, or for the first probe that begins it. */
+  readonly isStarting: boolean;
   /** When the result changes without a new probe; undefined if never. */
   readonly wakeAtMs: number | undefined;
 }

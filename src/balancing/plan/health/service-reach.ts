@@ -89,18 +89,17 @@ export function listCheckIntervals({ services, allocations }: DesiredState): Rea
   return intervals;
 }
 
-/** Returns the VIPs of the services whose start delay has not ended, each with its end: Infinity while no server is up. */
+/** Returns the VIPs of the services that get no clients yet, but will in a moment. */
 export function listStartingVips(
   health: HealthMemory,
   { allocations }: DesiredState,
-): ReadonlyMap<IpAddress, number> {
+): ReadonlySet<IpAddress> {
   const vipsOfMark = vipsByMark(allocations.marks);
-  const starts = new Map<IpAddress, number>();
-  health.services.forEach(({ base, startsAtMs }) => {
-    if (startsAtMs !== undefined)
-      for (const vip of listVips(vipOrMarkOf(base), vipsOfMark)) starts.set(vip, startsAtMs);
+  const vips = new Set<IpAddress>();
+  health.services.forEach(({ base, isStarting }) => {
+    if (isStarting) for (const vip of listVips(vipOrMarkOf(base), vipsOfMark)) vips.add(vip);
   });
-  return starts;
+  return vips;
 }
 
 function listVips(vipOrMark: VipOrMark, vipsOfMark: ReturnType<typeof vipsByMark>): readonly IpAddress[] {

@@ -48,7 +48,7 @@ describe('an address is asked for before it is bound', () => {
 
   it('and bound only when its service has started, unless it is a repair', () => {
     const conflicts = new AddressConflicts(new Neighbours());
-    const starting = () => new Map([[ip, 3000]]);
+    const starting = () => new Set([ip]);
     for (const nowMs of [0, 200, 500, 2900])
       assert.deepEqual(conflicts.select([bind], nowMs, starting), { changes: [], wakeAfterMs: 200 });
     assert.deepEqual(conflicts.select([bind], 3000).changes, [bind]);
