@@ -14,6 +14,7 @@ const clientCommands = [
 
 const nodeCommands = [
   'ip -brief address; ipvsadm -Ln',
+  'iptables-save --counters',
   // Files, since `kubectl logs` has nothing of a container before its last restart, and needs a kubelet that works.
   'tail -n 25 /var/log/pods/lvs-*/*/*.log | cut -c -400',
   'tail -n 12 /var/log/*.log | cut -c -300',
