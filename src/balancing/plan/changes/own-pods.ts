@@ -20,7 +20,8 @@ export function holdBackOwnPods(
   const found = serving.find(([, { key }]) => own.addresses.includes(key.rip));
   if (found === undefined) return service;
   const isNatLeaving = [...observed.realServers].some(
-    ([key, { config }]) => config.forwarding === 'NAT' && !service.realServers.has(key),
+    ([key, { config }]) =>
+      config.forwarding === 'NAT' && (service.bridged !== undefined || !service.realServers.has(key)),
   );
   if (!isNatLeaving) return service;
   const [key, server] = found;

@@ -104,7 +104,8 @@ function listKept(
     ([name, { owner }]) => now === undefined || (owner.kind === 'RealServer' && !now.realServers.has(name)),
   );
   if (lost.length === 0) return [];
-  const isUnprobed = now !== undefined && awaitsFirstProbe(key, now, context);
+  const hadNat = lost.some(([, { config }]) => config.forwarding === 'NAT');
+  const isUnprobed = now !== undefined && awaitsFirstProbe(key, now, hadNat, context);
   return [...Map.groupBy(lost, ([, { owner }]) => objectKey(owner))].flatMap(([owner, servers]) => {
     const realServer = objects.realServers.get(owner);
     return isUnprobed || isUnderWay(realServer, draft, now, context)
@@ -137,6 +138,7 @@ function isUnderWay(
 function awaitsFirstProbe(
   key: string,
   { realServers, policy }: DesiredVirtualService,
+  hadNat: boolean,
   { stateOf }: Context,
 ): boolean {
   if (stateOf === undefined) return false;
@@ -146,6 +148,8 @@ function awaitsFirstProbe(
       ([name, { check }]) =>
         stateOf(formatEntry(key, name)) ?? { isUp: check?.initialState !== 'Down', isProven: false },
     );
+  // Nodes open their health ports one by one. This director's own node alone would end the drains (`holdBackOwnPods`).
+  if (hadNat && policy.startDelayMs !== undefined) return states.some(({ isUp }) => !isUp);
   return (
     states.some(({ isUp, isProven }) => !isUp && !isProven) &&
     (policy.hasOwnQuorum || !states.some(({ isUp }) => isUp))
