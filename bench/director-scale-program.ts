@@ -46,6 +46,7 @@ const inMs = ({ user, system }: NodeJS.CpuUsage): number => (user + system) / 10
 let onWrite = (): void => {};
 const client = {
   observeTable: () => new Map(),
+  observeRealServers: () => new Map(),
   isSchedulerAvailable: () => true,
   applyYielding: (operations: readonly IpvsOperation[]) => {
     onWrite();
@@ -54,7 +55,11 @@ const client = {
 } as unknown as IpvsClient;
 
 function openDirector(): { source: ManifestSource; agent: DirectorAgent; lastGood: LastGoodStore } {
-  const complain = (message: string): void => console.error(message);
+  // After an error, an edit would wait for its write forever.
+  const complain = (message: string, fields?: object): void => {
+    console.error(message, fields);
+    process.exit(1);
+  };
   const logger: Logger = { debug() {}, info() {}, warn() {}, error: complain, child: () => logger };
   // This kernel cannot be read back.
   const configuration = {
