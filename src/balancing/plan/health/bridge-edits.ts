@@ -105,10 +105,10 @@ function listKept(
   );
   if (lost.length === 0) return [];
   const hadNat = lost.some(([, { config }]) => config.forwarding === 'NAT');
-  const isUnprobed = now !== undefined && awaitsFirstProbe(key, now, hadNat, context);
+  const isUnchecked = now !== undefined && awaitsChecks(key, now, hadNat, context);
   return [...Map.groupBy(lost, ([, { owner }]) => objectKey(owner))].flatMap(([owner, servers]) => {
     const realServer = objects.realServers.get(owner);
-    return isUnprobed || isUnderWay(realServer, draft, now, context)
+    return isUnchecked || isUnderWay(realServer, draft, now, context)
       ? servers.filter(([, server]) => !isTakenOut(server, realServer, context))
       : [];
   });
@@ -134,8 +134,8 @@ function isUnderWay(
   return hasMovedAhead || hasHeir(draft, context) || awaitsEndpoints(name, context);
 }
 
-/** Whether the service needs new servers that have not been probed yet. */
-function awaitsFirstProbe(
+/** Whether the service needs new servers that have yet to pass their checks. */
+function awaitsChecks(
   key: string,
   { realServers, policy }: DesiredVirtualService,
   hadNat: boolean,
