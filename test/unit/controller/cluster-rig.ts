@@ -463,6 +463,29 @@ export class ClusterRig {
     });
   }
 
+  /** An object that is not ready is written once more when it becomes `Stalled`, so such a period does not count. */
+  async assertAtRest(): Promise<void> {
+    const stalled = await this.#countStalled();
+    await this.settled();
+    const before = await this.versions();
+    await this.settled();
+    const after = await this.versions();
+    if ((await this.#countStalled()) > stalled) await this.assertAtRest();
+    else assert.deepEqual(after, before);
+  }
+
+  async #countStalled(): Promise<number> {
+    const lists = await Promise.all(
+      [virtualServiceType, realServerType].map((type) =>
+        this.client.listPage(type, { namespace: this.namespace }, {}),
+      ),
+    );
+    return lists
+      .flatMap(({ items }) => items as { status?: { conditions?: Raw[] } }[])
+      .flatMap(({ status }) => status?.conditions ?? [])
+      .filter(({ type, status }) => type === 'Stalled' && status === 'True').length;
+  }
+
   async #writesSoFar(): Promise<string> {
     const { inProcess } = this.environment;
     if (inProcess === undefined) return (await this.versions()).join();

@@ -355,10 +355,7 @@ onEveryServer(
       });
 
     it('is written once: nothing changes at rest', async () => {
-      await rig.settled();
-      const before = await rig.versions();
-      await rig.settled();
-      assert.deepEqual(await rig.versions(), before);
+      await rig.assertAtRest();
     });
   },
   withGatewayApi,

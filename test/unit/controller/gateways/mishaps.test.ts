@@ -72,10 +72,7 @@ onEveryServer(
       await rig.start();
       await rig.gateway('two', [{ name: 'main', port: 80, protocol: 'TCP' }]);
       await rig.waitForGateway('two', 'Programmed', 'True Programmed');
-      await rig.settled();
-      const before = await rig.versions();
-      await rig.settled();
-      assert.deepEqual(await rig.versions(), before);
+      await rig.assertAtRest();
     });
   },
   withGatewayApi,
