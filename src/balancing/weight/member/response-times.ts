@@ -4,7 +4,8 @@ import type { ConnectionReading } from '../types.ts';
 export class ResponseTimes {
   #atMs = -Infinity;
   #passedMs = -Infinity;
-  #meanMs: number | undefined;
+  #meanMs = 0;
+  #passes = 0;
   /** When a health check last took about as long as the mean, or longer. */
   #slowAtMs = -Infinity;
   #failing = 0;
@@ -16,10 +17,11 @@ export class ResponseTimes {
     // If no check has passed for a long time, the server is assumed to have none.
     if (!hasPassed && atMs - this.#passedMs > forgetAfterMs) return;
     this.#atMs = atMs;
-    this.#failing += (this.#meanMs === undefined ? 1 : part) * ((hasPassed ? 0 : 1) - this.#failing);
+    this.#failing += part * ((hasPassed ? 0 : 1) - this.#failing);
     if (!hasPassed) return;
     this.#passedMs = atMs;
-    this.#meanMs = this.#meanMs === undefined ? probeMs : this.#meanMs + part * (probeMs - this.#meanMs);
+    // It begins as a plain mean, or the first check would outweigh those of the next 20 seconds.
+    this.#meanMs += Math.max(part, 1 / ++this.#passes) * (probeMs - this.#meanMs);
     // After a hang, the mean would show the server as slow for minutes, so it is reset.
     if (probeMs * muchFaster >= this.#meanMs) this.#slowAtMs = atMs;
     else if (atMs - this.#slowAtMs > recoveredAfterMs) this.#meanMs = probeMs;

@@ -70,6 +70,8 @@ export class LoadFollower implements PolicyEngine {
   readonly #limits = new LimitBelief();
   #firstStepMs: number | undefined;
   #writtenMs = -Infinity;
+  /** Whether the wanted shares react to a backlog or a failure. Those pass, so an idle pool must not keep them. */
+  #areSharesTemporary = false;
 
   constructor(options: LoadFollowerOptions) {
     this.#options = options;
@@ -210,7 +212,8 @@ export class LoadFollower implements PolicyEngine {
     const correctionOf = ({ trace }: Member): number => trace.backoff * trace.confirmed;
     // Metrics lag, and may still show an idle pool when the first backlog appears.
     const hasBacklog = members.some(({ trace }) => trace.drain < saturatedBelow);
-    const mayHold = isIdle && !hasBacklog;
+    const mayHold = isIdle && !hasBacklog && !this.#areSharesTemporary;
+    if (!mayHold) this.#areSharesTemporary = hasBacklog || members.some(({ isFailingFast }) => isFailingFast);
     const meanCorrection = sum(members.map(correctionOf)) / members.length;
     for (const member of members) {
       const { trace } = member;

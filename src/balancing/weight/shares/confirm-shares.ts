@@ -54,7 +54,7 @@ export function confirmShares(
     const trust = seen / (seen + samplesForHalfTrust);
     // On a slow CPU each request takes longer, which the estimate already reflects.
     const known = Math.min(0, Math.log(member.trace.speed));
-    const referenceMs = level > largeShare ? shortMs : typicalMs;
+    const referenceMs = Math.max(level > largeShare ? shortMs : typicalMs, timeByChance(times[index]));
     const waiting = compare(ms, referenceMs, usualDistanceMs) + known;
     const excess =
       connections === undefined
@@ -134,6 +134,12 @@ function compare(ms: number | undefined, otherMs: number, distanceMs = 0): numbe
   return Math.log((otherMs + beyondMs + networkMs) / (otherMs + networkMs));
 }
 
+/** The part of a server's time that a few sampled connections explain. Its equals may have had none sampled. */
+function timeByChance(time: ResponseTime | undefined): number {
+  const { ms = 0, completions = 0 } = time ?? {};
+  return Math.min(ms, (1000 * seenByChance) / completions);
+}
+
 /**
  * An upper bound on a server's slowness, as a log ratio, given how few of its connections were seen open. It is needed
  * because a health check can be slow for reasons of its own.
@@ -175,6 +181,7 @@ const keptOpenGain = 0.3;
 /** Connections that stay open for only seconds follow a weight sooner. */
 const longLivedGain = 0.5;
 const samplesForHalfTrust = 10;
+const seenByChance = 3;
 const maxRise = 1.05;
 const maxFall = 0.8;
 /** A scheduler that counts connections avoids a hung server by itself. A low weight would only keep it idle later. */

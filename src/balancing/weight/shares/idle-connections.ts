@@ -20,8 +20,7 @@ export class IdleConnections {
     nowMs: number,
   ): readonly Residence[] {
     const counts = members.map(({ connections }) => connections.recentActive(nowMs));
-    const typicalProbeMs = quantile(probes, 0.5);
-    const slowness = probes.map((ms) => ms && Math.max(1, (ms + networkMs) / (typicalProbeMs + networkMs)));
+    const slowness = compareProbes(probes, quantile(probes, 0.5));
     const pool = this.#pool;
     const open = sum(counts.map((own, index) => quantile(own, 0) / (slowness[index] ?? 1)));
     pool.open += gain * (open - pool.open);
@@ -40,8 +39,10 @@ export class IdleConnections {
       residences.map(({ residenceMs }) => residenceMs),
       0.25,
     );
+    // If most servers have a backlog, the typical health check is slow too.
+    const toFastest = compareProbes(probes, quantile(probes, 0));
     return residences.map((one, index) =>
-      hasFewIdle(counts[index] ?? [], slowness[index])
+      hasIdle(counts[index] ?? [], toFastest[index])
         ? atMost(one, Math.max(fastMs, busy[index]?.residenceMs ?? 0))
         : one,
     );
@@ -56,16 +57,27 @@ const longFraction = { toEnter: 0.25, toLeave: 0.15, ofBrief: 0.5 };
 /** Limits for the mean duration of a connection. */
 const [shortSeconds, longSeconds] = [5, 120];
 const fewIdle = 3;
+/** Above `chance`, because the scheduler also steadies the count of a single server. */
+const steadyRatio = 5;
 const networkMs = 1;
 const clearlySlow = 2;
 
 type Slowness = readonly (number | undefined)[];
 
-/** A server with a few idle connections often rests at their number. One with a backlog seldom has its lowest count. */
-function hasFewIdle(counts: readonly number[], slowness = Infinity): boolean {
+function compareProbes(probes: readonly (number | undefined)[], referenceMs: number): Slowness {
+  return probes.map((ms) => ms && Math.max(1, (ms + networkMs) / (referenceMs + networkMs)));
+}
+
+/** A server with idle connections has a steady count, or often rests at their number. */
+function hasIdle(counts: readonly number[], slowness: number | undefined): boolean {
+  // wlc holds the backlog of a small server steady too, so only its health checks show the difference.
+  if ((slowness ?? 1) >= clearlySlow) return false;
+  const hasFastChecks = (slowness ?? Infinity) < Math.sqrt(clearlySlow);
+  // Unlike the lowest count, the median shows connections that have only just arrived.
+  if (hasFastChecks && quantile(counts, 0.5) > steadyRatio * varianceOf(counts)) return true;
   const least = Math.min(...counts);
   const resting = counts.filter((count) => count === least).length / counts.length;
-  return least >= 1 && least <= fewIdle && resting > (slowness < Math.sqrt(clearlySlow) ? 0.1 : 0.2);
+  return least >= 1 && least <= fewIdle && resting > (hasFastChecks ? 0.1 : 0.2);
 }
 
 function withoutIdle(residence: Residence, counts: readonly number[]): Residence {

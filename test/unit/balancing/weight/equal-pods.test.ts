@@ -5,6 +5,7 @@ import { computeFigures } from '../../../../bench/everyday/figures.ts';
 import { runOnModel } from '../../../../bench/everyday/model.ts';
 import { resize, situations } from '../../../../bench/everyday/situations.ts';
 import { readReadmeSpec, runAtRandom } from '../../../../bench/everyday/trials.ts';
+import { createRandom } from '../../../../bench/weights/random.ts';
 import { Feed } from './feed.ts';
 
 describe('beside idle connections', () => {
@@ -25,6 +26,37 @@ describe('beside idle connections', () => {
         const most = (name === 'a slow pod' ? 0.1 : 1.2) * computeFigures(runAtRandom(trial)).p99Ms;
         assert.ok(p99Ms <= most, `${p99Ms} ms`);
       });
+});
+
+describe('with little load, equal pods keep equal weights', () => {
+  async function expectEqual(size, scheduler: string, seed: number) {
+    const situation = { ...resize('steady', size), seconds: 10 };
+    const trial = { situation, clients: clientKinds.mixed, spec: { ...readReadmeSpec(), scheduler }, seed };
+    const { spread } = computeFigures(await runOnModel(trial));
+    assert.ok(spread <= (scheduler === 'wrr' ? 1.25 : 1.15), `${spread} for ${JSON.stringify(size)}`);
+  }
+
+  for (let seed = 1; seed <= 60; seed++)
+    it(`in the drawn service of seed ${seed}`, async () => {
+      const random = createRandom(7919 * seed);
+      const pick = (values) => values[Math.floor(random() * values.length)];
+      const size = {
+        pods: pick([2, 3, 4, 6]),
+        load: pick([0.02, 0.06, 0.12, 0.25]),
+        requestMs: pick([4, 20, 100]),
+        idle: pick([0, 0, 4, 20]),
+      };
+      await expectEqual(size, pick(['wlc', 'wlc', 'wrr']), seed);
+    });
+
+  for (const [name, pods, load, requestMs, idle, scheduler, seed] of [
+    ['the first samples see requests on only some', 4, 0.06, 20, 0, 'wlc', 11],
+    ['one seems to fail fast just before the first metrics', 3, 0.08, 20, 20, 'wlc', 147],
+    ['the first health check of one is slow', 3, 0.08, 20, 20, 'wlc', 997],
+    ['idle connections arrive unevenly', 3, 0.02, 4, 4, 'wlc', 509],
+    ['one has all four idle connections', 2, 0.25, 4, 4, 'wrr', 240],
+  ])
+    it(`when ${name}`, () => expectEqual({ pods, load, requestMs, idle }, scheduler, seed));
 });
 
 for (const type of ['CapacityEstimate', 'InFlight'] as const) {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { controlled, fixedWeights, oracle } from '../../../../bench/weights/contenders.ts';
+import { createScenario } from '../../../../bench/weights/pools.ts';
 import type { ModelledScheduler } from '../../../../bench/weights/scheduler-model.ts';
 import { simulate } from '../../../../bench/weights/simulate.ts';
 import { scenarioOf, troubles } from '../../../../bench/weights/troubles.ts';
@@ -63,16 +64,31 @@ describe('weights that follow the load do no harm', () => {
 });
 
 it('weights learn nothing wrong in a quiet night: the next morning is as good as with an oracle', () => {
-  const mornings = troubles.filter(({ name }) => name === 'the morning after a quiet night');
-  assert.equal(mornings.length, 1);
-  for (const trouble of mornings)
-    for (const seed of [1, 2, 3]) {
-      const scenario = { ...scenarioOf(trouble, 'wrr', seed), seconds: 600 };
-      const policy = { type: 'CapacityEstimate' } as const;
-      const ours = simulate(scenario, controlled('ours', 'wrr', { ...trouble, policy })).p99;
-      const ratio = ours / simulate(scenario, oracle('wrr')).p99;
-      assert.ok(ratio <= 1.15, `${ratio.toFixed(2)} times the p99 of an oracle`);
-    }
+  const trouble = troubles.find(({ name }) => name === 'the morning after a quiet night');
+  // The ratio of a single morning is between 0.5 and 1.4 by chance.
+  const ratios = Array.from({ length: 20 }, (_, index) => {
+    const scenario = { ...scenarioOf(trouble, 'wrr', index + 1), seconds: 600 };
+    const ours = controlled('ours', 'wrr', { ...trouble, policy: { type: 'CapacityEstimate' } });
+    return simulate(scenario, ours).p99 / simulate(scenario, oracle('wrr')).p99;
+  });
+  assert.ok(ratios.reduce((sum, ratio) => sum + ratio) / ratios.length <= 1.1, ratios.join());
+  assert.ok(Math.max(...ratios) <= 1.5, ratios.join());
+});
+
+it('a backlog on most servers is not taken for idle connections', () => {
+  const trouble = troubles.find(({ name }) => name === 'a rollout of a version that is eight times faster');
+  for (let seed = 1; seed <= 20; seed++) {
+    const ours = controlled('ours', 'wrr', { ...trouble, policy: { type: 'InFlight' } });
+    const { p99 } = simulate({ ...scenarioOf(trouble, 'wrr', seed), seconds: 600 }, ours);
+    assert.ok(p99 < 5, `${p99} s with seed ${seed}`);
+  }
+});
+
+it('the short backlog of a small server under wlc is not taken for idle connections', () => {
+  const scenario = createScenario({ scheduler: 'wlc', load: 0.85, mix: 1, distribution: 'exponential' });
+  const ours = controlled('ours', 'wlc', { policy: { type: 'InFlight' }, knowledge: 'CpuLimits' });
+  const ratio = simulate(scenario, ours).p99 / simulate(scenario, oracle('wlc')).p99;
+  assert.ok(ratio <= 1.25, `${ratio.toFixed(2)} times the p99 of an oracle`);
 });
 
 describe('InFlight does no harm', () => {
