@@ -24,10 +24,9 @@ test('new, recovered and reweighted pods get their share of short connections, a
   const [control, mostFail, ...ramped] = applications.map(computeFigures);
   assert.ok(control.peak > 3, `without the ramp: ${control.peak}`);
   assert.equal(mostFail.failedLate, 0);
-  assert.ok(ramped.at(-1).spread <= 1.15, JSON.stringify(ramped));
-  // A share is only 30 connections here, and itself moves under load-based weights.
-  for (const [index, most] of [1.5, 1.5, 2, 2, 2].entries()) {
-    const { peak, peakOfNew = peak } = ramped[index];
-    assert.ok(peakOfNew > 0.7 && peakOfNew <= most, JSON.stringify(ramped));
-  }
+  assert.ok(ramped.at(-1).spread <= 1.15, `equal pods differ by the factor ${ramped.at(-1).spread}`);
+  // A share is only 30 connections here, so even a random choice exceeds 1.5 times that in one trial of 50.
+  const peaks = ramped.map(({ peak, peakOfNew = peak }) => peakOfNew);
+  assert.ok(Math.min(...peaks) > 0.7 && Math.max(...peaks) <= 2, `peaks: ${peaks}`);
+  assert.ok(peaks.reduce((sum, peak) => sum + peak) / peaks.length <= 1.5, `peaks: ${peaks}`);
 });
