@@ -64,6 +64,7 @@ const tooLongForCi = [
   'director-hand-edits',
   'director-kept-clients',
   'director-limits',
+  'director-maintenance',
   'director-outage',
   'director-outage-crash',
   'director-outage-guard',
@@ -79,7 +80,9 @@ const tooLongForCi = [
   'director-taken-over',
   'director-young-connections',
   'health-loss',
+  'host-losses',
   'image',
+  'intercept',
   'kube-proxy-nftables',
   'operator-addresses',
   'operator-narrow-path',
@@ -207,14 +210,13 @@ export const scenarios: Layer = {
     ...partsOf(onLoopback.filter((name) => !ofMainFeatures.includes(name) && !tooLongForCi.includes(name))),
     { files: ['test/{kernel,scenarios}/*.test.ts'], place: 'lab', isFallback: true },
     // These boot labs themselves.
-    { files: ['test/lab-host/*.test.ts'], place: 'own process' },
+    { files: ['test/lab-host/*.test.ts'], place: 'own process', isFallback: true },
     // Long simulations, and other tests without a lab that are too slow for `npm test`.
     {
       files: [
         'test/upgrade/surface.test.ts',
         'test/unit/balancing/plan/desired/entry-limits.test.ts',
         'test/unit/balancing/plan/changes/changes.property.test.ts',
-        'test/unit/kernel/host-network/chain-layout.test.ts',
         'test/unit/director/health/failing-servers.test.ts',
         'test/unit/director/loop/plan-histories.test.ts',
         'test/unit/controller/endpoints/slice-crashes.test.ts',
@@ -265,19 +267,21 @@ export const long: Layer = {
     {
       files: [
         'test/long/lab/*.test.ts',
-        'test/scenarios/{docs-migrating,import-behaviour,import-ipvsadm}.test.ts',
+        'test/scenarios/{docs-migrating,docs-standalone,import-behaviour,import-ipvsadm}.test.ts',
       ],
       place: 'lab',
     },
     {
       files: [
         'test/long/*.test.ts',
+        'test/lab-host/boot.test.ts',
         'test/life/{argocd,kustomize}.test.ts',
         'test/unit/balancing/weight/troubles.test.ts',
         'test/unit/controller/controller-faults.test.ts',
         // CI runs this one on the real API server.
         'test/unit/controller/services/services.test.ts',
         'test/unit/controller/weights/weights-bad-metrics.test.ts',
+        'test/unit/kernel/host-network/chain-layout.test.ts',
         'test/unit/l7/switch/tenants.property.test.ts',
       ],
       place: 'own process',
