@@ -12,7 +12,7 @@ const versions = [
   ['084eba8', '0.3.0'],
   ['4448d51', '0.4.0'],
   ['553a870', '0.5.0'],
-  ['525bd96', '0.6.0'],
+  ['6caaf15', '0.6.0'],
 ] as const;
 
 export type Release = (typeof versions)[number][0];
