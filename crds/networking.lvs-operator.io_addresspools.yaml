@@ -39,8 +39,8 @@ spec:
               type: object
               properties:
                 addresses:
-                  description: VIPs of the pool, as CIDRs (192.0.2.0/24) or ranges (192.0.2.10-192.0.2.20). Every address of a
-                    CIDR is usable. Use it instead of avoidBuggyIPs of MetalLB. At most 256 entries.
+                  description: "VIPs of the pool, as CIDRs (192.0.2.0/24) or ranges (192.0.2.10-192.0.2.20). Every address of a
+                    CIDR is usable. Related in MetalLB: avoidBuggyIPs. At most 256 entries."
                   type: array
                   default: []
                   maxItems: 256
@@ -78,9 +78,9 @@ spec:
                     - Reject
                     - Host
                 namespaces:
-                  description: Namespaces whose VirtualServices and RealServers may use the pool; "*" allows all. If it is empty
-                    and there is no namespaceSelector, no namespace may use the pool. Use it instead of
-                    serviceAllocation of MetalLB. At most 256 entries.
+                  description: 'Namespaces whose VirtualServices and RealServers may use the pool; "*" allows all. If it is
+                    empty and there is no namespaceSelector, no namespace may use the pool. Related in
+                    MetalLB: serviceAllocation. At most 256 entries.'
                   type: array
                   default: []
                   maxItems: 256
@@ -90,10 +90,10 @@ spec:
                     maxLength: 63
                   x-kubernetes-list-type: set
                 namespaceSelector:
-                  description: Selects additional namespaces that may use the pool. Anyone who can label a namespace can then
+                  description: "Selects additional namespaces that may use the pool. Anyone who can label a namespace can then
                     grant access, except through kubernetes.io/metadata.name, which always equals its name. An
-                    empty selector matches all namespaces. Requires a cluster. Use it instead of
-                    namespaceSelectors of MetalLB.
+                    empty selector matches all namespaces. Requires a cluster. Related in MetalLB:
+                    namespaceSelectors."
                   type: object
                   properties:
                     matchLabels:
@@ -155,8 +155,8 @@ spec:
                       x-kubernetes-list-type: atomic
                   x-kubernetes-map-type: atomic
                 default:
-                  description: "Makes this the pool for VirtualServices that specify neither an address nor a pool. Use it
-                    instead of autoAssign of MetalLB. Default: false."
+                  description: "Makes this the pool for VirtualServices that specify neither an address nor a pool. Related in
+                    MetalLB: autoAssign. Default: false."
                   type: boolean
                   default: false
                 shareAddressesWith:
@@ -191,9 +191,9 @@ spec:
                   maximum: 2592000
                   format: int32
                 announce:
-                  description: How the VIPs are announced to the network. Set one of l2, routed and none. If omitted, the first
-                    director in the subnet binds and announces them, and there is no failover. Use it instead
-                    of ipAddressPools of MetalLB.
+                  description: "How the VIPs are announced to the network. Set one of l2, routed and none. If omitted, the first
+                    director in the subnet binds and announces them, and there is no failover. Related in
+                    MetalLB: ipAddressPools."
                   type: object
                   properties:
                     l2:
@@ -211,7 +211,7 @@ spec:
                           default: false
                         allowedNodes:
                           description: "Restricts the VIPs to directors on nodes with these labels, even during a failover. Default: all
-                            directors. Requires a cluster. Use it instead of nodeSelectors of MetalLB."
+                            directors. Requires a cluster. Related in MetalLB: nodeSelectors."
                           type: object
                           properties:
                             matchLabels:

@@ -112,8 +112,8 @@ spec:
                   type: object
                   properties:
                     tcp:
-                      description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
+                      description: "Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP,
+                        use `expect` without `send`. Related in Kubernetes: tcpSocket."
                       type: object
                       properties:
                         send:
@@ -152,7 +152,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
+                      description: "Sends an HTTP/1.1 request. Related in Kubernetes: httpGet."
                       type: object
                       properties:
                         method:
@@ -175,7 +175,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
+                          description: "Additional request headers. Related in Kubernetes: httpHeaders. At most 32 entries."
                           type: array
                           default: []
                           maxItems: 32
@@ -309,8 +309,7 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
-                        Kubernetes.
+                      description: "Sends an HTTP/1.1 request over TLS and verifies the certificate. Related in Kubernetes: scheme."
                       type: object
                       properties:
                         method:
@@ -782,8 +781,7 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
-                        Default: 2."
+                      description: "Interval between probes. Related in Kubernetes: periodSeconds. Range: 1 to 3600. Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -840,7 +838,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
+                        probe. Related in Kubernetes: initialDelaySeconds. Default: Down."
                       type: string
                       default: Down
                       enum:

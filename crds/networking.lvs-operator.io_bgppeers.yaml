@@ -39,8 +39,8 @@ spec:
               type: object
               properties:
                 address:
-                  description: Address of the router. The session carries the VIPs of this IP family. Use it instead of
-                    peerAddress of MetalLB.
+                  description: "Address of the router. The session carries the VIPs of this IP family. Related in MetalLB:
+                    peerAddress."
                   type: string
                   maxLength: 100
                   x-kubernetes-validations:
@@ -51,21 +51,21 @@ spec:
                       message: cannot be unspecified, multicast, broadcast or an IPv6 link-local address; use another address of the
                         router
                 port:
-                  description: "TCP port of the router. Use it instead of peerPort of MetalLB. Range: 1 to 65535. Default: 179."
+                  description: "TCP port of the router. Related in MetalLB: peerPort. Range: 1 to 65535. Default: 179."
                   type: integer
                   default: 179
                   minimum: 1
                   maximum: 65535
                   format: int32
                 asn:
-                  description: "AS number of the router. Use it instead of peerASN of MetalLB. Range: 1 to 4294967294."
+                  description: "AS number of the router. Related in MetalLB: peerASN. Range: 1 to 4294967294."
                   type: integer
                   minimum: 1
                   maximum: 4294967294
                   format: int64
                 localASN:
-                  description: "AS number of the directors. If it equals asn, the session is iBGP. Use it instead of myASN of
-                    MetalLB. Range: 1 to 4294967294."
+                  description: "AS number of the directors. If it equals asn, the session is iBGP. Related in MetalLB: myASN.
+                    Range: 1 to 4294967294."
                   type: integer
                   minimum: 1
                   maximum: 4294967294
@@ -80,39 +80,38 @@ spec:
                       message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
                 multihop:
                   description: "Largest number of hops to the router. Without it, the router must be in a subnet of the
-                    director, except for iBGP without BFD. Use it instead of ebgpMultiHop of MetalLB. Range: 2
-                    to 255."
+                    director, except for iBGP without BFD. Related in MetalLB: ebgpMultiHop. Range: 2 to 255."
                   type: integer
                   minimum: 2
                   maximum: 255
                   format: int32
                 holdSeconds:
-                  description: "Hold time to propose. The session uses the lower one of both sides. Use it instead of holdTime
-                    of MetalLB. Range: 3 to 65535. Default: 90."
+                  description: "Hold time to propose. The session uses the lower one of both sides. Related in MetalLB:
+                    holdTime. Range: 3 to 65535. Default: 90."
                   type: integer
                   default: 90
                   minimum: 3
                   maximum: 65535
                   format: int32
                 keepaliveSeconds:
-                  description: "Interval between keepalive messages. Default: a third of the hold time. Use it instead of
-                    keepaliveTime of MetalLB. Range: 1 to 65534."
+                  description: "Interval between keepalive messages. Default: a third of the hold time. Related in MetalLB:
+                    keepaliveTime. Range: 1 to 65534."
                   type: integer
                   minimum: 1
                   maximum: 65534
                   format: int32
                 connectRetrySeconds:
-                  description: "Interval between attempts to connect. Use it instead of connectTime of MetalLB. Range: 1 to
-                    65535. Default: 5."
+                  description: "Interval between attempts to connect. Related in MetalLB: connectTime. Range: 1 to 65535.
+                    Default: 5."
                   type: integer
                   default: 5
                   minimum: 1
                   maximum: 65535
                   format: int32
                 passwordSecretRef:
-                  description: Secret with the TCP MD5 password (RFC 2385). Without a cluster, the password is in the file
-                    NAMESPACE/NAME/KEY below the certificateFolder of the director. Use it instead of
-                    passwordSecret of MetalLB.
+                  description: "Secret with the TCP MD5 password (RFC 2385). Without a cluster, the password is in the file
+                    NAMESPACE/NAME/KEY below the certificateFolder of the director. Related in MetalLB:
+                    passwordSecret."
                   type: object
                   properties:
                     namespace:
@@ -135,8 +134,8 @@ spec:
                     - namespace
                     - name
                 bfd:
-                  description: Enables BFD, with which the router notices a dead director long before the hold time ends. Use it
-                    instead of bfdProfile of MetalLB.
+                  description: "Enables BFD, with which the router notices a dead director long before the hold time ends.
+                    Related in MetalLB: bfdProfile."
                   type: object
                   properties:
                     receiveMilliseconds:

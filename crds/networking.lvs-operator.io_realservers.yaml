@@ -71,9 +71,9 @@ spec:
                         message: must be an IP address
                   x-kubernetes-list-type: set
                 podSelector:
-                  description: Selects pods in the namespace as real servers. Ready pods get new connections, and terminating
+                  description: "Selects pods in the namespace as real servers. Ready pods get new connections, and terminating
                     pods are drained. An empty selector matches all pods in the namespace, and gets a warning.
-                    Requires a cluster. Use it instead of selector of Kubernetes.
+                    Requires a cluster. Related in Kubernetes: selector."
                   type: object
                   properties:
                     matchLabels:
@@ -366,8 +366,8 @@ spec:
                   type: object
                   properties:
                     tcp:
-                      description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
+                      description: "Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP,
+                        use `expect` without `send`. Related in Kubernetes: tcpSocket."
                       type: object
                       properties:
                         send:
@@ -406,7 +406,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
+                      description: "Sends an HTTP/1.1 request. Related in Kubernetes: httpGet."
                       type: object
                       properties:
                         method:
@@ -429,7 +429,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
+                          description: "Additional request headers. Related in Kubernetes: httpHeaders. At most 32 entries."
                           type: array
                           default: []
                           maxItems: 32
@@ -563,8 +563,7 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
-                        Kubernetes.
+                      description: "Sends an HTTP/1.1 request over TLS and verifies the certificate. Related in Kubernetes: scheme."
                       type: object
                       properties:
                         method:
@@ -1036,8 +1035,7 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
-                        Default: 2."
+                      description: "Interval between probes. Related in Kubernetes: periodSeconds. Range: 1 to 3600. Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -1094,7 +1092,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
+                        probe. Related in Kubernetes: initialDelaySeconds. Default: Down."
                       type: string
                       default: Down
                       enum:

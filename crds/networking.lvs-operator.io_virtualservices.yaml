@@ -48,9 +48,8 @@ spec:
                     type: object
                     properties:
                       ip:
-                        description: A static address. It must be in an AddressPool that allows the namespace. Use it instead of
-                          loadBalancerIP or externalIPs or clusterIP of Kubernetes. Use it instead of
-                          loadBalancerIPs of MetalLB.
+                        description: "A static address. It must be in an AddressPool that allows the namespace. Related in Kubernetes:
+                          loadBalancerIP, externalIPs, clusterIP. Related in MetalLB: loadBalancerIPs."
                         type: string
                         maxLength: 100
                         x-kubernetes-validations:
@@ -66,8 +65,8 @@ spec:
                           - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
                             message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
                       pool:
-                        description: AddressPool to allocate the address from. If `ip` is set, it must be in this pool. Use it instead
-                          of address-pool or ipAddressPool of MetalLB.
+                        description: "AddressPool to allocate the address from. If `ip` is set, it must be in this pool. Related in
+                          MetalLB: address-pool, ipAddressPool."
                         type: string
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         maxLength: 253
@@ -80,7 +79,7 @@ spec:
                       sharedAs:
                         description: "Sharing key. VirtualServices in the namespace with the same key share one allocated address, and
                           their ports must differ. Not valid with `ip`: to share a static address, specify it
-                          in each VirtualService. Use it instead of allow-shared-ip of MetalLB."
+                          in each VirtualService. Related in MetalLB: allow-shared-ip."
                         type: string
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                         maxLength: 63
@@ -102,7 +101,7 @@ spec:
                       message: An address is listed once.
                 addressFamilies:
                   description: "IP families to allocate from the default AddressPool if `addresses` is omitted. Default: IPv4.
-                    Use it instead of ipFamilies or ipFamilyPolicy of Kubernetes. From 1 to 2 entries."
+                    Related in Kubernetes: ipFamilies, ipFamilyPolicy. From 1 to 2 entries."
                   type: array
                   minItems: 1
                   maxItems: 2
@@ -167,8 +166,7 @@ spec:
                       targetPort:
                         description: "Port that the real servers listen on: a number, or the name of a container port. A RealServer
                           overrides it with ports, containerPorts, or a matching port of its Service. Default:
-                          the same as `port`. Use it instead of containerPort of Kubernetes. Range: 1 to
-                          65535."
+                          the same as `port`. Related in Kubernetes: containerPort. Range: 1 to 65535."
                         pattern: ^([0-9][-0-9]*)?[a-z]([-a-z0-9]*[a-z0-9])?$
                         maxLength: 15
                         minimum: 1
@@ -273,8 +271,8 @@ spec:
                       description: "Where packets are delivered. Endpoint sends them to the pods. Node sends them by DR or TUN to
                         nodes with ready pods, where the Service proxy picks the pod; pods then see client
                         addresses and respond directly. Node requires the VIP to be in the status of a Service
-                        with externalTrafficPolicy: Local. Default: Endpoint. Use it instead of
-                        externalTrafficPolicy of Kubernetes."
+                        with externalTrafficPolicy: Local. Default: Endpoint. Related in Kubernetes:
+                        externalTrafficPolicy."
                       type: string
                       enum:
                         - Endpoint
@@ -349,12 +347,12 @@ spec:
                       reason: FieldValueForbidden
                 persistence:
                   description: "Sticky sessions by client address: a returning client gets the same real server. Default: off.
-                    Use it instead of sessionAffinity of Kubernetes."
+                    Related in Kubernetes: sessionAffinity."
                   type: object
                   properties:
                     timeoutSeconds:
-                      description: "How long a client keeps its real server after its last connection has ended. Use it instead of
-                        sessionAffinityConfig of Kubernetes. Range: 1 to 2678400. Default: 300."
+                      description: "How long a client keeps its real server after its last connection has ended. Related in
+                        Kubernetes: sessionAffinityConfig. Range: 1 to 2678400. Default: 300."
                       type: integer
                       default: 300
                       minimum: 1
@@ -383,8 +381,8 @@ spec:
                   type: boolean
                   default: false
                 sourceRanges:
-                  description: Client CIDRs that may connect. If empty, all clients may. With networks, other clients are routed
-                    as usual. Use it instead of loadBalancerSourceRanges of Kubernetes. At most 256 entries.
+                  description: "Client CIDRs that may connect. If empty, all clients may. With networks, other clients are
+                    routed as usual. Related in Kubernetes: loadBalancerSourceRanges. At most 256 entries."
                   type: array
                   default: []
                   maxItems: 256
@@ -404,13 +402,13 @@ spec:
                     - Refuse
                 healthCheck:
                   description: "Health check for the real servers. A real server that fails gets no new connections. Each
-                    director runs its own probes. Default: no health check, so every real server counts as up.
-                    Use it instead of readinessProbe or livenessProbe of Kubernetes."
+                    director runs its own probes. Default: no health check, so every real server counts as
+                    up."
                   type: object
                   properties:
                     tcp:
-                      description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
+                      description: "Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP,
+                        use `expect` without `send`. Related in Kubernetes: tcpSocket."
                       type: object
                       properties:
                         send:
@@ -449,7 +447,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
+                      description: "Sends an HTTP/1.1 request. Related in Kubernetes: httpGet."
                       type: object
                       properties:
                         method:
@@ -472,7 +470,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
+                          description: "Additional request headers. Related in Kubernetes: httpHeaders. At most 32 entries."
                           type: array
                           default: []
                           maxItems: 32
@@ -606,8 +604,7 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
-                        Kubernetes.
+                      description: "Sends an HTTP/1.1 request over TLS and verifies the certificate. Related in Kubernetes: scheme."
                       type: object
                       properties:
                         method:
@@ -1079,8 +1076,7 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
-                        Default: 2."
+                      description: "Interval between probes. Related in Kubernetes: periodSeconds. Range: 1 to 3600. Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -1137,7 +1133,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
+                        probe. Related in Kubernetes: initialDelaySeconds. Default: Down."
                       type: string
                       default: Down
                       enum:
@@ -2122,8 +2118,7 @@ spec:
                     timeoutSeconds:
                       description: "Maximum time that a draining real server keeps its connections before they are terminated. 0
                         terminates them at once. With the default, a pod that is only unready keeps its TCP
-                        connections without a limit. Use it instead of terminationGracePeriodSeconds of
-                        Kubernetes. Range: 0 to 604800. Default: 300."
+                        connections without a limit. Range: 0 to 604800. Default: 300."
                       type: integer
                       default: 300
                       minimum: 0

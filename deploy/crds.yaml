@@ -51,9 +51,8 @@ spec:
                     type: object
                     properties:
                       ip:
-                        description: A static address. It must be in an AddressPool that allows the namespace. Use it instead of
-                          loadBalancerIP or externalIPs or clusterIP of Kubernetes. Use it instead of
-                          loadBalancerIPs of MetalLB.
+                        description: "A static address. It must be in an AddressPool that allows the namespace. Related in Kubernetes:
+                          loadBalancerIP, externalIPs, clusterIP. Related in MetalLB: loadBalancerIPs."
                         type: string
                         maxLength: 100
                         x-kubernetes-validations:
@@ -69,8 +68,8 @@ spec:
                           - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
                             message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
                       pool:
-                        description: AddressPool to allocate the address from. If `ip` is set, it must be in this pool. Use it instead
-                          of address-pool or ipAddressPool of MetalLB.
+                        description: "AddressPool to allocate the address from. If `ip` is set, it must be in this pool. Related in
+                          MetalLB: address-pool, ipAddressPool."
                         type: string
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                         maxLength: 253
@@ -83,7 +82,7 @@ spec:
                       sharedAs:
                         description: "Sharing key. VirtualServices in the namespace with the same key share one allocated address, and
                           their ports must differ. Not valid with `ip`: to share a static address, specify it
-                          in each VirtualService. Use it instead of allow-shared-ip of MetalLB."
+                          in each VirtualService. Related in MetalLB: allow-shared-ip."
                         type: string
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                         maxLength: 63
@@ -105,7 +104,7 @@ spec:
                       message: An address is listed once.
                 addressFamilies:
                   description: "IP families to allocate from the default AddressPool if `addresses` is omitted. Default: IPv4.
-                    Use it instead of ipFamilies or ipFamilyPolicy of Kubernetes. From 1 to 2 entries."
+                    Related in Kubernetes: ipFamilies, ipFamilyPolicy. From 1 to 2 entries."
                   type: array
                   minItems: 1
                   maxItems: 2
@@ -170,8 +169,7 @@ spec:
                       targetPort:
                         description: "Port that the real servers listen on: a number, or the name of a container port. A RealServer
                           overrides it with ports, containerPorts, or a matching port of its Service. Default:
-                          the same as `port`. Use it instead of containerPort of Kubernetes. Range: 1 to
-                          65535."
+                          the same as `port`. Related in Kubernetes: containerPort. Range: 1 to 65535."
                         pattern: ^([0-9][-0-9]*)?[a-z]([-a-z0-9]*[a-z0-9])?$
                         maxLength: 15
                         minimum: 1
@@ -276,8 +274,8 @@ spec:
                       description: "Where packets are delivered. Endpoint sends them to the pods. Node sends them by DR or TUN to
                         nodes with ready pods, where the Service proxy picks the pod; pods then see client
                         addresses and respond directly. Node requires the VIP to be in the status of a Service
-                        with externalTrafficPolicy: Local. Default: Endpoint. Use it instead of
-                        externalTrafficPolicy of Kubernetes."
+                        with externalTrafficPolicy: Local. Default: Endpoint. Related in Kubernetes:
+                        externalTrafficPolicy."
                       type: string
                       enum:
                         - Endpoint
@@ -352,12 +350,12 @@ spec:
                       reason: FieldValueForbidden
                 persistence:
                   description: "Sticky sessions by client address: a returning client gets the same real server. Default: off.
-                    Use it instead of sessionAffinity of Kubernetes."
+                    Related in Kubernetes: sessionAffinity."
                   type: object
                   properties:
                     timeoutSeconds:
-                      description: "How long a client keeps its real server after its last connection has ended. Use it instead of
-                        sessionAffinityConfig of Kubernetes. Range: 1 to 2678400. Default: 300."
+                      description: "How long a client keeps its real server after its last connection has ended. Related in
+                        Kubernetes: sessionAffinityConfig. Range: 1 to 2678400. Default: 300."
                       type: integer
                       default: 300
                       minimum: 1
@@ -386,8 +384,8 @@ spec:
                   type: boolean
                   default: false
                 sourceRanges:
-                  description: Client CIDRs that may connect. If empty, all clients may. With networks, other clients are routed
-                    as usual. Use it instead of loadBalancerSourceRanges of Kubernetes. At most 256 entries.
+                  description: "Client CIDRs that may connect. If empty, all clients may. With networks, other clients are
+                    routed as usual. Related in Kubernetes: loadBalancerSourceRanges. At most 256 entries."
                   type: array
                   default: []
                   maxItems: 256
@@ -407,13 +405,13 @@ spec:
                     - Refuse
                 healthCheck:
                   description: "Health check for the real servers. A real server that fails gets no new connections. Each
-                    director runs its own probes. Default: no health check, so every real server counts as up.
-                    Use it instead of readinessProbe or livenessProbe of Kubernetes."
+                    director runs its own probes. Default: no health check, so every real server counts as
+                    up."
                   type: object
                   properties:
                     tcp:
-                      description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
+                      description: "Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP,
+                        use `expect` without `send`. Related in Kubernetes: tcpSocket."
                       type: object
                       properties:
                         send:
@@ -452,7 +450,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
+                      description: "Sends an HTTP/1.1 request. Related in Kubernetes: httpGet."
                       type: object
                       properties:
                         method:
@@ -475,7 +473,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
+                          description: "Additional request headers. Related in Kubernetes: httpHeaders. At most 32 entries."
                           type: array
                           default: []
                           maxItems: 32
@@ -609,8 +607,7 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
-                        Kubernetes.
+                      description: "Sends an HTTP/1.1 request over TLS and verifies the certificate. Related in Kubernetes: scheme."
                       type: object
                       properties:
                         method:
@@ -1082,8 +1079,7 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
-                        Default: 2."
+                      description: "Interval between probes. Related in Kubernetes: periodSeconds. Range: 1 to 3600. Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -1140,7 +1136,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
+                        probe. Related in Kubernetes: initialDelaySeconds. Default: Down."
                       type: string
                       default: Down
                       enum:
@@ -2125,8 +2121,7 @@ spec:
                     timeoutSeconds:
                       description: "Maximum time that a draining real server keeps its connections before they are terminated. 0
                         terminates them at once. With the default, a pod that is only unready keeps its TCP
-                        connections without a limit. Use it instead of terminationGracePeriodSeconds of
-                        Kubernetes. Range: 0 to 604800. Default: 300."
+                        connections without a limit. Range: 0 to 604800. Default: 300."
                       type: integer
                       default: 300
                       minimum: 0
@@ -2946,9 +2941,9 @@ spec:
                         message: must be an IP address
                   x-kubernetes-list-type: set
                 podSelector:
-                  description: Selects pods in the namespace as real servers. Ready pods get new connections, and terminating
+                  description: "Selects pods in the namespace as real servers. Ready pods get new connections, and terminating
                     pods are drained. An empty selector matches all pods in the namespace, and gets a warning.
-                    Requires a cluster. Use it instead of selector of Kubernetes.
+                    Requires a cluster. Related in Kubernetes: selector."
                   type: object
                   properties:
                     matchLabels:
@@ -3241,8 +3236,8 @@ spec:
                   type: object
                   properties:
                     tcp:
-                      description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
+                      description: "Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP,
+                        use `expect` without `send`. Related in Kubernetes: tcpSocket."
                       type: object
                       properties:
                         send:
@@ -3281,7 +3276,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
+                      description: "Sends an HTTP/1.1 request. Related in Kubernetes: httpGet."
                       type: object
                       properties:
                         method:
@@ -3304,7 +3299,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
+                          description: "Additional request headers. Related in Kubernetes: httpHeaders. At most 32 entries."
                           type: array
                           default: []
                           maxItems: 32
@@ -3438,8 +3433,7 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
-                        Kubernetes.
+                      description: "Sends an HTTP/1.1 request over TLS and verifies the certificate. Related in Kubernetes: scheme."
                       type: object
                       properties:
                         method:
@@ -3911,8 +3905,7 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
-                        Default: 2."
+                      description: "Interval between probes. Related in Kubernetes: periodSeconds. Range: 1 to 3600. Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -3969,7 +3962,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
+                        probe. Related in Kubernetes: initialDelaySeconds. Default: Down."
                       type: string
                       default: Down
                       enum:
@@ -4579,8 +4572,8 @@ spec:
               type: object
               properties:
                 addresses:
-                  description: VIPs of the pool, as CIDRs (192.0.2.0/24) or ranges (192.0.2.10-192.0.2.20). Every address of a
-                    CIDR is usable. Use it instead of avoidBuggyIPs of MetalLB. At most 256 entries.
+                  description: "VIPs of the pool, as CIDRs (192.0.2.0/24) or ranges (192.0.2.10-192.0.2.20). Every address of a
+                    CIDR is usable. Related in MetalLB: avoidBuggyIPs. At most 256 entries."
                   type: array
                   default: []
                   maxItems: 256
@@ -4618,9 +4611,9 @@ spec:
                     - Reject
                     - Host
                 namespaces:
-                  description: Namespaces whose VirtualServices and RealServers may use the pool; "*" allows all. If it is empty
-                    and there is no namespaceSelector, no namespace may use the pool. Use it instead of
-                    serviceAllocation of MetalLB. At most 256 entries.
+                  description: 'Namespaces whose VirtualServices and RealServers may use the pool; "*" allows all. If it is
+                    empty and there is no namespaceSelector, no namespace may use the pool. Related in
+                    MetalLB: serviceAllocation. At most 256 entries.'
                   type: array
                   default: []
                   maxItems: 256
@@ -4630,10 +4623,10 @@ spec:
                     maxLength: 63
                   x-kubernetes-list-type: set
                 namespaceSelector:
-                  description: Selects additional namespaces that may use the pool. Anyone who can label a namespace can then
+                  description: "Selects additional namespaces that may use the pool. Anyone who can label a namespace can then
                     grant access, except through kubernetes.io/metadata.name, which always equals its name. An
-                    empty selector matches all namespaces. Requires a cluster. Use it instead of
-                    namespaceSelectors of MetalLB.
+                    empty selector matches all namespaces. Requires a cluster. Related in MetalLB:
+                    namespaceSelectors."
                   type: object
                   properties:
                     matchLabels:
@@ -4695,8 +4688,8 @@ spec:
                       x-kubernetes-list-type: atomic
                   x-kubernetes-map-type: atomic
                 default:
-                  description: "Makes this the pool for VirtualServices that specify neither an address nor a pool. Use it
-                    instead of autoAssign of MetalLB. Default: false."
+                  description: "Makes this the pool for VirtualServices that specify neither an address nor a pool. Related in
+                    MetalLB: autoAssign. Default: false."
                   type: boolean
                   default: false
                 shareAddressesWith:
@@ -4731,9 +4724,9 @@ spec:
                   maximum: 2592000
                   format: int32
                 announce:
-                  description: How the VIPs are announced to the network. Set one of l2, routed and none. If omitted, the first
-                    director in the subnet binds and announces them, and there is no failover. Use it instead
-                    of ipAddressPools of MetalLB.
+                  description: "How the VIPs are announced to the network. Set one of l2, routed and none. If omitted, the first
+                    director in the subnet binds and announces them, and there is no failover. Related in
+                    MetalLB: ipAddressPools."
                   type: object
                   properties:
                     l2:
@@ -4751,7 +4744,7 @@ spec:
                           default: false
                         allowedNodes:
                           description: "Restricts the VIPs to directors on nodes with these labels, even during a failover. Default: all
-                            directors. Requires a cluster. Use it instead of nodeSelectors of MetalLB."
+                            directors. Requires a cluster. Related in MetalLB: nodeSelectors."
                           type: object
                           properties:
                             matchLabels:
@@ -6306,8 +6299,8 @@ spec:
                   type: object
                   properties:
                     tcp:
-                      description: Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use
-                        `expect` without `send`. Use it instead of tcpSocket of Kubernetes.
+                      description: "Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP,
+                        use `expect` without `send`. Related in Kubernetes: tcpSocket."
                       type: object
                       properties:
                         send:
@@ -6346,7 +6339,7 @@ spec:
                             - rule: has(self.text) != has(self.hex)
                               message: needs exactly one of text and hex
                     http:
-                      description: Sends an HTTP/1.1 request. Use it instead of httpGet of Kubernetes.
+                      description: "Sends an HTTP/1.1 request. Related in Kubernetes: httpGet."
                       type: object
                       properties:
                         method:
@@ -6369,7 +6362,7 @@ spec:
                           pattern: ^[-A-Za-z0-9._:[\]]+$
                           maxLength: 262
                         headers:
-                          description: Additional request headers. Use it instead of httpHeaders of Kubernetes. At most 32 entries.
+                          description: "Additional request headers. Related in Kubernetes: httpHeaders. At most 32 entries."
                           type: array
                           default: []
                           maxItems: 32
@@ -6503,8 +6496,7 @@ spec:
                                     message: needs exactly one of contains, matches and md5
                           x-kubernetes-list-type: atomic
                     https:
-                      description: Sends an HTTP/1.1 request over TLS and verifies the certificate. Use it instead of scheme of
-                        Kubernetes.
+                      description: "Sends an HTTP/1.1 request over TLS and verifies the certificate. Related in Kubernetes: scheme."
                       type: object
                       properties:
                         method:
@@ -6976,8 +6968,7 @@ spec:
                       description: Disables health checks. The server always counts as up.
                       type: object
                     intervalSeconds:
-                      description: "Interval between probes. Use it instead of periodSeconds of Kubernetes. Range: 1 to 3600.
-                        Default: 2."
+                      description: "Interval between probes. Related in Kubernetes: periodSeconds. Range: 1 to 3600. Default: 2."
                       type: integer
                       default: 2
                       minimum: 1
@@ -7034,7 +7025,7 @@ spec:
                         - virtualService
                     initialState:
                       description: "Initial state of a new server. With Down, it gets connections only after its first successful
-                        probe. Use it instead of initialDelaySeconds of Kubernetes. Default: Down."
+                        probe. Related in Kubernetes: initialDelaySeconds. Default: Down."
                       type: string
                       default: Down
                       enum:
@@ -8386,8 +8377,8 @@ spec:
               type: object
               properties:
                 address:
-                  description: Address of the router. The session carries the VIPs of this IP family. Use it instead of
-                    peerAddress of MetalLB.
+                  description: "Address of the router. The session carries the VIPs of this IP family. Related in MetalLB:
+                    peerAddress."
                   type: string
                   maxLength: 100
                   x-kubernetes-validations:
@@ -8398,21 +8389,21 @@ spec:
                       message: cannot be unspecified, multicast, broadcast or an IPv6 link-local address; use another address of the
                         router
                 port:
-                  description: "TCP port of the router. Use it instead of peerPort of MetalLB. Range: 1 to 65535. Default: 179."
+                  description: "TCP port of the router. Related in MetalLB: peerPort. Range: 1 to 65535. Default: 179."
                   type: integer
                   default: 179
                   minimum: 1
                   maximum: 65535
                   format: int32
                 asn:
-                  description: "AS number of the router. Use it instead of peerASN of MetalLB. Range: 1 to 4294967294."
+                  description: "AS number of the router. Related in MetalLB: peerASN. Range: 1 to 4294967294."
                   type: integer
                   minimum: 1
                   maximum: 4294967294
                   format: int64
                 localASN:
-                  description: "AS number of the directors. If it equals asn, the session is iBGP. Use it instead of myASN of
-                    MetalLB. Range: 1 to 4294967294."
+                  description: "AS number of the directors. If it equals asn, the session is iBGP. Related in MetalLB: myASN.
+                    Range: 1 to 4294967294."
                   type: integer
                   minimum: 1
                   maximum: 4294967294
@@ -8427,39 +8418,38 @@ spec:
                       message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
                 multihop:
                   description: "Largest number of hops to the router. Without it, the router must be in a subnet of the
-                    director, except for iBGP without BFD. Use it instead of ebgpMultiHop of MetalLB. Range: 2
-                    to 255."
+                    director, except for iBGP without BFD. Related in MetalLB: ebgpMultiHop. Range: 2 to 255."
                   type: integer
                   minimum: 2
                   maximum: 255
                   format: int32
                 holdSeconds:
-                  description: "Hold time to propose. The session uses the lower one of both sides. Use it instead of holdTime
-                    of MetalLB. Range: 3 to 65535. Default: 90."
+                  description: "Hold time to propose. The session uses the lower one of both sides. Related in MetalLB:
+                    holdTime. Range: 3 to 65535. Default: 90."
                   type: integer
                   default: 90
                   minimum: 3
                   maximum: 65535
                   format: int32
                 keepaliveSeconds:
-                  description: "Interval between keepalive messages. Default: a third of the hold time. Use it instead of
-                    keepaliveTime of MetalLB. Range: 1 to 65534."
+                  description: "Interval between keepalive messages. Default: a third of the hold time. Related in MetalLB:
+                    keepaliveTime. Range: 1 to 65534."
                   type: integer
                   minimum: 1
                   maximum: 65534
                   format: int32
                 connectRetrySeconds:
-                  description: "Interval between attempts to connect. Use it instead of connectTime of MetalLB. Range: 1 to
-                    65535. Default: 5."
+                  description: "Interval between attempts to connect. Related in MetalLB: connectTime. Range: 1 to 65535.
+                    Default: 5."
                   type: integer
                   default: 5
                   minimum: 1
                   maximum: 65535
                   format: int32
                 passwordSecretRef:
-                  description: Secret with the TCP MD5 password (RFC 2385). Without a cluster, the password is in the file
-                    NAMESPACE/NAME/KEY below the certificateFolder of the director. Use it instead of
-                    passwordSecret of MetalLB.
+                  description: "Secret with the TCP MD5 password (RFC 2385). Without a cluster, the password is in the file
+                    NAMESPACE/NAME/KEY below the certificateFolder of the director. Related in MetalLB:
+                    passwordSecret."
                   type: object
                   properties:
                     namespace:
@@ -8482,8 +8472,8 @@ spec:
                     - namespace
                     - name
                 bfd:
-                  description: Enables BFD, with which the router notices a dead director long before the hold time ends. Use it
-                    instead of bfdProfile of MetalLB.
+                  description: "Enables BFD, with which the router notices a dead director long before the hold time ends.
+                    Related in MetalLB: bfdProfile."
                   type: object
                   properties:
                     receiveMilliseconds:

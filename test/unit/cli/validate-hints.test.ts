@@ -80,7 +80,13 @@ describe('a usual mistake is told its fix', () => {
   it('kubectl explain has the words of a Service, a probe and MetalLB', () => {
     const text = globSync('crds/*.yaml').map(read).join('').replaceAll(/\s+/g, ' ');
     for (const word of ['sessionAffinity', 'scheme', 'myASN'])
-      assert.ok(text.includes(`Use it instead of ${word} of`), word);
+      assert.match(text, new RegExp(`Related in (Kubernetes|MetalLB): ${word}\\.`));
+  });
+
+  it('kubectl explain offers no field in the place of a setting that pods still need', () => {
+    const text = globSync('crds/*.yaml').map(read).join('').replaceAll(/\s+/g, ' ');
+    const offer = /(instead of|Related in)[^.]*(readinessProbe|livenessProbe|terminationGracePeriodSeconds)/;
+    assert.equal(offer.exec(text)?.[0], undefined);
   });
 });
 

@@ -1,6 +1,13 @@
 import { foreignKeywords } from './foreign-keywords.ts';
 import type { OpenApiSchema } from './open-api.ts';
 
+/** Pods need these beside our fields, so no description may suggest that ours take their place. */
+const settingsOfPods: ReadonlySet<string> = new Set([
+  'readinessProbe',
+  'livenessProbe',
+  'terminationGracePeriodSeconds',
+]);
+
 /**
  * Mentions the words of Kubernetes and MetalLB at our fields. The API server refuses them without a hint, so users
  * search `kubectl explain` for them.
@@ -10,9 +17,9 @@ export function withForeignWords(schema: OpenApiSchema, kind: string, path = 'sp
   const places = [`${path} of a ${kind}`, `${path} of an ${kind}`, path.replace(/^spec\./, '')];
   const mentions = ['Kubernetes', 'MetalLB'].flatMap((program) => {
     const words = Object.entries(foreignKeywords[program] ?? {}).flatMap(([word, field]) =>
-      places.includes(field) && !path.endsWith(`.${word}`) ? word : [],
+      places.includes(field) && !path.endsWith(`.${word}`) && !settingsOfPods.has(word) ? word : [],
     );
-    return words.length === 0 ? [] : `Use it instead of ${words.join(' or ')} of ${program}.`;
+    return words.length === 0 ? [] : `Related in ${program}: ${words.join(', ')}.`;
   });
   const fields = Object.entries(properties ?? {}).map(
     ([name, field]) => [name, withForeignWords(field, kind, `${path}.${name}`)] as const,
