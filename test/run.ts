@@ -1,7 +1,7 @@
 /**
- * `npm test -- [LAYER…|all] [--filter TEXT] [--shard I/N]` runs the unit and kernel tests, or the named layers of
- * runner/layers. It prints a line as each file ends and one closing summary. A test that cannot run counts as failed and
- * says why, unless runner/this-machine.ts leaves it out. The exit status is 0 only when tests ran and none failed.
+ * `npm test -- [LAYER…|all] [--filter TEXT] [--shard I/N] [--resume]` runs the unit and kernel tests, or the named layers
+ * of runner/layers. It prints a line as each file ends and one closing summary. A test that cannot run counts as failed and
+ * says why, unless runner/this-machine.ts leaves it out. The exit status is 0 only when tests passed and none failed.
  */
 import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
@@ -12,6 +12,7 @@ import { chooseBackend } from './runner/backends.ts';
 import { fileItself } from './runner/events.ts';
 import { fastStarts } from './runner/fast-starts.ts';
 import { ProcessRun, type FileResult } from './runner/file-run.ts';
+import type { LayerFile } from './runner/fingerprints.ts';
 import { runInOwnLab } from './runner/in-lab.ts';
 import { layers, usualLayers } from './runner/layers/index.ts';
 import { kernel } from './runner/layers/kernel.ts';
@@ -19,12 +20,20 @@ import { needsLab, type Environment, type Layer } from './runner/layers/layer.ts
 import { unit } from './runner/layers/unit.ts';
 import { upgradeOlder } from './runner/layers/upgrade.ts';
 import { hasMatchingName } from './runner/matching-names.ts';
-import { runNatively } from './runner/native.ts';
-import { formatFailures, formatFile, formatSummary, type LayerResult } from './runner/report.ts';
+import { repository, runNatively } from './runner/native.ts';
+import { readTimes, TestRecord } from './runner/record.ts';
+import {
+  formatFailures,
+  formatFile,
+  formatProgress,
+  formatSummary,
+  type LayerResult,
+} from './runner/report.ts';
 import {
   findTestProcesses,
   parseShard,
   takeShard,
+  type LayerQueue,
   type Shard,
   type TestProcess,
 } from './runner/selection.ts';
@@ -40,6 +49,7 @@ const labsAtOnce = Math.min(availableParallelism(), 8);
 const isCi = !['', '0', 'false'].includes(process.env['CI'] ?? '');
 
 const interrupted = new AbortController();
+const record = new TestRecord(repository, process.env);
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);
@@ -97,7 +107,35 @@ async function prepareLayer(layer: Layer, queue: readonly TestProcess[]): Promis
   }
 }
 
-async function runLayer(layer: Layer, queue: readonly TestProcess[]): Promise<LayerResult> {
+/** A file that ran only in part has not passed, and one that was interrupted has not failed. */
+function recordResult(layer: Layer, test: TestProcess, result: FileResult, isResumed: boolean): void {
+  const hasFailed = result.failed.length > 0;
+  if (isCi || (hasFailed && interrupted.signal.aborted)) return;
+  const file = { layer: layer.name, file: result.file, isInLab: needsLab(test) };
+  if (isResumed && test.namePattern === undefined) record.add(file, result);
+  else if (hasFailed) record.addFailure(file);
+}
+
+function listLayerFiles([layer, processes]: LayerQueue): LayerFile[] {
+  return processes.flatMap((test) =>
+    test.files.map((file) => ({ layer: layer.name, file, isInLab: needsLab(test) })),
+  );
+}
+
+function skipPassed(queues: readonly LayerQueue[]): LayerQueue[] {
+  const verdictOf = record.readVerdicts();
+  return queues.map(([layer, processes]) => [
+    layer,
+    processes.flatMap((test) => {
+      const files = listLayerFiles([layer, [test]])
+        .filter((file) => (verdictOf(file) ?? 'failed') === 'failed')
+        .map(({ file }) => file);
+      return files.length > 0 ? { ...test, files } : [];
+    }),
+  ]);
+}
+
+async function runLayer([layer, queue]: LayerQueue, isResumed: boolean): Promise<LayerResult> {
   const startMs = performance.now();
   const { runnable, env = {}, leftOut, failed: files } = await prepareLayer(layer, queue);
   const work = async (): Promise<void> => {
@@ -109,6 +147,7 @@ async function runLayer(layer: Layer, queue: readonly TestProcess[]): Promise<La
         if (isSilent) continue;
         files.push(result);
         print(formatFile(result));
+        recordResult(layer, next, result, isResumed);
       }
     }
   };
@@ -125,11 +164,11 @@ async function hasTests(test: TestProcess): Promise<boolean> {
 }
 
 /** `kernel` with a filter also finds the lab files of other layers, so that nobody needs to know where a file is listed. */
-function planRun(names: readonly string[], filter: string | undefined): [Layer, TestProcess[]][] {
+function planRun(names: readonly string[], filter: string | undefined): LayerQueue[] {
   const isWanted = (layer: Layer): boolean =>
     names.length === 0 ? usualLayers.includes(layer) : names.includes(layer.name) || names.includes('all');
   const searchesLabs = filter !== undefined && names.includes(kernel.name);
-  return layers.flatMap((layer): [Layer, TestProcess[]][] => {
+  return layers.flatMap((layer): LayerQueue[] => {
     if (isWanted(layer)) return [[layer, findTestProcesses(layer, filter)]];
     if (!searchesLabs || layer === upgradeOlder) return [];
     const found = findTestProcesses(layer, filter).filter(
@@ -156,16 +195,20 @@ function useOwnTemporaryFolder(): void {
 /** @returns what is wrong, where something is. */
 function readArguments(
   argv: readonly string[],
-): { layers: readonly string[]; filter: string | undefined; shard: Shard } | string {
+): { layers: readonly string[]; filter: string | undefined; shard: Shard; resume: boolean } | string {
   try {
     const { values, positionals } = parseArgs({
       args: [...argv],
-      options: { filter: { type: 'string' }, shard: { type: 'string', default: '1/1' } },
+      options: {
+        filter: { type: 'string' },
+        shard: { type: 'string', default: '1/1' },
+        resume: { type: 'boolean', default: false },
+      },
       allowPositionals: true,
     });
     const unknown = positionals.find((word) => word !== 'all' && !layers.some(({ name }) => name === word));
     return unknown === undefined
-      ? { layers: positionals, filter: values.filter, shard: parseShard(values.shard) }
+      ? { layers: positionals, filter: values.filter, shard: parseShard(values.shard), resume: values.resume }
       : `There is no layer "${unknown}"`;
   } catch (error) {
     return error instanceof Error ? (error.message.split('. ')[0] ?? error.message) : String(error);
@@ -176,7 +219,7 @@ async function main(argv: readonly string[]): Promise<number> {
   const options = readArguments(argv);
   if (typeof options === 'string') {
     const names = layers.map(({ name }) => name).join('|');
-    console.error(`${options}. Usage: npm test -- [${names}|all] [--filter TEXT] [--shard I/N]`);
+    console.error(`${options}. Usage: npm test -- [${names}|all] [--filter TEXT] [--shard I/N] [--resume]`);
     return 2;
   }
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
@@ -192,10 +235,17 @@ async function main(argv: readonly string[]): Promise<number> {
   // Tests write scripts, and the product refuses those that a group can write, as Ubuntu's umask allows.
   process.umask(0o022);
 
+  const isResumed = options.resume && !isCi;
+  if (options.resume && isCi) print('CI is set, so --resume is ignored and every file runs.');
+  const shard = takeShard(planRun(options.layers, options.filter), options.shard, readTimes(repository));
+  const queues = isResumed ? skipPassed(shard) : shard;
+  const skipped = shard.flatMap(listLayerFiles).length - queues.flatMap(listLayerFiles).length;
+  if (isResumed) print(`Skipping ${skipped} files that have passed unchanged.`);
+
   const ran: LayerResult[] = [];
-  for (const [layer, queue] of planRun(options.layers, options.filter)) {
+  for (const [layer, queue] of queues) {
     if (interrupted.signal.aborted) break;
-    const result = await runLayer(layer, takeShard(queue, options.shard));
+    const result = await runLayer([layer, queue], isResumed);
     ran.push(result);
     if (isCi && layer === unit && formatFailures(result.files) !== '') {
       print('A unit test has failed, and CI is set, so no other layer runs.');
@@ -206,8 +256,10 @@ async function main(argv: readonly string[]): Promise<number> {
   const failures = formatFailures(results);
   print(failures === '' ? '' : `\n${failures}\n`);
   print(formatSummary(ran));
+  if (isResumed)
+    print(formatProgress(planRun(options.layers, undefined).flatMap(listLayerFiles), record.readVerdicts()));
   if (interrupted.signal.aborted) return 130;
-  return results.some(({ passed }) => passed > 0) && failures === '' ? 0 : 1;
+  return (skipped > 0 || results.some(({ passed }) => passed > 0)) && failures === '' ? 0 : 1;
 }
 
 process.exitCode = await main(process.argv.slice(2));

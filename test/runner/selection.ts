@@ -1,5 +1,5 @@
 /** Which test files a run takes, and how they are grouped into processes. */
-import { globSync, readFileSync, statSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { locate } from '../source/parts.ts';
 import { layers } from './layers/index.ts';
@@ -50,17 +50,11 @@ export function findTestProcesses(layer: Layer, filter: string | undefined): Tes
   const groups = Map.groupBy(files, ({ file, place }) =>
     place === 'shared process' ? `${folderOf(file)} ${isWhole(file)}` : file,
   );
-  const isShared = ({ place }: TestProcess): number => Number(place === 'shared process');
-  return (
-    [...groups.values()]
-      .map((group) => ({
-        files: group.map(({ file }) => file),
-        place: group[0]?.place ?? 'own process',
-        namePattern: group.every(({ file }) => isWhole(file)) ? undefined : escapeRegExp(filter ?? ''),
-      }))
-      // Files that wait begin first, then large ones: a long file that begins last makes everybody wait.
-      .toSorted((a, b) => isShared(a) - isShared(b) || sizeOf(b) - sizeOf(a))
-  );
+  return [...groups.values()].map((group) => ({
+    files: group.map(({ file }) => file),
+    place: group[0]?.place ?? 'own process',
+    namePattern: group.every(({ file }) => isWhole(file)) ? undefined : escapeRegExp(filter ?? ''),
+  }));
 }
 
 /** One of `count` runs that together run everything. */
@@ -77,9 +71,45 @@ export function parseShard(text: string): Shard {
   throw new Error(`There is no shard "${text}"`);
 }
 
-/** The processes are sorted by size, so taking them in turns gives each shard a similar amount of work. */
-export function takeShard(processes: readonly TestProcess[], { index, count }: Shard): TestProcess[] {
-  return processes.filter((_, at) => at % count === index - 1);
+/** The processes of a layer, in the order in which they begin. */
+export type LayerQueue = readonly [layer: Layer, processes: readonly TestProcess[]];
+
+/**
+ * Gives each process, longest first, to the shard that has the least work so far. They also begin in that order,
+ * because a long one that begins last makes everybody wait.
+ *
+ * @param secondsOf undefined for a new file, which counts as an average one of its layer
+ */
+export function takeShard(
+  queues: readonly LayerQueue[],
+  { index, count }: Shard,
+  secondsOf: (layer: string, file: string) => number | undefined,
+): LayerQueue[] {
+  const jobs = queues.flatMap(([layer, processes]) => {
+    const known = processes.flatMap(({ files }) =>
+      files.flatMap((file) => secondsOf(layer.name, file) ?? []),
+    );
+    const average = known.length === 0 ? 1 : sum(known) / known.length;
+    // The split must not depend on the processors of a machine, so it assumes two.
+    const atOnce = layer.atOnce === 1 ? 1 : 2;
+    return processes.map((test) => {
+      const seconds = sum(test.files.map((file) => secondsOf(layer.name, file) ?? average)) / atOnce;
+      return { layer, test, seconds };
+    });
+  });
+  const loads = Array.from({ length: count }, () => 0);
+  const taken = jobs
+    .toSorted((a, b) => b.seconds - a.seconds)
+    .filter(({ seconds }) => {
+      const lightest = loads.indexOf(Math.min(...loads));
+      loads[lightest] += seconds;
+      return lightest === index - 1;
+    });
+  return queues.map(([layer]) => [layer, taken.filter((job) => job.layer === layer).map(({ test }) => test)]);
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
 }
 
 /** A file says so if it waits, or if it changes or measures its process. */
@@ -91,10 +121,6 @@ function isAlone(file: string): boolean {
 function folderOf(file: string): string {
   if (file.startsWith('test/unit/controller/gateways/')) return 'controller/gateways';
   return locate(file.replace(/^test\/(?:unit\/)?/, 'src/')).folder;
-}
-
-function sizeOf({ files }: TestProcess): number {
-  return files.reduce((sum, file) => sum + statSync(path.join(repository, file)).size, 0);
 }
 
 function readText(file: string): string {

@@ -1,4 +1,4 @@
-/** Which lab test runs when. A file of `test/kernel` moves between these layers by its name in a list. */
+/** The layers of lab tests, and what they need. lists.ts says which file belongs to which. */
 import { dirname } from 'node:path';
 import { assembleImage } from '../../../tools/assemble-image.ts';
 import { findKubernetesProgram } from '../../../tools/kubernetes-programs.ts';
@@ -22,105 +22,8 @@ import {
   provideSystemdRoot,
 } from '../../lab/systemd-root.ts';
 import type { Layer, Part, Place, Preparation } from './layer.ts';
+import { longInLab, longOnHost, ofMainFeatures, slowOnHost, tooLongForCi } from './lists.ts';
 import { buildRelease } from '../../upgrade/releases.ts';
-
-/** The main features. Together they may take 400 CPU seconds, so that `npm test` stays under ten minutes. */
-const ofMainFeatures = [
-  'connection-sync',
-  'director-failover',
-  'director-health',
-  'forwarding',
-  'health',
-  'ipvs',
-  'operator',
-  'schedulers',
-  'service-options',
-  'switch-grpc',
-  'switch-security',
-  'switch-tls',
-  'vip',
-];
-
-/** Heavy traffic, many restarts, or a variation of what another file or the real cluster proves. */
-const tooLongForCi = [
-  'address-in-use',
-  'bgp-peers-bfd',
-  'director-bgp',
-  'director-bgp-fencing',
-  'director-both-roles',
-  'director-cluster-failover',
-  'director-cluster-node',
-  'director-conflicting-writer',
-  'director-crash-points',
-  'director-edits',
-  'director-emptied-table',
-  'director-evidence',
-  'director-failover-handover',
-  'director-failover-network',
-  'director-failover-processes',
-  'director-failover-survival',
-  'director-flood',
-  'director-full-tables',
-  'director-hand-edits',
-  'director-kept-clients',
-  'director-limits',
-  'director-maintenance',
-  'director-outage',
-  'director-outage-crash',
-  'director-outage-guard',
-  'director-outage-pool',
-  'director-pod-networks',
-  'director-preference',
-  'director-reachable',
-  'director-routed-keeper',
-  'director-routed-removal',
-  'director-source-nat-sync',
-  'director-spread',
-  'director-support',
-  'director-taken-over',
-  'director-young-connections',
-  'health-loss',
-  'host-losses',
-  'image',
-  'intercept',
-  'kube-proxy-nftables',
-  'operator-addresses',
-  'operator-narrow-path',
-  'operator-neighbour',
-  'operator-nodes',
-  'operator-nodes-directors',
-  'operator-outage',
-  'operator-service-life',
-  'operator-silence',
-  'operator-switch',
-  'operator-switch-backends',
-  'operator-switch-nodes',
-  'operator-switch-tls',
-  'operator-weights',
-  'standalone-weights-failover',
-  'switch',
-  'switch-abandoned',
-  'switch-backend-tls',
-  'switch-changes',
-  'switch-fuzz',
-  'switch-large',
-  'switch-listeners',
-  'switch-nginx',
-  'switch-nginx-seeds',
-  'switch-old-workers',
-  'switch-quiet',
-  'switch-recovery',
-  'switch-reference',
-  'switch-renewals',
-  'switch-sessions',
-  'switch-targets',
-  'switch-tenants',
-  'switch-timeouts',
-  'switch-uploads',
-  'upgrade',
-  'weights-failing-server',
-  'weights-open-connections',
-];
 
 /** These need no IPVS, and at most HAProxy and loopback. A test of a timeout stays in a lab, for its virtual clock. */
 const onLoopback = [
@@ -211,23 +114,7 @@ export const scenarios: Layer = {
     { files: ['test/{kernel,scenarios}/*.test.ts'], place: 'lab', isFallback: true },
     // These boot labs themselves.
     { files: ['test/lab-host/*.test.ts'], place: 'own process', isFallback: true },
-    // Long simulations, and other tests without a lab that are too slow for `npm test`.
-    {
-      files: [
-        'test/upgrade/surface.test.ts',
-        'test/unit/balancing/plan/desired/entry-limits.test.ts',
-        'test/unit/balancing/plan/changes/changes.property.test.ts',
-        'test/unit/director/health/failing-servers.test.ts',
-        'test/unit/director/loop/plan-histories.test.ts',
-        'test/unit/controller/endpoints/slice-crashes.test.ts',
-        'test/unit/controller/histories/restart-law.test.ts',
-        'test/unit/controller/weights/hanging-metrics.test.ts',
-        'test/unit/balancing/weight/gates.test.ts',
-        'test/unit/controller/weights/weights-real-pods.test.ts',
-        'test/unit/controller/addresses/exchanges.test.ts',
-      ],
-      place: 'own process',
-    },
+    { files: slowOnHost, place: 'own process' },
   ],
   prepare,
 };
@@ -264,28 +151,8 @@ export const long: Layer = {
   name: 'long',
   parts: [
     ...partsOf(tooLongForCi),
-    {
-      files: [
-        'test/long/lab/*.test.ts',
-        'test/scenarios/{docs-migrating,docs-standalone,import-behaviour,import-ipvsadm}.test.ts',
-      ],
-      place: 'lab',
-    },
-    {
-      files: [
-        'test/long/*.test.ts',
-        'test/lab-host/boot.test.ts',
-        'test/life/{argocd,kustomize}.test.ts',
-        'test/unit/balancing/weight/troubles.test.ts',
-        'test/unit/controller/controller-faults.test.ts',
-        // CI runs this one on the real API server.
-        'test/unit/controller/services/services.test.ts',
-        'test/unit/controller/weights/weights-bad-metrics.test.ts',
-        'test/unit/kernel/host-network/chain-layout.test.ts',
-        'test/unit/l7/switch/tenants.property.test.ts',
-      ],
-      place: 'own process',
-    },
+    { files: longInLab, place: 'lab' },
+    { files: longOnHost, place: 'own process' },
     { files: ['test/long/machine/*.test.ts'], place: 'virtual machine' },
   ],
   prepare: async (preparation) => {

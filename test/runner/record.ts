@@ -1,0 +1,87 @@
+/** The last verdict and time of each test file, so that a long run can be resumed, also in another clone. */
+import { spawnSync } from 'node:child_process';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import type { FileResult } from './file-run.ts';
+import { recordFile, watchCheckout, type Fingerprints, type LayerFile } from './fingerprints.ts';
+
+/** A flaky file has failed and then passed with the same fingerprint. */
+export type Verdict = 'passed' | 'failed' | 'flaky';
+
+type Entry = readonly [verdict: Verdict, seconds: number, fingerprint: string];
+type Entries = Record<string, Entry | undefined>;
+
+const keyOf = ({ layer, file }: Pick<LayerFile, 'layer' | 'file'>): string => `${layer} ${file}`;
+
+export class TestRecord {
+  readonly #root: string;
+  readonly #readCheckout: () => Fingerprints;
+  #atStart: Fingerprints | undefined;
+
+  constructor(root: string, env: NodeJS.ProcessEnv) {
+    this.#root = root;
+    this.#readCheckout = watchCheckout(root, env);
+  }
+
+  /** @returns the verdicts that hold for the checkout as it is now; undefined for a file that has none */
+  readVerdicts(): (test: LayerFile) => Verdict | undefined {
+    const [entries, fingerprintOf] = [this.#read(), this.#readCheckout()];
+    this.#atStart ??= fingerprintOf;
+    return (test) => {
+      const [verdict, , fingerprint] = entries[keyOf(test)] ?? [];
+      return fingerprint === fingerprintOf(test) ? verdict : undefined;
+    };
+  }
+
+  /** Records nothing if the file's inputs have changed since `readVerdicts`, because it may have run with either. */
+  add(test: LayerFile, { failed, skipped, seconds }: FileResult): void {
+    const fingerprint = this.#readCheckout()(test);
+    if (fingerprint !== this.#atStart?.(test)) return;
+    this.#update(test, (last) => {
+      const hasFailedBefore = last?.[2] === fingerprint && last[0] !== 'passed';
+      const verdict = failed.length + skipped.length > 0 ? 'failed' : hasFailedBefore ? 'flaky' : 'passed';
+      return [verdict, Math.round(seconds * 10) / 10, fingerprint];
+    });
+  }
+
+  /** Withdraws a pass that a run without `--resume` has contradicted. */
+  addFailure(test: LayerFile): void {
+    const [verdict, seconds = 0, fingerprint] = this.#read()[keyOf(test)] ?? [];
+    if (fingerprint !== undefined && verdict !== 'failed' && fingerprint === this.#readCheckout()(test))
+      this.#update(test, () => ['failed', seconds, fingerprint]);
+  }
+
+  /** Reads the file anew, because another shard may write it too. */
+  #update(test: LayerFile, change: (last: Entry | undefined) => Entry): void {
+    const entries = this.#read();
+    entries[keyOf(test)] = change(entries[keyOf(test)]);
+    const lines = Object.keys(entries)
+      .filter((key) => existsSync(path.join(this.#root, key.slice(key.indexOf(' ') + 1))))
+      .toSorted()
+      .map((key) => `${JSON.stringify(key)}: ${JSON.stringify(entries[key])}`);
+    const file = path.join(this.#root, recordFile);
+    writeFileSync(`${file}.${process.pid}`, `{\n${lines.join(',\n')}\n}\n`);
+    renameSync(`${file}.${process.pid}`, file);
+  }
+
+  #read(): Entries {
+    const file = path.join(this.#root, recordFile);
+    try {
+      return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Entries) : {};
+    } catch (error) {
+      throw new Error(`${recordFile} is damaged. Run: git checkout HEAD ${recordFile}`, { cause: error });
+    }
+  }
+}
+
+/** The times come from the committed record, so that all shards of a commit divide the files alike. */
+export function readTimes(root: string): (layer: string, file: string) => number | undefined {
+  const { status, stdout } = spawnSync('git', ['show', `HEAD:./${recordFile}`], {
+    cwd: root,
+    encoding: 'utf8',
+  });
+  const entries = (status === 0 ? JSON.parse(stdout) : {}) as Entries;
+  // A file that has moved to another layer takes about as long there.
+  const anywhere = new Map(Object.entries(entries).map(([key, entry]) => [key.split(' ')[1], entry]));
+  return (layer, file) => (entries[keyOf({ layer, file })] ?? anywhere.get(file))?.[1];
+}
