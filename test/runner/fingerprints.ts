@@ -15,11 +15,11 @@ export const recordFile = 'test/record.json';
 
 const ignored = /^(?:node_modules|\.git|dist|build)$|\.log$|^test\/record\.json/;
 /** Pages, and the settings of editors, linters and workflows. */
-const prose = /\.md$|^docs\/|^\.(?!npmrc)/;
+const prose = /\.md$|^docs\/|^\.(?!npmrc)|^knip\.json$/;
 /** Tests and their rigs. These count only for the tests that reach them. */
 const testCode = /^(?:test|bench|demo)\/.*\.ts$/;
-/** These lists only say in which layer a file runs, and the record is kept by layer. */
-const layerLists = 'test/runner/layers/lists.ts';
+/** These only choose files and report on them, or concern unit tests alone. The record is kept by layer. */
+const bookkeeping = /^test\/runner\/(?:fingerprints|record|report|selection|layers\/(?:lists|unit))\.ts$/;
 /** Imports, programs and pages. The name of a page may be computed, as in `docs/${name}.md`. */
 const fileName = /[\w./-]*(?:\w(?<!\.test)\.ts|\.md)(?=["'`#\s])/g;
 
@@ -113,7 +113,6 @@ function followMentions(contents: ReadonlyMap<string, Content>): (start: string)
   return (start) => {
     const reached = new Set([start]);
     for (const file of reached) for (const next of listNamed(file)) reached.add(next);
-    reached.delete(layerLists);
-    return [...reached].toSorted();
+    return [...reached].filter((file) => !bookkeeping.test(file)).toSorted();
   };
 }
