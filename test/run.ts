@@ -12,7 +12,6 @@ import { chooseBackend } from './runner/backends.ts';
 import { fileItself } from './runner/events.ts';
 import { fastStarts } from './runner/fast-starts.ts';
 import { ProcessRun, type FileResult } from './runner/file-run.ts';
-import type { LayerFile } from './runner/fingerprints.ts';
 import { runInOwnLab } from './runner/in-lab.ts';
 import { layers, usualLayers } from './runner/layers/index.ts';
 import { kernel } from './runner/layers/kernel.ts';
@@ -21,14 +20,9 @@ import { unit } from './runner/layers/unit.ts';
 import { upgradeOlder } from './runner/layers/upgrade.ts';
 import { hasMatchingName } from './runner/matching-names.ts';
 import { repository, runNatively } from './runner/native.ts';
+import { RecordKeeper } from './runner/record-keeper.ts';
 import { readTimes, TestRecord } from './runner/record.ts';
-import {
-  formatFailures,
-  formatFile,
-  formatProgress,
-  formatSummary,
-  type LayerResult,
-} from './runner/report.ts';
+import { formatFailures, formatFile, formatSummary, type LayerResult } from './runner/report.ts';
 import {
   findTestProcesses,
   parseShard,
@@ -49,7 +43,6 @@ const labsAtOnce = Math.min(availableParallelism(), 8);
 const isCi = !['', '0', 'false'].includes(process.env['CI'] ?? '');
 
 const interrupted = new AbortController();
-const record = new TestRecord(repository, process.env);
 
 function print(text: string): void {
   process.stdout.write(`${text}\n`);
@@ -107,35 +100,7 @@ async function prepareLayer(layer: Layer, queue: readonly TestProcess[]): Promis
   }
 }
 
-/** A file that ran only in part has not passed, and one that was interrupted has not failed. */
-function recordResult(layer: Layer, test: TestProcess, result: FileResult, isResumed: boolean): void {
-  const hasFailed = result.failed.length > 0;
-  if (isCi || (hasFailed && interrupted.signal.aborted)) return;
-  const file = { layer: layer.name, file: result.file, isInLab: needsLab(test) };
-  if (isResumed && test.namePattern === undefined) record.add(file, result);
-  else if (hasFailed) record.addFailure(file);
-}
-
-function listLayerFiles([layer, processes]: LayerQueue): LayerFile[] {
-  return processes.flatMap((test) =>
-    test.files.map((file) => ({ layer: layer.name, file, isInLab: needsLab(test) })),
-  );
-}
-
-function skipPassed(queues: readonly LayerQueue[]): LayerQueue[] {
-  const verdictOf = record.readVerdicts();
-  return queues.map(([layer, processes]) => [
-    layer,
-    processes.flatMap((test) => {
-      const files = listLayerFiles([layer, [test]])
-        .filter((file) => (verdictOf(file) ?? 'failed') === 'failed')
-        .map(({ file }) => file);
-      return files.length > 0 ? { ...test, files } : [];
-    }),
-  ]);
-}
-
-async function runLayer([layer, queue]: LayerQueue, isResumed: boolean): Promise<LayerResult> {
+async function runLayer([layer, queue]: LayerQueue, keeper: RecordKeeper): Promise<LayerResult> {
   const startMs = performance.now();
   const { runnable, env = {}, leftOut, failed: files } = await prepareLayer(layer, queue);
   const work = async (): Promise<void> => {
@@ -147,7 +112,7 @@ async function runLayer([layer, queue]: LayerQueue, isResumed: boolean): Promise
         if (isSilent) continue;
         files.push(result);
         print(formatFile(result));
-        recordResult(layer, next, result, isResumed);
+        keeper.add(layer, next, result, interrupted.signal.aborted);
       }
     }
   };
@@ -235,17 +200,14 @@ async function main(argv: readonly string[]): Promise<number> {
   // Tests write scripts, and the product refuses those that a group can write, as Ubuntu's umask allows.
   process.umask(0o022);
 
-  const isResumed = options.resume && !isCi;
-  if (options.resume && isCi) print('CI is set, so --resume is ignored and every file runs.');
+  const keeper = new RecordKeeper(new TestRecord(repository, process.env), { ...options, isCi }, print);
   const shard = takeShard(planRun(options.layers, options.filter), options.shard, readTimes(repository));
-  const queues = isResumed ? skipPassed(shard) : shard;
-  const skipped = shard.flatMap(listLayerFiles).length - queues.flatMap(listLayerFiles).length;
-  if (isResumed) print(`Skipping ${skipped} files that have passed unchanged.`);
+  const queues = keeper.skipPassed(shard);
 
   const ran: LayerResult[] = [];
   for (const [layer, queue] of queues) {
     if (interrupted.signal.aborted) break;
-    const result = await runLayer([layer, queue], isResumed);
+    const result = await runLayer([layer, queue], keeper);
     ran.push(result);
     if (isCi && layer === unit && formatFailures(result.files) !== '') {
       print('A unit test has failed, and CI is set, so no other layer runs.');
@@ -256,10 +218,9 @@ async function main(argv: readonly string[]): Promise<number> {
   const failures = formatFailures(results);
   print(failures === '' ? '' : `\n${failures}\n`);
   print(formatSummary(ran));
-  if (isResumed)
-    print(formatProgress(planRun(options.layers, undefined).flatMap(listLayerFiles), record.readVerdicts()));
+  keeper.printProgress(planRun(options.layers, undefined));
   if (interrupted.signal.aborted) return 130;
-  return (skipped > 0 || results.some(({ passed }) => passed > 0)) && failures === '' ? 0 : 1;
+  return (keeper.hasSkipped || results.some(({ passed }) => passed > 0)) && failures === '' ? 0 : 1;
 }
 
 process.exitCode = await main(process.argv.slice(2));

@@ -19,7 +19,7 @@ const prose = /\.md$|^docs\/|^\.(?!npmrc)|^knip\.json$/;
 /** Tests and their rigs. These count only for the tests that reach them. */
 const testCode = /^(?:test|bench|demo)\/.*\.ts$/;
 /** These only choose files and report on them, or concern unit tests alone. The record is kept by layer. */
-const bookkeeping = /^test\/runner\/(?:fingerprints|record|report|selection|layers\/(?:lists|unit))\.ts$/;
+const bookkeeping = /^test\/runner\/(?:fingerprints|record.*|report|selection|layers\/(?:lists|unit))\.ts$/;
 /** Imports, programs and pages. The name of a page may be computed, as in `docs/${name}.md`. */
 const fileName = /[\w./-]*(?:\w(?<!\.test)\.ts|\.md)(?=["'`#\s])/g;
 

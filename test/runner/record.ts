@@ -44,8 +44,8 @@ export class TestRecord {
     });
   }
 
-  /** Withdraws a pass that a run without `--resume` has contradicted. */
-  addFailure(test: LayerFile): void {
+  /** For a failure in a run without `--resume`, which records nothing else. */
+  withdrawPass(test: LayerFile): void {
     const [verdict, seconds = 0, fingerprint] = this.#read()[keyOf(test)] ?? [];
     if (fingerprint !== undefined && verdict !== 'failed' && fingerprint === this.#readCheckout()(test))
       this.#update(test, () => ['failed', seconds, fingerprint]);

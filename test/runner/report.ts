@@ -1,6 +1,4 @@
 import type { FileResult } from './file-run.ts';
-import type { LayerFile } from './fingerprints.ts';
-import type { Verdict } from './record.ts';
 import type { LeftOut } from './this-machine.ts';
 
 export interface LayerResult {
@@ -67,20 +65,6 @@ export function formatSummary(layers: readonly LayerResult[]): string {
   const ranking = files.length > 1 ? ['slowest files', ...slowest, ''] : [];
   const leftOut = formatLeftOut(layers.flatMap((layer) => layer.leftOut ?? []));
   return [...reasons, ...ranking, ...leftOut, ...table, total].join('\n');
-}
-
-/** The end of a resumed run. @param tests all files of its layers, also those of other shards */
-export function formatProgress(
-  tests: readonly LayerFile[],
-  verdictOf: (test: LayerFile) => Verdict | undefined,
-): string {
-  const byVerdict = Map.groupBy(tests, (test) => verdictOf(test) ?? 'unknown');
-  const { failed = [], flaky = [], unknown = [] } = Object.fromEntries(byVerdict);
-  return [
-    ...failed.map(({ layer, file }) => `failed: ${file} (${layer})`),
-    ...flaky.map(({ layer, file }) => `flaky: ${file} (${layer}) failed and then passed unchanged`),
-    `${failed.length + unknown.length} of ${tests.length} files have yet to pass, ${flaky.length} flaky`,
-  ].join('\n');
 }
 
 function formatLeftOut(leftOut: readonly LeftOut[]): string[] {

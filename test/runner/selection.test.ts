@@ -2,11 +2,14 @@ import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
+import { clusterLong } from './layers/cluster.ts';
 import { layers } from './layers/index.ts';
 import { kernel, long, scenarios } from './layers/kernel.ts';
 import { unit } from './layers/unit.ts';
 import { repository } from './native.ts';
 import { findTestProcesses, listFiles, parseShard, takeShard } from './selection.ts';
+
+const filesOf = (queues) => queues.flatMap(([, processes]) => processes.flatMap(({ files }) => files));
 
 describe('the layers', () => {
   it('run every test file', () => {
@@ -23,17 +26,19 @@ describe('the layers', () => {
   });
 
   it('are split into shards that run each file once', () => {
-    const all = findTestProcesses(long, undefined);
-    const shards = ['1/3', '2/3', '3/3'].map((text) => takeShard(all, parseShard(text)));
-    assert.deepEqual(
-      shards
-        .flat()
-        .flatMap(({ files }) => files)
-        .toSorted(),
-      [...listFiles(long).keys()].toSorted(),
-    );
-    for (const shard of shards) assert.ok(Math.abs(shard.length - all.length / 3) < 1);
+    const all = [[long, findTestProcesses(long, undefined)]];
+    const shards = ['1/3', '2/3', '3/3'].map((text) => takeShard(all, parseShard(text), () => undefined));
+    assert.deepEqual(shards.flatMap(filesOf).toSorted(), [...listFiles(long).keys()].toSorted());
     for (const text of ['0/3', '4/3', '3', '']) assert.throws(() => parseShard(text), /no shard/);
+  });
+
+  it('are split by time, across layers, and the longest file begins first', () => {
+    const seconds = { a: 20, b: 100, c: 40, d: 40, cluster: 100 };
+    const queueOf = (layer, files) => [layer, files.map((file) => ({ files: [file] }))];
+    // A cluster runs alone, so it takes as long as all labs, which run in pairs.
+    const all = [queueOf(long, ['a', 'b', 'c', 'd']), queueOf(clusterLong, ['cluster'])];
+    const shards = ['1/2', '2/2'].map((text) => takeShard(all, parseShard(text), (_, file) => seconds[file]));
+    assert.deepEqual(shards.map(filesOf), [['cluster'], ['b', 'c', 'd', 'a']]);
   });
 
   it('list no file that is gone', () => {
