@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sleep } from '../../kernel/director-eyes.ts';
-import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
-import { LabDirector, productFile } from '../../lab/director-process.ts';
-import { layOutHosts, startAll } from '../../upgrade/outcomes/hosts.ts';
-import { locateRelease } from '../../upgrade/releases.ts';
+import { sleep } from '../kernel/director-eyes.ts';
+import { file, labPool, realServer, virtualService } from '../kernel/director-objects.ts';
+import { LabDirector, productFile } from '../lab/director-process.ts';
+import { layOutHosts, startAll } from '../upgrade/outcomes/hosts.ts';
+import { locateRelease } from '../upgrade/releases.ts';
 
 for (const [name, program, isServed] of [
   ['is served afterwards', productFile, true],

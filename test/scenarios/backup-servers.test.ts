@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ripOf, selectorOf, vips } from '../../histories/edits/application.ts';
-import { Deployment } from '../../histories/edits/deployment.ts';
-import { check } from '../../histories/edits/draw-edits.ts';
-import { runEdits } from '../../histories/edits/run-edits.ts';
-import { Site } from '../../histories/site.ts';
-import { World } from '../../histories/history.ts';
-import { ownObject } from '../../support/objects.ts';
-import { locateRelease } from '../../upgrade/releases.ts';
+import { ripOf, selectorOf, vips } from '../histories/edits/application.ts';
+import { Deployment } from '../histories/edits/deployment.ts';
+import { check } from '../histories/edits/draw-edits.ts';
+import { runEdits } from '../histories/edits/run-edits.ts';
+import { Site } from '../histories/site.ts';
+import { World } from '../histories/history.ts';
+import { ownObject } from '../support/objects.ts';
+import { locateRelease } from '../upgrade/releases.ts';
 
 for (const source of ['addresses', 'podSelector'])
   test(`ports with a targetPort are added, renamed and removed beside a backup, with ${source}`, () =>

@@ -1,9 +1,9 @@
 /** A Service changes from Cluster to Local, and the director's own node opens its health port before the other does. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { NodeRig } from '../../kernel/node-rig.ts';
-import { iptables } from '../../kernel/planned-move.ts';
-import { until } from '../../support/until.ts';
+import { NodeRig } from '../kernel/node-rig.ts';
+import { iptables } from '../kernel/planned-move.ts';
+import { until } from '../support/until.ts';
 
 for (const [name, follows] of [
   ['open connections survive if the other node follows', true],
