@@ -27,7 +27,10 @@ export interface LabOptions extends BootOptions {
    * costs nothing, and a busy machine makes nothing late. @default false: the host's time
    */
   hasOwnTime?: boolean;
-  /** Node.js starts faster and has a larger resident size (see prefault.c), so not for benchmarks. @default false */
+  /**
+   * Programs start faster (see fault-around.c), and Node.js has a larger resident size (see prefault.c), so not for
+   * benchmarks. @default false
+   */
   prefaults?: boolean;
   /** The socket of `slirp4netns --target-type=bess`, which becomes the device `vec0`. @default no way to the host */
   slirpSocket?: string;
@@ -52,6 +55,7 @@ export async function bootLab(program: LabProgram, options: LabOptions = {}): Pr
     'any-host.c',
     ...(options.hasWholeState === false ? [] : ['whole-state.c']),
     ...(options.hasOwnTime === true ? ['own-time.c'] : []),
+    ...(options.prefaults === true ? ['fault-around.c'] : []),
   ]);
   const prefault = options.prefaults === true && {
     LD_PRELOAD: compileLibrary(['prefault.c', 'fewer-calls.c']).slice(labRoot.length),
