@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import type { ChildProcess } from 'node:child_process';
+import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { parseIpAddress } from '#base';
@@ -17,6 +19,8 @@ const tcp = specOf({ tcp: {} });
 
 let network: LabNetwork;
 let sockets: LabSockets;
+let prober: ChildProcess;
+let answers: AsyncIterator<string>;
 
 function server(index: number): RealServerHost {
   const host = network.realServers[index];
@@ -31,8 +35,10 @@ async function outcomes(
   timeoutMs = 1000,
 ): Promise<string[]> {
   const probes = specs.map(([spec, target]) => ({ spec, target, timeoutMs }));
-  const out = await network.director.check([process.execPath, program, JSON.stringify(probes)]);
-  const results = JSON.parse(out) as { outcome: string; tookMs: number }[];
+  prober.stdin.write(`${JSON.stringify(probes)}\n`);
+  const { done, value } = await answers.next();
+  assert.ok(!done, 'the program has ended');
+  const results = JSON.parse(value) as { outcome: string; tookMs: number }[];
   // A lab has one CPU that may be starved; that a probe ends at all is not left to a good moment.
   for (const { tookMs } of results) assert.ok(tookMs < timeoutMs + 3000, `${tookMs} ms`);
   return results.map(({ outcome }) => outcome);
@@ -42,6 +48,9 @@ before(async () => {
   network = await layOutNetwork({ realServers: 3 });
   sockets = new LabSockets();
   for (const host of network.realServers) await sockets.serve(host, 'TCP', port);
+  prober = network.director.spawn([process.execPath, program]);
+  prober.stderr.pipe(process.stderr);
+  answers = createInterface({ input: prober.stdout })[Symbol.asyncIterator]();
 });
 
 after(async () => {

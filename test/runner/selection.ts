@@ -48,7 +48,7 @@ export function findTestProcesses(layer: Layer, filter: string | undefined): Tes
       place: place === 'shared process' && isAlone(file) ? 'own process' : place,
     }));
   const groups = Map.groupBy(files, ({ file, place }) =>
-    place === 'shared process' ? `${folderOf(file)} ${isWhole(file)}` : file,
+    place === 'shared process' ? `${(layer.groupOf ?? folderOf)(file)} ${isWhole(file)}` : file,
   );
   return [...groups.values()].map((group) => ({
     files: group.map(({ file }) => file),
@@ -117,7 +117,7 @@ function isAlone(file: string): boolean {
   return readText(file).includes('alone in its process');
 }
 
-/** Tests of one source folder share a process, except that the controller's would then outlast all others. */
+/** The controller's tests are split, because they would outlast all others. */
 function folderOf(file: string): string {
   if (file.startsWith('test/unit/controller/gateways/')) return 'controller/gateways';
   return locate(file.replace(/^test\/(?:unit\/)?/, 'src/')).folder;

@@ -40,6 +40,8 @@ export interface Layer {
   readonly name: string;
   /** A file belongs to the first part that matches it. */
   readonly parts: readonly Part[];
+  /** Files of the same group share a process. @default the source folder that a file tests */
+  readonly groupOf?: (file: string) => string;
   /** How many processes run side by side. @default one for each processor */
   readonly atOnce?: number;
   /**

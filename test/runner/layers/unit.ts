@@ -2,10 +2,20 @@ import { availableParallelism } from 'node:os';
 import { hidePrograms } from '../../apiserver/hidden-programs.ts';
 import type { Layer } from './layer.ts';
 
+/**
+ * A process spends seconds on loading and compiling the product, so folders share one. Those of the controller are
+ * split, because they would outlast all others.
+ */
+function groupOf(file: string): string {
+  const large = /^test\/unit\/(controller\/(?:addresses|gateways)|balancing\/(?:health|plan)|\w+)\//;
+  return large.exec(file)?.[1] ?? 'others';
+}
+
 /** Every test that no other layer takes. These need Node.js alone. */
 export const unit: Layer = {
   name: 'unit',
   parts: [{ files: ['test/**/*.test.ts'], place: 'shared process', isFallback: true }],
+  groupOf,
   // Unit tests wait now and then.
   atOnce: Math.min(2 * availableParallelism(), 8),
   prepare: () => ({ PATH: hidePrograms() }),

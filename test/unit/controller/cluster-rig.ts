@@ -128,6 +128,10 @@ export class ClusterRig {
   readonly client: KubeClient;
   readonly namespace: string;
   readonly #running = new Set<RunningController>();
+  readonly #lastWork = new Map<
+    string,
+    { input: string; changes: Set<string>; own: Set<string>; stop: (() => void) | undefined }
+  >();
   #identities = 0;
   /** Of controllers, without those for the lease. */
   #openRequests = 0;
@@ -336,13 +340,42 @@ export class ClusterRig {
   // ---- directors --------------------------------------------------------------------------------------------------
 
   /** A director that has taken in everything there is by now, and holds no address that nobody claims. */
-  async director(name: string, report: Raw = {}): Promise<void> {
+  director(name: string, report: Raw = {}): Promise<void> {
+    return this.unlessNothingHappened(`director ${name}`, report, () => this.#reportAs(name, report));
+  }
+
+  /**
+   * Spares a poll the requests that it has just made, while the cluster is as it was then. They would wake the controller,
+   * and take most of a test's time.
+   *
+   * @param work returns the version of a write that is new each time, if it has one
+   */
+  protected async unlessNothingHappened(
+    what: string,
+    input: unknown,
+    work: () => Promise<string | void>,
+  ): Promise<void> {
+    const store = this.environment.inProcess?.store;
+    const last = this.#lastWork.get(what);
+    if (last?.input === JSON.stringify(input) && last.changes.isSubsetOf(last.own)) return;
+    last?.stop?.();
+    const [changes, own] = [new Set<string>(), new Set<string>()];
+    const stop = store?.subscribe(({ storage, revision }) => {
+      if (!/\/(?:leases|events)$/.test(storage)) changes.add(String(revision));
+    });
+    this.#lastWork.delete(what);
+    const version = await work();
+    if (version !== undefined) own.add(version);
+    if (store !== undefined) this.#lastWork.set(what, { input: JSON.stringify(input), changes, own, stop });
+  }
+
+  async #reportAs(name: string, report: Raw): Promise<string> {
     await this.node(name);
     const full = this.environment.clusterName(name);
     if ((await this.get(directorType, full)) === undefined) await this.put(directorType, full, {});
     const through = await this.newestVersion();
     const metadata = { name: full };
-    await this.client.mergePatch(
+    const written = await this.client.mergePatch(
       directorType,
       metadata,
       {
@@ -362,6 +395,7 @@ export class ClusterRig {
       },
       { subresource: 'status' },
     );
+    return String(written.metadata.resourceVersion);
   }
 
   /** A version that is newer than everything that was written before. */
@@ -372,6 +406,11 @@ export class ClusterRig {
   // ---- what became of it ------------------------------------------------------------------------------------------
 
   async get(type: ResourceType, name: string): Promise<KubeObject | undefined> {
+    // Polls call this after each timer of the controller, and a request costs far more than a look into the store.
+    const key = type.isNamespaced ? `${this.namespace}/${name}` : name;
+    const stored = this.environment.inProcess?.store.get(`${type.group}/${type.plural}`, key);
+    if (stored?.['apiVersion'] === apiVersionOf(type))
+      return JSON.parse(JSON.stringify(stored)) as KubeObject;
     try {
       return await this.client.get(type, { name, ...this.#inNamespace(type) });
     } catch (error) {

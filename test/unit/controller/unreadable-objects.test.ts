@@ -1,4 +1,3 @@
-// It waits much, so it runs alone in its process.
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { virtualAddressName } from '#api';

@@ -1,4 +1,5 @@
 /** Gateways, routes and Services on an API server, with a controller that serves them. */
+import assert from 'node:assert/strict';
 import {
   certificateReportName,
   configMapType,
@@ -206,8 +207,7 @@ export class GatewayRig extends ClusterRig {
 
   /** `True Accepted` of a Gateway or a GatewayClass; undefined: there is none, or it is about an older spec. */
   async conditionOf(type: ResourceType, name: string, condition: string): Promise<string | undefined> {
-    const place = type.isNamespaced ? { namespace: this.namespace } : {};
-    const { metadata, status } = await this.client.get(type, { name, ...place });
+    const { metadata, status } = (await this.get(type, name)) ?? assert.fail(`${name} does not exist`);
     return tell(((status ?? {}) as Raw)['conditions'], condition, metadata['generation']);
   }
 
@@ -243,7 +243,9 @@ export class GatewayRig extends ClusterRig {
   /** Does what Kubernetes and director a would do. */
   async report(report: Raw = {}): Promise<void> {
     if (this.switchPod !== 'Unlisted')
-      await listSwitchPod(this.client, this.namespace, this.switchPod === 'Ready');
+      await this.unlessNothingHappened('switch pod', this.switchPod, () =>
+        listSwitchPod(this.client, this.namespace, this.switchPod === 'Ready'),
+      );
     await this.director('a', report);
   }
 

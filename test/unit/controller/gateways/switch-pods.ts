@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import {
   endpointSliceType,
   parseSwitchService,
@@ -35,7 +36,16 @@ export async function listSwitchPod(client: KubeClient, namespace: string, isRea
   const status = { phase: 'Running', podIP: ip, podIPs: [{ ip }], conditions };
   await client.mergePatch(podType, pod, { status }, { subresource: 'status' });
   const endpoint = { addresses: [ip], targetRef: { kind: 'Pod', ...pod, uid: metadata.uid } };
-  for (const service of (items as KubeObject[]).map(parseSwitchService))
+  const slices = (await client.listPage(endpointSliceType, { namespace }, {})).items as KubeObject[];
+  for (const service of (items as KubeObject[]).map(parseSwitchService)) {
+    const endpoints = isReady ? [endpoint] : [];
+    const ports = service.ports.map(({ port, targetPort }) => ({
+      name: `http-${port}`,
+      protocol: 'TCP',
+      port: targetPort,
+    }));
+    const slice = slices.find((one) => one.metadata.name === service.name);
+    if (isDeepStrictEqual([slice?.['endpoints'], slice?.['ports']], [endpoints, ports])) continue;
     await client.apply(
       endpointSliceType,
       {
@@ -43,13 +53,10 @@ export async function listSwitchPod(client: KubeClient, namespace: string, isRea
         kind: 'EndpointSlice',
         metadata: { namespace, name: service.name, labels: { 'kubernetes.io/service-name': service.name } },
         addressType: 'IPv4',
-        endpoints: isReady ? [endpoint] : [],
-        ports: service.ports.map(({ port, targetPort }) => ({
-          name: `http-${port}`,
-          protocol: 'TCP',
-          port: targetPort,
-        })),
+        endpoints,
+        ports,
       },
       options,
     );
+  }
 }

@@ -1,4 +1,3 @@
-// It waits much, so it runs alone in its process.
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { readRealServerStatus, readVirtualServiceStatus } from '#api';

@@ -13,6 +13,7 @@ const sum = (values) => values.reduce((a, b) => a + b, 0);
 class Site {
   readonly kernel;
   readonly spec;
+  readonly #plans = new Map();
   hung;
 
   constructor(spec = {}) {
@@ -26,10 +27,14 @@ class Site {
 
   /** @returns the new connections of each server */
   async run(weights, seconds: number, perSecond = 60): Promise<number[]> {
-    const desired = desire({
-      virtualServices: [virtualService('web', this.spec)],
-      realServers: weights.map((weight, at) => realServer(`s${at}`, 'web', [`10.0.1.${at + 1}`], { weight })),
-    });
+    const desired = this.#plans.getOrInsertComputed(weights.join(), () =>
+      desire({
+        virtualServices: [virtualService('web', this.spec)],
+        realServers: weights.map((weight, at) =>
+          realServer(`s${at}`, 'web', [`10.0.1.${at + 1}`], { weight }),
+        ),
+      }),
+    );
     const before = this.servers.map(({ total }) => total);
     for (let second = 0; second < seconds; second++) {
       await this.kernel.step(desired);

@@ -330,7 +330,8 @@ describe('an HTTP response', () => {
   ];
   for (const [scenario, text, expected] of table) {
     it(scenario, () => {
-      for (const size of [text.length, 1, 7, 4096])
+      // The reader copies a head for each piece, so a long one in single bytes would take seconds.
+      for (const size of [text.length, text.length > 10_000 ? 64 : 1, 7, 4096])
         assert.equal(read(text, size), expected, `in pieces of ${size}`);
     });
   }
