@@ -54,14 +54,16 @@ export class Pod {
     const running = this.#countRunning();
     const progressMs = 1 / (running * this.#cost(nowMs));
     this.usedCpuMs += Math.min(1, running);
-    this.#work = this.#work.filter((work) => {
+    // This runs for each pod and millisecond, so it makes no new list.
+    let kept = 0;
+    for (const work of this.#work) {
       if (work.cpuMs > 0) work.cpuMs -= progressMs;
       else work.ioMs--;
       const isDone = work.cpuMs <= 0 && work.ioMs <= 0;
-      if (!isDone && this.state === 'Serving' && nowMs - work.startMs < timeoutMs) return true;
-      work.finish(isDone);
-      return false;
-    });
+      if (!isDone && this.state === 'Serving' && nowMs - work.startMs < timeoutMs) this.#work[kept++] = work;
+      else work.finish(isDone);
+    }
+    if (kept < this.#work.length) this.#work.length = kept;
   }
 
   /** A health check is a fifth of a request, and competes with the requests. */
@@ -93,7 +95,9 @@ export class Pod {
   }
 
   #countRunning(): number {
-    return this.#work.reduce((count, { cpuMs }) => count + Number(cpuMs > 0), 0);
+    let count = 0;
+    for (const { cpuMs } of this.#work) if (cpuMs > 0) count++;
+    return count;
   }
 
   #cost(nowMs: number): number {

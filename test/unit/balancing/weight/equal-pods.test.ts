@@ -16,6 +16,7 @@ describe('beside idle connections', () => {
     'a weight that is raised': situations['weight-raised'],
     'a slow pod': situations['slow-pod'],
   };
+  const randomP99Ms = new Map<string, number>();
   for (const [name, situation] of Object.entries(cases))
     for (const scheduler of ['wlc', 'wrr'])
       it(`equal pods keep equal weights, and clients wait less than by chance: ${name}, ${scheduler}`, async () => {
@@ -23,7 +24,11 @@ describe('beside idle connections', () => {
         const { spread, p99Ms } = computeFigures(await runOnModel(trial));
         // The weights of wrr move in steps of a tenth.
         assert.ok(spread <= (scheduler === 'wrr' ? 1.25 : 1.15), `${spread}`);
-        const most = (name === 'a slow pod' ? 0.1 : 1.2) * computeFigures(runAtRandom(trial)).p99Ms;
+        const byChance = randomP99Ms.getOrInsertComputed(
+          name,
+          () => computeFigures(runAtRandom(trial)).p99Ms,
+        );
+        const most = (name === 'a slow pod' ? 0.1 : 1.2) * byChance;
         assert.ok(p99Ms <= most, `${p99Ms} ms`);
       });
 });

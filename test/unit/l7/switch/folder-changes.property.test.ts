@@ -168,7 +168,10 @@ const requests = [1, 2, 3].flatMap((listener) =>
 /** @returns whether a request finds another decision than its old or its new one during the edits */
 function isHalfSeen(before, after, mapEdits): boolean {
   const [map, last] = [new Map(listEntries(before)), new Map(listEntries(after))];
-  const right = requests.map((request) => [decisionOf(map, request), decisionOf(last, request)]);
+  const right = (mapEdits.length === 0 ? [] : requests).map((request) => [
+    decisionOf(map, request),
+    decisionOf(last, request),
+  ]);
   let isSeen = false;
   for (const { verb, key, value } of mapEdits) {
     assert.equal(map.has(key), verb !== 'add');

@@ -22,11 +22,13 @@ describe('a map with edits', () => {
         for (const [edited, expected] of pairs) {
           const visited: unknown[] = [];
           edited.forEach((value, key) => visited.push([key, value]));
-          assert.deepEqual([visited, [...edited]], [[...expected], [...expected]]);
-          assert.deepEqual(
-            [...edited.values()],
-            [...edited.keys()].map((key) => edited.get(key)),
-          );
+          // As text, because deepEqual of these lists would take most of the time.
+          const text = JSON.stringify([...expected]);
+          assert.equal(JSON.stringify(visited), text);
+          assert.equal(JSON.stringify([...edited]), text);
+          const keysInOrder = [...edited.keys()];
+          assert.deepEqual([keysInOrder.length, [...edited.values()].length], [300, 300]);
+          assert.ok([...edited.values()].every((value, at) => value === edited.get(keysInOrder[at])));
           assert.deepEqual([edited.size, edited.has(299), edited.has(300)], [300, true, false]);
         }
       }),
