@@ -81,7 +81,5 @@ export function readTimes(root: string): (layer: string, file: string) => number
     encoding: 'utf8',
   });
   const entries = (status === 0 ? JSON.parse(stdout) : {}) as Entries;
-  // A file that has moved to another layer takes about as long there.
-  const anywhere = new Map(Object.entries(entries).map(([key, entry]) => [key.split(' ')[1], entry]));
-  return (layer, file) => (entries[keyOf({ layer, file })] ?? anywhere.get(file))?.[1];
+  return (layer, file) => entries[keyOf({ layer, file })]?.[1];
 }

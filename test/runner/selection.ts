@@ -1,5 +1,5 @@
 /** Which test files a run takes, and how they are grouped into processes. */
-import { globSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { locate } from '../source/parts.ts';
 import { layers } from './layers/index.ts';
@@ -50,11 +50,17 @@ export function findTestProcesses(layer: Layer, filter: string | undefined): Tes
   const groups = Map.groupBy(files, ({ file, place }) =>
     place === 'shared process' ? `${(layer.groupOf ?? folderOf)(file)} ${isWhole(file)}` : file,
   );
-  return [...groups.values()].map((group) => ({
-    files: group.map(({ file }) => file),
-    place: group[0]?.place ?? 'own process',
-    namePattern: group.every(({ file }) => isWhole(file)) ? undefined : escapeRegExp(filter ?? ''),
-  }));
+  const isShared = ({ place }: TestProcess): number => Number(place === 'shared process');
+  return (
+    [...groups.values()]
+      .map((group) => ({
+        files: group.map(({ file }) => file),
+        place: group[0]?.place ?? 'own process',
+        namePattern: group.every(({ file }) => isWhole(file)) ? undefined : escapeRegExp(filter ?? ''),
+      }))
+      // Without recorded times, files that wait begin first, and then large ones.
+      .toSorted((a, b) => isShared(a) - isShared(b) || sizeOf(b) - sizeOf(a))
+  );
 }
 
 /** One of `count` runs that together run everything. */
@@ -70,6 +76,9 @@ export function parseShard(text: string): Shard {
   if (index >= 1 && index <= count) return { index, count };
   throw new Error(`There is no shard "${text}"`);
 }
+
+/** For each process of a layer that has no recorded times. */
+const guessedSeconds = 100;
 
 /** The processes of a layer, in the order in which they begin. */
 export type LayerQueue = readonly [layer: Layer, processes: readonly TestProcess[]];
@@ -89,12 +98,12 @@ export function takeShard(
     const known = processes.flatMap(({ files }) =>
       files.flatMap((file) => secondsOf(layer.name, file) ?? []),
     );
-    const average = known.length === 0 ? 1 : sum(known) / known.length;
+    const average = sum(known) / known.length;
     // The split must not depend on the processors of a machine, so it assumes two.
     const atOnce = layer.atOnce === 1 ? 1 : 2;
     return processes.map((test) => {
-      const seconds = sum(test.files.map((file) => secondsOf(layer.name, file) ?? average)) / atOnce;
-      return { layer, test, seconds };
+      const times = test.files.map((file) => secondsOf(layer.name, file) ?? average);
+      return { layer, test, seconds: (known.length === 0 ? guessedSeconds : sum(times)) / atOnce };
     });
   });
   const loads = Array.from({ length: count }, () => 0);
@@ -121,6 +130,10 @@ function isAlone(file: string): boolean {
 function folderOf(file: string): string {
   if (file.startsWith('test/unit/controller/gateways/')) return 'controller/gateways';
   return locate(file.replace(/^test\/(?:unit\/)?/, 'src/')).folder;
+}
+
+function sizeOf({ files }: TestProcess): number {
+  return sum(files.map((file) => statSync(path.join(repository, file)).size));
 }
 
 function readText(file: string): string {
