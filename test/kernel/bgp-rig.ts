@@ -124,10 +124,12 @@ export class BgpRig {
   }
 
   untilRouted(nodes: readonly Pick<BgpNode, 'host'>[], to = this.vip): Promise<number> {
-    return timeUntil('the router leads clients to the right directors', async () => {
+    const isRouted = async () => {
       const found = await this.ways(to);
       return found.length === nodes.length && nodes.every(({ host }) => found.includes(host));
-    });
+    };
+    // Each poll starts a program, and a withdrawal can take a minute.
+    return timeUntil('the router leads clients to the right directors', isRouted, { intervalMs: 500 });
   }
 
   async during(happening: () => Promise<void>, hosts: readonly string[] = [this.vip]): Promise<BgpHarm> {
