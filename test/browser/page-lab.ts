@@ -6,6 +6,7 @@ import path from 'node:path';
 import { buildProduct } from '../../tools/build.ts';
 import { makeCaller, type Caller } from '../lab/file-calls.ts';
 import { bootLab, describeLabResult, type LabOptions } from '../lab/kernel.ts';
+import { fastStarts, prepareFastStarts } from '../runner/fast-starts.ts';
 import type { LabFunctions } from './lab-program.ts';
 
 export interface PageLab<Functions = LabFunctions> {
@@ -28,7 +29,7 @@ export async function bootPageProgram<Functions>(
   flags: readonly string[],
   options: LabOptions = {},
 ): Promise<PageLab<Functions>> {
-  await buildProduct();
+  await prepareFastStarts(await buildProduct());
   const program = await buildProduct({
     entry,
     outfile: `build/browser/${path.basename(entry, '.ts')}.mjs`,
@@ -41,8 +42,8 @@ export async function bootPageProgram<Functions>(
     if (scratch !== undefined) ready.resolve(scratch);
   };
   const running = bootLab(
-    { argv: [process.execPath, program.file, ...flags] },
-    { ...options, onStdout, signal: stopping.signal },
+    { argv: [process.execPath, program.file, ...flags], env: fastStarts.lab },
+    { prefaults: true, ...options, onStdout, signal: stopping.signal },
   )
     .then((result) => ready.reject(new Error(`The lab's program ${describeLabResult(result)}`)), ready.reject)
     .finally(() => ended.abort());
