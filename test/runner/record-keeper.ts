@@ -16,6 +16,7 @@ export class RecordKeeper {
   readonly #isCi: boolean;
   readonly #isResumed: boolean;
   readonly #print: (line: string) => void;
+  #lastEnded: TestProcess | undefined;
   hasSkipped = false;
 
   constructor(record: TestRecord, { resume, isCi }: RunOptions, print: (line: string) => void) {
@@ -45,6 +46,8 @@ export class RecordKeeper {
   add(layer: Layer, test: TestProcess, result: FileResult, isInterrupted: boolean): void {
     const hasFailed = result.failed.length > 0;
     if (this.#isCi || (hasFailed && isInterrupted)) return;
+    if (test !== this.#lastEnded) this.#record.noteEndOfProcess();
+    this.#lastEnded = test;
     const file = toLayerFile(layer, test, result.file);
     if (this.#isResumed && (hasFailed || test.namePattern === undefined)) this.#record.add(file, result);
     else if (hasFailed) this.#record.withdrawPass(file);

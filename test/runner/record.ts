@@ -17,6 +17,7 @@ export class TestRecord {
   readonly #root: string;
   readonly #readCheckout: () => Fingerprints;
   #atStart: Fingerprints | undefined;
+  #atEnd: Fingerprints | undefined;
 
   constructor(root: string, env: NodeJS.ProcessEnv) {
     this.#root = root;
@@ -33,9 +34,14 @@ export class TestRecord {
     };
   }
 
+  /** Says that files have just ended. The next of their results looks at the checkout again, once for all of them. */
+  noteEndOfProcess(): void {
+    this.#atEnd = undefined;
+  }
+
   /** Records nothing if the file's inputs have changed since `readVerdicts`, because it may have run with either. */
   add(test: LayerFile, { failed, skipped, seconds }: FileResult): void {
-    const fingerprint = this.#readCheckout()(test);
+    const fingerprint = this.#fingerprintAtEnd(test);
     if (fingerprint !== this.#atStart?.(test)) return;
     this.#update(test, (last) => {
       const hasFailedBefore = last?.[2] === fingerprint && last[0] !== 'passed';
@@ -47,8 +53,12 @@ export class TestRecord {
   /** For a failure in a run without `--resume`, which records nothing else. */
   withdrawPass(test: LayerFile): void {
     const [verdict, seconds = 0, fingerprint] = this.#read()[keyOf(test)] ?? [];
-    if (fingerprint !== undefined && verdict !== 'failed' && fingerprint === this.#readCheckout()(test))
+    if (fingerprint !== undefined && verdict !== 'failed' && fingerprint === this.#fingerprintAtEnd(test))
       this.#update(test, () => ['failed', seconds, fingerprint]);
+  }
+
+  #fingerprintAtEnd(test: LayerFile): string {
+    return (this.#atEnd ??= this.#readCheckout())(test);
   }
 
   /** Reads the file anew, because another shard may write it too. */
