@@ -9,7 +9,8 @@ import { unit } from './layers/unit.ts';
 import { repository } from './native.ts';
 import { findTestProcesses, listFiles, parseShard, takeShard } from './selection.ts';
 
-const filesOf = (queues) => queues.flatMap(([, processes]) => processes.flatMap(({ files }) => files));
+const filesOf = (queues): string[] =>
+  queues.flatMap(([, processes]) => processes.flatMap(({ files }) => files));
 
 describe('the layers', () => {
   it('run every test file', () => {
