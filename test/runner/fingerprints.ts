@@ -13,7 +13,13 @@ export interface LayerFile {
 
 export const recordFile = 'test/record.json';
 
-const ignored = /^(?:node_modules|\.git|dist|build)$|\.log$|^test\/record\.json/;
+/** What a checkout consists of. People also keep notes and the output of a run beside these. */
+const checkout = [
+  '{bench,charts,crds,demo,deploy,docs,examples,packaging,schemas,src,test,tools}/**/{*,.helmignore,.keep}',
+  '{.ci,.devcontainer,.github}/**/*',
+  '{*.md,*.json,Dockerfile,LICENSE,.*ignore,.*rc,.editorconfig,.gitattributes,.*.json}',
+];
+const ignored = /\.log$|^test\/record\.json/;
 /** Pages, and the settings of editors, linters and workflows. */
 const prose = /\.md$|^docs\/|^\.(?!npmrc)|^knip\.json$/;
 /** Tests and their rigs. These count only for the tests that reach them. */
@@ -35,7 +41,7 @@ export type Fingerprints = (test: LayerFile) => string;
 
 /** @returns a function that reads the checkout. Later calls read only the files that have changed. */
 export function watchCheckout(root: string, env: NodeJS.ProcessEnv): () => Fingerprints {
-  const settings = Object.entries(env).filter(([name]) => name.startsWith('LVS_'));
+  const settings = Object.entries(env).filter(([name]) => /^LVS_(?!DEBIAN_MIRROR)/.test(name));
   let contents = new Map<string, Content>();
   return () => {
     contents = new Map(listCheckout(root).map((file) => [file, readContent(root, file, contents.get(file))]));
@@ -43,8 +49,8 @@ export function watchCheckout(root: string, env: NodeJS.ProcessEnv): () => Finge
   };
 }
 
-function listCheckout(root: string): string[] {
-  const files = globSync(['**/*', '**/.*', '.*/**/*'], { cwd: root, exclude: (file) => ignored.test(file) });
+export function listCheckout(root: string): string[] {
+  const files = globSync(checkout, { cwd: root });
   const isFile = (file: string) => statSync(path.join(root, file), { throwIfNoEntry: false })?.isFile();
   return files.filter((file) => !ignored.test(file) && isFile(file)).toSorted();
 }

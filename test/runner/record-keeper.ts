@@ -49,8 +49,12 @@ export class RecordKeeper {
     if (test !== this.#lastEnded) this.#record.noteEndOfProcess();
     this.#lastEnded = test;
     const file = toLayerFile(layer, test, result.file);
-    if (this.#isResumed && (hasFailed || test.namePattern === undefined)) this.#record.add(file, result);
-    else if (hasFailed) this.#record.withdrawPass(file);
+    if (!this.#isResumed) {
+      if (hasFailed) this.#record.withdrawPass(file);
+    } else if ((hasFailed || test.namePattern === undefined) && !this.#record.add(file, result))
+      this.#print(
+        '        This is not recorded, because a file that it depends on has changed during the run.',
+      );
   }
 
   /** @param queues all files of the run's layers, whatever its shard and filter */

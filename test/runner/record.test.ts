@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
+import { listCheckout } from './fingerprints.ts';
+import { repository } from './native.ts';
 import { RecordKeeper } from './record-keeper.ts';
 import { TestRecord } from './record.ts';
 
@@ -59,6 +62,8 @@ describe('a resumed run', () => {
   for (const [change, file, text, again] of [
     ['nothing', 'README.md', 'Hello', []],
     ['a result of a build', 'build/program.js', 'new', []],
+    ['the output of the run', 'nohup.out', 'ok', []],
+    ["an editor's state", '.idea/workspace.xml', 'open', []],
     ['the product', 'src/plan.ts', 'export const weight = 2;', all],
     ['a syntax error', 'src/plan.ts', 'export const', all],
     ['a new file of the product', 'src/more.ts', '', all],
@@ -123,7 +128,8 @@ describe('a resumed run', () => {
 
   it('records no file whose rig was edited during the run', () => {
     using folder = temporaryFolder(checkout);
-    run(folder, { meanwhile: () => folder.write('test/lab/host.ts', 'edited();') });
+    const { lines } = run(folder, { meanwhile: () => folder.write('test/lab/host.ts', 'edited();') });
+    assert.match(lines.join(), /This is not recorded/);
     folder.write('test/lab/host.ts', checkout['test/lab/host.ts']);
     assert.deepEqual(run(folder).ran, ['packets', 'tidy']);
   });
@@ -137,8 +143,24 @@ describe('a resumed run', () => {
     assert.deepEqual(run(folder).ran, []);
   });
 
-  it('says how to repair a damaged record', () => {
-    using folder = temporaryFolder({ ...checkout, 'test/record.json': '{ "long' });
-    assert.throws(() => run(folder), /test\/record\.json is damaged\. Run: git checkout/);
+  it('says how to repair a damaged record, which a plain run ignores', () => {
+    for (const text of ['{ "long', 'null', '{ "long test/guide.test.ts": 1 }']) {
+      using folder = temporaryFolder({ ...checkout, 'test/record.json': text });
+      assert.throws(() => run(folder), /test\/record\.json is damaged\. Restore it/);
+      assert.deepEqual(run(folder, { resume: false, failing: all }).ran, all);
+    }
+  });
+
+  it('knows every part of this checkout', () => {
+    const tops = new Set(listCheckout(repository).map((file) => file.split('/')[0]));
+    // Without Git, as in an archive of the sources, this lists nothing.
+    const { stdout } = spawnSync('git', ['ls-tree', '--name-only', 'HEAD'], {
+      cwd: repository,
+      encoding: 'utf8',
+    });
+    assert.deepEqual(
+      (stdout?.match(/.+/g) ?? []).filter((top) => !tops.has(top)),
+      [],
+    );
   });
 });

@@ -6,7 +6,8 @@ import type { FileResult } from './file-run.ts';
 import { recordFile, watchCheckout, type Fingerprints, type LayerFile } from './fingerprints.ts';
 
 /** A flaky file has failed and then passed with the same fingerprint. */
-export type Verdict = 'passed' | 'failed' | 'flaky';
+const verdicts = ['passed', 'failed', 'flaky'] as const;
+type Verdict = (typeof verdicts)[number];
 
 type Entry = readonly [verdict: Verdict, seconds: number, fingerprint: string];
 type Entries = Record<string, Entry | undefined>;
@@ -39,20 +40,21 @@ export class TestRecord {
     this.#atEnd = undefined;
   }
 
-  /** Records nothing if the file's inputs have changed since `readVerdicts`, because it may have run with either. */
-  add(test: LayerFile, { failed, skipped, seconds }: FileResult): void {
+  /** @returns false if the file's inputs have changed since `readVerdicts`. It may have run with either, so nothing is recorded. */
+  add(test: LayerFile, { failed, skipped, seconds }: FileResult): boolean {
     const fingerprint = this.#fingerprintAtEnd(test);
-    if (fingerprint !== this.#atStart?.(test)) return;
+    if (fingerprint !== this.#atStart?.(test)) return false;
     this.#update(test, (last) => {
       const hasFailedBefore = last?.[2] === fingerprint && last[0] !== 'passed';
       const verdict = failed.length + skipped.length > 0 ? 'failed' : hasFailedBefore ? 'flaky' : 'passed';
       return [verdict, Math.round(seconds * 10) / 10, fingerprint];
     });
+    return true;
   }
 
   /** For a failure in a run without `--resume`, which records nothing else. */
   withdrawPass(test: LayerFile): void {
-    const [verdict, seconds = 0, fingerprint] = this.#read()[keyOf(test)] ?? [];
+    const [verdict, seconds = 0, fingerprint] = parseEntries(this.#readText())?.[keyOf(test)] ?? [];
     if (fingerprint !== undefined && verdict !== 'failed' && fingerprint === this.#fingerprintAtEnd(test))
       this.#update(test, () => ['failed', seconds, fingerprint]);
   }
@@ -75,21 +77,35 @@ export class TestRecord {
   }
 
   #read(): Entries {
+    const entries = parseEntries(this.#readText());
+    if (entries === undefined)
+      throw new Error(`${recordFile} is damaged. Restore it with Git, or delete it.`);
+    return entries;
+  }
+
+  #readText(): string {
     const file = path.join(this.#root, recordFile);
-    try {
-      return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Entries) : {};
-    } catch (error) {
-      throw new Error(`${recordFile} is damaged. Run: git checkout HEAD ${recordFile}`, { cause: error });
-    }
+    return existsSync(file) ? readFileSync(file, 'utf8') : '{}';
+  }
+}
+
+/** @returns undefined for a damaged record, which must not stop a run that needs no verdicts */
+function parseEntries(text: string): Entries | undefined {
+  try {
+    const entries = JSON.parse(text) as Entries;
+    const isEntry = (entry: Entry | undefined) => verdicts.includes(entry[0]) && entry[1] >= 0;
+    return Object.values(entries).every(isEntry) ? entries : undefined;
+  } catch {
+    return undefined;
   }
 }
 
 /** The times come from the committed record, so that all shards of a commit divide the files alike. */
 export function readTimes(root: string): (layer: string, file: string) => number | undefined {
-  const { status, stdout } = spawnSync('git', ['show', `HEAD:./${recordFile}`], {
+  const { stdout } = spawnSync('git', ['show', `HEAD:./${recordFile}`], {
     cwd: root,
     encoding: 'utf8',
   });
-  const entries = (status === 0 ? JSON.parse(stdout) : {}) as Entries;
-  return (layer, file) => entries[keyOf({ layer, file })]?.[1];
+  const entries = parseEntries(stdout);
+  return (layer, file) => entries?.[keyOf({ layer, file })]?.[1];
 }
