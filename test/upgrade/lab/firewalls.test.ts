@@ -15,8 +15,11 @@ import { testedReleases } from '../tested-releases.ts';
 const clients = { office: '192.0.2.201', stranger: '192.0.2.202', banned: '192.0.2.203' };
 const vips = { web: '192.0.2.150', admin: '192.0.2.151' };
 
+const servedToday = ['office at web', 'office at admin', 'stranger at web'];
+
 for (const release of testedReleases('4448d51'))
-  it(`a port that ${release} closed for the sake of others opens, and a rollback leaves no rule`, async (context) => {
+  it(`after an upgrade from ${release}, no port is closed for the sake of others, and a rollback leaves no rule`, async (context) => {
+    const servedByRelease = ['4448d51', '553a870'].includes(release) ? ['office at admin'] : servedToday;
     const { network, isServed } = await layOutHosts(context);
     await network.client.ip(Object.values(clients).map((ip) => `addr add ${ip}/24 dev eth0`));
     for (const rule of [
@@ -45,7 +48,7 @@ for (const release of testedReleases('4448d51'))
           if (await isServed(vip, { from })) served.push(`${client} at ${name}`);
       return served;
     };
-    assert.deepEqual(await listServed(), ['office at admin']);
+    assert.deepEqual(await listServed(), servedByRelease);
     const listRules = async () => (await network.director.check(['iptables', '-S'])).split('\n').toSorted();
     const before = await listRules();
 
@@ -58,10 +61,10 @@ for (const release of testedReleases('4448d51'))
     );
     await director.stop();
     await director.start();
-    assert.deepEqual(await listServed(), ['office at web', 'office at admin', 'stranger at web']);
+    assert.deepEqual(await listServed(), servedToday);
 
     await director.stop();
     await startAll(old, director);
-    assert.deepEqual(await listServed(), ['office at admin']);
+    assert.deepEqual(await listServed(), servedByRelease);
     assert.deepEqual(await listRules(), before);
   });

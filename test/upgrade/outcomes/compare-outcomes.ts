@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { productFile } from '../../lab/director-process.ts';
 import { until } from '../../support/until.ts';
 import { outcomeExceptions } from '../exceptions.ts';
-import { locateRelease, type Release } from '../releases.ts';
+import { earlierReleases, locateRelease, type Release } from '../releases.ts';
 import { comparedReleases } from '../tested-releases.ts';
 
 /** Who is served, as clients see it. */
@@ -33,6 +33,11 @@ interface Comparison {
   readonly isInCi?: true;
   /** Starts the processes of a release. */
   setUp(program: string, context: TestContext): Promise<Site>;
+}
+
+/** For a set-up that older releases cannot run. Unlike a written list, this gains each new release. */
+export function releasesSince(first: Release): readonly Release[] {
+  return earlierReleases.slice(earlierReleases.indexOf(first));
 }
 
 /** Runs one set-up under each release, upgrades it in place, and compares the outcomes. */

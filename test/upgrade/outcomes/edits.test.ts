@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { LabDirector } from '../../lab/director-process.ts';
 import { LabSockets, countByServer } from '../../lab/sockets.ts';
-import { compareOutcomes } from './compare-outcomes.ts';
+import { compareOutcomes, releasesSince } from './compare-outcomes.ts';
 import { layOutHosts, startAll } from './hosts.ts';
 
-const releases = ['4448d51', '553a870'] as const;
+const releases = releasesSince('4448d51');
 
 async function startSite(program, context) {
   const { network, sockets } = await layOutHosts(context);

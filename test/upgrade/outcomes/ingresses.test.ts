@@ -1,4 +1,4 @@
-import { compareOutcomes } from './compare-outcomes.ts';
+import { compareOutcomes, releasesSince } from './compare-outcomes.ts';
 import { startSwitch } from './switch-site.ts';
 
 const text = (kind: string, metadata: object, spec: object): string =>
@@ -82,7 +82,7 @@ const statuses = {
 
 compareOutcomes('Ingresses of ingress-nginx', {
   isInCi: true,
-  releases: ['084eba8', '4448d51', '553a870'],
+  releases: releasesSince('084eba8'),
   right: { ...statuses, passesForgedHeader: false },
   setUp: async (program, context) => {
     const { processes, ask } = await startSwitch(program, context, objects);

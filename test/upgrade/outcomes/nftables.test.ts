@@ -1,6 +1,6 @@
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { LabDirector } from '../../lab/director-process.ts';
-import { compareOutcomes } from './compare-outcomes.ts';
+import { compareOutcomes, releasesSince } from './compare-outcomes.ts';
 import { layOutHosts, startAll } from './hosts.ts';
 
 compareOutcomes("a container's published port", {
@@ -35,7 +35,7 @@ for (const [name, seenAs, chain, device, conntrack = 0] of [
   ['NAT that the administrator masquerades', inside, inputChain, 'eth1', 1],
 ] as const)
   compareOutcomes(name, {
-    releases: ['084eba8', '4448d51', '553a870'],
+    releases: releasesSince('084eba8'),
     right: { seenAs },
     setUp: async (program, context) => {
       const { network, sockets } = await layOutHosts(context);
