@@ -109,11 +109,9 @@ describe('the image', () => {
     ])
       assert.ok(existsSync(join(image, name)), name);
     const megabytes = sizeOf(image) / 1e6;
-    const [, told = ''] = /image is (\d+) MB/.exec(readFileSync('docs/guides/install.md', 'utf8')) ?? [];
-    assert.ok(
-      Math.abs(megabytes - Number(told)) < 10,
-      `docs/guides/install.md says ${told}, it is ${megabytes}`,
-    );
+    const page = 'docs/reference/platforms.md';
+    const [, told = ''] = /The image \((\d+) MB\)/.exec(readFileSync(page, 'utf8')) ?? [];
+    assert.ok(Math.abs(megabytes - Number(told)) < 10, `${page} says ${told}, it is ${megabytes}`);
   });
 
   it('has no shell, no package manager, no sources, one native file, and nothing that is set-uid', () => {
