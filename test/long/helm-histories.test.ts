@@ -146,8 +146,10 @@ for (const mode of ['--server-side=true', '--server-side=false']) {
     await shows('lvspool/used', (text) => text.includes(command) && cluster.log.includes(command));
     await shows('lvspool/used', (text) => /Default: +false/.test(text) && text.includes('LeftChartValues'));
     const widen = ['patch', 'lvspool/used', '--type=merge', '--patch={"spec":{"default":true}}'];
-    const { stderr } = await kubectl([...widen, '--as=system:serviceaccount:lvs-system:lvs-controller']);
-    assert.match(stderr, /changes only the specs/);
+    const asController = ['--as=system:serviceaccount:lvs-system:lvs-controller', '--dry-run=server'];
+    // The API server loads the upgraded admission policy only after a second or more.
+    const readRefusal = async () => (await kubectl([...widen, ...asController])).stderr;
+    assert.match(await until('the patch is refused', readRefusal), /changes only the specs/);
 
     // It is the user's, so it also stays without its service.
     await kubectl(['delete', 'lvsvs/web', '--namespace=default']);
