@@ -91,6 +91,8 @@ const trials: readonly Trial[] = [
   },
   {
     name: 'half-of-a-bond',
+    // The sample is thinned, and half of it succeeds. With fewer clients, chance decides the second of the report.
+    perSecond: 4,
     like: 'tun4',
     spec: tun,
     make: `${input} --syn -s 10.20.0.0/16 -m u32 --u32 "0>>22&0x3C@4>>8&1=1" -j DROP`,
