@@ -182,7 +182,9 @@ onEveryServer(
       await untilEqual(() => shop.endpoints(), ['10.0.0.1 Serving']);
       // Without its owner it is nobody's: another slice takes over before it goes.
       await shop.patchSlice(await sliceName(), { metadata: { ownerReferences: [] } });
-      await untilEqual(async () => (await shop.slices())[0]?.metadata.ownerReferences?.length, 1);
+      const countOwners = async () =>
+        (await shop.slices()).map((slice) => slice.metadata.ownerReferences?.length);
+      await untilEqual(countOwners, [1]);
       assert.deepEqual(await shop.endpoints(), ['10.0.0.1 Serving']);
       await rig.idle();
       assert.deepEqual(rig.failures, []);
