@@ -1,0 +1,108 @@
+/** Follows packets from the holder of a VIP through its rules and its table to a server. */
+import { rulesOfVip } from '#host-network';
+import { formatVirtualServiceKey } from '#ipvs';
+import { clock } from './clock.ts';
+import type { Entry } from './ipvs.ts';
+import type { Machine } from './machine.ts';
+import type { Site } from './site.ts';
+import { conditionOf, ports, reaches, type PortName } from './world.ts';
+
+/** Stands for the sorry server on the VIP itself. */
+export const ownPage = 0;
+
+export interface Target {
+  readonly vip: string;
+  readonly port: PortName;
+}
+
+/** Where a new client can end. */
+export interface Outcome {
+  /** Undefined if the director refuses the client. */
+  readonly machine?: number;
+  /** Why the client gets no response. */
+  readonly failure?: string;
+  readonly connect?: () => Connection;
+}
+
+export interface Connection extends Target {
+  readonly machine: number;
+  /** The directors on its way, each with its entry. */
+  readonly hops: readonly { readonly host: Machine; readonly entry: Entry }[];
+}
+
+const covers =
+  ({ vip, port: name }: Target) =>
+  (span) =>
+    span.vip === vip &&
+    span.protocol === ports[name].protocol &&
+    span.port <= ports[name].port &&
+    ports[name].port <= span.endPort;
+
+/** Lists all that can happen to a new client, since any server with a weight can get one. */
+export function tryNewClient(site: Site, host: Machine, target: Target, path = []): readonly Outcome[] {
+  const { vip, port } = target;
+  if (path.some((hop) => hop.host === host)) return [{ failure: 'packets loop between the directors' }];
+  const claim = host.rules && rulesOfVip(host.rules, vip).claims.find(covers(target));
+  if (claim === undefined) return [{ failure: `the rules of n${host.number} close the port` }];
+  const service = formatVirtualServiceKey(
+    claim.mark === undefined
+      ? { kind: 'address', vip, protocol: ports[port].protocol, port: ports[port].port }
+      : { kind: 'mark', family: 'IPv4', mark: claim.mark },
+  );
+  return host.ipvs.schedule(service).flatMap((server) => {
+    if (server === undefined) return { failure: `IPVS of n${host.number} has no server` };
+    const hops = [...path, { host, service, server }];
+    const { machine, failure, next } = forward(site, host, target, server, server.config.forwarding);
+    if (next !== undefined && failure === undefined) return tryNewClient(site, next, target, hops);
+    const connect = () => ({
+      ...target,
+      machine,
+      hops: hops.map((hop) => ({
+        host: hop.host,
+        entry: hop.host.ipvs.connect(hop.service, hop.server, ports[port].protocol),
+      })),
+    });
+    return { machine, failure: failure ?? failureOfServer(site, machine), connect };
+  });
+}
+
+function forward(site: Site, host: Machine, target: Target, server, method: string) {
+  const { rip } = server.key;
+  if (rip === target.vip) return { machine: ownPage };
+  const machine = site.machineOf(rip);
+  const isPath = rip.startsWith('169.254.');
+  if (machine === host.number && !isPath) return { machine };
+  if (!host.ipvs.route(server, method)) {
+    host.lookFor(target.vip);
+    host.misrouted.add(target.vip);
+    return { machine, failure: 'the cached route has no next hop' };
+  }
+  if (!reaches(site.world, host.number, machine)) return { machine, failure: 'the server is silent' };
+  if (rip.startsWith('10.') && !rulesOfVip(host.rules, target.vip).sourceNat.some(covers(target)))
+    return { machine, failure: 'the pod responds past the director, because SNAT is missing' };
+  const next = method === 'NAT' || isPath ? undefined : site.nodes.get(machine)?.machine;
+  return { machine, next, failure: next?.has(target.vip) === false ? 'the server lacks the VIP' : undefined };
+}
+
+const failureOfServer = ({ world }: Site, machine: number) =>
+  conditionOf(world, machine) === 'Closed' ? 'the server refuses' : undefined;
+
+/** Sends a packet of an open connection. @returns why it does not arrive */
+export function send(site: Site, connection: Connection): string | undefined {
+  for (const { host, entry } of connection.hops) {
+    if (!host.ipvs.use(entry)) return `n${host.number} has deleted its server`;
+    const { failure } = forward(site, host, connection, entry.server, entry.method);
+    if (failure !== undefined) return failure;
+  }
+  const [{ host, entry }] = connection.hops;
+  if (!rulesOfVip(host.rules, connection.vip).claims.some(covers(connection)))
+    return 'the rules close the port';
+  // With this sysctl, the SYN of a data connection leaves the entry that ip_vs_ftp has prepared for it.
+  if (connection.port === 'ftp' && host.ipvs.expiresEntries && entry.server.config.weight === 0)
+    return 'its transfer is refused';
+  return failureOfServer(site, connection.machine);
+}
+
+export function close({ hops }: Connection): void {
+  for (const { entry } of hops) entry.closedMs ??= clock.nowMs;
+}
