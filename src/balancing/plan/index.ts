@@ -93,7 +93,7 @@ export {
   withdrawUnservedVips,
 } from './health/withdrawal.ts';
 export { formatEntry, serviceOfEntry } from './format-entry.ts';
-export { hasUdp, moveDrain } from './changes/drain.ts';
+export { countUdpPorts, moveDrain } from './changes/drain.ts';
 export {
   describeContestedVip,
   findUnelected,

@@ -325,25 +325,31 @@ export interface HealthPolicy {
   readonly hasBypass?: true;
 }
 
+/** Whether a server stays in the kernel, or why it gets weight 0 and leaves. `exitOf` says what follows from each. */
+export type Intent =
+  /** It stays, also with a weight of 0. */
+  | 'Serving'
+  /** Its RealServer drains it, and it is healthy. */
+  | 'Drained'
+  /** It is a backup that is not needed, or a pod or node that is drained. */
+  | 'Standby'
+  /** It may serve while no other does, as on a cordoned node. */
+  | 'LastResort'
+  | 'Terminating'
+  | 'Unready'
+  | 'Failed'
+  /** It leaves at once with its connections, as under `onFailure: Remove`. */
+  | 'Expelled';
+
+/** How a server fails its check: its port is closed, no packet comes from it, or anything else but a refusal to serve. */
+export type ServerFault = 'Refusing' | 'Silent' | 'Broken';
+
 export interface DesiredRealServer {
   readonly key: RealServerKey;
-  /**
-   * With weight 0 and `isDrained`, the server drains and is then deleted. Weight 0 without `isDrained` is a weight that
-   * the object sets.
-   */
   readonly config: RealServerConfig;
-  readonly isDrained: boolean;
-  /**
-   * Whether the server is drained but healthy, so that its persistent clients stay with it until the drain ends.
-   * Clients of other drained servers are rescheduled on their next connection.
-   */
-  readonly keepsClients: boolean;
-  /** Why a server that is not leaving gets no clients. It may then stay in the kernel; see `isParked`. */
-  readonly absence?: 'Failed' | 'Unready' | undefined;
-  /** Set if it fails its check, and not by a response that declines, so its clients are probably not served either. */
-  readonly isDead?: true;
-  /** Set if no packet comes from a dead server. Any other may still serve its open TCP connections. */
-  readonly isSilent?: true;
+  readonly intent: Intent;
+  /** Set if its clients are probably not served either. */
+  readonly fault?: ServerFault;
   /** The endpoint's own drain deadline (a terminating pod), in wall-clock time. If undefined, `DrainSettings` apply. */
   readonly drainDeadlineMs: number | undefined;
   /**

@@ -32,8 +32,8 @@ function computeTargets({ services, accepted }: DesiredState): readonly ReportTa
     const virtualService = objectKey({ namespace: owner.namespace ?? 'default', name: owner.name });
     const endpoint = asked.get(virtualService);
     if (endpoint === undefined || isForProbes === true) continue;
-    for (const { key, isDrained, isSorry, refuses } of realServers.values()) {
-      if (isDrained || isSorry || refuses) continue;
+    for (const { key, intent, isSorry, refuses } of realServers.values()) {
+      if (intent !== 'Serving' || isSorry || refuses) continue;
       targets.set(`${virtualService} ${key.rip}`, {
         virtualService,
         address: key.rip,

@@ -118,7 +118,7 @@ function describeDown(
   hasStandbys: boolean,
 ): ServerTransition {
   // A pod that terminates is expected to fail, and so is a primary that becomes a replica.
-  const isLeaving = server.isDrained && !server.keepsClients && !server.isSorry;
+  const isLeaving = server.intent !== 'Serving' && server.intent !== 'Drained' && !server.isSorry;
   const isExpected = isLeaving || (hasStandbys && isDeclined(health.checkState?.reason));
   const cause = describeFailure(server, health) ?? 'it has failed too often';
   return {

@@ -8,7 +8,7 @@ import {
   type Weights,
 } from '#health/pure';
 import { serviceFlags, type IpvsTable, type IpvsTimeouts, type ObservedRealServer } from '#ipvs/pure';
-import { hasUdp, type DesiredRealServer, type DesiredState, type DesiredVirtualService } from '#plan';
+import { countUdpPorts, type DesiredRealServer, type DesiredState, type DesiredVirtualService } from '#plan';
 import type { HostTraffic } from '../host/host-traffic.ts';
 
 export interface RampHost {
@@ -126,7 +126,8 @@ export class Ramps implements RampStage {
     const ramp = last?.ramp ?? new Ramp(this.#weightsBefore(key), rateOf(observed), nowMs);
     const settings: RampSettings = {
       countedMs:
-        1000 * (hasUdp(base.key, allocations.marks) ? this.#host.readTimeouts().udp : timeWaitSeconds),
+        1000 *
+        (countUdpPorts(base.key, allocations.marks) > 0 ? this.#host.readTimeouts().udp : timeWaitSeconds),
       isPersistent: (base.config.flags & serviceFlags.PERSISTENT) !== 0,
       // twos draws two servers by their weights, so one with less than half its weight cannot get its share.
       leastFactor: base.config.scheduler === 'twos' ? 0.5 : 0,

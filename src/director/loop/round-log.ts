@@ -37,12 +37,12 @@ export class RoundLog {
     logger.debug('reconcile round', { causes, changes: plan.changes.length, drains: plan.drains.length });
     for (const { key, is: service } of listEdits(before, desired.services)) {
       if (service === undefined) continue;
-      const servers = [...service.realServers].map(([name, { config, isDrained, isRamping, isSorry }]) => {
+      const servers = [...service.realServers].map(([name, { config, intent, isRamping, isSorry }]) => {
         const isDown = health.memory.services.get(key)?.servers.get(name)?.isUp === false;
         const states = [
           isSorry && 'backup',
           isDown && 'down',
-          isDrained && 'drained',
+          intent !== 'Serving' && 'drained',
           isRamping && 'in its ramp',
         ];
         return [`${name} weight ${config.weight}`, ...states.filter(Boolean)].join(', ');

@@ -114,7 +114,9 @@ function explainNoClients(
   if (desired?.isSorry === true && service?.isSorryServing !== true && drain === undefined)
     return idle('Standby', 'a sorry server that is not needed');
   if (drain !== undefined)
-    return desired?.isDrained ? explainDrained(desired, facts) : explainDrain(drain.reason);
+    return desired && desired.intent !== 'Serving'
+      ? explainDrained(desired, facts)
+      : explainDrain(drain.reason);
   if (desired?.isInMaintenance) return idle('Maintenance', 'the director is in maintenance');
   if (desired === undefined || desired.config.weight > 0)
     return idle('NotProgrammed', 'the kernel differs from the desired state');
@@ -122,7 +124,7 @@ function explainNoClients(
     return idle('ScriptWeight', 'the script of its check sets weight 0');
   if (desired.configuredWeight === 0) return idle('ConfiguredZero', 'its configured weight is 0');
   if (service?.startsAtMs !== undefined) return idle('StartDelay', 'the service waits for its start delay');
-  if (desired.isDrained) return { ...explainDrained(desired, facts), state: 'Idle' };
+  if (desired.intent !== 'Serving') return { ...explainDrained(desired, facts), state: 'Idle' };
   return service?.isSorryServing === true
     ? idle('QuorumLost', 'the sorry server gets all clients')
     : idle('NoShare', 'it has no ready endpoint or no share of the weight');

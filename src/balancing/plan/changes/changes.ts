@@ -19,9 +19,8 @@ import { holdBackOwnPods } from './own-pods.ts';
 import { computeVipOwnership, formatBinding, type VipOwnership } from './ownership.ts';
 import { pruneAllocations } from './prune-allocations.ts';
 import { addService, editService, removeService } from './service-diff.ts';
-import { ifDeadAtZero } from './staying-clients.ts';
 import { withoutStrongerSysctls, type SysctlValues } from './stronger-sysctls.ts';
-import type { ChangePlan, ChangesInput, Rejection } from '../types.ts';
+import type { ChangePlan, ChangesInput, DesiredVirtualService, Rejection } from '../types.ts';
 import { vipOrMarkOf, leadsTo } from '../addresses/mark-allocation.ts';
 import { withInterceptions } from './intercept-actions.ts';
 
@@ -50,7 +49,8 @@ export function computeChanges(
     phases,
     drains: [],
     hasCutConnections: false,
-    withLostEntries: new Set(),
+    recounted: new Set(),
+    hasLostEntries: false,
     keepingClients: new Set(),
     mustMoveClients: false,
   };
@@ -80,7 +80,7 @@ export function computeChanges(
     packetRules: rules,
     sysctls,
     drains: context.drains,
-    recounted: [...context.withLostEntries, ...caches.map(ifDeadAtZero, input.desired.services).keys()],
+    recounted: [...context.recounted, ...caches.map(ifDeadAtZero, input.desired.services).keys()],
     warnings: context.mustMoveClients ? [...context.keepingClients].map(warnOfMovedClients) : [],
     wakeAtMs: earliest(context.drains.map((record) => nextDrainCheckMs(record, input.nowMs))),
     // iptables rules and addresses depend on services, and the default reject rule of an address depends on the
@@ -91,6 +91,11 @@ export function computeChanges(
     ownedServices: services.owned,
     ownedVips: vips.owned,
   };
+}
+
+/** Selects the services with a dead server that has a written weight of 0. */
+function ifDeadAtZero({ realServers }: DesiredVirtualService): true | undefined {
+  return [...realServers.values()].some(({ fault, intent }) => fault && intent === 'Serving') || undefined;
 }
 
 function diffTable(context: DiffContext, { outdated, leftover }: TableComparison): void {
@@ -139,13 +144,13 @@ function diffSysctls(
 
 /** Adapts the profile to the host's own settings and to draining servers, which the desired state cannot know. */
 function desiredSysctls(
-  { input, keepingClients, mustMoveClients, withLostEntries }: DiffContext,
+  { input, keepingClients, mustMoveClients, hasLostEntries }: DiffContext,
   before: SysctlValues,
 ): SysctlProfile {
   const profile = withoutStrongerSysctls(input.desired.sysctls, input.observed.sysctls, before);
   const edits = [
     ...(keepingClients.size > 0 && !mustMoveClients ? [[expireQuiescentTemplatePath, '0'] as const] : []),
-    ...(withLostEntries.size > 0 ? [[expireNodestConnPath, '1'] as const] : []),
+    ...(hasLostEntries ? [[expireNodestConnPath, '1'] as const] : []),
   ].filter(([path]) => profile.has(path));
   return edits.length === 0 ? profile : new Map([...profile, ...edits]);
 }

@@ -1,3 +1,4 @@
+import type { VirtualPort } from '#api';
 import type { ConnectionCounts, RealServerConfig, VirtualServiceKey } from '#ipvs/pure';
 import type { Allocations, DrainRecord, DrainSettings } from '../types.ts';
 
@@ -62,9 +63,9 @@ export function moveDrain(record: DrainRecord, byMs: number): DrainRecord {
 }
 
 /** Why a drain has ended. */
-export type DrainEnd = 'Drained' | 'DrainDeadline';
+type DrainEnd = 'Drained' | 'DrainDeadline';
 
-export interface DrainStep {
+interface DrainStep {
   readonly record: DrainRecord;
   readonly end: DrainEnd | undefined;
 }
@@ -108,13 +109,14 @@ export function isUdpService(key: VirtualServiceKey, marks: Allocations['marks']
   return listPorts(key, marks)?.every(({ protocol }) => protocol === 'UDP') === true;
 }
 
-export function hasUdp(key: VirtualServiceKey, marks: Allocations['marks']): boolean {
-  return listPorts(key, marks)?.some(({ protocol }) => protocol === 'UDP') === true;
+export function countUdpPorts(key: VirtualServiceKey, marks: Allocations['marks']): number {
+  const udp = listPorts(key, marks)?.filter(({ protocol }) => protocol === 'UDP') ?? [];
+  return udp.reduce((sum, { port, endPort = port }) => sum + endPort - port + 1, 0);
 }
 
 function listPorts(
   key: VirtualServiceKey,
   marks: Allocations['marks'],
-): readonly { readonly protocol: string }[] | undefined {
+): readonly Pick<VirtualPort, 'protocol' | 'port' | 'endPort'>[] | undefined {
   return key.kind === 'address' ? [key] : Object.values(marks).find(({ mark }) => mark === key.mark)?.claims;
 }

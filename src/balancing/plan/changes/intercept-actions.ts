@@ -41,7 +41,7 @@ function chooseAction(
   { desired, observed }: Input,
 ): Interception['action'] {
   const servers = [...(desired.services.get(key)?.realServers.values() ?? [])];
-  if (servers.some(({ config, isDrained }) => config.weight > 0 && !isDrained)) return 'Serve';
+  if (servers.some(({ config, intent }) => config.weight > 0 && intent === 'Serving')) return 'Serve';
   if (whenUnavailable === 'Refuse') return 'Refuse';
   return (observed.table.get(key)?.realServers.size ?? 0) > 0 ? 'Drain' : 'Route';
 }

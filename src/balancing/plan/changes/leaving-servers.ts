@@ -1,12 +1,11 @@
-/** Takes a real server out of the kernel: it gets weight 0, drains, and is deleted. */
-import { schedulerTraits, type ObjectRef } from '#api';
+/** Takes a real server out of the kernel: it gets weight 0, drains, and is deleted. `exitOf` decides how. */
+import type { ObjectRef } from '#api';
 import {
   isSameRealServerConfig,
   serviceFlags,
   type ObservedRealServer,
   type ObservedVirtualService,
   type RealServerConfig,
-  type VirtualServiceConfig,
 } from '#ipvs/pure';
 import { formatEntry } from '../format-entry.ts';
 import {
@@ -18,18 +17,10 @@ import {
   type DrainIndex,
   type DrainRecord,
 } from '../types.ts';
-import {
-  drainRecord,
-  hasUdp,
-  isUdpService,
-  stepDrain,
-  type DrainEnd,
-  type DrainStart,
-  type DrainStep,
-} from './drain.ts';
+import { countUdpPorts, drainRecord, isUdpService, stepDrain, type DrainStart } from './drain.ts';
+import { exitOf, refusesAtZero, type Departure, type Exit } from './exits.ts';
 import { ipvsChange, type Phases } from './order.ts';
-import { isParked } from './parked.ts';
-import { areFlowsStranded, findRegrouped, hasFailed, isLost, mustFreeFlows } from './staying-clients.ts';
+import { findRegrouped } from './regrouped.ts';
 
 /** The input and the results of one comparison with the IPVS table. */
 export interface DiffContext {
@@ -39,10 +30,12 @@ export interface DiffContext {
   readonly phases: Phases;
   /** Drain records after this reconcile. */
   readonly drains: DrainRecord[];
+  /** The services with a server that stays for its connections, without a drain. */
+  readonly recounted: Set<string>;
   /** Whether a real server that may have open connections is permanently deleted. */
   hasCutConnections: boolean;
-  /** The services in which a failed or departed server stays with entries, which would capture a client's next SYN. */
-  readonly withLostEntries: Set<string>;
+  /** Whether a lost server stays with entries, which would capture a client's next SYN. */
+  hasLostEntries: boolean;
   /** The VirtualServices with a drained server that should keep its persistent clients. */
   readonly keepingClients: Set<ObjectRef>;
   /** Whether persistent clients must leave a server of weight 0. The kernel has one sysctl for all services. */
@@ -56,195 +49,121 @@ interface LeavingServer {
   readonly there: ObservedRealServer;
   /** The desired service, if it stays. */
   readonly desired: DesiredVirtualService | undefined;
-  /** The desired real server, if its object exists but takes it out of service. */
-  readonly desiredServer?: DesiredRealServer;
   readonly context: DiffContext;
 }
 
-interface DrainStartInput {
-  readonly key: string;
-  readonly serverKey: string;
-  readonly desiredServer: DesiredRealServer | undefined;
-  readonly desired: DesiredVirtualService | undefined;
-  readonly context: DiffContext;
-}
-
-function drainStart({
-  key,
-  serverKey,
-  desiredServer,
-  desired,
-  context,
-}: DrainStartInput): Omit<DrainStart, 'ownDeadlineMs'> {
-  const { input, before } = context;
-  const previous = input.previous?.services.get(key);
-  const service = desired?.key ?? input.observed.table.get(key)?.key;
-  return {
-    service: key,
-    realServer: serverKey,
-    reason: desiredServer !== undefined ? 'Drained' : desired === undefined ? 'ServiceRemoved' : 'Removed',
-    settings:
-      desired?.drain ??
-      before.get(formatEntry(key, serverKey))?.settings ??
-      previous?.drain ??
-      defaultDrainSettings,
-    isUdp: service !== undefined && isUdpService(service, input.desired.allocations.marks),
-    nowMs: input.nowMs,
-  };
-}
+/** A half-closed connection counts like a UDP flow, and gets this long to finish. */
+const closingMs = 3000;
 
 /**
  * Drains a real server that is being removed, or deletes it when its drain has ended.
  * @returns its weight after the reconcile, or undefined if it is deleted
  */
-export function drainOrDelete(input: LeavingServer): number | undefined {
-  const { key, service, serverKey, there, desired, desiredServer, context } = input;
-  const { input: pass, phases } = context;
-  const entry = formatEntry(key, serverKey);
-  const before = context.before.get(entry);
-  const previous = pass.previous?.services.get(key)?.realServers.get(serverKey);
-  const owner = desiredServer?.owner ?? previous?.owner;
-  const isAbsent = desiredServer === undefined;
-  if (isAbsent && !pass.isComplete) {
+export function drainOrDelete(leaving: LeavingServer): number | undefined {
+  const { key, service, serverKey, there, desired, context } = leaving;
+  const { input, phases } = context;
+  const before = context.before.get(formatEntry(key, serverKey));
+  const server = desired?.realServers.get(serverKey);
+  const previous = input.previous?.services.get(key)?.realServers.get(serverKey);
+  const owner = server?.owner ?? previous?.owner;
+  if (server === undefined && !input.isComplete) {
     if (before !== undefined) context.drains.push(before);
     return there.config.weight;
   }
-  const realServer = there.key;
-  const remove = (reason: ChangeReason, isEmpty = false) => {
-    context.hasCutConnections ||= !isEmpty;
-    phases.deletedServers.push(
-      ipvsChange({ type: 'deleteRealServer', service: service.key, realServer }, reason, owner),
-    );
-  };
-  if (refusesAtZero(service.config) && pass.isComplete) {
-    remove(desiredServer?.isDrained ? 'Drained' : 'Removed');
-    return undefined;
-  }
+  const found = findExit(leaving, before);
+  const { exit, start } = found;
+  const { active, inactive, persistent } = there.connections;
   const isPersistent = (service.config.flags & serviceFlags.PERSISTENT) !== 0;
-  // The counts are current only once the server has weight 0.
-  const mayHaveClients = isPersistent && (there.config.weight > 0 || there.connections.persistent > 0);
-  const mustMoveClients = mayHaveClients && mustLoseClients(desiredServer);
-  if (desired && desiredServer && isParked(desired, desiredServer, there, pass.desired)) {
-    context.mustMoveClients ||= mustMoveClients;
-    if (connectionsOf(there) > 0) context.withLostEntries.add(key);
-    return 0;
-  }
-  const keepsClients = isPersistent && desiredServer?.keepsClients === true;
-  const server = desired ? desiredServer : findRegrouped(service.key, realServer, pass.desired);
-  const { record, end } = advanceDrain(input, server, keepsClients);
-  // The director refreshes connection counts only for known drains. For a new drain, the count of a server at weight 0
-  // may be stale.
-  const mayPark = desiredServer?.absence !== undefined && canFallBack(service.config);
-  const isCounted = before !== undefined || (end === 'DrainDeadline' && !mayPark);
-  if (end !== undefined && isCounted && pass.isComplete) {
-    // Without a drain, the count dates from the last read of the table, so the server may have connections.
-    remove(deleteReason(end), end === 'Drained' && connectionsOf(there) === 0);
+  const keepsClients = isPersistent && desired !== undefined && exit.stickyClients === 'Stay';
+  const { record, end } = advanceDrain(leaving, { ...found, keepsClients }, before);
+  const target = { service: service.key, realServer: there.key };
+  if (end !== undefined && input.isComplete) {
+    context.hasCutConnections ||= exit.tcp === 'Cut' || end !== 'Drained' || active + inactive > 0;
+    phases.deletedServers.push(ipvsChange({ type: 'deleteRealServer', ...target }, end, owner));
     return undefined;
   }
-  context.drains.push(record);
-  if (
-    isLost(server) &&
-    connectionsOf(there) > 0 &&
-    !isUdpService(service.key, pass.desired.allocations.marks)
-  )
-    context.withLostEntries.add(key);
-  context.mustMoveClients ||= mustMoveClients;
-  if (keepsClients && desired !== undefined) context.keepingClients.add(desired.owner);
-  const config: RealServerConfig = { ...(desiredServer?.config ?? there.config), weight: 0 };
-  if (!isSameRealServerConfig(there.config, config)) {
-    const isDrift = before !== undefined && isSameDesiredServer(desiredServer, previous);
-    const isQuiesced = there.config.weight > 0;
-    phases.quiesced.push(
-      ipvsChange(
-        { type: 'editRealServer', service: service.key, realServer, config },
-        isDrift ? 'Drift' : isQuiesced ? 'Quiesced' : 'Changed',
-        owner,
-      ),
-    );
-  }
+  if (record !== undefined) context.drains.push(record);
+  else if (active + inactive > 0) context.recounted.add(key);
+  context.hasLostEntries ||= exit.isLost && active + inactive > 0 && !start.isUdp;
+  // The counts are current only once the server has weight 0.
+  const mayHaveClients = isPersistent && desired !== undefined && (there.config.weight > 0 || persistent > 0);
+  context.mustMoveClients ||= mayHaveClients && exit.stickyClients === 'Move';
+  if (keepsClients) context.keepingClients.add(desired.owner);
+  const config: RealServerConfig = { ...(server?.config ?? there.config), weight: 0 };
+  if (record === undefined || isSameRealServerConfig(there.config, config)) return 0;
+  const isUnedited = !server || !previous || isSameRealServerConfig(previous.config, server.config);
+  const reason = before && isUnedited ? 'Drift' : there.config.weight > 0 ? 'Quiesced' : 'Changed';
+  phases.quiesced.push(ipvsChange({ type: 'editRealServer', ...target, config }, reason, owner));
   return 0;
 }
 
-/** @param server the desired one, which may be in another kernel service by now */
+/** Collects what `exitOf` and a drain need to know. */
+function findExit(
+  { key, service, serverKey, there, desired, context: { input } }: LeavingServer,
+  before: DrainRecord | undefined,
+): { readonly exit: Exit; readonly start: DrainStart; readonly hasFlows: boolean } {
+  const { desired: state, previous, nowMs } = input;
+  const heirIn = (one = state) => (desired ? undefined : findRegrouped(service.key, there.key, one));
+  const heir = heirIn();
+  const server = desired ? desired.realServers.get(serverKey) : heir?.server;
+  const last = previous?.services.get(key);
+  const drain =
+    desired?.drain ??
+    before?.settings ??
+    (last ?? heir?.service ?? heirIn(previous)?.service)?.drain ??
+    defaultDrainSettings;
+  const isInherited = !before && there.config.weight === 0 && last?.realServers.has(serverKey) === false;
+  const intent: Departure = server?.intent ?? (isInherited ? 'Inherited' : 'Removed');
+  const udpPorts = countUdpPorts(service.key, state.allocations.marks);
+  const isUdp = isUdpService(service.key, state.allocations.marks);
+  const hasFlows = udpPorts > 0 && there.connections.inactive > 0;
+  const exit = exitOf(intent === 'Serving' && !desired ? 'Moved' : intent, server?.fault, {
+    config: service.config,
+    drain,
+    udpPorts,
+    hasFlows,
+    hasOtherServers:
+      !desired || (udpPorts > 0 && [...desired.realServers.values()].some(({ config }) => config.weight > 0)),
+  });
+  const reason = desired === undefined ? 'ServiceRemoved' : server === undefined ? 'Removed' : 'Drained';
+  const ownDeadlineMs = isUdp && exit.udp === 'Cut' ? 0 : server?.drainDeadlineMs;
+  return {
+    exit,
+    hasFlows,
+    start: { service: key, realServer: serverKey, reason, settings: drain, ownDeadlineMs, isUdp, nowMs },
+  };
+}
+
+/** @returns no record for a server that stays at weight 0 without a deadline, and an `end` for one to delete now */
 function advanceDrain(
-  input: LeavingServer,
-  server: DesiredRealServer | undefined,
-  keepsClients: boolean,
-): DrainStep {
-  const { key, service, serverKey, there, desired, desiredServer, context } = input;
-  const { nowMs, previous, desired: state } = context.input;
-  const start = drainStart({ key, serverKey, desiredServer, desired, context });
-  const hasFlows = hasUdp(service.key, state.allocations.marks);
-  const before = context.before.get(formatEntry(key, serverKey));
-  // A new master adds the departed servers of inherited flows with weight 0. Those have had their drain.
-  const isLongGone =
-    (server ?? before) === undefined &&
-    there.config.weight === 0 &&
-    previous?.services.get(key)?.realServers.has(serverKey) === false;
-  const isStranded = hasFlows && (isLongGone || areFlowsStranded(server, desired));
-  const ownDeadlineMs = start.isUdp && isStranded ? 0 : server?.drainDeadlineMs;
-  const { record, end } = stepDrain(
-    drainRecord({ ...start, ownDeadlineMs }, before),
-    there,
-    nowMs,
-    keepsClients,
-  );
-  if (start.isUdp) {
-    // A backup could bind the sync of these flows to no other service, and would keep them whatever their server does.
-    const stays = server?.isDrained === false && !hasFailed(server);
-    const isInUse = before === undefined || connectionsOf(there) > 0;
-    return { record, end: stays && isInUse ? undefined : end };
-  }
-  const isCutShort = hasFlows && mustFreeFlows({ server, isStranded }, there.connections, record, nowMs);
+  { service, there }: LeavingServer,
+  { exit, start, hasFlows, keepsClients }: ReturnType<typeof findExit> & { readonly keepsClients: boolean },
+  before: DrainRecord | undefined,
+): { readonly record?: DrainRecord; readonly end?: ChangeReason | undefined } {
+  const { active, inactive } = there.connections;
+  const { isUdp, nowMs, settings } = start;
+  const isKept = (isUdp ? exit.udp : exit.tcp) === 'Keep';
+  const stays = (isUdp ? inactive : active) > 0 ? isKept : exit.keepsPlace && !hasFlows;
+  if (stays && there.config.weight === 0 && exit.tcp !== 'Cut') return {};
+  const { record, end } = stepDrain(drainRecord(start, before), there, nowMs, keepsClients);
+  const cutReason = start.reason === 'Drained' ? 'Drained' : 'Removed';
+  if (exit.tcp === 'Cut') return { record, end: refusesAtZero(service.config) ? cutReason : 'DrainDeadline' };
+  const { sinceMs, idleSinceMs = Infinity } = record;
+  const mustFreeFlows =
+    hasFlows && !isUdp && (exit.udp === 'Cut' || (exit.endsMixedFlows && nowMs - sinceMs >= settings.udpMs));
+  const isCutShort = mustFreeFlows && nowMs - (exit.tcp === 'Close' ? sinceMs : idleSinceMs) >= closingMs;
   if (isCutShort) return { record, end: end ?? 'DrainDeadline' };
-  // A server that stays has no deadline.
-  return { record, end: server?.isDrained === false && end === 'DrainDeadline' ? undefined : end };
+  // The counts of a new drain may be stale, so only its deadline can end it.
+  const isOver =
+    end === 'Drained' ? before !== undefined : !isKept && (before !== undefined || !exit.keepsPlace);
+  return { record, end: isOver ? end : undefined };
 }
 
-/**
- * Whether a draining server is failing or terminating, so that clients must not return to it. A server on a cordoned
- * node is healthy, and may be a last resort.
- */
-function mustLoseClients(desiredServer: DesiredRealServer | undefined): boolean {
-  if (desiredServer === undefined || desiredServer.keepsClients) return false;
-  return desiredServer.lastResort === undefined || desiredServer.drainDeadlineMs !== undefined;
-}
-
-/** Whether the desired state of a draining real server is unchanged. If so, a difference in the kernel is drift. */
-function isSameDesiredServer(
-  desiredServer: DesiredRealServer | undefined,
-  previous: DesiredRealServer | undefined,
-): boolean {
+/** Whether a dead server with a written weight of 0 must leave the kernel, because nothing else frees its clients. */
+export function isDeadWithConnections(server: DesiredRealServer, there?: ObservedRealServer): boolean {
   return (
-    desiredServer === undefined ||
-    previous === undefined ||
-    isSameRealServerConfig(previous.config, desiredServer.config)
+    server.fault !== undefined &&
+    there !== undefined &&
+    there.connections.active + there.connections.inactive > 0
   );
-}
-
-/** Whether a dead server still has clients. One with a written weight of 0 leaves the kernel only to free those. */
-export function holdsClientsInVain(
-  { isDead }: DesiredRealServer,
-  there: ObservedRealServer | undefined,
-): boolean {
-  return isDead === true && there !== undefined && connectionsOf(there) > 0;
-}
-
-function connectionsOf({ connections: { active, inactive } }: ObservedRealServer): number {
-  return active + inactive;
-}
-
-function deleteReason(end: DrainEnd): ChangeReason {
-  return end === 'Drained' ? 'Drained' : 'DrainDeadline';
-}
-
-/**
- * dh rejects every client that it hashes to a real server of weight 0 (ip_vs_dh_schedule), so it cannot quiesce one.
- */
-export function refusesAtZero({ scheduler }: Pick<VirtualServiceConfig, 'scheduler'>): boolean {
-  return schedulerTraits(scheduler)?.atZero === 'Refused';
-}
-
-export function canFallBack({ scheduler }: Pick<VirtualServiceConfig, 'scheduler'>): boolean {
-  return schedulerTraits(scheduler)?.atZero === 'Fallback';
 }

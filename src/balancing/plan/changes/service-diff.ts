@@ -1,3 +1,4 @@
+import { schedulerTraits } from '#api';
 import {
   isSameRealServerConfig,
   isSameVirtualServiceConfig,
@@ -13,13 +14,8 @@ import {
   type DesiredRealServer,
   type DesiredVirtualService,
 } from '../types.ts';
-import {
-  canFallBack,
-  drainOrDelete,
-  holdsClientsInVain,
-  refusesAtZero,
-  type DiffContext,
-} from './leaving-servers.ts';
+import { refusesAtZero } from './exits.ts';
+import { drainOrDelete, isDeadWithConnections, type DiffContext } from './leaving-servers.ts';
 import { ipvsChange } from './order.ts';
 
 /** Adds a service that the kernel does not have. Real servers that drain are not added. */
@@ -79,7 +75,7 @@ export function isUpToDate(observed: ObservedVirtualService, desired: DesiredVir
     if (!isProgrammed(server, desired)) continue;
     const there = observed.realServers.get(key);
     if (there === undefined || !isSameRealServerConfig(there.config, server.config)) return false;
-    if (holdsClientsInVain(server, there)) return false;
+    if (isDeadWithConnections(server, there)) return false;
     hasQuiesced ||= server.config.weight === 0;
     expected++;
   }
@@ -125,17 +121,8 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
   const { key, desired, server, serverKey, there, isAdopted, context } = difference;
   const { phases, input } = context;
   const service = desired.key;
-  if (!isProgrammed(server, desired) || holdsClientsInVain(server, there)) {
-    if (there === undefined) return undefined;
-    return drainOrDelete({
-      key,
-      service: desired,
-      serverKey,
-      there,
-      desired,
-      desiredServer: server,
-      context,
-    });
+  if (!isProgrammed(server, desired) || isDeadWithConnections(server, there)) {
+    return there && drainOrDelete({ key, service: desired, serverKey, there, desired, context });
   }
   const desiredServer = input.previous?.services.get(key)?.realServers.get(serverKey);
   const isDrift = desiredServer !== undefined && isSameRealServerConfig(desiredServer.config, server.config);
@@ -147,7 +134,7 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
     raised.push(
       ipvsChange(
         { type: 'addRealServer', service, realServer: server.key, config },
-        isDrift && desiredServer.isDrained === server.isDrained && !server.isDead ? 'Drift' : 'New',
+        isDrift && desiredServer.intent === server.intent && !server.fault ? 'Drift' : 'New',
         server.owner,
       ),
     );
@@ -167,7 +154,7 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
   );
   const endsEntries =
     config.forwarding === 'DR' && there.config.forwarding !== 'DR' && !isDrift && !isAdopted;
-  if (endsEntries) context.withLostEntries.add(key);
+  context.hasLostEntries ||= endsEntries;
   (isQuiesced ? phases.quiesced : raised).push(endsEntries ? { ...change, endsEntries } : change);
   return config.weight;
 }
@@ -178,7 +165,7 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
  */
 function isProgrammed(server: DesiredRealServer, { config }: DesiredVirtualService): boolean {
   const isServed = server.config.weight > 0 || server.isInMaintenance === true;
-  return !server.isDrained && (isServed || !refusesAtZero(config));
+  return server.intent === 'Serving' && (isServed || !refusesAtZero(config));
 }
 
 interface ServiceConfigInput {
@@ -233,6 +220,10 @@ function withFallback(config: VirtualServiceConfig, hasQuiesced: boolean): Virtu
   return hasQuiesced && canFallBack(config)
     ? { ...config, flags: (config.flags | serviceFlags.SCHED1) >>> 0 }
     : config;
+}
+
+function canFallBack({ scheduler }: VirtualServiceConfig): boolean {
+  return schedulerTraits(scheduler)?.atZero === 'Fallback';
 }
 
 function isFallbackOn(config: VirtualServiceConfig): boolean {

@@ -98,7 +98,7 @@ function beginningOf(
     return { kind: 'new', initialState: wasTakenOut ? 'Down' : check.initialState };
   }
   // The kernel does not show its health, and assuming it down until the first response would move its clients.
-  if (server.keepsClients) return { kind: 'kept', isUp: true };
+  if (server.intent === 'Drained') return { kind: 'kept', isUp: true };
   const { weight } = there.config;
   // The object sets weight 0, so the weight in the kernel does not show the server's health.
   if (weight === 0 && server.config.weight === 0) return { kind: 'new', initialState: check.initialState };

@@ -94,8 +94,8 @@ function ifCandidate(
 }
 
 /** With NAT, a probe from the director would not take the return path of clients, and so would prove nothing. */
-function probeOf({ config, check, members, isDrained }: DesiredRealServer): Probe | undefined {
-  if (config.forwarding === 'NAT' || members !== undefined || isDrained) return undefined;
+function probeOf({ config, check, members, intent }: DesiredRealServer): Probe | undefined {
+  if (config.forwarding === 'NAT' || members !== undefined || intent !== 'Serving') return undefined;
   if (check === undefined || check.goesThroughService) return undefined;
   return tlsReferences(check.probe.spec.tls) === undefined ? check.probe : undefined;
 }

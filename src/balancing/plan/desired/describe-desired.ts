@@ -126,14 +126,15 @@ function statesByOwner(
 ): ReadonlyMap<string, OwnedStates> {
   const states = new Map<string, OwnedStates>();
   for (const { realServers } of services) {
-    for (const [id, { key, config, configuredWeight, isDrained, isSorry, refuses, owner }] of realServers) {
+    for (const [id, { key, config, configuredWeight, intent, isSorry, refuses, owner }] of realServers) {
       if (isSorry || refuses) continue;
       const name = objectKey(owner);
       let owned = states.get(name);
       if (owned === undefined)
         states.set(name, (owned = { owner, endpoints: new Map(), weights: new Map() }));
       if (config.weight > 0) owned.endpoints.set(key.rip, 'Serving');
-      else if (!owned.endpoints.has(key.rip)) owned.endpoints.set(key.rip, isDrained ? 'Draining' : 'Idle');
+      else if (!owned.endpoints.has(key.rip))
+        owned.endpoints.set(key.rip, intent === 'Serving' ? 'Idle' : 'Draining');
       const weight = Math.max(isDown(name, id) ? 0 : config.weight, owned.weights.get(key.rip)?.weight ?? 0);
       if (config.weight > 0) owned.weights.set(key.rip, { weight, configuredWeight });
     }

@@ -14,7 +14,7 @@ import { enterLastResorts } from '../real-servers/last-resort.ts';
 import { hasGroups, shareWeights } from '../real-servers/share-weights.ts';
 import type { ServerHealth, ServiceHealth } from './health-types.ts';
 import { findGrace, findReachedSince, isUnanswered, type GraceInput } from './isolation-grace.ts';
-import type { DesiredRealServer, DesiredVirtualService } from '../types.ts';
+import type { DesiredRealServer, DesiredVirtualService, Intent } from '../types.ts';
 
 export interface ServiceHealthInput extends GraceInput {
   readonly before: ServiceHealth | undefined;
@@ -210,7 +210,7 @@ function markIfDead(server: DesiredRealServer, health: ServerHealth | undefined)
   if (isUp || reason === undefined || isDeclined(reason)) return server;
   const type = server.check?.probe.spec.type ?? 'script';
   const isSilent = type !== 'script' && mayBeNetworkFault(type, reason);
-  return { ...server, isDead: true, ...(isSilent && { isSilent }) };
+  return { ...server, fault: isSilent ? 'Silent' : reason === 'ConnectionRefused' ? 'Refusing' : 'Broken' };
 }
 
 const maxKernelWeight = 65_535;
@@ -297,22 +297,27 @@ function effectiveServerOf(input: EffectiveServerInput): {
   const { server, service, isUp, isSorryServing, health, nowMs } = input;
   const { slowStartMs, onFailure } = service.policy;
   const still = (effective: DesiredRealServer) => ({ effective, nextStepAtMs: undefined });
-  // The deadline lies in the past, so the next change deletes the server with its connections.
-  const remove = () => still({ ...quiesce(server, true), drainDeadlineMs: 0 });
+  const quiesce = (intent: Intent) => still({ ...server, config: { ...server.config, weight: 0 }, intent });
+  const removes = onFailure === 'Remove';
+  const { intent } = server;
   if (server.isSorry && isSorryServing && health?.isUp === true)
-    return still(server.config.weight > 0 ? { ...server, isDrained: false } : server);
-  if (server.isSorry) return onFailure === 'Remove' ? remove() : still(quiesce(server, true));
-  if (!isUp && (server.keepsClients || server.config.weight > 0)) {
+    return still(server.config.weight > 0 ? { ...server, intent: 'Serving' } : server);
+  if (server.isSorry)
+    return quiesce(
+      removes && intent !== 'Unready'
+        ? 'Expelled'
+        : intent === 'Serving' || intent === 'Drained'
+          ? 'Standby'
+          : intent,
+    );
+  if (!isUp && (intent === 'Drained' || server.config.weight > 0)) {
     // A server that returns during its drain has connections, but has not failed.
-    if (onFailure === 'Remove' && health?.checkState?.isProven !== false) return remove();
-    const effective = quiesce(server, true);
-    const isLeaving = server.keepsClients || server.lastResort !== undefined;
-    return still(isLeaving ? effective : { ...effective, absence: 'Failed' });
+    if (removes && health?.checkState?.isProven !== false) return quiesce('Expelled');
+    return quiesce(intent === 'Drained' ? 'Standby' : server.lastResort ? 'LastResort' : 'Failed');
   }
-  if (!isUp && server.absence === 'Unready')
-    return still({ ...server, absence: onFailure === 'Remove' ? undefined : 'Failed' });
+  if (!isUp && intent === 'Unready') return quiesce(removes ? 'Standby' : 'Failed');
   if (server.config.weight === 0) return still(server);
-  if (isSorryServing) return still(quiesce(server, server.isDrained));
+  if (isSorryServing) return quiesce(intent);
   if (slowStartMs === undefined) return still(server);
   const { weight, nextStepAtMs } = rampWeight(
     server.config.weight,
@@ -321,10 +326,6 @@ function effectiveServerOf(input: EffectiveServerInput): {
     nowMs,
   );
   return { effective: { ...server, config: { ...server.config, weight } }, nextStepAtMs };
-}
-
-function quiesce(server: DesiredRealServer, isDrained: boolean): DesiredRealServer {
-  return { ...server, config: { ...server.config, weight: 0 }, isDrained, keepsClients: false };
 }
 
 /** Returns the service with these servers, reusing the object of the input or of the last reconcile if it is equal. */

@@ -22,10 +22,12 @@ function quiesceService(service: DesiredVirtualService): DesiredVirtualService {
 
 function quiesceServer(server: DesiredRealServer): DesiredRealServer {
   // Persistence is dropped, so that returning clients move to another director.
-  if (server.config.weight === 0) return server.keepsClients ? { ...server, keepsClients: false } : server;
+  if (server.config.weight === 0)
+    return server.intent === 'Drained' ? { ...server, intent: 'Standby' } : server;
   const config = { ...server.config, weight: 0 };
-  const isLeaving = server.isDrained || server.lastResort !== undefined;
-  return isLeaving ? { ...server, config, isDrained: true } : { ...server, config, isInMaintenance: true };
+  return server.lastResort
+    ? { ...server, config, intent: 'LastResort' }
+    : { ...server, config, isInMaintenance: true };
 }
 
 /**

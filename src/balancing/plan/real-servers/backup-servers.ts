@@ -5,8 +5,9 @@ import type { RealServerEntry } from './server-maker.ts';
 
 /** A sorry server is drained until it is needed, and has the weight that it gets then. */
 export function asBackup({ realServer, ...entry }: RealServerEntry): RealServerEntry {
-  const isDrained = realServer.isDrained || realServer.config.weight > 0;
-  return { ...entry, realServer: { ...realServer, isSorry: true, isDrained, lastResort: undefined } };
+  const intent =
+    realServer.config.weight > 0 || realServer.intent === 'LastResort' ? 'Standby' : realServer.intent;
+  return { ...entry, realServer: { ...realServer, isSorry: true, intent, lastResort: undefined } };
 }
 
 export function warnOfSharedBackup(backup: RealServerResource, other: RealServerResource): ObjectProblem {

@@ -80,9 +80,9 @@ export function enterRealServers(
   for (const { entry, resource } of displaced) {
     const winner = places.get(entry.service)?.get(entry.key);
     if (winner === undefined || winner.resource === resource) continue;
-    if (entry.realServer.isSorry && !winner.entry.realServer.isDrained)
+    if (entry.realServer.isSorry && winner.entry.realServer.intent === 'Serving')
       sharedBackups.set(resource, winner.resource);
-    if (entry.realServer.isDrained || winner.entry.realServer.isDrained) continue;
+    if (entry.realServer.intent !== 'Serving' || winner.entry.realServer.intent !== 'Serving') continue;
     if (resource.spec.refuse !== undefined) {
       problemsOf.get(resource)?.push({
         object: objectRefOf(resource),
@@ -133,8 +133,8 @@ function compareCandidates(a: Candidate, b: Candidate): number {
   );
 }
 
-function rankOf({ realServer: { isDrained, config } }: RealServerEntry): number {
-  if (!isDrained) return 0;
+function rankOf({ realServer: { intent, config } }: RealServerEntry): number {
+  if (intent === 'Serving') return 0;
   return config.weight > 0 ? 1 : 2;
 }
 

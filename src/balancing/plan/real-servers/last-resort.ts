@@ -12,8 +12,8 @@ export function enterLastResorts(
   realServers: Map<string, DesiredRealServer>,
   isUp: (key: string) => boolean = () => true,
 ): boolean {
-  for (const { isDrained, config, refuses } of realServers.values())
-    if (!isDrained && config.weight > 0 && refuses !== true) return false;
+  for (const { intent, config, refuses } of realServers.values())
+    if (intent === 'Serving' && config.weight > 0 && refuses !== true) return false;
   let isEntered = false;
   for (const [key, server] of realServers) {
     if (server.lastResort === undefined || !isUp(key)) continue;
@@ -21,7 +21,7 @@ export function enterLastResorts(
     realServers.set(key, {
       ...server,
       config: server.lastResort,
-      isDrained: false,
+      intent: 'Serving',
       drainDeadlineMs: undefined,
     });
   }

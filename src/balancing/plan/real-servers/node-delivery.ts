@@ -83,15 +83,13 @@ export function withDirectRouting(server: DesiredRealServer): DesiredRealServer 
 
 /** Merges the real servers of a node's endpoints into one real server for the node. */
 export function joinOnNode(endpoints: readonly DesiredRealServer[]): DesiredRealServer {
-  const serving = endpoints.filter(({ isDrained }) => !isDrained);
-  const first = serving[0] ?? endpoints.find(({ absence }) => absence === 'Unready') ?? endpoints[0];
+  const serving = endpoints.filter(({ intent }) => intent === 'Serving');
+  const first = serving[0] ?? endpoints.find(({ intent }) => intent === 'Unready') ?? endpoints[0];
   if (first === undefined) throw new Error('a node has endpoints');
   if (serving.length > 0) {
     return {
       ...first,
       config: sumConfigs(serving.map(({ config }) => config)),
-      isDrained: false,
-      keepsClients: false,
       drainDeadlineMs: undefined,
       lastResort: undefined,
       configuredWeight: serving.reduce((sum, { configuredWeight }) => sum + configuredWeight, 0),
@@ -103,6 +101,8 @@ export function joinOnNode(endpoints: readonly DesiredRealServer[]): DesiredReal
   const deadlineMs = Math.max(...deadlines);
   return {
     ...first,
+    // The node stays for as long as any of its pods does.
+    ...(first.intent === 'Terminating' && deadlineMs === Infinity && { intent: 'Standby' }),
     drainDeadlineMs: deadlineMs === Infinity ? undefined : deadlineMs,
     lastResort: resorts.length === 0 ? undefined : sumConfigs(resorts),
     members: endpoints.length,

@@ -19,6 +19,7 @@ import type {
   ClusterFacts,
   DesiredRealServer,
   DirectorFacts,
+  Intent,
   ServiceDraft,
   VirtualServiceDraft,
 } from '../types.ts';
@@ -110,9 +111,11 @@ export class ServerMaker {
     const server: DesiredRealServer = {
       key,
       config,
-      isDrained,
-      keepsClients: isDrainedByName && !isEnding,
-      ...(isEnding && endpoint.notReady === true && !isDrainedByName && { absence: 'Unready' }),
+      intent: isEnding
+        ? intentOfEnding(endpoint, isDrainedByName, isLastResort)
+        : isDrained
+          ? 'Drained'
+          : 'Serving',
       drainDeadlineMs: isEnding && deadline !== undefined ? Date.parse(deadline) : undefined,
       lastResort: isLastResort ? this.#config(weight) : undefined,
       configuredWeight: resource.spec.weight,
@@ -137,6 +140,11 @@ export class ServerMaker {
     this.#configs.set(weight, config);
     return config;
   }
+}
+
+function intentOfEnding({ notReady, deadline }: Endpoint, isDrained: boolean, isLastResort: boolean): Intent {
+  if (notReady === true && !isDrained) return 'Unready';
+  return deadline !== undefined ? 'Terminating' : isLastResort ? 'LastResort' : 'Standby';
 }
 
 /**

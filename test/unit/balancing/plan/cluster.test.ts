@@ -30,7 +30,7 @@ const followingLoad = (spec: Record<string, unknown> = {}) =>
 function serversOf(more: Partial<DesiredStateInput>, key = webKey): readonly string[] {
   const servers = desire(input(more)).services.get(key)?.realServers ?? new Map();
   return [...servers]
-    .map(([name, { config, isDrained }]) => `${name}=${config.weight}${isDrained ? '-' : ''}`)
+    .map(([name, { config, intent }]) => `${name}=${config.weight}${intent !== 'Serving' ? '-' : ''}`)
     .toSorted();
 }
 
@@ -222,7 +222,7 @@ describe('two that have the same endpoint', () => {
     const slices = [slice(app, [draining(pod)], {}, 'a'), slice(app, [pod], {}, 'b')];
     const state = desire(input({ realServerSlices: slices }));
     assert.deepEqual(state.refusals, []);
-    assert.equal(state.services.get(webKey)?.realServers.get(`${pod}:80`)?.isDrained, false);
+    assert.equal(state.services.get(webKey)?.realServers.get(`${pod}:80`)?.intent, 'Serving');
   });
 });
 

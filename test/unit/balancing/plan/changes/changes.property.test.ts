@@ -202,8 +202,8 @@ function checkedPass(director: ModelDirector): readonly Change[] {
 }
 
 /** Whether a real server of the goal answers new clients. */
-function mayServe({ config, isDrained }: DesiredRealServer) {
-  return config.weight > 0 && !isDrained;
+function mayServe({ config, intent }: DesiredRealServer) {
+  return config.weight > 0 && intent === 'Serving';
 }
 
 /** Nothing that is wanted goes, and nothing that drains loses connections before the time that it named itself. */
@@ -219,7 +219,7 @@ function assertMayGo(
   const goal = wanted?.realServers.get(serverKey);
   if (wanted === undefined || goal === undefined) return;
   const isHash = wanted.config.scheduler === 'dh';
-  assert.ok(goal.isDrained || (isHash && goal.config.weight === 0), `${name} is wanted and goes`);
+  assert.ok(goal.intent !== 'Serving' || (isHash && goal.config.weight === 0), `${name} is wanted and goes`);
   const isUdp = of.kind === 'address' && of.protocol === 'UDP';
   const active = observed?.realServers.get(serverKey)?.connections.active ?? 0;
   if (isHash || isUdp) return;
@@ -256,7 +256,8 @@ function assertEqualToDesired({ host, desired, ownedServices }: ModelDirector): 
     const there = host.table.get(key);
     assert.ok(there, `${key} is missing`);
     const wanted = [...goal.realServers].filter(
-      ([, { config, isDrained }]) => !isDrained && (goal.config.scheduler !== 'dh' || config.weight > 0),
+      ([, { config, intent }]) =>
+        intent === 'Serving' && (goal.config.scheduler !== 'dh' || config.weight > 0),
     );
     const expected = Object.fromEntries(wanted.map(([serverKey, { config }]) => [serverKey, config]));
     const actual = Object.fromEntries(

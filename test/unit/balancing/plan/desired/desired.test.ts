@@ -527,7 +527,7 @@ describe('what is programmed', () => {
       realServers: [realServer('a', 'web', ['10.0.0.5'], { state: 'Drained' })],
     });
     const server = state.services.get('TCP 192.0.2.10:80')?.realServers.get('10.0.0.5:80');
-    assert.equal(server?.isDrained, true);
+    assert.equal(server?.intent, 'Drained');
     assert.equal(server.config.weight, 0);
   });
 

@@ -112,7 +112,10 @@ export class HealthWorld {
   weights(key = service): string {
     const servers = [...(this.effective.services.get(key)?.realServers ?? [])];
     return servers
-      .map(([server, { config, isDrained }]) => `${nameOf(server)}: ${isDrained ? 'out' : config.weight}`)
+      .map(
+        ([server, { config, intent }]) =>
+          `${nameOf(server)}: ${intent !== 'Serving' ? 'out' : config.weight}`,
+      )
       .join(', ');
   }
 

@@ -30,7 +30,7 @@ describe('a real server with a check', () => {
     director.read(drained).pass();
     assert.deepEqual(director.host.weights(service), { '10.1.0.1:80': 0 });
     const { effective } = new HealthWorld(drained, director.host.table);
-    assert.equal(effective.services.get(service)?.realServers.get('10.1.0.1:80')?.keepsClients, true);
+    assert.equal(effective.services.get(service)?.realServers.get('10.1.0.1:80')?.intent, 'Drained');
   });
 
   it('is let in when it has passed', () => {

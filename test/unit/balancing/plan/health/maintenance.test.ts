@@ -112,7 +112,7 @@ describe('a director in maintenance', () => {
     const [server] = [...(ending.services.get(key)?.realServers.values() ?? [])];
     assert.equal(server?.config.weight, 100, 'without maintenance it serves');
     const [quiesced] = [...(quiesceDirector(ending).services.get(key)?.realServers.values() ?? [])];
-    assert.deepEqual([quiesced?.isDrained, quiesced?.config.weight], [true, 0]);
+    assert.deepEqual([quiesced?.intent, quiesced?.config.weight], ['LastResort', 0]);
   });
 
   it('takes addresses off the device that BGP speakers announce, serves what still comes, and puts them back', () => {

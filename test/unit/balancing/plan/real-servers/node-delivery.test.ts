@@ -44,7 +44,7 @@ function serversOf(more: Partial<DesiredStateInput>, key = webKey): readonly str
   const input = { facts, virtualServices: [toNodes()], realServers: [app], ...more };
   const servers = desire(input).services.get(key)?.realServers ?? new Map();
   return [...servers]
-    .map(([name, { config, isDrained }]) => `${name}=${config.weight}${isDrained ? '-' : ''}`)
+    .map(([name, { config, intent }]) => `${name}=${config.weight}${intent !== 'Serving' ? '-' : ''}`)
     .toSorted();
 }
 
