@@ -50,7 +50,7 @@ export function exitOf(why: Departure, fault: ServerFault | undefined, context: 
     (why === 'Unready' && drain.timeoutMs === defaultDrainSettings.timeoutMs);
   // Only a deletion moves flows. It waits for the TCP connections, unless no packet comes from the server.
   const isClosed = losesFlows && context.hasFlows && fault === 'Silent';
-  const isCut = why === 'Expelled' || refusesAtZero(config);
+  const isCut = why === 'Expelled' || (refusesAtZero(config) && why !== 'Moved');
   return {
     tcp: isCut ? 'Cut' : isClosed ? 'Close' : isKept ? 'Keep' : 'Drain',
     // A VRRP backup can bind the sync of a moved server's flows only to its old service.
