@@ -41,7 +41,8 @@ export function exitOf(why: Departure, fault: ServerFault | undefined, context: 
   const { config, drain } = context;
   const mayReturn = why === 'Failed' || why === 'Unready';
   const hasFailed = mayReturn || fault !== undefined;
-  const isDead = fault !== undefined;
+  // A closed port says nothing about the other UDP ports of a group, such as the media of a call.
+  const isDead = fault !== undefined && (fault !== 'Refusing' || context.udpPorts <= 1);
   const losesFlows = why === 'Inherited' || ((isDead || why === 'Unready') && context.hasOtherServers);
   // An unready pod keeps its connections, as behind kube-proxy, unless the user has chosen a drain timeout.
   const isKept =
