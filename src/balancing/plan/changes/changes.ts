@@ -5,6 +5,7 @@ import {
   conntrackPath,
   expireNodestConnPath,
   expireQuiescentTemplatePath,
+  hasTrait,
   isSamePacketRules,
   type PacketRules,
   type SysctlProfile,
@@ -69,7 +70,7 @@ export function computeChanges(
     },
     caches,
   );
-  const sysctls = desiredSysctls(context, sysctlsBefore);
+  const sysctls = desiredSysctls(context, rules, sysctlsBefore);
   diffPacketRules(rules, input, phases);
   diffSysctls(sysctls, rules, context);
   const hasMovedVip = diffVips(context, vips, caches);
@@ -145,12 +146,14 @@ function diffSysctls(
 /** Adapts the profile to the host's own settings and to draining servers, which the desired state cannot know. */
 function desiredSysctls(
   { input, keepingClients, mustMoveClients, hasLostEntries }: DiffContext,
+  rules: PacketRules,
   before: SysctlValues,
 ): SysctlProfile {
   const profile = withoutStrongerSysctls(input.desired.sysctls, input.observed.sysctls, before);
   const edits = [
     ...(keepingClients.size > 0 && !mustMoveClients ? [[expireQuiescentTemplatePath, '0'] as const] : []),
-    ...(hasLostEntries ? [[expireNodestConnPath, '1'] as const] : []),
+    // With 1, the SYN of a data connection would leave the entry that ip_vs_ftp has made for a draining server.
+    ...(hasLostEntries && !hasTrait(rules, 'ftp') ? [[expireNodestConnPath, '1'] as const] : []),
   ].filter(([path]) => profile.has(path));
   return edits.length === 0 ? profile : new Map([...profile, ...edits]);
 }
