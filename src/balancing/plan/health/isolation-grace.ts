@@ -18,12 +18,14 @@ export function isUnanswered({ probe }: ServerCheck, { isUp, reason }: CheckStat
   return reason === undefined ? !isUp : mayBeNetworkFault(probe.spec.type, reason);
 }
 
-/** Returns since when an isolated director has had a passing server that could take the clients, or Infinity. */
+/** Returns since when an isolated director has had a passing server or backup that could take the clients, or Infinity. */
 export function findReachedSince({ key, service, view, isolation }: GraceInput): number {
   let sinceMs = Infinity;
   if (isolation !== 'MostServersFail') return sinceMs;
-  for (const [serverKey, { config, isSorry }] of service.realServers) {
-    const state = config.weight > 0 && !isSorry ? view.stateOf(formatEntry(key, serverKey)) : undefined;
+  for (const [serverKey, { config, check, refuses }] of service.realServers) {
+    if (config.weight === 0 || refuses) continue;
+    if (check === undefined) return -Infinity;
+    const state = view.stateOf(formatEntry(key, serverKey));
     if (state?.isUp === true && state.isProven && !isSuspect(state))
       sinceMs = Math.min(sinceMs, state.sinceMs);
   }
