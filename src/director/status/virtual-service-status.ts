@@ -103,7 +103,9 @@ function gatherOwnedParts(
   for (const troubled of summarizeHealth({ health }).services) {
     const parts = byOwner.get(troubled.object);
     if (parts === undefined) continue;
-    parts.failing += troubled.total - troubled.up;
+    // Silent servers that an isolated director keeps are counted as serving.
+    const { total, up } = health.memory.services.get(troubled.service)?.counts ?? troubled;
+    parts.failing += total - up;
     if (parts.trouble === undefined || isWorse(troubled, parts.trouble)) parts.trouble = troubled;
   }
   addRefusals(pass, byOwner);

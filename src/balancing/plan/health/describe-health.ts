@@ -92,7 +92,8 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
       service,
       object: formatObjectRef(health.base.owner),
       trouble,
-      ...health.counts,
+      up: health.isAllSilent ? 0 : health.counts.up,
+      total: health.counts.total,
       ...(example !== undefined && { cause: example }),
     });
   }
@@ -149,7 +150,7 @@ function troubleOf(health: ServiceHealth): ServiceTrouble | undefined {
   const { up, total } = health.counts;
   if (health.isPanicking) return 'HealthIgnored';
   if (health.isSorryServing) return 'SorryServer';
-  if (total > 0 && up === 0) return 'NoneUp';
+  if ((total > 0 && up === 0) || health.isAllSilent) return 'NoneUp';
   if (total > 0 && !health.isQuorumMet) return 'QuorumLost';
   return up < total ? 'Degraded' : undefined;
 }

@@ -93,6 +93,8 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     servers,
     counts: { up, total: members.length - standbys.size },
     standbys,
+    isAllSilent:
+      up > 0 && members.every((one) => !one.isUp || servers.get(one.key)?.graceUntilMs !== undefined),
     isQuorumMet: isQuorate,
     isPanicking: panics,
     isSorryServing,

@@ -35,6 +35,8 @@ export interface ServiceHealth {
   readonly counts: { readonly up: number; readonly total: number };
   /** The keys of the servers that decline their check while `expectedUp` others pass it, such as replicas. */
   readonly standbys: ReadonlySet<string>;
+  /** Whether servers count as up only because this director is or was isolated, and none responds. */
+  readonly isAllSilent: boolean;
   readonly isQuorumMet: boolean;
   readonly isPanicking: boolean;
   readonly isSorryServing: boolean;

@@ -51,12 +51,12 @@ function reachOf(
   if (service === undefined || service.isForProbes === true) return undefined;
   const members = [...service.realServers.values()].filter(isMember);
   if (members.length === 0 && !hasOwnObjects) return undefined;
-  const { counts, isSorryServing = false, isPanicking = false } = health ?? {};
+  const { counts, isAllSilent = false, isSorryServing = false, isPanicking = false } = health ?? {};
   const check = members.find((server) => server.check !== undefined)?.check;
   const intervalMs = check === undefined ? 0 : longestTurnMs(check.probe);
   return keepIfEqual(last, {
     vipOrMark: vipOrMarkOf(service),
-    isLost: counts?.up === 0 || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
+    isLost: counts?.up === 0 || isAllSilent || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
     hasFallback: isSorryServing || isPanicking || service.policy.hasBypass === true,
     intervalMs,
     detectionMs: ((check?.policy.failureThreshold ?? 0) + 1) * intervalMs + (check?.probe.timeoutMs ?? 0),

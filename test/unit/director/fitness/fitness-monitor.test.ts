@@ -50,8 +50,8 @@ function judge({ failing = [] as string[], hasRoute = (_ip: string): boolean => 
 }
 
 it('the only namespace with health checks cannot withdraw the VIPs of another', () => {
-  assert.deepEqual(judge({ failing: ['a'] }), [new Set([one, two]), undefined, []]);
-  assert.deepEqual(judge({ failing: ['a', 'b'] }), ['All', 'Isolated', []]);
+  assert.deepEqual(judge({ failing: ['a'] }), [new Set([one, two]), undefined, [one, two]]);
+  assert.deepEqual(judge({ failing: ['a', 'b'] }), ['All', 'Isolated', [one, two, three]]);
 });
 
 it('a service without a route to any server is lost, for routers and for the election', () => {
