@@ -136,7 +136,12 @@ export class DirectorHealth {
     this.#options = options;
   }
 
-  readonly stateOf: HealthView['stateOf'] = (entry) =>
+  /** The result of the last `evaluate`. */
+  get memory(): HealthMemory {
+    return this.#state.memory;
+  }
+
+  readonly #stateOf: HealthView['stateOf'] = (entry) =>
     this.#waiting.get(entry) ?? this.#options.checkStates.stateOf(entry);
 
   /**
@@ -156,7 +161,7 @@ export class DirectorHealth {
     const asked = this.#updateChecks(desired.services, table, caches);
     const now = nowMs();
     const view: HealthView = {
-      stateOf: this.stateOf,
+      stateOf: this.#stateOf,
       weightOf: (service, server) => table.get(service)?.realServers.get(server)?.config.weight,
       isUplinkDown,
       wasIsolated,
@@ -217,7 +222,7 @@ export class DirectorHealth {
     const checked = new Map(listIn(services).map((one) => [one.entry, one]));
     const gone = listIn(last).flatMap(({ entry }) => (checked.has(entry) ? [] : entry));
     const removed = listIn(last).filter(({ serviceKey }) => !services.has(serviceKey));
-    const former = describeFormer(removed, this.stateOf);
+    const former = describeFormer(removed, this.#stateOf);
     for (const entry of gone) {
       this.#waiting.delete(entry);
       this.#unasked.delete(entry);

@@ -14,7 +14,7 @@ import {
   type Allocations,
   type DesiredState,
   type DirectorFacts,
-  type HealthView,
+  type HealthMemory,
   type KeyedResources,
   type PlanInput,
   type Resources,
@@ -89,11 +89,11 @@ export class DeclaredState {
     return this.#dueAtMs;
   }
 
-  async compute(view: DesiredView, ledger: Ledger, stateOf?: HealthView['stateOf']): Promise<DesiredState> {
+  async compute(view: DesiredView, ledger: Ledger, health?: HealthMemory): Promise<DesiredState> {
     const objects = view.objects ?? keyResources(view.resources, this.#caches);
     const declared = await this.#follow(view, objects, ledger);
     const nowMs = this.#options.clock.monotonicMs();
-    const bridged = bridgeEdits({ declared, objects, stateOf, nowMs }, this.#caches);
+    const bridged = bridgeEdits({ declared, objects, health, nowMs }, this.#caches);
     this.#dueAtMs = bridged === declared ? undefined : nowMs + bridgeCheckMs;
     return bridged;
   }

@@ -163,7 +163,7 @@ export class ReconcilePlanner {
     ]);
     const nowMs = readTime?.() ?? clock.wallMs();
     const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
-    const declared = await this.#declared.compute(view, ledger, this.#options.health?.stateOf);
+    const declared = await this.#declared.compute(view, ledger, this.#options.health?.memory);
     const weighed = weights === undefined ? declared : await weights.apply(declared, this.#caches);
     const { health, desired: effective } = this.#applyHealth(weighed, ledger, maintenance);
     const isDrained = maintenance !== undefined;

@@ -12,7 +12,6 @@ import {
 import { cacheSlot, emptyMap, listEdits, objectKey, withEdits, type Caches, type Reason } from '#base';
 import { doPortsOverlap } from '../addresses/claims.ts';
 import { namedAddresses } from '../addresses/served-addresses.ts';
-import { formatEntry } from '../format-entry.ts';
 import { isGenerated } from '../real-servers/generated-server.ts';
 import { serviceOfSlice } from '../real-servers/group-real-servers.ts';
 import { joinPorts } from '../real-servers/port-join.ts';
@@ -23,8 +22,8 @@ import type {
   KeyedResources,
   VirtualServiceDraft,
 } from '../types.ts';
-import { isMember } from './evaluate-service.ts';
-import type { HealthView } from './health-types.ts';
+import type { HealthMemory } from './health-types.ts';
+import { isSettling } from './settling.ts';
 
 /** A change that is not whole after this long is a mistake, and takes effect as it is. */
 export const longestEditMs = 5000;
@@ -33,8 +32,8 @@ export interface BridgeInput {
   readonly declared: DesiredState;
   /** The objects from which `declared` was planned. */
   readonly objects: KeyedResources;
-  /** Undefined if no checks run. */
-  readonly stateOf: HealthView['stateOf'] | undefined;
+  /** The health of the last reconcile. */
+  readonly health: HealthMemory | undefined;
   /** Monotonic. */
   readonly nowMs: number;
 }
@@ -97,18 +96,17 @@ function listKept(
   { service, draft }: Bridge,
   context: Context,
 ): readonly (readonly [string, DesiredRealServer])[] {
-  const { declared, objects } = context;
+  const { declared, objects, health } = context;
   const now = declared.services.get(key);
   if (now !== undefined && now.owner.namespace !== service.owner.namespace) return [];
   const lost = [...service.realServers].filter(
     ([name, { owner }]) => now === undefined || (owner.kind === 'RealServer' && !now.realServers.has(name)),
   );
   if (lost.length === 0) return [];
-  const hadNat = lost.some(([, { config }]) => config.forwarding === 'NAT');
-  const isUnchecked = now !== undefined && awaitsChecks(key, now, hadNat, context);
+  const isAwaiting = now !== undefined && isSettling(now, health?.services.get(key)?.servers);
   return [...Map.groupBy(lost, ([, { owner }]) => objectKey(owner))].flatMap(([owner, servers]) => {
     const realServer = objects.realServers.get(owner);
-    return isUnchecked || isUnderWay(realServer, draft, now, context)
+    return isAwaiting || isUnderWay(realServer, draft, now, context)
       ? servers.filter(([, server]) => !isTakenOut(server, realServer, context))
       : [];
   });
@@ -132,28 +130,6 @@ function isUnderWay(
     );
   const hasMovedAhead = target !== undefined && !context.objects.virtualServices.has(target);
   return hasMovedAhead || hasHeir(draft, context) || awaitsEndpoints(name, context);
-}
-
-/** Whether the service needs new servers that have yet to pass their checks. */
-function awaitsChecks(
-  key: string,
-  { realServers, policy }: DesiredVirtualService,
-  hadNat: boolean,
-  { stateOf }: Context,
-): boolean {
-  if (stateOf === undefined) return false;
-  const states = [...realServers]
-    .filter(([, server]) => isMember(server))
-    .map(
-      ([name, { check }]) =>
-        stateOf(formatEntry(key, name)) ?? { isUp: check?.initialState !== 'Down', isProven: false },
-    );
-  // Nodes open their health ports one by one. This director's own node alone would end the drains (`holdBackOwnPods`).
-  if (hadNat && policy.startDelayMs !== undefined) return states.some(({ isUp }) => !isUp);
-  return (
-    states.some(({ isUp, isProven }) => !isUp && !isProven) &&
-    (policy.hasOwnQuorum || !states.some(({ isUp }) => isUp))
-  );
 }
 
 const portReasons: ReadonlySet<Reason> = new Set([

@@ -14,6 +14,7 @@ import { enterLastResorts } from '../real-servers/last-resort.ts';
 import { hasGroups, shareWeights } from '../real-servers/share-weights.ts';
 import type { ServerHealth, ServiceHealth } from './health-types.ts';
 import { findGrace, findReachedSince, isUnanswered, type GraceInput } from './isolation-grace.ts';
+import { findStart, findUsableAt, isMember, isNode, isSettling } from './settling.ts';
 import type { DesiredRealServer, DesiredVirtualService, Intent } from '../types.ts';
 
 export interface ServiceHealthInput extends GraceInput {
@@ -39,33 +40,28 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const members = listMembers(service, servers);
   const up = members.filter(({ isUp }) => isUp).length;
   const standbys = findStandbys(members, servers, up >= (policy.expectedUp ?? Infinity));
+  const isBelowThreshold = isPanicking(policy.panicThresholdPercent, up, members.length);
+  const counted = isBelowThreshold ? members.map((member) => ({ ...member, isUp: true })) : members;
+  const startsAtMs = awaitNewServers(servers, counted, input);
+  const isAwaiting = isSettling(service, servers);
   // New servers change neither verdict for the worse before their first probe.
-  const countsServers = policy.hasOwnQuorum || policy.panicThresholdPercent > 0;
-  const unprobedUntilMs =
-    countsServers && before !== undefined && up > 0 ? findUnprobed(servers, nowMs) : undefined;
-  const held = unprobedUntilMs === undefined ? undefined : before;
-  const panics = held?.isPanicking !== false && isPanicking(policy.panicThresholdPercent, up, members.length);
+  const held = isAwaiting && up > 0 ? before : undefined;
+  const panics = held?.isPanicking !== false && isBelowThreshold;
   const isQuorate =
-    held?.isQuorumMet === true ||
-    isQuorumMet(
-      policy.quorum,
-      panics ? members.map((member) => ({ ...member, isUp: true })) : members,
-      before?.isQuorumMet,
-    );
+    held?.isQuorumMet === true || isQuorumMet(policy.quorum, panics ? counted : members, before?.isQuorumMet);
   const isSorryServing =
     !isQuorate &&
     [...service.realServers].some(
       ([key, { isSorry, config }]) => isSorry && config.weight > 0 && servers.get(key)?.isUp === true,
     );
-  const startsAtMs = findStart(input, up > 0);
-  const startingUntilMs = startsAtMs === Infinity ? findUnprobed(servers, nowMs) : startsAtMs;
-  const hasStarted = startsAtMs === undefined;
-  const isUp = (key: string): boolean => hasStarted && (panics || (servers.get(key)?.isUp ?? true));
-  const times: number[] = [startingUntilMs, unprobedUntilMs].filter((atMs) => atMs !== undefined);
+  const hasStarted = (key: string): boolean =>
+    startsAtMs === undefined || !isNode(service.realServers.get(key));
+  const isUp = (key: string): boolean => hasStarted(key) && (panics || (servers.get(key)?.isUp ?? true));
+  const times: number[] = [];
   const effectiveServers = new Map<string, DesiredRealServer>();
   for (const [key, server] of withSharedWeights(service, isUp)) {
     const health = servers.get(key);
-    for (const atMs of [health?.heldUntilMs, health?.graceUntilMs])
+    for (const atMs of [health?.heldUntilMs, health?.graceUntilMs, health?.usableAtMs])
       if (atMs !== undefined && atMs !== Infinity) times.push(atMs);
     const { effective, nextStepAtMs } = effectiveServerOf({
       server: isUp(key) ? withScriptWeight(server, health?.checkState?.weight) : markIfDead(server, health),
@@ -79,7 +75,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     effectiveServers.set(key, effective);
   }
   if (
-    enterLastResorts(effectiveServers, (key) => hasStarted && servers.get(key)?.isUp !== false) &&
+    enterLastResorts(effectiveServers, (key) => hasStarted(key) && servers.get(key)?.isUp !== false) &&
     hasGroups(effectiveServers)
   )
     shareWeights(service.config.scheduler, effectiveServers);
@@ -99,20 +95,27 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     isPanicking: panics,
     isSorryServing,
     startsAtMs,
-    isStarting: startingUntilMs !== undefined,
+    isSettling: isAwaiting,
     wakeAtMs: times.length === 0 ? undefined : Math.min(...times),
   };
 }
 
-/** A probe that cannot run, for example without its Secret, is not awaited for longer. */
-const firstProbeMs = 5000;
-
-/** Returns until when a first probe is awaited, if any is. */
-function findUnprobed(servers: ReadonlyMap<string, ServerHealth>, nowMs: number): number | undefined {
-  for (const { checkState } of servers.values())
-    if (checkState?.isProven === false && !checkState.isUp && nowMs < checkState.sinceMs + firstProbeMs)
-      return checkState.sinceMs + firstProbeMs;
-  return undefined;
+/** Sets `usableAtMs` of the new servers. @returns the result of `findStart` */
+function awaitNewServers(
+  servers: Map<string, ServerHealth>,
+  members: readonly Member[],
+  { key, service, view, before, nowMs }: ServiceHealthInput,
+): number | undefined {
+  const nodes = members
+    .filter((one) => isNode(service.realServers.get(one.key)))
+    .map((one) => ({ ...one, isInUse: (view.weightOf(key, one.key) ?? 0) > 0 }));
+  const startsAtMs = findStart(service, before, nodes, nowMs);
+  for (const [name, health] of servers) {
+    const delay = isNode(service.realServers.get(name)) ? startsAtMs : undefined;
+    const usableAtMs = findUsableAt(health.checkState, delay, nowMs);
+    if (usableAtMs !== undefined) servers.set(name, { ...health, usableAtMs });
+  }
+  return startsAtMs;
 }
 
 interface Member {
@@ -173,29 +176,6 @@ function findStandbys(
   return new Set(declining.map(({ key }) => key));
 }
 
-/**
- * Returns when the servers of a new service start to get clients, or undefined if they do now. A service that the
- * kernel already serves is not new, unless its earlier servers needed no delay. The delay begins when the first server
- * is up; until then the result is Infinity.
- */
-function findStart(
-  { key, service, view, nowMs, before }: ServiceHealthInput,
-  isAnyUp: boolean,
-): number | undefined {
-  const { policy, realServers } = service;
-  const isKnown = (): boolean =>
-    [...realServers.keys()].some((server) => (view.weightOf(key, server) ?? 0) > 0);
-  const isNew =
-    before === undefined
-      ? !isKnown()
-      : before.startsAtMs !== undefined || before.base.policy.startDelayMs === undefined;
-  if (policy.startDelayMs === undefined || !isNew) return undefined;
-  if (!isAnyUp) return Infinity;
-  const { startsAtMs = Infinity } = before ?? {};
-  if (startsAtMs === Infinity) return nowMs + policy.startDelayMs;
-  return nowMs >= startsAtMs ? undefined : startsAtMs;
-}
-
 /** The servers, with the weight of each group divided among those of its servers that are up. */
 function withSharedWeights(
   { config, realServers }: DesiredVirtualService,
@@ -223,11 +203,6 @@ function withScriptWeight(server: DesiredRealServer, wanted: number | undefined)
   const scaled = Math.round((server.config.weight * wanted) / server.configuredWeight);
   const weight = wanted === 0 ? 0 : Math.min(Math.max(scaled, 1), maxKernelWeight);
   return { ...server, config: { ...server.config, weight } };
-}
-
-/** Whether a server should get clients according to its object. Only these servers count for the quorum. */
-export function isMember({ config, isSorry, refuses }: DesiredRealServer): boolean {
-  return config.weight > 0 && !isSorry && refuses !== true;
 }
 
 function evaluateServer(
@@ -317,7 +292,7 @@ function effectiveServerOf(input: EffectiveServerInput): {
     if (removes && health?.checkState?.isProven !== false) return quiesce('Expelled');
     return quiesce(intent === 'Drained' ? 'Standby' : server.lastResort ? 'LastResort' : 'Failed');
   }
-  if (!isUp && intent === 'Unready') return quiesce(removes ? 'Standby' : 'Failed');
+  if (!isUp && intent === 'Unready' && health?.isUp === false) return quiesce(removes ? 'Standby' : 'Failed');
   if (server.config.weight === 0) return still(server);
   if (isSorryServing) return quiesce(intent);
   if (slowStartMs === undefined) return still(server);

@@ -40,10 +40,10 @@ export interface ServiceHealth {
   readonly isQuorumMet: boolean;
   readonly isPanicking: boolean;
   readonly isSorryServing: boolean;
-  /** No server gets clients before this time. Undefined if there is no delay, and Infinity while no server is up. */
+  /** No node gets clients before this time. Undefined if there is no delay, and Infinity while no node is up. */
   readonly startsAtMs: number | undefined;
-  /** Whether it waits for its start delay, or for the first probe that begins it. */
-  readonly isStarting: boolean;
+  /** Whether it awaits new servers; see `isSettling`. */
+  readonly isSettling: boolean;
   /** When the result changes without a new probe; undefined if never. */
   readonly wakeAtMs: number | undefined;
 }
@@ -62,6 +62,8 @@ export interface ServerHealth {
   readonly heldUntilMs: number | undefined;
   /** The server is silent, but stays up until this time, because this director is or was isolated. May be Infinity. */
   readonly graceUntilMs: number | undefined;
+  /** Set while a new server awaits its first probe or its start delay, for until when at most. */
+  readonly usableAtMs?: number;
   /** When its slow start began. */
   readonly upSinceMs: number;
 }

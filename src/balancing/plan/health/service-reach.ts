@@ -2,8 +2,8 @@ import { Caches, emptyMap, keepIfEqual, type IpAddress } from '#base';
 import { longestTurnMs } from '#health/pure';
 import { vipOrMarkOf, vipsByMark, type VipOrMark } from '../addresses/mark-allocation.ts';
 import type { Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
-import { isMember } from './evaluate-service.ts';
 import type { HealthMemory, ServiceHealth } from './health-types.ts';
+import { isMember } from './settling.ts';
 
 interface Reach {
   readonly name: string;
@@ -89,15 +89,15 @@ export function listCheckIntervals({ services, allocations }: DesiredState): Rea
   return intervals;
 }
 
-/** Returns the VIPs of the services that get no clients yet, but will in a moment. */
+/** Returns the VIPs of the services that await new servers. */
 export function listStartingVips(
   health: HealthMemory,
   { allocations }: DesiredState,
 ): ReadonlySet<IpAddress> {
   const vipsOfMark = vipsByMark(allocations.marks);
   const vips = new Set<IpAddress>();
-  health.services.forEach(({ base, isStarting }) => {
-    if (isStarting) for (const vip of listVips(vipOrMarkOf(base), vipsOfMark)) vips.add(vip);
+  health.services.forEach(({ base, isSettling }) => {
+    if (isSettling) for (const vip of listVips(vipOrMarkOf(base), vipsOfMark)) vips.add(vip);
   });
   return vips;
 }

@@ -253,7 +253,7 @@ describe('slow start', () => {
   const spec = { slowStart: { durationSeconds: 100 } };
 
   it('lets weights rise, and asks to be called for each step', () => {
-    const web = world(spec, 2).up(1);
+    const web = world(spec, 2).up(1).down(2);
     assert.equal(web.weights(), '1: 9, 2: out');
     assert.equal(web.wakeAtMs, web.nowMs + 10_000);
     assert.equal(web.after(55_000).weights(), '1: 55, 2: out');

@@ -26,7 +26,7 @@ class Editing extends ModelDirector {
       ...[...this.states].find(([ip]) => entry.includes(ip))?.[1],
     });
     const desired = bridgeEdits(
-      { declared, objects: keyResources(this.input, this.#caches), stateOf, nowMs },
+      { declared, objects: keyResources(this.input, this.#caches), health: this.#memory, nowMs },
       this.#caches,
     );
     const result = applyHealth({
