@@ -558,8 +558,6 @@ export type Change =
   | {
       readonly type: 'ipvs';
       readonly operation: IpvsOperation;
-      /** Set if the older entries of an edited server can make its new clients fail; see `endEntries`. */
-      readonly endsEntries?: true;
       readonly reason: ChangeReason;
       readonly owner: ObjectRef | undefined;
     }

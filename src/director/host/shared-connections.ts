@@ -1,4 +1,4 @@
-import { isAnyDestination, type IpAddress } from '#base';
+import { isAnyDestination, memoize, type IpAddress } from '#base';
 import type { ProcConnections, VirtualServiceKey } from '#ipvs';
 import { vipsByMark, type DesiredState } from '#plan';
 import type { Host } from './host.ts';
@@ -61,7 +61,14 @@ export function hasOnlyVips(
   desired: DesiredState | undefined,
   isSuch: (vip: IpAddress) => boolean,
 ): boolean {
-  const vips =
-    key.kind === 'address' ? [key.vip] : (vipsByMark(desired?.allocations.marks ?? {}).get(key.mark) ?? []);
+  const vips = listVipsOf(key, desired);
   return vips.length > 0 && vips.every(isSuch);
+}
+
+const vipsOfMarks = memoize(vipsByMark);
+
+export function listVipsOf(key: VirtualServiceKey, desired: DesiredState | undefined): readonly IpAddress[] {
+  return key.kind === 'address'
+    ? [key.vip]
+    : (vipsOfMarks(desired?.allocations.marks ?? {}).get(key.mark) ?? []);
 }

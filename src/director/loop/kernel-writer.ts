@@ -10,7 +10,6 @@ import {
   type ApplyResult,
   type ChangeFailure,
 } from '../host/apply.ts';
-import { endEntries } from '../host/end-entries.ts';
 import { ConflictingWriterMonitor } from '../host/conflicting-writer-monitor.ts';
 import type { Host } from '../host/host.ts';
 import { RetryGate } from '../host/retry-gate.ts';
@@ -79,15 +78,6 @@ export class KernelWriter {
       nowMs: clock.monotonicMs(),
       desired,
       observed: host.state,
-    });
-    await endEntries(result.applied, {
-      apply: (operations) => host.applyOperations(operations),
-      listUnresolvedVips: () =>
-        host.traffic
-          .listUnresolved('pending')
-          .filter(
-            (one) => desired.vips.some(({ vip }) => vip === one) && !host.conflicts.awaited.includes(one),
-          ),
     });
     const isDone = result.applied.length === due.length && plan.drains.length === 0 && !plan.isFollowedUp;
     this.#settled = isDone ? inputs : {};

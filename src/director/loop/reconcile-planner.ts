@@ -21,6 +21,7 @@ import type { Ledger } from '../state/ledger.ts';
 import { nextMaintenance, type Maintenance, type MaintenanceProgress } from '../state/maintenance.ts';
 import type { DirectorWeights } from '../weights/director-weights.ts';
 import { DeclaredState, type DeclaredStateOptions } from './declared-state.ts';
+import { OlderEntries } from './older-entries.ts';
 import { Ramps, type RampStage } from './ramps.ts';
 
 /**
@@ -109,6 +110,7 @@ export class ReconcilePlanner {
   readonly #drainCounts = new DrainCounts();
   readonly #maintenance: MaintenanceMonitor;
   readonly #ramps: RampStage;
+  readonly #olderEntries: OlderEntries;
   /** When the drains of the last plan need new connection counts, in wall-clock time. */
   #countAtMs = Number.NEGATIVE_INFINITY;
   /** The desired state that the last reconcile without a failure applied. */
@@ -123,6 +125,7 @@ export class ReconcilePlanner {
     this.#fitness = new FitnessMonitor(options, this.#caches);
     this.#maintenance = new MaintenanceMonitor(options.host);
     this.#ramps = options.ramps ?? new Ramps(options.host);
+    this.#olderEntries = new OlderEntries(options.host, options.clock);
   }
 
   /** The desired state of the last reconcile, before health checks and maintenance were applied. */
@@ -135,9 +138,12 @@ export class ReconcilePlanner {
     const { clock } = this.#options;
     const times = [
       ...(this.#healthWakeAtMs === undefined ? [] : [this.#healthWakeAtMs - clock.wallMs()]),
-      ...[this.#maintenance.recheckAtMs, this.#ramps.dueAtMs, this.#declared.dueAtMs].flatMap((atMs) =>
-        atMs === undefined ? [] : atMs - clock.monotonicMs(),
-      ),
+      ...[
+        this.#maintenance.recheckAtMs,
+        this.#ramps.dueAtMs,
+        this.#declared.dueAtMs,
+        this.#olderEntries.dueAtMs,
+      ].flatMap((atMs) => (atMs === undefined ? [] : atMs - clock.monotonicMs())),
     ];
     return times.length === 0 ? undefined : Math.min(...times);
   }
@@ -175,7 +181,8 @@ export class ReconcilePlanner {
       isDrained,
     });
     const ramped = await this.#ramps.apply(effective, startMs);
-    const desired = this.#caches.keep(lastDesired, this.#withdraw(ramped, verdict, maintenance));
+    const announced = this.#withdraw(ramped, verdict, maintenance);
+    const desired = this.#caches.keep(lastDesired, this.#olderEntries.apply(announced, check.isDriftCheck));
     const progress = this.#maintenance.check(maintenance, { nowMs: startMs, ledger, desired: this.declared });
     host.observeSysctls(desired.sysctls, check.isDriftCheck);
     // With thousands of servers the steps before and after this line take tens of milliseconds each.
@@ -214,6 +221,7 @@ export class ReconcilePlanner {
   /** Must be called when the kernel has accepted a plan. Later differences from it count as drift. */
   noteApplied({ desired, plan: { packetRules, sysctls } }: PlannedReconcile): void {
     this.#previous = { desired, packetRules, sysctls };
+    this.#olderEntries.observe();
   }
 
   /** See `DeclaredState.resync`. */

@@ -147,15 +147,9 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
   else if (context.before.has(formatEntry(key, serverKey))) reason = 'Restored';
   else if (isDrift) reason = 'Drift';
   else if (isQuiesced) reason = 'Quiesced';
-  const change = ipvsChange(
-    { type: 'editRealServer', service, realServer: server.key, config },
-    reason,
-    server.owner,
+  (isQuiesced ? phases.quiesced : raised).push(
+    ipvsChange({ type: 'editRealServer', service, realServer: server.key, config }, reason, server.owner),
   );
-  const endsEntries =
-    config.forwarding === 'DR' && there.config.forwarding !== 'DR' && !isDrift && !isAdopted;
-  context.hasLostEntries ||= endsEntries;
-  (isQuiesced ? phases.quiesced : raised).push(endsEntries ? { ...change, endsEntries } : change);
   return config.weight;
 }
 
