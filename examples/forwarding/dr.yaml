@@ -21,6 +21,8 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata: { name: web-dr }
 spec:
+  # The next pod is replaced only after the directors have checked the last one.
+  minReadySeconds: 10
   selector: { matchLabels: { app: web-dr } }
   template:
     metadata: { labels: { app: web-dr } }

@@ -22,6 +22,8 @@ apiVersion: apps/v1
 kind: DaemonSet
 metadata: { name: web-tun }
 spec:
+  # The next pod is replaced only after the directors have checked the last one.
+  minReadySeconds: 10
   selector: { matchLabels: { app: web-tun } }
   template:
     metadata: { labels: { app: web-tun } }

@@ -593,8 +593,10 @@ export { hasOwnerFlag, ownerFlag } from '#ipvs/pure';
 export interface VrrpRole {
   /** The shared VIPs that the host also has on `lo`. */
   readonly loopbackVips: readonly IpAddress[];
-  /** The VIPs that only this director holds. */
+  /** Those of them that only this director holds. */
   readonly heldVips: readonly IpAddress[];
+  /** Whether it is the only holder of any VIP. */
+  readonly isMaster: boolean;
   /** The other directors whose process has been heard lately. */
   readonly livePeers: readonly IpAddress[];
 }

@@ -222,21 +222,21 @@ export class Failover {
     return this.#priorityChanges;
   }
 
-  /** Undefined unless this host has a shared VIP on `lo` too, as a DR server does. */
+  /** Undefined while no VIP is shared. */
   get role(): VrrpRole | undefined {
+    if (this.vips.size === 0) return undefined;
     const loopbackVips = this.vips.lastObserved.flatMap(({ ip, device, protocol }) =>
       device === 'lo' && protocol !== vipAddressProtocol && this.vips.has(ip) ? ip : [],
     );
-    if (loopbackVips.length === 0) return undefined;
+    const isMaster = this.isOwner && !this.#hasSplitBrain;
     // In a cluster, directors exchange no settings. Up to 0.3.0, they report no fitness.
     const heard = (['settings', 'fitness'] as const).flatMap((kind) => [
       ...(this.#options.peers?.heard(kind).keys() ?? []),
     ]);
     return {
       loopbackVips,
-      heldVips: this.#hasSplitBrain
-        ? []
-        : this.#election.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])),
+      heldVips: loopbackVips.filter((vip) => isMaster && !this.isElsewhere(vip)),
+      isMaster,
       livePeers: [...new Set(heard)].toSorted(),
     };
   }

@@ -44,6 +44,7 @@ export function findAffected(
   };
   const mentions = new Set<Mention>([
     ...differing(({ facts }) => facts.ownAddresses),
+    ...(isEqualJson(was.vrrpRole, is.vrrpRole) ? [] : is.facts.ownAddresses),
     ...differing(({ facts }) => facts.nextHops),
     ...differing(({ facts }) => facts.addressesOfOthers),
     ...differing(({ facts }) => facts.cluster?.nodeAddresses),
@@ -60,7 +61,12 @@ export function findAffected(
 
 /** A new fact counts for all services until it is listed here. */
 function sharedByAll({ facts, nodePaths, policy }: HostRules): object {
-  const foundByMention = { ownAddresses: facts.ownAddresses.length > 0, nextHops: 0, addressesOfOthers: 0 };
+  const foundByMention = {
+    ownAddresses: facts.ownAddresses.length > 0,
+    nextHops: 0,
+    addressesOfOthers: 0,
+    vrrpRole: 0,
+  };
   const cluster = facts.cluster && { ...facts.cluster, nodeAddresses: 0, nodes: 0, podCidrs: 0, peers: 0 };
   const readByNone = {
     denyingChains: 0,

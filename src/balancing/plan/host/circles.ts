@@ -3,6 +3,8 @@ import type { RealServerRules } from '../real-servers/server-maker.ts';
 import type { RejectionList } from '../rejections.ts';
 import type { DesiredRealServer, VirtualServiceDraft } from '../types.ts';
 
+type Servers = readonly (readonly [string, DesiredRealServer])[];
+
 /**
  * Prevents forwarding loops. With DR and TUN, a packet reaches its real server still addressed to the VIP. If that
  * server is a director of the same service, its IPVS schedules the packet again, perhaps to the first director, and the
@@ -21,19 +23,23 @@ export function breakCircles(
   let isOpen = false;
   for (const { service, claims } of draft.services) {
     const keepers = [...service.realServers].filter(([, { config }]) => config.forwarding !== 'NAT');
-    const own = keepers.map(([, { key }]) => key.rip).filter((rip) => ownAddresses.has(rip));
-    if (keepers.length < 2 || own.length === 0) continue;
+    const own = keepers.filter(([, { key }]) => ownAddresses.has(key.rip));
+    if (own.length === 0) continue;
+    const peers = keepers.filter(([, { key }]) => otherDirectors?.has(key.rip) === true);
     const vips = claims.map(({ vip }) => vip);
-    if (followRole(service.realServers, vips, rules)) continue;
-    // Files list one address of each director. If this one goes by another, its peers may too.
-    const isDisguised =
-      failover?.isFromFiles === true && !own.some((rip) => failover.directors.includes(rip));
-    isOpen ||= otherDirectors === undefined || isDisguised;
-    for (const [name, { key }] of keepers) {
-      if (otherDirectors?.has(key.rip) !== true) continue;
-      removed.add(key.rip);
-      service.realServers.delete(name);
+    const role = peers.length === 0 ? undefined : findRole(own, vips, rules);
+    if (role === undefined) {
+      // Files list one address of each director. If this one goes by another, its peers may too.
+      const isDisguised =
+        failover?.isFromFiles && !own.some(([, { key }]) => failover.directors.includes(key.rip));
+      isOpen ||= keepers.length > 1 && (otherDirectors === undefined || isDisguised === true);
+      for (const [, { key }] of peers) removed.add(key.rip);
     }
+    // A director that is silent may still have the table of a master.
+    const silent = peers.filter(([, { key }]) => !rules.vrrpRole?.livePeers.includes(key.rip));
+    const others = [...service.realServers].filter(([, { key }]) => !ownAddresses.has(key.rip));
+    for (const [name] of role === 'Master' ? silent : role === 'Backup' ? others : peers)
+      service.realServers.delete(name);
   }
   if (!isOpen && removed.size === 0) return;
   refusals.warn({
@@ -50,24 +56,19 @@ export function breakCircles(
 }
 
 /**
- * Leaves a backup only its own servers. The master leaves out a director that is silent, because that one may
- * still have the table of a master.
- * @returns false if the role does not decide, as for routed VIPs
+ * The election counts only if the backups can serve, for which they need the VIP on `lo`. This host shows whether they
+ * have it, unless its pod takes no clients: the address then comes and goes with the pod.
+ * @returns undefined if the role does not decide, as for routed VIPs
  */
-function followRole(
-  servers: Map<string, DesiredRealServer>,
+function findRole(
+  own: Servers,
   vips: readonly IpAddress[],
-  { ownAddresses, otherDirectors, vrrpRole }: RealServerRules,
-): boolean {
-  const isPeer = ({ key, config }: DesiredRealServer): boolean =>
-    config.forwarding !== 'NAT' && otherDirectors?.has(key.rip) === true;
-  if (vrrpRole === undefined || !vips.every((vip) => vrrpRole.loopbackVips.includes(vip))) return false;
-  if (![...servers.values()].some(isPeer)) return false;
-  const isMaster = vips.every((vip) => vrrpRole.heldVips.includes(vip));
-  for (const [name, server] of servers) {
-    const { rip } = server.key;
-    if (isMaster ? isPeer(server) && !vrrpRole.livePeers.includes(rip) : !ownAddresses.has(rip))
-      servers.delete(name);
-  }
-  return true;
+  rules: RealServerRules,
+): 'Master' | 'Backup' | undefined {
+  const { vrrpRole: role, pools, hasCluster } = rules;
+  if (role === undefined) return undefined;
+  if (vips.every((vip) => role.loopbackVips.includes(vip)))
+    return vips.every((vip) => role.heldVips.includes(vip)) ? 'Master' : 'Backup';
+  const isOut = hasCluster && own.every(([, { config }]) => config.weight === 0);
+  return isOut && role.isMaster && vips.every((vip) => pools.isAnnouncedByL2(vip)) ? 'Master' : undefined;
 }
