@@ -375,6 +375,8 @@ export interface DesiredRealServer {
   readonly isSorry: boolean;
   /** Set if the entry is not a server: the director itself rejects these clients (`reject` of a RealServer). */
   readonly refuses?: true;
+  /** Set if it is this host, and other directors send it clients. The maintenance of this director leaves it alone. */
+  readonly servesPeers?: true;
   /** Set if the weight is 0 only because this director is in maintenance, so the server stays (`quiesceDirector`). */
   readonly isInMaintenance?: true;
   readonly owner: ObjectRef;

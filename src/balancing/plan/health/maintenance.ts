@@ -21,6 +21,7 @@ function quiesceService(service: DesiredVirtualService): DesiredVirtualService {
 }
 
 function quiesceServer(server: DesiredRealServer): DesiredRealServer {
+  if (server.servesPeers) return server;
   // Persistence is dropped, so that returning clients move to another director.
   if (server.config.weight === 0)
     return server.intent === 'Drained' ? { ...server, intent: 'Standby' } : server;

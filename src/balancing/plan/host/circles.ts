@@ -27,6 +27,8 @@ export function breakCircles(
     if (own.length === 0) continue;
     const peers = keepers.filter(([, { key }]) => otherDirectors?.has(key.rip) === true);
     const vips = claims.map(({ vip }) => vip);
+    if (getsClientsOfPeers(keepers, vips, rules))
+      for (const [name, server] of own) service.realServers.set(name, { ...server, servesPeers: true });
     const role = peers.length === 0 ? undefined : findRole(own, vips, rules);
     if (role === undefined) {
       // Files list one address of each director. If this one goes by another, its peers may too.
@@ -71,4 +73,13 @@ function findRole(
     return vips.every((vip) => role.heldVips.includes(vip)) ? 'Master' : 'Backup';
   const isOut = hasCluster && own.every(([, { config }]) => config.weight === 0);
   return isOut && role.isMaster && vips.every((vip) => pools.isAnnouncedByL2(vip)) ? 'Master' : undefined;
+}
+
+/** Whether another director sends clients to this one: the master, or with routed VIPs one that is no server itself. */
+function getsClientsOfPeers(keepers: Servers, vips: readonly IpAddress[], rules: RealServerRules): boolean {
+  const { vrrpRole: role, pools, failover, ownAddresses } = rules;
+  if (!vips.some((vip) => pools.isRouted(vip)))
+    return vips.some((vip) => role?.loopbackVips.includes(vip) === true && !role.heldVips.includes(vip));
+  const isServer = (ip: IpAddress) => ownAddresses.has(ip) || keepers.some(([, { key }]) => key.rip === ip);
+  return failover?.directors.every(isServer) === false;
 }
