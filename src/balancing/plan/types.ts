@@ -392,6 +392,8 @@ export interface DesiredVirtualService {
   readonly ignoredClientFaults?: readonly ClientFault[];
   /** The service only forwards probes to one real server (`addProbeServices`). */
   readonly isForProbes?: true;
+  /** Set if it lacks working servers that only other directors may use (`breakCircles`). */
+  readonly omitsPeers?: true;
   /** What `bridgeEdits` keeps although the objects no longer have it. `ruleSources` lack the rules for that. */
   readonly bridged?: 'Servers' | 'Whole';
   /** By `formatRealServerKey`. */
@@ -408,7 +410,10 @@ export interface VipProbe {
 
 /** One kernel service, before its real servers are added. */
 export interface ServiceDraft {
-  readonly service: DesiredVirtualService & { realServers: Map<string, DesiredRealServer> };
+  readonly service: DesiredVirtualService & {
+    realServers: Map<string, DesiredRealServer>;
+    omitsPeers?: true;
+  };
   /** The result of `formatVirtualServiceKey`. */
   readonly key: string;
   /** The first address. Probes through the service go there. */

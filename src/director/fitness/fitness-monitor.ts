@@ -1,5 +1,5 @@
 import type { DirectorConfiguration } from '#api';
-import { emptyMap, type Caches, type Clock, type IpAddress, type Logger } from '#base';
+import { emptyMap, Caches, type Clock, type IpAddress, type Logger } from '#base';
 import { isCutOff, type BgpState } from '#bgp';
 import { formatVips } from '#failover';
 import { isOwnAddress, routedVipDevice } from '#host-network';
@@ -11,6 +11,7 @@ import {
   listIsolatedServices,
   type DesiredState,
   type HealthMemory,
+  type ServiceHealth,
 } from '#plan';
 import type { Host } from '../host/host.ts';
 import type { DesiredView } from '../source/desired-source.ts';
@@ -45,6 +46,7 @@ const startMs = 20_000;
 export class FitnessMonitor {
   readonly #options: FitnessOptions;
   readonly #caches: Caches;
+  readonly #fallbackCaches = new Caches();
   readonly #routes: ServerRoutes;
   readonly #exchange: ReportExchange<'roles' | Exclude<keyof Fitness, `is${string}`>> | undefined;
   #startedMs: number | undefined;
@@ -112,6 +114,9 @@ export class FitnessMonitor {
       isMaster: isRouted ? isLastWithRouted : isOwner,
       faults,
       lostVips: [...findLostVips(declared, effective, caches, unreached)],
+      fallbackVips: [
+        ...findLostVips(declared, effective, this.#fallbackCaches, caches.map(ifFallback, health.services)),
+      ],
       announced: bgp?.state?.announced ?? [],
       interrupted: isRouted ? (bgp?.state?.interrupted ?? []) : [],
     };
@@ -123,11 +128,12 @@ export class FitnessMonitor {
       roles: [...(isServing ? ['Serving'] : []), ...(isMaster ? ['Master'] : [])],
     });
     return [...(this.#exchange?.read().values() ?? [])].map(
-      ({ roles = [], faults = [], lostVips = [], announced = [], interrupted = [] }) => ({
+      ({ roles = [], faults = [], lostVips = [], fallbackVips = [], announced = [], interrupted = [] }) => ({
         isServing: roles.includes('Serving'),
         isMaster: roles.includes('Master'),
         faults,
         lostVips,
+        fallbackVips,
         announced,
         interrupted,
       }),
@@ -160,3 +166,4 @@ export class FitnessMonitor {
 }
 
 const either = (a?: true, b?: true) => a ?? b;
+const ifFallback = ({ counts }: ServiceHealth) => counts.up === 0 || undefined;

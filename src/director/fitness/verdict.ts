@@ -17,6 +17,8 @@ export interface Fitness {
   readonly faults: readonly string[];
   /** The routed VIPs for which it reaches no real server. */
   readonly lostVips: readonly string[];
+  /** The routed VIPs whose clients get only sorry servers, or servers that fail their checks. @default none */
+  readonly fallbackVips?: readonly string[];
   /** The pools, by name and family, that an established BGP session carries. */
   readonly announced: readonly string[];
   /** The pools for which it has sessions, and none that is established. */
@@ -31,9 +33,10 @@ const faultMessages = {
 export type HostFault = keyof typeof faultMessages;
 
 export interface FitnessFacts {
-  readonly own: Omit<Fitness, 'faults' | 'lostVips'> & {
+  readonly own: Omit<Fitness, 'faults' | 'lostVips' | 'fallbackVips'> & {
     readonly faults: readonly HostFault[];
     readonly lostVips: readonly IpAddress[];
+    readonly fallbackVips?: readonly IpAddress[];
   };
   readonly others: readonly Fitness[];
   /** Whether a director sends no report, because it is down, behind a firewall, or of an earlier release. */
@@ -80,8 +83,13 @@ export function judgeFitness(facts: FitnessFacts, last?: Verdict): Verdict {
   const fitter = peers.filter(({ faults }) => faults.length < own.faults.length);
   const heirs = peers.filter(({ announced }) => isSubset(own.announced, announced));
   const hasFitterHeir = heirs.some((heir) => fitter.includes(heir));
-  const losses = own.lostVips.length === 0 ? [] : heirs.map(({ lostVips }) => new Set(lostVips));
-  const servedElsewhere = own.lostVips.filter((vip) => losses.some((lost) => !lost.has(vip)));
+  const listServedElsewhere = (name: 'lostVips' | 'fallbackVips'): readonly IpAddress[] => {
+    const losses = own[name]?.length
+      ? heirs.map((heir) => new Set([...heir.lostVips, ...(heir[name] ?? [])]))
+      : [];
+    return own[name]?.filter((vip) => losses.some((lost) => !lost.has(vip))) ?? [];
+  };
+  const servedElsewhere = [...listServedElsewhere('lostVips'), ...listServedElsewhere('fallbackVips')];
 
   const behind = [...servedElsewhere, ...(fitter.length > 0 ? (['Host'] as const) : [])];
   const behindSinceMs = new Map(behind.map((key) => [key, last?.behindSinceMs.get(key) ?? nowMs]));
@@ -130,5 +138,8 @@ function hasLastRoute({ own, others }: FitnessFacts): boolean {
 function listEqualOrFitter({ own, others, hasSilent }: FitnessFacts): readonly Fitness[] {
   const known = others.filter(({ isServing, faults }) => isServing && isSubset(faults, own.faults));
   if (!hasSilent || [own, ...others].some(({ isMaster }) => isMaster)) return known;
-  return [...known, { ...own, faults: [], lostVips: [], announced: [...own.announced, ...own.interrupted] }];
+  return [
+    ...known,
+    { ...own, faults: [], lostVips: [], fallbackVips: [], announced: [...own.announced, ...own.interrupted] },
+  ];
 }

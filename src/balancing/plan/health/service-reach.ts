@@ -50,7 +50,7 @@ function reachOf(
 ): OwnReach | undefined {
   if (service === undefined || service.isForProbes === true) return undefined;
   const members = [...service.realServers.values()].filter(isMember);
-  if (members.length === 0 && !hasOwnObjects) return undefined;
+  if (members.length === 0 && !hasOwnObjects && !service.omitsPeers) return undefined;
   const { counts, isAllSilent = false, isSorryServing = false, isPanicking = false } = health ?? {};
   const check = members.find((server) => server.check !== undefined)?.check;
   const intervalMs = check === undefined ? 0 : longestTurnMs(check.probe);

@@ -73,7 +73,9 @@ export function findLostVips(
 }
 
 function ifExpected(declared?: DesiredVirtualService, effective?: DesiredVirtualService) {
-  return declared !== undefined && declared.isForProbes !== true && takesClients(declared)
+  return declared !== undefined &&
+    declared.isForProbes !== true &&
+    (takesClients(declared) || declared.omitsPeers)
     ? effective
     : undefined;
 }

@@ -36,6 +36,7 @@ export function breakCircles(
         failover?.isFromFiles && !own.some(([, { key }]) => failover.directors.includes(key.rip));
       isOpen ||= keepers.length > 1 && (otherDirectors === undefined || isDisguised === true);
       for (const [, { key }] of peers) removed.add(key.rip);
+      if (peers.some(([, { config }]) => config.weight > 0)) service.omitsPeers = true;
     }
     // A director that is silent may still have the table of a master.
     const silent = peers.filter(([, { key }]) => !rules.vrrpRole?.livePeers.includes(key.rip));
