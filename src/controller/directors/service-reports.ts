@@ -10,7 +10,7 @@ export interface ServiceReports {
   readonly health: ServiceHealth | undefined;
   /** Absent if no director sees clients fail. */
   readonly unserved?: UnservedClients | undefined;
-  /** The directors that reject every server which the controller has found. @default none */
+  /** The directors that get its clients, and whose kernel has no server for it. @default none */
   readonly withoutServers?: readonly string[] | undefined;
   /** All other problems. It has `PortDown` only if each director that gets clients has a working port. @default none */
   readonly reported?: readonly Problem[] | undefined;
@@ -35,7 +35,7 @@ export function sumUpReports(
   );
   const full = active.filter(({ faults }) => faults?.includes('ConntrackFull')).map(({ name }) => name);
   const reported = reportedProblems(directors, object).filter(
-    ({ reason }) => isPartial || reason !== 'PortDown',
+    ({ reason }) => reason !== 'NoRealServers' && (isPartial || reason !== 'PortDown'),
   );
   if (ofBackups !== undefined && ofBackups.failing > (health?.failing ?? 0))
     reported.push({

@@ -7,6 +7,7 @@ import { SettingsMonitor } from '../host/settings-monitor.ts';
 import type { DesiredSource } from '../source/desired-source.ts';
 import type { LastGoodStore } from '../state/last-good.ts';
 import type { TableStore } from '../state/table-store.ts';
+import { findEmptyServices } from '../status/empty-services.ts';
 import { findFirewallProblems } from '../status/firewall-problems.ts';
 import { findPodNetworkProblems } from '../status/pod-network-problems.ts';
 import { ProgrammedVersions } from '../status/programmed-versions.ts';
@@ -115,6 +116,7 @@ export class ResultPublisher {
       ...this.#findings,
       health,
       host: host.state,
+      emptyServices: findEmptyServices(desired, host.state.table, this.#caches),
       announcementProblem: host.announcementProblem,
       maintenance: progress,
       locate: this.#locate,

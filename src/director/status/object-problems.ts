@@ -2,12 +2,14 @@
 import { formatObjectRef, parseObjectRef, type DirectorRejection } from '#api';
 import { inTurns, lookUpReason, objectKey, type Problem } from '#base';
 import { reportVipFaults } from '#plan';
+import { canServe } from '../health/describe-trouble.ts';
 import { findDeadLinkIn } from '../host/uplink-monitor.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
+import type { Emptiness } from './empty-services.ts';
 import { findDownPorts, listRefusedServers, ownersOfVip } from './port-faults.ts';
-import { collectProblems, listServerErrors, type ReconcileResult } from './status-parts.ts';
-import { describeVirtualServices } from './virtual-service-status.ts';
+import { collectProblems, listServerErrors, summarizeHealth, type ReconcileResult } from './status-parts.ts';
+import { describeVirtualServices, noRealServers } from './virtual-service-status.ts';
 
 export interface SortedProblems {
   readonly refused: readonly DirectorRejection[];
@@ -27,16 +29,17 @@ export function sortProblems(pass: ReconcileResult, ofPeers: readonly ProblemSta
   const ofServers = listRefusedServers(pass).map((one) => ({ ...one, object: formatObjectRef(one.owner) }));
   const errors = [...named('error'), ...listUnbound(pass), ...ofServers.filter(({ isClosed }) => isClosed)];
   const known = new Set(errors.map(({ object }) => object));
-  const stranded = describeStranded(pass);
-  const withoutLink = [...listCutOff(pass), ...stranded.filter(({ reason }) => reason === noLink)];
+  const withoutLink = [...listCutOff(pass), ...listBehindDeadLinks(pass)];
+  const { Unused: unused = [], Bare: bare = [] } = listEmpty(pass);
   return {
     refused: shareRoom([...errors, ...withoutLink.filter(({ object }) => !known.has(object))]),
+    // The controller knows by itself of the services without endpoints, so they get only the room that is left.
     warnings: shareRoom([
       ...[...findDownPorts(pass)].map(([object, fault]) => ({ ...fault, object })),
-      ...stranded.filter(({ reason }) => reason === 'NoRealServers'),
+      ...unused,
       ...ofServers.filter(({ isClosed }) => !isClosed),
       ...named('warning'),
-    ]),
+    ]).concat(bare),
     own: problems.flatMap(({ object, where, reason, message }) =>
       object === undefined ? { reason, message: `${message} (${where})` } : [],
     ),
@@ -80,20 +83,37 @@ function listCutOff(pass: ReconcileResult): readonly DirectorRejection[] {
   ).map((one) => ({ ...one, object: formatObjectRef(one.object) }));
 }
 
-/** The state of the VirtualServices whose servers this director may be unable to use, unknown to the controller. */
-function describeStranded(pass: ReconcileResult): readonly DirectorRejection[] {
-  const suspects = new Set(listServerErrors(pass).map(({ virtualService }) => virtualService));
+/** Health checks and maintenance have reports of their own, which say more. */
+function listEmpty(pass: ReconcileResult): Partial<Record<Emptiness, readonly DirectorRejection[]>> {
+  if (pass.maintenance !== undefined) return {};
+  const failing = new Set(
+    summarizeHealth(pass).services.flatMap((one) => (canServe(one.trouble) ? [] : one.object)),
+  );
+  const rejecting = new Set(
+    listServerErrors(pass).map(({ virtualService }) => `VirtualService ${virtualService}`),
+  );
+  const empty = [...pass.emptyServices.keys()].flatMap((object) =>
+    failing.has(object) ? [] : { ...noRealServers, object },
+  );
+  return Object.groupBy(empty, ({ object }) =>
+    rejecting.has(object) ? 'Unused' : (pass.emptyServices.get(object) ?? 'Bare'),
+  );
+}
+
+function listBehindDeadLinks(pass: ReconcileResult): readonly DirectorRejection[] {
   const deadLinkTo = findDeadLinkIn(pass.host);
-  for (const { owner, realServers } of pass.desired.services.values()) {
-    const [first] = realServers.values();
-    if (first !== undefined && deadLinkTo(first.key.rip) !== undefined) suspects.add(objectKey(owner));
-  }
+  const suspects = new Set<string>();
+  for (const { owner, realServers } of pass.desired.services.values())
+    for (const { key, config } of realServers.values()) {
+      if (config.weight === 0) continue;
+      if (deadLinkTo(key.rip) !== undefined) suspects.add(objectKey(owner));
+      break;
+    }
   if (suspects.size === 0) return [];
   const resources = pass.desired.accepted.virtualServices.filter(({ metadata }) =>
     suspects.has(objectKey(metadata)),
   );
-  return describeVirtualServices(pass, resources).map((one) => ({
-    ...one,
-    object: formatObjectRef(one.object),
-  }));
+  return describeVirtualServices(pass, resources).flatMap((one) =>
+    one.reason === noLink ? { ...one, object: formatObjectRef(one.object) } : [],
+  );
 }

@@ -23,6 +23,7 @@ import type { Ledger } from '../state/ledger.ts';
 import type { MaintenanceProgress } from '../state/maintenance.ts';
 import { listBgpProblems } from './bgp-status.ts';
 import { listCap, type Attributed, type DrainStatus, type FailingStatus } from './director-status.ts';
+import type { Emptiness } from './empty-services.ts';
 
 /** The result of a reconcile, from which statuses and metrics are derived. */
 export interface ReconcileResult {
@@ -34,6 +35,8 @@ export interface ReconcileResult {
   readonly desired: DesiredState;
   readonly health: HealthState;
   readonly host: HostState;
+  /** The result of `findEmptyServices`. */
+  readonly emptyServices: ReadonlyMap<string, Emptiness>;
   readonly ledger: Ledger;
   readonly result: ApplyResult;
   readonly failures: ReadonlyMap<string, ChangeFailure>;

@@ -9,7 +9,7 @@ import {
 import { formatErrorForPeople, objectKey, type IpAddress, type Problem, type Reason } from '#base';
 import { vipsByMark, type TroubledService } from '#plan';
 import type { WeightsExplanation } from '#weight-pools';
-import { describeTrouble, isWorse } from '../health/describe-trouble.ts';
+import { canServe, describeTrouble, isWorse } from '../health/describe-trouble.ts';
 import { findDeadLinkIn } from '../host/uplink-monitor.ts';
 import { findBgpProblem } from './bgp-status.ts';
 import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
@@ -156,6 +156,11 @@ function findNetworkProblem(
   return isUnheld ? { reason: 'NoElection', message: formatErrorForPeople(failover.problem) } : undefined;
 }
 
+export const noRealServers: Problem = {
+  reason: 'NoRealServers',
+  message: 'No real server has a weight above 0.',
+};
+
 const inMaintenance: Problem = {
   reason: 'Maintenance',
   message: 'This director is in maintenance and refuses new clients.',
@@ -169,16 +174,15 @@ function describeVirtualService(
   const object: ObjectRef = objectRefOf(resource);
   const parts = byOwner.get(formatObjectRef(object));
   const serving = parts?.serving ?? 0;
+  const isEmpty = serving === 0 || pass.emptyServices.has(formatObjectRef(object));
   const degraded = (text: string | undefined): Problem | undefined =>
     text === undefined ? undefined : { reason: 'Degraded', message: text };
-  const { reason, message }: Problem =
-    parts?.problem ??
+  const { reason, message }: Problem = parts?.problem ??
     (pass.maintenance && inMaintenance) ??
     degraded(findDownPorts(pass).get(formatObjectRef(object))?.message) ??
+    (isEmpty && canServe(parts?.trouble?.trouble ?? 'Degraded') ? noRealServers : undefined) ??
     describeTrouble(parts?.trouble) ??
-    (serving === 0
-      ? { reason: 'NoRealServers', message: 'No real server has a weight above 0.' }
-      : (degraded(parts?.warning) ?? { reason: 'Serving', message: '' }));
+    degraded(parts?.warning) ?? { reason: 'Serving', message: '' };
   return {
     object,
     addresses: parts?.networks ?? [...(parts?.addresses ?? [])],

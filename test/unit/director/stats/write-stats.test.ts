@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { Caches } from '#base';
 import { startStats } from '../../../../src/director/stats/start-stats.ts';
 import { noHistory } from '../../../../src/director/host/uplink-history.ts';
+import { findEmptyServices } from '../../../../src/director/status/empty-services.ts';
 import { StatusReporter } from '../../../../src/director/status/status-reporter.ts';
 import { parseDirectorStats, type DirectorStats, type StatsQuery } from '#overview';
 import { quiesceDirector, type DesiredStateInput } from '#plan';
@@ -70,6 +72,7 @@ class World {
         firewalls: [],
         uplinkHistory: noHistory,
       },
+      emptyServices: findEmptyServices(director.previous, new Map(director.host.table), new Caches()),
       ledger: { drains: director.drains },
       result: { applied: [], failures: [] },
       failures: new Map(),
