@@ -51,9 +51,10 @@ export function watchRealServerTriggers(
     nodes.subscribe((change) => {
       const [before, after] =
         change.kind === 'changed' ? [change.before, change.after] : [undefined, ...sidesOf(change)];
+      if (after === undefined) return;
       const isAlike =
-        drainsAlike(before, after) && before?.strayAnnotation?.message === after?.strayAnnotation?.message;
-      if (after !== undefined && !isAlike) enqueueAll(keysOnNode(stores, after.name));
+        drainsAlike(before, after) && before?.strayAnnotation?.message === after.strayAnnotation?.message;
+      if (!isAlike) enqueueAll(keysOnNode(stores, after.name));
     }),
   ];
   enqueueAll([...realServers.keys(), ...realServers.malformed.keys()]);

@@ -154,6 +154,15 @@ describe('what a change concerns', () => {
     );
   });
 
+  it('a new list of nodes without a change: none', () => {
+    const { stores, woken } = watched();
+    const list = { entries: new Map(), malformed: new Map(), isComplete: true, resourceVersion: '9' };
+    assert.deepEqual(
+      woken(() => stores.nodes.replace(list)),
+      [],
+    );
+  });
+
   it('a VirtualService: those behind it, if it asks for something else', () => {
     const { stores, woken } = watched();
     const behind = ['any', 'data', 'gold', 'service', 'web'];
