@@ -1,9 +1,11 @@
 import type { Logger } from '#base';
-import { countHalfOpen, readTotalConnections } from '#ipvs';
+import { readTotalConnections, type TableEntry } from '#ipvs';
 import type { ConnectionFiles } from './connection-files.ts';
 
 /** The connection table is sampled after this many new connections. */
 const checkAfterConnections = 2000;
+/** A sample ends with the step that reaches either limit. A large table that is nearly empty is slowest to read. */
+const sampleLimits = { entries: 1900, ms: 250 };
 /** Fewer half-open connections than this use negligible memory. */
 const fewestHalfOpen = 500;
 /**
@@ -65,10 +67,18 @@ export class FloodMonitor {
 
   async #sample(nowMs: number): Promise<void> {
     this.#isSampling = true;
-    const sample = await this.#files.readSample();
+    const endMs = performance.now() + sampleLimits.ms;
+    const sample: TableEntry[] = [];
+    try {
+      for await (const entries of this.#files.readTable())
+        if (sample.push(...entries) >= sampleLimits.entries || performance.now() > endMs) break;
+    } catch {
+      // Without the file, no flood is known.
+    }
     this.#isSampling = false;
-    if (sample === undefined) return;
-    const { connections, halfOpen } = countHalfOpen(sample);
+    // A persistence entry has no client port.
+    const connections = sample.filter(({ clientPort }) => clientPort !== 0).length;
+    const halfOpen = sample.filter(({ state }) => state === 'SYN_RECV').length;
     if (halfOpen >= fewestHalfOpen && halfOpen * 2 > connections) this.#isFloodedUntilMs = nowMs + defenceMs;
   }
 }

@@ -1,14 +1,6 @@
 import { closeSync, openSync, readvSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { ipvsTableFingerprint } from '#ipvs';
-
-/**
- * A read(2) of this file returns at most the lines that fit into a page (seq_read_iter in fs/seq_file.c). readv(2)
- * continues as long as each buffer is filled, so buffers smaller than a page read the whole file in one system call.
- */
-const pieceBytes = 3072;
-/** IOV_MAX */
-const mostPieces = 1024;
+import { ipvsTableFingerprint, listPieces } from '#ipvs';
 
 /**
  * Reads /proc/net/ip_vs once a second, for as long as the process lives. The kernel returns the file page by page and
@@ -40,7 +32,7 @@ export class ProcTableReader {
   async readFingerprintInBackground(): Promise<string | undefined> {
     let buffer = this.#buffer;
     // `read` may be called meanwhile.
-    this.#buffer = Buffer.allocUnsafeSlow(pieceBytes);
+    this.#buffer = Buffer.allocUnsafeSlow(4096);
     let length = 0;
     try {
       await using file = await open(this.#path, 'r');
@@ -93,12 +85,4 @@ function grow(buffer: Buffer): Buffer<ArrayBuffer> {
   const larger = Buffer.allocUnsafeSlow(buffer.length * 2);
   buffer.copy(larger);
   return larger;
-}
-
-/** Splits the rest of a buffer for readv(2). */
-export function listPieces(buffer: Buffer, start: number): Buffer[] {
-  const pieces: Buffer[] = [];
-  for (let at = start; at < buffer.length && pieces.length < mostPieces; at += pieceBytes)
-    pieces.push(buffer.subarray(at, at + pieceBytes));
-  return pieces;
 }

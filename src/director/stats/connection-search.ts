@@ -1,4 +1,3 @@
-import { open as openFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   formatErrorForPeople,
@@ -10,10 +9,15 @@ import {
   parseCidr,
   type Clock,
 } from '#base';
-import { formatAddressAndPort, formatVirtualServiceKey, readTableEntry, type TableEntry } from '#ipvs';
+import {
+  formatAddressAndPort,
+  formatVirtualServiceKey,
+  readConnectionTable,
+  type ReadConnectionTable,
+  type TableEntry,
+} from '#ipvs';
 import type { Connection, ConnectionQuery, Gap } from '#overview';
 import { ServiceIndex } from '../evidence/service-index.ts';
-import { listPieces } from '../host/proc-table-reader.ts';
 import type { WholeStatus } from '../status/status-reporter.ts';
 
 /** What a director knows about the services of its connections. */
@@ -23,32 +27,16 @@ interface Directory extends Pick<WholeStatus, 'ownerOf'> {
 }
 
 const waitMs = 100;
-const chunkBytes = 64 * 1024;
 /** Both ports of a persistence entry whose client has moved. It stays in the table, unused (ip_vs_check_template). */
 const invalidatedPort = 0xffff;
-
-/** A plain read returns one page, and would wait for the event loop after each. */
-async function* readTable(): AsyncIterable<string> {
-  const buffer = Buffer.allocUnsafe(chunkBytes);
-  const file = await openFile('/proc/net/ip_vs_conn');
-  try {
-    for (;;) {
-      const { bytesRead } = await file.readv(listPieces(buffer, 0));
-      if (bytesRead === 0) return;
-      yield buffer.toString('latin1', 0, bytesRead);
-    }
-  } finally {
-    await file.close();
-  }
-}
 
 /** Searches the connection table for a limited time. One search runs at once, so that it takes one thread at most. */
 export class ConnectionSearch {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #open: () => AsyncIterable<string>;
+  readonly #open: ReadConnectionTable;
   #isBusy = false;
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>, open = readTable) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, open: ReadConnectionTable = readConnectionTable) {
     this.#clock = clock;
     this.#open = open;
   }
@@ -102,18 +90,14 @@ export class ConnectionSearch {
       yield await sleep(waitMs, ' ');
     }
     this.#isBusy = true;
-    let [rest, count, blankMs] = ['', 0, 0];
+    let [count, blankMs] = [0, 0];
     try {
-      for await (const chunk of this.#open()) {
+      for await (const entries of this.#open()) {
         const nowMs = this.#clock.monotonicMs();
         if (nowMs > endMs)
           return `has searched only ${formatNumber(count)} entries of its table in ${seconds} s. Raise --seconds.`;
-        const lines = (rest + chunk).split('\n');
-        rest = lines.pop() ?? '';
-        for (const entry of lines.flatMap((line) => readTableEntry(line) ?? [])) {
-          count++;
-          take(entry);
-        }
+        count += entries.length;
+        for (const entry of entries) take(entry);
         if (nowMs < blankMs) continue;
         blankMs = nowMs + waitMs;
         yield ' ';

@@ -8,5 +8,6 @@
  */
 export { IpvsClient, type IpvsClientOptions } from './client.ts';
 export type { OperationOutcome } from './retry-refused.ts';
+export { listPieces, readConnectionTable, type ReadConnectionTable } from './connection-table.ts';
 export { readHashBits, readHashSize, recommendedHashBits } from './hash-bits.ts';
 export * from './pure.ts';

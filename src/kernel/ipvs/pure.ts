@@ -41,10 +41,8 @@ export {
 } from './types.ts';
 export { predictTableFingerprint, type TableChange } from './proc/predict-fingerprint.ts';
 export { ipvsTableFingerprint } from './proc/proc-table.ts';
-export { countHalfOpen, readTotalConnections } from './proc/half-open.ts';
-export { readHandshake, readOpenConnection } from './proc/open-connections.ts';
 export { encodeSyncMessage, readSyncId } from './codec/sync-codec.ts';
-export { readProcConnections, type ProcConnections } from './proc/proc-connections.ts';
+export { readProcConnections, readTotalConnections, type ProcConnections } from './proc/proc-connections.ts';
 export { procServiceName } from './proc/proc-names.ts';
 export { virtualServiceFamily } from './codec/virtual-service-codec.ts';
-export { readTableEntry, type TableEntry } from './proc/table-entry.ts';
+export { asOpenConnection, readTableEntry, type TableEntry } from './proc/table-entry.ts';

@@ -4,9 +4,8 @@ import { readRuleTables } from '../../../src/kernel/host-network/rules/read-rule
 import { findDenyingChains } from '../../../src/kernel/host-network/firewall/host-firewall.ts';
 import { parseForeignTables } from '../../../src/kernel/host-network/firewall/foreign-tables.ts';
 import { formatRestore, parseSavedRules } from '../../../src/kernel/host-network/rules/saved-rules.ts';
-import { countHalfOpen, readTotalConnections } from '../../../src/kernel/ipvs/proc/half-open.ts';
-import { readOpenConnection } from '../../../src/kernel/ipvs/proc/open-connections.ts';
-import { readProcConnections } from '../../../src/kernel/ipvs/proc/proc-connections.ts';
+import { asOpenConnection, readTableEntry } from '../../../src/kernel/ipvs/proc/table-entry.ts';
+import { readProcConnections, readTotalConnections } from '../../../src/kernel/ipvs/proc/proc-connections.ts';
 import { ipvsTableFingerprint } from '../../../src/kernel/ipvs/proc/proc-table.ts';
 import { NetworkMounts } from '../../../src/objects/manifests/network-mounts.ts';
 import type { Libc } from '#netlink';
@@ -68,7 +67,11 @@ describe('fuzzing /proc', () => {
   const bytesOf = (text: string): Buffer => Buffer.from(text, 'latin1');
   const parsers: Readonly<Record<string, (text: string) => unknown>> = {
     ip_vs: (text) => [readProcConnections(bytesOf(text)), ipvsTableFingerprint(bytesOf(text))],
-    ip_vs_conn: (text) => [text.split('\n').map(readOpenConnection), countHalfOpen(bytesOf(text))],
+    ip_vs_conn: (text) =>
+      text
+        .split('\n')
+        .flatMap((line) => readTableEntry(line) ?? [])
+        .map((one) => asOpenConnection(one)),
     ip_vs_stats: readTotalConnections,
   };
   for (const [name, parse] of Object.entries(parsers))

@@ -27,3 +27,11 @@ export function readProcConnections(text: Uint8Array): ReadonlyMap<string, ProcC
   }
   return sums;
 }
+
+/**
+ * Returns how many connections IPVS has created in this network namespace in total.
+ * @param text the content of /proc/net/ip_vs_stats: two lines of headings, then hexadecimal totals.
+ */
+export function readTotalConnections(text: string): number {
+  return Number.parseInt(/^ *([\dA-F]{1,16})\s/i.exec(text.split('\n')[2] ?? '')?.[1] ?? '0', 16);
+}

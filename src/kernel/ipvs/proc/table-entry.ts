@@ -1,6 +1,5 @@
-import type { IpAddress } from '#base';
-import type { Protocol } from '../types.ts';
-import { readProcAddress } from './open-connections.ts';
+import { ipFamily, ipFromBytes, type IpAddress } from '#base';
+import type { OpenConnection, Protocol } from '../types.ts';
 
 /** A connection, or a persistence entry, which has no client port. */
 export interface TableEntry {
@@ -18,9 +17,9 @@ export interface TableEntry {
 }
 
 const end = String.raw`([\dA-F]{8}|(?:[\da-f]{4}:){7}[\da-f]{4}) ([\dA-F]{4})`;
-const entry = new RegExp(String.raw`^(TCP|UDP|SCTP|IP) +${end} ${end} ${end} (\S+) +(\d+)`);
+const entry = new RegExp(String.raw`^(TCP|UDP|SCTP|IP) +${end} ${end} ${end} (\S+) +(?:LOCAL +)?(\d{1,10})`);
 
-/** Parses a line of /proc/net/ip_vs_conn. */
+/** Parses a line of /proc/net/ip_vs_conn, or one of ip_vs_conn_sync about a connection that did not come by sync. */
 export function readTableEntry(line: string): TableEntry | undefined {
   const [
     ,
@@ -48,5 +47,27 @@ export function readTableEntry(line: string): TableEntry | undefined {
     serverPort: Number.parseInt(serverPort, 16),
     state,
     expiresSeconds: Number(seconds),
+  };
+}
+
+/** Parses `C0000296` or `2001:0db8:000c:0000:0000:0000:0000:1000`. */
+function readProcAddress(text: string): IpAddress {
+  return ipFromBytes(Buffer.from(text.replaceAll(':', ''), 'hex'));
+}
+
+/** @returns undefined unless it is a UDP flow or a connection in this state, which the sync protocol can describe */
+export function asOpenConnection(
+  { protocol, state, expiresSeconds, mark: _mark, ...ends }: TableEntry,
+  wanted: 'ESTABLISHED' | 'SYN_RECV' = 'ESTABLISHED',
+): OpenConnection | undefined {
+  const isHandshake = wanted === 'SYN_RECV';
+  if (protocol === undefined || (state !== wanted && (isHandshake || state !== 'UDP'))) return undefined;
+  // A record of the protocol has one family.
+  if (ends.clientPort === 0 || ipFamily(ends.rip) !== ipFamily(ends.vip)) return undefined;
+  return {
+    ...ends,
+    protocol,
+    timeoutSeconds: Math.max(1, expiresSeconds),
+    ...(isHandshake && { isHandshake }),
   };
 }

@@ -1,6 +1,4 @@
 /** Keeps a director's record of the connections to routed VIPs: in nftables if the kernel can, and else in ipsets. */
-import { createReadStream } from 'node:fs';
-import { createInterface } from 'node:readline';
 import { type Clock, type IpFamily } from '#base';
 import {
   hasTrait,
@@ -11,7 +9,7 @@ import {
   type RingEntry,
   type RingState,
 } from '#host-network';
-import { readTableEntry } from '#ipvs';
+import { readConnectionTable, type TableEntry } from '#ipvs';
 
 export interface RingRecordOptions {
   readonly link: Pick<Link, 'ringSets' | 'ringTable'>;
@@ -107,27 +105,21 @@ export class RingRecord {
   /** @returns whether it has copied all connections */
   async #copyFromIpvs(rules: PacketRules, deadlineMs: number): Promise<boolean> {
     const { link, clock } = this.#options;
-    const input = createReadStream('/proc/net/ip_vs_conn_sync', 'latin1');
     const entries: RingEntry[] = [];
-    try {
-      for await (const line of createInterface({ input })) {
-        const entry = readOwnEntry(line, rules);
-        if (entry !== undefined) entries.push(entry);
-        if (entries.length === entriesPerCommit && !link.ringTable.add(entries.splice(0))) return false;
-        if (clock.monotonicMs() > deadlineMs) return false;
-      }
-      return link.ringTable.add(entries);
-    } finally {
-      input.destroy();
+    // Connections that came by sync belong to another director, and the reader leaves them out of this file.
+    for await (const step of readConnectionTable('/proc/net/ip_vs_conn_sync')) {
+      entries.push(...step.flatMap((entry) => asRingEntry(entry, rules) ?? []));
+      while (entries.length >= entriesPerCommit)
+        if (!link.ringTable.add(entries.splice(0, entriesPerCommit))) return false;
+      if (clock.monotonicMs() > deadlineMs) return false;
     }
+    return link.ringTable.add(entries);
   }
 }
 
-/** Connections that came by sync belong to another director. Their lines have SYNC instead of LOCAL, and are not parsed. */
-function readOwnEntry(line: string, rules: PacketRules): RingEntry | undefined {
-  const entry = readTableEntry(line.replace(' LOCAL ', ' '));
-  const state = statesOfIpvs[entry?.state ?? ''];
-  if (entry?.protocol !== 'TCP' || state === undefined) return undefined;
+function asRingEntry(entry: TableEntry, rules: PacketRules): RingEntry | undefined {
+  const state = statesOfIpvs[entry.state];
+  if (entry.protocol !== 'TCP' || state === undefined) return undefined;
   const isRelayed = rulesOfVip(rules, entry.vip).routed.some(
     ({ port, endPort }) => port <= entry.port && entry.port <= endPort,
   );

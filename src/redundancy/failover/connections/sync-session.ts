@@ -17,7 +17,7 @@ import {
   type PacketRules,
   type SourceNatEntry,
 } from '#host-network';
-import { encodeSyncMessage, readHandshake, readOpenConnection, readSyncId, type OpenConnection } from '#ipvs';
+import { asOpenConnection, encodeSyncMessage, readSyncId, type OpenConnection } from '#ipvs';
 import {
   beatMs,
   decodeMessage,
@@ -237,8 +237,8 @@ export class SyncSession {
     const { clock } = this.#options;
     const endMs = clock.monotonicMs() + handshakeLimits.ms;
     let count = 0;
-    await this.#resend.scan((line) => {
-      const found = readHandshake(line);
+    await this.#resend.scan((entry) => {
+      const found = asOpenConnection(entry, 'SYN_RECV');
       if (found !== undefined && isSynchronized({ ...found, endPort: found.port })) {
         // The new master may have established it meanwhile, and must not forget it early.
         this.#sendConnections([{ ...found, timeoutSeconds }]);
@@ -265,8 +265,8 @@ export class SyncSession {
     const startMs = clock.monotonicMs();
     this.#inheritedDueMs = this.#inheritedDueMs.filter((dueMs) => dueMs > startMs);
     this.#isListingInherited = true;
-    await this.#resend.scan((line) => {
-      const connection = readOpenConnection(line);
+    await this.#resend.scan((entry) => {
+      const connection = asOpenConnection(entry);
       if (connection !== undefined && this.#role.held.has(connection.vip)) onInherited(connection);
       return clock.monotonicMs() - startMs < longestScanMs;
     });

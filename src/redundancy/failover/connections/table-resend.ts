@@ -1,25 +1,25 @@
-import { createReadStream } from 'node:fs';
-import { createInterface } from 'node:readline';
 import { LvsError, type Clock } from '#base';
-import { readHashSize, readOpenConnection, type OpenConnection } from '#ipvs';
+import {
+  asOpenConnection,
+  readConnectionTable,
+  readHashSize,
+  type OpenConnection,
+  type ReadConnectionTable,
+  type TableEntry,
+} from '#ipvs';
 
-const path = '/proc/net/ip_vs_conn';
-/**
- * No other interface lists the connections of IPVS, and Linux 6.1 walks its table from the start for each page of this
- * file. A million entries would take a core for over half an hour, so a reading ends after this time.
- */
 const longestMs = 60_000;
 
 /** Reads the open connections of IPVS for a director that has appeared. */
 export class TableResend {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #open: () => NodeJS.ReadableStream & { destroy(): void };
+  readonly #open: ReadConnectionTable;
   readonly #readSize: () => number;
   #problem: { readonly error: LvsError; readonly untilMs: number } | undefined;
 
   constructor(
     clock: Pick<Clock, 'monotonicMs'>,
-    open: () => NodeJS.ReadableStream & { destroy(): void } = () => createReadStream(path, 'latin1'),
+    open: ReadConnectionTable = readConnectionTable,
     readSize = readHashSize,
   ) {
     this.#readSize = readSize;
@@ -45,8 +45,8 @@ export class TableResend {
       this.#problem = { error, untilMs: startMs + 1000 * idleSeconds };
     };
     try {
-      for await (const line of this.#readLines()) {
-        const connection = readOpenConnection(line);
+      for await (const entry of this.#readEntries()) {
+        const connection = asOpenConnection(entry);
         if (connection !== undefined && !take(connection)) return;
         if (this.#clock.monotonicMs() - startMs > longestMs)
           return fail(
@@ -59,30 +59,27 @@ export class TableResend {
       }
       this.#problem = undefined;
     } catch (cause) {
-      fail(`${path} could not be read, so a new director does not learn idle connections.`, { cause });
+      fail('/proc/net/ip_vs_conn could not be read, so a new director does not learn idle connections.', {
+        cause,
+      });
     }
   }
 
-  /** @param take gets each line of the kernel's list, and returns whether to go on */
-  async scan(take: (line: string) => boolean): Promise<void> {
+  /** @param take gets each entry of the kernel's list, and returns whether to go on */
+  async scan(take: (entry: TableEntry) => boolean): Promise<void> {
     try {
-      for await (const line of this.#readLines()) if (!take(line)) return;
+      for await (const entry of this.#readEntries()) if (!take(entry)) return;
     } catch {
       // `read` reports a file that cannot be read.
     }
   }
 
   /** A kernel that resizes the table moves entries behind the reader, so the reading starts again then. */
-  async *#readLines(): AsyncGenerator<string> {
+  async *#readEntries(): AsyncGenerator<TableEntry> {
     let size: number;
     do {
       size = this.#readSize();
-      const input = this.#open();
-      try {
-        yield* createInterface({ input });
-      } finally {
-        input.destroy();
-      }
+      for await (const entries of this.#open()) yield* entries;
     } while (this.#readSize() !== size);
   }
 }

@@ -1,24 +1,28 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Logger } from '#base';
+import { readTableEntry } from '#ipvs';
 import { FloodMonitor } from '../../../../src/director/host/flood-monitor.ts';
 import { settle } from '../../lib/kube/fake-time.ts';
 
 function watch() {
   const now = { total: 0, halfOpen: 0, open: 0, samples: 0 };
-  const line = (state: string) => `TCP 0A402EAB 27A1 C0000296 0050 C633640B 0050 ${state} 56\n`;
+  const entry = (state: string) =>
+    readTableEntry(`TCP 0A402EAB 27A1 C0000296 0050 C633640B 0050 ${state} 56`);
   const logged: string[] = [];
   const log = (message: string) => void logged.push(message);
   const logger: Logger = { debug: log, info: log, warn: log, error: log, child: () => logger };
   const floods = new FloodMonitor(
     {
       readStats: () => `heading\nheading\n ${now.total.toString(16)} 0 0 0 0\n`,
-      readSample: () => {
+      async *readTable() {
         now.samples++;
-        const text = Buffer.from(
-          `heading\n${line('SYN_RECV').repeat(now.halfOpen)}${line('ESTABLISHED').repeat(now.open)}`,
-        );
-        return Promise.resolve(text);
+        const template = { ...entry('NONE'), clientPort: 0 };
+        yield [
+          template,
+          ...Array(now.halfOpen).fill(entry('SYN_RECV')),
+          ...Array(now.open).fill(entry('ESTABLISHED')),
+        ];
       },
     },
     logger,

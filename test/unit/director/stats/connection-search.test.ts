@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { text } from 'node:stream/consumers';
 import { describe, it } from 'node:test';
 import { ConnectionSearch } from '../../../../src/director/stats/connection-search.ts';
+import { readTableEntry } from '#ipvs';
 import { parseConnectionList } from '#overview';
 import { desire } from '../../balancing/plan/world.ts';
 
@@ -13,7 +14,7 @@ async function search(chunks: readonly string[], limit = 10, later = chunks) {
   const searcher = new ConnectionSearch({ monotonicMs: () => nowMs }, async function* () {
     for (const chunk of nowMs === 0 ? chunks : later) {
       nowMs += 1000;
-      yield chunk;
+      yield chunk.split('\n').flatMap((line) => readTableEntry(line) ?? []);
     }
   });
   const directory = { name: 'one', pass: { desired: desire({}) }, ownerOf: () => undefined };
@@ -21,12 +22,8 @@ async function search(chunks: readonly string[], limit = 10, later = chunks) {
 }
 
 describe('a search for connections', () => {
-  it('keeps established ones at its limit, also from a split line, and counts all', async () => {
-    const last = lineOf('ESTABLISHED');
-    const { connections, gaps } = await search(
-      [lineOf('TIME_WAIT').repeat(5) + last.slice(0, 20), last.slice(20)],
-      1,
-    );
+  it('keeps established ones at its limit, and counts all', async () => {
+    const { connections, gaps } = await search([lineOf('TIME_WAIT').repeat(5), lineOf('ESTABLISHED')], 1);
     assert.partialDeepStrictEqual(connections, [
       { client: '203.0.113.7:4096', server: '10.0.0.1:8080', state: 'ESTABLISHED' },
     ]);
