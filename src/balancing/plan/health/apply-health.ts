@@ -56,11 +56,31 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
     ...[...timed].flatMap(([key, atMs]) => (nowMs >= atMs ? key : [])),
   ]);
   const edits = new Map<string, ServiceHealth | undefined>();
+  const gone = [...keys].flatMap((key) =>
+    desired.services.has(key) ? [] : (memory.services.get(key) ?? []),
+  );
+  const started = new Set(
+    gone.flatMap(({ base, startsAtMs }) =>
+      (startsAtMs ?? !base.policy.startDelayMs) ? [] : `${objectKey(base.owner)} ${base.key.kind === 'mark'}`,
+    ),
+  );
   for (const key of keys) {
     const [service, before] = [desired.services.get(key), memory.services.get(key)];
     if (service === undefined || !needsHealth(service)) edits.set(key, undefined);
     else if (before === undefined || isMoved || !isUnchanged(before, { service, view, nowMs }))
-      edits.set(key, evaluateService({ key, service, view, isolation, isolatedUntilMs, nowMs, before }));
+      edits.set(
+        key,
+        evaluateService({
+          key,
+          service,
+          view,
+          isolation,
+          isolatedUntilMs,
+          nowMs,
+          before,
+          isRegrouped: started.has(`${objectKey(service.owner)} ${service.key.kind !== 'mark'}`),
+        }),
+      );
   }
   caches.visits.count += keys.size;
   const services = withEdits(memory.services, edits);

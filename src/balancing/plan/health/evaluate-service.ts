@@ -19,6 +19,8 @@ import type { DesiredRealServer, DesiredVirtualService, Intent } from '../types.
 
 export interface ServiceHealthInput extends GraceInput {
   readonly before: ServiceHealth | undefined;
+  /** Whether it replaces kernel services that had started, by a change of `portGrouping`. */
+  readonly isRegrouped: boolean;
 }
 
 /**
@@ -104,11 +106,11 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
 function awaitNewServers(
   servers: Map<string, ServerHealth>,
   members: readonly Member[],
-  { key, service, view, before, nowMs }: ServiceHealthInput,
+  { key, service, view, before, isRegrouped, nowMs }: ServiceHealthInput,
 ): number | undefined {
   const nodes = members
     .filter((one) => isNode(service.realServers.get(one.key)))
-    .map((one) => ({ ...one, isInUse: (view.weightOf(key, one.key) ?? 0) > 0 }));
+    .map((one) => ({ ...one, isInUse: isRegrouped || (view.weightOf(key, one.key) ?? 0) > 0 }));
   const startsAtMs = findStart(service, before, nodes, nowMs);
   for (const [name, health] of servers) {
     const delay = isNode(service.realServers.get(name)) ? startsAtMs : undefined;
@@ -288,8 +290,9 @@ function effectiveServerOf(input: EffectiveServerInput): {
           : intent,
     );
   if (!isUp && (intent === 'Drained' || server.config.weight > 0)) {
-    // A server that returns during its drain has connections, but has not failed.
-    if (removes && health?.checkState?.isProven !== false) return quiesce('Expelled');
+    // A server that returns during its drain, or awaits its start, may have connections but has not failed.
+    if (removes && health?.isUp === false && health.checkState?.isProven !== false)
+      return quiesce('Expelled');
     return quiesce(intent === 'Drained' ? 'Standby' : server.lastResort ? 'LastResort' : 'Failed');
   }
   if (!isUp && intent === 'Unready' && health?.isUp === false) return quiesce(removes ? 'Standby' : 'Failed');
