@@ -331,7 +331,7 @@ export type Intent =
   | 'Serving'
   /** Its RealServer drains it, and it is healthy. */
   | 'Drained'
-  /** It is a backup that is not needed, or a pod or node that is drained. */
+  /** It is a sorry server that is not needed, a pod or node that is drained, or one that only the master uses. */
   | 'Standby'
   /** It may serve while no other does, as on a cordoned node. */
   | 'LastResort'
@@ -375,7 +375,7 @@ export interface DesiredRealServer {
   readonly isSorry: boolean;
   /** Set if the entry is not a server: the director itself rejects these clients (`reject` of a RealServer). */
   readonly refuses?: true;
-  /** Set if it is this host, and other directors send it clients. The maintenance of this director leaves it alone. */
+  /** Set if it is this host, and other directors send it clients. Maintenance and the quorum leave it alone. */
   readonly servesPeers?: true;
   /** Set if the weight is 0 only because this director is in maintenance, so the server stays (`quiesceDirector`). */
   readonly isInMaintenance?: true;

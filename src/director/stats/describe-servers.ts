@@ -113,6 +113,8 @@ function explainNoClients(
     return idle('Standby', 'it declines its check, and the expected number of others are up');
   if (desired?.isSorry === true && service?.isSorryServing !== true && drain === undefined)
     return idle('Standby', 'a sorry server that is not needed');
+  if (desired?.intent === 'Standby' && desired.config.weight > 0)
+    return idle('Standby', 'this director is a server too, and uses others only as the master');
   if (drain !== undefined)
     return desired && desired.intent !== 'Serving'
       ? explainDrained(desired, facts)
@@ -169,7 +171,8 @@ function explainWeight(
     return serving('NotProgrammed', 'the kernel differs from the desired state');
   if (desired.isSorry) return serving('SorryServer', 'too few other servers are up');
   if (failure !== undefined) return serving('HealthIgnored', 'it fails, but too few servers are up');
-  if (desired.lastResort !== undefined) return serving('LastResort', 'it terminates, but no other is left');
+  if (desired.lastResort !== undefined)
+    return serving('LastResort', 'it is used only while no other is left');
   const { upSinceMs = -Infinity } = health ?? {};
   if (desired.isRamping) return serving('SlowStart', 'its weight is lower while it lacks connections');
   if (

@@ -297,7 +297,7 @@ function effectiveServerOf(input: EffectiveServerInput): {
   }
   if (!isUp && intent === 'Unready' && health?.isUp === false) return quiesce(removes ? 'Standby' : 'Failed');
   if (server.config.weight === 0) return still(server);
-  if (isSorryServing) return quiesce(intent);
+  if (isSorryServing && !server.servesPeers) return quiesce(intent);
   if (slowStartMs === undefined) return still(server);
   const { weight, nextStepAtMs } = rampWeight(
     server.config.weight,

@@ -29,20 +29,30 @@ export function breakCircles(
     const vips = claims.map(({ vip }) => vip);
     if (getsClientsOfPeers(keepers, vips, rules))
       for (const [name, server] of own) service.realServers.set(name, { ...server, servesPeers: true });
-    const role = peers.length === 0 ? undefined : findRole(own, vips, rules);
-    if (role === undefined) {
-      // Files list one address of each director. If this one goes by another, its peers may too.
-      const isDisguised =
-        failover?.isFromFiles && !own.some(([, { key }]) => failover.directors.includes(key.rip));
-      isOpen ||= keepers.length > 1 && (otherDirectors === undefined || isDisguised === true);
-      for (const [, { key }] of peers) removed.add(key.rip);
-      if (peers.some(([, { config }]) => config.weight > 0)) service.omitsPeers = true;
-    }
+    const role = findRole(own, vips, rules);
+    // Files list one address of each director. If this one goes by another, its peers may too.
+    const isDisguised =
+      failover?.isFromFiles && !own.some(([, { key }]) => failover.directors.includes(key.rip));
+    const isUnknown = otherDirectors === undefined || isDisguised === true;
+    isOpen ||= isUnknown && keepers.length > 1 && (role === undefined || peers.length === 0);
     // A director that is silent may still have the table of a master.
-    const silent = peers.filter(([, { key }]) => !rules.vrrpRole?.livePeers.includes(key.rip));
-    const others = [...service.realServers].filter(([, { key }]) => !ownAddresses.has(key.rip));
-    for (const [name] of role === 'Master' ? silent : role === 'Backup' ? others : peers)
+    for (const [name, { key, config }] of peers) {
+      if (role === 'Backup' || (role === 'Master' && rules.vrrpRole?.livePeers.includes(key.rip))) continue;
       service.realServers.delete(name);
+      if (role === undefined) removed.add(key.rip);
+      if (role === undefined && config.weight > 0) service.omitsPeers = true;
+    }
+    // A backup goes on checking the others, for a takeover. If its own server is out, the master sends it nothing.
+    for (const [name, server] of role === 'Backup' ? service.realServers : []) {
+      const { key, config, isSorry } = server;
+      const isSpare = config.weight > 0 && !isSorry && otherDirectors?.has(key.rip) !== true;
+      if (!ownAddresses.has(key.rip))
+        service.realServers.set(name, {
+          ...server,
+          intent: 'Standby',
+          lastResort: isSpare ? config : undefined,
+        });
+    }
   }
   if (!isOpen && removed.size === 0) return;
   refusals.warn({

@@ -27,7 +27,8 @@ function serversOf({ service = {}, server = {}, rips = [own], facts = {}, pools 
     addressPools: pools,
     facts: { ...host, ...facts },
   });
-  return [...services.values()].flatMap(({ realServers }) => [...realServers.keys()]).join(' ');
+  const servers = [...services.values()].flatMap(({ realServers }) => [...realServers]);
+  return servers.flatMap(([key, { intent }]) => (intent === 'Serving' ? key : [])).join(' ');
 }
 
 describe('a control port', () => {
