@@ -1,5 +1,6 @@
 import type { DirectorConfiguration, VirtualServiceResource } from '#api';
-import { Caches, cacheSlot, isEqualJson, isSameInputs, runAtOnce, type Clock } from '#base';
+import { Caches, cacheSlot, isEqualJson, isSameInputs, runAtOnce, type Clock, type IpAddress } from '#base';
+import { beatMs, silentBeats } from '#peers';
 import {
   addProbeServices,
   addVipProbes,
@@ -45,6 +46,7 @@ const bridgeCheckMs = 250;
 export class DeclaredState {
   readonly #options: DeclaredStateOptions;
   readonly #caches: Caches;
+  readonly #startMs: number;
   readonly #reservedPages = new ReservedPages();
   #pages = this.#reservedPages.read();
   #ftpPorts = readFtpPorts();
@@ -55,12 +57,14 @@ export class DeclaredState {
   #inherited: Pick<DirectorFacts, 'servedBefore' | 'entriesBefore'> | undefined;
   #last:
     { readonly input: PlanInput; readonly planned: DesiredState; readonly state: DesiredState } | undefined;
+  #usedPeers: readonly IpAddress[] | undefined;
   #dueAtMs: number | undefined;
   #unsynced: string[] = [];
 
   constructor(options: DeclaredStateOptions, caches: Caches) {
     this.#options = options;
     this.#caches = caches;
+    this.#startMs = options.clock.monotonicMs();
     this.#schedulers = new SchedulerCatalogue(options.host);
   }
 
@@ -191,7 +195,7 @@ export class DeclaredState {
       cluster: view.cluster?.facts,
     });
     this.#inherited ??= { servedBefore: listServedBefore(state), entriesBefore: countServerEntries(state) };
-    const role = failover?.role;
+    const role = this.#readRole();
     if (!isEqualJson(role, this.#vrrpRole)) this.#vrrpRole = role;
     const more = {
       ...this.#inherited,
@@ -199,6 +203,15 @@ export class DeclaredState {
       vrrpRole: this.#vrrpRole,
     };
     return this.#caches.memo(extendFacts, facts, more);
+  }
+
+  /** Until this process has had the time to hear the others, those that its predecessor used count as live. */
+  #readRole(): DirectorFacts['vrrpRole'] {
+    const { host, clock } = this.#options;
+    const role = host.failover?.role;
+    if (role === undefined || clock.monotonicMs() - this.#startMs > silentBeats * beatMs) return role;
+    this.#usedPeers ??= host.failover?.peers.filter((ip) => isInUse(ip, host.state.table));
+    return { ...role, livePeers: [...new Set([...role.livePeers, ...(this.#usedPeers ?? [])])] };
   }
 }
 
@@ -211,6 +224,13 @@ function computeHostFacts(
   caches: Caches,
 ): DirectorFacts {
   return caches.keep(lastFacts, computeFacts({ ...input, configuration }));
+}
+
+function isInUse(ip: IpAddress, table: HostState['table']): boolean {
+  for (const { realServers } of table.values())
+    for (const { key, config } of realServers.values())
+      if (key.rip === ip && config.weight > 0 && config.forwarding !== 'NAT') return true;
+  return false;
 }
 
 const schedulerOf = ({ spec }: VirtualServiceResource) => [spec.scheduler];
