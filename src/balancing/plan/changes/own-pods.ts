@@ -19,18 +19,17 @@ export function holdBackOwnPods(
   const serving = [...service.realServers].filter(([, { config }]) => config.weight > 0);
   const found = serving.find(([, { key }]) => own.addresses.includes(key.rip));
   if (found === undefined) return service;
-  const isNatLeaving = [...observed.realServers].some(
+  const leaving = [...observed.realServers].filter(
     ([key, { config }]) =>
       config.forwarding === 'NAT' && (service.bridged !== undefined || !service.realServers.has(key)),
   );
-  if (!isNatLeaving) return service;
-  const [key, server] = found;
-  return {
-    ...service,
-    realServers: new Map(service.realServers).set(key, {
-      ...server,
-      config: { ...server.config, weight: 0 },
-    }),
-    drain: serving.length > 1 ? service.drain : { ...service.drain, timeoutMs: 0 },
-  };
+  if (leaving.length === 0) return service;
+  const [name, server] = found;
+  const realServers = new Map(service.realServers).set(name, {
+    ...server,
+    config: { ...server.config, weight: 0 },
+  });
+  for (const [key, there] of serving.length > 1 ? [] : leaving)
+    realServers.set(key, { ...server, key: there.key, config: there.config, intent: 'Expelled' });
+  return { ...service, realServers };
 }
