@@ -118,7 +118,7 @@ function findExit(
   const isUdp = isUdpService(service.key, state.allocations.marks);
   const hasFlows = udpPorts > 0 && there.connections.inactive > 0;
   const exit = exitOf(intent === 'Serving' && !desired ? 'Moved' : intent, server?.fault, {
-    config: service.config,
+    config: (desired ?? service).config,
     drain,
     udpPorts,
     hasFlows,
@@ -136,7 +136,7 @@ function findExit(
 
 /** @returns no record for a server that stays at weight 0 without a deadline, and an `end` for one to delete now */
 function advanceDrain(
-  { service, there }: LeavingServer,
+  { service, desired, there }: LeavingServer,
   { exit, start, hasFlows, keepsClients }: ReturnType<typeof findExit> & { readonly keepsClients: boolean },
   before: DrainRecord | undefined,
 ): { readonly record?: DrainRecord; readonly end?: ChangeReason | undefined } {
@@ -147,7 +147,8 @@ function advanceDrain(
   if (stays && there.config.weight === 0 && exit.tcp !== 'Cut') return {};
   const { record, end } = stepDrain(drainRecord(start, before), there, nowMs, keepsClients);
   const cutReason = start.reason === 'Drained' ? 'Drained' : 'Removed';
-  if (exit.tcp === 'Cut') return { record, end: refusesAtZero(service.config) ? cutReason : 'DrainDeadline' };
+  if (exit.tcp === 'Cut')
+    return { record, end: refusesAtZero((desired ?? service).config) ? cutReason : 'DrainDeadline' };
   const { sinceMs, idleSinceMs = Infinity } = record;
   const mustFreeFlows =
     hasFlows && !isUdp && (exit.udp === 'Cut' || (exit.endsMixedFlows && nowMs - sinceMs >= settings.udpMs));
