@@ -14,6 +14,8 @@ import { hasOwnerFlag } from '../types.ts';
 export interface Leftovers {
   /** A `Draining` service is ours, and no longer desired. */
   readonly kind: 'Desired' | 'Draining' | 'Foreign';
+  /** Whether it is `Draining`, but takes new clients while an edit is under way. */
+  readonly isBridged: boolean;
   readonly spans: readonly PortSpan[];
   readonly mark: number | undefined;
   /** Whether it has NAT real servers in the kernel, and none is desired. */
@@ -29,7 +31,8 @@ export function findLeftovers(
   last: Leftovers | undefined,
 ): Leftovers | undefined {
   const { observed } = pair;
-  const desired = pair.desired?.bridged === 'Whole' ? undefined : pair.desired;
+  const isBridged = pair.desired?.bridged === 'Whole';
+  const desired = isBridged ? undefined : pair.desired;
   const [wanted, present] = [listMethods(desired), listMethods(observed)];
   const hasLeavingNat =
     present.includes('NAT') &&
@@ -44,7 +47,14 @@ export function findLeftovers(
   const mark = markOf(pair);
   if (kind === 'Desired' && !hasLeavingNat && !hasDirectReturn) return undefined;
   if (kind === 'Foreign' && mark !== undefined) return undefined;
-  return keepIfEqual<Leftovers>(last, { kind, spans: spansOf(pair), mark, hasLeavingNat, hasDirectReturn });
+  return keepIfEqual<Leftovers>(last, {
+    kind,
+    isBridged,
+    spans: spansOf(pair),
+    mark,
+    hasLeavingNat,
+    hasDirectReturn,
+  });
 }
 
 /** SNAT may have come with the RealServers, whose connections still need it. */
@@ -77,10 +87,12 @@ export function withLeftovers(
 ): AddressRules {
   if (leftovers.length === 0 && !isStray) return desired;
   const isOwn = desired.vips.length > 0 || isStray;
-  const parts = leftovers.flatMap(({ kind, mark, hasLeavingNat, hasDirectReturn, ...service }) => {
+  const bridged = leftovers.flatMap(({ isBridged, spans }) => (isBridged ? spans : []));
+  const parts = leftovers.flatMap(({ kind, isBridged, mark, hasLeavingNat, hasDirectReturn, ...service }) => {
     if (kind === 'Foreign' && !isOwn) return [];
     const all = service.spans.filter((span) => span.vip === vip);
-    const spans = kind === 'Desired' ? all : subtractSpans(all, desired.claims);
+    const spans =
+      kind === 'Desired' ? all : subtractSpans(all, [...desired.claims, ...(isBridged ? [] : bridged)]);
     // Without SNAT and tracking until the last NAT server is gone, its replies would bypass the director.
     const keepsSourceNat = kind === 'Draining' || (kind === 'Desired' && hasLeavingNat);
     return {

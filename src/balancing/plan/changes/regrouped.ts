@@ -25,7 +25,7 @@ export function findRegrouped(
       : marks.flatMap(({ mark, vip, claims }) =>
           mark === key.mark ? claims.map((claim) => ({ ...claim, vip })) : [],
         );
-  if (!spans.every(({ vip }) => acceptedServices.vips.has(vip))) return undefined;
+  const hasAllVips = spans.every(({ vip }) => acceptedServices.vips.has(vip));
   const found = spans.flatMap((span) => {
     const heirs = marks
       .filter(({ vip, claims }) => vip === span.vip && claims.some((claim) => doPortsOverlap(claim, span)))
@@ -36,6 +36,7 @@ export function findRegrouped(
     );
     return [...heirs, { ...span, kind: 'address' } as const]
       .flatMap((heir) => services.get(formatVirtualServiceKey(heir)) ?? [])
+      .filter(({ bridged }) => hasAllVips || bridged === 'Whole')
       .flatMap((service) => names.map((name) => ({ service, server: service.realServers.get(name) })));
   });
   return found.find(({ server }) => server !== undefined) ?? found[0];
