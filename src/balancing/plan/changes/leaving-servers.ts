@@ -118,7 +118,7 @@ function findExit(
   const isUdp = isUdpService(service.key, state.allocations.marks);
   const hasFlows = udpPorts > 0 && there.connections.inactive > 0;
   const exit = exitOf(intent === 'Serving' && !desired ? 'Moved' : intent, server?.fault, {
-    config: (desired ?? service).config,
+    config: (desired ?? heir?.service ?? service).config,
     drain,
     udpPorts,
     hasFlows,
@@ -143,7 +143,8 @@ function advanceDrain(
   const { active, inactive } = there.connections;
   const { isUdp, nowMs, settings } = start;
   const isKept = (isUdp ? exit.udp : exit.tcp) === 'Keep';
-  const stays = (isUdp ? inactive : active) > 0 ? isKept : exit.keepsPlace && !hasFlows;
+  const stays =
+    (isUdp ? inactive : active) > 0 ? isKept : exit.keepsPlace && desired !== undefined && !hasFlows;
   if (stays && there.config.weight === 0 && exit.tcp !== 'Cut') return {};
   const { record, end } = stepDrain(drainRecord(start, before), there, nowMs, keepsClients);
   const cutReason = start.reason === 'Drained' ? 'Drained' : 'Removed';
