@@ -565,6 +565,8 @@ export type Change =
   | {
       readonly type: 'ipvs';
       readonly operation: IpvsOperation;
+      /** Set if the server gets the clients of a new kernel service until the rules lead them there. */
+      readonly awaitsRules?: true;
       readonly reason: ChangeReason;
       readonly owner: ObjectRef | undefined;
     }

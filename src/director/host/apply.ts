@@ -86,9 +86,9 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
   const blocked = new Set<string>();
   const restricted = findRestrictedServers(changes, observed);
   const open = selectOpen(moveBehindRules(changes, restricted), gate, nowMs, blocked);
-  let hasWrittenRules = false;
+  let hasWrittenRules = !changes.some(({ type }) => type === 'setPacketRules');
   const isReady = (change: Change): boolean =>
-    restricted.has(change)
+    restricted.has(change) || 'awaitsRules' in change
       ? hasWrittenRules
       : !removesCapacity(change) || !blocked.has(serviceOf(change)) || isDrainedByObject(change, desired);
   let waiting = changes.length - open.length;

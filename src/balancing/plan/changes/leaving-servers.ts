@@ -93,7 +93,8 @@ export function drainOrDelete(leaving: LeavingServer): number | undefined {
   if (record === undefined || isSameRealServerConfig(there.config, config)) return 0;
   const isUnedited = !server || !previous || isSameRealServerConfig(previous.config, server.config);
   const reason = before && isUnedited ? 'Drift' : there.config.weight > 0 ? 'Quiesced' : 'Changed';
-  phases.quiesced.push(ipvsChange({ type: 'editRealServer', ...target, config }, reason, owner));
+  const change = ipvsChange({ type: 'editRealServer', ...target, config }, reason, owner);
+  phases.quiesced.push(found.why === 'Moved' ? { ...change, awaitsRules: true } : change);
   return 0;
 }
 
@@ -101,7 +102,7 @@ export function drainOrDelete(leaving: LeavingServer): number | undefined {
 function findExit(
   { key, service, serverKey, there, desired, context: { input } }: LeavingServer,
   before: DrainRecord | undefined,
-): { readonly exit: Exit; readonly start: DrainStart; readonly hasFlows: boolean } {
+): { readonly why: Departure; readonly exit: Exit; readonly start: DrainStart; readonly hasFlows: boolean } {
   const { desired: state, previous, nowMs } = input;
   const heirIn = (one = state) => (desired ? undefined : findRegrouped(service.key, there.key, one));
   const heir = heirIn();
@@ -117,7 +118,8 @@ function findExit(
   const udpPorts = countUdpPorts(service.key, state.allocations.marks);
   const isUdp = isUdpService(service.key, state.allocations.marks);
   const hasFlows = udpPorts > 0 && there.connections.inactive > 0;
-  const exit = exitOf(intent === 'Serving' && !desired ? 'Moved' : intent, server?.fault, {
+  const why = intent === 'Serving' && !desired ? 'Moved' : intent;
+  const exit = exitOf(why, server?.fault, {
     config: (desired ?? heir?.service ?? service).config,
     drain,
     udpPorts,
@@ -128,6 +130,7 @@ function findExit(
   const reason = desired === undefined ? 'ServiceRemoved' : server === undefined ? 'Removed' : 'Drained';
   const ownDeadlineMs = isUdp && exit.udp === 'Cut' ? 0 : server?.drainDeadlineMs;
   return {
+    why,
     exit,
     hasFlows,
     start: { service: key, realServer: serverKey, reason, settings: drain, ownDeadlineMs, isUdp, nowMs },
