@@ -36,11 +36,11 @@ export function breakCircles(
     const isUnknown = otherDirectors === undefined || isDisguised === true;
     isOpen ||= isUnknown && keepers.length > 1 && (role === undefined || peers.length === 0);
     // A director that is silent may still have the table of a master.
-    for (const [name, { key, config }] of peers) {
+    for (const [name, { key, config, lastResort }] of peers) {
       if (role === 'Backup' || (role === 'Master' && rules.vrrpRole?.livePeers.includes(key.rip))) continue;
       service.realServers.delete(name);
       if (role === undefined) removed.add(key.rip);
-      if (role === undefined && config.weight > 0) service.omitsPeers = true;
+      if (role === undefined && (config.weight > 0 || lastResort)) service.omitsPeers = true;
     }
     // A backup goes on checking the others, for a takeover. If its own server is out, the master sends it nothing.
     for (const [name, server] of role === 'Backup' ? service.realServers : []) {
