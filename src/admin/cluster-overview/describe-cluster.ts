@@ -73,7 +73,7 @@ export function describeCluster(
     truncated.push(
       ...servers.filter(({ status }) => (status.counts?.endpoints ?? 0) > status.endpoints.length),
     );
-    return { ...service, realServers: servers.flatMap((one) => describeEndpoints(one, checks)) };
+    return { ...service, realServers: servers.flatMap((one) => describeEndpoints(one, checks, directors)) };
   });
   for (const { service, problems } of described)
     for (const { object } of problems)

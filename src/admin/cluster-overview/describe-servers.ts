@@ -1,4 +1,10 @@
-import { explainEndpoints, formatObjectRef, objectRefOf, type DirectorStatus } from '#api';
+import {
+  explainEndpoints,
+  formatObjectRef,
+  objectRefOf,
+  virtualServiceKeyOf,
+  type DirectorStatus,
+} from '#api';
 import { formatCount } from '#base';
 import { isSwitchServer } from '#cluster';
 import type { ReportedProblem, RealServerOverview } from '#overview';
@@ -24,6 +30,7 @@ export function collectFailedChecks(directors: readonly DirectorRecord[]): Faile
 export function describeEndpoints(
   realServer: RealServerRecord,
   checks: FailedChecks,
+  directors: readonly DirectorRecord[],
 ): readonly RealServerOverview[] {
   const object = objectRefOf(realServer);
   const failures = checks.get(formatObjectRef(object)) ?? [];
@@ -40,9 +47,9 @@ export function describeEndpoints(
     const failed = failures.filter((one) => one.realServer.replace(/^\[?(.*?)\]?:\d+$/, '$1') === address);
     const [first] = failed;
     if (first !== undefined && (phase === 'Serving' || endpoint.checkFailure !== undefined)) {
-      const directors = [...new Set(failed.map(({ director }) => director))].join(', ');
+      const names = [...new Set(failed.map(({ director }) => director))].join(', ');
       const cause = first.cause === undefined ? '' : `: ${first.cause}`;
-      const message = `fails its health check on ${directors}${cause}`;
+      const message = `fails its health check on ${names}${cause}`;
       return {
         ...row,
         state: 'Failing',
@@ -52,10 +59,20 @@ export function describeEndpoints(
       };
     }
     if (realServer.spec.backup === true && phase === 'Serving')
-      return { ...row, state: 'Idle', reason: 'Standby' };
+      return usesBackup(realServer, directors)
+        ? { ...row, state: 'Serving', reason: 'SorryServer' }
+        : { ...row, state: 'Idle', reason: 'Standby' };
     const reason = endpoint.reason ?? endpoint.weightReason ?? 'Configured';
     return { ...row, state: phase === 'Excluded' ? 'Idle' : phase, weight: effectiveWeight, reason };
   });
+}
+
+function usesBackup(backup: RealServerRecord, directors: readonly DirectorRecord[]): boolean {
+  const service = `VirtualService ${virtualServiceKeyOf(backup)}`;
+  const reports = directors.flatMap(({ isAbsent, status }) =>
+    isAbsent ? [] : (status.failingServices ?? []),
+  );
+  return reports.some(({ object, reason }) => object === service && reason === 'SorryServer');
 }
 
 /** Returns one problem for each reason for which health checks of a RealServer fail. */

@@ -83,7 +83,7 @@ function listRemaining(realServer: RealServerRecord, drained: Drained, world: Dr
   const servers: readonly Server[] =
     status.counts === undefined
       ? (spec.addresses ?? []).map((address) => ({ address, state: 'Serving' }))
-      : describeEndpoints(realServer, collectFailedChecks(world.directors));
+      : describeEndpoints(realServer, collectFailedChecks(world.directors), []);
   const namespace = podNamespaceOf(realServer);
   return servers.filter(
     (server) =>

@@ -254,12 +254,14 @@ function formatCounts(
   { total, serving, failing, draining }: ServerCounts,
   { realServers = [] }: ServiceOverview,
 ): string {
-  if (total === 0) return 'none';
+  const hasBackup = realServers.some(({ state, reason }) => state === 'Serving' && reason === 'SorryServer');
+  if (total === 0) return hasBackup ? 'only the backup, which serves' : 'none';
   const full = new Set(realServers.flatMap(({ reason, address }) => (reason === 'Full' ? address : []))).size;
   return [
     `${serving} of ${total} ${full > 0 ? `are up, ${full} full` : 'get new connections'}`,
     ...(failing > 0 ? [`${failing} failing`] : []),
     ...(draining > 0 ? [`${draining} draining`] : []),
+    ...(hasBackup ? ['the backup serves'] : []),
   ].join(', ');
 }
 

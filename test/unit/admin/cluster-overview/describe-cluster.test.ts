@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { apiVersion } from '#api';
 import { describeMissing } from '../../../../src/cli/commands/inspect-subject.ts';
+import { formatService } from '../../../../src/cli/format/format-inspect.ts';
 import { formatStatus, isClusterWell } from '../../../../src/cli/format/format-status.ts';
 import { describeCluster } from '../../../../src/admin/cluster-overview/describe-cluster.ts';
 import type { ClusterObjects } from '../../../../src/admin/cluster-overview/read-cluster.ts';
@@ -362,6 +363,46 @@ describe('the problems of a Gateway', () => {
     });
     assert.match(`${problem?.message} ${problem?.remedy}`, /^(?!.*RealServer).*Attach a route/);
   });
+});
+
+it('inspect shows a backup that serves, when the other pods are scaled to zero', () => {
+  const metadata = { namespace: 'shop', generation: 1 };
+  const web = readVirtualService({
+    ...virtualServiceObject('web', {}, metadata),
+    status: {
+      observedGeneration: 1,
+      counts: { realServers: 0, serving: 0, draining: 0, directors: 1, programmed: 1 },
+    },
+  });
+  const spec = { virtualServiceRef: { name: 'web' }, addresses: ['10.0.0.9'], backup: true };
+  const backup = readRealServer({
+    ...realServerObject('page', spec, metadata),
+    status: {
+      observedGeneration: 1,
+      endpoints: [{ address: '10.0.0.9', phase: 'Serving', effectiveWeight: 100 }],
+    },
+  });
+  const inspect = (reason: string): string => {
+    const failingServices = [
+      { object: 'VirtualService shop/web', service: 'TCP 192.0.2.10:80', reason, up: 0, total: 0 },
+    ];
+    const one = readDirector({
+      apiVersion,
+      kind: 'Director',
+      metadata: { name: 'a' },
+      spec: {},
+      status: { failingServices },
+    });
+    const objects = {
+      virtualServices: listing([web]),
+      realServers: listing([backup]),
+      directors: listing([one]),
+    };
+    const overview = overviewOf(objects, { detail: 'RealServers' });
+    return formatService(overview.services[0], { overview, isFull: false });
+  };
+  assert.match(inspect('SorryServer'), /^Servers +only the backup, which serves$[^]*10\.0\.0\.9 +Serving/m);
+  assert.match(inspect('NoneUp'), /^Servers +none$/m);
 });
 
 describe('the status of a cluster as text', () => {
