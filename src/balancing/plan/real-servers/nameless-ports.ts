@@ -1,4 +1,5 @@
 import type { RealServerResource, RealServerSliceResource, VirtualPort } from '#api';
+import { isEqualJson } from '#base';
 import type { RejectionList } from '../rejections.ts';
 import type { VirtualServiceDraft } from '../types.ts';
 import { isGenerated } from './generated-server.ts';
@@ -24,10 +25,8 @@ export function nameTargetPorts(
   const serves = (slice: RealServerSliceResource, { name }: VirtualPort): boolean =>
     (chosenBy(slice) ?? name) === name &&
     (slice.spec.ports.length === 0 || slice.spec.ports.some((one) => (one.name ?? name) === name));
-  const free = spec.ports.filter(
-    (virtual) =>
-      virtual.port === originalPort || slices.every((one) => isAmbiguous(one) || !serves(one, virtual)),
-  );
+  const unserved = spec.ports.filter((port) => slices.every((one) => isAmbiguous(one) || !serves(one, port)));
+  const free = spec.ports.filter((virtual) => virtual.port === originalPort || unserved.includes(virtual));
   const messages = new Set<string>();
   const named = slices.map((slice) => {
     const [server, port] = [owners.get(slice.spec.realServerName), slice.spec.ports[0]?.port];
@@ -36,13 +35,18 @@ export function nameTargetPorts(
     const translates = (server.spec.forwarding ?? spec.forwarding).method === 'NAT';
     const leadsThere = ({ name }: VirtualPort): boolean =>
       slices.some((other) => other.spec.ports.some((one) => one.name === name && one.port === port));
-    const ports = (free.length > 0 ? free : spec.ports.filter(leadsThere))
-      .filter((virtual) => virtual.port === port || (translates && virtual.endPort === undefined))
-      .map(({ name }) => ({ name, port }));
+    const choose = (some: readonly VirtualPort[]): readonly VirtualPort[] =>
+      (some.length > 0 ? some : spec.ports.filter(leadsThere)).filter(
+        (virtual) => virtual.port === port || (translates && virtual.endPort === undefined),
+      );
+    const ports = choose(free).map(({ name }) => ({ name, port }));
     if (ports.length === 0) return slice;
+    const afterReinstall = isEqualJson(choose(free), choose(unserved))
+      ? ''
+      : ` Port ${originalPort} was the only port once. A director that has not seen that, as after a reinstall, would choose other ports or none.`;
     messages.add(
       `The target port ${port} of RealServer ${server.metadata.name} has no name, so it can get the clients of every ` +
-        'port that has no other servers. Name it after its virtual port, or set virtualServiceRef.port.',
+        `port that has no other servers.${afterReinstall} Name it after its virtual port, or set virtualServiceRef.port.`,
     );
     return { ...slice, spec: { ...slice.spec, ports } };
   });

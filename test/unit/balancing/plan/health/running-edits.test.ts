@@ -202,6 +202,16 @@ describe('a RealServer with a nameless target port', () => {
     assert.deepEqual(listPorts(director.wait(6)), [[one, two], [two]]);
   });
 
+  it('warns if a new director would plan differently', () => {
+    const warnsAfter = (port: number) => {
+      const director = new Editing()
+        .apply(virtualService('web'), stable)
+        .apply(service, stable, canary(port));
+      return director.previous.refusals.some(({ message }) => message.includes('after a reinstall'));
+    };
+    assert.deepEqual([warnsAfter(8081), warnsAfter(8080)], [true, false]);
+  });
+
   it('finds it on a new host by the target port', () => {
     assert.deepEqual(listPorts(new Editing().apply(service, stable, canary(8080))), [[one, two], [two]]);
   });
