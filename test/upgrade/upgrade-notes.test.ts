@@ -8,6 +8,8 @@ import { findProtection, refuseOpening } from './kept-out.ts';
 
 /** Some words of each note, with its set-ups in `outcomes`. A note without any changes nothing for clients. */
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
+  // test/scenarios/safeguards.test.ts has the transfers that this serves.
+  'serves FTP': [],
   'admits only some clients': ['an allow-list without a port', 'an allow-list in a chain'],
   // test/upgrade/lab/firewalls.test.ts compares who is served.
   'keeps a service closed': [],
