@@ -26,8 +26,11 @@ const prose = /\.md$|^docs\/|^\.(?!npmrc)|^knip\.json$/;
 const testCode = /^(?:test|bench|demo)\/.*\.ts$/;
 /** These only choose files and report on them, or concern unit tests alone. The record is kept by layer. */
 const bookkeeping = /^test\/runner\/(?:fingerprints|record.*|report|selection|layers\/(?:lists|unit))\.ts$/;
-/** Imports, programs and pages. The name of a page may be computed, as in `docs/${name}.md`. */
-const fileName = /[\w./-]*(?:\w(?<!\.test)\.ts|\.md)(?=["'`#\s])/g;
+/**
+ * Imports, programs and pages. The name of a page may be computed, as in `docs/${name}.md`. A test counts only by a relative path, because
+ * lists name tests too.
+ */
+const fileName = /(?:(?<=["'`])\.[\w./-]*\.test\.ts|[\w./-]*(?:\w(?<!\.test)\.ts|\.md))(?=["'`#\s])/g;
 
 interface Content {
   readonly modifiedMs: number;
@@ -41,7 +44,7 @@ export type Fingerprints = (test: LayerFile) => string;
 
 /** @returns a function that reads the checkout. Later calls read only the files that have changed. */
 export function watchCheckout(root: string, env: NodeJS.ProcessEnv): () => Fingerprints {
-  const settings = Object.entries(env).filter(([name]) => /^LVS_(?!DEBIAN_MIRROR)/.test(name));
+  const settings = Object.entries(env).filter(([name]) => /^LVS_(?!DEBIAN_MIRROR)|^NODE_OPTIONS$/.test(name));
   let contents = new Map<string, Content>();
   return () => {
     contents = new Map(listCheckout(root).map((file) => [file, readContent(root, file, contents.get(file))]));
@@ -56,10 +59,11 @@ export function listCheckout(root: string): string[] {
 }
 
 function readContent(root: string, file: string, known: Content | undefined): Content {
-  const modifiedMs = statSync(path.join(root, file)).ctimeMs;
+  const { ctimeMs: modifiedMs, mode } = statSync(path.join(root, file));
   if (known?.modifiedMs === modifiedMs) return known;
   const bytes = readFileSync(path.join(root, file));
-  const ofText = hash('sha256', bytes);
+  // Git keeps only the bit that makes a file executable.
+  const ofText = hash('sha256', bytes) + (mode & 0o100);
   if (!file.endsWith('.ts') && file !== 'package.json')
     return { modifiedMs, ofText, ofCode: ofText, mentions: [] };
   const code = file.endsWith('.ts') ? stripComments(String(bytes)) : String(bytes);

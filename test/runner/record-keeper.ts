@@ -42,10 +42,11 @@ export class RecordKeeper {
     return left;
   }
 
-  /** A file of which only some tests ran has not passed, and one that was interrupted has not failed. */
+  /** A file of which only some tests ran has not passed, and one that was interrupted or never began has not failed. */
   add(layer: Layer, test: TestProcess, result: FileResult, isInterrupted: boolean): void {
     const hasFailed = result.failed.length > 0;
-    if (this.#isCi || (hasFailed && isInterrupted)) return;
+    const hasNotBegun = result.failed[0]?.error.startsWith('It did not run') === true;
+    if (this.#isCi || (hasFailed && isInterrupted) || hasNotBegun) return;
     if (test !== this.#lastEnded) this.#record.noteEndOfProcess();
     this.#lastEnded = test;
     const file = toLayerFile(layer, test, result.file);

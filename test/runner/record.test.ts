@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
+import { chmodSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
@@ -33,7 +34,10 @@ const fileOf = (name) => `test/${name}.test.ts`;
 const nameOf = (file) => path.basename(file, '.test.ts');
 
 /** Plays a run as test/run.ts does. @returns the names of the files that ran, and the lines that it printed */
-function run(folder, { failing = [], env = {}, namePattern, isInterrupted, meanwhile, ...options } = {}) {
+function run(
+  folder,
+  { failing = [], error = 'It fails.', env = {}, namePattern, isInterrupted, meanwhile, ...options } = {},
+) {
   const one = (name, place) => ({ files: [fileOf(name)], place, namePattern });
   const queues = [
     [{ name: 'long' }, [one('packets', 'lab'), one('guide', 'lab'), one('package', 'own process')]],
@@ -47,7 +51,7 @@ function run(folder, { failing = [], env = {}, namePattern, isInterrupted, meanw
   for (const [layer, processes] of keeper.skipPassed(queues))
     for (const test of processes) {
       const [file] = test.files;
-      const failed = failing.includes(nameOf(file)) ? [{ name: 'a test' }] : [];
+      const failed = failing.includes(nameOf(file)) ? [{ name: 'a test', error }] : [];
       meanwhile?.();
       keeper.add(layer, test, { file, passed: 1, failed, skipped: [], seconds: 7 }, isInterrupted);
       ran.push(nameOf(file));
@@ -86,11 +90,27 @@ describe('a resumed run', () => {
       assert.deepEqual(run(folder).ran, again);
     });
 
+  it('repeats a test that imports a changed one, and all after a script has become executable', () => {
+    using folder = temporaryFolder({ ...checkout, 'test/guide.test.ts': "import './packets.test.ts';" });
+    run(folder);
+    folder.write('test/packets.test.ts', 'check();');
+    assert.deepEqual(run(folder).ran, ['packets', 'guide', 'tidy']);
+    chmodSync(path.join(folder.path, 'test/lab/init.sh'), 0o755);
+    assert.deepEqual(run(folder).ran, all);
+  });
+
+  it('has no verdict for a file that never began', () => {
+    using folder = temporaryFolder(checkout);
+    run(folder, { failing: ['tidy'], error: 'It did not run: the process of another file ended.' });
+    assert.deepEqual(run(folder).lines.slice(-1), ['0 of 4 files have yet to pass, 0 flaky']);
+  });
+
   it('trusts no pass with other settings', () => {
     using folder = temporaryFolder(checkout);
     run(folder, { env: { LVS_SEEDS: '1', HOME: '/a' } });
     assert.deepEqual(run(folder, { env: { LVS_SEEDS: '1', HOME: '/b' } }).ran, []);
     assert.deepEqual(run(folder).ran, all);
+    assert.deepEqual(run(folder, { env: { NODE_OPTIONS: '--test-skip-pattern=a' } }).ran, all);
   });
 
   it('repeats a failure, and lists it as flaky until it is changed', () => {
