@@ -1,0 +1,151 @@
+/** Faults where two safeguards of one director meet, with packets. test/model finds such faults without them. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import type { Socket } from 'node:net';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { realServer, virtualService } from '../kernel/director-objects.ts';
+import { LabSockets } from '../lab/sockets.ts';
+import { layOut, twoPorts } from './safeguards-rig.ts';
+
+const healthCheck = { tcp: {}, port: 80 };
+
+function isOpen(socket: Socket): Promise<boolean> {
+  if (socket.destroyed) return Promise.resolve(false);
+  socket.write('?');
+  const response = once(socket, 'data').then(
+    () => true,
+    () => false,
+  );
+  return Promise.race([response, sleep(2000, false)]);
+}
+
+test('a backup serves when the servers of two services die together, and one without it is not ready', async (context) => {
+  const { network, director, rips, apply, sample } = await layOut(context, 4);
+  await apply(
+    ...['web', 'api'].flatMap((name, index) => [
+      virtualService(name, network.vip4(index), { healthCheck }),
+      realServer(name, rips.slice(1)),
+    ]),
+    realServer('web', rips[0], { backup: true }),
+  );
+  assert.deepEqual(await sample(), { server2: 2, server3: 2, server4: 2 });
+  await network.wires.ip([2, 3, 4].map((number) => `link set server${number}-eth0 down`));
+  await sleep(20_000);
+  assert.deepEqual(await sample(), { server1: 6 });
+  assert.match((await director.status()).stdout, /0 of 2 services ready[^]*^lvsvs\/api +NoneUp/m);
+  const { stdout } = await director.command(['inspect', 'web', '--state-dir', director.stateDirectory]);
+  assert.match(stdout, /^Servers .*the backup serves/m);
+});
+
+for (const restarts of [false, true])
+  test(`new clients are served if a weight is edited long after a change to DR${restarts ? ' and a restart' : ''}`, async (context) => {
+    const { network, director, vip, rips, apply, sample, hold } = await layOut(context, 2);
+    for (const server of network.realServers) await server.prepareForDirectReturn([vip]);
+    const edit = (method: string, weight: number) =>
+      apply(
+        virtualService('web', vip, { healthCheck, forwarding: { method } }),
+        realServer('web', rips, { weight }),
+      );
+    await edit('NAT', 100);
+    const older = [await hold(), await hold()];
+    await edit('DR', 100);
+    assert.deepEqual(await sample(), { server1: 3, server2: 3 });
+    if (restarts) await director.stop().then(() => director.start());
+    await sleep(60_000);
+    await edit('DR', 50);
+    await Promise.all(older.map((socket) => isOpen(socket)));
+    await sample();
+    await sleep(10_000);
+    assert.deepEqual(await sample(), { server1: 3, server2: 3 });
+  });
+
+test('FTP transfers pass while their server drains, and while another service loses one', async (context) => {
+  const { network, sockets, vip, rips, apply, hold } = await layOut(context, 2);
+  const [ftpVip, [first]] = [network.vip4(1), network.realServers];
+  await network.director.check(['modprobe', 'ip_vs_ftp']);
+  // ip_vs_ftp reads the response to PASV. The client names the port, which is 140 × 256 + its request.
+  const onConnection = (socket: Socket) =>
+    socket
+      .on('data', (request) => {
+        const place = [...first.rip4.split('.'), 140, /\d+/.exec(String(request))[0]];
+        socket.write(`227 Entering Passive Mode (${place.join()})\r\n`);
+      })
+      .write('220 ready\r\n');
+  await sockets.serve(first, 'TCP', 21, { onConnection });
+  const edit = (state: string | undefined, webRips: readonly string[]) =>
+    apply(
+      virtualService('ftp', ftpVip, { ports: [{ port: 21 }] }),
+      realServer('ftp', first.rip4, { state }),
+      virtualService('web', vip),
+      realServer('web', webRips),
+    );
+  await edit(undefined, rips);
+  const { socket: control } = await sockets.hold(network.client, ftpVip, 21);
+  await Promise.all([hold(), hold()]);
+  for (const [index, webRips] of [rips, rips.slice(0, 1)].entries()) {
+    await edit('Drained', webRips);
+    await sockets.serve(first, 'TCP', 140 * 256 + index);
+    control.write(`PASV ${index}\r\n`);
+    await once(control, 'data', { signal: AbortSignal.timeout(5000) });
+    assert.equal((await sockets.ask(network.client, ftpVip, 140 * 256 + index)).server, 'server1');
+  }
+});
+
+for (const [what, others, isKept] of [
+  ['stay if the service has several UDP ports', [{ name: 'sip', protocol: 'UDP', port: 5060 }], true],
+  ['move if it has one: the control', [], false],
+] as const)
+  test(`after a refused check, the flows of udpSeconds ${what}`, async (context) => {
+    const { network, sockets, vip, rips, apply } = await layOut(context, 2);
+    const checked = new Map(network.realServers.map(({ name }) => [name, new LabSockets()]));
+    context.after(() => checked.forEach((one) => one.close()));
+    for (const server of network.realServers) {
+      await sockets.serve(server, 'UDP', 20_000);
+      await checked.get(server.name).serve(server, 'UDP', 5060);
+    }
+    await apply(
+      virtualService('voice', vip, {
+        ports: [{ name: 'rtp', protocol: 'UDP', port: 20_000 }, ...others],
+        portGrouping: 'Together',
+        healthCheck: { udp: { payload: { text: 'OPTIONS' }, expect: { text: 'sees' } }, port: 5060 },
+        drain: { udpSeconds: 300 },
+      }),
+      realServer('voice', rips),
+    );
+    const call = await sockets.openDatagramClient(network.client, vip, { timeoutMs: 500 });
+    const { server } = await call.ask(20_000);
+    checked.get(server).close();
+    for (let second = 0; second < 15; second++) await Promise.all([call.ask(20_000), sleep(1000)]);
+    const other = server === 'server1' ? 'server2' : 'server1';
+    assert.equal((await call.ask(20_000)).server, isKept ? server : other);
+  });
+
+test('a change of portGrouping keeps the connections of dh', async (context) => {
+  const { vip, rips, apply, sample, hold } = await layOut(context, 1);
+  const edit = (portGrouping: string) =>
+    apply(
+      virtualService('web', vip, { ports: twoPorts, scheduler: 'dh', portGrouping }),
+      realServer('web', rips),
+    );
+  await edit('Separate');
+  const socket = await hold();
+  await edit('Together');
+  assert.deepEqual([await isOpen(socket), await sample()], [true, { server1: 6 }]);
+});
+
+test('a change to dh deletes a draining server at once, which would refuse its share', async (context) => {
+  const { vip, rips, apply, sample, hold } = await layOut(context, 2);
+  for (const [drained, left] of [
+    [rips[0], 'server2'],
+    [rips[1], 'server1'],
+  ]) {
+    const edit = (scheduler: string, drainedAddresses: string[]) =>
+      apply(virtualService('web', vip, { scheduler }), realServer('web', rips, { drainedAddresses }));
+    await edit('rr', []);
+    await Promise.all([hold(), hold()]);
+    await edit('rr', [drained]);
+    await edit('dh', [drained]);
+    assert.deepEqual(await sample(), { [left]: 6 });
+  }
+});
