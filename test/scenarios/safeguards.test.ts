@@ -52,7 +52,7 @@ for (const restarts of [false, true])
     await edit('DR', 100);
     assert.deepEqual(await sample(), { server1: 3, server2: 3 });
     if (restarts) await director.stop().then(() => director.start());
-    await sleep(60_000);
+    await sleep(10_000);
     await edit('DR', 50);
     await Promise.all(older.map((socket) => isOpen(socket)));
     await sample();
@@ -64,14 +64,12 @@ test('FTP transfers pass while their server drains, and while another service lo
   const { network, sockets, vip, rips, apply, hold } = await layOut(context, 2);
   const [ftpVip, [first]] = [network.vip4(1), network.realServers];
   await network.director.check(['modprobe', 'ip_vs_ftp']);
-  // ip_vs_ftp reads the response to PASV. The client names the port, which is 140 × 256 + its request.
+  let dataPort = 35_000;
+  // ip_vs_ftp finds the data connection in the response to PASV.
+  const offer = () =>
+    `227 Entering Passive Mode (${[...first.rip4.split('.'), dataPort >> 8, dataPort & 255].join()})\r\n`;
   const onConnection = (socket: Socket) =>
-    socket
-      .on('data', (request) => {
-        const place = [...first.rip4.split('.'), 140, /\d+/.exec(String(request))[0]];
-        socket.write(`227 Entering Passive Mode (${place.join()})\r\n`);
-      })
-      .write('220 ready\r\n');
+    socket.on('data', () => socket.write(offer())).write('220 ready\r\n');
   await sockets.serve(first, 'TCP', 21, { onConnection });
   const edit = (state: string | undefined, webRips: readonly string[]) =>
     apply(
@@ -83,12 +81,12 @@ test('FTP transfers pass while their server drains, and while another service lo
   await edit(undefined, rips);
   const { socket: control } = await sockets.hold(network.client, ftpVip, 21);
   await Promise.all([hold(), hold()]);
-  for (const [index, webRips] of [rips, rips.slice(0, 1)].entries()) {
+  for (const webRips of [rips, rips.slice(0, 1)]) {
     await edit('Drained', webRips);
-    await sockets.serve(first, 'TCP', 140 * 256 + index);
-    control.write(`PASV ${index}\r\n`);
+    await sockets.serve(first, 'TCP', ++dataPort);
+    control.write('PASV\r\n');
     await once(control, 'data', { signal: AbortSignal.timeout(5000) });
-    assert.equal((await sockets.ask(network.client, ftpVip, 140 * 256 + index)).server, 'server1');
+    assert.equal((await sockets.ask(network.client, ftpVip, dataPort)).server, 'server1');
   }
 });
 

@@ -56,31 +56,16 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
     ...[...timed].flatMap(([key, atMs]) => (nowMs >= atMs ? key : [])),
   ]);
   const edits = new Map<string, ServiceHealth | undefined>();
-  const gone = [...keys].flatMap((key) =>
-    desired.services.has(key) ? [] : (memory.services.get(key) ?? []),
-  );
-  const started = new Set(
-    gone.flatMap(({ base, startsAtMs }) =>
-      (startsAtMs ?? !base.policy.startDelayMs) ? [] : `${objectKey(base.owner)} ${base.key.kind === 'mark'}`,
-    ),
-  );
+  const gone = [...keys].map((key) => (desired.services.has(key) ? undefined : memory.services.get(key)));
+  const started = new Set(gone.flatMap((one) => (one && usesNodes(one) ? nameGrouping(one.base, true) : [])));
+  const shared = { view, isolation, isolatedUntilMs, nowMs };
   for (const key of keys) {
     const [service, before] = [desired.services.get(key), memory.services.get(key)];
     if (service === undefined || !needsHealth(service)) edits.set(key, undefined);
-    else if (before === undefined || isMoved || !isUnchanged(before, { service, view, nowMs }))
-      edits.set(
-        key,
-        evaluateService({
-          key,
-          service,
-          view,
-          isolation,
-          isolatedUntilMs,
-          nowMs,
-          before,
-          isRegrouped: started.has(`${objectKey(service.owner)} ${service.key.kind !== 'mark'}`),
-        }),
-      );
+    else if (before === undefined || isMoved || !isUnchanged(before, { service, view, nowMs })) {
+      const isRegrouped = started.has(nameGrouping(service, false));
+      edits.set(key, evaluateService({ ...shared, key, service, before, isRegrouped }));
+    }
   }
   caches.visits.count += keys.size;
   const services = withEdits(memory.services, edits);
@@ -95,6 +80,13 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
     wakeAtMs: wakeAtMs === Infinity ? undefined : wakeAtMs,
   };
 }
+
+const usesNodes = ({ base, startsAtMs }: ServiceHealth) =>
+  base.policy.startDelayMs && startsAtMs === undefined;
+
+/** A removed service and a new one get the same name if they have the same owner and another `portGrouping`. */
+const nameGrouping = ({ owner, key }: DesiredVirtualService, isRemoved: boolean) =>
+  `${objectKey(owner)} ${(key.kind === 'mark') === isRemoved}`;
 
 function ifEdited(service?: DesiredVirtualService, health?: ServiceHealth): true | undefined {
   return (health === undefined ? service && needsHealth(service) : health.base !== service) || undefined;

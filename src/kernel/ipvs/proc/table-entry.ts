@@ -21,18 +21,8 @@ const entry = new RegExp(String.raw`^(TCP|UDP|SCTP|IP) +${end} ${end} ${end} (\S
 
 /** Parses a line of /proc/net/ip_vs_conn, or one of ip_vs_conn_sync about a connection that did not come by sync. */
 export function readTableEntry(line: string): TableEntry | undefined {
-  const [
-    ,
-    name,
-    client = '',
-    clientPort = '',
-    vip = '',
-    port = '',
-    rip = '',
-    serverPort = '',
-    state,
-    seconds,
-  ] = entry.exec(line) ?? [];
+  const [, name, client = '', clientPort = '', vip = '', port = '', ...rest] = entry.exec(line) ?? [];
+  const [rip = '', serverPort = '', state, seconds] = rest;
   if (state === undefined) return undefined;
   const protocol = name === 'TCP' || name === 'UDP' || name === 'SCTP' ? name : undefined;
   return {
