@@ -80,7 +80,8 @@ export class Judge {
     const variants = [service, { ...service, spec: was.spec }, { ...service, ...group }];
     const seconds = variants.map((one) => safeSeconds(world, one, place));
     // The exceptions "You change the forwarding method or sourceNAT" and "You change portGrouping". Pods drain for `Local`.
-    const isRegrouped = was.isTogether !== service.isTogether || event?.move !== undefined;
+    const isRegrouped =
+      [was, first].some((one) => one.isTogether !== service.isTogether) || event?.move !== undefined;
     const isToNodes = service.method === 'Local' && service.servers[0]?.machine > 2 && !isRegrouped;
     // A director learns of a recovery only from its next checks.
     if (event?.edit?.spec?.onFailure === 'Remove' && clock.nowMs < this.#recoveredMs) seconds.push(0);

@@ -16,7 +16,7 @@ interface Reach {
 
 interface ReachRules {
   /**
-   * Whether other directors may have other objects. If not, a service without real servers has none anywhere, and is
+   * Whether other directors may have other objects. If not, a service without servers and backups has none anywhere, and is
    * omitted.
    */
   readonly hasOwnObjects: boolean;
@@ -49,10 +49,13 @@ function reachOf(
   last: OwnReach | undefined,
 ): OwnReach | undefined {
   if (service === undefined || service.isForProbes === true) return undefined;
-  const members = [...service.realServers.values()].filter(isMember);
-  if (members.length === 0 && !hasOwnObjects && !service.omitsPeers) return undefined;
+  const weighted = [...service.realServers.values()].filter(
+    ({ config, refuses }) => config.weight > 0 && !refuses,
+  );
+  if (weighted.length === 0 && !hasOwnObjects && !service.omitsPeers) return undefined;
+  const members = weighted.filter(isMember);
   const { counts, isAllSilent = false, isSorryServing = false, isPanicking = false } = health ?? {};
-  const check = members.find((server) => server.check !== undefined)?.check;
+  const check = (members.length > 0 ? members : weighted).find((server) => server.check !== undefined)?.check;
   const intervalMs = check === undefined ? 0 : longestTurnMs(check.probe);
   return keepIfEqual(last, {
     vipOrMark: vipOrMarkOf(service),
