@@ -42,7 +42,10 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const members = listMembers(service, servers);
   const up = members.filter(({ isUp }) => isUp).length;
   const standbys = findStandbys(members, servers, up >= (policy.expectedUp ?? Infinity));
-  const isBelowThreshold = isPanicking(policy.panicThresholdPercent, up, members.length);
+  const passing = members.filter(
+    (one) => one.isUp && servers.get(one.key)?.graceUntilMs === undefined,
+  ).length;
+  const isBelowThreshold = isPanicking(policy.panicThresholdPercent, passing, members.length);
   const counted = isBelowThreshold ? members.map((member) => ({ ...member, isUp: true })) : members;
   const startsAtMs = awaitNewServers(servers, counted, input);
   const isAwaiting = isSettling(service, servers);
@@ -91,8 +94,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     servers,
     counts: { up, total: members.length - standbys.size },
     standbys,
-    isAllSilent:
-      up > 0 && members.every((one) => !one.isUp || servers.get(one.key)?.graceUntilMs !== undefined),
+    isAllSilent: up > 0 && passing === 0,
     isQuorumMet: isQuorate,
     isPanicking: panics,
     isSorryServing,
