@@ -3,10 +3,13 @@ import { before, describe, it } from 'node:test';
 import { playSeeds } from './play-seeds.ts';
 import { readRecord, recordedSeeds } from './record.ts';
 
+/** Each has shown a fault that the recorded seeds miss. */
+const foundSeeds = [7613, 8970, 101_745, 102_054, 103_834];
+
 describe('the model of a director', () => {
   let results: Awaited<ReturnType<typeof playSeeds>>;
   before(async () => {
-    results = await playSeeds(recordedSeeds, 1);
+    results = await playSeeds([...recordedSeeds, ...foundSeeds], 1);
   });
 
   it('keeps its laws', () => {
@@ -18,7 +21,10 @@ describe('the model of a director', () => {
 
   it('writes the recorded tables', () => {
     const record = readRecord();
-    for (const [seed, { tables }] of results)
-      assert.deepEqual({ seed, tables }, { seed, tables: record.get(seed)?.tables });
+    for (const seed of recordedSeeds)
+      assert.deepEqual(
+        { seed, tables: results.get(seed).tables },
+        { seed, tables: record.get(seed)?.tables },
+      );
   });
 });

@@ -190,13 +190,13 @@ function lacksEndpoints(realServer: RealServerResource, context: Context): boole
 
 /** A drain does not wait for the rest of a change. */
 function isTakenOut(
-  { key: { rip } }: DesiredRealServer,
+  { key: { rip }, config }: DesiredRealServer,
   realServer: RealServerResource | undefined,
   context: Context,
 ): boolean {
   if (realServer === undefined) return false;
   return (
-    realServer.spec.weight === 0 ||
+    (realServer.spec.weight === 0 && config.weight > 0) ||
     drainsAddress(realServer.spec, rip) ||
     listSlices(realServer, context).some(({ spec }) =>
       spec.endpoints.some(
