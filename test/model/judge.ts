@@ -86,6 +86,9 @@ export class Judge {
     // A director learns of a recovery only from its next checks.
     if (event?.edit?.spec?.onFailure === 'Remove' && clock.nowMs < this.#recoveredMs) seconds.push(0);
     if (first.kind === 'Pods' && service.kind !== 'Pods') seconds.push(0);
+    // A pod has another address than its machine, so the machine's own server has been removed.
+    if (first.kind !== 'Pods' && service.kind === 'Pods')
+      seconds.push(safeSeconds(world, { ...service, servers: [] }, place));
     if (first.method !== service.method)
       seconds.push(isToNodes ? safeSeconds(world, { ...service, servers: [] }, place) : 0);
     if ((isRegrouped && ports[port].protocol === 'UDP') || event?.meddle !== undefined) seconds.push(0);
