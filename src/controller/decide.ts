@@ -97,7 +97,11 @@ export function decide(
     states.set(key, isSame ? before : { uid, assignment, present });
     const wasProgrammed = wasProgrammedBefore(seen, assignment);
     const needed = present && versions.of(seen, present, wasProgrammed);
-    const paths = findClientPaths(fleet.reporting, assignment?.addresses ?? [], routedPools);
+    const addresses = assignment?.addresses.map((one) => {
+      const pool = allocations.addresses[one.ip]?.lastPool?.name;
+      return pool === undefined ? one : { ...one, pool };
+    });
+    const paths = findClientPaths(fleet.reporting, addresses ?? [], routedPools);
     virtualServices.set(key, {
       uid,
       generation: object.metadata.generation,
@@ -109,7 +113,7 @@ export function decide(
         needed,
         wasProgrammed,
         paths,
-        addresses: assignment?.addresses,
+        addresses,
         hasNetworks: assignment?.intercept !== undefined,
       }),
       addressesInUse: assignment?.addresses.flatMap(({ ip }) => inUse.get(ip) ?? []) ?? [],

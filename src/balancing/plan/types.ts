@@ -80,6 +80,8 @@ export type AcceptedVersions = Pick<KeyedResources, 'virtualServices' | 'realSer
 export interface PlanInput
   extends KeyedResources, Omit<DesiredStateInput, keyof KeyedResources | 'lastAccepted'> {
   readonly lastAccepted?: AcceptedVersions | undefined;
+  /** The result of `listAnnouncingPools`. @default `addressPools` */
+  readonly announcingPools?: readonly AddressPoolResource[] | undefined;
   /** The VirtualServices to plan again although nothing has changed. @default none */
   readonly resync?: readonly string[] | undefined;
 }

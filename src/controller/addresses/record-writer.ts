@@ -51,11 +51,12 @@ export class RecordWriter {
     this.#options = options;
   }
 
-  /** Whether the record of an address is stored as it was decided. */
+  /** Whether the record of an address is stored as it was decided. The CRD of 0.6.0 drops `lastPool`. */
   isStored(ip: IpAddress): boolean {
     const known = this.#known(virtualAddressName(ip))?.spec;
     const decided = this.#options.decided()[ip];
-    return known === decided || isEqualJson(known, decided);
+    const essence = (spec: typeof known) => spec && { ...spec, lastPool: 0 };
+    return known === decided || isEqualJson(essence(known), essence(decided));
   }
 
   /** @throws KubeError */

@@ -63,8 +63,8 @@ export class BgpFollower implements Follower {
     return this.#speaker.state;
   }
 
-  follow({ view, declared, host }: Reconciled): FollowerReport {
-    const { bgpPeers: peers = noPeers, addressPools } = view.resources;
+  follow({ view, announcingPools: addressPools, declared, host }: Reconciled): FollowerReport {
+    const { bgpPeers: peers = noPeers } = view.resources;
     const isAsked =
       peers.length > 0 || addressPools.some(({ spec }) => spec.announce?.routed?.peers !== undefined);
     if (!isAsked && !this.#speaker.isInUse) return { bgp: this.#speaker.state };

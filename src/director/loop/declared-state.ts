@@ -1,4 +1,4 @@
-import type { DirectorConfiguration, VirtualServiceResource } from '#api';
+import type { AddressPoolResource, DirectorConfiguration, VirtualServiceResource } from '#api';
 import { Caches, cacheSlot, isEqualJson, isSameInputs, runAtOnce, type Clock, type IpAddress } from '#base';
 import { beatMs, silentBeats } from '#peers';
 import {
@@ -8,6 +8,7 @@ import {
   countServerEntries,
   forgetIdleLegacyMarks,
   keyResources,
+  listAnnouncingPools,
   listServedBefore,
   noteServedAddresses,
   planServices,
@@ -93,8 +94,19 @@ export class DeclaredState {
     return this.#dueAtMs;
   }
 
+  /** The pools with the VIPs that are kept outside their ranges. */
+  listAnnouncingPools(view: DesiredView, { allocations }: Ledger): readonly AddressPoolResource[] {
+    const { addressRecords } = this.#keyObjects(view);
+    const { addressPools } = view.resources;
+    return listAnnouncingPools({ addressPools, addressRecords }, allocations.addresses, this.#caches);
+  }
+
+  #keyObjects(view: DesiredView): KeyedResources {
+    return view.objects ?? keyResources(view.resources, this.#caches);
+  }
+
   async compute(view: DesiredView, ledger: Ledger, health?: HealthMemory): Promise<DesiredState> {
-    const objects = view.objects ?? keyResources(view.resources, this.#caches);
+    const objects = this.#keyObjects(view);
     const declared = await this.#follow(view, objects, ledger);
     const nowMs = this.#options.clock.monotonicMs();
     const bridged = bridgeEdits({ declared, objects, health, nowMs }, this.#caches);
@@ -115,6 +127,7 @@ export class DeclaredState {
     const input = {
       ...objects,
       addressPools,
+      announcingPools: this.listAnnouncingPools(view, ledger),
       namespaceLabels,
       unreadableVirtualServices,
       facts,

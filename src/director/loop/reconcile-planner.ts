@@ -1,3 +1,4 @@
+import type { AddressPoolResource } from '#api';
 import { Caches, cacheSlot } from '#base';
 import {
   computeChanges,
@@ -73,6 +74,8 @@ export interface HostCheck {
 /** What a reconcile has read, and what it will change. */
 export interface PlannedReconcile {
   readonly view: DesiredView;
+  /** The pools with the VIPs that are kept outside their ranges. */
+  readonly announcingPools: readonly AddressPoolResource[];
   /** The desired state as the objects describe it. */
   readonly declared: DesiredState;
   /** The desired state of the kernel, with health checks and maintenance applied. */
@@ -155,9 +158,10 @@ export class ReconcilePlanner {
     if (check.isDriftCheck) this.#declared.checkForDrift();
     if (check.isFull) this.#declared.checkFully();
     const view = source.current();
+    const announcingPools = this.#declared.listAnnouncingPools(view, ledger);
     const sharing = host.failover?.vips.follow({
       directors: view.cluster && (view.cluster.facts.peers ?? noDirectors),
-      addressPools: view.resources.addressPools,
+      addressPools: announcingPools,
       isComplete: view.isComplete,
     });
     if (sharing !== undefined) host.conflicts.followSharing(sharing, startMs);
@@ -206,6 +210,7 @@ export class ReconcilePlanner {
     this.#countAtMs = Math.min(isCountDue ? Infinity : this.#countAtMs, plan.wakeAtMs ?? Infinity);
     return {
       view,
+      announcingPools,
       declared,
       desired,
       health,

@@ -253,7 +253,8 @@ function listAddressRoles({ pass, conditions }: ReportInput): DirectorObjectStat
     desired.accepted.addressPools.map(({ metadata, spec }) => [metadata.name, spec.announce]),
   );
   return [...desired.acceptedServices.vips.keys()].flatMap((ip) => {
-    const announce = announcements.get(desired.allocations.addresses[ip]?.pool ?? '');
+    const record = desired.allocations.addresses[ip];
+    const announce = announcements.get(record?.lastPool?.name ?? record?.pool ?? '');
     const isExcluded = failover !== undefined && announce?.l2?.allowedNodes !== undefined;
     // A backup may not have added a new VIP to its election yet.
     const unelected = owner === 'False' && announce?.l2 !== undefined ? 'Standby' : 'Routed';

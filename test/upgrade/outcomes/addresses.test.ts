@@ -8,8 +8,9 @@ import {
 } from '../../kernel/director-objects.ts';
 import { startPair } from '../../kernel/director-pair.ts';
 import { countByServer } from '../../lab/sockets.ts';
-import { compareOutcomes } from './compare-outcomes.ts';
-import { layOutHosts } from './hosts.ts';
+import { LabDirector } from '../../lab/director-process.ts';
+import { compareOutcomes, releasesSince } from './compare-outcomes.ts';
+import { layOutHosts, startAll } from './hosts.ts';
 
 const manifests = (pool: object, vip: string, spec: Record<string, unknown>, ...rips: readonly string[]) => ({
   'all.yaml': file(
@@ -140,5 +141,28 @@ compareOutcomes('a target port of grouped sticky ports', {
         isServed: (await sockets.ask(network.client, vip, 81)).outcome === 'answered',
       }),
     };
+  },
+});
+
+compareOutcomes('a VIP that has left its pool', {
+  releases: releasesSince('6caaf15'),
+  right: { isServed: true },
+  setUp: async (program, context) => {
+    const { network, isServed } = await layOutHosts(context);
+    const [{ client }, vip] = [network, '198.18.0.10'];
+    // The VIP is of a second subnet on the LAN, and the director answers only for the addresses of an interface.
+    await client.ip(['route add 198.18.0.0/24 dev eth0']);
+    await network.director.ip([`route replace default via ${client.ip4}`]);
+    await network.director.sysctl({ 'net/ipv4/conf/all/arp_ignore': 1 });
+    const files = (range: string) =>
+      manifests({ addresses: [range], announce: { l2: {} } }, vip, {}, '198.51.100.11');
+    const [director] = await startAll(program, new LabDirector(network.director, files('198.18.0.0/28')));
+    await director.waitUntil('the VIP is served', () => isServed(vip));
+    director.write('all.yaml', files('198.18.0.64/28')['all.yaml']);
+    const observe = async () => {
+      await client.ip(['neigh flush dev eth0']);
+      return { isServed: await isServed(vip) };
+    };
+    return { processes: [director], observe };
   },
 });

@@ -104,6 +104,22 @@ export function recordAccepted(
   return keepsFormer ? next : withoutFormer(next, accepted);
 }
 
+/** Sets the `lastPool` of the accepted addresses. Returns the same object if nothing changes. */
+export function recordLastPools(
+  records: AddressRecords,
+  accepted: readonly AcceptedAddresses[],
+  find: (ip: IpAddress) => VirtualAddressSpec['lastPool'],
+): AddressRecords {
+  const changed: Record<string, VirtualAddressSpec> = {};
+  for (const { ip } of accepted.flatMap(({ addresses }) => addresses)) {
+    const [record, lastPool] = [records[ip], find(ip)];
+    if (record === undefined || isEqualJson(record.lastPool, lastPool)) continue;
+    const { lastPool: _outdated, ...rest } = record;
+    changed[ip] = lastPool === undefined ? rest : { ...rest, lastPool };
+  }
+  return Object.keys(changed).length === 0 ? records : { ...records, ...changed };
+}
+
 /** @param last the record of the VirtualService before this version */
 export function findOriginalPort(
   last: AddressHolder | undefined,

@@ -10,7 +10,7 @@ import {
   type IpFamily,
   type IpRange,
 } from '#base';
-import { isNamespaceAdmitted, type AddressPoolResource } from '#api';
+import { isNamespaceAdmitted, type AddressPoolResource, type VirtualAddressSpec } from '#api';
 import { ipSet, rangeOfCidr, type IpSet } from './ip-set.ts';
 import type { NamespaceLabels } from '../types.ts';
 
@@ -31,6 +31,8 @@ export interface Pool {
   readonly isRouted: boolean;
   /** Whether directors elect an owner for the addresses (`announce.l2`). */
   readonly isAnnouncedByL2: boolean;
+  /** What the records of its addresses remember. Undefined without `announce`. */
+  readonly asLastPool: VirtualAddressSpec['lastPool'];
   /** The field of `announce.l2` that gives the addresses an election of their own, if any. */
   readonly placedBy: (typeof placingFields)[number] | undefined;
   /** Namespaces that may share an address with other namespaces. */
@@ -117,6 +119,7 @@ function compilePool({ metadata, spec }: AddressPoolResource, labels: NamespaceL
     isManagedElsewhere: spec.announce?.none !== undefined,
     isRouted: spec.announce?.routed !== undefined,
     isAnnouncedByL2: spec.announce?.l2 !== undefined,
+    asLastPool: spec.announce && { name: metadata.name, announce: JSON.stringify(spec.announce) },
     placedBy: placingFields.find((field) => (spec.announce?.l2?.[field] ?? false) !== false),
     shareAddressesWith: spec.shareAddressesWith,
     maxPerNamespace: spec.maxAddressesPerNamespace,

@@ -4,10 +4,12 @@ import {
   findOriginalPort,
   ownerName,
   recordAccepted,
+  recordLastPools,
   type AcceptedAddresses,
 } from '../addresses/address-records.ts';
 import { resolveClaims } from '../addresses/claims.ts';
 import { warnOfFailoverAddresses } from '../addresses/failover-addresses.ts';
+import { findLastPool } from '../addresses/kept-addresses.ts';
 import { MarkAllocator } from '../addresses/mark-allocation.ts';
 import type { Pools } from '../addresses/pools.ts';
 import { allocateVips } from '../addresses/vip-allocation.ts';
@@ -85,7 +87,12 @@ export function accept(
   const resources = [...drafts.values()].map(({ resource }) => resource);
   warnOf(listWarnings(resources, facts), refusals);
 
-  const addresses = recordAccepted(allocations.addresses, assigned, releases !== undefined);
+  const isController = releases !== undefined;
+  const records = recordAccepted(allocations.addresses, assigned, isController);
+  const surroundings = { pools, uplinks: isController ? undefined : facts.uplinks };
+  const addresses = recordLastPools(records, assigned, (ip) =>
+    findLastPool(ip, [input.addressRecords?.[ip], records[ip]], surroundings),
+  );
   return { drafts, poolNames, refusals: refusals.list, allocations: { addresses, marks: marks.marks } };
 }
 

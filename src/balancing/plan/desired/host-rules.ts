@@ -24,9 +24,10 @@ type PoolInputs = Pick<PlanInput, 'addressPools' | 'namespaceLabels'>;
 
 const lastPoolInputs = cacheSlot<PoolInputs & Pick<DirectorFacts, 'additionalAddresses'>>();
 
-export function hostRulesOf({ facts, addressPools, namespaceLabels }: PlanInput, caches: Caches): HostRules {
+export function hostRulesOf(input: PlanInput, caches: Caches): HostRules {
+  const { facts, addressPools, announcingPools = addressPools, namespaceLabels } = input;
   const ofHost = caches.keep(lastPoolInputs, {
-    addressPools,
+    addressPools: announcingPools,
     additionalAddresses: facts.additionalAddresses,
   });
   const hostPools = caches.memo(compileHostPools, ofHost, {});
@@ -51,6 +52,8 @@ function computeHostRules(
   const pools: Pools = {
     ...compilePools(addressPools, namespaceLabels),
     isManagedElsewhere: (ip) => placement.isManagedElsewhere(ip),
+    isRouted: (ip) => placement.isRouted(ip),
+    isAnnouncedByL2: (ip) => placement.isAnnouncedByL2(ip),
   };
   const policy = createAddressPolicy(facts, (ip) => pools.isManagedElsewhere(ip));
   return {

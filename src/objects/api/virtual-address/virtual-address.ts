@@ -1,9 +1,10 @@
 import type * as z from 'zod';
 import { tryParseIpAddress, type IpAddress } from '#base';
-import { flag, integer, label, lenientFields, list, objectName, timestamp } from '../schema/fields.ts';
+import { addressPoolSpecSchema, type AddressPoolResource } from '../address-pool/address-pool.ts';
+import { flag, integer, label, lenientFields, list, objectName, timestamp, words } from '../schema/fields.ts';
 import { maxPorts } from '../schema/port-name-rules.ts';
 import type { Immutable } from '../schema/immutable.ts';
-import type { Metadata, apiVersion } from '../schema/metadata.ts';
+import { apiVersion, type Metadata } from '../schema/metadata.ts';
 import { resourceVersion } from '../schema/status-fields.ts';
 import { acceptedPort } from '../virtual-service/virtual-service-status.ts';
 
@@ -48,6 +49,15 @@ export const virtualAddressSpecSchema = lenientFields({
   pool: objectName('the name of an AddressPool')
     .optional()
     .describe('AddressPool that the address was allocated from. Absent if no pool contained it.'),
+  lastPool: lenientFields({
+    name: objectName('the name of an AddressPool').describe('Name of the AddressPool.'),
+    announce: words('JSON', 1_000_000).describe('Its field announce, as JSON.'),
+  })
+    .optional()
+    .describe(
+      'AddressPool that contained the address last, if it had announce. An address that has left all pools is still ' +
+        'announced in that way.',
+    ),
   adopting: flag()
     .optional()
     .describe(
@@ -69,6 +79,19 @@ export interface VirtualAddressResource {
   readonly kind: 'VirtualAddress';
   readonly metadata: Metadata;
   readonly spec: VirtualAddressSpec;
+}
+
+/** Returns a pool without addresses that announces as the last one did, or undefined if the record is damaged. */
+export function readLastPool({
+  name,
+  announce,
+}: NonNullable<VirtualAddressSpec['lastPool']>): AddressPoolResource | undefined {
+  try {
+    const spec = addressPoolSpecSchema.parse({ announce: JSON.parse(announce) as unknown });
+    return { apiVersion, kind: 'AddressPool', metadata: { name }, spec };
+  } catch {
+    return undefined;
+  }
 }
 
 /**

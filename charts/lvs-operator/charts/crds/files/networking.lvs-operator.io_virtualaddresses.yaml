@@ -44,6 +44,23 @@ spec:
                   type: string
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   maxLength: 253
+                lastPool:
+                  description: AddressPool that contained the address last, if it had announce. An address that has left all
+                    pools is still announced in that way.
+                  type: object
+                  properties:
+                    name:
+                      description: Name of the AddressPool.
+                      type: string
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      maxLength: 253
+                    announce:
+                      description: Its field announce, as JSON.
+                      type: string
+                      maxLength: 1000000
+                  required:
+                    - name
+                    - announce
                 adopting:
                   description: Set while the controller creates the first VirtualAddresses from the statuses of VirtualServices.
                     The next leader then completes that work.
