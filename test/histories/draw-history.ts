@@ -54,6 +54,36 @@ export function drawEverydayHistory(seed: number, isCluster: boolean, length = 6
   return { setUp: world.setUp, steps };
 }
 
+/** Three directors of which one lacks the second network, between edits of the pools. */
+export function drawUnlikeHistory(seed: number, length = 6): History {
+  const pick = pickerOf(seed);
+  const world = new World({
+    ...drawSetUp(pick),
+    directors: 3,
+    uplinks: 2,
+    outsider: pick([1, 2, 3]),
+    isCluster: seed % 2 === 0,
+  });
+  const steps = Array.from({ length }, () => {
+    const awake = world.directors.filter((one) => world.isAwake(one) && !world.has(one, 'drained'));
+    const pools = [true, false].flatMap((isRenamed) =>
+      [true, true, false].map((hasOtherRanges) => ({ pools: { isRenamed, hasOtherRanges } })),
+    );
+    const faults = awake.flatMap((one) =>
+      (['off', 'drained'] as const).map((kind) => ({ begin: `director ${one} ${kind}` as const })),
+    );
+    const kinds: Event[][] = [
+      pools,
+      world.faults.size < 2 ? faults : [],
+      world.faults.size === 0 ? awake.map((reboot) => ({ reboot, hasLatePort: false })) : listEnds(world),
+    ];
+    const event = pick(pick(kinds.filter((kind) => kind.length > 0)));
+    world.apply(event);
+    return [event];
+  });
+  return { setUp: world.setUp, steps };
+}
+
 export function pickerOf(seed: number): Pick {
   let draws = 0;
   return (choices) =>

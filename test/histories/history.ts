@@ -12,6 +12,8 @@ export interface SetUp {
   readonly isCluster?: boolean;
   /** Whether the site starts without services. */
   readonly isEmpty?: boolean;
+  /** The director that has no second uplink. Its default route leads to the first. @default none */
+  readonly outsider?: number;
   /** @default 2 */
   readonly servers?: number;
 }
@@ -42,6 +44,11 @@ export type Fault =
   | 'partition'
   | 'second switch off';
 
+export interface Pools {
+  readonly isRenamed: boolean;
+  readonly hasOtherRanges: boolean;
+}
+
 export type Event =
   | { readonly begin: Fault }
   | { readonly end: Fault }
@@ -51,6 +58,8 @@ export type Event =
   | { readonly restart: 'the controller' }
   /** Adds or removes the service `extra` in the manifests of all directors. */
   | { readonly edit: 'add' | 'remove' }
+  /** Edits both pools. The VIPs are outside the other ranges, and are kept. */
+  | { readonly pools: Pools }
   /** Makes a mistake with the service `shop`, or corrects it. The first one adds that service. */
   | { readonly toggle: Mistake }
   /** Long enough for spread VIPs to reach their preferred directors. */
@@ -72,6 +81,7 @@ export class World {
   readonly faults = new Set<Fault>();
   /** Undefined while there is no service `shop`. */
   mistakes: Set<Mistake> | undefined;
+  pools: Pools = { isRenamed: false, hasOtherRanges: false };
   #hasExtra = false;
 
   constructor(setUp: SetUp) {
@@ -97,6 +107,7 @@ export class World {
     if ('end' in event) this.faults.delete(event.end);
     if ('toggle' in event && !(this.mistakes ??= new Set()).delete(event.toggle))
       this.mistakes.add(event.toggle);
+    if ('pools' in event) this.pools = event.pools;
     if ('edit' in event) this.#hasExtra = event.edit === 'add';
   }
 
@@ -124,7 +135,11 @@ export class World {
     if (serverNumbers.every((server) => this.faults.has(`server ${server} down`))) return false;
     return (
       service !== 'second' ||
-      !(this.has(director, 'second uplink down') || this.faults.has('second switch off'))
+      !(
+        director === this.setUp.outsider ||
+        this.has(director, 'second uplink down') ||
+        this.faults.has('second switch off')
+      )
     );
   }
 }

@@ -78,6 +78,9 @@ function judgeStatus(
   );
   if (isServed) return ready.length > 0 ? undefined : 'no director says Ready';
   // A director learns from its default route where routers reach it, and histories draw none.
-  const wrong = ready.filter((director) => !(world.isRouted(service) && world.has(director, 'unplugged')));
+  const wrong = ready
+    .filter((director) => !(world.isRouted(service) && world.has(director, 'unplugged')))
+    // The VIP could be of a second subnet on the outsider's LAN.
+    .filter((director) => service !== 'second' || director !== world.setUp.outsider);
   return wrong.length === 0 ? undefined : `director ${wrong.join(' and ')} says Ready`;
 }

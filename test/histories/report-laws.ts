@@ -48,11 +48,15 @@ async function judgePorts(world: World, site: Site, service: ServiceName): Promi
   // Nobody knows what a director does that cannot report, so the conditions may name it instead of being ready.
   const isUnknown = holders.some((one) => world.has(one, 'cut off'));
   if (isUnknown && !isReady && text.includes('DirectorAbsent')) return [];
+  if (service === 'second' && holders.includes(world.setUp.outsider)) return [];
   const isRight =
     failed.length === ports.length
       ? !isReady
       : isReady && failed.every((port) => isDegraded && text.includes(String(port)));
-  const isWell = world.faults.size === 0 && (service !== 'shop' || world.mistakes?.size === 0);
+  const isWell =
+    world.faults.size === 0 &&
+    !world.pools.hasOtherRanges &&
+    (service !== 'shop' || world.mistakes?.size === 0);
   return isRight && !(isWell && isDegraded)
     ? []
     : [`${service} fails on [${failed.join()}], and says ${text}`];
@@ -83,7 +87,8 @@ function overviewsOf(world: World, site: Site) {
 function findHiddenOnHosts(world: World, site: Site): string[] {
   return overviewsOf(world, site).flatMap(({ number, problems, services }) =>
     problems
-      .filter(({ reason }) => lookUpReason(reason).severity !== 'advice')
+      // A VIP outside its pool is served as before.
+      .filter(({ reason }) => lookUpReason(reason).severity !== 'advice' && reason !== 'OutsidePool')
       .filter(({ service }) =>
         services.some(({ object, state }) => object.name === service?.name && state === 'Ready'),
       )

@@ -120,7 +120,7 @@ export class Site {
   async perform(event: Event): Promise<void> {
     if ('begin' in event) await this.#setFault(event.begin, true);
     else if ('end' in event) await this.#setFault(event.end, false);
-    else if ('edit' in event || 'toggle' in event) await this.#applyManifest();
+    else if ('edit' in event || 'toggle' in event || 'pools' in event) await this.#applyManifest();
     else if ('restart' in event) await this.cluster.restartController();
     else if ('reboot' in event) await this.#reboot(event.reboot, event.hasLatePort);
     else if ('killKeepalived' in event)
@@ -134,7 +134,12 @@ export class Site {
         .toSorted((a, b) => a - b)
         .map((number) => {
           const link = openLinkOn(this.director(number).host);
-          const addresses = link.observeAddresses().filter(({ device }) => device !== 'lo');
+          const addresses = link
+            .observeAddresses()
+            // A director keeps an L2 VIP of another subnet on lvs0 too, for routers.
+            .filter(
+              ({ ip, device }) => device !== 'lo' && (device !== 'lvs0' || ip !== this.vipOf('second')),
+            );
           link.close();
           return [number, addresses.map(({ ip }) => ip)];
         }),
@@ -233,7 +238,7 @@ export class Site {
   }
 
   async #boot(number: number): Promise<void> {
-    const { hasFirewall, hasKubeProxy } = this.#world.setUp;
+    const { hasFirewall, hasKubeProxy, outsider } = this.#world.setUp;
     // A new object, because kube-proxy remembers the hosts on which it has run.
     const host = this.#host(`director${number}`);
     await this.#wires.ip([
@@ -247,10 +252,13 @@ export class Site {
     this.#powered.add(number);
     await host.ip([
       'link set lo up',
-      ...this.#switches.flatMap(({ prefix, base, bits }, index) => [
-        `link set eth${index} up`,
-        `addr add ${prefix}.${base + number}/${bits} dev eth${index}`,
-      ]),
+      ...this.#switches
+        .slice(0, number === outsider ? 2 : undefined)
+        .flatMap(({ prefix, base, bits }, index) => [
+          `link set eth${index} up`,
+          `addr add ${prefix}.${base + number}/${bits} dev eth${index}`,
+        ]),
+      ...(number === outsider ? ['route add default via 192.0.2.200'] : []),
     ]);
     if (hasFirewall) await host.check(['iptables-restore', '--wait'], { input: firewall });
     if (hasKubeProxy)
@@ -318,17 +326,22 @@ export class Site {
 
   #manifest(): string {
     const { forwarding, announce } = this.#world.setUp;
-    const { mistakes } = this.#world;
+    const { mistakes, pools } = this.#world;
+    const suffix = pools.isRenamed ? '-2' : '';
     const how = forwarding === 'sourceNAT' ? { sourceNAT: true } : { method: forwarding };
     const rips = this.#servers.map(({ host }) => host.rip4);
     const common = { namespaces: ['default'], realServerCIDRs: ['198.51.100.0/24'] };
     return file(
-      objectText('AddressPool', 'near', {
+      objectText('AddressPool', `near${suffix}`, {
         ...common,
-        addresses: ['192.0.2.128/26', '203.0.113.128/26'],
+        addresses: pools.hasOtherRanges ? ['192.0.2.64/28'] : ['192.0.2.128/26', '203.0.113.128/26'],
         announce: { l2: { spread: announce === 'spread' } },
       }),
-      objectText('AddressPool', 'routed', { ...common, addresses: [routedBlock], announce: { routed: {} } }),
+      objectText('AddressPool', `routed${suffix}`, {
+        ...common,
+        addresses: [pools.hasOtherRanges ? '203.0.113.0/28' : routedBlock],
+        announce: { routed: {} },
+      }),
       ...this.#world.services.flatMap((service) => [
         virtualService(service, this.vipOf(service), { forwarding: how, healthCheck }),
         realServer(service, rips),

@@ -36,7 +36,7 @@ export function statedSeconds(event: Event, world: World): number {
 function secondsOf(event: Event): number {
   if ('wait' in event) return preemption + move;
   if ('restart' in event) return 0;
-  if ('edit' in event) return 3;
+  if ('edit' in event || 'pools' in event) return 3;
   if ('toggle' in event) return serverDown + 1;
   if ('killKeepalived' in event) return takeover + move;
   if ('reboot' in event) return startSeconds;

@@ -79,7 +79,7 @@ export class FailoverFollower implements Follower {
       links,
       addresses,
       packetRules,
-      pools: view.resources.addressPools,
+      pools: reconciled.announcingPools,
       cluster: view.cluster?.facts,
       priorities: this.#failover.priorityChanges,
     };
@@ -121,6 +121,7 @@ export class FailoverFollower implements Follower {
       hasHealthyServers: verdict.mayKeepRouted,
       routedVips: caches.memo(routedAmong, desired.vips, {}),
       isDrained: maintenance !== undefined,
+      uplinks: host.uplinkHistory.uplinks,
       services: this.#failover.isInUse
         ? listServiceReach(declared, health.memory, rules, caches, unrouted)
         : [],

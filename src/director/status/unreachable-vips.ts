@@ -6,7 +6,7 @@ export function rejectUnreachableVips(
   desired: DesiredState,
   failover: SharingState | undefined,
 ): readonly Rejection[] {
-  const { unheld = [], unassigned = [] } = failover ?? {};
+  const { unheld = [], unassigned = [], distant = [] } = failover ?? {};
   const fault = { severity: 'error', reason: 'AddressNotHeld' } as const;
   return reportVipFaults(desired, [
     ...findUnannouncedVips(desired),
@@ -16,6 +16,15 @@ export function rejectUnreachableVips(
       message:
         `No director has ${ip}, because announce.l2.allowedNodes of its pool selects none. Label the node of a ` +
         'director, or correct the selector.',
+    })),
+    ...distant.map((ip) => ({
+      ip,
+      severity: 'warning' as const,
+      reason: 'HeldOutsideSubnet' as const,
+      message:
+        `This director holds ${ip}, but only another one has an address in its subnet. If clients do not reach it ` +
+        'here, select the directors of that network with announce.l2.allowedNodes in the AddressPool. If they do, ' +
+        "add the subnet to uplinks[].cidrs in the director's configuration.",
     })),
     ...unheld.map(({ vip, device }) => ({
       ...fault,

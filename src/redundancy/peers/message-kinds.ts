@@ -13,6 +13,7 @@ export const messageTags = {
   relay: 'LR',
   fitness: 'LF',
   bgpSessions: 'LB',
+  networks: 'LE',
   rollCall: 'LO',
   connectionSync: 'LV',
 } as const;

@@ -1,6 +1,6 @@
 import type { TrackedScriptSpec } from '#api';
 import type { IpAddress } from '#base';
-import { computeWeight, type Standing } from '../keepalived/priority.ts';
+import type { Fitness, Standing } from '../keepalived/priority.ts';
 
 /** Whether this director can serve the clients of one virtual service. */
 export interface ServiceReach {
@@ -84,31 +84,31 @@ export class Candidacy {
   }
 
   /**
-   * Returns the weight of this director in one VRRP instance.
+   * Returns the health of this director in one VRRP instance.
    * @param covers whether a VIP depends on the instance
    */
-  weigh(isMaster: boolean, covers: (vip: IpAddress) => boolean, isPreferred = false): number {
+  assess(isMaster: boolean, covers: (vip: IpAddress) => boolean): Omit<Fitness, 'standing'> {
     const { services: all = [], isDrained = false, failingScripts = [] } = this.#facts ?? {};
     const isIncumbent = isMaster && this.hasContact;
     const isCovered = ({ vips }: ServiceReach): boolean => vips.some(covers);
     const isLost = (service: ServiceReach): boolean =>
       isIncumbent ? this.#isLostForLong(service) : this.#losses.has(service.name);
-    return computeWeight({
-      standing: this.#standing(isIncumbent, isPreferred),
+    return {
       lost: all.filter((one) => (isLost(one) || (!isIncumbent && this.#isUntested(one))) && isCovered(one))
         .length,
       isAllLost:
         all.some(isCovered) && all.every((one) => (isLost(one) && !one.hasFallback) || !isCovered(one)),
       isDrained,
       failingScripts: failingScripts.filter(({ vip }) => vip === undefined || covers(vip)).length,
-    });
+    };
   }
 
-  #standing(isIncumbent: boolean, isPreferred: boolean): Standing {
+  findStanding(isMaster: boolean, isPreferred = false): Standing {
     const { cordon, hasClients = false } = this.#facts ?? {};
     if (cordon === 'Own') return 'Cordoned';
     // A busy and preferred master would tie with a healthier director that is cordoned.
-    if (isIncumbent) return hasClients && !(isPreferred && cordon === 'Other') ? 'Busy' : 'Master';
+    if (isMaster && this.hasContact)
+      return hasClients && !(isPreferred && cordon === 'Other') ? 'Busy' : 'Master';
     return this.isSteady ? 'Backup' : 'Newcomer';
   }
 

@@ -1,12 +1,28 @@
 import type { TrackedScriptSpec } from '#api';
-import { Caches, isAnyDestination, isEqualJson, harmlessReasons, type Clock, type IpAddress } from '#base';
+import {
+  Caches,
+  isAnyDestination,
+  isEqualJson,
+  harmlessReasons,
+  type Cidr,
+  type Clock,
+  type IpAddress,
+} from '#base';
 import type { Link, VipBinding } from '#host-network';
-import type { Peers } from '#peers';
-import type { SharedGroup } from '../keepalived/address-groups.ts';
+import { ReportExchange, type Peers } from '#peers';
+import { isInPool, type SharedGroup } from '../keepalived/address-groups.ts';
 import { Candidacy, type CandidacyFacts } from './candidacy.ts';
+import { NetworkPreference, type Entrant } from './network-preference.ts';
 import { PriorityExchange, type Bid } from './priority-exchange.ts';
 import { readPeers, type AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
-import { faultWeight, homeWeight, joiningWeight, sumScriptWeights } from '../keepalived/priority.ts';
+import {
+  computeWeight,
+  faultWeight,
+  homeWeight,
+  joiningWeight,
+  sumScriptWeights,
+  type Fitness,
+} from '../keepalived/priority.ts';
 import type { SharedVips } from '../addresses/shared-vips.ts';
 import { isMasterOf, listAddresses, toBinding, type InstanceAddresses } from '../vrrp/vrrp-instances.ts';
 import type { RouterOptions, VrrpRouter } from '../vrrp/vrrp-router.ts';
@@ -16,6 +32,8 @@ export interface ElectionFacts extends Omit<CandidacyFacts, 'hasContact' | 'isAl
   readonly hasConnections: boolean;
   /** Whether an interface is up and has a carrier. */
   readonly hasLink: (device: string) => boolean;
+  /** With the subnets that the configuration adds. @default none */
+  readonly uplinks?: readonly { readonly name: string; readonly subnets: readonly Cidr[] }[] | undefined;
   /** The tracked scripts whose weight is added to the configured priority. Undefined without scripts. */
   readonly weighingScripts?: readonly TrackedScriptSpec[] | undefined;
 }
@@ -34,7 +52,22 @@ export interface ElectionState {
   readonly isCordoned?: boolean;
   /** The addresses that another director holds although no adverts arrive. This director leaves them alone. */
   readonly heldUnheard: readonly IpAddress[];
+  /** The addresses that it holds outside its subnets, although another director is in theirs. @default none */
+  readonly distant?: readonly IpAddress[];
 }
+
+/** This director's part in one instance. */
+interface Entry extends InstanceAddresses, Entrant {
+  readonly isMaster: boolean;
+  readonly fitness: Omit<Fitness, 'standing'>;
+  /** Set while it must not win. */
+  readonly fixedWeight: number | undefined;
+  /** For the instance that compares configured priorities. */
+  readonly bid: (Bid & { readonly weight: number }) | undefined;
+}
+
+/** Above any configured priority. */
+const preferredNodeRank = 256;
 
 /** keepalived needs this long to start or reload, even on a busy host. */
 const startMs = 1500;
@@ -53,6 +86,7 @@ export class Election {
   readonly #clock: Clock;
   readonly #candidacy: Candidacy;
   readonly #priorities: PriorityExchange;
+  readonly #networks: NetworkPreference;
   readonly #caches = new Caches();
   #listeningSinceMs: number | undefined;
   #undecidedSinceMs: number | undefined;
@@ -69,6 +103,7 @@ export class Election {
     { configuration, link, clock, peers }: RouterOptions & { readonly peers?: Peers | undefined },
   ) {
     this.#priorities = new PriorityExchange(peers);
+    this.#networks = new NetworkPreference(peers && new ReportExchange(peers, 'networks', clock));
     this.#candidacy = new Candidacy(configuration.preemptDelaySeconds);
     this.#router = router;
     this.#vips = vips;
@@ -143,7 +178,11 @@ export class Election {
     const isDecided = nowMs - (this.#listeningSinceMs ?? nowMs) >= electionMs;
     const isAwaited = !isDecided && deadVrrpDevice === undefined && instances.length > 0;
     this.#undecidedSinceMs = isAwaited ? (this.#undecidedSinceMs ?? nowMs) : undefined;
+    const distant = instances.flatMap((one) =>
+      isMaster(one.virtualRouterId) ? this.#networks.listDistant(one) : [],
+    );
     return {
+      ...(distant.length > 0 && { distant }),
       deadVrrpDevice,
       unreachable: this.#unreachable,
       isDecided,
@@ -201,35 +240,75 @@ export class Election {
 
   /** Sets the priority in each instance. @throws LvsError LVS_FAILOVER_UNAVAILABLE */
   writeWeights(facts: ElectionFacts): undefined {
-    const { instances, configured, keepalived } = this.#router;
+    const { instances, keepalived } = this.#router;
     const isMaster = this.#observeMasters();
-    const bids: Bid[] = [];
-    for (const instance of instances) {
-      const { virtualRouterId: id, addresses, preference } = instance;
-      const covers = this.#coverageOf(instance);
-      // An instance that lacks some of its addresses must not be won.
-      const isJoining = listAddresses(configured, id).length < Math.max(1, addresses.length);
-      const fault = this.#isFaulty(instance, facts) ? faultWeight : undefined;
-      let isPreferred = false;
-      if (preference !== undefined) {
-        const { virtualRouterId, preempts } = preference;
-        const added = sumScriptWeights(
-          (facts.weighingScripts ?? []).filter(({ vip }) => vip === undefined || covers(vip)),
-        );
-        const isOut = fault !== undefined || this.#cordon === 'Own';
-        keepalived.writeWeight(virtualRouterId, isOut ? faultWeight : added);
-        const takesPart = !isOut && facts.canServe && this.#listeningSinceMs !== undefined;
-        const priority = takesPart ? Math.max(1, Math.min(254, preference.priority + added)) : 0;
-        const bid = { virtualRouterId, priority, isMaster: isMaster(virtualRouterId) };
-        bids.push(bid);
-        isPreferred = preempts && this.mayPreempt && this.#priorities.isWinning(bid);
-      }
-      const weight =
-        this.#candidacy.weigh(isMaster(id), covers, isPreferred || instance.isHome) +
-        (isPreferred ? homeWeight : 0);
-      keepalived.writeWeight(id, fault ?? (isJoining ? joiningWeight : weight));
+    const entries = instances.map((one) => this.#enter(one, isMaster, facts));
+    const subnets = (facts.uplinks ?? []).flatMap((one) => (facts.hasLink(one.name) ? one.subnets : []));
+    this.#networks.tell(entries, subnets);
+    for (const entry of entries) {
+      if (entry.bid !== undefined) keepalived.writeWeight(entry.bid.virtualRouterId, entry.bid.weight);
+      keepalived.writeWeight(entry.virtualRouterId, entry.fixedWeight ?? this.#weigh(entry));
     }
+    const bids = entries.flatMap(({ bid }) => bid ?? []);
     if (facts.weighingScripts !== undefined) this.#priorities.announce(bids, this.#clock.monotonicMs());
+  }
+
+  #enter(instance: InstanceAddresses, isMasterIn: (id: number) => boolean, facts: ElectionFacts): Entry {
+    const { virtualRouterId, addresses, preference } = instance;
+    const covers = this.#coverageOf(instance);
+    // An instance that lacks some of its addresses must not be won.
+    const isJoining =
+      listAddresses(this.#router.configured, virtualRouterId).length < Math.max(1, addresses.length);
+    const isFaulty = this.#isFaulty(instance, facts);
+    const fixedWeight = isFaulty ? faultWeight : isJoining ? joiningWeight : undefined;
+    const isAble = facts.canServe && this.#listeningSinceMs !== undefined;
+    const added = sumScriptWeights(
+      (facts.weighingScripts ?? []).filter(({ vip }) => vip === undefined || covers(vip)),
+    );
+    const priority = preference === undefined ? 0 : Math.max(1, Math.min(254, preference.priority + added));
+    const isOut = isFaulty || this.#cordon === 'Own';
+    const bid = preference && {
+      virtualRouterId: preference.virtualRouterId,
+      priority: isAble && !isOut ? priority : 0,
+      isMaster: isMasterIn(preference.virtualRouterId),
+      weight: isOut ? faultWeight : added,
+    };
+    const isMaster = isMasterIn(virtualRouterId);
+    const fitness = this.#candidacy.assess(isMaster, covers);
+    const rank = {
+      health: computeWeight({ ...fitness, standing: 'Master' }),
+      written: priority + (this.#isOnPreferredNode(instance) ? preferredNodeRank : 0),
+    };
+    const isCandidate = isAble && fixedWeight === undefined;
+    return { ...instance, isMaster, fixedWeight, bid, fitness, rank: isCandidate ? rank : undefined };
+  }
+
+  #weigh(entry: Entry): number {
+    const { isMaster, isHome = false, preference, bid, fitness } = entry;
+    // keepalived itself adds the bonus of a home.
+    if (this.#networks.yields(entry))
+      return (
+        computeWeight({ ...fitness, standing: 'Distant' }) - (isHome && this.mayPreempt ? homeWeight : 0)
+      );
+    const isPreferred =
+      bid !== undefined &&
+      preference?.preempts === true &&
+      this.mayPreempt &&
+      this.#priorities.isWinning(bid);
+    const standing = this.#candidacy.findStanding(isMaster, isPreferred || isHome);
+    return computeWeight({ ...fitness, standing }) + (isPreferred ? homeWeight : 0);
+  }
+
+  /** `spread` also gives VIPs a home, but the user has not chosen that director. */
+  #isOnPreferredNode({ isHome = false, addresses }: InstanceAddresses): boolean {
+    return (
+      isHome &&
+      this.#router.policy.addressPools.some(
+        (pool) =>
+          pool.spec.announce?.l2?.preferredNodes !== undefined &&
+          addresses.some(({ ip }) => isInPool(ip, pool)),
+      )
+    );
   }
 
   /** Returns a test for whether a VIP depends on the instance. */

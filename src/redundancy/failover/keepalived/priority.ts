@@ -12,6 +12,7 @@ import type { TrackedScriptSpec } from '#api';
  * |----------|---------------------------------------------------------|
  * | 98–104   | serves everything; `Standing` and preference break ties |
  * | 97       | serves everything, but its node is cordoned             |
+ * | 96       | serves everything, but lacks a subnet that another has  |
  * | 56–97    | has lost some services or links, or scripts fail        |
  * | 55       | has just started keepalived                             |
  * | 48–51    | has no heartbeat, or is isolated                        |
@@ -42,6 +43,8 @@ const allLinksWeight = -42;
  * that start to hear each other.
  */
 const standingWeights = {
+  /** It yields to a director that is in the subnets of more VIPs (`NetworkPreference`), even to a cordoned one. */
+  Distant: -4,
   /** Its node is cordoned. It gets no bonus for a preference either. */
   Cordoned: -3,
   /** It has not been in contact with the network for long enough to know the connections. */

@@ -4,6 +4,7 @@ import { Candidacy } from '../../../../src/redundancy/failover/election/candidac
 import {
   basePriority,
   computeLinkWeight,
+  computeWeight,
   homeWeight,
   silenceWeight,
 } from '../../../../src/redundancy/failover/keepalived/priority.ts';
@@ -23,6 +24,12 @@ const services = (count, lost = 0, more = {}) =>
   }));
 const sound = { canServe: true, isDrained: false, hasClients: false, hasContact: true, isAlone: false };
 
+const weigh = (candidacy, isMaster, isPreferred = false) =>
+  computeWeight({
+    ...candidacy.assess(isMaster, () => true),
+    standing: candidacy.findStanding(isMaster, isPreferred),
+  });
+
 /** Returns the priority in each second. Each step is a number of seconds and the facts in that time. */
 function live(isMaster, ...steps) {
   const candidacy = new Candidacy();
@@ -30,7 +37,7 @@ function live(isMaster, ...steps) {
   return steps.flatMap(([seconds, facts]) =>
     Array.from({ length: seconds }, () => {
       candidacy.observe({ ...sound, services: services(2), ...facts }, 1000 * second++);
-      return basePriority + candidacy.weigh(isMaster, () => true);
+      return basePriority + weigh(candidacy, isMaster);
     }),
   );
 }
@@ -46,7 +53,7 @@ describe('the priority of a director', () => {
       const worse = new Candidacy();
       for (let second = 0; second < 70; second++)
         worse.observe({ ...sound, ...own, cordon: 'Other', services: services(4, lost + 1) }, 1000 * second);
-      assert.ok(backup(own) > basePriority + homeWeight + worse.weigh(true, () => true, true));
+      assert.ok(backup(own) > basePriority + homeWeight + weigh(worse, true, true));
     }
   });
 

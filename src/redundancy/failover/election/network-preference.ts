@@ -1,0 +1,117 @@
+/**
+ * A director cannot tell a second subnet on its own LAN from a network that it lacks. So it ranks lower only beside an
+ * equally healthy director that has an address in the subnet. If none has, all keep their priorities.
+ */
+import {
+  Caches,
+  formatCidr,
+  isInCidr,
+  tryParseCidr,
+  tryParseIpAddress,
+  type Cidr,
+  type IpAddress,
+} from '#base';
+import type { ReportExchange } from '#peers';
+import type { AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
+
+/** What ranks above the network. Higher is better. */
+export interface Rank {
+  readonly health: number;
+  /** From the priorities and preferences that the user has written. */
+  readonly written: number;
+}
+
+export interface Entrant {
+  readonly virtualRouterId: number;
+  readonly addresses: readonly AddressOnDevice[];
+  /** Undefined if this director cannot take the instance. */
+  readonly rank: Rank | undefined;
+}
+
+/** `subnets` has `VRID CIDR VIP` for each own subnet with VIPs, and `ranks` has `VRID HEALTH WRITTEN`. */
+type Names = 'subnets' | 'ranks';
+
+interface Rival {
+  /** Its subnets with VIPs of the instance, and one of those. */
+  readonly subnets: readonly { readonly cidr: Cidr; readonly vip: IpAddress }[];
+  readonly rank: Rank | undefined;
+}
+
+export class NetworkPreference {
+  readonly #exchange: ReportExchange<Names> | undefined;
+  readonly #caches = new Caches();
+  #subnets: readonly Cidr[] = [];
+
+  constructor(exchange: ReportExchange<Names> | undefined) {
+    this.#exchange = exchange;
+  }
+
+  /** Call it once a second. @param subnets those of this director's uplinks */
+  tell(entrants: readonly Entrant[], subnets: readonly Cidr[]): void {
+    this.#subnets = subnets;
+    this.#exchange?.tell({
+      subnets: entrants.flatMap(({ virtualRouterId: id, addresses }) =>
+        this.#sort(addresses).near.map(({ cidr, vip }) => `${id} ${formatCidr(cidr)} ${vip}`),
+      ),
+      ranks: entrants.flatMap(({ virtualRouterId: id, rank }) =>
+        rank === undefined ? [] : `${id} ${rank.health} ${rank.written}`,
+      ),
+    });
+  }
+
+  /** Whether another director ranks as high, and has the networks of this one and more. */
+  yields({ virtualRouterId, addresses, rank: own }: Entrant): boolean {
+    return this.#listRivals(virtualRouterId).some(
+      ({ subnets, rank }) =>
+        own !== undefined &&
+        rank !== undefined &&
+        rank.health >= own.health &&
+        rank.written >= own.written &&
+        subnets.some(({ vip }) => !this.#subnets.some((cidr) => isInCidr(vip, cidr))) &&
+        this.#sort(addresses).near.every(({ vip }) => subnets.some(({ cidr }) => isInCidr(vip, cidr))),
+    );
+  }
+
+  /** Lists the addresses that are in a subnet of another director, but in none of this one. */
+  listDistant({ virtualRouterId, addresses }: Omit<Entrant, 'rank'>): readonly IpAddress[] {
+    const { far } = this.#sort(addresses);
+    if (far.length === 0) return far;
+    const subnets = this.#listRivals(virtualRouterId).flatMap((rival) => rival.subnets);
+    return far.filter((vip) => subnets.some(({ cidr }) => isInCidr(vip, cidr)));
+  }
+
+  #sort(addresses: Entrant['addresses']): ReturnType<typeof sortBySubnet> {
+    return this.#caches.memo(sortBySubnet, addresses, { subnets: this.#subnets });
+  }
+
+  #listRivals(virtualRouterId: number): readonly Rival[] {
+    const select = (lines: readonly string[] = []) =>
+      lines.map((line) => line.split(' ')).filter(([id]) => id === String(virtualRouterId));
+    return [...(this.#exchange?.read().values() ?? [])].map(({ subnets, ranks }) => ({
+      subnets: select(subnets).flatMap(([, network = '', address = '']) => {
+        const [cidr, vip] = [tryParseCidr(network), tryParseIpAddress(address)];
+        return cidr === undefined || vip === undefined ? [] : { cidr, vip };
+      }),
+      rank: select(ranks).map(([, health, written]) => ({
+        health: Number(health),
+        written: Number(written),
+      }))[0],
+    }));
+  }
+}
+
+function sortBySubnet(
+  addresses: Entrant['addresses'],
+  { subnets }: { readonly subnets: readonly Cidr[] },
+): { readonly near: Rival['subnets']; readonly far: readonly IpAddress[] } {
+  const groups = Map.groupBy(
+    addresses.map(({ ip }) => ip),
+    (ip) => subnets.find((cidr) => isInCidr(ip, cidr)),
+  );
+  return {
+    near: [...groups].flatMap(([cidr, [vip]]) =>
+      cidr === undefined || vip === undefined ? [] : { cidr, vip },
+    ),
+    far: groups.get(undefined) ?? [],
+  };
+}
