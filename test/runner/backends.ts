@@ -5,7 +5,7 @@ import type { Layer } from './layers/layer.ts';
 
 /** These are about the legacy tables and their lock, or about a kernel without nftables. */
 const onLegacy = /\/(?:director-reboot|doctor|link)\.test\.ts$|-legacy\.test\.ts$/;
-const onBoth = /\/packet-rules\.test\.ts$/;
+const onBoth = /\/(?:packet-rules|iptables-backends)\.test\.ts$/;
 
 /** `npm test` needs no compiler, and keeps iptables-legacy tested. */
 export function chooseBackend(layer: Layer): Backend {
@@ -13,7 +13,7 @@ export function chooseBackend(layer: Layer): Backend {
 }
 
 /**
- * One legacy rule makes a director choose that backend, and the test would then prove nothing about the other. A table's
+ * One legacy rule can make a director choose that backend, and the test would then prove nothing about the other. A table's
  * module is loaded only when the table is used.
  */
 const refuseLegacy = `"$@" || exit

@@ -7,6 +7,8 @@ type RulesState = Pick<
   | 'packetRules'
   | 'denyingChains'
   | 'inputFirewalls'
+  | 'otherFirewalls'
+  | 'unreadableTables'
   | 'firewalls'
   | 'natTables'
   | 'needsTrackedPeers'
@@ -55,6 +57,8 @@ export class HostRules {
       packetRules,
       denyingChains,
       inputFirewalls: this.#inputFirewalls,
+      otherFirewalls: this.#link.netfilter.otherFirewalls,
+      unreadableTables: keepIfEqual(last.unreadableTables, this.#link.netfilter.unreadableTables),
       firewalls,
       natTables,
       needsTrackedPeers,

@@ -5,6 +5,7 @@ import type { IpvsClient, ProcConnections } from '#ipvs';
 import type {
   HostChain,
   InputFirewalls,
+  OtherFirewalls,
   Link,
   ObservedAddress,
   ObservedLink,
@@ -29,6 +30,10 @@ export interface HostState extends ObservedState {
   readonly denyingChains: readonly HostChain[];
   /** It keeps its identity while unchanged. */
   readonly inputFirewalls?: InputFirewalls | undefined;
+  /** It keeps its identity while unchanged. */
+  readonly otherFirewalls?: OtherFirewalls | undefined;
+  /** The tables with a rule that iptables cannot show. The list keeps its identity while unchanged. */
+  readonly unreadableTables?: readonly string[] | undefined;
   /** Firewalls that our iptables rules cannot override. The list keeps its identity while unchanged. */
   readonly firewalls: readonly string[];
   /** Whether other programs' iptables rules would reject VRRP or sync without conntrack. */

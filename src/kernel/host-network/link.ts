@@ -62,7 +62,15 @@ export interface Link {
     'hasRoute' | 'listAllNeighbours' | 'listNodePaths' | 'listRoutes' | 'listUnresolved'
   >;
   /** Our own rules are read and written by the methods below, because routing and nftables must follow them. */
-  readonly netfilter: Pick<Netfilter, 'denyingChains' | 'inputFirewalls' | 'needsTrackedPeers' | 'reread'>;
+  readonly netfilter: Pick<
+    Netfilter,
+    | 'denyingChains'
+    | 'inputFirewalls'
+    | 'needsTrackedPeers'
+    | 'otherFirewalls'
+    | 'reread'
+    | 'unreadableTables'
+  >;
   readonly sysctls: Pick<SysctlFolder, 'apply' | 'isDefending' | 'read'>;
   readonly bfdPorts: BfdPorts;
   observeLinks(): ObservedLink[];

@@ -85,7 +85,8 @@ async function prepare({ files, progress }: Preparation): Promise<void> {
   if (files.some((file) => file.includes('/bgp-peers'))) await provideFrr(progress);
   if (files.includes('test/long/lab/import-ldirectord.test.ts')) await provideLdirectord(progress);
   if (files.includes('test/long/lab/probe-effects.test.ts')) await provideMariaDb(progress);
-  if (files.includes('test/long/lab/older-iptables.test.ts')) await provideOtherIptables(progress);
+  if (files.some((file) => /long\/lab\/(older-iptables|native-rules)\./.test(file)))
+    await provideOtherIptables(progress);
   if (files.includes('test/long/lab/intercept-squid.test.ts')) await provideSquid(progress);
   if (files.some((file) => /\/(intercept-cluster|moves-upgrade)\./.test(file))) buildRelease('084eba8');
   if (files.includes('test/long/lab/moves-upgrade.test.ts')) buildRelease('4448d51');

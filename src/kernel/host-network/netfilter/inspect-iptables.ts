@@ -1,11 +1,13 @@
 import { realpathSync } from 'node:fs';
 import { loadLibc } from '#netlink';
 import { findDaemonProgram } from '#runtime';
-import type { InputFirewalls } from '../firewall/catch-alls.ts';
+import type { InputFirewalls, OtherFirewalls } from '../firewall/catch-alls.ts';
 import { toPlainTables } from '../rules/older-iptables.ts';
 import { normalizePacketRules } from '../rules/packet-rules.ts';
 import { readAddresses } from '../rules/read-rules.ts';
 import type { VipClaim } from '../types.ts';
+import { readBackendUse } from './backend-choice.ts';
+import { listInputFirewalls } from './other-backend.ts';
 import { IptablesCommands, noTables } from './iptables-commands.ts';
 import { Netfilter } from './netfilter.ts';
 import { openRuleChangeProbe, type NetfilterBackend } from './rule-change-probe.ts';
@@ -16,11 +18,12 @@ export interface IptablesInspection {
   readonly backend: NetfilterBackend;
   /** Whether the host has the commands of that backend. */
   readonly isInstalled: boolean;
-  /** The backends that hold any rule. Without CAP_NET_ADMIN, none is seen. */
-  readonly backendsWithRules: readonly NetfilterBackend[];
   /** Default-deny tables of nftables, which iptables does not show. */
   readonly firewalls: readonly string[];
   readonly inputFirewalls: InputFirewalls;
+  /** Undefined if the other backend has no rule. Without CAP_NET_ADMIN, none is seen. */
+  readonly otherFirewalls: OtherFirewalls | undefined;
+  readonly unreadableTables: readonly string[];
   /** The ports that a director of any release has written into its rules. */
   readonly claims: readonly VipClaim[];
 }
@@ -36,18 +39,19 @@ export function inspectIptables(wanted: NetfilterBackend | 'auto', hasNftables: 
     const run = hasNftables ? runCommand : runWithoutNftables;
     const commands = new IptablesCommands({ run, start: startCommand, probe });
     const { backend } = new Netfilter({ run, probe, backend: wanted });
-    const backendsWithRules = (['legacy', 'nft'] as const).filter((each) => commands.hasRules(each));
+    const backendsWithRules = (['legacy', 'nft'] as const).filter(
+      (each) => readBackendUse(commands, each).hasRules,
+    );
     const tables = backendsWithRules.includes(backend) ? commands.read(backend) : noTables;
+    const other = backendsWithRules.find((each) => each !== backend);
     return {
       backend,
       isInstalled:
         commands.has(backend) ||
         (backend === commands.hostBackend && run('iptables', ['--version']).status === 0),
-      backendsWithRules,
-      inputFirewalls: {
-        IPv4: tables.IPv4.get('filter')?.firewall,
-        IPv6: tables.IPv6.get('filter')?.firewall,
-      },
+      inputFirewalls: listInputFirewalls(tables),
+      otherFirewalls: other && { backend: other, firewalls: listInputFirewalls(commands.read(other)) },
+      unreadableTables: backend === 'nft' ? commands.unreadableTables : [],
       claims: normalizePacketRules(
         readAddresses({ IPv4: toPlainTables(tables.IPv4), IPv6: toPlainTables(tables.IPv6) }),
       ).claims,

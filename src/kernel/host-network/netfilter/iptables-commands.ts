@@ -3,11 +3,16 @@ import { inParts, isLvsError, LvsError, type IpFamily } from '#base';
 import { errno } from '#netlink';
 import type { CommandResult, RunCommand, StartCommand, Steps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
-import { cutChains, type SavedChains } from './saved-chains.ts';
-import type { RuleTables, TableName } from '../rules/chain-parts.ts';
+import { cutChains, formatChains, type SavedChains } from './saved-chains.ts';
+import { UnreadableChains } from './unreadable-chains.ts';
+import { isNative } from './nftables-client.ts';
+import { formatChainName } from './nftables-events.ts';
+import { tableNames, type RuleTables, type TableName } from '../rules/chain-parts.ts';
 import { formatRestore, formatStagedRestores, parseSavedRules } from '../rules/saved-rules.ts';
 
 export const ipFamilies = ['IPv4', 'IPv6'] as const;
+
+export const nftFamilies = { IPv4: 'ip', IPv6: 'ip6' } as const;
 
 /** Our part of the tables of both families. */
 export type FamilyTables = Readonly<Record<IpFamily, RuleTables>>;
@@ -28,12 +33,19 @@ export class IptablesCommands {
   readonly #run: RunCommand;
   readonly #start: StartCommand;
   readonly #probe: RuleChangeProbe;
+  readonly #unreadable: UnreadableChains | undefined;
   #hostBackend: NetfilterBackend | undefined;
 
   constructor({ run, start, probe }: IptablesCommandsOptions) {
     this.#run = run;
     this.#start = start;
     this.#probe = probe;
+    this.#unreadable = probe.nftables && new UnreadableChains(probe.nftables);
+  }
+
+  /** The tables of the nft backend with a chain that iptables could not list, such as `ip filter`. */
+  get unreadableTables(): readonly string[] {
+    return this.#unreadable?.tables ?? [];
   }
 
   /** The backend of plain `iptables` on this host. Versions before 1.8 have only legacy and print no backend. */
@@ -43,15 +55,6 @@ export class IptablesCommands {
       this.#hostBackend = stdout.includes('nf_tables') ? 'nft' : 'legacy';
     }
     return this.#hostBackend;
-  }
-
-  /** Whether a backend has any rule, ours or foreign. */
-  hasRules(backend: NetfilterBackend): boolean {
-    return ipFamilies.some(
-      (family) =>
-        this.#hasTables(backend, family) &&
-        /^-A /m.test(this.#run(this.#command(backend, family, 'save'), []).stdout),
-    );
   }
 
   /** @throws LvsError LVS_NETFILTER_UNAVAILABLE */
@@ -66,24 +69,58 @@ export class IptablesCommands {
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   readChains(backend: NetfilterBackend, table: TableName, names: RegExp): FamilyTables {
-    const readFamily = (family: IpFamily): RuleTables => {
-      if (backend === 'legacy' && !this.#probe.listLegacyTables(family).includes(table)) return new Map();
-      const command = this.#command(backend, family, 'save');
-      return parseSavedRules(savedText(command, this.#run(command, ['-t', table])), names);
-    };
-    return { IPv4: readFamily('IPv4'), IPv6: readFamily('IPv6') };
+    const { IPv4, IPv6 } = this.runNow(this.save(backend, ipFamilies, table));
+    return { IPv4: parseSavedRules(IPv4, names), IPv6: parseSavedRules(IPv6, names) };
   }
 
-  /** Runs `iptables-save`. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  /** Runs `iptables-save`, and completes what it cannot show. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
   *save(
     backend: NetfilterBackend,
     wanted: readonly IpFamily[] = ipFamilies,
+    table?: TableName,
   ): Steps<Record<IpFamily, string>> {
-    const families = wanted.filter((family) => this.#hasTables(backend, family));
-    const results = yield families.map((family) => [this.#command(backend, family, 'save'), []]);
-    const textOf = (family: IpFamily): string =>
-      savedText(this.#command(backend, family, 'save'), results[families.indexOf(family)]);
-    return { IPv4: textOf('IPv4'), IPv6: textOf('IPv6') };
+    const families = wanted.filter((family) => this.#hasTables(backend, family, table));
+    const commands = families.map((family) => this.#command(backend, family, 'save'));
+    const results = yield commands.map((command) => [command, table === undefined ? [] : ['-t', table]]);
+    const texts = { IPv4: '', IPv6: '' };
+    for (const [index, family] of families.entries()) {
+      if (backend === 'nft' && this.#meetsNativeRule(results[index])) {
+        for (const name of table === undefined ? tableNames : [])
+          texts[family] += (yield* this.save(backend, [family], name))[family];
+        if (table !== undefined) texts[family] = formatChains(table, yield* this.#listAll(family, table));
+        continue;
+      }
+      texts[family] = savedText(commands[index] ?? '', results[index]);
+      if (backend === 'nft')
+        this.#unreadable?.forget(
+          (one) => one.family === nftFamilies[family] && one.table === (table ?? one.table),
+        );
+    }
+    return texts;
+  }
+
+  #meetsNativeRule(result: CommandResult | undefined): boolean {
+    if (result === undefined || this.#unreadable === undefined) return false;
+    return result.status === 0
+      ? /^# Table `\w+' is incompatible/m.test(result.stdout)
+      : /is incompatible|Parsing nftables rule failed/.test(result.stderr);
+  }
+
+  *#listAll(family: IpFamily, table: TableName): Steps<SavedChains> {
+    const all = this.#probe.nftables && (yield* this.#probe.nftables.listChains());
+    if (all === undefined)
+      throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `The table ${table} changed while it was read.`, {
+        errno: errno.EBUSY,
+      });
+    const hidden = new Set(this.#probe.nftables?.listBaseChains().filter(isNative).map(formatChainName));
+    const chains = all.filter(
+      (one) => one.family === nftFamilies[family] && one.table === table && !hidden.has(formatChainName(one)),
+    );
+    return yield* this.list(
+      family,
+      table,
+      chains.map(({ name }) => name),
+    );
   }
 
   /**
@@ -98,9 +135,30 @@ export class IptablesCommands {
     // iptables takes quadratic time to sort the chains of one commit.
     const input = [...inParts(lines, 500)].map((part) => `*${table}\n${part.join('')}COMMIT\n`).join('');
     const [result] = yield [[command, ['--noflush'], input]];
-    const chains = (yield* cutChains(`*${table}\n${savedText(command, result)}`)).tables.get(table);
+    let chains: SavedChains | undefined;
+    if (this.#meetsNativeRule(result)) chains = yield* this.#listAround(family, table, names);
+    else {
+      chains = (yield* cutChains(`*${table}\n${savedText(command, result)}`)).tables.get(table);
+      this.#unreadable?.forget(
+        (one) => one.family === nftFamilies[family] && one.table === table && names.includes(one.name),
+      );
+    }
     if (chains?.size === names.length) return chains;
     throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `${command} did not list the chains of ${table}.`);
+  }
+
+  /** iptables does not always name the chain that it cannot list, so the list is halved until that one is found. */
+  *#listAround(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
+    const [name = '', second] = names;
+    if (second === undefined) {
+      const chain = this.#unreadable?.show({ family: nftFamilies[family], table, name });
+      return new Map(chain && [[name, chain]]);
+    }
+    const half = names.length >> 1;
+    return new Map([
+      ...(yield* this.list(family, table, names.slice(0, half))),
+      ...(yield* this.list(family, table, names.slice(half))),
+    ]);
   }
 
   runNow<Result>(steps: Steps<Result>): Result {
@@ -137,11 +195,16 @@ export class IptablesCommands {
     for (const family of ipFamilies) {
       // The legacy backend copies the whole table for each commit.
       const format = backend === 'nft' ? formatStagedRestores : formatRestore;
-      for (const input of [format(desired[family], observed[family]) ?? []].flat()) {
-        for (const result of yield [this.restore(backend, family, input)])
-          if (result.status !== 0) throw netfilterError(this.#command(backend, family, 'restore'), result);
-      }
+      const restore = (input: string): Steps<void> => this.#commit(backend, family, input);
+      const unreadable = backend === 'nft' ? this.#unreadable : undefined;
+      for (const input of [format(desired[family], observed[family]) ?? []].flat())
+        yield* unreadable?.write(nftFamilies[family], input, restore) ?? restore(input);
     }
+  }
+
+  *#commit(backend: NetfilterBackend, family: IpFamily, input: string): Steps<void> {
+    for (const result of yield [this.restore(backend, family, input)])
+      if (result.status !== 0) throw netfilterError(this.#command(backend, family, 'restore'), result);
   }
 
   /** The call of `iptables-restore --noflush`, which changes only what the input names. */
@@ -155,8 +218,8 @@ export class IptablesCommands {
   }
 
   /** The legacy `iptables-save` prints only tables that are in use, so without any it need not run. */
-  #hasTables(backend: NetfilterBackend, family: IpFamily): boolean {
-    return backend !== 'legacy' || this.#probe.listLegacyTables(family).length > 0;
+  #hasTables(backend: NetfilterBackend, family: IpFamily, table?: TableName): boolean {
+    return backend !== 'legacy' || this.#probe.listLegacyTables(family).some((one) => one === (table ?? one));
   }
 
   /** Hosts with both backends have `iptables-legacy-save`. A host with only one has just `iptables-save`. */

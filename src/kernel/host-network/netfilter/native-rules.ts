@@ -34,7 +34,7 @@ export interface NativeRule {
 }
 
 /** Returns the attribute at the end of a path of nested ones. */
-function descend(
+export function descend(
   reader: AttributeReader | undefined,
   ...[type, ...rest]: readonly number[]
 ): AttributeReader | undefined {
@@ -52,6 +52,20 @@ function* listItems(message: MessageReader, type: number): Generator<Lookup> {
   while (list?.next() === true) yield (...path) => descend(list.nested('item'), ...path);
 }
 
+/** A part of a rule. It can be read until the next one is taken. */
+export interface Expression {
+  readonly name: string;
+  readonly data: Lookup;
+}
+
+export function* listExpressions(message: MessageReader): Generator<Expression> {
+  for (const item of listItems(message, NFTA_RULE_EXPRESSIONS))
+    yield {
+      name: item(NFTA_EXPR_NAME)?.string('name') ?? '',
+      data: (...path) => item(NFTA_EXPR_DATA, ...path),
+    };
+}
+
 function readVerdict(item: Lookup, ...path: readonly number[]): NativeRule['verdict'] {
   const code = item(...path, NFTA_DATA_VERDICT, NFTA_VERDICT_CODE)?.u32be('verdict');
   if (code === undefined) return undefined;
@@ -63,9 +77,7 @@ export function decodeNativeRule(message: MessageReader): NativeRule | undefined
   let [states, isSelective, isStateLoaded] = [0, false, false];
   let set: string | undefined;
   let verdict: NativeRule['verdict'];
-  for (const expression of listItems(message, NFTA_RULE_EXPRESSIONS)) {
-    const name = expression(NFTA_EXPR_NAME)?.string('name');
-    const data: Lookup = (...path) => expression(NFTA_EXPR_DATA, ...path);
+  for (const { name, data } of listExpressions(message)) {
     if (isStateLoaded && name === 'lookup') set = data(NFTA_LOOKUP_SET)?.string('set');
     if (isStateLoaded && (name === 'bitwise' || name === 'cmp'))
       states |= data(name === 'cmp' ? NFTA_CMP_DATA : NFTA_BITWISE_MASK, NFTA_DATA_VALUE)?.u32('states') ?? 0;

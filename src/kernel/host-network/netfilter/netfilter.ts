@@ -2,16 +2,10 @@
  * On a host with many rules, and while another program holds the xtables lock, our commits run in the background. The
  * reconcile waits for them, but health checks, metrics and messages between directors continue.
  */
-import { compareText, isLvsError, type IpFamily } from '#base';
-import type { InputFirewalls } from '../firewall/catch-alls.ts';
+import { compareText, type IpFamily } from '#base';
+import type { InputFirewalls, OtherFirewalls } from '../firewall/catch-alls.ts';
 import { withoutFragileMatches } from '../rules/older-iptables.ts';
-import {
-  IptablesCommands,
-  ipFamilies,
-  isContention,
-  noTables,
-  type FamilyTables,
-} from './iptables-commands.ts';
+import { IptablesCommands, ipFamilies, isContention, type FamilyTables } from './iptables-commands.ts';
 import { emptyPacketRules, hasTrait, isSamePacketRules, withHostWide } from '../rules/packet-rules.ts';
 import { readVrrpRelay, readRuleTables } from '../rules/read-rules.ts';
 import type { RunCommand, StartCommand, Steps } from './run-command.ts';
@@ -21,6 +15,8 @@ import { ChainLayout } from '../rules/chain-layout.ts';
 import type { RuleTables } from '../rules/chain-parts.ts';
 import { forgiveInputJumps, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
 import type { HostChain, PacketRules, StateRule } from '../types.ts';
+import { chooseBackend, readBackendUse } from './backend-choice.ts';
+import { OtherBackend } from './other-backend.ts';
 import { WriteQueue } from './write-queue.ts';
 
 /** About a thousand rules. */
@@ -42,7 +38,7 @@ export interface NetfilterOptions {
   readonly nftables?: RuleMirrorOptions['nftables'];
   /** Whether an `AnswerQueue` issues verdicts; undefined if rules are only read. @default undefined */
   readonly holdsAnswers?: boolean | undefined;
-  /** @default auto: the backend that has our rules, else one with foreign rules, else that of the host's `iptables` */
+  /** @default auto, for which see `chooseBackend` */
   readonly backend?: NetfilterBackend | 'auto';
 }
 
@@ -58,8 +54,7 @@ export class Netfilter {
   readonly #probe: RuleChangeProbe;
   readonly #wanted: NetfilterBackend | 'auto';
   #backend: NetfilterBackend | undefined;
-  /** Our leftover rules in the other backend, from when that one was in use. Undefined until first read. */
-  #abandoned: FamilyTables | undefined;
+  #openOther: OtherBackend | undefined;
   readonly #nftables: RuleMirrorOptions['nftables'];
   #openMirror: RuleMirror | undefined;
   #layouts = emptyLayouts();
@@ -103,6 +98,15 @@ export class Netfilter {
 
   get inputFirewalls(): InputFirewalls {
     return this.#openMirror?.inputFirewalls ?? {};
+  }
+
+  get otherFirewalls(): OtherFirewalls | undefined {
+    return this.#openOther?.firewalls;
+  }
+
+  /** The tables with a native rule that iptables cannot show, at the last read. */
+  get unreadableTables(): readonly string[] {
+    return this.#backend === 'nft' ? this.#commands.unreadableTables : [];
   }
 
   /** Whether foreign rules might have rejected connection sync without conntrack at the last read. */
@@ -152,7 +156,7 @@ export class Netfilter {
   }
 
   #readMirror(): PacketRules | undefined {
-    if (this.#hasAbandoned()) return undefined;
+    if (this.#other.hasOurs()) return undefined;
     if (this.#seen?.reads !== this.#mirror.reads) {
       const rules = this.#interpret();
       this.#seen = { reads: this.#mirror.reads, rules };
@@ -164,8 +168,9 @@ export class Netfilter {
    * Looks in the background for changes that `observe` cannot see by itself. It then returns the result.
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
-  reread(): Promise<void> {
-    return this.#mirror.checkFully();
+  async reread(): Promise<void> {
+    await this.#mirror.checkFully();
+    await this.#commands.runInBackground(this.#other.follow());
   }
 
   /**
@@ -201,7 +206,7 @@ export class Netfilter {
       yield* this.#write(normal, inForce === undefined || this.#spelling !== 'ours');
     else this.#adopt(normal);
     // The old backend is cleaned last, so that no packet passes while neither has our rules.
-    if (this.#hasAbandoned()) yield* this.#removeAbandoned();
+    if (this.#other.hasOurs()) yield* this.#other.removeOurs();
   }
 
   get #mirror(): RuleMirror {
@@ -359,31 +364,8 @@ export class Netfilter {
     this.apply(emptyPacketRules);
   }
 
-  /**
-   * Whether the other backend has rules of ours; checked once. An earlier director may have used it, before the
-   * configuration, the host's iptables or its other rules changed. Those rules would keep rejecting and marking
-   * packets, and no cleanup would find them.
-   */
-  #hasAbandoned(): boolean {
-    this.#abandoned ??= this.#findOurs(this.#otherBackend());
-    return !isSameFamilyTables(this.#abandoned, noTables);
-  }
-
-  *#removeAbandoned(): Steps<void> {
-    const other = this.#otherBackend();
-    // Read again, because the whole removal fails if another program has changed the rules since.
-    yield* this.#commands.write(other, noTables, this.#findOurs(other));
-    this.#abandoned = noTables;
-  }
-
-  #findOurs(backend: NetfilterBackend): FamilyTables {
-    try {
-      return this.#commands.read(backend);
-    } catch (error) {
-      // A kernel without that backend has no rules in it.
-      if (isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE')) return noTables;
-      throw error;
-    }
+  get #other(): OtherBackend {
+    return (this.#openOther ??= new OtherBackend(this.#otherBackend(), this.#commands, this.#probe));
   }
 
   #otherBackend(): NetfilterBackend {
@@ -391,18 +373,11 @@ export class Netfilter {
   }
 
   #chooseBackend(): NetfilterBackend {
-    this.#backend ??= this.#wanted === 'auto' ? this.#detectBackend() : this.#wanted;
+    this.#backend ??=
+      this.#wanted === 'auto'
+        ? chooseBackend(this.#commands.hostBackend, (one) => readBackendUse(this.#commands, one))
+        : this.#wanted;
     return this.#backend;
-  }
-
-  /**
-   * Existing rules decide, ours before foreign ones. Existing tables do not, because listing a legacy table creates it
-   * empty.
-   */
-  #detectBackend(): NetfilterBackend {
-    const { hostBackend } = this.#commands;
-    if (hostBackend === 'legacy' || !this.#commands.hasRules('legacy')) return hostBackend;
-    return isSameFamilyTables(this.#findOurs('nft'), noTables) ? 'legacy' : 'nft';
   }
 
   /** Falls back to the other backend, because the kernel may lack what the chosen one needs. */
@@ -417,7 +392,7 @@ export class Netfilter {
     this.#backend = backend;
     this.#openMirror = undefined;
     this.#layouts = emptyLayouts();
-    this.#abandoned = undefined;
+    this.#openOther = undefined;
   }
 }
 

@@ -354,7 +354,7 @@ export function tableRequest(
 }
 
 /** Names the tables of these chains as nft does: `inet filter`. */
-export function listTables(chains: readonly BaseChain[]): readonly string[] {
+export function listTables(chains: readonly ChainName[]): readonly string[] {
   return [...new Set(chains.map(({ family, table }) => `${family} ${table}`))].toSorted();
 }
 

@@ -4,6 +4,7 @@ import type { IpFamily } from '#base';
 import type { Libc, NetlinkDebug } from '#netlink';
 import { LegacyTables, type LegacyTable } from './legacy-tables.ts';
 import { NftablesClient } from './nftables-client.ts';
+import type { NativeAccess } from './unreadable-chains.ts';
 import { tableNames, type TableName } from '../rules/chain-parts.ts';
 
 /**
@@ -25,6 +26,8 @@ const LOCK_NB = 4;
 const xtablesLock = '/run/xtables.lock';
 
 export interface RuleChangeProbe {
+  /** For the chains that iptables cannot list. */
+  readonly nftables?: NativeAccess;
   /**
    * Returns a value that changes when the rules change, or undefined if the host provides none.
    * @param isExact hash tables of any size, so that every edit changes the fingerprint
@@ -75,6 +78,7 @@ export function openRuleChangeProbe(options: RuleChangeProbeOptions): RuleChange
     );
 
   return {
+    nftables,
     listLegacyTables,
     countLegacyRules: () => legacy.ruleCount,
     isLocked: () => isLocked(libc),

@@ -10,7 +10,7 @@ import { tableNames, type TableName } from '../rules/chain-parts.ts';
 import { movesJumps } from '../rules/saved-rules.ts';
 import type { HostChain, StateRule } from '../types.ts';
 import { FamilyMirror, type ReadChains } from './family-mirror.ts';
-import { ipFamilies, type FamilyTables, type IptablesCommands } from './iptables-commands.ts';
+import { ipFamilies, nftFamilies, type FamilyTables, type IptablesCommands } from './iptables-commands.ts';
 import type { NftablesClient } from './nftables-client.ts';
 import { formatChainName, type ChainName } from './nftables-events.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
@@ -20,7 +20,6 @@ import { cutChains } from './saved-chains.ts';
 /** Reading this many rules takes about as long as starting the two commands. */
 const smallHostRulesMax = 1000;
 const chainsPerStep = 500;
-const nftFamilies = { IPv4: 'ip', IPv6: 'ip6' } as const;
 
 /** kube-proxy has such a chain for each Service and endpoint. */
 const serviceChainPattern = /^KUBE-(?:SEP|SVC|SVL|EXT|FW)-/;

@@ -1,0 +1,68 @@
+import { isLvsError } from '#base';
+import { parseForeignTables } from '../firewall/foreign-tables.ts';
+import { ownChainPattern } from '../own-chains.ts';
+import { findOwnRules } from '../rules/saved-rules.ts';
+import { ipFamilies, type IptablesCommands } from './iptables-commands.ts';
+import type { NetfilterBackend } from './rule-change-probe.ts';
+
+/** What a backend holds. Empty tables say nothing, because listing a legacy table creates it. */
+export interface BackendUse {
+  readonly hasRules: boolean;
+  readonly hasOurs: boolean;
+  /** The kubelet creates this chain to tell containers which backend the node uses. */
+  readonly hasHint: boolean;
+  /** Whether a firewall there lets no client or response pass unless we open it. */
+  readonly isClosing: boolean;
+}
+
+export function readBackendUse(commands: IptablesCommands, backend: NetfilterBackend): BackendUse {
+  const texts = saveOrNothing(commands, backend);
+  const has = (pattern: RegExp): boolean => texts.some((text) => pattern.test(text));
+  const tables = texts.map((text) => parseForeignTables(text, (chain) => ownChainPattern.test(chain)));
+  const ours = tables.map(findOwnRules);
+  const isClosing =
+    has(/^:(?:INPUT|FORWARD) DROP/m) ||
+    ours.some((own) => {
+      const { end, openings = [] } = own.get('filter')?.firewall ?? {};
+      return end !== undefined || openings.length > 0;
+    });
+  return {
+    hasRules: isClosing || has(/^-A /m),
+    hasOurs: ours.some((own) =>
+      [...own.values()].some(({ chains, jumps }) => chains.size + jumps.length > 0),
+    ),
+    hasHint: has(/^:KUBE-IPTABLES-HINT /m),
+    isClosing,
+  };
+}
+
+function saveOrNothing(commands: IptablesCommands, backend: NetfilterBackend): readonly string[] {
+  try {
+    const texts = commands.runNow(commands.save(backend));
+    return ipFamilies.map((family) => texts[family]);
+  } catch (error) {
+    // A kernel without that backend has no rules in it.
+    if (isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE')) return [];
+    throw error;
+  }
+}
+
+/**
+ * Chooses where our rules are, else by the kubelet's hint, else nft if it has rules. But if the only firewall is in
+ * legacy, no client is served from nft, and earlier releases have served them.
+ * @param host the backend of plain `iptables`
+ */
+export function chooseBackend(
+  host: NetfilterBackend,
+  read: (backend: NetfilterBackend) => BackendUse,
+): NetfilterBackend {
+  const legacy = read('legacy');
+  if (host === 'nft' && !Object.values(legacy).includes(true)) return host;
+  const nft = read('nft');
+  const by = (sign: keyof BackendUse): NetfilterBackend | undefined =>
+    legacy[sign] === nft[sign] ? undefined : nft[sign] ? 'nft' : 'legacy';
+  if (legacy.hasOurs || nft.hasOurs) return by('hasOurs') ?? host;
+  if (by('isClosing') === 'legacy') return 'legacy';
+  if (nft.hasRules && !legacy.isClosing) return by('hasHint') ?? 'nft';
+  return by('hasHint') ?? (legacy.hasRules ? 'legacy' : host);
+}

@@ -1,0 +1,82 @@
+import { isLvsError, keepIfEqual } from '#base';
+import type { InputFirewalls, OtherFirewalls } from '../firewall/catch-alls.ts';
+import { isSameRuleTables, parseSavedRules } from '../rules/saved-rules.ts';
+import { ipFamilies, noTables, type FamilyTables, type IptablesCommands } from './iptables-commands.ts';
+import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
+import type { Steps } from './run-command.ts';
+
+/** The iptables backend that a director does not use. */
+export class OtherBackend {
+  readonly #backend: NetfilterBackend;
+  readonly #commands: IptablesCommands;
+  readonly #probe: RuleChangeProbe;
+  #hasOurs: boolean | undefined;
+  #firewalls: OtherFirewalls | undefined;
+  #fingerprint: string | undefined;
+
+  constructor(backend: NetfilterBackend, commands: IptablesCommands, probe: RuleChangeProbe) {
+    this.#backend = backend;
+    this.#commands = commands;
+    this.#probe = probe;
+  }
+
+  /** Undefined if none denies any client. It keeps its identity while unchanged. */
+  get firewalls(): OtherFirewalls | undefined {
+    return this.#firewalls;
+  }
+
+  /**
+   * Whether it has rules of ours; checked once. An earlier director may have used it, before the configuration, the
+   * host's iptables or its other rules changed. Those rules would keep rejecting and marking packets, and no cleanup
+   * would find them.
+   */
+  hasOurs(): boolean {
+    if (this.#hasOurs === undefined) {
+      this.#fingerprint = this.#probe.fingerprint(this.#backend);
+      const tables = this.#read();
+      this.#noteFirewalls(tables);
+      this.#hasOurs = ipFamilies.some((family) => !isSameRuleTables(tables[family], noTables[family]));
+    }
+    return this.#hasOurs;
+  }
+
+  *removeOurs(): Steps<void> {
+    // Read again, because the whole removal fails if another program has changed the rules since.
+    yield* this.#commands.write(this.#backend, noTables, this.#read());
+    this.#hasOurs = false;
+    this.#noteFirewalls(this.#read());
+  }
+
+  /** Reads the firewall again if any rule may have changed. */
+  *follow(): Steps<void> {
+    const fingerprint = this.#probe.fingerprint(this.#backend);
+    if (fingerprint === this.#fingerprint) return;
+    try {
+      const { IPv4, IPv6 } = yield* this.#commands.save(this.#backend, ipFamilies, 'filter');
+      this.#noteFirewalls({ IPv4: parseSavedRules(IPv4), IPv6: parseSavedRules(IPv6) });
+      this.#fingerprint = fingerprint;
+    } catch (error) {
+      if (!isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE')) throw error;
+    }
+  }
+
+  #noteFirewalls(tables: FamilyTables): void {
+    const firewalls = listInputFirewalls(tables);
+    const found = Object.values(firewalls).some(Boolean) ? { backend: this.#backend, firewalls } : undefined;
+    this.#firewalls = keepIfEqual<OtherFirewalls | undefined>(this.#firewalls, found);
+  }
+
+  #read(): FamilyTables {
+    try {
+      return this.#commands.read(this.#backend);
+    } catch (error) {
+      // A kernel without that backend has no rules in it.
+      if (isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE')) return noTables;
+      throw error;
+    }
+  }
+}
+
+export function listInputFirewalls({ IPv4, IPv6 }: FamilyTables): InputFirewalls {
+  return { IPv4: IPv4.get('filter')?.firewall, IPv6: IPv6.get('filter')?.firewall };
+}

@@ -1,0 +1,178 @@
+/**
+ * One native rule keeps iptables-nft from listing a chain, and from deleting a rule of it by its text. It can still
+ * insert rules. Such a chain is therefore read by netlink, and our jumps in it are known by their handles. A jump that
+ * another process has written is replaced once.
+ */
+import { inParts, LvsError } from '#base';
+import { parseForeignRule } from '../firewall/foreign-rule.ts';
+import { isOfCluster } from '../firewall/foreign-tables.ts';
+import { ownChainPattern } from '../own-chains.ts';
+import { isLastJump } from '../rules/extra-jumps.ts';
+import { NFTA_RULE_HANDLE, printNativeRule, unreadable, type PrintedRule } from './native-text.ts';
+import { listTables, tableRequest, type NftablesClient } from './nftables-client.ts';
+import { formatChainName, type ChainName } from './nftables-events.ts';
+import type { Steps } from './run-command.ts';
+import type { SavedChain } from './saved-chains.ts';
+
+const NFT_MSG_GETRULE = 7;
+const NFT_MSG_DELRULE = 8;
+const NFTA_RULE_CHAIN = 2;
+
+export type NativeAccess = Pick<
+  NftablesClient,
+  'commit' | 'dump' | 'hasChain' | 'listBaseChains' | 'listChains'
+>;
+
+interface Copy {
+  readonly chain: ChainName;
+  /** With the texts that `show` has returned. */
+  readonly rules: readonly PrintedRule[];
+  /** The jumps that this process has written, by their handles. */
+  readonly written: Map<bigint, string>;
+}
+
+/** What one input of `iptables-restore` does to a chain. */
+interface Edit {
+  /** A deleted rule stays in the kernel, and counts for positions, until the new ones are there. */
+  readonly rules: { readonly text: string; readonly handle?: bigint; isDeleted?: true }[];
+  readonly added: string[];
+}
+
+const isOwn = ({ target = '' }: PrintedRule): boolean => ownChainPattern.test(target);
+const targetOf = (text: string): string => text.slice(text.lastIndexOf(' ') + 1);
+
+export class UnreadableChains {
+  readonly #nftables: NativeAccess;
+  readonly #copies = new Map<string, Copy>();
+
+  constructor(nftables: NativeAccess) {
+    this.#nftables = nftables;
+  }
+
+  /** The tables with such chains, as nft names them. */
+  get tables(): readonly string[] {
+    return listTables(
+      [...this.#copies.values()].flatMap(({ chain }) => (this.#nftables.hasChain(chain) ? chain : [])),
+    );
+  }
+
+  /** Notes that iptables has listed these chains. */
+  forget(isListed: (chain: ChainName) => boolean): void {
+    for (const [key, { chain }] of this.#copies) if (isListed(chain)) this.#copies.delete(key);
+  }
+
+  /** @returns undefined if the chain has gone */
+  show(chain: ChainName): SavedChain | undefined {
+    const found = this.#dump(chain);
+    if (found === undefined || !this.#nftables.hasChain(chain)) return undefined;
+    const key = formatChainName(chain);
+    const base = this.#nftables.listBaseChains().find((one) => formatChainName(one) === key);
+    // The owner of a native firewall opens its ports, so we must neither pass its policy nor its last rule.
+    const isNative = base !== undefined && chain.table === 'filter' && !this.#isOpenedByUs(chain, found);
+    const { written = new Map<bigint, string>() } = this.#copies.get(key) ?? {};
+    const rules = found.map((rule) => {
+      if (!isOwn(rule)) return isNative ? { ...rule, text: unreadable } : rule;
+      const text = written.get(rule.handle) ?? '';
+      return { ...rule, text: targetOf(text) === rule.target ? text : `${unreadable} -j ${rule.target}` };
+    });
+    if (!ownChainPattern.test(chain.name)) this.#copies.set(key, { chain, rules, written });
+    return {
+      policy: base === undefined ? '-' : base.isDenying && !isNative ? 'DROP' : 'ACCEPT',
+      text: rules.map(({ text }) => `-A ${chain.name} ${text}\n`).join(''),
+    };
+  }
+
+  /**
+   * Carries out an input of `iptables-restore`. New jumps come before old ones go, so that no packet misses both.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
+   */
+  *write(family: string, input: string, restore: (input: string) => Steps<void>): Steps<void> {
+    if (this.#copies.size === 0) return yield* restore(input);
+    for (const [part, table = ''] of input.matchAll(/^\*(\w+)\n[^]*?^COMMIT\n/gm)) {
+      const edits = new Map<Copy, Edit>();
+      const lines = part.split('\n').flatMap((line) => this.#translate(line, { family, table }, edits));
+      const removals = edits.size === 0 ? [] : lines.filter((line) => line.startsWith('-X '));
+      yield* restore(
+        (removals.length === 0 ? lines : lines.filter((line) => !line.startsWith('-X '))).join('\n'),
+      );
+      for (const [copy, edit] of edits) this.#finish(copy, edit);
+      if (removals.length > 0) yield* restore([`*${table}`, ...removals, 'COMMIT\n'].join('\n'));
+    }
+  }
+
+  #translate(line: string, table: Omit<ChainName, 'name'>, edits: Map<Copy, Edit>): readonly string[] {
+    const [, verb, name = '', position, text = ''] = /^-([ADI]) (\S+) (?:(\d+) )?(.*)/.exec(line) ?? [];
+    const copy = this.#copies.get(formatChainName({ ...table, name }));
+    if (copy === undefined) return [line];
+    const edit: Edit = edits.get(copy) ?? { rules: copy.rules.map((rule) => ({ ...rule })), added: [] };
+    edits.set(copy, edit);
+    const { rules, added } = edit;
+    if (verb === 'D') {
+      const rule = rules.find(
+        (one) => one.isDeleted !== true && one.handle !== undefined && one.text === text,
+      );
+      if (rule !== undefined) rule.isDeleted = true;
+      return [];
+    }
+    const next = rules.filter(({ isDeleted }) => isDeleted !== true)[Number(position) - 1];
+    const index = next === undefined ? rules.length : rules.indexOf(next);
+    rules.splice(index, 0, { text });
+    added.push(text);
+    return [next === undefined ? `-A ${name} ${text}` : `-I ${name} ${index + 1} ${text}`];
+  }
+
+  #finish(copy: Copy, { rules, added }: Edit): void {
+    const { chain, written } = copy;
+    const known = new Set(copy.rules.map(({ handle }) => handle));
+    // Handles rise in the order of the commands.
+    const fresh = (this.#dump(chain) ?? [])
+      .filter((rule) => isOwn(rule) && !known.has(rule.handle))
+      .toSorted((a, b) => Number(a.handle - b.handle));
+    if (fresh.length === added.length)
+      fresh.forEach(({ handle }, index) => written.set(handle, added[index] ?? ''));
+    const doomed = rules.flatMap(({ handle, isDeleted }) => (isDeleted === true ? (handle ?? []) : []));
+    for (const handles of inParts(doomed, 200)) {
+      for (const handle of handles) written.delete(handle);
+      if (this.#nftables.commit(handles.map((handle) => encodeDeletion(chain, handle)))) continue;
+      throw new LvsError(
+        'LVS_NETFILTER_UNAVAILABLE',
+        `The director's old rules in the chain ${formatChainName(chain)} were not deleted.`,
+      );
+    }
+  }
+
+  /** Whether we have opened this firewall before, or it leads to rules by which iptables accepts known connections. */
+  #isOpenedByUs(chain: ChainName, rules: readonly PrintedRule[]): boolean {
+    if (rules.some(({ target }) => isLastJump(`-j ${target}`))) return true;
+    const reached = [...rules];
+    const seen = new Set<string>();
+    for (const rule of reached) {
+      const { target: name, isIptablesFirewall } = rule;
+      if (isIptablesFirewall) return true;
+      if (name === undefined || seen.has(name) || isOwn(rule) || isOfCluster(parseForeignRule(rule.text)))
+        continue;
+      seen.add(name);
+      if (this.#nftables.hasChain({ ...chain, name }))
+        reached.push(...(this.#dump({ ...chain, name }) ?? []));
+    }
+    return false;
+  }
+
+  #dump(chain: ChainName): readonly PrintedRule[] | undefined {
+    const request = tableRequest('NFT_MSG_GETRULE', NFT_MSG_GETRULE, chain, [NFTA_RULE_CHAIN, chain.name]);
+    return this.#nftables.dump(request, printNativeRule);
+  }
+}
+
+function encodeDeletion(chain: ChainName, handle: bigint): ReturnType<typeof tableRequest> {
+  const request = tableRequest('NFT_MSG_DELRULE', NFT_MSG_DELRULE, chain, [NFTA_RULE_CHAIN, chain.name]);
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64BE(handle);
+  return {
+    ...request,
+    encode: (writer) => {
+      request.encode(writer);
+      writer.attributeBytes(NFTA_RULE_HANDLE, bytes);
+    },
+  };
+}

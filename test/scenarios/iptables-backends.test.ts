@@ -1,0 +1,52 @@
+/** Hosts on which programs use both backends of iptables. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hasStatus } from '../kernel/director-eyes.ts';
+import { firewallOf, layOutDirector } from './iptables-rig.ts';
+
+const vpnOf = (command: string) =>
+  [`-N vpn`, '-A vpn -s 100.64.0.0/10 ! -i tun0 -j DROP', '-A INPUT -j vpn']
+    .map((rule) => `${command} ${rule}`)
+    .join('\n');
+const hintOf = (command: string) => `${command} -t mangle -N KUBE-IPTABLES-HINT`;
+
+for (const [name, backend, ...rules] of [
+  ['a firewall in nft and a VPN in legacy', 'nft', firewallOf('iptables-nft'), vpnOf('iptables-legacy')],
+  ['a firewall in legacy and a VPN in nft', 'legacy', firewallOf('iptables-legacy'), vpnOf('iptables-nft')],
+  [
+    "the kubelet's hint in legacy and a VPN in nft",
+    'legacy',
+    hintOf('iptables-legacy'),
+    vpnOf('iptables-nft'),
+  ],
+])
+  test(`with ${name}, the director uses ${backend}`, async (context) => {
+    const { director, run, ask, listProblems } = await layOutDirector(context);
+    await run(rules.join('\n'));
+    await director.start();
+    await director.waitUntil('a status', () => hasStatus(director));
+    const [usual, , outside] = await ask();
+    assert.deepEqual([usual, outside, listProblems()], [true, false, []]);
+    assert.match(await run(`iptables-${backend}-save`), /LVS-GUARD/);
+  });
+
+test('a firewall that comes up in the other backend is reported, and the advice works', async (context) => {
+  const { director, run, ask, listProblems, askDoctor } = await layOutDirector(context);
+  await run(vpnOf('iptables-legacy'));
+  await director.start();
+  await run(firewallOf('iptables-nft'));
+  assert.deepEqual(await ask(), [false, false, false]);
+  await director.waitUntil('a warning', () => listProblems().length === 2, { timeoutMs: 60_000 });
+  const [{ reason, message }] = listProblems();
+  assert.equal(reason, 'FirewallClosed');
+  assert.match(message, /iptables-nft firewall.*"netfilter: Nft"/);
+  assert.match(await askDoctor(), /iptables-nft firewall.*"netfilter: Nft"/);
+
+  await director.stop();
+  await director.start();
+  assert.match(await run('iptables-legacy-save'), /LVS-GUARD/, 'our rules stay where they are');
+  await director.waitUntil('the warning of the next process', () => listProblems().length === 2);
+  for (const one of listProblems()) await run(/iptables-nft -[AI] [^"]+/.exec(one.message)[0]);
+  assert.deepEqual(await ask(), [true, false, false]);
+  await director.waitUntil('the warnings end', () => listProblems().length === 0, { timeoutMs: 60_000 });
+});
