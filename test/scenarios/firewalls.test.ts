@@ -13,6 +13,34 @@ for (const seed of readSeeds('1-5')) test(`the firewall of seed ${seed} holds`, 
 
 const usual = ['-p ICMP -j ACCEPT', '-m conntrack --ctstate ESTABLISHED -j ACCEPT'];
 
+test("the guide's lock-down holds behind an inserted ACCEPT, unlike a catch-all", async () => {
+  const { host } = site.director;
+  const countStrangers = async () =>
+    (await site.listServed()).filter((name) => /^STRANGER at \w+ 192/.test(name)).length;
+  const lockDown = async (match: string) => {
+    await load(host, [':INPUT ACCEPT [0:0]', ...usual.map((rule) => `-A INPUT ${rule}`)]);
+    await host.check([
+      'sh',
+      '-ec',
+      `iptables -w -I INPUT ${match} -j DROP; iptables -w -I INPUT -p tcp --dport 22 -j ACCEPT`,
+    ]);
+    await sleep(6000);
+    return countStrangers();
+  };
+  assert.equal(await lockDown('-d 192.0.2.0/24'), 0);
+  assert.equal(await lockDown('-i eth0'), 5, 'negative control');
+  const { problems, virtualServices } = readStatus(site.director);
+  assert.deepEqual(
+    problems.map(({ reason }) => reason),
+    ['FirewallPassed', 'FirewallPassed'],
+  );
+  assert.match(problems[0].message, /"-A INPUT -i eth0 -j DROP".*sourceRanges.*"firewall: Report"/);
+  assert.deepEqual(
+    virtualServices.map(({ reason }) => reason === 'Degraded'),
+    [false, false],
+  );
+});
+
 for (const [reason, rules] of [
   ['FirewallRestricts', [...usual, '-i eth1 -j ACCEPT', '-s BANNED -j DROP', '-i eth0 -j DROP']],
   ['FirewallClosed', ['-s BANNED -j DROP', '-i eth0 -m conntrack --ctstate NEW -j DROP', ...usual]],

@@ -1,6 +1,6 @@
 import { formatObjectRef } from '#api';
 import { extendHistory, noHistory, planWithoutHost, readLedgerOnly } from '#director';
-import { surveyFirewalls, warnOfFirewall, type InputFirewalls, type VipClaim } from '#host-network';
+import { surveyFirewalls, warnOfFirewall, type inspectIptables } from '#host-network';
 import { observeNetwork } from './check-network.ts';
 import { warning, type Outcome } from './finding.ts';
 import type { Subject } from './subject.ts';
@@ -8,21 +8,21 @@ import type { Subject } from './subject.ts';
 const mostWarnings = 20;
 
 /**
- * Predicts the director's warnings about the iptables firewall, also while an earlier release runs.
- * @param claims the ports in the kernel, which stand in for the manifests on a node of a cluster
+ * Predicts the director's warnings about the iptables firewall, also while an earlier release runs. On a node of a
+ * cluster, the ports in the kernel stand in for the manifests.
  */
 export function checkFirewall(
   { configuration, resources, stateDirectory }: Subject,
-  firewalls: InputFirewalls,
-  claims: readonly VipClaim[],
+  { inputFirewalls: firewalls, otherFirewalls: other, claims }: ReturnType<typeof inspectIptables>,
 ): readonly Outcome[] {
-  if (!Object.values(firewalls).some(Boolean)) return [];
+  if (![firewalls, other?.firewalls ?? {}].flatMap(Object.values).some(Boolean)) return [];
   const planned =
     resources && planWithoutHost(resources, configuration, readLedgerOnly(stateDirectory).ledger.allocations);
   const drafts = [...(planned?.acceptedServices.drafts.values() ?? [])];
   const interfaces = extendHistory(noHistory, observeNetwork(), configuration);
   const survey = surveyFirewalls(firewalls, {
     ...interfaces,
+    other,
     isOpening: configuration.firewall === 'Manage',
   });
   if (drafts.length + claims.length === 0) {

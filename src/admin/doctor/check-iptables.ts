@@ -1,5 +1,5 @@
 import { backendOf, otherFirewall } from '#director';
-import { inspectIptables, type NetfilterBackend } from '#host-network';
+import { inspectIptables, warnOfUnreadable, type NetfilterBackend } from '#host-network';
 import { checkFirewall } from './check-firewall.ts';
 import { unseenModules } from './check-kernel.ts';
 import { error, ok, skipped, warning, type Outcome } from './finding.ts';
@@ -21,11 +21,12 @@ export const modulesOfBackend: Readonly<Record<NetfilterBackend, readonly string
 export function checkIptables(subject: Subject): readonly Outcome[] {
   const { configuration } = subject;
   if (configuration.netfilter === 'Off') return [ok('The configuration turns iptables rules off.')];
-  const { backend, isInstalled, backendsWithRules, firewalls, inputFirewalls, claims } = inspectIptables(
+  const inspection = inspectIptables(
     backendOf(configuration),
     // Without modprobe, as in a container, a built-in nf_tables is unknown.
     ['loaded', 'unknown'].includes(findModule('nf_tables')),
   );
+  const { backend, isInstalled, firewalls, otherFirewalls, unreadableTables } = inspection;
   if (!isInstalled)
     return [
       error(
@@ -38,7 +39,7 @@ export function checkIptables(subject: Subject): readonly Outcome[] {
     outcomes.push(
       skipped('The rules of this host were not read. They can change the choice of the backend.'),
     );
-  const other = backendsWithRules.find((each) => each !== backend);
+  const other = otherFirewalls?.backend;
   if (other !== undefined)
     outcomes.push(
       warning(
@@ -53,7 +54,10 @@ export function checkIptables(subject: Subject): readonly Outcome[] {
         'Open the ports of the services there, for example with "firewall-cmd --add-port=80/tcp". For failover, also admit the other directors.',
       ),
     );
-  return [...outcomes, ...checkFirewall(subject, inputFirewalls, claims)];
+  const ofTables = unreadableTables
+    .map(warnOfUnreadable)
+    .map(({ message, remedy }) => warning(message, remedy));
+  return [...outcomes, ...ofTables, ...checkFirewall(subject, inspection)];
 }
 
 function seesNoBlockedClients({ stateDirectory }: Subject): boolean {

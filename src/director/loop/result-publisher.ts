@@ -8,7 +8,7 @@ import type { DesiredSource } from '../source/desired-source.ts';
 import type { LastGoodStore } from '../state/last-good.ts';
 import type { TableStore } from '../state/table-store.ts';
 import { findEmptyServices } from '../status/empty-services.ts';
-import { findFirewallProblems } from '../status/firewall-problems.ts';
+import { findFirewallProblems, listUnreadableTables } from '../status/firewall-problems.ts';
 import { findPodNetworkProblems } from '../status/pod-network-problems.ts';
 import { ProgrammedVersions } from '../status/programmed-versions.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
@@ -106,7 +106,7 @@ export class ResultPublisher {
       dropsMovedConnections,
       ofPodNetwork: findPodNetworkProblems(host.state),
     };
-    const settings = [...this.#settings.check(facts), ...problems];
+    const settings = [...this.#settings.check(facts), ...listUnreadableTables(host.state), ...problems];
     this.#findings = keepIfEqual(this.#findings, { settings, contested, unfit: verdict.unfit });
     return {
       ...outcome,

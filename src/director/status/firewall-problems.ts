@@ -1,8 +1,9 @@
 import type { DirectorConfiguration } from '#api';
 import { cacheSlot, isEqualJson, keepIfEqual, type Caches } from '#base';
-import { surveyFirewalls, warnOfFirewall, type FirewallSurvey } from '#host-network/pure';
+import { surveyFirewalls, warnOfFirewall, warnOfUnreadable, type FirewallSurvey } from '#host-network/pure';
 import type { DesiredState, Rejection, VirtualServiceDraft } from '#plan';
 import type { HostState } from '../host/host-state.ts';
+import type { ProblemStatus } from '../source/desired-source.ts';
 
 const lastSurvey = cacheSlot<FirewallSurvey>(isEqualJson);
 
@@ -17,7 +18,12 @@ export function findFirewallProblems(
   const isOpening = configuration.firewall === 'Manage';
   const survey = caches.keep(
     lastSurvey,
-    caches.memo(surveyFirewalls, host.inputFirewalls, { uplinks, defaultDevices, isOpening }),
+    caches.memo(surveyFirewalls, host.inputFirewalls, {
+      uplinks,
+      defaultDevices,
+      isOpening,
+      other: host.otherFirewalls,
+    }),
   );
   if (Object.values(survey.findings).every(({ length }) => length === 0)) return [];
   return [...caches.map(warnOfService, acceptedServices.drafts, survey).values()].flat();
@@ -40,4 +46,14 @@ function warnOfService(
     }),
   );
   return warnings.length === 0 ? undefined : keepIfEqual(last, warnings);
+}
+
+export function listUnreadableTables({ unreadableTables = [] }: HostState): readonly ProblemStatus[] {
+  return unreadableTables.map(warnOfUnreadable).map(({ reason, message, remedy }) => ({
+    where: 'iptables',
+    object: undefined,
+    severity: 'warning',
+    reason,
+    message: `${message} ${remedy}`,
+  }));
 }

@@ -1,6 +1,6 @@
 /** Tells the owner of a service what the host's iptables firewall does with its clients, and what to change. */
 import { ipFamily, type IpFamily, type Problem } from '#base';
-import type { InputFirewalls } from './firewall/catch-alls.ts';
+import type { InputFirewalls, OtherFirewalls } from './firewall/catch-alls.ts';
 import { destinationsOf, intersect } from './firewall/destinations.ts';
 import { listFindings, type Finding } from './firewall/findings.ts';
 import { findUplink } from './routes/uplinks.ts';
@@ -12,20 +12,36 @@ interface Interfaces {
   readonly defaultDevices: Readonly<Record<IpFamily, readonly string[]>>;
 }
 
+interface Located extends Finding {
+  /** Set if the firewall is in the backend that the director does not use. */
+  readonly otherBackend?: OtherFirewalls['backend'];
+}
+
 export interface FirewallSurvey extends Interfaces {
-  readonly findings: Readonly<Record<IpFamily, readonly Finding[]>>;
+  readonly findings: Readonly<Record<IpFamily, readonly Located[]>>;
+}
+
+interface Surroundings extends Interfaces {
+  readonly isOpening: boolean;
+  readonly other?: OtherFirewalls | undefined;
 }
 
 export function surveyFirewalls(
   firewalls: InputFirewalls,
-  { uplinks, defaultDevices, isOpening }: Interfaces & { readonly isOpening: boolean },
+  { uplinks, defaultDevices, isOpening, other }: Surroundings,
 ): FirewallSurvey {
-  const list = (family: IpFamily): readonly Finding[] => {
-    const firewall = firewalls[family];
-    const devices = new Set([...defaultDevices[family], ...uplinks.map(({ name }) => name)]);
-    return firewall === undefined
-      ? []
-      : [...devices].flatMap((device) => listFindings({ firewall, device, isOpening }));
+  const list = (family: IpFamily): readonly Located[] => {
+    const devices = [...new Set([...defaultDevices[family], ...uplinks.map(({ name }) => name)])];
+    const walk = (firewall: InputFirewalls[IpFamily], opens: boolean): readonly Finding[] =>
+      firewall === undefined
+        ? []
+        : devices.flatMap((device) => listFindings({ firewall, device, isOpening: opens }));
+    return [
+      ...walk(firewalls[family], isOpening),
+      ...(other === undefined
+        ? []
+        : walk(other.firewalls[family], false).map((one) => ({ ...one, otherBackend: other.backend }))),
+    ];
   };
   return { uplinks, defaultDevices, findings: { IPv4: list('IPv4'), IPv6: list('IPv6') } };
 }
@@ -34,15 +50,26 @@ export interface FirewallWarning extends Problem {
   readonly remedy: string;
 }
 
+/** @param table as nft names it */
+export function warnOfUnreadable(table: string): FirewallWarning {
+  return {
+    reason: 'TableUnreadable',
+    message:
+      `The table "${table}" has a native rule that iptables cannot show. The director writes its rules there all the ` +
+      'same, but takes a denial that it cannot read for a ban, and does not open a firewall that was written with nft.',
+    remedy: `Find the rule with "nft list table ${table}". Move it to a table of its own, or write it with iptables.`,
+  };
+}
+
 interface Affected {
-  readonly finding: Finding;
+  readonly finding: Located;
   readonly span: PortSpan;
 }
 
 /** A message must fit into the status of a Director. */
 const mostCommands = 6;
 
-/** Returns at most one warning of each reason for the ports of one service. */
+/** Returns at most one warning of each reason and backend for the ports of one service. */
 export function warnOfFirewall(
   survey: FirewallSurvey,
   spans: readonly PortSpan[],
@@ -50,11 +77,15 @@ export function warnOfFirewall(
 ): readonly FirewallWarning[] {
   const affected = spans
     .flatMap((span) => listAffected(survey, span))
-    .filter(({ finding }) => !hasSourceRanges || finding.reason === 'FirewallClosed');
-  return [...Map.groupBy(affected, ({ finding }) => finding.reason).values()].flatMap((all) =>
-    all[0] === undefined ? [] : describe(all[0], [...new Set(all.map(formatAccept))]),
+    .filter(({ finding }) => !hasSourceRanges || denies(finding));
+  const groups = Map.groupBy(affected, ({ finding }) => `${finding.reason} ${finding.otherBackend}`);
+  return [...groups.values()].flatMap((all) =>
+    all[0] === undefined ? [] : describe(all[0], [...new Set(all.map(formatAccept))], hasSourceRanges),
   );
 }
+
+const denies = ({ reason }: Finding): boolean =>
+  reason === 'FirewallClosed' || reason === 'FirewallRestricts';
 
 function listAffected(
   { findings, uplinks, defaultDevices }: FirewallSurvey,
@@ -66,7 +97,7 @@ function listAffected(
   const devices = uplink === undefined ? defaultDevices[family] : [uplink.name];
   const isOnPath = ({ device }: Finding): boolean => devices.length === 0 || devices.includes(device);
   const destinations = destinationsOf(span);
-  const among = (some: readonly Finding[]): readonly Affected[] =>
+  const among = (some: readonly Located[]): readonly Affected[] =>
     some.flatMap((finding) =>
       intersect(destinations, finding.destinations).map(({ ports: [port, endPort] }) => ({
         finding,
@@ -74,7 +105,8 @@ function listAffected(
       })),
     );
   const own = among(findings[family].filter(isOnPath));
-  return own.length > 0 ? own : among(findings[family].filter(({ isForAllVips }) => isForAllVips));
+  if (own.some(({ finding }) => finding.reason !== 'FirewallPassed')) return own;
+  return [...own, ...among(findings[family].filter(({ isForAllVips }) => isForAllVips))];
 }
 
 const formatPorts = ({ port, endPort }: PortSpan): string =>
@@ -82,11 +114,21 @@ const formatPorts = ({ port, endPort }: PortSpan): string =>
 
 function formatAccept({ finding, span }: Affected): string {
   const command = ipFamily(span.vip) === 'IPv4' ? 'iptables' : 'ip6tables';
-  return `${command} ${finding.insertion} -d ${span.vip} -p ${span.protocol.toLowerCase()} --dport ${formatPorts(span)} -j ACCEPT`;
+  const suffix = finding.otherBackend === undefined ? '' : `-${finding.otherBackend}`;
+  return `${command}${suffix} ${finding.insertion} -d ${span.vip} -p ${span.protocol.toLowerCase()} --dport ${formatPorts(span)} -j ACCEPT`;
 }
 
-function describe({ finding, span }: Affected, commands: readonly string[]): FirewallWarning {
-  const { reason, device, denial, choice } = finding;
+function describe(
+  { finding, span }: Affected,
+  commands: readonly string[],
+  hasSourceRanges: boolean,
+): FirewallWarning {
+  const { reason, device, denial, choice, otherBackend } = finding;
+  const firewall = otherBackend === undefined ? 'The firewall' : `The iptables-${otherBackend} firewall`;
+  const move =
+    otherBackend === undefined
+      ? ''
+      : ` The director has its rules in the other backend. To move them here, set "netfilter: ${otherBackend === 'nft' ? 'Nft' : 'Legacy'}" in its configuration, and restart it.`;
   const port = `${span.protocol} port ${formatPorts(span)} of ${span.vip}${commands.length > 1 ? ' and other ports' : ''}`;
   const more = commands.length > mostCommands ? ', do the same for the other ports' : '';
   const open =
@@ -99,16 +141,28 @@ function describe({ finding, span }: Affected, commands: readonly string[]): Fir
     case 'FirewallClosed':
       return {
         reason,
-        message: `The firewall's rule "${denial}" closes ${port} for all clients on ${device}.`,
+        message: `${firewall}'s rule "${denial}" closes ${port} for all clients on ${device}.${move}`,
         remedy: open,
       };
     case 'FirewallRestricts':
       return {
-        reason,
+        reason: hasSourceRanges ? 'FirewallNarrowsRanges' : reason,
         message:
-          `The firewall limits ${port} to the clients that "${choice}" spares.` +
-          (choice === denial ? '' : ` "${denial}" denies the others.`),
-        remedy: `${open} If the limit is intended, confirm it by setting sourceRanges.`,
+          `${firewall} limits ${port} to the clients that "${choice}" spares.` +
+          (choice === denial ? '' : ` "${denial}" denies the others.`) +
+          (hasSourceRanges ? ' That also holds for the clients in sourceRanges.' : '') +
+          move,
+        remedy: hasSourceRanges
+          ? `${open} sourceRanges still applies then. If both limits are intended, name the port in the firewall's ACCEPT.`
+          : `${open} If the limit is intended, confirm it by setting sourceRanges.`,
+      };
+    case 'FirewallPassed':
+      return {
+        reason,
+        message: `All clients of ${port} are served, because the director lets them pass the firewall's rule "${denial}".`,
+        remedy:
+          'To keep some out, list the others in sourceRanges, or set "firewall: Report" in the director\'s ' +
+          'configuration. If all are welcome, open the port in the firewall too, which ends this advice.',
       };
     case 'FirewallBypassed':
       return {

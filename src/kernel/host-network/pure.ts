@@ -79,7 +79,12 @@ export {
   type VipOutcome,
 } from './types.ts';
 export { computeUplinks, findUplink } from './routes/uplinks.ts';
-export type { InputFirewalls } from './firewall/catch-alls.ts';
-export { surveyFirewalls, warnOfFirewall, type FirewallSurvey } from './firewall-warnings.ts';
+export type { InputFirewalls, OtherFirewalls } from './firewall/catch-alls.ts';
+export {
+  surveyFirewalls,
+  warnOfFirewall,
+  warnOfUnreadable,
+  type FirewallSurvey,
+} from './firewall-warnings.ts';
 export { withoutAdoptable } from './adoption.ts';
 export { iptablesChains, nftablesChains } from './own-chains.ts';

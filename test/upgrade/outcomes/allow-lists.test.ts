@@ -14,6 +14,12 @@ for (const [name, rules] of Object.entries({
     '-A OWN -j DROP',
     '-A INPUT -j OWN',
   ],
+  'an allow-list named like a chain of kube-proxy': [
+    '-N KUBE-ADMINS',
+    `-A KUBE-ADMINS -s ${office} -p tcp --dport 80 -j ACCEPT`,
+    '-A INPUT -j KUBE-ADMINS',
+    '-A INPUT -i eth0 -j DROP',
+  ],
 }))
   compareOutcomes(name, {
     ...(name === 'an allow-list without a port' && { isInCi: true }),

@@ -47,6 +47,12 @@ export interface Firewall {
 /** The foreign rules of INPUT, in the families that have any that deny clients. */
 export type InputFirewalls = Readonly<Partial<Record<IpFamily, Firewall | undefined>>>;
 
+/** Those of the iptables backend that we do not use, and so cannot open. */
+export interface OtherFirewalls {
+  readonly backend: 'legacy' | 'nft';
+  readonly firewalls: InputFirewalls;
+}
+
 export function readFirewall(table: ForeignTable, root: RootChain): Firewall {
   const { clauses, hasAccept } = listClauses(table, root);
   // Without any ACCEPT, only its side of our first rule tells an inserted block from an appended catch-all.

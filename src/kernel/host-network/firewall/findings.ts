@@ -11,7 +11,7 @@ import {
 } from './destinations.ts';
 
 export interface Finding {
-  readonly reason: 'FirewallClosed' | 'FirewallRestricts' | 'FirewallBypassed';
+  readonly reason: 'FirewallClosed' | 'FirewallRestricts' | 'FirewallBypassed' | 'FirewallPassed';
   readonly destinations: Destinations;
   /** The interface on which the clients arrive. */
   readonly device: string;
@@ -123,6 +123,7 @@ function listDenied(
   const choosing = [...accepting, ...byInterface, ...filtering];
   const found: Found[] = [
     { reason: 'FirewallClosed', destinations: subtract(denied, destinationsOfAll(choosing)) },
+    { reason: 'FirewallPassed', destinations: subtract(hit, denied) },
   ];
   if (denial.conditions.some(({ on }) => on === 'destination') || namesPort(denial)) return found;
   const openedLater = destinationsOfAll(firewall.clauses.slice(index).filter(opensPort));

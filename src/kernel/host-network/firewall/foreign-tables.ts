@@ -43,12 +43,28 @@ export function follow(rules: readonly ForeignRule[], table: ForeignTable): read
 }
 
 export const isOfCalico = ({ text, target }: ForeignRule): boolean =>
-  text.includes('"cali:') || target.startsWith('cali-');
+  text.includes('"cali:') || /^cali-(?:INPUT|OUTPUT|FORWARD)$/.test(target);
+
+/** The chains of kube-proxy, the kubelet and pod networks in `filter`. A user's chain may begin like one of them. */
+const clusterChains = new RegExp(
+  `^(?:${[
+    'KUBE-(?:SERVICES|EXTERNAL-SERVICES|NODEPORTS|NODE-PORT|NODEPORT-NON-LOCAL|FORWARD|MARK-(?:DROP|MASQ))',
+    'KUBE-(?:(?:PROXY-|SOURCE-RANGES-)?FIREWALL|IPVS-(?:OUT-)?FILTER|KEEPALIVED-VIP)',
+    'KUBE-ROUTER-(?:INPUT|OUTPUT|FORWARD|SERVICES)',
+    'KUBE-(?:POD-FW|NWPLCY)-(?:[A-Z2-7]{16}|DEFAULT|COMMON)',
+    '(?:OLD_)?CILIUM_(?:INPUT|OUTPUT|FORWARD|TRANSIENT_FORWARD)',
+    'FLANNEL-FWD',
+    'WEAVE-(?:NPC(?:-EGRESS)?|IPSEC-IN|EXPOSE)',
+    'ANTREA-(?:INPUT|OUTPUT|FORWARD)',
+    'OVN-KUBE-(?:NODEPORT|EXTERNALIP)',
+    'CNI-(?:FORWARD|ISOLATION-STAGE-[12])',
+  ].join('|')})$`,
+);
 
 /** Whether kube-proxy or a pod network has written the rule. kube-router and Kube-OVN also accept in INPUT itself. */
 export const isOfCluster = (rule: ForeignRule): boolean =>
   isOfCalico(rule) ||
-  /^(?:KUBE|(?:OLD_)?CILIUM|FLANNEL|WEAVE|ANTREA|OVN|CNI)[-_]/.test(rule.target) ||
+  clusterChains.test(rule.target) ||
   /--mark 0x20000\/0x20000 |--match-set ovn[46]0/.test(rule.text);
 
 export const proxyCalls = ['-j KUBE-PROXY-FIREWALL', '-j KUBE-EXTERNAL-SERVICES'];

@@ -9,7 +9,7 @@ import {
   matchesState,
   type ForeignRule,
 } from './foreign-rule.ts';
-import { follow, rulesOf, type ForeignTable, type ForeignTables } from './foreign-tables.ts';
+import { follow, isOfCluster, rulesOf, type ForeignTable, type ForeignTables } from './foreign-tables.ts';
 
 /**
  * Finds the chains in which foreign rules deny or redirect packets: by their policy, by a rule, or by a rule in a chain
@@ -97,7 +97,7 @@ export function findStateRules({ filter, mangle }: ForeignTables): readonly Stat
   // kube-proxy's chains concern only its own Services.
   const testsNew = (rule: ForeignRule): boolean =>
     !filter.isOwn(rule.target) &&
-    !rule.target.startsWith('KUBE-') &&
+    !(rule.target.startsWith('KUBE-') && isOfCluster(rule)) &&
     (rule.target === 'CONNMARK' || matchesState(rule, 'NEW') !== matchesState(rule, 'UNTRACKED'));
   const found: StateRule[] = [];
   if ([...early, ...follow(rulesOf(filter, 'INPUT'), filter)].some(testsNew)) found.push('TestsNew');

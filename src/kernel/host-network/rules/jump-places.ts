@@ -25,7 +25,8 @@ interface JumpPlaces extends Pick<ExtraPlaces, 'admitting' | 'openings'> {
 }
 
 /** These programs take the first place back, so no jump of ours moves ahead of them. */
-const staysFirst = (rule: ForeignRule): boolean => isOfCalico(rule) || rule.target.startsWith('KUBE-ROUTER-');
+const staysFirst = (rule: ForeignRule): boolean =>
+  isOfCalico(rule) || (rule.target.startsWith('KUBE-ROUTER-') && isOfCluster(rule));
 const withoutExtras = (rules: readonly ForeignRule[]): readonly ForeignRule[] =>
   rules.filter(({ text }) => !isExtraJump(text));
 

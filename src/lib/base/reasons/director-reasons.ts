@@ -217,12 +217,27 @@ export const directorReasons = [
         "A director's firewall opens the port only for some clients, but the service is open to all.",
         'List the clients to admit in sourceRanges, or in loadBalancerSourceRanges of a Service.',
       ],
+      [
+        ['FirewallPassed'],
+        'A director lets all clients pass a catch-all rule of its firewall that has a match or a chain of its own.',
+        'To keep clients out, use sourceRanges or "firewall: Report". Otherwise, open the port in the firewall too.',
+      ],
+      [
+        ['FirewallNarrowsRanges'],
+        "A director's iptables firewall may deny clients that sourceRanges admits.",
+        "Add the ACCEPT that the message names to that director's firewall, or name the port in its allow-list.",
+      ],
     ],
   },
   {
     severity: 'warning',
     condition: 'Warnings',
     rows: [
+      [
+        ['TableUnreadable'],
+        'A table of iptables-nft has a native rule that iptables cannot show.',
+        'Move that rule to a table of its own, or write it with iptables.',
+      ],
       [
         ['FirewallClosed'],
         "A director's iptables firewall denies all clients of a port.",

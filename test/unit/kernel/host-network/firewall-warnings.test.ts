@@ -35,12 +35,8 @@ const port = '-p tcp -m tcp --dport 80';
 const flood = ['-p tcp -j FLOOD', '-A FLOOD -m limit --limit 50/sec -j RETURN', '-A FLOOD -j DROP'];
 
 const cases = {
-  none: [
+  FirewallPassed: [
     [lo, drop],
-    [policy, `${office} -j ACCEPT`],
-    [`${office} ${port} -j ACCEPT`, drop],
-    ['-i eth1 -j ACCEPT', `${office} ${port} -j ACCEPT`, drop],
-    ['-i eth1 -j ACCEPT', `${port} -j ACCEPT`, drop],
     [`${office} -d 192.0.2.1/32 -j ACCEPT`, `${office} -p udp -j ACCEPT`, drop],
     ['-s 127.0.0.0/8 -j ACCEPT', '-p tcp -m tcp ! --tcp-flags FIN,SYN,RST,ACK SYN -j ACCEPT', drop],
     [
@@ -52,12 +48,6 @@ const cases = {
     ],
     [lo, '-m comment --comment -s -j DROP'],
     [lo, '-m u32 --u32 "0x0=0x1" -j DROP', `${office} -j TARPIT`, drop],
-    ['-i eth1 -j DROP', lo],
-    [`${office} -j ACCEPT`, '-i eth1 -j DROP', `${port} -j ACCEPT`],
-    [lo, '-j DROP', `${port} -j ACCEPT`],
-    [...flood, lo, drop],
-    [policy, '-i eth1 -j ACCEPT', ...flood],
-    [`-i eth0 ${port} -j ACCEPT`, `${office} -j ACCEPT`, '-p tcp -j DROP'],
     [
       lo,
       `${office} -j END`,
@@ -65,6 +55,18 @@ const cases = {
       '-A END -p udp -m udp --sport 67 --dport 68 -j DROP',
       '-A END -j DROP',
     ],
+    [...flood, lo, drop],
+  ],
+  none: [
+    [policy, `${office} -j ACCEPT`],
+    [`${office} ${port} -j ACCEPT`, drop],
+    ['-i eth1 -j ACCEPT', `${office} ${port} -j ACCEPT`, drop],
+    ['-i eth1 -j ACCEPT', `${port} -j ACCEPT`, drop],
+    ['-i eth1 -j DROP', lo],
+    [`${office} -j ACCEPT`, '-i eth1 -j DROP', `${port} -j ACCEPT`],
+    [lo, '-j DROP', `${port} -j ACCEPT`],
+    [policy, '-i eth1 -j ACCEPT', ...flood],
+    [`-i eth0 ${port} -j ACCEPT`, `${office} -j ACCEPT`, '-p tcp -j DROP'],
     [...flood, `${port} -j ACCEPT`, drop],
     [policy, `-i eth0 ${port} -j ACCEPT`],
     [policy, `${office} ${port} -j ACCEPT`, `${port} -j ACCEPT`],
@@ -102,6 +104,8 @@ const cases = {
   ],
 };
 
+const withRanges = { FirewallClosed: 'FirewallClosed', FirewallRestricts: 'FirewallNarrowsRanges' };
+
 for (const [reason, firewalls] of Object.entries(cases))
   for (const rules of firewalls)
     test(`${rules.join(', ')}: ${reason}`, () => {
@@ -111,8 +115,34 @@ for (const [reason, firewalls] of Object.entries(cases))
             .map((one) => one.reason)
             .join() || 'none',
       );
-      assert.deepEqual([plain, ranged], [reason, reason === 'FirewallClosed' ? reason : 'none']);
+      assert.deepEqual([plain, ranged], [reason, withRanges[reason] ?? 'none']);
     });
+
+for (const chain of [
+  'KUBE-ADMINS',
+  'KUBE-ROUTER-ADMINS',
+  'CNI-OFFICE',
+  'OVN_VPN',
+  'CILIUM-NODES',
+  'cali-staff',
+])
+  test(`the allow-list ${chain} is not taken for a chain of the cluster`, () => {
+    const [{ reason }] = warn([lo, `-j ${chain}`, `-A ${chain} ${office} -j ACCEPT`, drop]);
+    assert.equal(reason, 'FirewallRestricts');
+  });
+
+for (const chain of [
+  'KUBE-NODEPORTS',
+  'KUBE-NODE-PORT',
+  'KUBE-ROUTER-INPUT',
+  'OLD_CILIUM_INPUT',
+  'cali-INPUT',
+  'ANTREA-INPUT',
+])
+  test(`${chain} chooses nobody`, () => {
+    const [{ reason }] = warn([lo, `-j ${chain}`, `-A ${chain} ${office} -j ACCEPT`, drop]);
+    assert.equal(reason, 'FirewallPassed');
+  });
 
 test('the ACCEPT stands behind the bans of a chain, and has only the closed ports of a range', () => {
   const own = [
