@@ -14,7 +14,7 @@ import {
   type Resource,
   type VirtualServiceResource,
 } from '#api';
-import { formatCount, parseCidr, parseIpRange, type Problem } from '#base';
+import { formatCount, isRecord, parseCidr, parseIpRange, type Problem } from '#base';
 import { parseService, type ServiceRecord } from '#cluster';
 import type { KubeObject } from '#kube';
 import {
@@ -24,7 +24,7 @@ import {
   type ManifestReading,
   type Severity,
 } from '#manifests';
-import { computeDesiredState } from '#plan';
+import { computeDesiredState, listMixedFamilies, listSharedServers, type ServicePods } from '#plan';
 import { judgeIngresses, type IngressVerdict } from './gateways/ingress-verdicts.ts';
 import { isOurService, objectsOf } from './services/service-objects.ts';
 import { strayAnnotations } from './services/annotations.ts';
@@ -101,7 +101,7 @@ export function validateForCluster(
   }
   const resources = groupResources(all.values(), reading.brokenObjects.values());
   const hasPools = resources.addressPools.length > 0;
-  const { refusals } = computeDesiredState({
+  const desired = computeDesiredState({
     ...resources,
     ...(hasPools
       ? { addressPools: resources.addressPools.map(admitBySelector) }
@@ -115,7 +115,10 @@ export function validateForCluster(
     },
     allocations: { addresses: {}, marks: {} },
   });
-  for (const { object, path, ...found } of [...refusals, ...hintAtGroups(resources)]) {
+  const notes = [...listSharedServers(desired, listServicePods(reading)), ...listMixedFamilies(desired)].map(
+    (one) => ({ ...one, severity: 'note' as const }),
+  );
+  for (const { object, path, ...found } of [...desired.refusals, ...hintAtGroups(resources), ...notes]) {
     const written = all.get(formatObjectRef(object));
     // The VirtualService has its own message.
     if (written === undefined || found.reason === 'VirtualServiceNotAccepted') continue;
@@ -169,6 +172,26 @@ function addServices(reading: ManifestReading, all: Map<string, Written>, report
       else all.set(key, { ...place, resource: parsed.resource });
     }
   }
+}
+
+function listServicePods({ services = [] }: ManifestReading): ReadonlyMap<string, ServicePods> {
+  const fieldsOf = (value: unknown) => (isRecord(value) ? value : {});
+  return new Map(
+    services.map(({ value }) => {
+      const [{ namespace = 'default', name }, { selector, ports }] = [
+        fieldsOf(value['metadata']),
+        fieldsOf(value['spec']),
+      ];
+      const targets = (Array.isArray(ports) ? ports : []).map(fieldsOf);
+      const targetPorts = new Map(
+        targets.map((one) => [
+          typeof one['name'] === 'string' ? one['name'] : '',
+          one['targetPort'] ?? one['port'],
+        ]),
+      );
+      return [`${String(namespace)}/${String(name)}`, { selector: selector ?? undefined, targetPorts }];
+    }),
+  );
 }
 
 /** Fills in what the API server would. Manifests of dual-stack Services seldom list both families. */

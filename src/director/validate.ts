@@ -9,7 +9,13 @@ import {
   type GroupedResources,
   type ManifestReading,
 } from '#manifests';
-import { computeDesiredState, type Allocations, type DesiredState } from '#plan';
+import {
+  computeDesiredState,
+  listMixedFamilies,
+  listSharedServers,
+  type Allocations,
+  type DesiredState,
+} from '#plan';
 import { describeFailover } from './host/facts.ts';
 import { findSettingProblems } from './host/settings-monitor.ts';
 import { emptyLedger } from './state/ledger.ts';
@@ -44,7 +50,7 @@ export function validateManifests(
     groupResources(reading.objects.values(), reading.brokenObjects.values()),
     known,
   );
-  const refusals = listRejections(desired, reading);
+  const refusals = listRejections(desired, reading, known);
   refusals.addOmitted(reading.omitted);
   const objects = formatCount(reading.objects.size + written.length, 'object');
   return {
@@ -87,9 +93,22 @@ export function planWithoutHost(
   });
 }
 
-function listRejections(desired: DesiredState, reading: ManifestReading): Shortlist<FolderProblem> {
+function listRejections(
+  desired: DesiredState,
+  reading: ManifestReading,
+  known: DirectorConfiguration | undefined,
+): Shortlist<FolderProblem> {
   const list = new Shortlist<FolderProblem>();
-  for (const { object, path, severity, reason, message } of desired.refusals) {
+  const hasSync =
+    known !== undefined &&
+    describeFailover(known) !== undefined &&
+    known.failover?.synchronizeConnections === true;
+  const problems = [
+    ...desired.refusals,
+    ...(hasSync ? listMixedFamilies(desired) : []).map((one) => ({ ...one, severity: 'warning' as const })),
+    ...listSharedServers(desired).map((one) => ({ ...one, severity: 'note' as const })),
+  ];
+  for (const { object, path, severity, reason, message } of problems) {
     // The VirtualService has its own message, and one mistake should give one.
     if (reason === 'VirtualServiceNotAccepted') continue;
     const name = formatObjectRef(object);

@@ -24,6 +24,7 @@ before(async () => {
     },
     configFlags({ timeouts: { tcpSeconds: 1200 }, fullCheckSeconds: 5 }),
   );
+  await network.director.check(['ipvsadm', '--set', '1000', '0', '0']);
   await director.start();
   eyes = new Eyes(network.director);
 });
@@ -84,4 +85,12 @@ describe('the director watches and repairs', () => {
     await network.director.sysctl({ [path]: 0 });
     await until('it is back', async () => (await read()).trim() === '1');
   });
+});
+
+it('cleanup restores the timeouts from before the first start', async () => {
+  await director.stop();
+  await director.start();
+  await director.stop();
+  assert.equal((await director.command(['cleanup', '--state-dir', director.stateDirectory])).code, 0);
+  assert.match(await timeouts(), /: 1000 120 300/);
 });

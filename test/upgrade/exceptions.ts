@@ -12,7 +12,7 @@ interface Exception {
   readonly why: string;
 }
 
-const [v020, v030, v040, v050] = ['ca8c528', '084eba8', '4448d51', '553a870'] as const;
+const [v020, v030, v040, v050, v060] = ['ca8c528', '084eba8', '4448d51', '553a870', '6caaf15'] as const;
 
 /** `setUp` names a test in `outcomes`, and `was` is the part of its outcome that those releases had instead. */
 export const outcomeExceptions: readonly (Exception & { readonly setUp: string; readonly was: Outcome })[] = [
@@ -23,6 +23,20 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     ground: 'security fix' as const,
     why: "The director opened an allow-list to everybody unless it named a service's port.",
   })),
+  {
+    setUp: 'an allow-list named like a chain of kube-proxy',
+    releases: [v060],
+    was: { stranger: true },
+    ground: 'security fix',
+    why: "The director took every chain that begins with KUBE- for kube-proxy's, and opened its ports to everybody.",
+  },
+  {
+    setUp: 'a VIP that has left its pool',
+    releases: [v060],
+    was: { isServed: false },
+    ground: 'corrected result',
+    why: 'The manual said that it is still served, but nobody announced it.',
+  },
   {
     setUp: 'one of two UDP servers, with a closed check port',
     releases: [v040, v050],

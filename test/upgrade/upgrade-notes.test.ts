@@ -8,6 +8,12 @@ import { findProtection, refuseOpening } from './kept-out.ts';
 
 /** Some words of each note, with its set-ups in `outcomes`. A note without any changes nothing for clients. */
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
+  'reports `OutsidePool`': ['a VIP that has left its pool'],
+  'chain whose name begins': ['an allow-list named like a chain of kube-proxy'],
+  'was meant to keep': [],
+  // test/scenarios/unlike-directors.test.ts and iptables-backends.test.ts have the clients of these two.
+  'only some directors': [],
+  'both iptables backends': [],
   // test/scenarios/safeguards.test.ts has the transfers that this serves.
   'serves FTP': [],
   'admits only some clients': ['an allow-list without a port', 'an allow-list in a chain'],

@@ -8,6 +8,8 @@
  * to be rejected. Refuses sockets, files, timers, the clock and state: time and caches are arguments, and `director`
  * does the I/O.
  */
+export { listAnnouncingPools } from './addresses/kept-addresses.ts';
+export { listMixedFamilies, listSharedServers, type ServicePods } from './desired/file-advice.ts';
 export { reservedReason } from './addresses/reserved-addresses.ts';
 export { compareByAge } from './age.ts';
 export { computeDesiredState, planServices } from './desired/desired.ts';

@@ -20,6 +20,7 @@ import { wrap } from '../format/screen.ts';
 import { openOverviewSource } from '../overview/open-source.ts';
 import { whileRead } from '../process/reader-gone.ts';
 import { nameProgram } from '../program-name.ts';
+import { adviseOnService } from './inspect-advice.ts';
 import { describeMissing, findSubject, isRoute, type Found } from './inspect-subject.ts';
 import { kindWords, parseSubject, type Subject } from '../flags/subject.ts';
 import { anyService, locate } from './locate-subject.ts';
@@ -90,10 +91,12 @@ async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<nu
       io.err(`lvs-operator inspect: ${formatMissing(all, subject)}`);
       return 1;
     }
+    const advice = 'service' in found ? await adviseOnService(found.service, overview, source) : [];
+    const advised = { ...found.overview, problems: [...found.overview.problems, ...advice] };
     io.out(
       asJson
-        ? `${formatPrintableJson({ ...found.overview, schemaVersion }, 2)}\n`
-        : formatFound(found, input, io),
+        ? `${formatPrintableJson({ ...advised, schemaVersion }, 2)}\n`
+        : formatFound({ ...found, overview: advised }, input, io),
     );
     const { state } = stateOf(found);
     return state === 'Ready' || state === 'Degraded' ? 0 : 1;

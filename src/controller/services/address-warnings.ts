@@ -1,4 +1,5 @@
-import { isInIpRange, tryParseIpAddress, type IpAddress, type Problem } from '#base';
+import type { AddressPoolResource } from '#api';
+import { ipFamily, isInIpRange, tryParseIpAddress, type IpAddress, type Problem } from '#base';
 import type { AddressHint, GatewayRecord, ServiceRecord } from '#cluster';
 import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { annotationKey, splitList } from './annotations.ts';
@@ -9,11 +10,12 @@ import { annotationKey, splitList } from './annotations.ts';
  */
 export function ignoredHints(
   kind: 'Service' | 'Gateway',
-  { hints: { addresses, pool } }: ServiceRecord | GatewayRecord,
+  owner: ServiceRecord | GatewayRecord,
   granted: readonly IpAddress[],
   pools: TrackedKinds['addressPools']['store'],
 ): readonly Problem[] {
   if (granted.length === 0) return [];
+  const { addresses, pool } = owner.hints;
   const ignored = ({ key, value }: AddressHint, ours: string): Problem => ({
     reason: 'AnnotationIgnored',
     message:
@@ -22,14 +24,35 @@ export function ignoredHints(
       `otherwise correct or remove ${key}.`,
   });
   const isGranted = (text: string): boolean => granted.some((ip) => ip === tryParseIpAddress(text));
-  const ranges = (pool && pools.part(poolOutline).get(pool.value)?.spec.addresses) ?? [];
-  const isOfPool = granted.some((ip) => ranges.some((range) => isInIpRange(ip, range)));
+  const lacking = (addresses && splitList(addresses.value)?.filter((text) => !isGranted(text))) ?? [];
+  const families = 'ipFamilies' in owner ? owner.ipFamilies : undefined;
+  const isOfOtherFamily = (text: string): boolean => {
+    const ip = tryParseIpAddress(text);
+    return ip !== undefined && families?.includes(ipFamily(ip)) === false;
+  };
+  const contains = (one: Pick<AddressPoolResource, 'spec'> | undefined): boolean =>
+    granted.some((ip) => one?.spec.addresses.some((range) => isInIpRange(ip, range)) === true);
+  const all = pools.part(poolOutline);
+  // An address that has left all pools has its own warning, and may well have come from this one.
+  const isOfOtherPool =
+    pool !== undefined &&
+    !contains(all.get(pool.value)) &&
+    (all.get(pool.value) === undefined || [...all.values()].some(contains));
   return [
-    ...(addresses && splitList(addresses.value)?.every(isGranted) === false
-      ? [ignored(addresses, 'addresses')]
-      : []),
-    ...(pool && !isOfPool ? [ignored(pool, 'address-pool')] : []),
+    ...(addresses === undefined || lacking.length === 0
+      ? []
+      : [lacking.every(isOfOtherFamily) ? lacksFamily(addresses, lacking) : ignored(addresses, 'addresses')]),
+    ...(isOfOtherPool ? [ignored(pool, 'address-pool')] : []),
   ];
+}
+
+function lacksFamily({ key }: AddressHint, lacking: readonly string[]): Problem {
+  return {
+    reason: 'AnnotationIgnored',
+    message:
+      `The annotation ${key} asks for ${lacking.join(', ')}, but the Service does not have that IP family. Set ` +
+      'spec.ipFamilyPolicy: RequireDualStack, or remove the address from the annotation.',
+  };
 }
 
 /** Reports addresses that clients know and that a new status no longer has. */

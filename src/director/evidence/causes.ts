@@ -35,6 +35,7 @@ const ownConnections = {
 
 function findObservedCause({
   reason,
+  method,
   family,
   isOnePacket,
   isUnresolved,
@@ -48,7 +49,12 @@ function findObservedCause({
   if (reason === 'ConnectionsRefused' && isFiltered)
     return "The refusals are ICMP errors, which a closed port does not send. Check the server's firewall and the routers before it.";
   if (isHeldHere && (reason === 'NoResponse' || reason === 'HandshakeIncomplete'))
-    return 'The responses reach this director and do not leave it. Check its route to the clients, its firewall and its reverse path filter.';
+    return (
+      'The responses reach this director and do not leave it. Check its route to the clients, its firewall and its reverse path filter.' +
+      (method === 'SNAT'
+        ? " SNAT also fails if a rule leaves the packets untracked, as with Cilium's installNoConntrackIptablesRules."
+        : '')
+    );
   return undefined;
 }
 

@@ -23,7 +23,7 @@ import type { HostCounters, HostOptions, HostState, KernelFacts } from './host-s
 import { HostRules } from './host-rules.ts';
 import { HostSysctls } from './host-sysctls.ts';
 import { HostTraffic } from './host-traffic.ts';
-import { clusterTcpSeconds, desiredTimeouts, kernelTcpSeconds } from './idle-timeouts.ts';
+import { desiredTimeouts, originalTimeouts } from './idle-timeouts.ts';
 import { KernelTable } from './kernel-table.ts';
 import { TableChecks } from './table-checks.ts';
 import { NodePathReconciler } from './node-path-reconciler.ts';
@@ -217,10 +217,12 @@ export class Host implements HostWriter {
     return this.#options.client.getTimeouts();
   }
 
-  /** Undoes the default of a cluster. For `cleanup`. */
-  restoreTimeouts(): void {
+  /** For `cleanup`. @param replaced the values from before the configured ones */
+  restoreTimeouts(replaced: Partial<IpvsTimeouts> | undefined): void {
     const { client } = this.#options;
-    if (client.getTimeouts().tcp === clusterTcpSeconds) client.setTimeouts({ tcp: kernelTcpSeconds });
+    const current = client.getTimeouts();
+    const original = originalTimeouts(current, replaced);
+    if (!isEqualJson(original, current)) client.setTimeouts(original);
   }
 
   /** Moves VIPs behind the host's own address, by adding them again. `restoreLosses` adds the shared ones. */

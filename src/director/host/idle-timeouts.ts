@@ -1,14 +1,14 @@
 import type { DirectorConfiguration } from '#api';
 import type { IpvsTimeouts } from '#ipvs';
 
-/** IP_VS_TCP_S_ESTABLISHED in ip_vs_proto_tcp.c. */
-export const kernelTcpSeconds = 900;
+/** From ip_vs_proto_tcp.c and ip_vs_proto_udp.c. */
+const kernelTimeouts = { tcp: 900, tcpFin: 120, udp: 300 } as const;
 
 /**
  * Behind kube-proxy, an idle connection lives for a day, so applications rely on TCP's keep-alive. Linux sends the first
  * after 7,200 s, and the ninth 600 s later.
  */
-export const clusterTcpSeconds = 8000;
+const clusterTcpSeconds = 8000;
 
 /** Returns the timeouts to keep. A cluster's default replaces only the kernel's, and not one that an administrator set. */
 export function desiredTimeouts(
@@ -17,8 +17,32 @@ export function desiredTimeouts(
   isInCluster: boolean,
 ): IpvsTimeouts {
   return {
-    tcp: tcpSeconds ?? (isInCluster && current.tcp === kernelTcpSeconds ? clusterTcpSeconds : current.tcp),
+    tcp: tcpSeconds ?? (isInCluster && current.tcp === kernelTimeouts.tcp ? clusterTcpSeconds : current.tcp),
     tcpFin: tcpFinSeconds ?? current.tcpFin,
     udp: udpSeconds ?? current.udp,
   };
+}
+
+/**
+ * Adds the values that configured timeouts replace to those that are known.
+ * @param isInherited whether a release that kept no such record has run here, so that an equal value is its work
+ */
+export function noteReplacedTimeouts(
+  known: Partial<IpvsTimeouts> | undefined,
+  { tcpSeconds, tcpFinSeconds, udpSeconds }: DirectorConfiguration['timeouts'],
+  current: IpvsTimeouts,
+  isInherited: boolean,
+): Partial<IpvsTimeouts> {
+  const configured = { tcp: tcpSeconds, tcpFin: tcpFinSeconds, udp: udpSeconds };
+  const replaced = (['tcp', 'tcpFin', 'udp'] as const).flatMap((name) => {
+    const before = isInherited && current[name] === configured[name] ? kernelTimeouts : current;
+    return configured[name] === undefined ? [] : [[name, before[name]] as const];
+  });
+  return { ...Object.fromEntries(replaced), ...known };
+}
+
+/** Returns the timeouts for a host without a director. */
+export function originalTimeouts(current: IpvsTimeouts, replaced: Partial<IpvsTimeouts> = {}): IpvsTimeouts {
+  const timeouts = { ...current, ...replaced };
+  return timeouts.tcp === clusterTcpSeconds ? { ...timeouts, tcp: kernelTimeouts.tcp } : timeouts;
 }

@@ -13,6 +13,7 @@ import {
   type ReconcilePlannerOptions,
 } from './reconcile-planner.ts';
 import { timerSlackMs } from '../host/maintenance-monitor.ts';
+import { noteReplacedTimeouts } from '../host/idle-timeouts.ts';
 import { notifyFollowers, type Follower } from './follower.ts';
 import { KernelWriter } from './kernel-writer.ts';
 import { ResultPublisher, type ResultPublisherOptions } from './result-publisher.ts';
@@ -207,7 +208,7 @@ export class DirectorAgent {
     const { host, clock, logger, metrics } = this.#options;
     this.#followWallClock();
     if (isFull) {
-      host.keepTimeouts();
+      this.#keepTimeouts();
       host.showNodePath();
     }
     await host.orphans?.adopt(this.desired?.allocations.marks);
@@ -221,6 +222,18 @@ export class DirectorAgent {
     if (among.length === 0) return;
     metrics?.count('lvs_director_resync_repairs_total', {});
     logger.warn('the resync repaired a change that was missed; please report this', { among });
+  }
+
+  #keepTimeouts(): void {
+    const { host, configuration } = this.#options;
+    if (Object.keys(configuration.timeouts).length > 0) {
+      const { timeoutsBefore: known, services } = this.#ledger.current;
+      const isInherited = known === undefined && services.length > 0;
+      this.#ledger.recordTimeouts(
+        noteReplacedTimeouts(known, configuration.timeouts, host.readTimeouts(), isInherited),
+      );
+    }
+    host.keepTimeouts();
   }
 
   /** New entries must be in the ledger before they are in the kernel. */

@@ -46,7 +46,7 @@ const storedNames = [
 /**
  * Removes everything that a director has created on this host, as identified by its marks in the kernel and its ledger.
  * VIPs go first, so that no client reaches a partly removed service. Services, iptables rules and the dummy device
- * follow, and sysctls get back the values they had before the first director. Entries of other programs stay.
+ * follow, and sysctls and timeouts get back the values they had before the first director. Entries of other programs stay.
  * @returns true when everything is removed; otherwise the ledger is kept for a retry
  * @throws LvsError LVS_LEDGER_LOCKED while a director runs.
  */
@@ -115,7 +115,7 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
     (await host.applyOperations(operations)).forEach(note);
     try {
       host.removePacketRulesAndDevice();
-      if (!keepsServing) host.restoreTimeouts();
+      if (!keepsServing) host.restoreTimeouts(ledger.timeoutsBefore);
     } catch (error) {
       if (!isLvsError(error)) throw error;
       note(error);

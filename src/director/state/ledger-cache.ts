@@ -1,4 +1,4 @@
-import { keepIfEqual } from '#base';
+import { isEqualJson, keepIfEqual } from '#base';
 import { moveDrain, type ChangePlan } from '#plan';
 import { isSameProperty, sameLedgerOr, type Ledger, type LedgerStore } from './ledger.ts';
 import type { Maintenance } from './maintenance.ts';
@@ -28,6 +28,13 @@ export class LedgerCache {
     return this.#current;
   }
 
+  /** Call it before the timeouts are set. */
+  recordTimeouts(timeoutsBefore: NonNullable<Ledger['timeoutsBefore']>): void {
+    if (isEqualJson(timeoutsBefore, this.#current.timeoutsBefore)) return;
+    this.#current = { ...this.#current, timeoutsBefore };
+    this.#write();
+  }
+
   /** Adds what a plan will change. New entries are on disk before the kernel is changed. */
   record(
     plan: ChangePlan,
@@ -54,6 +61,7 @@ export class LedgerCache {
       allocations:
         services === before.services ? keepIfEqual(before.allocations, plan.allocations) : plan.allocations,
       sysctlsBefore: keepIfEqual(before.sysctlsBefore, sysctlsBefore),
+      ...(before.timeoutsBefore && { timeoutsBefore: before.timeoutsBefore }),
       hasPacketRules,
       maintenance,
     });

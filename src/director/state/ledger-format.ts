@@ -21,6 +21,8 @@ export interface Ledger {
   readonly allocations: Allocations;
   /** The values of sysctls before a director wrote them for the first time, for `cleanup`. */
   readonly sysctlsBefore: Readonly<Record<string, string>>;
+  /** The same for the IPVS timeouts that the configuration has set. */
+  readonly timeoutsBefore?: Readonly<Record<string, number>> | undefined;
   /** Whether the director's netfilter chains may exist. */
   readonly hasPacketRules: boolean;
   /** The current maintenance, if any. */
@@ -59,7 +61,12 @@ const schema = object<Ledger>({
   drains: list(drain),
   allocations: object<Allocations>({
     addresses: map(
-      object<VirtualAddressSpec>({ pool: optional(text), adopting: optional(flag), holders: list(holder) }),
+      object<VirtualAddressSpec>({
+        pool: optional(text),
+        lastPool: optional(object({ name: text, announce: text })),
+        adopting: optional(flag),
+        holders: list(holder),
+      }),
     ),
     marks: map(
       object<Allocations['marks'][string]>({
@@ -70,6 +77,7 @@ const schema = object<Ledger>({
     ),
   }),
   sysctlsBefore: map(text),
+  timeoutsBefore: optional(map(number)),
   hasPacketRules: flag,
   maintenance: optional(object<Maintenance>({ sinceMs: number, reason: optional(text) })),
 });

@@ -1,5 +1,5 @@
 import { schedulerModule } from '#api/pure';
-import { LvsError } from '#base';
+import { ipFamily, LvsError } from '#base';
 import { errno, formatErrno } from '#netlink/pure';
 import type { IpvsOperation } from './types.ts';
 
@@ -54,12 +54,19 @@ function explanationOf(error: LvsError, operation: IpvsOperation): Explanation |
     return { code: 'LVS_KERNEL_REFUSED', what: 'The virtual service of this real server does not exist' };
   }
   if (isRealServer && error.errno === errno.EINVAL) {
+    const { service, realServer } = operation;
+    if (ipFamily(realServer.rip) !== (service.kind === 'address' ? ipFamily(service.vip) : service.family))
+      return {
+        code: 'LVS_KERNEL_REFUSED',
+        what: 'A real server of another IP family needs TUN, and excludes connection sync',
+        hint: "Set failover.synchronizeConnections: false, or use servers of the VIP's family.",
+      };
     return {
       code: 'LVS_KERNEL_REFUSED',
       what: 'The kernel does not take this real server',
       hint:
         'Its address must be unicast (the loopback interface of the network namespace must be up, or no address is), ' +
-        'a GUE tunnel needs a port, and a family other than the virtual one needs TUN and no sync daemon.',
+        'and a GUE tunnel needs a port.',
     };
   }
   if (isRealServer && error.errno === errno.ERANGE) {

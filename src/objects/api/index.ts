@@ -47,6 +47,7 @@ export {
   type VirtualServiceResource,
   type VirtualServiceSpec,
 } from './virtual-service/virtual-service.ts';
+export { adviseOnSharedServers, type NatEntry } from './virtual-service/shared-servers.ts';
 export { defaultTunnel, type Forwarding, type ForwardingOverride } from './virtual-service/forwarding.ts';
 export {
   countsConnections,
@@ -169,6 +170,7 @@ export {
 export {
   addressOfName,
   maxAddressHolders,
+  readLastPool,
   virtualAddressName,
   type AddressHolder,
   type VirtualAddressResource,

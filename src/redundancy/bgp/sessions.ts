@@ -42,6 +42,8 @@ export interface Session {
   readonly password: string | undefined;
   /** The pools that it announces, with the ranges of its family. */
   readonly pools: readonly RoutedPool[];
+  /** Set if BIRD will not even try, because the router is in no subnet of this host. */
+  readonly needsMultihop?: true;
   /** Why BIRD does not get this session. */
   readonly obstacle: string | undefined;
   /** Set while it keeps the settings that BIRD has, instead of these. */
@@ -131,7 +133,13 @@ function computeSession(peer: BgpPeerResource, input: SessionsInput): Session {
   const password = spec.passwordSecretRef && input.passwordOf(peer);
   // The first password waits for its Secret, but no new session starts without it.
   const isKept = typeof password === 'object' && input.established.includes(protocol);
+  // iBGP is multihop by default, except with BFD.
+  const isDirect = addresses.multihop === undefined && (spec.asn !== spec.localASN || spec.bfd !== undefined);
+  const isNear = input.addresses.some(({ ip, prefixLength }) =>
+    isInCidr(spec.address, { address: maskAddress(ip, prefixLength), prefixLength }),
+  );
   return {
+    ...(isDirect && !isNear && { needsMultihop: true }),
     peer: metadata.name,
     protocol,
     spec,

@@ -80,6 +80,8 @@ interface PasswordReading {
 }
 
 const checkMs = 1000;
+const tooFar =
+  'The router is in no subnet of this host. Set multihop in the BGPPeer, or correct its address.';
 const passwordRefreshMs = 60_000;
 const passwordRetryMs = 15_000;
 /** A BIRD that has just been started needs a moment to open its socket. */
@@ -265,14 +267,14 @@ export class BgpSpeaker {
   }
 
   #describe(
-    { peer, protocol, spec, obstacle, kept }: Session,
+    { peer, protocol, spec, obstacle, kept, needsMultihop }: Session,
     report: ProtocolReport | undefined,
   ): BgpSessionStatus {
     const isEstablished = report?.state === 'Established';
     const last = this.#state?.sessions.find((session) => session.peer === peer);
     const isSame = last !== undefined && (last.state === 'Established') === isEstablished;
     // BIRD passes through several states with each attempt, and each change of the status is a write.
-    const error = isEstablished ? undefined : (obstacle ?? report?.lastError);
+    const error = isEstablished ? undefined : (obstacle ?? report?.lastError ?? (needsMultihop && tooFar));
     return {
       peer,
       address: kept?.address ?? spec.address,

@@ -43,7 +43,39 @@ describe('a usual mistake is told its fix', () => {
     pods('new', { weight: 10, ...more }),
   ];
   const silent = /^\d objects.*no errors\n$/;
+  const shared = /note: .*:80 and TCP \S+:443 .*both lead to port 8080 of the same pods by NAT/;
+  const toOnePort = ports.map((one) => ({ ...one, targetPort: 8080 }));
+  const second = { ...web(), metadata: { name: 'two' } };
   for (const [title, documents, code, output] of [
+    ['two ports with one target port', [web({ ports: toOnePort }), pods('web')], 0, shared],
+    [
+      'the same in a Service',
+      [
+        {
+          ...service('scheduler'),
+          metadata: { name: 'web' },
+          spec: {
+            ...service('').spec,
+            ports: toOnePort,
+            loadBalancerClass: 'networking.lvs-operator.io/lvs',
+          },
+        },
+      ],
+      0,
+      shared,
+    ],
+    [
+      'two VIPs for the same pods',
+      [
+        web(),
+        pods('web'),
+        second,
+        { ...pods('web', { virtualServiceRef: { name: 'two' } }), metadata: { name: 'two' } },
+      ],
+      0,
+      /of VirtualService default\/two both lead to port 80 of the same pods/,
+    ],
+    ['two ports with their own target ports', [web({ ports }), pods('web')], 0, silent],
     [
       '80 and 443 with one check',
       [web({ ports, healthCheck: { http: {} } }), pods('web')],

@@ -40,7 +40,10 @@ describe('validation with the configuration of a director', () => {
 
   it('finds a VIP that each director would allocate on its own', () => {
     for (const addresses of [[{ pool: 'lab' }], [{ ip: '192.0.2.150' }, { pool: 'lab' }]])
-      assert.deepEqual(warningsOf({ gatewayAddresses }, { addresses }), ['warning AllocatedSeparately']);
+      assert.deepEqual(
+        warningsOf({ gatewayAddresses }, { addresses }).filter((one) => one !== 'note ServerShared'),
+        ['warning AllocatedSeparately'],
+      );
   });
 
   it('finds an advert interval that is rounded', () => {

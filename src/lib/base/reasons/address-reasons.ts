@@ -41,7 +41,6 @@ export const addressReasons = [
       [
         [
           'AddressReserved',
-          'AddressOfNode',
           'AddressOfDirector',
           'AddressOfRouter',
           'AddressOfSubnet',
@@ -49,6 +48,12 @@ export const addressReasons = [
         ],
         'The address already has another role in the network or the cluster.',
         'Use another address.',
+      ],
+      [
+        ['AddressOfNode'],
+        'A Node reports the address as its own.',
+        "Use another address. If the node has taken the VIP for its own, as Talos does, pin the node's address: see " +
+          'docs/reference/platforms.md.',
       ],
       [
         ['AddressOfApiServer'],

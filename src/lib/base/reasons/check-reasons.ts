@@ -67,7 +67,8 @@ export const checkReasons = [
       [
         ['NoResponse'],
         'The director sees no response of a real server to its clients.',
-        'Check what the message names. NAT servers whose responses bypass the director need forwarding.sourceNAT. If these ' +
+        'Check what the message names. NAT servers whose responses bypass the director need forwarding.sourceNAT, and SNAT ' +
+          'fails if another program leaves their packets untracked. If these ' +
           'clients are meant to fail, list the reason in ignoredClientFaults.',
       ],
       [

@@ -118,7 +118,7 @@ export const failoverReasons = [
       [
         ['ConnectionSync'],
         "A backup does not know the master's connections.",
-        'Let UDP ports 8847 and 8848 pass between the directors, or follow the message.',
+        'Follow the message. If it names no other cause, let UDP ports 8847 and 8848 pass between the directors.',
       ],
       [
         ['PeerSocket'],
@@ -155,6 +155,11 @@ export const failoverReasons = [
         ['GatewayElsewhere'],
         "A VIP with NAT can be on another director than the servers' gateway.",
         'Use SNAT, DR or TUN, or route the VIP to a gateway address.',
+      ],
+      [
+        ['HeldOutsideSubnet'],
+        'The director that holds the VIP has no address in its subnet, although another one has.',
+        'Select the directors of that network with announce.l2.allowedNodes, or add the subnet to uplinks[].cidrs.',
       ],
       [
         ['AdvertRounded'],

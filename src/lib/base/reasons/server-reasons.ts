@@ -239,6 +239,11 @@ export const serverReasons = [
         'Change or remove one of the fields that the message names.',
       ],
       [
+        ['ServerShared'],
+        'Two NAT ports or VIPs lead to the same address and port of a server. Only validate and inspect say so.',
+        'Give each its own target port.',
+      ],
+      [
         ['SorryServerIsRealServer'],
         'The sorry server is a real server too.',
         'Give the sorry server another address or port.',

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { compareIpAddresses, ipToBigInt, LvsError } from '#base';
+import { compareIpAddresses, ipToBigInt, isLvsError, LvsError } from '#base';
 import type { IpvsClient, SyncDaemon } from '#ipvs';
+import { errno } from '#netlink';
 import { repairSubjects } from '#plan';
 import { readText, saveFile } from '#runtime';
 import { openGate, type RepairGate } from '../repair-gate.ts';
@@ -60,7 +61,7 @@ export class ConnectionSync {
         saveFile(this.#file, boundTo, { sync: false });
       }
       this.#boundTo = boundTo;
-      for (const state of missing) this.#daemons.startSyncDaemon({ state, ...desired });
+      for (const state of missing) this.#start({ state, ...desired });
       return missing.map((state) => `${state} sync daemon on ${desired.interface}`);
     };
     const isLost = (isStale && found.length > 0) || (this.#isStarted && found.length < roles.length);
@@ -71,6 +72,24 @@ export class ConnectionSync {
       });
     this.#isStarted = true;
     return isLost;
+  }
+
+  #start(daemon: SyncDaemon): void {
+    try {
+      this.#daemons.startSyncDaemon(daemon);
+    } catch (error) {
+      // See ip_vs_genl_new_daemon in ip_vs_ctl.c.
+      if (!isLvsError(error, 'LVS_KERNEL_REFUSED') || error.errno !== errno.EINVAL) throw error;
+      throw new LvsError(
+        'LVS_KERNEL_REFUSED',
+        'The kernel starts no sync daemon, most likely because a service has a tunnel between IPv4 and IPv6.',
+        {
+          cause: error,
+          errno: error.errno,
+          hint: "Set failover.synchronizeConnections: false, or give that service servers of its VIP's family.",
+        },
+      );
+    }
   }
 
   /** Stops the daemons, unless another program started them. It is idempotent. */
