@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { directorLabel, nodeType } from '#cluster';
 import { clusterPool, file, objectText, realServer, virtualService } from '../kernel/director-objects.ts';
 import { layOutPair, startPair } from '../kernel/director-pair.ts';
+import { HistoryCluster } from '../histories/cluster.ts';
 import { LabCluster } from '../lab/cluster.ts';
 import { LabDirector } from '../lab/director-process.ts';
 import { countByServer, LabSockets } from '../lab/sockets.ts';
@@ -220,4 +221,34 @@ test('a routed VIP leaves a director that has only the backup', async (context) 
     await sleep(30_000);
     assert.deepEqual(await listAnnouncing(), expected);
   }
+});
+
+test('the VIP of a service with only a backup leaves a master that cannot reach it', async (context) => {
+  const { network, sockets, processes, vip, sample, findMaster } = await layOut(context, 1);
+  const [server] = network.realServers;
+  await sockets.serve(server, 'TCP', 80);
+  const cluster = new HistoryCluster();
+  await cluster.start([1, 2]);
+  context.after(() => cluster.remove());
+  for (const [index, host] of network.directors.entries()) {
+    await cluster.api.acceptFrom(host);
+    await cluster.setNode(index + 1, true);
+    processes.push(
+      LabDirector.ofCluster(host, { nodeName: `director${index + 1}`, kubeconfig: cluster.api.kubeconfig }),
+    );
+  }
+  await cluster.apply(
+    file(
+      pool({ announce: { l2: {} } }),
+      virtualService('web', vip, { healthCheck: { tcp: {} }, forwarding: { sourceNAT: true } }),
+      realServer('web', server.rip4, { backup: true }),
+    ),
+  );
+  await Promise.all(processes.map((one) => one.start()));
+  await sleep(25_000);
+  const master = await findMaster();
+  assert.deepEqual(await sample(), { server1: 6 });
+  await network.directors[master].check(`iptables -t raw -I PREROUTING -s ${server.rip4} -j DROP`.split(' '));
+  await sleep(30_000);
+  assert.deepEqual([await findMaster(), await sample()], [1 - master, { server1: 6 }]);
 });

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { realServer, virtualService } from '../kernel/director-objects.ts';
+import { file, realServer, virtualService } from '../kernel/director-objects.ts';
 import { LabSockets } from '../lab/sockets.ts';
 import { layOut, twoPorts } from './safeguards-rig.ts';
 
@@ -146,4 +146,41 @@ test('a change to dh deletes a draining server at once, which would refuse its s
     await edit('dh', [drained]);
     assert.deepEqual(await sample(), { [left]: 6 });
   }
+});
+
+test('silent servers count for the panic threshold, so that one whose check is refused gets clients', async (context) => {
+  const { network, sockets, rips, apply, sample } = await layOut(context, 3);
+  for (const server of network.realServers) await sockets.serve(server, 'TCP', 81);
+  const checked = { healthCheck: { tcp: {}, port: 81 }, scheduler: 'rr' };
+  await apply(
+    virtualService('web', network.vip4(0), { ...checked, panicThresholdPercent: 50 }),
+    realServer('web', rips.slice(0, 2)),
+    virtualService('api', network.vip4(1), checked),
+    realServer('api', rips),
+  );
+  const [first] = network.realServers;
+  await network.wires.ip([1, 2, 3].map((number) => `link set server${number}-eth0 nomaster`));
+  await sleep(20_000);
+  await first.check('iptables -A INPUT -p tcp --dport 81 -j REJECT --reject-with tcp-reset'.split(' '));
+  await network.wires.ip(['link set server1-eth0 master servers']);
+  await sleep(15_000);
+  assert.ok((await sample())['server1'] >= 3);
+});
+
+test('a server of weight 0 keeps its UDP flows through a rename of the service', async (context) => {
+  const { network, sockets, director, vip, rips, apply } = await layOut(context, 2);
+  for (const server of network.realServers) await sockets.serve(server, 'UDP', 53);
+  const service = (name: string) =>
+    virtualService(name, vip, { ports: [{ protocol: 'UDP', port: 53 }], healthCheck });
+  const servers = (name: string, weights: readonly number[]) =>
+    rips.map((rip, index) => realServer(name, rip, { weight: weights[index] }));
+  await apply(service('dns'), ...servers('dns', [1, 0]));
+  const flow = await sockets.openDatagramClient(network.client, vip, { timeoutMs: 500 });
+  assert.equal((await flow.ask(53)).server, 'server1');
+  await apply(service('dns'), ...servers('dns', [0, 1]));
+  // The objects of a rename arrive one by one.
+  director.write('all.yaml', file(service('names'), ...servers('dns', [0, 1])));
+  await sleep(2000);
+  await apply(service('names'), ...servers('names', [0, 1]));
+  assert.equal((await flow.ask(53)).server, 'server1');
 });
