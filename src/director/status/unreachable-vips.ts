@@ -23,8 +23,8 @@ export function rejectUnreachableVips(
       reason: 'HeldOutsideSubnet' as const,
       message:
         `This director holds ${ip}, but only another one has an address in its subnet. If clients do not reach it ` +
-        'here, select the directors of that network with announce.l2.allowedNodes in the AddressPool. If they do, ' +
-        "add the subnet to uplinks[].cidrs in the director's configuration.",
+        'here, connect it to that network, or in a cluster select the other directors with announce.l2.allowedNodes ' +
+        "in the AddressPool. If they do, add the subnet to uplinks[].cidrs in the director's configuration.",
     })),
     ...unheld.map(({ vip, device }) => ({
       ...fault,

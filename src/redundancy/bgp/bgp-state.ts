@@ -46,17 +46,19 @@ export function findUnannounced(
   sessions: readonly (Session & { readonly isEstablished: boolean })[],
 ): BgpState['unannounced'] {
   const ours = pools.filter(({ peers }) => (peers === undefined ? hasPeers : peers.length > 0));
-  return ours.flatMap(({ name, ranges: all }) =>
+  return ours.flatMap(({ name, ranges: all, isDeleted }) =>
     [...Map.groupBy(all, ({ first }) => ipFamily(first))].flatMap(([family, ranges]) => {
       const own = sessions.filter(
         (session) =>
           ipFamily(session.spec.address) === family && session.pools.some((pool) => pool.name === name),
       );
       if (own.some(({ isEstablished }) => isEstablished)) return [];
+      const remedy = isDeleted
+        ? 'The pool is gone, so add the VIPs that it has left behind to another one'
+        : 'Create one, or set announce.routed.peers to [] if something else announces the pool';
       const why =
         own.length === 0
-          ? `this director has no ${family} BGPPeer for it. Create one, or set announce.routed.peers to [] if ` +
-            'something else announces the pool'
+          ? `this director has no ${family} BGPPeer for it. ${remedy}`
           : `no BGP session is established with ${own
               .slice(0, 2)
               .map(({ peer }) => peer)

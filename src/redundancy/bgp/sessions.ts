@@ -26,6 +26,8 @@ type Routed = NonNullable<NonNullable<AddressPoolResource['spec']['announce']>['
 export interface RoutedPool extends Routed {
   readonly name: string;
   readonly ranges: readonly IpRange[];
+  /** Set if it only stands for the VIPs that have outlived it. */
+  readonly isDeleted?: true;
 }
 
 export interface Session {
@@ -84,10 +86,19 @@ export interface SessionsInput {
 /** Sorted by name, so that the first one decides about an address that two pools contain. */
 export function listRoutedPools(pools: readonly AddressPoolResource[]): readonly RoutedPool[] {
   return pools
-    .flatMap(({ metadata: { name }, spec: { announce, addresses, floatingAddresses = [] } }) => {
-      const ranges = [...addresses, ...floatingAddresses.map((ip) => ({ first: ip, last: ip }))];
-      return announce?.routed === undefined ? [] : { ...announce.routed, name, ranges };
-    })
+    .flatMap(
+      ({ metadata: { name, deletionTimestamp }, spec: { announce, addresses, floatingAddresses = [] } }) => {
+        const ranges = [...addresses, ...floatingAddresses.map((ip) => ({ first: ip, last: ip }))];
+        return announce?.routed === undefined
+          ? []
+          : {
+              ...announce.routed,
+              name,
+              ranges,
+              ...(deletionTimestamp !== undefined && { isDeleted: true as const }),
+            };
+      },
+    )
     .toSorted((a, b) => compareText(a.name, b.name));
 }
 

@@ -81,14 +81,19 @@ export interface VirtualAddressResource {
   readonly spec: VirtualAddressSpec;
 }
 
-/** Returns a pool without addresses that announces as the last one did, or undefined if the record is damaged. */
+/** Returns the last pool as a deleted one without addresses, or undefined if the record is damaged. */
 export function readLastPool({
   name,
   announce,
 }: NonNullable<VirtualAddressSpec['lastPool']>): AddressPoolResource | undefined {
   try {
     const spec = addressPoolSpecSchema.parse({ announce: JSON.parse(announce) as unknown });
-    return { apiVersion, kind: 'AddressPool', metadata: { name }, spec };
+    return {
+      apiVersion,
+      kind: 'AddressPool',
+      metadata: { name, deletionTimestamp: '1970-01-01T00:00:00Z' },
+      spec,
+    };
   } catch {
     return undefined;
   }
