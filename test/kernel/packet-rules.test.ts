@@ -358,7 +358,7 @@ suite('packet rules in the kernel that people run', () => {
     await host.check(['nft', 'flush ruleset']);
   });
 
-  test('a director that finds legacy rules of others, and none of its own, writes legacy ones', async () => {
+  test('a director that finds rules of others in both backends, and none of its own, writes to nf_tables', async () => {
     const { director: host } = network;
     const vip = parseIpAddress(network.vip4(9));
     const link = openLinkOn(host);
@@ -366,8 +366,8 @@ suite('packet rules in the kernel that people run', () => {
     assert.equal((await ask(vip, kubeletPort)).server, 'director');
     link.applyPacketRules({ ...emptyPacketRules, vips: [vip] });
     assert.equal((await ask(vip, kubeletPort)).outcome, 'ECONNREFUSED');
-    assert.match(await host.check(['iptables-legacy', '-S']), /^-A INPUT -j LVS-GUARD$/m);
-    assert.equal(await readRules(), foreignRules);
+    assert.match(await readRules(), /^-A INPUT -j LVS-GUARD$/m);
+    assert.doesNotMatch(await host.check(['iptables-legacy', '-S']), /LVS-/);
     link.close();
   });
 });

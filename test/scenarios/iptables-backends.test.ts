@@ -50,3 +50,12 @@ test('a firewall that comes up in the other backend is reported, and the advice 
   assert.deepEqual(await ask(), [true, false, false]);
   await director.waitUntil('the warnings end', () => listProblems().length === 0, { timeoutMs: 60_000 });
 });
+
+test('a firewall that was written with nft is reported while the director uses legacy', async (context) => {
+  const { director, run, listProblems } = await layOutDirector(context);
+  await run(firewallOf('iptables-legacy'));
+  await run('iptables-nft -P INPUT DROP; nft add rule ip filter INPUT ct state established,related accept');
+  await director.start();
+  await director.waitUntil('a warning', () => listProblems().length > 0, { timeoutMs: 20_000 });
+  assert.match(listProblems()[0].message, /iptables-nft firewall's rule "-P INPUT DROP" closes/);
+});

@@ -31,6 +31,13 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     why: "The director took every chain that begins with KUBE- for kube-proxy's, and opened its ports to everybody.",
   },
   {
+    setUp: 'an allow-list in a set of nft',
+    releases: [v060],
+    was: { stranger: true },
+    ground: 'security fix',
+    why: 'iptables prints the rule without its set, so the director took the port for open to everybody.',
+  },
+  {
     setUp: 'a VIP that has left its pool',
     releases: [v060],
     was: { isServed: false },

@@ -1,7 +1,7 @@
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { iptables } from '../../kernel/planned-move.ts';
 import { LabDirector } from '../../lab/director-process.ts';
-import { compareOutcomes } from './compare-outcomes.ts';
+import { compareOutcomes, releasesSince } from './compare-outcomes.ts';
 import { layOutHosts, startAll } from './hosts.ts';
 
 const [office, stranger] = ['192.0.2.201', '192.0.2.202'];
@@ -20,16 +20,23 @@ for (const [name, rules] of Object.entries({
     '-A INPUT -j KUBE-ADMINS',
     '-A INPUT -i eth0 -j DROP',
   ],
+  'an allow-list in a set of nft': [
+    `nft add rule ip filter INPUT ip saddr { ${office}, 192.0.2.9 } tcp dport 80 accept`,
+    '-A INPUT -i eth0 -j DROP',
+  ],
 }))
   compareOutcomes(name, {
     ...(name === 'an allow-list without a port' && { isInCi: true }),
+    ...(name.includes('nft') && { releases: releasesSince('6caaf15') }),
     right: { office: true, stranger: false },
     setUp: async (program, context) => {
       const { network, isServed } = await layOutHosts(context);
       const vip = network.vip4(0);
       await network.client.ip([office, stranger].map((ip) => `addr add ${ip}/24 dev eth0`));
       for (const rule of ['-A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT', ...rules])
-        await iptables(network.director, rule);
+        await (rule.startsWith('nft')
+          ? network.director.check(rule.split(' '))
+          : iptables(network.director, rule));
       const manifests = file(labPool, virtualService('web', vip), realServer('web', '198.51.100.11'));
       return {
         processes: await startAll(program, new LabDirector(network.director, { 'all.yaml': manifests })),

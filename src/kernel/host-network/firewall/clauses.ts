@@ -5,6 +5,7 @@ import {
   isAccept,
   isDenial,
   matchesState,
+  unreadableVerdict,
   type Condition,
   type ForeignRule,
   type Match,
@@ -71,6 +72,8 @@ export function listClauses(
       if (reach.path.every(({ chain }) => chain !== target)) walk(target, reach);
       return rule.isGoto && canReturn(rulesOf(table, target), table);
     } else if (isDenial(rule)) add('Deny', reach);
+    else if (target === unreadableVerdict)
+      for (const verdict of ['Accept', 'Unknown'] as const) add(verdict, reach);
     else if (!passingTargets.test(target)) add(isAccept(rule) ? 'Accept' : 'Unknown', reach);
     return false;
   };

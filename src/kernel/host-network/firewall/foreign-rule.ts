@@ -37,6 +37,9 @@ export interface ForeignRule {
   readonly isGoto: boolean;
 }
 
+/** The target of a native rule that looks its verdict up in a map. */
+export const unreadableVerdict = 'UNREADABLE';
+
 export const isAccept = ({ target }: ForeignRule): boolean => target === 'ACCEPT';
 export const isDenial = ({ target }: ForeignRule): boolean => target === 'DROP' || target === 'REJECT';
 export const isBareDenial = (rule: ForeignRule): boolean => rule.text.startsWith('-j ') && isDenial(rule);

@@ -35,7 +35,10 @@ export function isTranslatedFirst({ nat }: ForeignTables): boolean {
 /** Whether a rule of INPUT can admit a packet past all later ones. */
 export function canAdmit(rule: ForeignRule, filter: ForeignTable): boolean {
   const leavesToPolicy = rule.isGoto || rule.target === 'RETURN';
-  return leavesToPolicy || follow([rule], filter).some(({ target }) => /^(?:ACCEPT|NFQUEUE)$/.test(target));
+  return (
+    leavesToPolicy ||
+    follow([rule], filter).some(({ target }) => /^(?:ACCEPT|NFQUEUE|UNREADABLE)$/.test(target))
+  );
 }
 
 /**

@@ -39,6 +39,7 @@ export function inspectIptables(wanted: NetfilterBackend | 'auto', hasNftables: 
     const run = hasNftables ? runCommand : runWithoutNftables;
     const commands = new IptablesCommands({ run, start: startCommand, probe });
     const { backend } = new Netfilter({ run, probe, backend: wanted });
+    commands.backendInUse = backend;
     const backendsWithRules = (['legacy', 'nft'] as const).filter(
       (each) => readBackendUse(commands, each).hasRules,
     );

@@ -30,6 +30,8 @@ export interface IptablesCommandsOptions {
 
 /** The host's iptables commands, by backend (legacy or nft) and family. Most hosts have both backends. */
 export class IptablesCommands {
+  /** The backend whose firewall we open, once it is chosen. */
+  backendInUse: NetfilterBackend | undefined;
   readonly #run: RunCommand;
   readonly #start: StartCommand;
   readonly #probe: RuleChangeProbe;
@@ -84,7 +86,10 @@ export class IptablesCommands {
     const results = yield commands.map((command) => [command, table === undefined ? [] : ['-t', table]]);
     const texts = { IPv4: '', IPv6: '' };
     for (const [index, family] of families.entries()) {
-      if (backend === 'nft' && this.#meetsNativeRule(results[index])) {
+      if (
+        backend === 'nft' &&
+        (this.#meetsNativeRule(results[index]) || this.#hasSets(family, table, results[index]))
+      ) {
         for (const name of table === undefined ? tableNames : [])
           texts[family] += (yield* this.save(backend, [family], name))[family];
         if (table !== undefined) texts[family] = formatChains(table, yield* this.#listAll(family, table));
@@ -104,6 +109,14 @@ export class IptablesCommands {
     return result.status === 0
       ? /^# Table `\w+' is incompatible/m.test(result.stdout)
       : /is incompatible|Parsing nftables rule failed/.test(result.stderr);
+  }
+
+  #hasSets(family: IpFamily, table: TableName | undefined, result: CommandResult | undefined): boolean {
+    return (table === undefined ? tableNames : [table]).some(
+      (name) =>
+        result?.stdout.includes(`*${name}\n`) === true &&
+        this.#unreadable?.hasSets(nftFamilies[family], name) === true,
+    );
   }
 
   *#listAll(family: IpFamily, table: TableName): Steps<SavedChains> {
@@ -139,9 +152,21 @@ export class IptablesCommands {
     if (this.#meetsNativeRule(result)) chains = yield* this.#listAround(family, table, names);
     else {
       chains = (yield* cutChains(`*${table}\n${savedText(command, result)}`)).tables.get(table);
+      const place = { family: nftFamilies[family], table };
+      const misprinted = this.#unreadable?.listMisprinted(place.family, table, names) ?? [];
       this.#unreadable?.forget(
-        (one) => one.family === nftFamilies[family] && one.table === table && names.includes(one.name),
+        (one) =>
+          one.family === place.family &&
+          one.table === table &&
+          names.includes(one.name) &&
+          !misprinted.includes(one.name),
       );
+      for (const name of misprinted) {
+        // Earlier releases have opened such a firewall, so it stays open.
+        const chain = this.#unreadable?.show({ ...place, name }, false);
+        if (chain === undefined) chains?.delete(name);
+        else chains?.set(name, chain);
+      }
     }
     if (chains?.size === names.length) return chains;
     throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `${command} did not list the chains of ${table}.`);
@@ -151,7 +176,10 @@ export class IptablesCommands {
   *#listAround(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
     const [name = '', second] = names;
     if (second === undefined) {
-      const chain = this.#unreadable?.show({ family: nftFamilies[family], table, name });
+      const chain = this.#unreadable?.show(
+        { family: nftFamilies[family], table, name },
+        this.backendInUse === 'nft',
+      );
       return new Map(chain && [[name, chain]]);
     }
     const half = names.length >> 1;

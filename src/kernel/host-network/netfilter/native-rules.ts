@@ -47,7 +47,7 @@ export function descend(
 type Lookup = (...path: readonly number[]) => AttributeReader | undefined;
 
 /** Each item can be read until the next one is taken. */
-function* listItems(message: MessageReader, type: number): Generator<Lookup> {
+export function* listItems(message: MessageReader, type: number): Generator<Lookup> {
   const list = descend(message.attributes(NFGENMSG_LENGTH, 'nf_tables'), type)?.nested('list');
   while (list?.next() === true) yield (...path) => descend(list.nested('item'), ...path);
 }

@@ -377,7 +377,7 @@ export class Netfilter {
       this.#wanted === 'auto'
         ? chooseBackend(this.#commands.hostBackend, (one) => readBackendUse(this.#commands, one))
         : this.#wanted;
-    return this.#backend;
+    return (this.#commands.backendInUse = this.#backend);
   }
 
   /** Falls back to the other backend, because the kernel may lack what the chosen one needs. */
@@ -389,7 +389,7 @@ export class Netfilter {
   }
 
   #use(backend: NetfilterBackend): void {
-    this.#backend = backend;
+    this.#backend = this.#commands.backendInUse = backend;
     this.#openMirror = undefined;
     this.#layouts = emptyLayouts();
     this.#openOther = undefined;

@@ -28,8 +28,8 @@ export function* cutChains(text: string): Steps<{ tables: ReadonlyMap<string, Sa
       /^(\*|:|-[ANP] )(\S+)(?: (\S+))?/.exec(text.slice(start, end)) ?? [];
     if (verb === '*') tables.set(name, (chains = new Map()));
     else if (verb === '-A ') {
-      // The rules of a chain are adjacent.
-      while (text.startsWith(`-A ${name} `, end)) end = nextLine(end);
+      // The rules of a chain are adjacent. One that only counts packets ends behind the name.
+      while (text.startsWith(`-A ${name} `, end) || text.startsWith(`-A ${name}\n`, end)) end = nextLine(end);
       chains.set(name, { policy: chains.get(name)?.policy ?? '-', text: text.slice(start, end) });
     } else if (verb !== undefined) chains.set(name, { policy, text: '' });
     start = end;

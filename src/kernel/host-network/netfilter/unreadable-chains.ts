@@ -1,14 +1,21 @@
 /**
  * One native rule keeps iptables-nft from listing a chain, and from deleting a rule of it by its text. It can still
- * insert rules. Such a chain is therefore read by netlink, and our jumps in it are known by their handles. A jump that
- * another process has written is replaced once.
+ * insert rules. A rule with a set is worse, because iptables lists it without that condition. Such a chain is therefore read by netlink,
+ * and our jumps in it are known by their handles. A jump that another process has written is replaced once.
  */
 import { inParts, LvsError } from '#base';
 import { parseForeignRule } from '../firewall/foreign-rule.ts';
 import { isOfCluster } from '../firewall/foreign-tables.ts';
 import { ownChainPattern } from '../own-chains.ts';
 import { isLastJump } from '../rules/extra-jumps.ts';
-import { NFTA_RULE_HANDLE, printNativeRule, unreadable, type PrintedRule } from './native-text.ts';
+import {
+  decodePorts,
+  NFTA_RULE_HANDLE,
+  printNativeRule,
+  printPorts,
+  unreadable,
+  type PrintedRule,
+} from './native-text.ts';
 import { listTables, tableRequest, type NftablesClient } from './nftables-client.ts';
 import { formatChainName, type ChainName } from './nftables-events.ts';
 import type { Steps } from './run-command.ts';
@@ -16,7 +23,10 @@ import type { SavedChain } from './saved-chains.ts';
 
 const NFT_MSG_GETRULE = 7;
 const NFT_MSG_DELRULE = 8;
+const NFT_MSG_GETSET = 10;
+const NFT_MSG_GETSETELEM = 13;
 const NFTA_RULE_CHAIN = 2;
+const NFTA_SET_ELEM_LIST_SET = 2;
 
 export type NativeAccess = Pick<
   NftablesClient,
@@ -61,17 +71,38 @@ export class UnreadableChains {
     for (const [key, { chain }] of this.#copies) if (isListed(chain)) this.#copies.delete(key);
   }
 
-  /** @returns undefined if the chain has gone */
-  show(chain: ChainName): SavedChain | undefined {
+  /** iptables creates no sets, so a table with any has native rules. */
+  hasSets(family: string, table: string): boolean {
+    const request = tableRequest('NFT_MSG_GETSET', NFT_MSG_GETSET, { family, table, name: '' });
+    return (this.#nftables.dump(request, () => true)?.length ?? 0) > 0;
+  }
+
+  /** Selects the chains that iptables lists wrongly. */
+  listMisprinted(family: string, table: string, names: readonly string[]): readonly string[] {
+    if (!this.hasSets(family, table)) return [];
+    return names.filter(
+      (name) =>
+        !ownChainPattern.test(name) &&
+        this.#dump({ family, table, name })?.some(({ hasSet }) => hasSet) === true,
+    );
+  }
+
+  /**
+   * @param hidesNative whether to show a firewall that was written with nft as if it denied nothing. Its owner opens its
+   * ports, so we must pass neither its policy nor its last rule.
+   * @returns undefined if the chain has gone
+   */
+  show(chain: ChainName, hidesNative: boolean): SavedChain | undefined {
     const found = this.#dump(chain);
     if (found === undefined || !this.#nftables.hasChain(chain)) return undefined;
     const key = formatChainName(chain);
     const base = this.#nftables.listBaseChains().find((one) => formatChainName(one) === key);
-    // The owner of a native firewall opens its ports, so we must neither pass its policy nor its last rule.
-    const isNative = base !== undefined && chain.table === 'filter' && !this.#isOpenedByUs(chain, found);
+    const isNative =
+      hidesNative && base !== undefined && chain.table === 'filter' && !this.#isOpenedByUs(chain, found);
     const { written = new Map<bigint, string>() } = this.#copies.get(key) ?? {};
     const rules = found.map((rule) => {
-      if (!isOwn(rule)) return isNative ? { ...rule, text: unreadable } : rule;
+      if (!isOwn(rule))
+        return { ...rule, text: isNative ? unreadable : this.#resolvePorts(chain, rule.text) };
       const text = written.get(rule.handle) ?? '';
       return { ...rule, text: targetOf(text) === rule.target ? text : `${unreadable} -j ${rule.target}` };
     });
@@ -156,6 +187,16 @@ export class UnreadableChains {
         reached.push(...(this.#dump({ ...chain, name }) ?? []));
     }
     return false;
+  }
+
+  #resolvePorts(chain: ChainName, text: string): string {
+    return text.replaceAll(/(?<=--dports )@(\S+)/g, (_, set: string) => {
+      const request = tableRequest('NFT_MSG_GETSETELEM', NFT_MSG_GETSETELEM, chain, [
+        NFTA_SET_ELEM_LIST_SET,
+        set,
+      ]);
+      return printPorts(this.#nftables.dump(request, decodePorts)?.flat() ?? []);
+    });
   }
 
   #dump(chain: ChainName): readonly PrintedRule[] | undefined {
