@@ -107,8 +107,9 @@ const choosingNobody = (chain: NewChain, where: string) => [
   () => '-s OFFICE -p ICMP -m limit --limit 5/s -j ACCEPT',
   () => '-m limit --limit 1/h -j LOG --log-level debug',
   () => `-j ${chain(['-m addrtype --dst-type LOCAL -j RETURN', '-j DROP'])}`,
-  () => `-j ${chain(['-m mark --mark 0x10000 -j ACCEPT', '-i cali+ -j DROP'], 'cali-')}`,
-  () => `-j ${chain(['-s OFFICE -j ACCEPT'], 'KUBE-')}`,
+  () =>
+    `-m comment --comment "cali:x" -j ${chain(['-m mark --mark 0x10000 -j ACCEPT', '-i cali+ -j DROP'], 'cali-')}`,
+  () => `-j ${chain(['-s OFFICE -j ACCEPT'], 'KUBE-POD-FW-')}`,
 ];
 
 /** By the clients that each denies. */
@@ -138,7 +139,9 @@ export function drawFirewall(random: Random): DrawnFirewall {
     ['logdrop', ['-m limit --limit 1/h -j LOG --log-level debug', '-j DROP']],
   ]);
   const chain: NewChain = (rules, stem = 'own') => {
-    const name = stem + chains.size;
+    // kube-router ends its names with 16 letters.
+    const name =
+      stem + (stem.startsWith('KUBE-') ? String.fromCodePoint(65 + chains.size).repeat(16) : chains.size);
     chains.set(name, rules);
     return name;
   };

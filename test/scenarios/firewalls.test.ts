@@ -22,7 +22,7 @@ test("the guide's lock-down holds behind an inserted ACCEPT, unlike a catch-all"
     await host.check([
       'sh',
       '-ec',
-      `iptables -w -I INPUT ${match} -j DROP; iptables -w -I INPUT -p tcp --dport 22 -j ACCEPT`,
+      `iptables -w -I INPUT ${match} -j DROP; iptables -w -I INPUT -p tcp --dport 2222 -j ACCEPT`,
     ]);
     await sleep(6000);
     return countStrangers();
