@@ -11,7 +11,7 @@ export function checkClients(subject: Subject): readonly Outcome[] {
   if (status === undefined) return [ok('No director runs yet, so no service is proven to serve clients.')];
   // With the rights to read iptables, that check has named the problems of the firewall.
   const problems = status.problems.filter(
-    ({ reason }) => !(canAdminister(subject) && reason.startsWith('Firewall')),
+    ({ reason }) => !(canAdminister(subject) && /^(?:Firewall|TableUnreadable)/.test(reason)),
   );
   return describeClients({ ...status, problems });
 }
