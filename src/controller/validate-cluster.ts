@@ -24,7 +24,13 @@ import {
   type ManifestReading,
   type Severity,
 } from '#manifests';
-import { computeDesiredState, listMixedFamilies, listSharedServers, type ServicePods } from '#plan';
+import {
+  computeDesiredState,
+  listChecksOfSeveralPorts,
+  listMixedFamilies,
+  listSharedServers,
+  type ServicePods,
+} from '#plan';
 import { judgeIngresses, type IngressVerdict } from './gateways/ingress-verdicts.ts';
 import { isOurService, objectsOf } from './services/service-objects.ts';
 import { strayAnnotations } from './services/annotations.ts';
@@ -115,9 +121,11 @@ export function validateForCluster(
     },
     allocations: { addresses: {}, marks: {} },
   });
-  const notes = [...listSharedServers(desired, listServicePods(reading)), ...listMixedFamilies(desired)].map(
-    (one) => ({ ...one, severity: 'note' as const }),
-  );
+  const notes = [
+    ...listSharedServers(desired, listServicePods(reading)),
+    ...listMixedFamilies(desired),
+    ...listChecksOfSeveralPorts(desired),
+  ].map((one) => ({ ...one, severity: 'note' as const }));
   for (const { object, path, ...found } of [...desired.refusals, ...hintAtGroups(resources), ...notes]) {
     const written = all.get(formatObjectRef(object));
     // The VirtualService has its own message.

@@ -11,6 +11,7 @@ import {
 } from '#manifests';
 import {
   computeDesiredState,
+  listChecksOfSeveralPorts,
   listMixedFamilies,
   listSharedServers,
   type Allocations,
@@ -106,7 +107,10 @@ function listRejections(
   const problems = [
     ...desired.refusals,
     ...(hasSync ? listMixedFamilies(desired) : []).map((one) => ({ ...one, severity: 'warning' as const })),
-    ...listSharedServers(desired).map((one) => ({ ...one, severity: 'note' as const })),
+    ...[...listSharedServers(desired), ...listChecksOfSeveralPorts(desired)].map((one) => ({
+      ...one,
+      severity: 'note' as const,
+    })),
   ];
   for (const { object, path, severity, reason, message } of problems) {
     // The VirtualService has its own message, and one mistake should give one.

@@ -1,10 +1,10 @@
 /** What a drain leaves, and how far it is, by the statuses of RealServers and directors. */
-import { drainsAddress, formatObjectRef, matchesLabels, virtualServiceKeyOf } from '#api';
+import { drainsAddress, formatObjectRef, matchesLabels, virtualServiceKeyOf, type VirtualPort } from '#api';
 import { formatCount, objectKey } from '#base';
 import type { EndpointSliceRecord, PodRecord } from '#cluster';
 import { ipOf, type RealServerOverview } from '#overview';
 import { ownerOf } from './describe-cluster.ts';
-import { collectFailedChecks, describeEndpoints } from './describe-servers.ts';
+import { collectFailedChecks, describeEndpoints, type FailedChecks } from './describe-servers.ts';
 import type { DirectorRecord, RealServerRecord, VirtualServiceRecord } from './records.ts';
 
 /** An object that a command has just drained. */
@@ -78,12 +78,17 @@ export function virtualServiceOf(
 }
 
 /** Statuses lag behind this command and the one before it, so specs and annotations count too. */
-function listRemaining(realServer: RealServerRecord, drained: Drained, world: DrainWorld): readonly Server[] {
+function listRemaining(
+  realServer: RealServerRecord,
+  drained: Drained,
+  world: DrainWorld,
+  port?: VirtualPort,
+): readonly Server[] {
   const { spec, status } = realServer;
   const servers: readonly Server[] =
     status.counts === undefined
       ? (spec.addresses ?? []).map((address) => ({ address, state: 'Serving' }))
-      : describeEndpoints(realServer, collectFailedChecks(world.directors), []);
+      : describeEndpoints(realServer, listFailures(world, port), []);
   const namespace = podNamespaceOf(realServer);
   return servers.filter(
     (server) =>
@@ -94,24 +99,40 @@ function listRemaining(realServer: RealServerRecord, drained: Drained, world: Dr
   );
 }
 
+/** A check of a service by firewall mark decides for all its ports. */
+function listFailures({ directors }: DrainWorld, port: VirtualPort | undefined): FailedChecks {
+  const concerns = ({ service }: { readonly service: string }): boolean => {
+    const [, protocol, number] = /^(TCP|UDP|SCTP) .*:(\d+)$/.exec(service) ?? [];
+    return (
+      port === undefined ||
+      protocol === undefined ||
+      (protocol === port.protocol && Number(number) === port.port)
+    );
+  };
+  return new Map(
+    Array.from(collectFailedChecks(directors), ([object, failed]) => [object, failed.filter(concerns)]),
+  );
+}
+
 /** Names the services, or their ports, for which the drain leaves no server. */
 export function findUnserved(drained: Drained, world: DrainWorld): readonly string[] {
   const siblings = Map.groupBy(world.realServers, virtualServiceKeyOf);
-  const serves = (one: RealServerRecord): boolean =>
+  const hasPort = ({ spec }: RealServerRecord, { name }: VirtualPort): boolean =>
+    (spec.virtualServiceRef?.port ?? name) === name;
+  const serves = (one: RealServerRecord, port: VirtualPort): boolean =>
+    hasPort(one, port) &&
     one.spec.weight > 0 &&
     one.spec.state !== 'Drained' &&
-    (isTruncated(one) || listRemaining(one, drained, world).length > 0);
+    (isTruncated(one) || listRemaining(one, drained, world, port).length > 0);
   return findAffected(drained, world).flatMap((realServer) => {
     const virtualService = virtualServiceOf(realServer, world);
     if (virtualService === undefined) return [];
+    const { ports } = virtualService.spec;
     const service = formatObjectRef(ownerOf(virtualService));
-    const serving = siblings.get(virtualServiceKeyOf(realServer))?.filter(serves) ?? [];
-    if (serving.length === 0) return service;
-    return virtualService.spec.ports.flatMap(({ name, port }) => {
-      const hasPort = ({ spec }: RealServerRecord): boolean =>
-        (spec.virtualServiceRef?.port ?? name) === name;
-      return hasPort(realServer) && !serving.some(hasPort) ? `Port ${port} of ${service}` : [];
-    });
+    const all = siblings.get(virtualServiceKeyOf(realServer)) ?? [];
+    const unserved = ports.filter((port) => !all.some((one) => serves(one, port)));
+    if (unserved.length === ports.length && ports.length > 0) return service;
+    return unserved.flatMap((one) => (hasPort(realServer, one) ? `Port ${one.port} of ${service}` : []));
   });
 }
 

@@ -8,7 +8,8 @@ import { canAdminister, type Subject } from './subject.ts';
 export function checkClients(subject: Subject): readonly Outcome[] {
   const { value: status, problem } = readRunningStatus(subject.stateDirectory);
   if (problem !== undefined) return [skipped(`Whether clients are served is unknown: ${problem}`)];
-  if (status === undefined) return [ok('No director runs yet, so no service is proven to serve clients.')];
+  if (status === undefined)
+    return [ok('No director runs yet. After its start, this check says whether clients are served.')];
   // With the rights to read iptables, that check has named the problems of the firewall.
   const problems = status.problems.filter(
     ({ reason }) => !(canAdminister(subject) && /^(?:Firewall|TableUnreadable)/.test(reason)),

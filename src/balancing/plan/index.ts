@@ -9,7 +9,12 @@
  * does the I/O.
  */
 export { listAnnouncingPools } from './addresses/kept-addresses.ts';
-export { listMixedFamilies, listSharedServers, type ServicePods } from './desired/file-advice.ts';
+export {
+  listChecksOfSeveralPorts,
+  listMixedFamilies,
+  listSharedServers,
+  type ServicePods,
+} from './desired/file-advice.ts';
 export { reservedReason } from './addresses/reserved-addresses.ts';
 export { compareByAge } from './age.ts';
 export { computeDesiredState, planServices } from './desired/desired.ts';

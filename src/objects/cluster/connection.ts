@@ -86,15 +86,11 @@ function findCredentials(options: ConnectClusterOptions): CredentialSource {
   const { kubeconfig, service, serviceAccountFolder } = options;
   if (kubeconfig !== undefined) return kubeconfigCredentials(kubeconfig);
   if (service === undefined || service.host === '' || service.port === '') {
-    throw new LvsError(
-      'LVS_KUBE_CONFIG',
-      'This process does not run in a pod, so it has no ServiceAccount.',
-      {
-        hint:
-          options.withoutCluster ??
-          'Name a kubeconfig with --kubeconfig, or run without a cluster by --manifests.',
-      },
-    );
+    throw new LvsError('LVS_KUBE_CONFIG', 'There is no kubeconfig, and this process does not run in a pod.', {
+      hint:
+        options.withoutCluster ??
+        'Name a kubeconfig with --kubeconfig, or run without a cluster by --manifests.',
+    });
   }
   return inClusterCredentials({
     ...service,

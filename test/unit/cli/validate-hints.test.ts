@@ -75,6 +75,21 @@ describe('a usual mistake is told its fix', () => {
       0,
       /of VirtualService default\/two both lead to port 80 of the same pods/,
     ],
+    ...['http', 'https', 'grpc', 'smtp'].map((type) => [
+      `any two ports with one ${type} check`,
+      [
+        web({
+          ports: [
+            { name: 'a', port: 7000 },
+            { name: 'b', port: 7001 },
+          ],
+          healthCheck: { [type]: {} },
+        }),
+        pods('web'),
+      ],
+      0,
+      new RegExp(`note: .*The ${type} check has no port and covers the ports 7000, 7001`),
+    ]),
     ['two ports with their own target ports', [web({ ports }), pods('web')], 0, silent],
     [
       '80 and 443 with one check',

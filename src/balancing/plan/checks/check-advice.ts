@@ -16,15 +16,11 @@ export function adviseOnChecks(
   realServers: readonly RealServerResource[],
 ): readonly ObjectProblem[] {
   const specs: readonly Servers[] = realServers.length === 0 ? [{}] : realServers.map(({ spec }) => spec);
-  const found = specs.flatMap(({ healthCheck = service.spec.healthCheck, ports = [], virtualServiceRef }) => {
+  const found = specs.flatMap((spec) => {
+    const { check: healthCheck, ports: served } = findCoverage(service, spec);
     if (healthCheck === undefined) return [];
-    const served = service.spec.ports.filter(
-      ({ name }) =>
-        (virtualServiceRef?.port ?? name) === name &&
-        (ports.length === 0 || ports.some((one) => (one.name ?? name) === name)),
-    );
     const numbers = [
-      ...ports.map(({ port }) => port),
+      ...(spec.ports ?? []).map(({ port }) => port),
       ...served.flatMap(({ port, targetPort }) => [port, targetPort]),
     ];
     const probed = service.spec.portGrouping === 'Together' ? served.slice(0, 1) : served;
@@ -35,6 +31,19 @@ export function adviseOnChecks(
     path: ['spec', 'healthCheck'],
     ...one,
   }));
+}
+
+/** Returns the check of a RealServer, and the virtual ports that it serves. */
+export function findCoverage(
+  service: VirtualServiceResource,
+  { healthCheck = service.spec.healthCheck, ports = [], virtualServiceRef }: Servers,
+): { readonly check: HealthCheckSpec | undefined; readonly ports: readonly VirtualPort[] } {
+  const served = service.spec.ports.filter(
+    ({ name }) =>
+      (virtualServiceRef?.port ?? name) === name &&
+      (ports.length === 0 || ports.some((one) => (one.name ?? name) === name)),
+  );
+  return { check: healthCheck, ports: served };
 }
 
 const mysqlPort = 3306;

@@ -1,7 +1,8 @@
-/** What only `validate` says. It compares all services, which would cost a director too much in each round. */
+/** Advice that only `validate` gives, because most of the set-ups that get it work. */
 import { adviseOnSharedServers, type NatEntry, type RealServerResource, type VirtualPort } from '#api';
 import { ipFamily, objectKey } from '#base';
 import { formatAddressAndPort } from '#ipvs/pure';
+import { findCoverage } from '../checks/check-advice.ts';
 import { staticPorts } from '../real-servers/static-slices.ts';
 import type { DesiredState, Rejection, VirtualServiceDraft } from '../types.ts';
 
@@ -17,9 +18,7 @@ export function listSharedServers(
   desired: DesiredState,
   services: ReadonlyMap<string, ServicePods> = new Map(),
 ): readonly Omit<Rejection, 'severity'>[] {
-  const servers = Map.groupBy(desired.accepted.realServers, ({ metadata: { namespace }, spec }) =>
-    objectKey({ namespace, name: spec.virtualServiceRef?.name ?? '' }),
-  );
+  const servers = groupServers(desired);
   const entries = [...desired.acceptedServices.drafts].flatMap(([name, draft]) => [
     ...listAddressEntries(draft, desired),
     ...(servers.get(name) ?? []).flatMap((server) => listPodEntries(draft, server, services)),
@@ -80,6 +79,42 @@ function listPodEntries(
 /** The order of labels does not matter. */
 function formatSelector(selector: unknown): string {
   return (JSON.stringify(selector).match(/"[^"]*":"[^"]*"|"matchExpressions".*/g) ?? []).toSorted().join();
+}
+
+const protocolChecks = ['http', 'https', 'grpc', 'smtp', 'dns'] as const;
+
+/** A check without `port` closes each port that does not speak its protocol. Only the user knows whether all do. */
+export function listChecksOfSeveralPorts(desired: DesiredState): readonly Omit<Rejection, 'severity'>[] {
+  const servers = groupServers(desired);
+  const warned = new Set(
+    desired.refusals.flatMap(({ object, reason }) => (reason === 'HealthCheckPort' ? objectKey(object) : [])),
+  );
+  return [...desired.acceptedServices.drafts].flatMap(([name, { owner, resource }]) => {
+    const specs = servers.get(name)?.map(({ spec }) => spec) ?? [{}];
+    for (const { check, ports } of warned.has(name)
+      ? []
+      : specs.map((spec) => findCoverage(resource, spec))) {
+      const type = protocolChecks.find((one) => check?.[one] !== undefined);
+      const numbers = [...new Set(ports.map(({ port }) => port))];
+      const targets = new Set(ports.map(({ port, targetPort = port }) => targetPort));
+      if (type === undefined || check?.port !== undefined || targets.size < 2) continue;
+      const effect =
+        resource.spec.portGrouping === 'Together'
+          ? `all of them get no clients unless port ${numbers[0]} speaks ${type}`
+          : `a port that does not speak ${type} gets no clients`;
+      const message =
+        `The ${type} check has no port and covers the ports ${numbers.slice(0, 8).join(', ')}, so ${effect}. ` +
+        'To check one port for all, write it into healthCheck.port.';
+      return { object: owner, path: ['spec', 'healthCheck'], reason: 'HealthCheckPort', message };
+    }
+    return [];
+  });
+}
+
+function groupServers({ accepted }: DesiredState): ReadonlyMap<string, readonly RealServerResource[]> {
+  return Map.groupBy(accepted.realServers, ({ metadata: { namespace }, spec }) =>
+    objectKey({ namespace, name: spec.virtualServiceRef?.name ?? '' }),
+  );
 }
 
 /** The kernel allows either sync daemons or real servers of another IP family than their VIP's. */

@@ -8,7 +8,8 @@ export const directorReasons = [
       [
         ['NoDirectors'],
         'No ready node runs a director.',
-        'Set the chart value director.nodes, or label a node: kubectl label node NODE ' +
+        'If nodes are selected, find out why their director pods do not run. Otherwise, set the chart value ' +
+          'director.nodes, or label a node: kubectl label node NODE ' +
           'networking.lvs-operator.io/director=',
       ],
       [
