@@ -29,12 +29,19 @@ export function findLastPool(
   const containing = pools.list.filter(({ addresses }) => addresses.has(ip));
   if (containing.length > 0) return containing.find(({ asLastPool }) => asLastPool !== undefined)?.asLastPool;
   const known = records.find((one) => one?.lastPool !== undefined)?.lastPool;
-  if (known !== undefined || uplinks === undefined) return known;
+  if (known !== undefined) {
+    const present = pools.get(known.name)?.asLastPool;
+    return present !== undefined && kindOf(present) === kindOf(known) ? present : known;
+  }
+  if (uplinks === undefined) return undefined;
   // Records of 0.6.0 only name the pool, whose `announce` may have changed since. Neighbours must still find the VIP.
   const origin = pools.get(records.find((one) => one?.pool !== undefined)?.pool ?? '');
   const fits = origin?.isRouted === true ? findUplink(ip, uplinks) === undefined : origin?.isAnnouncedByL2;
   return fits === true ? origin?.asLastPool : undefined;
 }
+
+/** Returns `l2`, `routed` or `none`. */
+const kindOf = ({ announce }: NonNullable<LastPool>): string | undefined => announce.split('"')[1];
 
 interface Kept extends NonNullable<LastPool> {
   readonly ip: IpAddress;
@@ -80,14 +87,15 @@ function addKept(
   { addressPools }: Pick<PlanInput, 'addressPools'>,
 ): readonly AddressPoolResource[] {
   const added = new Map(addressPools.map((pool) => [pool, [...pool.spec.addresses]]));
-  const kindOf = (pool: AddressPoolResource): string => Object.keys(pool.spec.announce ?? {}).join();
   const sorted = [...kept.values()].toSorted((a, b) => compareIpAddresses(a.ip, b.ip));
   for (const vips of Map.groupBy(sorted, ({ name, announce }) => `${name} ${announce}`).values()) {
-    const former = vips[0] && readLastPool(vips[0]);
-    if (former === undefined) continue;
+    const [first] = vips;
+    const former = first && readLastPool(first);
+    if (first === undefined || former === undefined) continue;
     const pool =
       [...added.keys()].find(
-        (one) => one.metadata.name === former.metadata.name && kindOf(one) === kindOf(former),
+        ({ metadata, spec }) =>
+          metadata.name === first.name && Object.keys(spec.announce ?? {})[0] === kindOf(first),
       ) ?? former;
     added.set(pool, [...(added.get(pool) ?? []), ...vips.map(({ ip }) => ({ first: ip, last: ip }))]);
   }

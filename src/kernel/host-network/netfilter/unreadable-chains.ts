@@ -1,7 +1,7 @@
 /**
- * One native rule keeps iptables-nft from listing a chain, and from deleting a rule of it by its text. It can still
- * insert rules. A rule with a set is worse, because iptables lists it without that condition. Such a chain is therefore read by netlink,
- * and our jumps in it are known by their handles. A jump that another process has written is replaced once.
+ * One native rule keeps iptables-nft from listing a chain, and from deleting a rule of it by its text. A rule with a set
+ * is worse, because iptables lists it without that condition. Such a chain is therefore read by netlink. iptables still
+ * inserts our jumps, which are then known by their handles. A jump that another process has written is replaced once.
  */
 import { inParts, LvsError } from '#base';
 import { parseForeignRule } from '../firewall/foreign-rule.ts';
@@ -46,6 +46,8 @@ interface Edit {
   /** A deleted rule stays in the kernel, and counts for positions, until the new ones are there. */
   readonly rules: { readonly text: string; readonly handle?: bigint; isDeleted?: true }[];
   readonly added: string[];
+  /** Where to go on searching for a text. 0.6.0 has left thousands of equal jumps on some hosts. */
+  readonly searched: Map<string, number>;
 }
 
 const isOwn = ({ target = '' }: PrintedRule): boolean => ownChainPattern.test(target);
@@ -135,14 +137,21 @@ export class UnreadableChains {
     const [, verb, name = '', position, text = ''] = /^-([ADI]) (\S+) (?:(\d+) )?(.*)/.exec(line) ?? [];
     const copy = this.#copies.get(formatChainName({ ...table, name }));
     if (copy === undefined) return [line];
-    const edit: Edit = edits.get(copy) ?? { rules: copy.rules.map((rule) => ({ ...rule })), added: [] };
+    const edit: Edit = edits.get(copy) ?? {
+      rules: copy.rules.map((rule) => ({ ...rule })),
+      added: [],
+      searched: new Map(),
+    };
     edits.set(copy, edit);
-    const { rules, added } = edit;
+    const { rules, added, searched } = edit;
     if (verb === 'D') {
-      const rule = rules.find(
-        (one) => one.isDeleted !== true && one.handle !== undefined && one.text === text,
-      );
-      if (rule !== undefined) rule.isDeleted = true;
+      for (let at = searched.get(text) ?? 0; at < rules.length; at++) {
+        const rule = rules[at];
+        if (rule?.handle === undefined || rule.isDeleted === true || rule.text !== text) continue;
+        rule.isDeleted = true;
+        searched.set(text, at);
+        break;
+      }
       return [];
     }
     const next = rules.filter(({ isDeleted }) => isDeleted !== true)[Number(position) - 1];

@@ -47,6 +47,7 @@ test('it follows the settings of its pool, but not a change to another kind of a
   const first = [pool('a', own, routed)];
   const edited = { routed: { peers: ['new'] } };
   assert.deepEqual(announceAfter([first, [pool('a', other, edited)]]), [['a', edited]]);
+  assert.deepEqual(announceAfter([first, [pool('a', other, edited)], []]), [['a', edited]]);
   assert.deepEqual(announceAfter([first, [pool('a', other, l2)]]), [['a', routed]]);
 });
 
