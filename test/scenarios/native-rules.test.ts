@@ -62,7 +62,7 @@ test('bans and allow-lists hold beside rules that iptables prints wrongly or not
       [
         'nft add table ip filter; nft delete table ip filter',
         'iptables -A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT',
-        ...rules,
+        rules.join('\n'),
       ].join('\n'),
     );
     process.kill(director.pid, 'SIGCONT');
