@@ -12,7 +12,8 @@ export function checkClients(subject: Subject): readonly Outcome[] {
     return [ok('No director runs yet. After its start, this check says whether clients are served.')];
   // With the rights to read iptables, that check has named the problems of the firewall.
   const problems = status.problems.filter(
-    ({ reason }) => !(canAdminister(subject) && /^(?:Firewall|TableUnreadable)/.test(reason)),
+    ({ reason }) =>
+      !(canAdminister(subject) && (reason.startsWith('Firewall') || reason === 'TableUnreadable')),
   );
   return describeClients({ ...status, problems });
 }
