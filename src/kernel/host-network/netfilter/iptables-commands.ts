@@ -3,16 +3,13 @@ import { inParts, isLvsError, LvsError, type IpFamily } from '#base';
 import { errno } from '#netlink';
 import type { CommandResult, RunCommand, StartCommand, Steps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
-import { cutChains, formatChains, type SavedChains } from './saved-chains.ts';
-import { UnreadableChains } from './unreadable-chains.ts';
-import { isNative } from './nftables-client.ts';
-import { formatChainName } from './nftables-events.ts';
-import { tableNames, type RuleTables, type TableName } from '../rules/chain-parts.ts';
+import { ListingCompleter, type Output } from './listing-completer.ts';
+import { nftFamilies } from './nftables-events.ts';
+import { cutTable, type SavedChains } from './saved-chains.ts';
+import type { RuleTables, TableName } from '../rules/chain-parts.ts';
 import { formatRestore, formatStagedRestores, parseSavedRules } from '../rules/saved-rules.ts';
 
 export const ipFamilies = ['IPv4', 'IPv6'] as const;
-
-export const nftFamilies = { IPv4: 'ip', IPv6: 'ip6' } as const;
 
 /** Our part of the tables of both families. */
 export type FamilyTables = Readonly<Record<IpFamily, RuleTables>>;
@@ -35,19 +32,19 @@ export class IptablesCommands {
   readonly #run: RunCommand;
   readonly #start: StartCommand;
   readonly #probe: RuleChangeProbe;
-  readonly #unreadable: UnreadableChains | undefined;
+  readonly #completer: ListingCompleter | undefined;
   #hostBackend: NetfilterBackend | undefined;
 
   constructor({ run, start, probe }: IptablesCommandsOptions) {
     this.#run = run;
     this.#start = start;
     this.#probe = probe;
-    this.#unreadable = probe.nftables && new UnreadableChains(probe.nftables);
+    this.#completer = probe.nftables && new ListingCompleter(probe.nftables, this);
   }
 
   /** The tables of the nft backend with a chain that iptables could not list, such as `ip filter`. */
   get unreadableTables(): readonly string[] {
-    return this.#unreadable?.tables ?? [];
+    return this.#completer?.unreadable.tables ?? [];
   }
 
   /** The backend of plain `iptables` on this host. Versions before 1.8 have only legacy and print no backend. */
@@ -85,55 +82,12 @@ export class IptablesCommands {
     const commands = families.map((family) => this.#command(backend, family, 'save'));
     const results = yield commands.map((command) => [command, table === undefined ? [] : ['-t', table]]);
     const texts = { IPv4: '', IPv6: '' };
+    const completer = backend === 'nft' ? this.#completer : undefined;
     for (const [index, family] of families.entries()) {
-      if (
-        backend === 'nft' &&
-        (this.#meetsNativeRule(results[index]) || this.#hasSets(family, table, results[index]))
-      ) {
-        for (const name of table === undefined ? tableNames : [])
-          texts[family] += (yield* this.save(backend, [family], name))[family];
-        if (table !== undefined) texts[family] = formatChains(table, yield* this.#listAll(family, table));
-        continue;
-      }
-      texts[family] = savedText(commands[index] ?? '', results[index]);
-      if (backend === 'nft')
-        this.#unreadable?.forget(
-          (one) => one.family === nftFamilies[family] && one.table === (table ?? one.table),
-        );
+      const output = toOutput(commands[index] ?? '', results[index]);
+      texts[family] = completer ? yield* completer.completeSave(family, table, output) : output.read();
     }
     return texts;
-  }
-
-  #meetsNativeRule(result: CommandResult | undefined): boolean {
-    if (result === undefined || this.#unreadable === undefined) return false;
-    return result.status === 0
-      ? /^# Table `\w+' is incompatible/m.test(result.stdout)
-      : /is incompatible|Parsing nftables rule failed/.test(result.stderr);
-  }
-
-  #hasSets(family: IpFamily, table: TableName | undefined, result: CommandResult | undefined): boolean {
-    return (table === undefined ? tableNames : [table]).some(
-      (name) =>
-        result?.stdout.includes(`*${name}\n`) === true &&
-        this.#unreadable?.hasSets(nftFamilies[family], name) === true,
-    );
-  }
-
-  *#listAll(family: IpFamily, table: TableName): Steps<SavedChains> {
-    const all = this.#probe.nftables && (yield* this.#probe.nftables.listChains());
-    if (all === undefined)
-      throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `The table ${table} changed while it was read.`, {
-        errno: errno.EBUSY,
-      });
-    const hidden = new Set(this.#probe.nftables?.listBaseChains().filter(isNative).map(formatChainName));
-    const chains = all.filter(
-      (one) => one.family === nftFamilies[family] && one.table === table && !hidden.has(formatChainName(one)),
-    );
-    return yield* this.list(
-      family,
-      table,
-      chains.map(({ name }) => name),
-    );
   }
 
   /**
@@ -148,45 +102,12 @@ export class IptablesCommands {
     // iptables takes quadratic time to sort the chains of one commit.
     const input = [...inParts(lines, 500)].map((part) => `*${table}\n${part.join('')}COMMIT\n`).join('');
     const [result] = yield [[command, ['--noflush'], input]];
-    let chains: SavedChains | undefined;
-    if (this.#meetsNativeRule(result)) chains = yield* this.#listAround(family, table, names);
-    else {
-      chains = (yield* cutChains(`*${table}\n${savedText(command, result)}`)).tables.get(table);
-      const place = { family: nftFamilies[family], table };
-      const misprinted = this.#unreadable?.listMisprinted(place.family, table, names) ?? [];
-      this.#unreadable?.forget(
-        (one) =>
-          one.family === place.family &&
-          one.table === table &&
-          names.includes(one.name) &&
-          !misprinted.includes(one.name),
-      );
-      for (const name of misprinted) {
-        // Earlier releases have opened such a firewall, so it stays open.
-        const chain = this.#unreadable?.show({ ...place, name }, false);
-        if (chain === undefined) chains?.delete(name);
-        else chains?.set(name, chain);
-      }
-    }
-    if (chains?.size === names.length) return chains;
+    const output = toOutput(command, result);
+    const chains = yield* (
+      this.#completer?.completeList(family, table, names, output) ?? cutTable(table, output.read())
+    );
+    if (chains.size === names.length) return chains;
     throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `${command} did not list the chains of ${table}.`);
-  }
-
-  /** iptables does not always name the chain that it cannot list, so the list is halved until that one is found. */
-  *#listAround(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
-    const [name = '', second] = names;
-    if (second === undefined) {
-      const chain = this.#unreadable?.show(
-        { family: nftFamilies[family], table, name },
-        this.backendInUse === 'nft',
-      );
-      return new Map(chain && [[name, chain]]);
-    }
-    const half = names.length >> 1;
-    return new Map([
-      ...(yield* this.list(family, table, names.slice(0, half))),
-      ...(yield* this.list(family, table, names.slice(half))),
-    ]);
   }
 
   runNow<Result>(steps: Steps<Result>): Result {
@@ -224,7 +145,7 @@ export class IptablesCommands {
       // The legacy backend copies the whole table for each commit.
       const format = backend === 'nft' ? formatStagedRestores : formatRestore;
       const restore = (input: string): Steps<void> => this.#commit(backend, family, input);
-      const unreadable = backend === 'nft' ? this.#unreadable : undefined;
+      const unreadable = backend === 'nft' ? this.#completer?.unreadable : undefined;
       for (const input of [format(desired[family], observed[family]) ?? []].flat())
         yield* unreadable?.write(nftFamilies[family], input, restore) ?? restore(input);
     }
@@ -257,12 +178,14 @@ export class IptablesCommands {
   }
 }
 
-/** @throws LvsError LVS_NETFILTER_UNAVAILABLE */
-function savedText(command: string, result: CommandResult | undefined): string {
-  // A command that does not exist cannot have written any rules.
-  if (result?.status === undefined) return '';
-  if (result.status !== 0) throw netfilterError(command, result);
-  return result.stdout;
+function toOutput(command: string, result: CommandResult | undefined): Output {
+  const read = (): string => {
+    // A command that does not exist cannot have written any rules.
+    if (result?.status === undefined) return '';
+    if (result.status !== 0) throw netfilterError(command, result);
+    return result.stdout;
+  };
+  return { result, read };
 }
 
 function netfilterError(command: string, result: CommandResult): LvsError {

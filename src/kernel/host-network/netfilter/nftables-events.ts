@@ -1,5 +1,7 @@
 import type { MessageReader } from '#netlink';
 
+export const nftFamilies = { IPv4: 'ip', IPv6: 'ip6' } as const;
+
 // include/uapi/linux/netfilter/nf_tables.h. The table is the first attribute of chains, rules and elements.
 const NFT_MSG_NEWCHAIN = 3;
 const NFT_MSG_NEWRULE = 6;

@@ -40,6 +40,11 @@ export function* cutChains(text: string): Steps<{ tables: ReadonlyMap<string, Sa
   return { tables, lines };
 }
 
+/** Cuts the output of `iptables -S`. */
+export function* cutTable(table: string, text: string): Steps<SavedChains> {
+  return (yield* cutChains(`*${table}\n${text}`)).tables.get(table) ?? new Map();
+}
+
 /** Formats one table as `iptables-save` does. */
 export function formatChains(table: string, chains: SavedChains): string {
   const declarations = [...chains].map(([name, { policy }]) => `:${name} ${policy}\n`);

@@ -1,0 +1,117 @@
+/** Finds the chains that iptables-nft refuses to list or lists wrongly, and takes them from `UnreadableChains`. */
+import { LvsError, type IpFamily } from '#base';
+import { errno } from '#netlink';
+import { tableNames, type TableName } from '../rules/chain-parts.ts';
+import { isNative } from './nftables-client.ts';
+import { formatChainName, nftFamilies } from './nftables-events.ts';
+import type { NetfilterBackend } from './rule-change-probe.ts';
+import type { CommandResult, Steps } from './run-command.ts';
+import { cutTable, formatChains, type SavedChains } from './saved-chains.ts';
+import { UnreadableChains, type NativeAccess } from './unreadable-chains.ts';
+
+export interface Output {
+  readonly result: CommandResult | undefined;
+  /** @throws LvsError LVS_NETFILTER_UNAVAILABLE if the command has failed */
+  readonly read: () => string;
+}
+
+/** The commands that read a smaller part. Their output comes back here. */
+interface Commands {
+  readonly backendInUse: NetfilterBackend | undefined;
+  save(backend: 'nft', families: readonly IpFamily[], table: TableName): Steps<Record<IpFamily, string>>;
+  list(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains>;
+}
+
+export class ListingCompleter {
+  readonly unreadable: UnreadableChains;
+  readonly #nftables: NativeAccess;
+  readonly #commands: Commands;
+
+  constructor(nftables: NativeAccess, commands: Commands) {
+    this.unreadable = new UnreadableChains(nftables);
+    this.#nftables = nftables;
+    this.#commands = commands;
+  }
+
+  /** @param output of `iptables-save`, for one table or all */
+  *completeSave(family: IpFamily, table: TableName | undefined, { result, read }: Output): Steps<string> {
+    const hasSets = (name: TableName): boolean =>
+      result?.stdout.includes(`*${name}\n`) === true && this.unreadable.hasSets(nftFamilies[family], name);
+    if (!meetsNativeRule(result) && !(table === undefined ? tableNames : [table]).some(hasSets)) {
+      const text = read();
+      this.unreadable.forget(
+        (one) => one.family === nftFamilies[family] && one.table === (table ?? one.table),
+      );
+      return text;
+    }
+    if (table !== undefined) return formatChains(table, yield* this.#listAll(family, table));
+    let text = '';
+    for (const name of tableNames) text += (yield* this.#commands.save('nft', [family], name))[family];
+    return text;
+  }
+
+  /** @param output of `iptables -S` for these chains */
+  *completeList(
+    family: IpFamily,
+    table: TableName,
+    names: readonly string[],
+    { result, read }: Output,
+  ): Steps<SavedChains> {
+    if (meetsNativeRule(result)) return yield* this.#listAround(family, table, names);
+    const chains = yield* cutTable(table, read());
+    const place = { family: nftFamilies[family], table };
+    const misprinted = this.unreadable.listMisprinted(place.family, table, names);
+    this.unreadable.forget(
+      (one) =>
+        one.family === place.family &&
+        one.table === table &&
+        names.includes(one.name) &&
+        !misprinted.includes(one.name),
+    );
+    for (const name of misprinted) {
+      // Earlier releases have opened such a firewall, so it stays open.
+      const chain = this.unreadable.show({ ...place, name }, false);
+      if (chain === undefined) chains.delete(name);
+      else chains.set(name, chain);
+    }
+    return chains;
+  }
+
+  *#listAll(family: IpFamily, table: TableName): Steps<SavedChains> {
+    const all = yield* this.#nftables.listChains();
+    if (all === undefined)
+      throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `The table ${table} changed while it was read.`, {
+        errno: errno.EBUSY,
+      });
+    const hidden = new Set(this.#nftables.listBaseChains().filter(isNative).map(formatChainName));
+    const names = all
+      .filter(
+        (one) =>
+          one.family === nftFamilies[family] && one.table === table && !hidden.has(formatChainName(one)),
+      )
+      .map(({ name }) => name);
+    return yield* this.#commands.list(family, table, names);
+  }
+
+  /** iptables does not always name the chain that it cannot list, so the list is halved until that one is found. */
+  *#listAround(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
+    const [name = '', second] = names;
+    if (second === undefined) {
+      const hidesNative = this.#commands.backendInUse === 'nft';
+      const chain = this.unreadable.show({ family: nftFamilies[family], table, name }, hidesNative);
+      return new Map(chain && [[name, chain]]);
+    }
+    const half = names.length >> 1;
+    return new Map([
+      ...(yield* this.#commands.list(family, table, names.slice(0, half))),
+      ...(yield* this.#commands.list(family, table, names.slice(half))),
+    ]);
+  }
+}
+
+function meetsNativeRule(result: CommandResult | undefined): boolean {
+  if (result === undefined) return false;
+  return result.status === 0
+    ? /^# Table `\w+' is incompatible/m.test(result.stdout)
+    : /is incompatible|Parsing nftables rule failed/.test(result.stderr);
+}
