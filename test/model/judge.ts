@@ -34,7 +34,9 @@ export class Judge {
   #open: Open[] = [];
   /** The ports that were served flawlessly, and have met only harmless edits since. */
   #steady = new Set<string>();
-  #recoveredMs = 0;
+  /** What a director may still believe of the machines, because it learns only from its next checks. */
+  #beliefs: { readonly world: World; readonly untilMs: number }[] = [];
+  #toNodesMs = -Infinity;
   #natUntilMs = 0;
   #editedMs = 0;
   #restartMs = 0;
@@ -51,7 +53,11 @@ export class Judge {
     const before = this.#world;
     this.#world = world;
     this.settledMs = Math.max(this.settledMs, clock.nowMs + 1000 * statedSeconds(event, world));
-    if ('become' in event || 'set' in event) this.#recoveredMs = this.settledMs;
+    this.#beliefs = this.#beliefs.filter(({ untilMs }) => clock.nowMs < untilMs);
+    if ('become' in event || 'set' in event) this.#beliefs.push({ world: before, untilMs: this.settledMs });
+    // The exception "A Service gets externalTrafficPolicy: Local" also covers an edit in its five seconds.
+    const meetsNodes = 'service' in event && clock.nowMs < this.#toNodesMs + 5000;
+    if (event.edit?.method === 'Local') this.#toNodesMs = clock.nowMs;
     if (event.edit?.method === 'Local') this.#natUntilMs = clock.nowMs + 302_000;
     // The old servers stay for an edit only while one process sees all of it.
     const meetsRestart =
@@ -59,7 +65,7 @@ export class Judge {
     if ('restart' in event) this.#restartMs = clock.nowMs;
     if ('service' in event) this.#editedMs = clock.nowMs;
     const stays = new Set(Array.from(this.#listPorts(), ({ name }) => name));
-    const isSteady = !meetsRestart && isHarmless(event, before);
+    const isSteady = !meetsRestart && !meetsNodes && isHarmless(event, before);
     this.#steady = isSteady ? this.#steady.intersection(stays) : new Set();
     const isFailing = (one: World, machine: number) =>
       conditionOf(one, machine) !== 'Up' || one.directors.some((_, at) => !reaches(one, at + 1, machine));
@@ -83,8 +89,11 @@ export class Judge {
     const isRegrouped =
       [was, first].some((one) => one.isTogether !== service.isTogether) || event?.move !== undefined;
     const isToNodes = service.method === 'Local' && service.servers[0]?.machine > 2 && !isRegrouped;
-    // A director learns of a recovery only from its next checks.
-    if (event?.edit?.spec?.onFailure === 'Remove' && clock.nowMs < this.#recoveredMs) seconds.push(0);
+    for (const {
+      world: { conditions, directors },
+    } of event && 'service' in event ? this.#beliefs : [])
+      if (directors.length >= place.director)
+        seconds.push(safeSeconds({ ...world, conditions, directors }, service, place));
     if (first.kind === 'Pods' && service.kind !== 'Pods') seconds.push(0);
     // A pod has another address than its machine, so the machine's own server has been removed.
     if (first.kind !== 'Pods' && service.kind === 'Pods')

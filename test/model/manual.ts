@@ -73,11 +73,10 @@ export interface Expected {
 export function expect(world: World, service: Service, director: number): Expected {
   const { servers, spec, backup } = service;
   const isUp = ({ machine }: Server) => passes(world, service, director, machine);
-  const written = servers.filter(({ state, weight }) => state === 'Serving' && weight > 0);
-  const lastResorts = servers.filter(({ state }) => state === 'Terminating');
-  const members = (written.length > 0 ? written : lastResorts).filter(
-    ({ machine }) => !isLeftOut(world, service, director, machine),
-  );
+  const usable = servers.filter(({ machine }) => !isLeftOut(world, service, director, machine));
+  const written = usable.filter(isServing);
+  const lastResorts = usable.filter(({ state }) => state === 'Terminating');
+  const members = written.length > 0 ? written : lastResorts;
   const up = members.filter(isUp);
   const isPanicking = 100 * up.length < (spec.panicThresholdPercent ?? 0) * members.length;
   const isQuorate = up.length > 0 && up.length >= Math.min(spec.quorum?.minimum ?? 1, members.length);
@@ -93,12 +92,18 @@ export function expect(world: World, service: Service, director: number): Expect
   const machines = usesBackup
     ? [backup === 'Master' ? ownPage : backupMachine]
     : chosen.map((one) => one.machine);
+  // A server that has a routed VIP as a director balances its clients again.
+  const passesOn = (machine: number) =>
+    !(world.isRouted && isDirect(service) && machine !== director && machine <= world.directors.length) ||
+    expect(world, service, machine).isFlawless ||
+    world.directors[machine - 1].isDrained;
   if (world.directors[director - 1].isDrained)
     return { machines: [], isFlawless: false, isReady: false, usesBackup };
   return {
     machines,
     isFlawless:
-      machines.length > 0 && machines.every((machine) => works(world, director, machine) && hasVip(machine)),
+      machines.length > 0 &&
+      machines.every((machine) => works(world, director, machine) && hasVip(machine) && passesOn(machine)),
     isReady: service.isRejected
       ? false
       : isPanicking || (lastResorts.length > 0 && !up.some(isServing))

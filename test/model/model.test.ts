@@ -4,7 +4,7 @@ import { playSeeds } from './play-seeds.ts';
 import { readRecord, recordedSeeds } from './record.ts';
 
 /** Each has shown a fault that the recorded seeds miss. */
-const foundSeeds = [7613, 8970, 101_745, 102_054, 103_834];
+const foundSeeds = [7613, 8970, 101_745, 102_054, 103_834, 205_180, 205_474, 207_440, 209_193, 209_794];
 
 describe('the model of a director', () => {
   let results: Awaited<ReturnType<typeof playSeeds>>;

@@ -184,3 +184,51 @@ test('a server of weight 0 keeps its UDP flows through a rename of the service',
   await apply(service('names'), ...servers('names', [0, 1]));
   assert.equal((await flow.ask(53)).server, 'server1');
 });
+
+test('a restart keeps the connections of a server that a lost quorum has set to weight 0', async (context) => {
+  const { network, director, vip, rips, apply, sample, hold } = await layOut(context, 3);
+  await apply(
+    virtualService('web', vip, { healthCheck, quorum: { minimum: 2 }, onFailure: 'Remove' }),
+    realServer('web', rips.slice(1)),
+    realServer('web', rips[0], { backup: true }),
+  );
+  const held = [await hold(), await hold()];
+  await network.wires.ip(['link set server3-eth0 down']);
+  await sleep(15_000);
+  assert.deepEqual(await sample(), { server1: 6 });
+  await director.stop().then(() => director.start());
+  await sleep(5000);
+  assert.deepEqual((await Promise.all(held.map((socket) => isOpen(socket)))).toSorted(), [false, true]);
+});
+
+test('a restart keeps a backup although a service in panic uses the same dead servers', async (context) => {
+  const { network, director, vip, rips, apply, sample } = await layOut(context, 3);
+  await apply(
+    virtualService('api', network.vip4(1), { healthCheck, panicThresholdPercent: 50 }),
+    virtualService('web', vip, { healthCheck }),
+    ...['api', 'web'].map((name) => realServer(name, rips.slice(1))),
+    realServer('web', rips[0], { backup: true }),
+  );
+  await network.wires.ip([2, 3].map((number) => `link set server${number}-eth0 down`));
+  await sleep(20_000);
+  await director.stop().then(() => director.start());
+  assert.deepEqual(await sample(), { server1: 6 });
+});
+
+test('connections drain in a group whose last TCP port has moved to another service', async (context) => {
+  const { vip, rips, apply, hold } = await layOut(context, 2);
+  const [http, dns] = [twoPorts[0], { name: 'dns', protocol: 'UDP', port: 53 }];
+  const edit = (ports: object[], others: object[], state?: string) =>
+    apply(
+      virtualService('old', vip, { ports, portGrouping: 'Together' }),
+      realServer('old', rips[0], { state }),
+      virtualService('new', vip, { ports: others, portGrouping: 'Together' }),
+      realServer('new', rips[1]),
+    );
+  await edit([http, dns], [twoPorts[1]]);
+  const socket = await hold();
+  await edit([dns], twoPorts);
+  assert.ok(await isOpen(socket));
+  await edit([dns], twoPorts, 'Drained');
+  assert.ok(await isOpen(socket));
+});

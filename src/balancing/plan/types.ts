@@ -567,7 +567,7 @@ export type Change =
   | {
       readonly type: 'ipvs';
       readonly operation: IpvsOperation;
-      /** Set if the server gets the clients of a new kernel service until the rules lead them there. */
+      /** Set if clients would fail without the new rules: those for a new kernel service, or for SNAT. */
       readonly awaitsRules?: true;
       readonly reason: ChangeReason;
       readonly owner: ObjectRef | undefined;

@@ -95,6 +95,8 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
   for (const run of groupRuns(open)) {
     const ready = run.filter(isReady);
     waiting += run.length - ready.length;
+    for (const change of run)
+      if (!removesCapacity(change) && !isReady(change)) blocked.add(serviceOf(change));
     const outcomes = await applyRun(ready, host);
     ready.forEach((change, index) => {
       const outcome = outcomes[index];

@@ -116,7 +116,8 @@ function findExit(
   const isInherited = !before && there.config.weight === 0 && last?.realServers.has(serverKey) === false;
   const intent: Departure = server?.intent ?? (isInherited ? 'Inherited' : 'Removed');
   const udpPorts = countUdpPorts(service.key, state.allocations.marks);
-  const isUdp = isUdpService(service.key, state.allocations.marks);
+  // Only TCP connections are active. They stay in a group after their port has moved to another service.
+  const isUdp = isUdpService(service.key, state.allocations.marks) && there.connections.active === 0;
   const hasFlows = udpPorts > 0 && there.connections.inactive > 0;
   const why = intent === 'Serving' && !desired ? 'Moved' : intent;
   const exit = exitOf(why, server?.fault, {

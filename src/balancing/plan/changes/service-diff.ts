@@ -118,7 +118,7 @@ interface RealServerDiffInput {
 
 /** @returns the weight of the server in the kernel after the reconcile, or undefined if it is not in the kernel. */
 function diffRealServer(difference: RealServerDiffInput): number | undefined {
-  const { key, desired, server, serverKey, there, isAdopted, context } = difference;
+  const { key, desired, server, serverKey, there, isAdopted, methods, context } = difference;
   const { phases, input } = context;
   const service = desired.key;
   if (!isProgrammed(server, desired) || isDeadWithConnections(server, there)) {
@@ -127,29 +127,20 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
   const desiredServer = input.previous?.services.get(key)?.realServers.get(serverKey);
   const isDrift = desiredServer !== undefined && isSameRealServerConfig(desiredServer.config, server.config);
   const { config } = server;
-  const { methods } = difference;
-  const raised =
-    methods.size === 0 || methods.has(config.forwarding) ? phases.realServers : phases.otherMethods;
-  if (there === undefined) {
-    raised.push(
-      ipvsChange(
-        { type: 'addRealServer', service, realServer: server.key, config },
-        isDrift && desiredServer.intent === server.intent && !server.fault ? 'Drift' : 'New',
-        server.owner,
-      ),
-    );
-    return config.weight;
-  }
-  if (isSameRealServerConfig(there.config, config)) return config.weight;
-  const isQuiesced = config.weight === 0 && there.config.weight > 0;
+  if (there !== undefined && isSameRealServerConfig(there.config, config)) return config.weight;
+  const isQuiesced = there !== undefined && config.weight === 0 && there.config.weight > 0;
   let reason: ChangeReason = 'Changed';
-  if (isAdopted) reason = 'Adopted';
+  if (there === undefined)
+    reason = isDrift && desiredServer.intent === server.intent && !server.fault ? 'Drift' : 'New';
+  else if (isAdopted) reason = 'Adopted';
   else if (context.before.has(formatEntry(key, serverKey))) reason = 'Restored';
   else if (isDrift) reason = 'Drift';
   else if (isQuiesced) reason = 'Quiesced';
-  (isQuiesced ? phases.quiesced : raised).push(
-    ipvsChange({ type: 'editRealServer', service, realServer: server.key, config }, reason, server.owner),
-  );
+  const type = there === undefined ? 'addRealServer' : 'editRealServer';
+  const change = ipvsChange({ type, service, realServer: server.key, config }, reason, server.owner);
+  if (isQuiesced) phases.quiesced.push(change);
+  else if (methods.size === 0 || methods.has(config.forwarding)) phases.realServers.push(change);
+  else phases.otherMethods.push(config.forwarding === 'NAT' ? { ...change, awaitsRules: true } : change);
   return config.weight;
 }
 

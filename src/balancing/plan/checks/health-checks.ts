@@ -12,8 +12,7 @@ export interface CheckedServer {
   readonly serverKey: string;
   readonly check: ServerCheck;
   readonly server: DesiredRealServer;
-  /** Whether its service has a firewall mark. */
-  readonly isGrouped: boolean;
+  readonly service: DesiredVirtualService;
 }
 
 /** The checked real servers of a service. They include draining ones, because these may be needed again at once. */
@@ -21,20 +20,12 @@ export function listCheckedServers(
   serviceKey: string,
   service: DesiredVirtualService | undefined,
 ): readonly CheckedServer[] {
-  return [...(service?.realServers ?? [])].flatMap(([serverKey, server]) => {
+  if (service === undefined) return [];
+  return [...service.realServers].flatMap(([serverKey, server]) => {
     const { check } = server;
-    return check === undefined
-      ? []
-      : [
-          {
-            entry: formatEntry(serviceKey, serverKey),
-            serviceKey,
-            serverKey,
-            check,
-            server,
-            isGrouped: service?.key.kind === 'mark',
-          },
-        ];
+    return check
+      ? { entry: formatEntry(serviceKey, serverKey), serviceKey, serverKey, check, server, service }
+      : [];
   });
 }
 
@@ -59,13 +50,16 @@ export function describeChecks(
   isFirst: boolean,
   former: ReadonlyMap<string, Beginning> = emptyMap,
 ): readonly Check[] {
-  return checked.map((one) => ({
+  // Checks that share a probe begin like the first. A new service tells nothing, and one in panic uses dead servers.
+  const doubt = ({ serviceKey, service }: CheckedServer): number =>
+    table.get(serviceKey) === undefined ? 2 : Math.sign(service.policy.panicThresholdPercent);
+  return (isFirst ? checked.toSorted((a, b) => doubt(a) - doubt(b)) : checked).map((one) => ({
     id: one.entry,
     probe: one.check.probe,
     tenant: one.server.owner.namespace,
     policy: one.check.policy,
     beginning:
-      (former.size === 0 ? undefined : former.get(nameServer(one, !one.isGrouped))) ??
+      (former.size === 0 ? undefined : former.get(nameServer(one, 'address'))) ??
       beginningOf(one, table.get(one.serviceKey), isFirst),
   }));
 }
@@ -76,19 +70,19 @@ export function describeFormer(
   stateOf: (entry: string) => CheckState | undefined,
 ): ReadonlyMap<string, Beginning> {
   const former = new Map<string, Beginning>();
-  for (const [name, ports] of Map.groupBy(removed, (one) => nameServer(one, one.isGrouped))) {
+  for (const [name, ports] of Map.groupBy(removed, (one) => nameServer(one, 'mark'))) {
     const isUp = ports.every(({ entry }) => stateOf(entry)?.isUp === true);
     former.set(name, { kind: 'new', initialState: isUp ? 'Up' : 'Down' });
   }
   return former;
 }
 
-function nameServer({ server }: CheckedServer, isGrouped: boolean): string {
-  return `${objectKey(server.owner)} ${server.key.rip} ${isGrouped}`;
+function nameServer({ server, service }: CheckedServer, kind: 'mark' | 'address'): string {
+  return `${objectKey(server.owner)} ${server.key.rip} ${service.key.kind === kind}`;
 }
 
 function beginningOf(
-  { serverKey, check, server }: CheckedServer,
+  { serverKey, check, server, service: { policy } }: CheckedServer,
   service: ObservedVirtualService | undefined,
   isFirst: boolean,
 ): Beginning {
@@ -102,8 +96,8 @@ function beginningOf(
   const { weight } = there.config;
   // The object sets weight 0, so the weight in the kernel does not show the server's health.
   if (weight === 0 && server.config.weight === 0) return { kind: 'new', initialState: check.initialState };
-  // This process would know it as failed, so it has only been missing from the objects, and one probe is enough.
-  return weight === 0 && !isFirst
+  // One probe is enough: it has only been missing from the objects, or a lost quorum may have set its weight.
+  return weight === 0 && (!isFirst || policy.hasOwnQuorum)
     ? { kind: 'new', initialState: 'Down' }
     : { kind: 'kept', isUp: weight > 0 };
 }

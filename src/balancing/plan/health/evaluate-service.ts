@@ -73,6 +73,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
       service,
       isUp: isUp(key),
       isSorryServing,
+      isBehindBackup: isSorryServing && policy.hasOwnQuorum && input.view.weightOf(input.key, key) === 0,
       health,
       nowMs,
     });
@@ -267,6 +268,8 @@ interface EffectiveServerInput {
   readonly service: DesiredVirtualService;
   readonly isUp: boolean;
   readonly isSorryServing: boolean;
+  /** Whether the kernel has it at weight 0, which a lost quorum explains as well as a failure. */
+  readonly isBehindBackup: boolean;
   readonly health: ServerHealth | undefined;
   readonly nowMs: number;
 }
@@ -293,8 +296,9 @@ function effectiveServerOf(input: EffectiveServerInput): {
     );
   if (!isUp && (intent === 'Drained' || server.config.weight > 0)) {
     // A server that returns during its drain, or awaits its start, may have connections but has not failed.
-    if (removes && health?.isUp === false && health.checkState?.isProven !== false)
-      return quiesce('Expelled');
+    const isUnknown = health?.checkState?.isProven === false;
+    if (isUnknown && input.isBehindBackup) return quiesce(intent);
+    if (removes && health?.isUp === false && !isUnknown) return quiesce('Expelled');
     return quiesce(intent === 'Drained' ? 'Standby' : server.lastResort ? 'LastResort' : 'Failed');
   }
   if (!isUp && intent === 'Unready' && health?.isUp === false) return quiesce(removes ? 'Standby' : 'Failed');
