@@ -76,3 +76,47 @@ test('bans and allow-lists hold beside rules that iptables prints wrongly or not
     assert.deepEqual([...served, ...reasons, await countJumps()], [...expected, jumps], rules.join('\n'));
   }
 });
+
+test('a native rule changes nothing about the matches that only iptables can print', async (context) => {
+  const { director, run, ask, listProblems } = await layOutDirector(context);
+  const input = (...rules: string[]) => rules.map((rule) => `iptables -A INPUT ${rule}`).join('\n');
+  const rules = input(
+    '-m conntrack --ctstate ESTABLISHED -j ACCEPT',
+    '-d 224.0.0.0/4 -j ACCEPT',
+    '-s 192.0.2.9 -p tcp --dport 22 -j ACCEPT',
+    '-i eth0 -m limit --limit 1000/s -j REJECT',
+    '-s 192.0.2.204 -j DROP',
+  );
+  const results: Record<string, unknown> = {};
+  const note = async (step: string): Promise<void> => {
+    await sleep(3000);
+    results[step] = [...(await ask()).slice(0, 2), ...new Set(listProblems().map(({ reason }) => reason))];
+  };
+  await run(rules);
+  await director.start();
+  await run('nft insert rule ip filter INPUT tcp dport 2022 ct state new accept');
+  await note('during a run');
+  await director.stop();
+  await director.start();
+  await note('after a restart');
+  await run('iptables -I INPUT -s 192.0.2.200 -p tcp --dport 80 -j ACCEPT');
+  await note('with a later allow-list');
+  // The ban is older than the jumps, and follows them once the catch-all has gone.
+  await run(
+    `nft delete rule ip filter INPUT handle $(nft -a list chain ip filter INPUT | sed -n 's/.*limit.*handle //p')`,
+  );
+  await note('without the catch-all');
+  assert.doesNotMatch(await run('nft list chain ip filter INPUT'), /jump LVS-OPEN-/);
+  await director.stop();
+  await run(`nft delete table ip filter\n${rules}`);
+  await run("nft 'insert rule ip filter INPUT ip saddr { 192.0.2.203, 192.0.2.9 } drop'");
+  await director.start();
+  await note('beside a set');
+  assert.deepEqual(results, {
+    'during a run': [true, true, 'TableUnreadable'],
+    'after a restart': [true, true, 'TableUnreadable'],
+    'with a later allow-list': [true, false, 'TableUnreadable'],
+    'without the catch-all': [true, true, 'TableUnreadable'],
+    'beside a set': [true, false, 'TableUnreadable'],
+  });
+});

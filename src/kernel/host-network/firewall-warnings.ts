@@ -56,7 +56,7 @@ export function warnOfUnreadable(table: string): FirewallWarning {
     reason: 'TableUnreadable',
     message:
       `The table "${table}" has a native rule that iptables cannot show. The director writes its rules there all the ` +
-      'same, but takes a denial that it cannot read for a ban, and does not open a firewall that was written with nft.',
+      'same, but may take an unreadable denial for a ban, and does not open a firewall that was written with nft.',
     remedy: `Find the rule with "nft list table ${table}". Move it to a table of its own, or write it with iptables.`,
   };
 }

@@ -18,8 +18,15 @@ import {
   type RootChain,
   type Step,
 } from './clauses.ts';
-import { intersect, subtract, unite, type Destinations } from './destinations.ts';
-import { isBareDenial, type Condition } from './foreign-rule.ts';
+import { allDestinations, intersect, narrow, subtract, unite, type Destinations } from './destinations.ts';
+import {
+  isBareDenial,
+  isGate,
+  isOpeningJump,
+  parseForeignRule,
+  unreadableOld,
+  type Condition,
+} from './foreign-rule.ts';
 import { rulesOf, type ForeignTable } from './foreign-tables.ts';
 
 /** Where our traffic is accepted, so that it passes a catch-all. */
@@ -63,11 +70,14 @@ export function readFirewall(table: ForeignTable, root: RootChain): Firewall {
     (one) => one.path.every(({ rule }) => isBareDenial(rule)) && (root === 'OUTPUT' || !isFirst(one)),
   );
   const reachable = end === undefined ? clauses : clauses.slice(0, clauses.indexOf(end));
-  const catchAlls = new Map(
-    reachable
-      .filter((one) => isCatchAll(one) && !isFirst(one))
-      .map((one) => [one, findWithheld(one, clauses)]),
-  );
+  const hasOld = clauses.some(isOld);
+  const catchAlls = new Map<Clause, Destinations>();
+  for (const one of reachable.filter((each) => each.verdict === 'Deny' && !isFirst(each))) {
+    const withheld =
+      (hasOld ? recallWithheld(one, clauses, table) : undefined) ??
+      (isCatchAll(one) ? findWithheld(one, clauses) : undefined);
+    if (withheld !== undefined) catchAlls.set(one, withheld);
+  }
   const openings = [...catchAlls.keys()].flatMap((one) => findOpening(one, reachable, catchAlls) ?? []);
   return { clauses, end, reachable, dropsByPolicy: table.dropping.has(root), openings };
 }
@@ -112,6 +122,42 @@ function findWithheld(catchAll: Clause, clauses: readonly Clause[]): Destination
     intersect(unite(choosing.map(({ destinations }) => destinations)), catchAll.destinations),
     sparing.flatMap((one) => findSparedWholly(one, catchAll)),
   );
+}
+
+const isOldStep = ({ rule }: Step): boolean => rule.modules.includes(unreadableOld);
+const isOld = ({ path }: Clause): boolean => path.some(isOldStep);
+
+/**
+ * Our jumps before a denial record what was decided while iptables still showed all matches: that it is a catch-all,
+ * and in their gates what it withholds. That stands in for the old rules, and the others can only withhold more.
+ * @returns undefined unless it is a catch-all with such jumps
+ */
+function recallWithheld(
+  denial: Clause,
+  clauses: readonly Clause[],
+  table: ForeignTable,
+): Destinations | undefined {
+  const jumps = denial.path.flatMap(({ chain, index }) => {
+    const rules = rulesOf(table, chain);
+    let start = index;
+    while (table.isOwn(rules[start - 1]?.target ?? '')) start--;
+    return rules.slice(start, index).filter(isOpeningJump);
+  });
+  const conditions = denial.path.flatMap((step) =>
+    step.rule.conditions.filter(({ on }) => on !== 'clients' || !isOldStep(step)),
+  );
+  if (jumps.length === 0 || !isCatchAll({ ...denial, conditions })) return undefined;
+  const gated = jumps
+    .flatMap(({ target }) => (isGate(target) ? (table.ownChains.get(target) ?? []) : []))
+    .filter((text) => text.endsWith(' -j RETURN'))
+    .map((text) => parseForeignRule(text).conditions.reduce(narrow, allDestinations));
+  return unite([
+    ...gated,
+    findWithheld(
+      denial,
+      clauses.filter((one) => one === denial || !isOld(one)),
+    ),
+  ]);
 }
 
 /**

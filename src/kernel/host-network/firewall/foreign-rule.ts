@@ -40,6 +40,15 @@ export interface ForeignRule {
 /** The target of a native rule that looks its verdict up in a map. */
 export const unreadableVerdict = 'UNREADABLE';
 
+/** The module that stands for unreadable matches which iptables may have shown when our jumps were placed. */
+export const unreadableOld = 'unreadable-old';
+
+/** Whether it is a jump of ours past the catch-all behind it. Only those have a comment. */
+export const isOpeningJump = ({ modules, target }: ForeignRule): boolean =>
+  modules.includes('comment') && /^LVS-(?:OPEN|TELL)/.test(target);
+/** See extra-jumps.ts. */
+export const isGate = (chain: string): boolean => /^LVS-OPEN-\d{12}$/.test(chain);
+
 export const isAccept = ({ target }: ForeignRule): boolean => target === 'ACCEPT';
 export const isDenial = ({ target }: ForeignRule): boolean => target === 'DROP' || target === 'REJECT';
 export const isBareDenial = (rule: ForeignRule): boolean => rule.text.startsWith('-j ') && isDenial(rule);

@@ -1,4 +1,5 @@
 import { isEqualJson, isSameList, keepIfEqual } from '#base';
+import { isGate } from '../firewall/foreign-rule.ts';
 import { parseForeignTables } from '../firewall/foreign-tables.ts';
 import {
   acceptsInMangle,
@@ -13,7 +14,6 @@ import {
   type RuleTables,
   type TableName,
 } from '../rules/chain-parts.ts';
-import { isGate } from '../rules/extra-jumps.ts';
 import { findOwnRules, movesJumps, respell } from '../rules/saved-rules.ts';
 import type { HostChainName, StateRule } from '../types.ts';
 import type { Steps } from './run-command.ts';

@@ -70,7 +70,7 @@ export class ListingCompleter {
     );
     for (const name of misprinted) {
       // Earlier releases have opened such a firewall, so it stays open.
-      const chain = this.unreadable.show({ ...place, name }, false);
+      const chain = this.unreadable.show({ ...place, name }, false, chains.get(name));
       if (chain === undefined) chains.delete(name);
       else chains.set(name, chain);
     }

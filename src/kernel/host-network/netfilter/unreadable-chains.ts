@@ -4,10 +4,11 @@
  * inserts our jumps, which are then known by their handles. A jump that another process has written is replaced once.
  */
 import { inParts, LvsError } from '#base';
-import { parseForeignRule } from '../firewall/foreign-rule.ts';
+import { isOpeningJump, parseForeignRule, unreadableOld } from '../firewall/foreign-rule.ts';
 import { isOfCluster } from '../firewall/foreign-tables.ts';
 import { ownChainPattern } from '../own-chains.ts';
 import { isLastJump } from '../rules/extra-jumps.ts';
+import { respell } from '../rules/saved-rules.ts';
 import {
   decodePorts,
   NFTA_RULE_HANDLE,
@@ -19,7 +20,7 @@ import {
 import { listTables, tableRequest, type NftablesClient } from './nftables-client.ts';
 import { formatChainName, type ChainName } from './nftables-events.ts';
 import type { Steps } from './run-command.ts';
-import type { SavedChain } from './saved-chains.ts';
+import { listLines, type SavedChain } from './saved-chains.ts';
 
 const NFT_MSG_GETRULE = 7;
 const NFT_MSG_DELRULE = 8;
@@ -39,6 +40,8 @@ interface Copy {
   readonly rules: readonly PrintedRule[];
   /** The jumps that this process has written, by their handles. */
   readonly written: Map<bigint, string>;
+  /** The rules whose unreadable matches are `unreadableOld`. Undefined while iptables still lists the chain. */
+  readonly old: ReadonlySet<bigint> | undefined;
 }
 
 /** What one input of `iptables-restore` does to a chain. */
@@ -51,6 +54,7 @@ interface Edit {
 }
 
 const isOwn = ({ target = '' }: PrintedRule): boolean => ownChainPattern.test(target);
+const isOpening = (rule: PrintedRule): boolean => isOwn(rule) && isOpeningJump(parseForeignRule(rule.text));
 const targetOf = (text: string): string => text.slice(text.lastIndexOf(' ') + 1);
 
 export class UnreadableChains {
@@ -92,9 +96,10 @@ export class UnreadableChains {
   /**
    * @param hidesNative whether to show a firewall that was written with nft as if it denied nothing. Its owner opens its
    * ports, so we must pass neither its policy nor its last rule.
+   * @param listed what iptables has printed, which is right but for the rules with sets
    * @returns undefined if the chain has gone
    */
-  show(chain: ChainName, hidesNative: boolean): SavedChain | undefined {
+  show(chain: ChainName, hidesNative: boolean, listed?: SavedChain): SavedChain | undefined {
     const found = this.#dump(chain);
     if (found === undefined || !this.#nftables.hasChain(chain)) return undefined;
     const key = formatChainName(chain);
@@ -102,13 +107,18 @@ export class UnreadableChains {
     const isNative =
       hidesNative && base !== undefined && chain.table === 'filter' && !this.#isOpenedByUs(chain, found);
     const { written = new Map<bigint, string>() } = this.#copies.get(key) ?? {};
-    const rules = found.map((rule) => {
-      if (!isOwn(rule))
-        return { ...rule, text: isNative ? unreadable : this.#resolvePorts(chain, rule.text) };
-      const text = written.get(rule.handle) ?? '';
-      return { ...rule, text: targetOf(text) === rule.target ? text : `${unreadable} -j ${rule.target}` };
-    });
-    if (!ownChainPattern.test(chain.name)) this.#copies.set(key, { chain, rules, written });
+    const lines = listLines(listed);
+    const old = lines.length === found.length ? undefined : this.#findOld(chain, found);
+    const print = (rule: PrintedRule, index: number): string => {
+      if (old === undefined && !rule.hasSet)
+        return respell(lines[index]?.slice(`-A ${chain.name} `.length) ?? '');
+      const known = written.get(rule.handle) ?? '';
+      if (isOwn(rule)) return targetOf(known) === rule.target ? known : `${unreadable} ${rule.text}`;
+      const text = isNative ? unreadable : this.#resolvePorts(chain, rule.text);
+      return old?.has(rule.handle) === true ? text.replace(unreadable, `-m ${unreadableOld}`) : text;
+    };
+    const rules = found.map((rule, index) => ({ ...rule, text: print(rule, index) }));
+    if (!ownChainPattern.test(chain.name)) this.#copies.set(key, { chain, rules, written, old });
     return {
       policy: base === undefined ? '-' : base.isDenying && !isNative ? 'DROP' : 'ACCEPT',
       text: rules.map(({ text }) => `-A ${chain.name} ${text}\n`).join(''),
@@ -179,6 +189,33 @@ export class UnreadableChains {
         `The director's old rules in the chain ${formatChainName(chain)} were not deleted.`,
       );
     }
+  }
+
+  /** Selects the rules that may have been readable when our jumps were placed. Any later one may be a restriction. */
+  #findOld(chain: ChainName, found: readonly PrintedRule[]): ReadonlySet<bigint> {
+    if (chain.table !== 'filter') return new Set();
+    const { rules = [], old } = this.#copies.get(formatChainName(chain)) ?? {};
+    if (old !== undefined) {
+      const present = new Set(found.map(({ handle }) => handle));
+      // A ban must not inherit the jumps of a deleted catch-all.
+      const isHeir = (index: number): boolean => {
+        const [jump, gone] = [rules[index - 2], rules[index - 1]];
+        return (
+          jump !== undefined && gone !== undefined && isOwn(jump) && !isOwn(gone) && !present.has(gone.handle)
+        );
+      };
+      return new Set(
+        rules.flatMap(({ handle }, index) =>
+          old.has(handle) && present.has(handle) && !isHeir(index) ? handle : [],
+        ),
+      );
+    }
+    // Handles rise within a table. A catch-all is older than its jumps, but an ACCEPT that chose nobody can be newer.
+    const all = this.#nftables.dump(tableRequest('NFT_MSG_GETRULE', NFT_MSG_GETRULE, chain), printNativeRule);
+    const jumps = all?.filter(isOpening) ?? [];
+    const isOld = ({ handle, target, hasSet }: PrintedRule): boolean =>
+      !hasSet && jumps.some((jump) => handle < jump.handle || target === 'ACCEPT');
+    return new Set(found.filter(isOld).map(({ handle }) => handle));
   }
 
   /** Whether we have opened this firewall before, or it leads to rules by which iptables accepts known connections. */

@@ -16,7 +16,6 @@ export const openJump = '-j LVS-OPEN';
 const earlyGuardJumps = [`! -p tcp ${guardJump}`, `-p tcp -m tcp --tcp-flags SYN,ACK SYN ${guardJump}`];
 /** Release 0.5.0 knows this comment and the names of gates, so a rollback removes both. */
 const closingComment = '-m comment --comment "before a closing rule"';
-export const isGate = (chain: string): boolean => /^LVS-OPEN-\d{12}$/.test(chain);
 
 export function isExtraJump(rule: string): boolean {
   return /^(?:! )?-p tcp .*-j LVS-GUARD$/.test(rule) || rule.includes(`${closingComment} -j LVS-`);

@@ -1,4 +1,5 @@
 import { inParts, isSameList } from '#base';
+import { isGate } from '../firewall/foreign-rule.ts';
 import {
   isProxyJump,
   parseForeignTables,
@@ -16,7 +17,7 @@ import {
   type RuleTables,
   type TableName,
 } from './chain-parts.ts';
-import { areExtraJumpsInPlace, isExtraJump, isGate, placeAmongForeignRules } from './extra-jumps.ts';
+import { areExtraJumpsInPlace, isExtraJump, placeAmongForeignRules } from './extra-jumps.ts';
 import { findJumpPlaces, findStarts } from './jump-places.ts';
 import { callProxyFirewall, moveProxyJumps, proxyBypassChain, proxyBypassJump } from './proxy-firewall.ts';
 import { answersChain, strayChain } from './rule-tables.ts';

@@ -283,3 +283,36 @@ test("ports that conntrack does not track need no way past kube-proxy's firewall
       ?.chains.has('LVS-KEEP');
   assert.deepEqual([hasBypass([span]), hasBypass([])], [true, false]);
 });
+
+const [ssh, multicast] = ['-s 192.0.2.9/32 -p tcp -m tcp --dport 22 -j ACCEPT', '-d 224.0.0.0/4 -j ACCEPT'];
+const [closing, limited] = ['-i eth0 -j DROP', '-i eth0 -m limit --limit 9/sec -j REJECT'];
+for (const [name, rules, chain = []] of [
+  ['a catch-all with a rate', [accept, limited]],
+  ['an ACCEPT for multicast', [multicast, closing]],
+  ['an ACCEPT for translated connections', ['-m conntrack --ctstate DNAT -j ACCEPT', closing]],
+  ['an allow-list for another port', [ssh, multicast, closing]],
+  ['an allow-list for one VIP', ['-s 192.0.2.9/32 -d 192.0.2.10/32 -j ACCEPT', multicast, closing]],
+  ['an allow-list for all ports', ['-s 192.0.2.9/32 -j ACCEPT', closing]],
+  ['bans around a catch-all', [ssh, ban, limited, ban]],
+  [
+    'a closing chain',
+    [ssh, '-j END'],
+    ['-d 224.0.0.0/4 -j DROP', '-p tcp -m limit --limit 9/sec -j REJECT', '-j DROP'],
+  ],
+] as const)
+  test(`the jumps stay when iptables no longer shows ${name}`, () => {
+    const host = new Host();
+    host.chain('filter', 'INPUT').push(...rules);
+    host.chain('filter', 'END').push(...chain);
+    host.apply(plain);
+    assert.match(host.save(), /before a closing rule/);
+    for (const list of [host.chain('filter', 'INPUT'), host.chain('filter', 'END')])
+      for (const [index, rule] of list.entries())
+        list[index] = rule.replace(
+          /(?:-[sd] \S+ |-m limit \S+ \S+ |-m conntrack --ctstate DNAT )+/,
+          '-m unreadable-old ',
+        );
+    const before = host.save();
+    host.apply(plain);
+    assert.equal(host.save(), before);
+  });
