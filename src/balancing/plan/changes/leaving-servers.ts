@@ -117,7 +117,8 @@ function findExit(
   const intent: Departure = server?.intent ?? (isInherited ? 'Inherited' : 'Removed');
   const udpPorts = countUdpPorts(service.key, state.allocations.marks);
   // Only TCP connections are active. They stay in a group after their port has moved to another service.
-  const isUdp = isUdpService(service.key, state.allocations.marks) && there.connections.active === 0;
+  const hasTcp = service.key.kind === 'mark' && there.connections.active > 0;
+  const isUdp = !hasTcp && isUdpService(service.key, state.allocations.marks);
   const hasFlows = udpPorts > 0 && there.connections.inactive > 0;
   const why = intent === 'Serving' && !desired ? 'Moved' : intent;
   const exit = exitOf(why, server?.fault, {
@@ -159,9 +160,9 @@ function advanceDrain(
     hasFlows && !isUdp && (exit.udp === 'Cut' || (exit.endsMixedFlows && nowMs - sinceMs >= settings.udpMs));
   const isCutShort = mustFreeFlows && nowMs - (exit.tcp === 'Close' ? sinceMs : idleSinceMs) >= closingMs;
   if (isCutShort) return { record, end: end ?? 'DrainDeadline' };
-  // The counts of a new drain may be stale, so only its deadline can end it.
-  const isOver =
-    end === 'Drained' ? before !== undefined : !isKept && (before !== undefined || !exit.keepsPlace);
+  // The counts of a new drain may be stale, so only its deadline can end it. In a group, that depends on the counts.
+  const needsCounts = end === 'Drained' || exit.keepsPlace || (isUdp && service.key.kind === 'mark');
+  const isOver = (end === 'Drained' || !isKept) && (before !== undefined || !needsCounts);
   return { record, end: isOver ? end : undefined };
 }
 

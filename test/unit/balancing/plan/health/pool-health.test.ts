@@ -137,7 +137,7 @@ describe('a sorry server', () => {
     model.evaluate = () => web.effective;
     model.pass();
     const next = new HealthWorld(model.input, model.host.table);
-    assert.equal(next.weights(), '1: out, 2: out, 3: out, 4: out, 99: 1');
+    assert.equal(next.weights(), '1: out, 2: out, 3: 0, 4: 0, 99: 1');
     assert.equal(next.up(1, 2, 3, 4).weights(), '1: 100, 2: 100, 3: 100, 4: 100, 99: out');
   });
 
