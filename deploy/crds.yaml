@@ -2100,7 +2100,8 @@ spec:
                     - durationSeconds
                 ignoredClientFaults:
                   description: "Reasons for which directors do not report failing clients, because such traffic is normal for
-                    this service. Default: none. At most 6 entries."
+                    this service. With ConnectionsRefused, a NAT server whose port is closed also keeps its
+                    share of the clients. Default: none. At most 6 entries."
                   type: array
                   maxItems: 6
                   items:
@@ -8004,7 +8005,8 @@ spec:
                     - durationSeconds
                 ignoredClientFaults:
                   description: "Reasons for which directors do not report failing clients, because such traffic is normal for
-                    this service. Default: none. At most 6 entries."
+                    this service. With ConnectionsRefused, a NAT server whose port is closed also keeps its
+                    share of the clients. Default: none. At most 6 entries."
                   type: array
                   maxItems: 6
                   items:

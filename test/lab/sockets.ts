@@ -57,6 +57,12 @@ export interface AskOptions {
 export class LabSockets {
   readonly #libc = loadLibc();
   readonly #closers = new Set<() => void>();
+  readonly #servers: net.Server[] = [];
+
+  /** Closes the TCP ports, and leaves their connections open. */
+  stopListening(): void {
+    for (const server of this.#servers.splice(0)) server.close();
+  }
 
   close(): void {
     for (const close of this.#closers) close();
@@ -105,6 +111,7 @@ export class LabSockets {
       server.once('error', reject);
       server.listen({ fd }, () => resolve());
     });
+    this.#servers.push(server);
     this.#closers.add(() => {
       for (const socket of sockets) socket.destroy();
       server.close();

@@ -22,6 +22,8 @@ export interface Outcome {
   /** Why the client gets no response. */
   readonly failure?: string;
   readonly connect?: () => Connection;
+  /** Shows the server's reset to the director that it passes. @returns whether the client can try another server */
+  readonly refuse?: () => Promise<boolean | undefined>;
 }
 
 export interface Connection extends Target {
@@ -62,8 +64,31 @@ export function tryNewClient(site: Site, host: Machine, target: Target, path = [
         entry: hop.host.ipvs.connect(hop.service, hop.server, ports[port].protocol),
       })),
     });
-    return { machine, failure: failure ?? failureOfServer(site, machine), connect };
+    const isRefused = !failure && failureOfServer(site, machine) && ports[port].protocol === 'TCP';
+    const refuse = () => refuseClient(site, host, target, server);
+    return {
+      machine,
+      failure: failure ?? failureOfServer(site, machine),
+      connect,
+      ...(isRefused && server.config.forwarding === 'NAT' && { refuse }),
+    };
   });
+}
+
+/** @returns undefined if the client gets the reset */
+async function refuseClient(site: Site, host: Machine, { vip, port }: Target, server) {
+  const { rip } = server.key;
+  const serverPort = server.key.port || ports[port].port;
+  const isOwn = host.has(rip);
+  const isQueued = rulesOfVip(host.rules, rip.replace(/\d+$/, '0')).refusals.some(
+    (span) => span.port <= serverPort && serverPort <= span.endPort,
+  );
+  const source = isOwn ? { ip: vip, port: ports[port].port } : { ip: rip, port: serverPort };
+  const { process } = site.nodes.get(host.number);
+  if (!(isOwn || isQueued) || !(await process?.health.mayHide(source))) return undefined;
+  await new Promise((resolve) => clock.after(50, resolve));
+  const isRunning = site.nodes.get(host.number)?.process === process;
+  return !isRunning || (host.ipvs.expiresEntries && server.config.weight === 0);
 }
 
 function forward(site: Site, host: Machine, target: Target, server, method: string) {

@@ -4,6 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { defaultDirectorConfiguration, defaultFailover } from '#api';
 import { Failover } from '#failover';
 import { DirectorHealth } from '../../src/director/health/director-health.ts';
+import { RefusingServers } from '../../src/director/health/refusing-servers.ts';
 import { Host } from '../../src/director/host/host.ts';
 import { DirectorAgent } from '../../src/director/loop/agent.ts';
 import { FailoverFollower } from '../../src/director/loop/failover-follower.ts';
@@ -30,11 +31,13 @@ export interface DirectorOptions {
 
 export class DirectorProcess {
   readonly prober: ModelProber;
+  readonly health: DirectorHealth;
   readonly source: object;
   /** What `lvs-operator status` would read. */
   status: object | undefined;
   readonly #agent: DirectorAgent;
   readonly #machine: Machine;
+  readonly #refusing: RefusingServers;
   #published: object | undefined;
 
   constructor({ world, machine, stateDirectory, peers, openSource, probe, log }: DirectorOptions) {
@@ -57,6 +60,19 @@ export class DirectorProcess {
     this.#machine = machine;
     this.source = openSource({ remembered: lastGood.load(), onChange: () => this.#agent.wake() });
     this.prober = new ModelProber(probe, { logger, onCheckStates: () => this.#agent.wake('health') });
+    this.health = new DirectorHealth({
+      checkStates: this.prober.checker,
+      nowMs: clock.wallMs,
+      wallMs: clock.wallMs,
+      wasIsolated: files.wasIsolated,
+      refusing: (this.#refusing = new RefusingServers({
+        host,
+        timers: clock,
+        nowMs: clock.wallMs,
+        connect: ({ ip }, timeoutMs) => connect(probe(ip), timeoutMs),
+        onChange: () => this.#agent.wake('health'),
+      })),
+    });
     this.#agent = new DirectorAgent({
       ...common,
       host,
@@ -70,12 +86,7 @@ export class DirectorProcess {
         isMissing: ignore,
         flush: ignore,
       },
-      health: new DirectorHealth({
-        checkStates: this.prober.checker,
-        nowMs: clock.wallMs,
-        wallMs: clock.wallMs,
-        wasIsolated: files.wasIsolated,
-      }),
+      health: this.health,
       followers: failover ? [new FailoverFollower(failover, { ...common, host })] : [],
       statusReporter: new StatusReporter({
         clock,
@@ -92,6 +103,7 @@ export class DirectorProcess {
   }
 
   async stop(): Promise<void> {
+    this.#refusing.close();
     await this.#agent.stop();
     this.source.close();
     this.#machine.files.wasIsolated = this.status?.conditions.some(
@@ -104,6 +116,17 @@ export class DirectorProcess {
     const identity = { version: '0.7.0', nodeName: `n${this.#machine.number}`, kernel, schedulers: [] };
     return this.#published && computeDirectorReport({ ...this.#published, identity, nowMs: clock.nowMs });
   }
+}
+
+/** Connects to the port of the clients. */
+function connect(condition: Condition, timeoutMs: number): Promise<object> {
+  if (condition === 'Silent')
+    return new Promise((resolve) =>
+      clock.after(timeoutMs, () => resolve({ kind: 'failed', reason: 'ConnectTimeout' })),
+    );
+  return Promise.resolve(
+    condition === 'Closed' ? { kind: 'failed', reason: 'ConnectionRefused' } : { kind: 'passed' },
+  );
 }
 
 function configure({ isCluster, directors }: World) {

@@ -110,6 +110,11 @@ export class Judge {
     for (const { service, target, name } of this.#listPorts()) {
       const holders = this.#site.holdersOf(target.vip);
       const outcomes = holders.flatMap((host) => tryNewClient(this.#site, host, target));
+      for (const { refuse } of outcomes)
+        void refuse?.().then((canMove) => {
+          if (canMove === false)
+            this.#breach('Served', `a client of ${name} neither gets its refusal nor moves`);
+        });
       if (!this.#steady.has(name)) continue;
       const failure =
         holders.length === 0 ? 'no director has the VIP' : outcomes.find((one) => one.failure)?.failure;
@@ -170,7 +175,7 @@ export class Judge {
 
   #judgeHolder(service: Service, host, target, name: string) {
     const world = this.#world;
-    const expected = expect(world, service, host.number);
+    const expected = expect(world, service, host.number, target.port);
     const outcomes = tryNewClient(this.#site, host, target);
     const reached = outcomes.map(({ machine }) => machine);
     const failure = outcomes.find((one) => one.failure)?.failure;

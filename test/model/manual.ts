@@ -70,7 +70,7 @@ export interface Expected {
 }
 
 /** What a director that holds the VIP does with new clients. */
-export function expect(world: World, service: Service, director: number): Expected {
+export function expect(world: World, service: Service, director: number, port?: PortName): Expected {
   const { servers, spec, backup } = service;
   const isUp = ({ machine }: Server) => passes(world, service, director, machine);
   const usable = servers.filter(({ machine }) => !isLeftOut(world, service, director, machine));
@@ -89,9 +89,15 @@ export function expect(world: World, service: Service, director: number): Expect
     world.isRouted ||
     world.directors[machine - 1]?.hasSidecar !== false;
   const chosen = isPanicking ? members : up.length > 0 ? up : lastResorts.filter(isUp);
-  const machines = usesBackup
+  const weighted = usesBackup
     ? [backup === 'Master' ? ownPage : backupMachine]
     : chosen.map((one) => one.machine);
+  const isAvoided = (machine: number) =>
+    avoidsRefusals(service, port) &&
+    reaches(world, director, machine) &&
+    conditionOf(world, machine) === 'Closed' &&
+    weighted.some((other) => works(world, director, other));
+  const machines = weighted.filter((machine) => !isAvoided(machine));
   // A server that has a routed VIP as a director balances its clients again.
   const passesOn = (machine: number) =>
     !(world.isRouted && isDirect(service) && machine !== director && machine <= world.directors.length) ||
@@ -111,6 +117,12 @@ export function expect(world: World, service: Service, director: number): Expect
         : isQuorate,
     usesBackup,
   };
+}
+
+/** See "A server that refuses connections" in docs/reference/health-checks.md. */
+function avoidsRefusals({ method, isTogether, spec }: Service, port: PortName | undefined): boolean {
+  const isFree = spec.scheduler.startsWith('w') && spec.persistence === undefined;
+  return method === 'NAT' && !isTogether && isFree && (port === 'http' || port === 'https');
 }
 
 /** 2 if a director has a server of the service that passes, 1 if only a backup, and otherwise 0. */

@@ -10,6 +10,7 @@ export {
   mayBeNetworkFault,
   voidReasons,
   type FailureReason,
+  type ProbeOutcome,
 } from './policy/outcome.ts';
 export {
   beginningFrom,

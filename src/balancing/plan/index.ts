@@ -73,6 +73,8 @@ export {
   type ServiceTrouble,
   type TroubledService,
 } from './health/describe-health.ts';
+export { mayTakeOut, takeOutRefusing, type WithoutRefusing } from './health/refusing.ts';
+export { isNatServer } from './checks/refusal-policy.ts';
 export { quorumOf } from './checks/health-policy.ts';
 export { checkProblem, serverCheck } from './checks/server-check.ts';
 export {
@@ -142,6 +144,7 @@ export {
   type DesiredVirtualService,
   type DirectorFacts,
   type DrainRecord,
+  type Refusal,
   type KeyedResources,
   type MarkAllocation,
   type PlanInput,

@@ -346,6 +346,9 @@ export type Intent =
 /** How a server fails its check: its port is closed, no packet comes from it, or anything else but a refusal to serve. */
 export type ServerFault = 'Refusing' | 'Silent' | 'Broken';
 
+/** How long a server has refused connections. Only a lasting refusal is reported in the status. */
+export type Refusal = 'New' | 'Lasting';
+
 export interface DesiredRealServer {
   readonly key: RealServerKey;
   readonly config: RealServerConfig;
@@ -364,6 +367,8 @@ export interface DesiredRealServer {
   readonly hasGroupWeight?: true;
   /** Set if the weight follows the load. */
   readonly isAdvised?: true;
+  /** Set if the weight is 0 only because it refuses connections (`takeOutRefusing`). */
+  readonly refusal?: Refusal;
   /** Set while the default ramp lowers the weight. */
   readonly isRamping?: true;
   /** For a node, the number of endpoints that its weight represents. @default 1 */
@@ -473,6 +478,8 @@ export interface DesiredState {
   /** The same as lists, which are joined when they are first read. */
   readonly packetRules: PacketRules;
   readonly sysctls: SysctlProfile;
+  /** Whether a client may be about to repeat a SYN whose refusal was dropped. @default false */
+  readonly hasHiddenRefusals?: boolean;
   /** @default none */
   readonly vipProbes?: readonly VipProbe[] | undefined;
   /** Undefined if no VirtualService needs node paths. */

@@ -416,11 +416,12 @@ function explainServer(server: SummedRealServer, view: InspectView): string | un
   const directors = rows.filter((row) => row.state === state).flatMap(({ director }) => director ?? []);
   const { source, directors: all } = view.overview;
   const isOnSome = source.kind === 'Cluster' && directors.length > 0 && directors.length < all.length;
-  const since = state === 'Failing' ? health?.since : drain?.since;
+  const failsCheck = state === 'Failing' && reason !== 'ConnectionsRefused';
+  const since = failsCheck ? health?.since : drain?.since;
   const leftMs = drain && Date.parse(drain.deadline) - Date.parse(view.overview.readAt);
   return [
     reason !== 'Configured' && (message ? `${reason}: ${message.replace(/\.$/, '')}` : reason),
-    state === 'Failing' && health?.lastProbe?.result === 'Passed' && 'recovering',
+    failsCheck && health?.lastProbe?.result === 'Passed' && 'recovering',
     isSuspect && `last probe: ${result}`,
     state === 'Serving' &&
       configuredWeight !== undefined &&

@@ -168,6 +168,11 @@ function provideServers(metrics: HealthMetrics, numbers: Numbers): void {
   metrics.provideSeries('lvs_director_real_server_up', function* () {
     for (const { text, known } of listServers(numbers())) yield [text(), known.isUp ? 1 : 0];
   });
+  metrics.provideSeries('lvs_director_real_server_refusing', function* () {
+    for (const [key, { owner, realServers }] of numbers()?.refusing ?? [])
+      for (const [name, { refusal }] of realServers)
+        if (refusal !== undefined) yield [withLabels(serviceLabels(owner, key), { real_server: name }), 1];
+  });
   metrics.provideSeries('lvs_director_real_server_probe_age_seconds', function* () {
     const now = numbers();
     for (const { text, entry } of listServers(now)) {

@@ -15,6 +15,8 @@ export interface Witnesses {
   readonly prober: Pick<VipProber, 'resultOf' | 'portOf' | 'standInOf'>;
   readonly listNeighbours: () => readonly { readonly ip: IpAddress; readonly linkIndex: number }[];
   readonly isUnresolved: (rip: IpAddress) => boolean;
+  /** The services with a server that is out because it refuses connections. @default none */
+  readonly refusing?: ReadonlyMap<string, unknown> | undefined;
   /** The faults that are reported now, by service. */
   readonly reported: ReadonlyMap<string, readonly ServerFault[]>;
 }
@@ -40,6 +42,7 @@ export function collectEvidence(
     const record = witnesses.traffic.recordOf(key);
     if ((record?.findings.size ?? 0) > 0 || probed.has(key))
       servers.push(...listFaults(key, service, witnesses, nowMs));
+    if (witnesses.refusing?.has(key) === true) servers.push(...listTakenOut(key, service, witnesses));
     if (record?.isUnreached === true && [...service.realServers.values()].some(getsClients))
       unreached.push(service.key.kind === 'address' ? key : witnesses.index.describeAddresses(service));
     const proof =
@@ -118,6 +121,25 @@ function listFaults(
     standIn,
     isOutage,
   }));
+}
+
+/** A server that is out shows no failing clients, but its fault is the same. */
+function listTakenOut(
+  key: string,
+  service: DesiredVirtualService,
+  witnesses: Witnesses,
+): readonly ServerFault[] {
+  const reason = 'ConnectionsRefused';
+  const common = { object: service.owner, service: key, place: key, reason, isOutage: false } as const;
+  return [...service.realServers].flatMap(([realServer, server]) => {
+    if (server.refusal !== 'Lasting') return [];
+    const facts = {
+      ...gatherFacts({ key, service, realServer, server }, witnesses),
+      reason,
+      port: 'closed',
+    } as const;
+    return { ...common, realServer, facts, extent: undefined, standIn: undefined, isOut: true };
+  });
 }
 
 /**

@@ -2,6 +2,7 @@ import { isEqualJson, isLvsError, isSameMap, type IpAddress, type Logger, type T
 import { Checker, sharedNowMs, startProbeWorker } from '#health';
 import type { DesiredState } from '#plan';
 import { isDropping, readConntrack, type ConntrackReading, type TransitionLog } from '#runtime';
+import type { HealthState } from '../health/director-health.ts';
 import type { HostState } from '../host/host-state.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
 import { CapacityWatch, type CapacityWatchOptions } from './capacity-watch.ts';
@@ -21,7 +22,12 @@ export interface EvidenceWatchOptions extends CapacityWatchOptions, TrafficWatch
   readonly transitionLog: TransitionLog;
   /** Returns the desired state with health applied and the host's state, or undefined before the first reconcile. */
   readonly current: () =>
-    { readonly desired: DesiredState; readonly host: Pick<HostState, 'table' | 'addresses'> } | undefined;
+    | {
+        readonly desired: DesiredState;
+        readonly host: Pick<HostState, 'table' | 'addresses'>;
+        readonly health?: Pick<HealthState, 'refusing'>;
+      }
+    | undefined;
   /** Called only when the evidence has changed. */
   readonly onEvidence: (evidence: Evidence) => void;
 }
@@ -130,6 +136,7 @@ export class EvidenceWatch {
         prober: this.#prober,
         isUnresolved: (rip) => (unresolved ??= new Set(this.#options.traffic.listUnresolved())).has(rip),
         listNeighbours: () => (neighbours ??= this.#options.traffic.observeNeighbours()),
+        refusing: this.#options.current()?.health?.refusing,
         reported: Map.groupBy(before.servers, ({ service }) => service),
       },
       nowMs,

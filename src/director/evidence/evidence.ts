@@ -15,10 +15,12 @@ export interface ServerFault {
   readonly place: string;
   readonly reason: ClientFault;
   readonly facts: Facts;
-  /** Undefined if only a probe fails. */
+  /** Undefined if no client is seen to fail. */
   readonly extent: Pick<Finding, 'share' | 'clients' | 'clientCount' | 'mayBeBan'> | undefined;
   /** The connection that tells a ban of some clients from a failure of all. */
   readonly standIn: Target | undefined;
+  /** Whether it gets no new clients because of its refusals. @default false */
+  readonly isOut?: boolean;
   /** Whether no stranger can have caused this evidence, and no other server of the service serves. */
   readonly isOutage: boolean;
 }
@@ -75,8 +77,8 @@ export const mostNamed = 3;
 
 /** Sums the faults of servers up for each VirtualService. */
 export function describeFaults(servers: readonly ServerFault[]): Evidence['services'] {
-  const rank = ({ isOutage, extent }: ServerFault): number =>
-    Number(isOutage) - Number(extent?.mayBeBan === true);
+  const rank = ({ isOutage, isOut, extent }: ServerFault): number =>
+    2 * Number(isOutage) + Number(isOut !== true) - 2 * Number(extent?.mayBeBan === true);
   const worstFirst = servers.toSorted((a, b) => rank(b) - rank(a));
   const faults = new Map<string, ServiceFault>();
   for (const [key, own] of Map.groupBy(worstFirst, ({ object }) => formatObjectRef(object))) {
@@ -104,8 +106,10 @@ export function describeFaults(servers: readonly ServerFault[]): Evidence['servi
   return faults;
 }
 
-function describeSymptom({ reason, place, facts }: ServerFault, subject: string): string {
+function describeSymptom({ reason, place, facts, isOut }: ServerFault, subject: string): string {
   const where = `${subject} (${facts.method})`;
+  if (isOut)
+    return `New clients of ${place} go to the other servers, because connections are refused by the ${where}.`;
   switch (reason) {
     case 'NoResponse':
       return `Clients of ${place} arrive, but no response returns from the ${where}.`;

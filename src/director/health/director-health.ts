@@ -2,6 +2,7 @@ import {
   Caches,
   emptyMap,
   isEqualJson,
+  isSameInputs,
   keepIfEqual,
   listEdits,
   type Clock,
@@ -11,6 +12,7 @@ import {
 import type { ObjectRef, ScriptSpec } from '#api';
 import {
   Checker,
+  probeOnce,
   sharedNowMs,
   startProbeWorker,
   type ProbeRecord,
@@ -25,6 +27,7 @@ import {
   type Check,
   type CheckState,
   type Probe,
+  type Target,
 } from '#health/pure';
 import type { IpvsTable } from '#ipvs';
 import {
@@ -43,6 +46,7 @@ import {
   type HealthView,
 } from '#plan';
 import type { CheckReferences, ReferenceProblem, ReferenceUse } from './check-references.ts';
+import { RefusingServers, type RefusingServersOptions } from './refusing-servers.ts';
 import { TransitionCounter, type TransitionCounts } from './transition-counter.ts';
 
 /** The desired state with the results of health checks applied. */
@@ -56,6 +60,8 @@ export interface StateWithHealth {
 /** The health data for the status. The object keeps its identity while nothing changes. */
 export interface HealthState {
   readonly memory: HealthMemory;
+  /** The services with a server that is out because it refuses connections. */
+  readonly refusing: DesiredState['services'];
   /** Whether health checks run late, because the prober hangs or lacks CPU time. Their results are then stale. */
   readonly isProberLate: boolean;
   /** Checks that cannot run because a referenced object is missing. */
@@ -66,6 +72,7 @@ export interface HealthState {
 
 export const noHealth: HealthState = {
   memory: noHealthMemory,
+  refusing: emptyMap,
   isProberLate: false,
   problems: [],
   clockOffsetMs: 0,
@@ -81,8 +88,7 @@ export interface HealthChecker extends Pick<
 }
 
 /** The figures for the metrics, as of the last reconcile and the prober's last report. */
-export interface HealthNumbers {
-  readonly memory: HealthMemory;
+export interface HealthNumbers extends Pick<HealthState, 'memory' | 'refusing'> {
   readonly transitions: TransitionCounts;
   readonly totals: readonly ProbeTotals[];
   readonly prober: ProberHealth;
@@ -97,6 +103,8 @@ export interface DirectorHealthOptions {
   readonly wallMs: () => number;
   /** Resolves references to Secrets and ConfigMaps. Without it, they are not resolved. */
   readonly references?: CheckReferences | undefined;
+  /** @default servers that refuse connections stay in use */
+  readonly refusing?: RefusingServers | undefined;
   /** Whether most servers were silent when the previous process ended. @default false */
   readonly wasIsolated?: boolean | undefined;
 }
@@ -172,11 +180,12 @@ export class DirectorHealth {
     const isProberLate = this.#isProberLate(now);
     this.#transitions.compare(this.#state.memory, memory);
     const problems = this.#options.references?.problems ?? noHealth.problems;
-    const last = this.#state;
-    if (memory !== last.memory || isProberLate !== last.isProberLate || problems !== last.problems)
-      this.#state = { memory, isProberLate, problems, clockOffsetMs: wallMs() - now };
+    const { desired: effective = answer.desired, refusing = emptyMap } =
+      this.#options.refusing?.apply(answer.desired, caches) ?? {};
+    const next = { ...this.#state, memory, refusing, isProberLate, problems };
+    if (!isSameInputs(this.#state, next)) this.#state = { ...next, clockOffsetMs: wallMs() - now };
     return {
-      desired: answer.desired,
+      desired: effective,
       health: this.#state,
       wakeInMs: answer.wakeAtMs === undefined ? undefined : Math.max(0, answer.wakeAtMs - now),
     };
@@ -193,6 +202,7 @@ export class DirectorHealth {
     const { checkStates } = this.#options;
     return {
       memory: this.#state.memory,
+      refusing: this.#state.refusing,
       transitions: this.#transitions.counts,
       totals: checkStates.totals(),
       prober: checkStates.proberHealth(),
@@ -200,7 +210,12 @@ export class DirectorHealth {
     };
   }
 
+  /** See `RefusingServers.mayHide`. */
+  readonly mayHide = (source: Target): Promise<boolean> =>
+    this.#options.refusing?.mayHide(source) ?? Promise.resolve(false);
+
   async close(): Promise<void> {
+    this.#options.refusing?.close();
     this.#options.references?.close();
     await this.#options.checkStates.close();
   }
@@ -343,13 +358,20 @@ export function openDirectorHealth(options: {
   readonly timers: Timers;
   readonly logger: Logger;
   readonly onCheckStates: () => void;
+  readonly host: RefusingServersOptions['host'];
   readonly scripts?: readonly ScriptSpec[] | undefined;
   readonly references?: CheckReferences | undefined;
   readonly wasIsolated?: boolean;
 }): DirectorHealth {
   const checker = new Checker({ ...options, nowMs: sharedNowMs, startWorker: startProbeWorker });
-  const { clock, references, wasIsolated } = options;
+  const { clock, timers, references, wasIsolated } = options;
   return new DirectorHealth({
+    refusing: new RefusingServers({
+      ...options,
+      nowMs: sharedNowMs,
+      connect: (target, timeoutMs) => probeOnce({ type: 'tcp', settings: {} }, target, timeoutMs, timers),
+      onChange: options.onCheckStates,
+    }),
     checkStates: checker,
     nowMs: sharedNowMs,
     wallMs: () => clock.wallMs(),

@@ -7,6 +7,7 @@ import {
   describeServerCheck,
   noHealthMemory,
   type DesiredRealServer,
+  type DesiredState,
   type DrainRecord,
   type HealthMemory,
   type ServerHealth,
@@ -67,6 +68,38 @@ export class HealthTransitions {
     yield isOpening ? { ...transition, ...opening } : transition;
   }
 }
+
+/** Finds the servers that were taken out for their refusals, and those that are back. */
+export function* compareRefusing(
+  before: DesiredState['services'] | undefined,
+  after: DesiredState['services'],
+  { services }: DesiredState,
+): Generator<Transition> {
+  for (const { key: ipvsService, was, is } of listEdits(before, after)) {
+    const { owner, realServers = [] } = services.get(ipvsService) ?? {};
+    for (const [realServer, { config }] of realServers) {
+      const [wasOut, isOut] = [was, is].map((one) => one?.realServers.get(realServer)?.refusal !== undefined);
+      if (wasOut === isOut || (wasOut && config.weight === 0)) continue;
+      const [type, reason, line, cause] = refusalTransitions[isOut ? 'out' : 'back'];
+      const message = `${realServer} ${line}: ${cause}.`;
+      yield {
+        owner,
+        type,
+        reason,
+        message,
+        line: `real server ${line}`,
+        keys: { ipvsService, realServer, cause },
+      };
+    }
+  }
+}
+
+export const refusalCause = 'its port refuses connections';
+
+const refusalTransitions = {
+  out: ['Warning', 'ConnectionsRefused', 'gets no new clients', refusalCause],
+  back: ['Normal', 'ServerUp', 'gets new clients again', 'it accepts connections, or no other is left'],
+} as const;
 
 /** A server that is down without a reason has not been probed by this process. */
 function stateOf({ isUp, checkState }: ServerHealth): 'Up' | 'Down' | 'Unprobed' {

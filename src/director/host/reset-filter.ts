@@ -1,4 +1,5 @@
 import type { Failover } from '#failover';
+import type { Target } from '#health/pure';
 import type { Link } from '#host-network';
 import type { KernelTable } from './kernel-table.ts';
 
@@ -33,18 +34,24 @@ export class ResetFilter {
     this.#table = table;
   }
 
-  /** @returns whether services are missing, so that a reconcile should begin now */
-  filterQueued(nowMs: number): boolean {
+  /**
+   * @param mayHide decides on a reset that answers a SYN, by its source
+   * @returns whether services are missing, so that a reconcile should begin now
+   */
+  filterQueued(nowMs: number, mayHide: (source: Target) => Promise<boolean>): boolean {
     if (this.#table.losses !== this.#lossesSeen) this.#lostMs = nowMs;
     this.#lossesSeen = this.#table.losses;
     const isRepairing = this.#table.isRepairing && nowMs < this.#lostMs + longestRepairMs;
     if (isRepairing || nowMs === this.#lostMs) this.#dropsUntilMs = nowMs + heldAfterLossMs;
     let isMissing = false;
-    this.#link.issueVerdicts((family) => {
-      const isServing = this.#table.isServing(family);
-      isMissing ||= !isServing;
-      if (!isServing || nowMs < this.#dropsUntilMs) return false;
-      return this.#failover?.judgeAnswers() ?? true;
+    this.#link.issueVerdicts({
+      isRight: (family) => {
+        const isServing = this.#table.isServing(family);
+        isMissing ||= !isServing;
+        if (!isServing || nowMs < this.#dropsUntilMs) return false;
+        return this.#failover?.judgeAnswers() ?? true;
+      },
+      mayHide: ({ source, sourcePort }) => mayHide({ ip: source, port: sourcePort }),
     });
     return isMissing;
   }

@@ -87,7 +87,7 @@ export interface ActiveDirectorOptions extends DirectorOptions {
   readonly isInCluster?: boolean;
 }
 
-/** The longest time that a reply from the host itself, such as a TCP reset, waits for its NFQUEUE verdict. */
+/** The longest time until the director reads a queued packet, such as a TCP reset. */
 const answersWaitMs = 100;
 
 /** The running part of a director, which reconciles this host's kernel with a source. */
@@ -184,7 +184,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       readTraffic: () => traffic.read(),
       readCounters: () => readCounters({ agent, host, health, traffic, reports }),
       start: async () => {
-        stopFiltering = watchHost(options, host, agent);
+        stopFiltering = watchHost(options, { host, health, agent });
         await agent.start();
         scripts?.start();
         evidence.start();
@@ -238,14 +238,22 @@ async function readCounters(parts: {
 }
 
 /** Handles what cannot wait for the drift check. @returns a function that stops it */
-function watchHost({ timers, clock }: DirectorOptions, host: Host, agent: DirectorAgent): () => void {
+function watchHost(
+  { timers, clock }: DirectorOptions,
+  {
+    host,
+    health,
+    agent,
+  }: { readonly host: Host; readonly health: DirectorHealth; readonly agent: DirectorAgent },
+): () => void {
   let cancel = (): void => {};
   const filter = (): void => {
     cancel = timers.after(answersWaitMs, filter);
     // After an error, the slower probes of the reconcile do the same, and report theirs.
     attempt(() => host.failover?.watchForTakeover());
     const hasLostVip = host.restoreLosses(false);
-    if (host.resets.filterQueued(clock.monotonicMs()) || hasLostVip) agent.wake('kernel event');
+    if (host.resets.filterQueued(clock.monotonicMs(), health.mayHide) || hasLostVip)
+      agent.wake('kernel event');
   };
   filter();
   return () => cancel();
@@ -268,6 +276,7 @@ function openChecks(
       scripts,
       wasIsolated,
       onCheckStates: wake,
+      host,
     }),
     scripts: options.isStandalone === true ? openScripts(options, host.failover, wake) : undefined,
   };

@@ -11,6 +11,7 @@ import {
   type ServiceHealth,
 } from '#plan';
 import { isFull } from '../evidence/full-servers.ts';
+import { refusalCause } from '../health/transitions.ts';
 import type { FailingStatus } from '../status/director-status.ts';
 import type { ServerFault } from '../evidence/evidence.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
@@ -109,6 +110,8 @@ function explainNoClients(
   if (desired?.refuses) return idle('Refusing', 'the director refuses this share of the clients');
   if (weight > 0) return undefined;
   if (failure !== undefined) return explainFailure(failure);
+  if (desired?.refusal !== undefined)
+    return { state: 'Failing', reason: 'ConnectionsRefused', message: refusalCause };
   if (service?.standbys.has(address) === true)
     return idle('Standby', 'it declines its check, and the expected number of others are up');
   if (desired?.isSorry === true && service?.isSorryServing !== true && drain === undefined)

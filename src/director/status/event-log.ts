@@ -4,6 +4,7 @@ import type { OverviewEvent } from '#overview';
 import { formatEntry, type DrainRecord } from '#plan';
 import type { TransitionLog } from '#runtime';
 import {
+  compareRefusing,
   describeDrainEnd,
   describeDrainStart,
   HealthTransitions,
@@ -46,6 +47,8 @@ export class EventLog {
 
   compare(before: ReconcileResult | undefined, after: ReconcileResult): void {
     for (const transition of this.#health.take(after.health.memory)) this.#report(transition);
+    for (const transition of compareRefusing(before?.health.refusing, after.health.refusing, after.desired))
+      this.#report(transition);
     if (before?.ledger.drains !== after.ledger.drains) this.#compareDrains(before, after);
     if (before === undefined || before.desired.refusals === after.desired.refusals) return;
     const known = new Set(before.desired.refusals.map(({ object, message }) => `${object.name} ${message}`));

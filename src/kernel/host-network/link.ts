@@ -1,7 +1,7 @@
-import { isLvsError, type IpAddress, type IpFamily, type LvsError } from '#base';
+import { isLvsError, type IpAddress, type LvsError } from '#base';
 import { loadLibc, type Libc, type NetlinkDebug } from '#netlink';
 import { Announcer, type StartTimer } from './announcement/announcer.ts';
-import { AnswerQueue, type AnswerVerdict } from './netfilter/answer-queue.ts';
+import { AnswerQueue, type AnswerJudge } from './netfilter/answer-queue.ts';
 import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
 import { RingSets } from './netfilter/ring-sets.ts';
 import { BfdPorts } from './own-tables/bfd-ports.ts';
@@ -156,11 +156,8 @@ export interface Link {
   readonly ringSets: Pick<RingSets, 'create' | 'count' | 'remove'>;
   /** Removes our chains and the jumps to them, our other devices, and `lvs0` once it is empty. Used by `cleanup`. */
   removeEverything(): void;
-  /**
-   * Accepts or drops the queued responses that the host itself has sent for VIPs, such as resets.
-   * @param isRight called once for each family that has queued packets; false drops them
-   */
-  issueVerdicts(isRight: (family: IpFamily) => AnswerVerdict): void;
+  /** Accepts or drops the queued packets: the host's own resets and ICMP errors for VIPs, and forwarded resets. */
+  issueVerdicts(judge: AnswerJudge): void;
   /** Whether addresses or links may have changed since the last call; true at first. Costs a few system calls. */
   pollAddressesChanged(): boolean;
   /** Idempotent. Leaves the host as it is. */
@@ -236,9 +233,9 @@ export function openLink(options: LinkOptions = {}): Link {
       routes.removeRoutedDevice();
       routes.removeNodePaths();
     },
-    issueVerdicts: (isRight) => {
+    issueVerdicts: (judge) => {
       try {
-        answers?.issueVerdicts(isRight);
+        answers?.issueVerdicts(judge);
       } catch (error) {
         if (!isLvsError(error)) throw error;
         // Once the queue is closed, packets bypass it.

@@ -180,7 +180,8 @@ export const iptablesChains = {
     feature: 'DR or TUN beside conntrack',
   }),
   strayResets: chain('mangle', 'LVS-HOLD', 'FORWARD', {
-    purpose: 'Queues the resets that clients send to NAT servers while the IPVS table is cleared.',
+    purpose:
+      'Queues the refusals of NAT servers, and the resets that clients send to them while the IPVS table is cleared.',
     feature: 'every TCP service',
   }),
   unrouted: chain('mangle', 'LVS-STRAY', 'FORWARD', {

@@ -29,7 +29,7 @@ export { clipToSpans, relayedPorts, subtractSpans } from './rules/port-spans.ts'
 export { countSourcePorts } from './rules/source-nat-rules.ts';
 export { readRuleTables } from './rules/read-rules.ts';
 export { renderRuleTables } from './rules/chain-layout.ts';
-export { serverNetworkBits } from './rules/rule-tables.ts';
+export { serverNetworkBits } from './rules/chain-parts.ts';
 export {
   computeSysctlProfile,
   conntrackPath,

@@ -129,6 +129,8 @@ export interface PacketRules {
   readonly servedHere?: readonly PortSpan[];
   /** The NAT responses to accept. Needed only if `acceptIn` has a FORWARD chain. @default none */
   readonly answers?: readonly NatAnswer[];
+  /** The TCP ports of NAT servers whose refusals are queued for the director. @default none */
+  readonly refusals?: readonly NatAnswer[];
   /** Built-in chains in which foreign rules deny or redirect packets, and our traffic must pass. @default none */
   readonly acceptIn?: readonly HostChain[];
   /** Whether the firewall's owner admits our traffic in those chains of `filter`, and we do not. @default false */

@@ -141,7 +141,7 @@ function programTable(
             return await finish();
           } finally {
             // The services exist now, so the host's replies that were queued in the meantime can be accepted.
-            link.issueVerdicts(() => true);
+            link.issueVerdicts({ isRight: () => true, mayHide: () => Promise.resolve(false) });
             link.close();
             await lock.release();
           }

@@ -72,6 +72,7 @@ const packetRules = object<Omit<PacketRules, 'ring'>>({
   servedHere: optional(list(object<Rule<'servedHere'>>(span))),
   routed: optional(list(object<Rule<'routed'>>(span))),
   answers: optional(list(object<Rule<'answers'>>({ network: ip, protocol, ...ports }))),
+  refusals: optional(list(object<Rule<'refusals'>>({ network: ip, protocol, ...ports }))),
   acceptIn: optional(list(name<Rule<'acceptIn'>>())),
   leavesFirewall: optional(flag),
   uplinks: optional(list(text)),

@@ -122,6 +122,11 @@ export const healthMetrics = {
     help: '1 while a real server or sorry server with a health check is up.',
     labels: perRealServer,
   },
+  lvs_director_real_server_refusing: {
+    type: 'gauge',
+    help: '1 while a real server gets no new clients because its port refuses connections. Other servers have no series.',
+    labels: perRealServer,
+  },
   lvs_director_real_server_probe_age_seconds: {
     type: 'gauge',
     help: 'Time since the last probe result for the real server. If it far exceeds the interval, the prober is stuck.',

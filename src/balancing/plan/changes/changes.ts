@@ -150,10 +150,11 @@ function desiredSysctls(
   before: SysctlValues,
 ): SysctlProfile {
   const profile = withoutStrongerSysctls(input.desired.sysctls, input.observed.sysctls, before);
+  const mustReschedule = hasLostEntries || input.desired.hasHiddenRefusals === true;
   const edits = [
     ...(keepingClients.size > 0 && !mustMoveClients ? [[expireQuiescentTemplatePath, '0'] as const] : []),
     // With 1, the SYN of a data connection would leave the entry that ip_vs_ftp has made for a draining server.
-    ...(hasLostEntries && !hasTrait(rules, 'ftp') ? [[expireNodestConnPath, '1'] as const] : []),
+    ...(mustReschedule && !hasTrait(rules, 'ftp') ? [[expireNodestConnPath, '1'] as const] : []),
   ].filter(([path]) => profile.has(path));
   return edits.length === 0 ? profile : new Map([...profile, ...edits]);
 }

@@ -10,7 +10,7 @@ import {
   type PacketRules,
 } from '#host-network/pure';
 import type { IpvsTable } from '#ipvs/pure';
-import { collectNatAnswers } from '../host/nat-answers.ts';
+import { collectNatAnswers, collectRefusalPorts } from '../host/nat-answers.ts';
 import { pairServices } from '../host/service-pairs.ts';
 import type { Allocations, DesiredState, RuleSources } from '../types.ts';
 import { findLeftovers, withLeftovers, type Leftovers } from './leftover-rules.ts';
@@ -29,6 +29,7 @@ interface DesiredRulesInput extends RuleSources {
 interface Sources extends RuleSources {
   readonly leftovers: ReadonlyMap<string, Leftovers>;
   readonly answers: ReturnType<typeof collectNatAnswers>;
+  readonly refusals: ReturnType<typeof collectRefusalPorts>;
   readonly stray: ReadonlySet<IpAddress>;
   readonly inForce: PacketRules;
 }
@@ -45,7 +46,8 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
     isForwardDenied && host.leavesFirewall !== true ? pairs : emptyMap,
     caches,
   );
-  const sources = { parts, host, leftovers, answers, stray: new Set(input.stray), inForce };
+  const refusals = collectRefusalPorts(pairs, caches);
+  const sources = { parts, host, leftovers, answers, refusals, stray: new Set(input.stray), inForce };
   const [partsOf, leftoversOf] = [caches.index(vipsOfPart, parts), caches.index(vipsOfLeftovers, leftovers)];
 
   const slot = caches.slot(lastRules);
@@ -61,7 +63,8 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
       if (!split.has(key)) split.set(key, splitByAddress(parts.get(key) ?? {}));
       return split.get(key)?.get(vip) ?? {};
     });
-    return withLeftovers(joinAddressRules([...wanted, { answers: answers.get(vip) ?? [] }]), {
+    const ofServers = { answers: answers.get(vip) ?? [], refusals: refusals.get(vip) ?? [] };
+    return withLeftovers(joinAddressRules([...wanted, ofServers]), {
       vip,
       leftovers: (leftoversOf.get(vip) ?? []).flatMap((key) => leftovers.get(key) ?? []),
       isStray: sources.stray.has(vip),
@@ -78,7 +81,9 @@ function listAffected(last: Sources | undefined, now: Sources): readonly IpAddre
   return [
     ...listEdits(last?.parts, now.parts).flatMap(({ was, is }) => [was, is].flatMap(vipsOfPart)),
     ...listEdits(last?.leftovers, now.leftovers).flatMap(({ was, is }) => [was, is].flatMap(vipsOfLeftovers)),
-    ...listEdits(last?.answers, now.answers).flatMap(({ was, is }) => (is ?? was)?.[0]?.network ?? []),
+    ...[...listEdits(last?.answers, now.answers), ...listEdits(last?.refusals, now.refusals)].flatMap(
+      ({ was, is }) => (is ?? was)?.[0]?.network ?? [],
+    ),
     ...[...now.stray, ...(last?.stray ?? [])].filter((vip) => now.stray.has(vip) !== last?.stray.has(vip)),
   ];
 }

@@ -96,8 +96,9 @@ function beginningOf(
   const { weight } = there.config;
   // The object sets weight 0, so the weight in the kernel does not show the server's health.
   if (weight === 0 && server.config.weight === 0) return { kind: 'new', initialState: check.initialState };
-  // One probe is enough: it has only been missing from the objects, or a lost quorum may have set its weight.
-  return weight === 0 && (!isFirst || policy.hasOwnQuorum)
+  // One probe is enough if the weight need not come from a failed check: this process would know of that, a lost
+  // quorum sets it too, and `Remove` would have deleted the server.
+  return weight === 0 && (!isFirst || policy.hasOwnQuorum || policy.onFailure === 'Remove')
     ? { kind: 'new', initialState: 'Down' }
     : { kind: 'kept', isUp: weight > 0 };
 }

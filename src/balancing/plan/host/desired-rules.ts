@@ -41,7 +41,7 @@ export const ownerKindAnnotation = 'networking.lvs-operator.io/owner-kind';
 /** The iptables rules of one VirtualService. */
 export type PacketRulesPart = Omit<
   AddressRules,
-  'answers' | 'ftp' | 'openVips' | 'sharedVips' | 'sourceVips'
+  'answers' | 'refusals' | 'ftp' | 'openVips' | 'sharedVips' | 'sourceVips'
 > & {
   /** Whether this host is one of its real servers. */
   readonly hasOwnServer: boolean;

@@ -1,5 +1,6 @@
 import { ipFamily, maskAddress, type Caches, type IpAddress } from '#base';
 import { serverNetworkBits, type NatAnswer } from '#host-network/pure';
+import { avoidsRefusals } from '../checks/refusal-policy.ts';
 import { hasOwnerFlag } from '../types.ts';
 import { spansOf, type ServicePair } from './service-pairs.ts';
 
@@ -9,6 +10,19 @@ export function collectNatAnswers(
   caches: Caches,
 ): ReadonlyMap<string, readonly NatAnswer[]> {
   return caches.group(networkOf, caches.map(parseAnswer, caches.tally(listAnswers, pairs)));
+}
+
+/** Returns those of the services in which a refusal can take a server out. */
+export function collectRefusalPorts(
+  pairs: ReadonlyMap<string, ServicePair>,
+  caches: Caches,
+): ReadonlyMap<string, readonly NatAnswer[]> {
+  return caches.group(networkOfRefusal, caches.map(parseRefusal, caches.tally(listRefusalPorts, pairs)));
+}
+
+function listRefusalPorts(pair: ServicePair): Iterable<string> {
+  const service = pair.desired ?? pair.observed;
+  return service !== undefined && avoidsRefusals(service) ? listAnswers(pair) : [];
 }
 
 /** Draining servers are only in the kernel. A mark service keeps the ports that its clients connect to. */
@@ -40,3 +54,6 @@ function parseAnswer(key: string): NatAnswer {
 }
 
 const networkOf = ({ network }: NatAnswer): string => network;
+// `Caches` keeps a result by its function, so each use needs its own.
+const networkOfRefusal = (port: NatAnswer): string => networkOf(port);
+const parseRefusal = (key: string): NatAnswer => parseAnswer(key);

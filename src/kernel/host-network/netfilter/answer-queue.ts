@@ -1,4 +1,4 @@
-import { ipFromBytes, type IpFamily } from '#base';
+import { attempt, ipFromBytes, type IpFamily } from '#base';
 import {
   AF_INET6,
   NetlinkSocket,
@@ -8,24 +8,25 @@ import {
   NLM_F_REQUEST,
   type Libc,
 } from '#netlink';
-import { answerQueueNumber } from '../rules/rule-tables.ts';
+import { queueNumbers } from '../rules/reset-rules.ts';
 import type { Tuple } from './conntrack-codec.ts';
 
 /**
  * The queue in which the host's own responses wait for a verdict (nfnetlink_queue). Our rules queue the resets that the
  * host's TCP stack sends for a VIP, and the "port unreachable" errors for its UDP ports. These are correct when IPVS
  * has forgotten a connection, and wrong while another program has flushed the IPVS table. Only the table tells the two
- * cases apart.
+ * cases apart. A second queue has the resets of NAT servers, among which are their refusals.
  */
 
 // include/uapi/linux/netfilter/nfnetlink.h and nfnetlink_queue.h
 const NETLINK_NETFILTER = 12;
 const NFNL_SUBSYS_QUEUE = 3;
 const NFQNL_MSG_PACKET = 0;
+const NFQNL_MSG_VERDICT = 1;
 const NFQNL_MSG_CONFIG = 2;
-const NFQNL_MSG_VERDICT_BATCH = 3;
 const NFQA_CFG_CMD = 1;
 const NFQA_CFG_PARAMS = 2;
+const NFQA_CFG_QUEUE_MAXLEN = 3;
 const NFQA_CFG_MASK = 4;
 const NFQA_CFG_FLAGS = 5;
 const NFQNL_CFG_CMD_BIND = 1;
@@ -41,12 +42,33 @@ const NFGENMSG_LENGTH = 4;
 const NF_DROP = 0;
 const NF_ACCEPT = 1;
 
-/** The longest IPv4 header, and the ports. */
-const copiedBytes = 64;
+/** The longest IPv4 header, and the TCP header up to its flags. */
+const copiedBytes = 76;
 const IPPROTO_TCP = 6;
+const TCP_ACK = 0x10;
+
+type QueueName = keyof typeof queueNumbers;
+/** Further packets pass at once, so the length also limits how many are judged between two calls. */
+const queueLengths: Readonly<Record<QueueName, number>> = { answers: 1024, refusals: 256 };
 
 /** Whether a response passes. It gets the addresses of a TCP reset, and undefined for an ICMP error. */
 export type AnswerVerdict = boolean | ((reset: Tuple | undefined) => boolean);
+
+export interface AnswerJudge {
+  /** Called once for each family that has packets in the first queue. */
+  isRight(family: IpFamily): AnswerVerdict;
+  /** Whether to drop a reset that answers a SYN. It passes if that stays open for `mostWaits` calls. */
+  mayHide(refusal: Tuple): Promise<boolean>;
+}
+
+interface QueuedPacket {
+  readonly queue: QueueName;
+  readonly id: number;
+  waits: number;
+}
+
+/** A busy director needs several turns of its event loop for a verdict, and a silent server never gives one. */
+const mostWaits = 3;
 
 const messageType = (message: number): number => (NFNL_SUBSYS_QUEUE << 8) | message;
 
@@ -54,57 +76,57 @@ export class AnswerQueue {
   readonly #socket: NetlinkSocket;
   readonly #writer = new MessageWriter();
   readonly #buffer = new Uint8Array(64 * 1024);
+  /** The packets that have no verdict yet. */
+  readonly #waiting = new Set<QueuedPacket>();
 
   private constructor(socket: NetlinkSocket) {
     this.#socket = socket;
   }
 
-  /** @returns undefined if the kernel has no NFQUEUE, or another program has bound our queue number */
+  /** @returns undefined if the kernel has no NFQUEUE, or another program has bound our first queue number */
   static open(libc: Libc): AnswerQueue | undefined {
     const queue = new AnswerQueue(NetlinkSocket.open({ libc, protocol: NETLINK_NETFILTER }));
-    if (queue.#bind()) return queue;
-    queue.close();
-    return undefined;
+    if (!queue.#bind('answers')) return void queue.close();
+    queue.#bind('refusals');
+    return queue;
   }
 
-  /**
-   * Issues a verdict for every queued packet. Never blocks.
-   * @param isRight called once for each family that has queued packets; false drops them
-   */
-  issueVerdicts(isRight: (family: IpFamily) => AnswerVerdict): void {
-    const verdicts = new Map<IpFamily, AnswerVerdict>();
-    const ids: { readonly id: number; readonly isAccepted: boolean }[] = [];
+  /** Issues a verdict for every queued packet, or asks for one. Never blocks. */
+  issueVerdicts(judge: AnswerJudge): void {
+    for (const packet of this.#waiting) if (++packet.waits >= mostWaits) this.#decide(packet, true);
+    const verdicts: Partial<Record<IpFamily, AnswerVerdict>> = {};
     this.#receive((message) => {
       if (message.type !== messageType(NFQNL_MSG_PACKET)) return;
       const family = message.u8(0) === AF_INET6 ? 'IPv6' : 'IPv4';
-      const verdict = verdicts.get(family) ?? isRight(family);
-      verdicts.set(family, verdict);
-      const isAccepted =
-        typeof verdict === 'boolean'
-          ? verdict
-          : verdict(readTcp(readAttribute(message, NFQA_PAYLOAD), family));
-      // struct nfqnl_msg_packet_hdr begins with the id.
-      ids.push({ id: readAttribute(message, NFQA_PACKET_HDR)?.readUInt32BE() ?? 0, isAccepted });
+      const packet = identify(message);
+      const reset = readTcp(readAttribute(message, NFQA_PAYLOAD), family);
+      const verdict = packet.queue === 'refusals' || (verdicts[family] ??= judge.isRight(family));
+      const isRight = typeof verdict === 'boolean' ? verdict : verdict(reset);
+      this.#waiting.add(packet);
+      if (!isRight || reset?.isRefusal !== true) return this.#decide(packet, isRight);
+      void judge.mayHide(reset).then((isHidden) => attempt(() => this.#decide(packet, !isHidden)));
     });
-    // A batch verdict covers all packets up to an id, so one is sent for each run of equal verdicts.
-    for (const [index, { id, isAccepted }] of ids.entries()) {
-      if (ids[index + 1]?.isAccepted === isAccepted) continue;
-      this.#send(NFQNL_MSG_VERDICT_BATCH, (writer) => {
-        const start = writer.beginAttribute(NFQA_VERDICT_HDR);
-        writer.u32be(isAccepted ? NF_ACCEPT : NF_DROP);
-        writer.u32be(id);
-        writer.endAttribute(start);
-      });
-    }
   }
 
   /** Idempotent. Without a listener, packets bypass the queue (`--queue-bypass`). */
   close(): void {
+    this.#waiting.clear();
     this.#socket.close();
   }
 
-  #bind(): boolean {
-    this.#send(NFQNL_MSG_CONFIG, (writer) => {
+  #decide(packet: QueuedPacket, isAccepted: boolean): void {
+    if (!this.#waiting.has(packet)) return;
+    this.#send(packet.queue, NFQNL_MSG_VERDICT, (writer) => {
+      const start = writer.beginAttribute(NFQA_VERDICT_HDR);
+      writer.u32be(isAccepted ? NF_ACCEPT : NF_DROP);
+      writer.u32be(packet.id);
+      writer.endAttribute(start);
+    });
+    this.#waiting.delete(packet);
+  }
+
+  #bind(queue: QueueName): boolean {
+    this.#send(queue, NFQNL_MSG_CONFIG, (writer) => {
       const command = writer.beginAttribute(NFQA_CFG_CMD);
       writer.u8(NFQNL_CFG_CMD_BIND);
       writer.zeros(3);
@@ -113,24 +135,27 @@ export class AnswerQueue {
       writer.u32be(copiedBytes);
       writer.u8(NFQNL_COPY_PACKET);
       writer.endAttribute(parameters);
+      writer.attributeU32be(NFQA_CFG_QUEUE_MAXLEN, queueLengths[queue]);
       writer.attributeU32be(NFQA_CFG_MASK, NFQA_CFG_F_FAIL_OPEN);
       writer.attributeU32be(NFQA_CFG_FLAGS, NFQA_CFG_F_FAIL_OPEN);
     });
     let isBound = true;
+    // A packet may have arrived already, and must not stay without a verdict.
     this.#receive((message) => {
       if (message.type === NLMSG_ERROR && message.errorNumber() !== 0) isBound = false;
+      else if (message.type === messageType(NFQNL_MSG_PACKET)) this.#waiting.add(identify(message));
     });
     return isBound;
   }
 
-  #send(message: number, encode: (writer: MessageWriter) => void): void {
+  #send(queue: QueueName, message: number, encode: (writer: MessageWriter) => void): void {
     const writer = this.#writer;
     writer.reset();
     writer.begin(messageType(message), NLM_F_REQUEST, 0);
     // The family is unspecified, because a queue for one family receives no packets of the other.
     writer.u8(0);
     writer.u8(0);
-    writer.u16be(answerQueueNumber);
+    writer.u16be(queueNumbers[queue]);
     encode(writer);
     writer.end();
     this.#socket.send(writer.buffer, writer.length);
@@ -148,21 +173,32 @@ export class AnswerQueue {
   }
 }
 
+function identify(message: MessageReader): QueuedPacket {
+  const queue = ((message.u8(2) << 8) | message.u8(3)) === queueNumbers.answers ? 'answers' : 'refusals';
+  // struct nfqnl_msg_packet_hdr begins with the id.
+  return { queue, id: readAttribute(message, NFQA_PACKET_HDR)?.readUInt32BE() ?? 0, waits: 0 };
+}
+
 function readAttribute(message: MessageReader, type: number): Buffer | undefined {
   const attributes = message.attributes(NFGENMSG_LENGTH, 'NFQNL_MSG_PACKET');
   while (attributes.next()) if (attributes.type === type) return Buffer.from(attributes.bytes('NFQA'));
   return undefined;
 }
 
-function readTcp(packet: Buffer | undefined, family: IpFamily): Tuple | undefined {
+function readTcp(
+  packet: Buffer | undefined,
+  family: IpFamily,
+): (Tuple & { readonly isRefusal: boolean }) | undefined {
   if (packet === undefined) return undefined;
   const [protocolAt, sourceAt, size, portsAt] =
     family === 'IPv4' ? [9, 12, 4, 4 * (packet.readUInt8() & 0xf)] : [6, 8, 16, 40];
-  if (packet[protocolAt] !== IPPROTO_TCP || packet.length < portsAt + 4) return undefined;
+  if (packet[protocolAt] !== IPPROTO_TCP || packet.length < portsAt + 14) return undefined;
   return {
     source: ipFromBytes(packet.subarray(sourceAt, sourceAt + size)),
     sourcePort: packet.readUInt16BE(portsAt),
     destination: ipFromBytes(packet.subarray(sourceAt + size, sourceAt + 2 * size)),
     destinationPort: packet.readUInt16BE(portsAt + 2),
+    // A reset has ACK and the sequence number 0 if it answers a segment without ACK (RFC 9293, 3.10.7.1).
+    isRefusal: packet.readUInt32BE(portsAt + 4) === 0 && (packet.readUInt8(portsAt + 13) & TCP_ACK) !== 0,
   };
 }

@@ -24,6 +24,7 @@ export const addressLists = [
   'servedHere',
   'routed',
   'answers',
+  'refusals',
   'tracked',
   'direct',
 ] as const;
@@ -123,6 +124,8 @@ export function normalizeAddressRules(
   const listIf = (isListed: boolean): readonly IpAddress[] => (isListed ? [vip] : none);
   const spansOf = (spans: readonly PortSpan[]): readonly PortSpan[] =>
     mergePorts(spans).map(({ protocol, port, endPort }) => ({ vip, protocol, port, endPort }));
+  const answersOf = (ports: readonly Ports[]): AddressRules['answers'] =>
+    mergePorts(ports).map((merged) => ({ network: vip, ...merged }));
   const claims = mergeClaims(vip, rules.claims);
   const vips = listIf(rules.vips.length + claims.length > 0);
   const sharedVips = listIf(claims.length > 0 && rules.sharedVips.length > 0);
@@ -158,9 +161,8 @@ export function normalizeAddressRules(
     acceptedFirst: spansOf(isEvading ? clipToSpans(asked, tracked) : asked),
     servedHere: spansOf(rules.servedHere),
     routed: spansOf(rules.routed),
-    answers: accepts('FORWARD')
-      ? mergePorts(rules.answers).map((ports) => ({ network: vip, ...ports }))
-      : none,
+    answers: accepts('FORWARD') ? answersOf(rules.answers) : none,
+    refusals: answersOf(rules.refusals),
   };
   return addressLists.some((name) => normal[name].length > 0) ? fillLists((name) => normal[name]) : undefined;
 }

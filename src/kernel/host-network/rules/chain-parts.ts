@@ -112,6 +112,9 @@ export interface FamilyRules extends LeafSettings {
   ) => RuleTable | undefined;
 }
 
+/** The prefix length of a real server's network in `NatAnswer`. */
+export const serverNetworkBits: Readonly<Record<IpFamily, number>> = { IPv4: 24, IPv6: 64 };
+
 export function unlessEmpty(rules: readonly string[]): readonly string[] | undefined {
   return rules.length === 0 ? undefined : rules;
 }

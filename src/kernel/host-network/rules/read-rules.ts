@@ -25,12 +25,14 @@ import { readPortRule } from './port-tree.ts';
 import { proxyBypassTree } from './proxy-firewall.ts';
 import { fitToHost, isSameRuleTables } from './saved-rules.ts';
 import { absentVipTree, enterChain, classifyChain } from './vrrp-relay-rules.ts';
+import { refusalTree } from './reset-rules.ts';
 import { readRing, ringTree } from './ring-rules.ts';
 import { sourceNatTree } from './source-nat-rules.ts';
 import { readUntrackedPeers, withTrackedAdverts } from './untracked-peers.ts';
 import {
   hostChainNames,
   type HostChainName,
+  type NatAnswer,
   type PacketRules,
   type VrrpRelayPath,
   type PortSpan,
@@ -132,10 +134,8 @@ export function readAddresses(tables: Tables): AddressRules {
     acceptedFirst: readSpans(leavesOf(proxyBypassTree), /^! -i .* -j RETURN$/),
     servedHere: readSpans(leavesOf(ownClientTree), / -j MARK /),
     routed: readSpans(leavesOf(ringTree), /--dports /),
-    answers: readSpans(leavesOf(answerTree), / -j ACCEPT$/).map(({ vip, ...ports }) => ({
-      network: vip,
-      ...ports,
-    })),
+    answers: readSpans(leavesOf(answerTree), / -j ACCEPT$/).map(toAnswer),
+    refusals: readSpans(leavesOf(refusalTree), /--sports /).map(toAnswer),
     sourceNat: readSpans(translated, / -j MASQUERADE /),
     mixed: readSpans(translated, / -j RETURN$/),
     sourceVips: listVips(translated, (rules) => rules.some((rule) => rule.includes(' -j SNAT '))),
@@ -226,6 +226,8 @@ function readSpans(leaves: Leaves, pattern: RegExp): readonly RuleSpan[] {
       }),
   );
 }
+
+const toAnswer = ({ vip, ...ports }: PortSpan): NatAnswer => ({ network: vip, ...ports });
 
 function toClaim({ rule, ...span }: RuleSpan): VipClaim {
   const source = /^-s (\S+)/.exec(rule)?.[1];

@@ -5,6 +5,7 @@ import {
   rejectRestricted,
   rejectTarget,
   renderPortRules,
+  serverNetworkBits,
   unlessEmpty,
   type TableName,
   type Dispatch,
@@ -22,6 +23,7 @@ import {
   renderVrrpRelay,
   resetLostRules,
 } from './vrrp-relay-rules.ts';
+import { refusalTree, renderForwardedResets, toQueue } from './reset-rules.ts';
 import { renderRing, ringTree } from './ring-rules.ts';
 import { markTree, renderMarks } from './mark-rules.ts';
 import { ownClientTree, ownRangeTree, renderOwnClients } from './own-client-rules.ts';
@@ -41,9 +43,6 @@ import { nodePathDevices, type NatAnswer, type PortSpan } from '../types.ts';
 import { renderInterceptions } from './intercept-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
-/** The queue of netfilter that `AnswerQueue` reads: "LV" in ASCII. */
-export const answerQueueNumber = 0x4c56;
-
 /**
  * Renders `PacketRules` as our own chains, one set of tables per family. The spelling is exactly that of
  * `iptables-save`, so that desired and observed rules can be compared as text. own-chains.ts lists them.
@@ -57,7 +56,7 @@ export const heldAnswersChain = iptablesChains.heldAnswers.name;
 
 /** Renders the jumps, the roots of the trees and all chains outside them. A later jump ends up before an earlier one. */
 export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName, RuleTable | undefined>> {
-  const { family, host, accepts, holdsAnswers, enter, uses } = rules;
+  const { family, host, accepts, enter, uses } = rules;
   const ofFamily = (ips: readonly IpAddress[] = []) => ips.filter((ip) => ipFamily(ip) === family);
   const intercepts = renderInterceptions(host.interceptions, family);
   const direct = renderDirectTracking(uses(guardTree) ? host.directTracking : undefined);
@@ -80,7 +79,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
     mangle: [
       renderMarks(rules, uses(vrrpRelayTree)),
       enter(mssTree, [{ chain: 'FORWARD', rule: `${synAck} -j ${mssTree.root}` }]),
-      holdsAnswers && rules.has('TCP') ? renderStrayResets() : undefined,
+      renderForwardedResets(rules),
       renderOwnClients(rules),
       renderVrrpRelay(rules),
       intercepts.mangle,
@@ -201,9 +200,6 @@ function renderReplies({ opensFirewall }: FamilyRules): RuleTable {
 
 export const answersChain = iptablesChains.answers.name;
 
-/** The prefix length of a real server's network in `NatAnswer`. */
-export const serverNetworkBits: Readonly<Record<IpFamily, number>> = { IPv4: 24, IPv6: 64 };
-
 /**
  * Accepts responses of NAT real servers by source network and port. conntrack does not know them: IPVS keeps its
  * connections untracked, and a firewall may be newer than a connection.
@@ -273,20 +269,7 @@ function renderOpenOutput({ opensFirewall, enter }: FamilyRules): RuleTable {
   };
 }
 
-const hold = `-j NFQUEUE --queue-num ${answerQueueNumber} --queue-bypass`;
-
-/**
- * Queues forwarded resets. While the IPVS table is empty, responses of NAT real servers reach clients with the server's
- * address. The client knows no such connection, and its reset would terminate the real one at the server. The rule is
- * not in the table `filter`, because packets that the queue accepts skip the rest of their table, and a firewall must
- * see them.
- */
-function renderStrayResets(): RuleTable {
-  return {
-    chains: new Map([[heldAnswersChain, [hold]]]),
-    jumps: [{ chain: 'FORWARD', rule: `-p tcp -m tcp --tcp-flags RST,ACK RST -j ${heldAnswersChain}` }],
-  };
-}
+const hold = toQueue('answers');
 
 /**
  * Queues the host's own responses on the ports of a service. Responses of real servers go through FORWARD, or bypass
@@ -360,6 +343,7 @@ export const dispatches: readonly Dispatch[] = [
   heldAnswerTree,
   markTree,
   mssTree,
+  refusalTree,
   ownClientTree,
   vrrpRelayTree,
   ringTree,

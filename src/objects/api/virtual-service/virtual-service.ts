@@ -192,7 +192,7 @@ export const virtualServiceSpecSchema = fields(
       .optional()
       .describe(
         'Reasons for which directors do not report failing clients, because such traffic is normal for this service. ' +
-          'Default: none.',
+          'With ConnectionsRefused, a NAT server whose port is closed also keeps its share of the clients. Default: none.',
       ),
     drain: drainSchema.prefault({}).describe('Connection draining for real servers that are being removed.'),
     weightPolicy: weightPolicySchema

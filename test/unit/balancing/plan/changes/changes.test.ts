@@ -139,7 +139,7 @@ describe('drift', () => {
     assert.ok(server);
     const rip = parseIpAddress('10.9.9.9');
     director.host.setServer(key, '10.9.9.9:80', { ...server, key: { rip, port: 80 } });
-    assert.deepEqual(summarize(director.pass()), ['edit 10.9.9.9:80=0 Quiesced']);
+    assert.deepEqual(summarize(director.pass()), ['rules', 'edit 10.9.9.9:80=0 Quiesced']);
     assert.deepEqual(summarize(director.later(1000).pass()), ['delete 10.9.9.9:80 Drained']);
   });
 

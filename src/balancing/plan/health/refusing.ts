@@ -1,0 +1,63 @@
+/** Keeps new clients from servers that refuse connections. It changes nothing but their weights. */
+import { emptyMap, objectKey, withEdits, type Caches } from '#base';
+import { avoidsRefusals, isNatServer } from '../checks/refusal-policy.ts';
+import type { DesiredRealServer, DesiredState, DesiredVirtualService, Refusal } from '../types.ts';
+
+export interface RefusalInput {
+  /** By `formatRealServerKey`. */
+  readonly refusals: ReadonlyMap<string, Refusal>;
+  /** Whether a client may be about to repeat a SYN whose refusal was dropped. */
+  readonly hasHiddenRefusals: boolean;
+}
+
+export interface WithoutRefusing {
+  readonly desired: DesiredState;
+  /** The services that have lost a server in this way. */
+  readonly refusing: DesiredState['services'];
+}
+
+type Rules = Pick<DesiredState, 'ruleSources'>;
+
+/** The data connections of FTP must reach the server of their control connection. */
+export function mayTakeOut(service: DesiredVirtualService, { ruleSources }: Rules): boolean {
+  const { key, owner } = service;
+  const isFtp = ruleSources.parts
+    .get(objectKey(owner))
+    ?.ftp?.some(({ port }) => key.kind === 'address' && key.port === port);
+  return isFtp !== true && service.realServers.size > 1 && avoidsRefusals(service);
+}
+
+/** @param desired with the results of health checks applied */
+export function takeOutRefusing(desired: DesiredState, input: RefusalInput, caches: Caches): WithoutRefusing {
+  if (input.refusals.size === 0 && !input.hasHiddenRefusals) return { desired, refusing: emptyMap };
+  return caches.memo(applyRefusals, desired, input);
+}
+
+function applyRefusals(
+  desired: DesiredState,
+  { refusals, hasHiddenRefusals }: RefusalInput,
+  caches: Caches,
+): WithoutRefusing {
+  const { services, ruleSources } = desired;
+  const refusing = caches.map(withoutRefusing, services, { refusals, ruleSources });
+  return { desired: { ...desired, services: withEdits(services, refusing), hasHiddenRefusals }, refusing };
+}
+
+/** The last servers of a service stay in use, so that the first to recover gets clients at once. */
+function withoutRefusing(
+  service: DesiredVirtualService,
+  _key: string,
+  input: Pick<RefusalInput, 'refusals'> & Rules,
+): DesiredVirtualService | undefined {
+  if (!mayTakeOut(service, input)) return undefined;
+  const edits = new Map<string, DesiredRealServer>();
+  let hasOthers = false;
+  for (const [key, server] of service.realServers) {
+    if (server.config.weight === 0 || server.refuses) continue;
+    const refusal = isNatServer(server) ? input.refusals.get(key) : undefined;
+    if (refusal === undefined) hasOthers = true;
+    else edits.set(key, { ...server, config: { ...server.config, weight: 0 }, refusal });
+  }
+  if (!hasOthers || edits.size === 0) return undefined;
+  return { ...service, realServers: new Map([...service.realServers, ...edits]) };
+}
