@@ -3,7 +3,8 @@ kind: VirtualService
 metadata: { name: web }
 spec:
   ports: [{ port: 80 }] # on a virtual IP (VIP) from the default pool
-  # scheduler: wrr # wlc by default; or sed, nq
+  # The pod with the fewest connections gets the next. For round robin, add:
+  # scheduler: wrr
   forwarding: { method: NAT } # examples/forwarding has the other methods
   healthCheck: { http: { path: / } }
   weightPolicy: { type: CapacityEstimate } # from metrics-server

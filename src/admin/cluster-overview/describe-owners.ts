@@ -15,7 +15,7 @@ import { describeListenerSet } from './describe-listener-sets.ts';
 import { describeListeners, describeRoute, gatewaysOf } from './describe-routes.ts';
 import { formatPort, type DescribedService } from './describe-virtual-service.ts';
 import { conditionOf, stateOf, notReconciled, problemOf } from './findings.ts';
-import { isWithoutPods, problemsOfGateway } from './gateway-problems.ts';
+import { noPodReasons, problemsOfGateway } from './gateway-problems.ts';
 import type { RouteRecord } from './records.ts';
 
 const served = { reason: 'Ready', message: 'No problem is known.' } as const;
@@ -69,7 +69,7 @@ function problemsOfService(
   const inherited = generated.problems
     .filter(({ reason }) => refusals[0]?.reason !== reason)
     .map((problem) =>
-      ready?.reason === 'NoReadyPods' && isWithoutPods.has(problem.reason)
+      ready?.reason === 'NoReadyPods' && noPodReasons.has(problem.reason)
         ? problemOf('error', object, ready)
         : { ...problem, object },
     );

@@ -15,7 +15,7 @@ export interface GatewayParts {
 }
 
 /** The reasons of generated objects that only say that there are no pods. */
-export const isWithoutPods: ReadonlySet<string> = new Set([
+export const noPodReasons: ReadonlySet<string> = new Set([
   'NoReadyPods',
   'NoEndpointServes',
   'NoEndpoints',
@@ -101,11 +101,11 @@ function isEffect(
 ): boolean {
   const isOfSwitches = object !== undefined && isSwitchServer(object);
   const isClosed = hasFailedSwitchListener(listeners, ['UnsupportedProtocol', 'NoResources', 'Pending']);
-  if (isClosed && (isOfSwitches || reason === 'NoneUp' || reason === 'PortDown' || isWithoutPods.has(reason)))
+  if (isClosed && (isOfSwitches || reason === 'NoneUp' || reason === 'PortDown' || noPodReasons.has(reason)))
     return true;
   if (isOfSwitches) return false;
   // The route says whether clients need a backend that has no pods.
-  if (isWithoutPods.has(reason))
+  if (noPodReasons.has(reason))
     return severity === 'warning' || ofRoutes.some((one) => one.severity === 'error');
   return ofRoutes.some((one) => one.reason === reason);
 }

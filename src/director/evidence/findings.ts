@@ -52,7 +52,7 @@ const mainShare = { first: 0.85, lasting: 0.6 };
  * Leaves out failures that say nothing about a server: scans of closed ports, and SYNs from unknown addresses that are
  * sent only once. Such SYNs count if nobody is served, or if another server hardly has any, because a flood hits all.
  */
-export function dropStrangers(
+export function ignoreScansAndLoneSyns(
   attempts: readonly Attempt[],
   isKnown: (client: IpAddress) => boolean,
 ): readonly Attempt[] {

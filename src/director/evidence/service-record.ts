@@ -1,7 +1,7 @@
 import type { IpAddress } from '#base';
 import type { Flow } from '#capture';
 import { leastShare, listFailed } from './failing-run.ts';
-import { dropStrangers, updateFindings, type Attempt, type Findings } from './findings.ts';
+import { ignoreScansAndLoneSyns, updateFindings, type Attempt, type Findings } from './findings.ts';
 import {
   endOf,
   hasResponse,
@@ -142,7 +142,9 @@ export class ServiceRecord {
   #judgeStage(stage: Stage, attempts: readonly Attempt[], nowMs: number): void {
     const before = this.#byStage.get(stage) ?? new Map<string, never>();
     const counted =
-      stage === 'handshake' ? dropStrangers(attempts, (client) => this.#servedClients.has(client)) : attempts;
+      stage === 'handshake'
+        ? ignoreScansAndLoneSyns(attempts, (client) => this.#servedClients.has(client))
+        : attempts;
     const after = updateFindings(before, counted, nowMs);
     for (const server of before.keys()) if (!after.has(server)) this.#recoveredMs.set(server, nowMs);
     if (after.size > 0) this.#byStage.set(stage, after);

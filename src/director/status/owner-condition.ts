@@ -33,7 +33,7 @@ export function describeOwner(
     ]);
   return isOwner
     ? condition('True', describeMaster(failover, contested))
-    : condition('False', describeBackup(failover));
+    : condition('False', describeVrrpBackup(failover));
 }
 
 function describeMaster(failover: SharingState, contested: ReconcileResult['contested']): ReasonAndMessage {
@@ -62,7 +62,7 @@ function describeMaster(failover: SharingState, contested: ReconcileResult['cont
 }
 
 /** A keepalived that runs, has a link and stays a backup receives adverts. That is all that a backup knows. */
-function describeBackup({
+function describeVrrpBackup({
   deadVrrpDevice,
   heldUnheard,
   isDecided,

@@ -73,7 +73,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
       service,
       isUp: isUp(key),
       isSorryServing,
-      isBehindBackup: isSorryServing && policy.hasOwnQuorum && input.view.weightOf(input.key, key) === 0,
+      isBehindSorry: isSorryServing && policy.hasOwnQuorum && input.view.weightOf(input.key, key) === 0,
       health,
       nowMs,
     });
@@ -269,7 +269,7 @@ interface EffectiveServerInput {
   readonly isUp: boolean;
   readonly isSorryServing: boolean;
   /** Whether the kernel has it at weight 0, which a lost quorum explains as well as a failure. */
-  readonly isBehindBackup: boolean;
+  readonly isBehindSorry: boolean;
   readonly health: ServerHealth | undefined;
   readonly nowMs: number;
 }
@@ -297,7 +297,7 @@ function effectiveServerOf(input: EffectiveServerInput): {
   if (!isUp && (intent === 'Drained' || server.config.weight > 0)) {
     // A server that returns during its drain, or awaits its start, may have connections but has not failed.
     const isUnknown = health?.checkState?.isProven === false;
-    if (isUnknown && input.isBehindBackup) return quiesce(intent);
+    if (isUnknown && input.isBehindSorry) return quiesce(intent);
     if (removes && health?.isUp === false && !isUnknown) return quiesce('Expelled');
     return quiesce(intent === 'Drained' ? 'Standby' : server.lastResort ? 'LastResort' : 'Failed');
   }

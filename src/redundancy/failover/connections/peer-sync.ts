@@ -58,7 +58,7 @@ export class PeerSync {
       return new LvsError('LVS_SYNC_FAILED', message, { hint: 'Add one on each director, and restart it.' });
     }
     const held = new Set(groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])));
-    return this.#session?.reconcile({ held, isBackup: groups.some(({ isOwner }) => !isOwner), rules });
+    return this.#session?.reconcile({ held, isVrrpBackup: groups.some(({ isOwner }) => !isOwner), rules });
   }
 
   /** Makes up for a gap in the sync. A new session has new sockets, and the directors send each other their tables. */

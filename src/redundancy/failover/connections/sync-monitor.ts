@@ -38,12 +38,12 @@ export class SyncMonitor {
 
   /**
    * Advances the time by one beat.
-   * @param isBackup whether another director should be sending connections
+   * @param isVrrpBackup whether another director should be sending connections
    * @returns whether to send the whole table now
    */
-  beat(isBackup: boolean): boolean {
+  beat(isVrrpBackup: boolean): boolean {
     this.#beat++;
-    if (!isBackup) this.#heard.kernelPort = this.#heard.directorPort = this.#beat;
+    if (!isVrrpBackup) this.#heard.kernelPort = this.#heard.directorPort = this.#beat;
     // Reading a large table takes a core for up to a minute, which is wasted on a director that is gone again.
     const isHeard = this.#beat - this.#lastGreeted <= silentBeats;
     return isHeard && resendBeats.includes(++this.#sinceAppeared);

@@ -62,7 +62,7 @@ export interface SyncRole {
   /** The shared VIPs that it holds. */
   readonly held: ReadonlySet<IpAddress>;
   /** Whether it leaves some to another director. */
-  readonly isBackup: boolean;
+  readonly isVrrpBackup: boolean;
   readonly rules: PacketRules | undefined;
 }
 
@@ -74,7 +74,7 @@ export class SyncSession {
   #socket: SyncSocket;
   /** Listens on the kernel's port until one datagram arrives, because that port may carry thousands per second. */
   #sampler: SyncSocket | undefined;
-  #role: SyncRole = { held: new Set(), isBackup: false, rules: undefined };
+  #role: SyncRole = { held: new Set(), isVrrpBackup: false, rules: undefined };
   #beatMs = Number.NEGATIVE_INFINITY;
   #isResending = false;
   #releasedMs = Number.NEGATIVE_INFINITY;
@@ -106,13 +106,13 @@ export class SyncSession {
       this.#areHandshakesDue = true;
     }
     const nowMs = clock.monotonicMs();
-    const mayHaveInherited = this.#role.isBackup || this.#role.held.size === 0;
+    const mayHaveInherited = this.#role.isVrrpBackup || this.#role.held.size === 0;
     if (mayHaveInherited && [...role.held].some((vip) => !this.#role.held.has(vip)))
       this.#inheritedDueMs = [nowMs, nowMs + flushMs];
     this.#role = role;
     if (!this.#isListingInherited && this.#inheritedDueMs.some((dueMs) => dueMs <= nowMs))
       void this.#listInherited();
-    if (this.#areHandshakesDue && role.isBackup && role.rules !== undefined && !this.#isSendingHandshakes)
+    if (this.#areHandshakesDue && role.isVrrpBackup && role.rules !== undefined && !this.#isSendingHandshakes)
       void this.#sendHandshakes(role.rules, this.#options.readIdleSeconds());
     if (clock.monotonicMs() - this.#beatMs >= 0.9 * beatMs) {
       this.#beatMs = clock.monotonicMs();
@@ -160,7 +160,7 @@ export class SyncSession {
 
   #beat(): void {
     const { syncId } = this.#options;
-    const { held, isBackup } = this.#role;
+    const { held, isVrrpBackup } = this.#role;
     this.#socketProblem = this.#socket.problem ?? this.#sampler?.problem;
     if (this.#socket.problem !== undefined) this.#socket = this.#options.peers.joinGroup(this.#options);
     // Behind a large table, this would come so late that the others take this director for new, and send theirs.
@@ -169,7 +169,7 @@ export class SyncSession {
       encodeMessage({ syncId, session: this.#session, entries: [] }),
     );
     if (held.size > 0) this.#socket.send(syncGroup.kernelPort, encodeSyncMessage(syncId));
-    if (this.#watch.beat(isBackup) && held.size > 0) {
+    if (this.#watch.beat(isVrrpBackup) && held.size > 0) {
       void this.#resendTable(this.#options.readIdleSeconds());
     }
     if (this.#sampler?.isOpen === true && this.#watch.wantsSample) return;
