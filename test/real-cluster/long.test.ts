@@ -9,6 +9,7 @@ import { installShop } from './scenarios/shop.ts';
 import { keepSourceNat } from './scenarios/source-nat.ts';
 import { followRealMetrics } from './scenarios/weights.ts';
 import { loseControllers } from './scenarios/lost-node.ts';
+import { crashPods } from './scenarios/crashes.ts';
 import { queryDashboard } from './scenarios/dashboard.ts';
 import { forwardToPods } from './scenarios/forwarding.ts';
 
@@ -31,4 +32,5 @@ scenario('source ranges judge pods and nodes by their own addresses', applySourc
 scenario("VIPs in excludeCIDRs are served beside kube-proxy's ipvs mode", serveBesideIpvsMode);
 scenario('BGP with ECMP survives a restart, a drain, a rollout and a power cut', announceByBgp);
 scenario('with synchronizeSourceNAT, connections to pods survive the loss of the master', keepSourceNat);
+scenario('pods that crash on and off the master refuse no client', crashPods);
 scenario('the controllers return after the loss of their only node', loseControllers);
