@@ -17,8 +17,6 @@ export interface Flag {
 
 export interface Command {
   readonly name: string;
-  /** One line for the list of commands. */
-  readonly summary: string;
   /** Follows `Usage: lvs-operator `. */
   readonly usage: string;
   /** Paragraphs are wrapped; indented ones are printed as they are. */
@@ -35,10 +33,17 @@ export interface Command {
   run(input: CommandInput, io: CommandIo): Promise<number>;
 }
 
-/** `kubectl lvs` lists only the commands for a cluster's users. */
-export function isForPlugin({ flags }: Pick<Command, 'flags'>): boolean {
-  return flags.some(({ name }) => name === 'context');
+/** What the list of commands knows without a command's code. */
+export interface CommandEntry {
+  readonly name: string;
+  /** One line. */
+  readonly summary: string;
+  /** `kubectl lvs` lists only the commands for a cluster's users. */
+  readonly isForPlugin?: true;
+  load(): Promise<Command>;
 }
+
+export type ListedCommand = Command & CommandEntry;
 
 export interface CommandInput {
   readonly strings: Readonly<Record<string, string>>;

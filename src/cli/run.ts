@@ -1,14 +1,13 @@
 import { formatErrorForPeople, isLvsError } from '#base';
-import { directorCommand } from './commands/command-director.ts';
 import {
   UsageError,
   formatCommandHelp,
-  isForPlugin,
   parseCommandLine,
   type Command,
   type CommandInput,
   type CommandIo,
 } from './command.ts';
+import { commandGroups, commands, findCommand, loadCommands } from './commands.ts';
 import { nameProgram } from './program-name.ts';
 import { version } from './version.ts';
 
@@ -20,7 +19,7 @@ export async function runCommandLine(argv: readonly string[], terminal: CommandI
     const topic = name === 'help' ? rest[0] : undefined;
     const command = topic === undefined ? undefined : await findCommand(topic);
     if (topic !== undefined && command === undefined) return rejectCommand(topic, io);
-    io.out(nameProgram(command === undefined ? await formatOverview(io) : formatCommandHelp(command), io));
+    io.out(nameProgram(command === undefined ? formatOverview(io) : formatCommandHelp(command), io));
     return name === undefined ? 2 : 0;
   }
   if (name === '--version' || name === 'version') {
@@ -61,9 +60,8 @@ export async function runCommandLine(argv: readonly string[], terminal: CommandI
 
 /** Completes the last of the words after `kubectl lvs`. */
 export async function completePlugin(argv: readonly string[]): Promise<string> {
-  const { commands } = await import('./commands.ts');
   const { formatPluginCompletion } = await import('./format/format-completion.ts');
-  return formatPluginCompletion(commands, commandFirst(argv.slice(0, -1)), argv.at(-1) ?? '');
+  return formatPluginCompletion(await loadCommands(), commandFirst(argv.slice(0, -1)), argv.at(-1) ?? '');
 }
 
 /** The flags that may precede the command, as in kubectl, and take the next word as their value. */
@@ -85,7 +83,6 @@ function commandFirst(argv: readonly string[]): readonly string[] {
 }
 
 async function rejectCommand(name: string, io: CommandIo): Promise<number> {
-  const { commands } = await import('./commands.ts');
   const end = await suggest(
     name,
     commands.map((command) => command.name),
@@ -109,20 +106,10 @@ function printsData({ prints }: Command, { strings, booleans }: CommandInput): b
   return prints === 'data' || strings['output'] === 'json' || booleans['json'] === true;
 }
 
-/** Loads the other commands lazily, so that they do not delay a director's start while clients wait. */
-async function findCommand(name: string): Promise<Command | undefined> {
-  if (name === directorCommand.name) return directorCommand;
-  // This one runs within the memory limit of a director's pod.
-  if (name === 'stats') return (await import('./commands/command-stats.ts')).statsCommand;
-  const { commands } = await import('./commands.ts');
-  return commands.find((command) => command.name === name);
-}
-
-async function formatOverview({ isPlugin = false }: CommandIo): Promise<string> {
-  const { commands, commandGroups } = await import('./commands.ts');
+function formatOverview({ isPlugin = false }: CommandIo): string {
   const width = Math.max(...commands.map((command) => command.name.length));
   const groups = Object.entries(commandGroups).flatMap(([heading, group]) => {
-    const listed = isPlugin ? group.filter(isForPlugin) : group;
+    const listed = isPlugin ? group.filter(({ isForPlugin }) => isForPlugin) : group;
     const lines = listed.map((command) => `  ${command.name.padEnd(width)}  ${command.summary}`);
     return lines.length === 0 ? [] : [`${heading}:\n${lines.join('\n')}`];
   });

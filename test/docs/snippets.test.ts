@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { parse } from 'yaml';
 import { apiVersion, parseDirectorConfiguration, parseResource } from '#api';
 import { parseCommandLine } from '../../src/cli/command.ts';
-import { commands } from '../../src/cli/commands.ts';
+import { loadCommands } from '../../src/cli/commands.ts';
 import { parseService } from '#cluster';
 import { objectsOf as translateService } from '../../src/controller/services/service-objects.ts';
 import type { KubeObject } from '#kube';
@@ -18,6 +18,7 @@ const metrics = metricGroups.flatMap((group) => Object.keys(group.metrics));
 
 /** The schemas of these are not ours. The API server and the controller see the first in pages.real.test.ts. */
 const foreignGroups = /^(?:gateway\.networking\.k8s\.io|frrk8s\.metallb\.io|rbac\.authorization\.k8s\.io)\//;
+const commands = await loadCommands();
 
 function checkCommand(line: string): void {
   const [name, ...words] = [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(

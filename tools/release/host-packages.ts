@@ -3,6 +3,8 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
+import type { ListedCommand } from '../../src/cli/command.ts';
+import { commandGroups, loadCommands } from '../../src/cli/commands.ts';
 import { buildProduct } from '../build.ts';
 import { run } from '../run.ts';
 import { FileTree, listFiles, withScratch, writeTar } from './file-tree.ts';
@@ -94,9 +96,10 @@ async function layOutHost(tree: FileTree, architecture: Architecture, interprete
 const compress = (text: string): Buffer => gzipSync(text, { level: 9 });
 
 async function addManualPages(tree: FileTree): Promise<void> {
-  // This loads the whole product, which a release without packages for hosts does not need.
-  const { commandGroups } = await import('../../src/cli/commands.ts');
-  for (const [name, text] of formatManualPages(commandGroups, readSourceDate()))
+  const groups: Record<string, readonly ListedCommand[]> = {};
+  for (const [heading, entries] of Object.entries(commandGroups))
+    groups[heading] = await loadCommands(entries);
+  for (const [name, text] of formatManualPages(groups, readSourceDate()))
     tree.write(`/usr/share/man/man1/${name}.1.gz`, compress(text));
   for (const name of ['kubectl-lvs', 'kubectl_complete-lvs'])
     tree.link(`/usr/share/man/man1/${name}.1.gz`, 'lvs-operator.1.gz');

@@ -1,5 +1,5 @@
 /** The manual pages, in the macros of man(7). They are made of the same texts as the help. */
-import type { Command, Flag } from '../../src/cli/command.ts';
+import type { Flag, ListedCommand } from '../../src/cli/command.ts';
 import { documentFolder } from './program.ts';
 import { project } from './project.ts';
 
@@ -46,7 +46,7 @@ function formatFlag({ name, short, placeholder, description, default: value }: F
   );
 }
 
-function formatCommandPage(command: Command, date: string): string {
+function formatCommandPage(command: ListedCommand, date: string): string {
   return formatPage(`lvs-operator-${command.name}`, command.summary, date, {
     SYNOPSIS: [paragraph(`lvs-operator ${command.usage}`)],
     DESCRIPTION: command.description
@@ -59,7 +59,7 @@ function formatCommandPage(command: Command, date: string): string {
   });
 }
 
-type Groups = Readonly<Record<string, readonly Command[]>>;
+type Groups = Readonly<Record<string, readonly ListedCommand[]>>;
 
 function formatOverviewPage(groups: Groups, date: string): string {
   return formatPage('lvs-operator', 'IPVS load balancing for Kubernetes and single hosts', date, {

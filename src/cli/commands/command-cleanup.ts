@@ -10,7 +10,6 @@ import { systemClock } from '../system-clock.ts';
 
 export const cleanupCommand: Command = {
   name: 'cleanup',
-  summary: 'Remove everything that a director set up on this host.',
   usage: 'cleanup [FLAGS]',
   examples: ['cleanup --dry-run'],
   description: `

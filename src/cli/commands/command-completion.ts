@@ -1,11 +1,10 @@
-import { UsageError, type Command } from '../command.ts';
+import { UsageError, type Command, type ListedCommand } from '../command.ts';
 import { formatCompletion, shells } from '../format/format-completion.ts';
 
 /** @param listCommands returns all commands; the list includes this one, so it cannot be imported */
-export function completionCommand(listCommands: () => readonly Command[]): Command {
+export function completionCommand(listCommands: () => Promise<readonly ListedCommand[]>): Command {
   return {
     name: 'completion',
-    summary: 'Print a completion script for bash, zsh or fish.',
     usage: `completion (${shells.join(' | ')})`,
     examples: ['completion bash'],
     prints: 'data',
@@ -20,11 +19,11 @@ these lines to the start-up file of the shell:
 The plugin needs no script. kubectl's own completion covers it if kubectl_complete-lvs is on the PATH.`,
     flags: [],
     takesArguments: true,
-    run: ({ positionals }, io) => {
+    run: async ({ positionals }, io) => {
       const shell = shells.find((name) => name === positionals.join(' '));
       if (shell === undefined) throw new UsageError(`name one shell: ${shells.join(', ')}`);
-      io.out(formatCompletion(shell, listCommands()));
-      return Promise.resolve(0);
+      io.out(formatCompletion(shell, await listCommands()));
+      return 0;
     },
   };
 }

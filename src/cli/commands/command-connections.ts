@@ -16,7 +16,6 @@ import { openOverviewSource } from '../overview/open-source.ts';
 
 export const connectionsCommand: Command = {
   name: 'connections',
-  summary: 'List connections and sticky entries.',
   usage: 'connections [FLAGS]',
   examples: ['connections --client 203.0.113.7', 'connections --service shop/web --server 10.0.1.5 -o json'],
   description: `

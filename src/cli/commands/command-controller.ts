@@ -37,7 +37,6 @@ import { answerWeightsQuestion } from './weights-question.ts';
 
 export const controllerCommand: Command = {
   name: 'controller',
-  summary: 'Manage addresses, endpoints and status for a whole cluster.',
   usage: 'controller [FLAGS]',
   examples: ['controller --kubeconfig ~/.kube/config'],
   prints: 'log',

@@ -4,7 +4,6 @@ import type { Command } from '../command.ts';
 
 export const createIpsetsCommand: Command = {
   name: 'create-ipsets',
-  summary: 'Create the ipsets that saved iptables rules of a director need.',
   usage: 'create-ipsets [FLAGS]',
   examples: ['create-ipsets'],
   description: `

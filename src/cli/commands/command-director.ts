@@ -11,7 +11,6 @@ import { systemClock } from '../system-clock.ts';
 
 export const directorCommand: Command = {
   name: 'director',
-  summary: 'Program IPVS on this host, from manifests or from a cluster.',
   usage: 'director [--manifests DIR | --node-name NAME] [FLAGS]',
   examples: ['director --manifests /etc/lvs-operator/manifests'],
   prints: 'log',

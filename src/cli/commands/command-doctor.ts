@@ -7,7 +7,6 @@ import { foldText } from '../fold-text.ts';
 
 export const doctorCommand: Command = {
   name: 'doctor',
-  summary: 'Check whether this host can run a director and an L7 switch.',
   usage: 'doctor [FLAGS]',
   examples: ['doctor', 'doctor -o json'],
   description: `

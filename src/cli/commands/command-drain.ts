@@ -17,7 +17,6 @@ const subjects = `(${kinds.join('|').toLowerCase()}) [NAME]`;
 
 export const drainCommand: Command = {
   name: 'drain',
-  summary: 'Take a real server, pod, node or director out of service gracefully.',
   usage: `drain ${subjects} [FLAGS]`,
   examples: ['drain server 198.51.100.11', 'drain director --wait', 'drain pod web-1 -n shop --wait'],
   description: `
@@ -56,7 +55,6 @@ timeout for a pod behind the L7 switch, and if you may not list Directors.`,
 
 export const undrainCommand: Command = {
   name: 'undrain',
-  summary: 'End a drain.',
   usage: `undrain ${subjects} [FLAGS]`,
   examples: ['undrain server 198.51.100.11', 'undrain director'],
   description: `

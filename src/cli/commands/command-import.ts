@@ -32,7 +32,6 @@ const sourceFlags = [...new Set(importers.flatMap(({ flags }) => flags))].map((f
 
 export const importCommand: Command = {
   name: 'import',
-  summary: 'Convert the configuration of another load balancer.',
   usage: `import SOURCE FILE|- [FLAGS]`,
   completions: importers.map(({ name }) => name),
   examples: ['import keepalived /etc/keepalived/keepalived.conf --strict'],

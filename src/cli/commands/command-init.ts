@@ -34,7 +34,6 @@ import { tryFirstService } from './try-result.ts';
 
 export const initCommand: Command = {
   name: 'init',
-  summary: 'Write the configuration of a first service on this host.',
   usage: 'init VIP:PORT SERVER[:PORT]… [FLAGS]',
   description: `
 Writes commented manifests that balance one port of a VIP across real servers, with a health check. The VIP is an

@@ -31,7 +31,6 @@ const kinds = Object.keys(kindWords).filter((kind) => kind !== 'Node');
 
 export const inspectCommand: Command = {
   name: 'inspect',
-  summary: 'Show all about one service, Gateway, route, Ingress, pool or director.',
   usage: 'inspect KIND/NAME [FLAGS]',
   completions: kinds.map((kind) => kind.toLowerCase()),
   examples: ['inspect service/web -n shop', 'inspect director/node-1 --watch'],

@@ -13,7 +13,6 @@ const usualFolders = ['/run/lvs-operator', '/var/lib/lvs-operator'];
 
 export const logLevelCommand: Command = {
   name: 'log-level',
-  summary: 'Show or change the log level of a running process.',
   usage: `log-level [${logLevels.join('|')}] [FLAGS]`,
   examples: ['log-level debug --for 600'],
   description: `

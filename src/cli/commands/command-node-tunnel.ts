@@ -15,7 +15,6 @@ const largestMtu = 65_535;
 
 export const nodeTunnelCommand: Command = {
   name: 'node-tunnel',
-  summary: 'Terminate tunnels on this node for directors in other subnets.',
   usage: 'node-tunnel [FLAGS]',
   examples: ['node-tunnel --mtu 1450'],
   prints: 'log',

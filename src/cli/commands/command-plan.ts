@@ -19,7 +19,6 @@ import { version } from '../version.ts';
 
 export const planCommand: Command = {
   name: 'plan',
-  summary: 'Show what a director would change, without changing it.',
   usage: 'plan [--manifests DIR | --node-name NAME] [FLAGS]',
   examples: ['plan --manifests ./manifests'],
   description: `

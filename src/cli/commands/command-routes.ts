@@ -12,7 +12,6 @@ import { askControlSocket, controlSocketFile } from '../process/control-socket.t
 
 export const routesCommand: Command = {
   name: 'routes',
-  summary: 'Explain which rule of which route a request would match.',
   usage: "routes explain URL ['HEADER: VALUE'…] [FLAGS]",
   examples: ['routes explain https://shop.example.com/cart'],
   description: `

@@ -22,7 +22,6 @@ const details: Readonly<Record<string, StatsQuery['detail']>> = {
 /** It runs within the memory limit of a director's pod, so this file imports little. */
 export const statsCommand: Command = {
   name: 'stats',
-  summary: 'Print the live figures of the director on this host as JSON.',
   usage: 'stats [FLAGS] [NAMESPACE/NAME…]',
   examples: ['stats default/web'],
   // It escapes its JSON itself, and must load little.

@@ -9,7 +9,6 @@ import { showHost } from './show-host.ts';
 
 export const statusCommand: Command = {
   name: 'status',
-  summary: 'Show problems, directors, pools and services.',
   usage: 'status [FLAGS]',
   examples: ['status', 'status -n shop -o wide', 'status -o json --schema-version 2'],
   description: `

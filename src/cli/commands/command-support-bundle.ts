@@ -15,7 +15,6 @@ const ofDirector = "Default: the running director's, or the package's.";
 
 export const supportBundleCommand: Command = {
   name: 'support-bundle',
-  summary: 'Write an archive for a bug report.',
   usage: 'support-bundle [FLAGS]',
   examples: ['support-bundle', 'support-bundle --file report.tar.gz'],
   description: `

@@ -35,7 +35,6 @@ const mostThreads = 64;
 
 export const switchCommand: Command = {
   name: 'switch',
-  summary: 'Run the L7 switch (HAProxy) for HTTP, gRPC and TLS routes.',
   usage: 'switch [--manifests DIR] [FLAGS]',
   examples: ['switch --manifests /etc/lvs-operator/manifests'],
   prints: 'log',

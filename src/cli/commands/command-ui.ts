@@ -10,7 +10,6 @@ const usualPort = 9444;
 
 export const uiCommand: Command = {
   name: 'ui',
-  summary: 'Serve a live, read-only page of this host or a cluster.',
   usage: 'ui [FLAGS]',
   examples: ['ui'],
   description: `

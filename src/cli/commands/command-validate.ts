@@ -14,7 +14,6 @@ import { formatProblems } from '../format/format-problems.ts';
 
 export const validateCommand: Command = {
   name: 'validate',
-  summary: 'Check manifests without a kernel or cluster.',
   usage: 'validate [FILE|DIR…] [FLAGS]',
   examples: ['validate ./manifests', 'validate web.yaml pool.yaml -o json', 'validate --to cluster ./deploy'],
   description: `

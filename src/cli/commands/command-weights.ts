@@ -27,7 +27,6 @@ const execTimeoutMs = 30_000;
 
 export const weightsCommand: Command = {
   name: 'weights',
-  summary: 'Explain the weights of the real servers of a VirtualService.',
   usage: 'weights explain [NAME] [ADDRESS…] [FLAGS]',
   examples: ['weights explain web'],
   description: `

@@ -5,7 +5,6 @@ import { waitForStop } from '../process/stop-signal.ts';
 
 export const withdrawCommand: Command = {
   name: 'withdraw',
-  summary: 'Clean up all director nodes of a cluster before uninstalling.',
   usage: 'withdraw [FLAGS]',
   examples: ['withdraw'],
   description: `

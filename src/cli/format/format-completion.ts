@@ -1,6 +1,6 @@
-import { isForPlugin, type Command, type Flag } from '../command.ts';
+import type { Flag, ListedCommand } from '../command.ts';
 
-type Described = Pick<Command, 'name' | 'summary' | 'usage' | 'flags' | 'completions'>;
+type Described = Pick<ListedCommand, 'name' | 'summary' | 'isForPlugin' | 'usage' | 'flags' | 'completions'>;
 
 const formatters = { bash: formatBash, zsh: formatZsh, fish: formatFish };
 
@@ -48,7 +48,7 @@ function offerAfter(commands: readonly Described[], before: readonly string[], s
   if (command === undefined) {
     const isNameNext = first === 'help' || first.startsWith('-');
     return {
-      words: isNameNext ? commands.filter(isForPlugin).map(({ name }) => name) : [],
+      words: isNameNext ? commands.filter(({ isForPlugin }) => isForPlugin).map(({ name }) => name) : [],
       paths: undefined,
     };
   }

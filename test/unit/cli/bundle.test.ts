@@ -13,8 +13,8 @@ async function listCode(): Promise<readonly string[]> {
 
 const readText = (file: string): string => readFileSync(file, 'latin1');
 
-/** The packages whose code is loaded with a part of the bundle. */
-function packagesOf(part: string): readonly string[] {
+/** The source files whose code is loaded with a part of the bundle. */
+function sourcesOf(part: string): readonly string[] {
   const loaded = new Set<string>();
   const load = (file: string): void => {
     if (loaded.has(file)) return;
@@ -23,10 +23,22 @@ function packagesOf(part: string): readonly string[] {
       load(path.join(path.dirname(file), name));
   };
   load(part);
-  const sources = [...loaded].flatMap((file) => [
-    ...readText(file).matchAll(/^\/\/ (node_modules\/[^/]+)/gm),
-  ]);
-  return [...new Set(sources.map(([, name = '']) => name))];
+  return [
+    ...new Set(
+      [...loaded].flatMap((file) => readText(file).match(/(?<=^\/\/ )(?:src|node_modules)\/.*/gm) ?? []),
+    ),
+  ];
+}
+
+function packagesOf(part: string): readonly string[] {
+  return [...new Set(sourcesOf(part).flatMap((file) => file.match(/^node_modules\/[^/]+/) ?? []))];
+}
+
+/** The part that each command starts from, by the name of its export. */
+async function listCommandParts(): Promise<ReadonlyMap<string, string>> {
+  const file = await productFile();
+  const loads = readText(file).matchAll(/import\("(.*)"\)\)\.(\w+)Command\b/g);
+  return new Map([...loads].map(([, part = '', name = '']) => [name, path.join(path.dirname(file), part)]));
 }
 
 describe('the bundle', () => {
@@ -51,7 +63,20 @@ describe('the bundle', () => {
   });
 
   it('restores the table of a director before it loads schemas, YAML or a client of Kubernetes', async () => {
-    assert.deepEqual(packagesOf(await productFile()), ['node_modules/tinyqueue']);
+    for (const part of [await productFile(), (await listCommandParts()).get('director') ?? ''])
+      assert.deepEqual(
+        packagesOf(part).filter((name) => name !== 'node_modules/tinyqueue'),
+        [],
+      );
+  });
+
+  it('loads no command for the help, and no other one with a command', async () => {
+    const commandsOf = (part: string) =>
+      sourcesOf(part).filter((file) => file.includes('/commands/command-'));
+    assert.deepEqual(commandsOf(await productFile()), []);
+    const parts = await listCommandParts();
+    assert.ok(parts.size > 20);
+    for (const [name, part] of parts) assert.equal(commandsOf(part).length, 1, name);
   });
 
   it('has the libraries of the page in a part that no other part loads, and lists their licences', async () => {

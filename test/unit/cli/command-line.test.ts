@@ -5,7 +5,7 @@ import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { parseCommandLine } from '../../../src/cli/command.ts';
-import { commands as allCommands } from '../../../src/cli/commands.ts';
+import { commands as entries, loadCommands } from '../../../src/cli/commands.ts';
 import { packaged, withPackagedPaths } from '../../../src/cli/flags/packaged-paths.ts';
 import { temporaryFolder } from '../objects/manifests/temporary-folder.ts';
 import { runCommand } from './run-command.ts';
@@ -72,8 +72,20 @@ describe('the command line', () => {
     });
   }
 
-  it('every example of the help is a valid command line', () => {
-    for (const command of allCommands)
+  it('the list of commands agrees with their code', async () => {
+    for (const entry of entries) {
+      const { name, flags } = await entry.load();
+      assert.equal(name, entry.name);
+      assert.equal(
+        entry.isForPlugin === true,
+        flags.some((flag) => flag.name === 'context'),
+        name,
+      );
+    }
+  });
+
+  it('every example of the help is a valid command line', async () => {
+    for (const command of await loadCommands())
       for (const example of command.examples) {
         const [name, ...words] = example.split(' ');
         assert.equal(name, command.name);

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { commands } from '../../../src/cli/commands.ts';
+import { loadCommands } from '../../../src/cli/commands.ts';
 import { completePlugin } from '../../../src/cli/run.ts';
 import { runCommand } from './run-command.ts';
 
+const commands = await loadCommands();
 const { stdout: script } = await runCommand(['completion', 'bash']);
 
 /** What bash offers for the last word, in the repository's root. zsh and fish are tried in test/long. */

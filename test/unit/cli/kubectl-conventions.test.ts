@@ -14,7 +14,7 @@ import { runCommand } from './run-command.ts';
 
 function parse(line: string): CommandInput {
   const flags = [...viewFlags, ...outputFlags];
-  const command = { name: '', summary: '', usage: '', description: '', flags, takesArguments: false };
+  const command = { name: '', usage: '', description: '', flags, takesArguments: false };
   return parseCommandLine({ ...command, run: () => Promise.resolve(0) }, line.split(' ').filter(Boolean));
 }
 
