@@ -59,7 +59,7 @@ function packagesByRequire(bundle: string, found: Set<string>): Plugin {
     name: 'packages-by-require',
     setup: (bundling) =>
       bundling.onLoad(
-        { filter: /\/(?:linear-pattern|proxy-tunnel|transport)\.ts$/ },
+        { filter: /\/(?:linear-pattern|pod-exec|proxy-tunnel)\.ts$/ },
         async ({ path: file }) => ({
           contents: (await readFile(file, 'utf8')).replace(
             /(createRequire\(import\.meta\.url\)\()'(\w+)'/,

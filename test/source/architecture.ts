@@ -24,7 +24,7 @@ export const entrances: Readonly<Record<string, string>> = {
   pino: 'src/cli/',
   tinyqueue: 'src/lib/base/heap.ts',
   socks: 'src/lib/kube/proxy-tunnel.ts',
-  undici: 'src/lib/kube/',
+  undici: 'src/lib/kube/pod-exec.ts',
   '@kubernetes/client-node': 'src/lib/kube/',
   preact: 'src/admin/ui/page/',
   uplot: 'src/admin/ui/page/chart.ts',

@@ -1,7 +1,9 @@
+import { createRequire } from 'node:module';
+import type * as Undici from 'undici';
 import { isRecord, type Timers } from '#base';
+import { connectorOf } from './connector.ts';
 import type { CredentialSource } from './credentials.ts';
 import { kubeErrorFromNetwork, kubeTimeout } from './kube-error.ts';
-import { connectorOf, loadUndici } from './transport.ts';
 
 /** A program that runs once in a container, without input and without a terminal. */
 export interface PodCommand {
@@ -43,9 +45,12 @@ export async function execInPod(
   for (const word of command) query.append('command', word);
   const identity = await credentials.read(false);
   signal?.throwIfAborted();
-  const { Agent, WebSocket } = loadUndici();
+  // Only here, because undici takes 7 MB of each process that loads it.
+  const { Agent, WebSocket } = createRequire(import.meta.url)('undici') as typeof Undici;
+  const connect: Undici.buildConnector.connector = (_, done) =>
+    process.nextTick(done, null, connectorOf(identity)());
   // A WebSocket would join repeated headers into one, and the API server would take the list for one group.
-  const dispatcher = new Agent({ connect: connectorOf(identity), allowH2: false }).compose(
+  const dispatcher = new Agent({ connect, allowH2: false }).compose(
     (dispatch) => (request, handler) =>
       dispatch({ ...request, headers: Object.assign({}, request.headers, identity.headers) }, handler),
   );

@@ -2,21 +2,17 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import net, { type Socket } from 'node:net';
 import { unescape } from 'node:querystring';
+import { duplexPair, type Duplex } from 'node:stream';
 import tls from 'node:tls';
 import type * as Socks from 'socks';
 
 const defaultPorts: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443, 'socks5:': 1080 };
 
 /**
- * Opens a TCP connection to a server through a proxy. undici's ProxyAgent fails with IP addresses over HTTPS and SOCKS5.
+ * Opens a TCP connection to a server through a proxy. What is written to it waits until the proxy has agreed.
  * @param ca trusted for an HTTPS proxy beside the usual authorities, because kubectl uses that of the cluster
  */
-export async function openTunnel(
-  proxy: URL,
-  server: URL,
-  ca: string | undefined,
-  timeoutMs: number,
-): Promise<Socket> {
+export function openTunnel(proxy: URL, server: URL, ca: string | undefined, timeoutMs: number): Duplex {
   const address = addressOf(proxy);
   const socket =
     proxy.protocol === 'https:'
@@ -28,13 +24,13 @@ export async function openTunnel(
       : net.connect(address);
   socket.setTimeout(timeoutMs, () => socket.destroy(new Error('it does not respond')));
   const login = { userId: unescape(proxy.username), password: unescape(proxy.password) };
-  try {
-    await (proxy.protocol === 'socks5:' ? askSocks : askHttp)(socket, addressOf(server), login);
-    return socket.setTimeout(0);
-  } catch (cause) {
-    socket.destroy();
-    throw new Error(`the proxy ${proxy.host} failed: ${(cause as Error).message}`, { cause });
-  }
+  const [near, far] = duplexPair();
+  const fail = (cause: Error) =>
+    near.destroy(new Error(`the proxy ${proxy.host} failed: ${cause.message}`, { cause }));
+  (proxy.protocol === 'socks5:' ? askSocks : askHttp)(socket, addressOf(server), login)
+    .then(() => far.pipe(socket.setTimeout(0).setNoDelay().on('error', fail)).pipe(far))
+    .catch(fail);
+  return near.on('close', () => socket.destroy());
 }
 
 type Handshake = (
@@ -83,7 +79,7 @@ function loadSocks(): typeof Socks {
   return createRequire(import.meta.url)('socks') as typeof Socks;
 }
 
-function addressOf({ hostname, port, protocol }: URL): { host: string; port: number } {
+export function addressOf({ hostname, port, protocol }: URL): { host: string; port: number } {
   return {
     host: hostname.replace(/^\[(.*)\]$/, '$1'),
     port: Number(port === '' ? defaultPorts[protocol] : port),

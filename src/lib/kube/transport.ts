@@ -1,7 +1,7 @@
-import { createRequire } from 'node:module';
-import type * as Undici from 'undici';
-import type { Agent, Dispatcher } from 'undici';
+import { Agent, request as sendRequest, type IncomingMessage } from 'node:http';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isEqualJson, isLvsError, type Clock, type Timers } from '#base';
+import { connectorOf, probeAfterMs } from './connector.ts';
 import type { CredentialSource, Credentials, TlsMaterial } from './credentials.ts';
 import {
   KubeError,
@@ -10,7 +10,6 @@ import {
   kubeMalformed,
   kubeTimeout,
 } from './kube-error.ts';
-import { openTunnel } from './proxy-tunnel.ts';
 
 export interface KubeRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -64,8 +63,6 @@ export interface TransportOptions {
   readonly userAgent?: string;
   /** Called after every request. */
   readonly onResponse?: ((answer: ApiResponse) => void) | undefined;
-  /** Creates the HTTP client for one set of certificates. @default an undici Agent */
-  readonly openAgent?: (options: Agent.Options) => Dispatcher;
 }
 
 /** How often credentials are read again, as in client-go. The kubelet renews a token long before it expires. */
@@ -73,7 +70,7 @@ const credentialsLastMs = 60_000;
 /** A page of 500 large objects is a few megabytes. */
 const longestAnswerBytes = 64 * 1024 * 1024;
 const callConnections = 16;
-/** With undici's 4 s, most changes in a quiet cluster would wait for a TLS handshake. Proxies allow about a minute. */
+/** With a few seconds, most changes in a quiet cluster would wait for TLS. Proxies allow about a minute. */
 const idleConnectionMs = 30_000;
 
 export function openTransport(options: TransportOptions): KubeTransport {
@@ -84,7 +81,7 @@ interface Connections {
   readonly tls: TlsMaterial;
   readonly server: string;
   readonly proxy: string | undefined;
-  readonly pools: Readonly<Record<Pool, Dispatcher>>;
+  readonly pools: Readonly<Record<Pool, Agent>>;
 }
 
 /** Watches keep their connections for minutes, and calls may hang. A renewal of the Lease must wait for neither. */
@@ -92,7 +89,6 @@ type Pool = 'calls' | 'watches' | 'reserved';
 
 class Transport implements KubeTransport {
   readonly #options: TransportOptions;
-  readonly #retired = new Set<Dispatcher>();
   readonly #closing = new AbortController();
   #credentials: { value: Credentials; readAtMs: number } | undefined;
   #connections: Connections | undefined;
@@ -106,8 +102,7 @@ class Transport implements KubeTransport {
     const timeoutMs = request.timeoutMs ?? this.#options.timeoutMs ?? 30_000;
     return this.#withDeadline(operation, timeoutMs, request.signal, async (signal) => {
       const answer = await this.#send(request, signal, request.isReserved === true ? 'reserved' : 'calls');
-      const text = await answer.body.text();
-      return decode(operation, text);
+      return decode(operation, await readText(answer));
     });
   }
 
@@ -118,21 +113,20 @@ class Transport implements KubeTransport {
     const answer = await this.#withDeadline(operation, timeoutMs, life, (signal) =>
       this.#send({ method: 'GET', ...request }, AbortSignal.any([signal, life]), 'watches'),
     );
-    return readBody(operation, answer.body, life);
+    return readBody(operation, answer, life);
   }
 
   async close(): Promise<void> {
     this.#closing.abort(kubeErrorFromNetwork('close', new Error('the client was closed')));
-    const agents = [...this.#retired, ...Object.values(this.#connections?.pools ?? {})];
+    for (const agent of Object.values(this.#connections?.pools ?? {})) agent.destroy();
     this.#connections = undefined;
-    await Promise.all(agents.map((agent) => agent.destroy()));
   }
 
   /**
    * Sends a request. It sends it a second time if the failure may come from credentials that were just replaced, or
    * from an idle connection that the server closed during a GET.
    */
-  async #send(request: KubeRequest, signal: AbortSignal, pool: Pool): Promise<Dispatcher.ResponseData> {
+  async #send(request: KubeRequest, signal: AbortSignal, pool: Pool): Promise<IncomingMessage> {
     let credentials = await this.#readCredentials(false);
     let isRead = false;
     let isRepeated = false;
@@ -160,42 +154,50 @@ class Transport implements KubeTransport {
     credentials: Credentials,
     signal: AbortSignal,
     pool: Pool,
-  ): Promise<Dispatcher.ResponseData> {
+  ): Promise<IncomingMessage> {
     const operation = `${request.method} ${request.path}`;
     const server = new URL(credentials.server);
     const query = request.query === undefined ? '' : `?${new URLSearchParams(request.query).toString()}`;
-    let answer: Dispatcher.ResponseData;
+    let answer: IncomingMessage;
     const sentMs = this.#options.clock.monotonicMs();
-    const report = (code: ApiResponse['code'], date?: unknown): void => {
+    const report = (code: ApiResponse['code'], date?: string): void => {
       this.#options.onResponse?.({
         verb: pool === 'watches' ? 'WATCH' : request.method,
         code,
         tookMs: this.#options.clock.monotonicMs() - sentMs,
-        date: typeof date === 'string' ? date : undefined,
+        date,
       });
     };
     try {
-      answer = await this.#connect(credentials).pools[pool].request({
-        origin: server.origin,
-        path: `${server.pathname.replace(/\/$/, '')}${request.path}${query}`,
-        method: request.method,
-        headers: {
-          accept: 'application/json',
-          'user-agent': this.#options.userAgent ?? 'lvs-operator',
-          ...credentials.headers,
-          ...(request.body === undefined
-            ? {}
-            : { 'content-type': request.contentType ?? 'application/json' }),
-        },
-        body: request.body === undefined ? null : JSON.stringify(request.body),
-        signal,
+      // A write is not repeated, so the event loop first gets to notice a connection that the server has closed.
+      if (request.method !== 'GET') await nextTurn();
+      const agent = this.#connect(credentials).pools[pool];
+      const path = `${server.pathname.replace(/\/$/, '')}${request.path}${query}`;
+      const body = request.body === undefined ? undefined : Buffer.from(JSON.stringify(request.body));
+      const headers = {
+        host: server.host,
+        accept: 'application/json',
+        'user-agent': this.#options.userAgent ?? 'lvs-operator',
+        ...credentials.headers,
+        ...(body && {
+          'content-type': request.contentType ?? 'application/json',
+          'content-length': body.length,
+        }),
+      };
+      answer = await new Promise((resolve, reject) => {
+        sendRequest({ agent, method: request.method, path, headers, signal }, resolve)
+          .on('error', reject)
+          .end(body);
+        // A request that waits for a connection would fail only once it has one.
+        signal.addEventListener('abort', reject);
       });
     } catch (cause) {
       report('error');
       throw signal.aborted ? abortReason(operation, signal) : kubeErrorFromNetwork(operation, cause);
     }
-    report(answer.statusCode, answer.headers['date']);
-    if (answer.statusCode < 200 || answer.statusCode > 299) throw await readRejection(operation, answer);
+    const { statusCode: status = 0 } = answer;
+    report(status, answer.headers.date);
+    if (status < 200 || status > 299) throw await readRejection(operation, status, answer);
     return answer;
   }
 
@@ -219,38 +221,15 @@ class Transport implements KubeTransport {
     const { server, tls, proxy } = credentials;
     if (last !== undefined && last.server === server && last.proxy === proxy && isEqualJson(last.tls, tls))
       return last;
-    for (const agent of Object.values(last?.pools ?? {})) this.#retire(agent);
-    // Each watch has its own HTTP/1.1 connection, because undici does not notice a dead HTTP/2 session that many
-    // watches share.
-    const shared: Agent.Options = {
-      connect: connectorOf(credentials),
-      allowH2: false,
-      pipelining: 1,
-      headersTimeout: 0,
-      bodyTimeout: 0,
-      keepAliveTimeout: idleConnectionMs,
-    };
-    const open = this.#options.openAgent ?? openAgent;
-    this.#connections = {
-      tls,
-      server,
-      proxy,
-      pools: {
-        calls: open({ ...shared, connections: callConnections, maxResponseSize: longestAnswerBytes }),
-        watches: open(shared),
-        reserved: open({ ...shared, connections: 1, maxResponseSize: longestAnswerBytes }),
-      },
-    };
-    return this.#connections;
-  }
-
-  /** Closes a replaced client gracefully. Running requests finish on their old connections. */
-  #retire(agent: Dispatcher): void {
-    this.#retired.add(agent);
-    void agent
-      .close()
-      .catch(() => {})
-      .finally(() => this.#retired.delete(agent));
+    // Running requests finish on the replaced connections, which then close like any idle one.
+    const connect = connectorOf(credentials);
+    // The stream of a tunnel lacks what the agent needs to keep it, unless TLS is on top.
+    const isKept = proxy === undefined || server.startsWith('https:');
+    const keeping = isKept && { keepAlive: true, keepAliveMsecs: probeAfterMs, timeout: idleConnectionMs };
+    const open = (maxSockets: number): Agent =>
+      Object.assign(new Agent({ ...keeping, maxSockets }), { createConnection: () => connect() });
+    const pools = { calls: open(callConnections), watches: open(Infinity), reserved: open(1) };
+    return (this.#connections = { tls, server, proxy, pools });
   }
 
   async #withDeadline<R>(
@@ -283,47 +262,26 @@ class Transport implements KubeTransport {
   }
 }
 
-/** Loads undici at the first connection. A director that reads files opens none, and starts faster without it. */
-export function loadUndici(): typeof Undici {
-  return createRequire(import.meta.url)('undici') as typeof Undici;
+async function readText(body: AsyncIterable<Buffer>): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of body) {
+    bytes += chunk.length;
+    if (bytes > longestAnswerBytes) throw new Error(`the response has more than ${longestAnswerBytes} bytes`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
 }
 
-function openAgent(options: Agent.Options): Dispatcher {
-  return new (loadUndici().Agent)(options);
-}
-
-/** How undici connects to the API server. */
-export function connectorOf({ server, tls, proxy }: Credentials): NonNullable<Agent.Options['connect']> {
-  const { ca, cert, key, serverName: servername } = tls;
-  const options = { ca, cert, key, servername, rejectUnauthorized: !tls.isUnverified, timeout: 10_000 };
-  if (proxy === undefined) return options;
-  const startTls = loadUndici().buildConnector({ ...options, allowH2: false });
-  return (target, callback) => {
-    openTunnel(new URL(proxy), new URL(server), ca, options.timeout)
-      .then((httpSocket) =>
-        target.protocol === 'http:'
-          ? callback(null, httpSocket)
-          : startTls({ ...target, httpSocket }, callback),
-      )
-      .catch((error: Error) => callback(error, null));
-  };
-}
-
-async function readRejection(operation: string, answer: Dispatcher.ResponseData): Promise<KubeError> {
-  const text = await answer.body.text().catch(() => '');
+async function readRejection(operation: string, status: number, answer: IncomingMessage): Promise<KubeError> {
+  const text = await readText(answer).catch(() => '');
   let body: unknown;
   try {
     body = JSON.parse(text);
   } catch {
-    body = { message: text.slice(0, 200).trim() || `HTTP status ${answer.statusCode}` };
+    body = { message: text.slice(0, 200).trim() || `HTTP status ${status}` };
   }
-  const retryAfter = answer.headers['retry-after'];
-  return kubeErrorFromResponse(
-    operation,
-    answer.statusCode,
-    body,
-    typeof retryAfter === 'string' ? retryAfter : undefined,
-  );
+  return kubeErrorFromResponse(operation, status, body, answer.headers['retry-after']);
 }
 
 async function* readBody(
@@ -357,10 +315,10 @@ function isCredentialFailure(error: unknown): boolean {
 }
 
 function isDroppedConnection(error: unknown): boolean {
-  return error instanceof KubeError && /^(?:ECONNRESET|EPIPE|UND_ERR_SOCKET)$/.test(networkCode(error));
+  return error instanceof KubeError && /^(?:ECONNRESET|EPIPE)$/.test(networkCode(error));
 }
 
-/** The code of the underlying network error: `ECONNRESET`, `UND_ERR_SOCKET`, `SELF_SIGNED_CERT_IN_CHAIN`. */
+/** The code of the underlying network error: `ECONNRESET`, `SELF_SIGNED_CERT_IN_CHAIN`. */
 function networkCode(error: KubeError): string {
   const { cause } = error;
   return cause instanceof Error && 'code' in cause ? String(cause.code) : '';

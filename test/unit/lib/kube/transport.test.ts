@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { KubeError, openTransport, systemTimers, type KubeTransport } from '#kube';
 import type { ErrorCode } from '#base';
 import type { Credentials } from '../../../../src/lib/kube/credentials.ts';
@@ -134,8 +135,31 @@ describe('transport', () => {
   it('uses the same connections for calls that follow one another', async (t) => {
     const { server, transport } = await open(t, (_, reply) => reply.json({}));
     for (let i = 0; i < 20; i++) await transport.request(get);
-    // undici hands out the answer a moment before it takes the connection back.
-    assert.ok(server.connections <= 2, `${server.connections} connections`);
+    assert.equal(server.connections, 1);
+  });
+
+  it('has 16 connections for calls, and ends a call that waits for one by its signal', async (t) => {
+    const { server, transport } = await open(t, () => {});
+    const stop = new AbortController();
+    for (let i = 0; i < 16; i++) transport.request(get).catch(() => {});
+    const waiting = transport.request({ ...get, signal: stop.signal });
+    transport.request({ ...get, isReserved: true }).catch(() => {});
+    await until('the requests have come', () => server.requests.length >= 17);
+    stop.abort(new Error('enough'));
+    await assert.rejects(waiting, /enough/);
+    assert.equal(server.connections, 17);
+  });
+
+  it('sends the body of a DELETE, which has the preconditions', async (t) => {
+    const { server, transport } = await open(t, (_, reply) => reply.json({}));
+    const body = { preconditions: { uid: 'ü' } };
+    await transport.request({ method: 'DELETE', path: '/x', body });
+    assert.deepEqual(server.requests[0]?.body, body);
+  });
+
+  it('gives up a response of more than 64 MiB', async (t) => {
+    const { transport } = await open(t, (_, reply) => reply.response.end(Buffer.alloc(64 * 2 ** 20 + 1)));
+    assert.match((await failureOf(transport.request(get))).message, /has more than 67108864 bytes/);
   });
 
   it('does not let watches keep calls waiting', async (t) => {
@@ -307,6 +331,8 @@ describe('rotation of credentials', () => {
 
   /** The API server comes back at its place with a certificate of another authority. */
   async function replaceCertificate(t: TestContext, { server }: Rig): Promise<void> {
+    // A server cannot go away in the very turn in which its response is read.
+    await nextTurn();
     await server.close();
     const next = await startScriptedServer(greet, {
       tls: newCertificate,

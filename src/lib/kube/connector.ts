@@ -1,0 +1,38 @@
+import net from 'node:net';
+import type { Duplex } from 'node:stream';
+import tls from 'node:tls';
+import type { Credentials } from './credentials.ts';
+import { addressOf, openTunnel } from './proxy-tunnel.ts';
+
+const connectMs = 10_000;
+/** TCP probes a silent connection after this time. */
+export const probeAfterMs = 60_000;
+
+/** Returns a function that connects to the API server. It waits for nothing, so that a pool can count what it opens. */
+export function connectorOf({ server, proxy, tls: material }: Credentials): () => Duplex {
+  const { ca, cert, key, isUnverified, serverName } = material;
+  const url = new URL(server);
+  const address = addressOf(url);
+  const secureContext = tls.createSecureContext({ ca, cert, key });
+  const servername = serverName ?? (net.isIP(address.host) === 0 ? address.host : undefined);
+  return () => {
+    const tunnel = proxy === undefined ? undefined : openTunnel(new URL(proxy), url, ca, connectMs);
+    const isPlain = url.protocol === 'http:';
+    if (isPlain && tunnel !== undefined) return tunnel;
+    const socket = isPlain
+      ? net.connect(address)
+      : tls.connect({
+          ...address,
+          socket: tunnel,
+          secureContext,
+          servername,
+          rejectUnauthorized: !isUnverified,
+        });
+    const timer = setTimeout(() => socket.destroy(new Error(`no connection in ${connectMs} ms`)), connectMs);
+    for (const event of [isPlain ? 'connect' : 'secureConnect', 'close'])
+      socket.once(event, () => clearTimeout(timer));
+    // A pool would hand out a connection that is only half closed.
+    socket.once('end', () => socket.destroy());
+    return socket.setNoDelay().setKeepAlive(true, probeAfterMs);
+  };
+}
