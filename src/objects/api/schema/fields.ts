@@ -16,6 +16,9 @@ import { describeValue } from './describe-value.ts';
 /**
  * The building blocks of our schemas. Each is a structural OpenAPI type with a limit, and has its own error message,
  * which states what is expected, what was found, and how to fix common YAML mistakes.
+ *
+ * Each process keeps all schemas, and most methods of zod make a copy that keeps its original. So a block gets its checks
+ * in one call, and its metadata by `register`.
  */
 
 /** What zod passes to an error function. `input` is the invalid value. */
@@ -92,13 +95,13 @@ export function integer(minimum: number, maximum: number, advise?: (input: unkno
     [desired(`a whole number from ${minimum} to ${maximum}`, { input }), advise?.(input)]
       .filter(Boolean)
       .join('; ');
-  return z.int({ error }).min(minimum, { error }).max(maximum, { error });
+  return z.int({ error }).check(z.gte(minimum, { error }), z.lte(maximum, { error }));
 }
 
 /** A number within inclusive limits. */
 export function decimal(minimum: number, maximum: number) {
   const error = (misfit: Misfit) => desired(`a number from ${minimum} to ${maximum}`, misfit);
-  return z.number({ error }).min(minimum, { error }).max(maximum, { error });
+  return z.number({ error }).check(z.gte(minimum, { error }), z.lte(maximum, { error }));
 }
 
 export function flag() {
@@ -124,9 +127,8 @@ export function text(what: string, pattern: RegExp, maxLength: number) {
   const error = (misfit: Misfit) => desired(what, misfit);
   return z
     .string({ error })
-    .max(maxLength, { error })
-    .regex(pattern, { error })
-    .meta({ [formKey]: what });
+    .check(z.maxLength(maxLength, { error }), z.regex(pattern, { error }))
+    .register(z.globalRegistry, { [formKey]: what });
 }
 
 /** A DNS-1123 label, as Kubernetes requires for namespaces and port names. */
@@ -145,7 +147,7 @@ export function portOrName() {
     .union([integer(1, 65535), text(what, /^([0-9][-0-9]*)?[a-z]([-a-z0-9]*[a-z0-9])?$/, 15)], {
       error: (misfit: Misfit) => desired(what, misfit),
     })
-    .meta({ 'x-kubernetes-int-or-string': true });
+    .register(z.globalRegistry, { 'x-kubernetes-int-or-string': true });
 }
 
 /** A DNS-1123 subdomain, as Kubernetes requires for object names. */
@@ -167,7 +169,7 @@ export function words(what: string, maxLength: number) {
   return z
     .string({ error })
     .max(maxLength, { error })
-    .meta({ [formKey]: what });
+    .register(z.globalRegistry, { [formKey]: what });
 }
 
 /** An RFC 3339 timestamp that `Date.parse` accepts. */
@@ -177,7 +179,7 @@ export function timestamp() {
     .refine((written) => Number.isFinite(Date.parse(written)), {
       error: (misfit: Misfit) => desired(what, misfit),
     })
-    .meta({ [formKey]: what, format: 'date-time' });
+    .register(z.globalRegistry, { [formKey]: what, format: 'date-time' });
 }
 
 /**
@@ -198,17 +200,21 @@ export function textMap<Key extends z.ZodType<string, string>, Value extends z.Z
     .refine((map) => Object.keys(map).length <= maxProperties, {
       error: () => `must have at most ${maxProperties} entries`,
     })
-    .meta({ maxProperties });
+    .register(z.globalRegistry, { maxProperties });
 }
 
 /** A list with limits on its length. In Kubernetes, the client that applies it owns the whole list. */
 export function list<Element extends z.ZodType>(element: Element, minimum: number, maximum: number) {
-  return limitedList(element, minimum, maximum).meta({ 'x-kubernetes-list-type': 'atomic' });
+  return limitedList(element, minimum, maximum).register(z.globalRegistry, {
+    'x-kubernetes-list-type': 'atomic',
+  });
 }
 
 /** An unordered list of scalars, to which several clients may contribute. A separate rule checks for duplicates. */
 export function set<Element extends z.ZodType>(element: Element, minimum: number, maximum: number) {
-  return limitedList(element, minimum, maximum).meta({ 'x-kubernetes-list-type': 'set' });
+  return limitedList(element, minimum, maximum).register(z.globalRegistry, {
+    'x-kubernetes-list-type': 'set',
+  });
 }
 
 /** A list of entries that are identified by key fields. Each key field is required or has a default. */
@@ -218,7 +224,7 @@ export function keyedList<Element extends z.ZodType>(
   minimum: number,
   maximum: number,
 ) {
-  return limitedList(element, minimum, maximum).meta({
+  return limitedList(element, minimum, maximum).register(z.globalRegistry, {
     'x-kubernetes-list-type': 'map',
     'x-kubernetes-list-map-keys': keys,
   });
@@ -230,7 +236,7 @@ function limitedList<Element extends z.ZodType>(element: Element, minimum: numbe
       ? `must have ${minimum} to ${maximum} entries, not ${misfit.input.length}`
       : desired('a list', misfit) +
         (misfit.input === undefined ? '' : '; write [ … ], or begin each entry with "- "');
-  return z.array(element, { error }).min(minimum, { error }).max(maximum, { error });
+  return z.array(element, { error }).check(z.minLength(minimum, { error }), z.maxLength(maximum, { error }));
 }
 
 /** The longest spelling of an address, a CIDR or a range of two IPv6 addresses, plus a margin. */
@@ -257,7 +263,10 @@ function addressText<Parsed>(what: string, parse: (text: string) => Parsed, rule
   return z
     .string({ error })
     .max(maxAddressTextLength, { error })
-    .meta({ [formKey]: what, 'x-kubernetes-validations': [{ rule, message: `must be ${what}` }] })
+    .register(z.globalRegistry, {
+      [formKey]: what,
+      'x-kubernetes-validations': [{ rule, message: `must be ${what}` }],
+    })
     .transform((written, context): Parsed => {
       try {
         return parse(written);
