@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { writeFiles } from '../../src/l7/switch/haproxy/files.ts';
 import { findHaproxy, HaproxyProcess } from '../../src/l7/switch/haproxy/haproxy-process.ts';
+import { KeepalivedProcess } from '../../src/redundancy/failover/keepalived/keepalived-process.ts';
 import { listHaproxyFiles, listKeepalivedFiles } from '../unit/golden/configurations.ts';
+import { FakeTime } from '../unit/lib/kube/fake-time.ts';
 import { temporaryFolder } from '../unit/objects/manifests/temporary-folder.ts';
 
 /** The real programs accept the configurations of test/unit/golden, and refuse them with a wrong word. */
@@ -58,3 +62,30 @@ for (const [name, text] of Object.entries(listKeepalivedFiles()))
     test('good');
     assert.throws(() => test('bad'), /nonsense/);
   });
+
+it('tests each configuration of keepalived, except for a further VIP beside those that it runs with', async (t) => {
+  // Every test of these fails, so one that is installed had none.
+  const vip = (last, device = 'eth0') => `    192.0.2.${last}/32 dev ${device} no_track\n`;
+  const loaded = `nonsense\n${vip(1)}`;
+  using folder = temporaryFolder({});
+  const [file, pidFile] = ['failover/keepalived.conf', 'keepalived.pid'].map((name) =>
+    join(folder.path, name),
+  );
+  mkdirSync(join(folder.path, 'failover'));
+  writeFileSync(file, loaded);
+  const keepalived = new KeepalivedProcess(folder.path, new FakeTime(), 'Wait');
+  const assertRefused = (text, hasInterfaces) => {
+    assert.throws(() => keepalived.ensure(text, hasInterfaces), /keepalived refuses its configuration/);
+    assert.equal(readFileSync(file, 'utf8'), loaded);
+  };
+  assertRefused(loaded + vip(2), true);
+  const standIn = spawn('env', ['--block-signal=HUP', 'bash', '-c', 'echo; read', pidFile]);
+  t.after(() => standIn.stdin.end());
+  await once(standIn.stdout, 'data');
+  writeFileSync(pidFile, `${standIn.pid}\n`);
+  assertRefused(loaded + vip(2), false);
+  for (const line of [vip(1), vip(2, 'eth1'), '    2001:db8::2/128 dev eth0 no_track\n', 'more\n'])
+    assertRefused(loaded + line, true);
+  keepalived.ensure(loaded + vip(2), true);
+  assert.equal(readFileSync(file, 'utf8'), loaded + vip(2));
+});

@@ -339,6 +339,25 @@ function formatAddress({ ip, device }: AddressOnDevice): string {
   return `${ip}/${ipBits(ipFamily(ip))} dev ${device}`;
 }
 
+/**
+ * Whether two configurations differ only in VIPs whose family and interface both have. keepalived refuses a VIP only if
+ * its interface is missing or, since 2.3, if it is listed twice. A repeated one therefore counts as another difference.
+ */
+export function differsOnlyInVips(before: string, after: string): boolean {
+  return outline(before) === outline(after);
+}
+
+function outline(text: string): string {
+  const [vips, kinds] = [new Set<string>(), new Set<string>()];
+  const rest = text.replaceAll(/^ +(\S+)(\/\d+ dev \S+) no_track\n/gm, (line, vip: string, kind: string) => {
+    if (vips.has(vip)) return line;
+    vips.add(vip);
+    kinds.add(kind);
+    return '';
+  });
+  return rest + [...kinds].toSorted().join();
+}
+
 /** Parses the VRRP peers for shared addresses from a configuration that `formatKeepalivedConfiguration` wrote. */
 export function readPeers(text: string): readonly AddressOnDevice[] {
   const [, device = '', peers = ''] =

@@ -12,7 +12,7 @@ import {
 import { join } from 'node:path';
 import { isLvsError, LvsError, type Clock } from '#base';
 import { Daemon, findDaemonProgram, readText } from '#runtime';
-import type { RoutedMaster, HeartbeatFiles } from './keepalived-configuration.ts';
+import { differsOnlyInVips, type RoutedMaster, type HeartbeatFiles } from './keepalived-configuration.ts';
 
 /** The minimum interval between starts of a keepalived that exits at once. */
 const restartMs = 5000;
@@ -114,9 +114,10 @@ export class KeepalivedProcess {
   /**
    * Makes keepalived run with this configuration. Call it every second, because a process that is still starting can
    * only be reloaded later.
+   * @param hasInterfaces whether all interfaces that it names are known to exist
    * @throws LvsError LVS_FAILOVER_UNAVAILABLE
    */
-  ensure(configuration: string): void {
+  ensure(configuration: string, hasInterfaces = false): void {
     const pid = this.#pid;
     if (pid !== undefined) this.#noteRunning();
     else if (!this.#isJustStarted) this.removeStalePidFiles();
@@ -125,7 +126,7 @@ export class KeepalivedProcess {
     // SIGHUP would terminate a process that has not set up its signal handling yet.
     if (pid !== undefined && !waitsForSignals(pid)) return;
     if (this.#mode === 'Start' && pid === undefined && this.#isJustStarted) return;
-    if (!isWritten) this.#write(configuration);
+    if (!isWritten) this.#write(configuration, hasInterfaces && pid !== undefined);
     if (pid !== undefined) this.#daemon.signal(pid, 'SIGHUP');
     else if (this.#mode === 'Start') this.#withFiles(() => this.#start());
     else this.#startedMs = this.#clock.monotonicMs();
@@ -240,30 +241,14 @@ export class KeepalivedProcess {
       }
   }
 
-  /** Tests the configuration before installing it, because an error makes keepalived exit and remove the VIPs. */
-  #write(configuration: string): void {
+  /**
+   * Tests the configuration before installing it, because an error makes keepalived exit and remove the VIPs.
+   * @param mayTrust whether the last one still works. A further VIP then needs no test, for which its clients would wait.
+   */
+  #write(configuration: string, mayTrust: boolean): void {
     const next = this.#path('keepalived.conf.next');
     this.#withFiles(() => writeFileSync(next, configuration, { mode: 0o600 }));
-    const program = findKeepalived();
-    const { status, stderr, stdout } = spawnSync(
-      program,
-      ['--vrrp', '--log-console', '--config-test', `--use-file=${next}`],
-      { encoding: 'utf8', timeout: checkMs },
-    );
-    if (status === null)
-      throw new LvsError(
-        'LVS_FAILOVER_UNAVAILABLE',
-        'keepalived did not check its configuration within 5 seconds.',
-        {
-          hint: 'The check is retried. Check whether this host has free CPU time and memory.',
-        },
-      );
-    if (status !== 0)
-      throw new LvsError(
-        'LVS_FAILOVER_UNAVAILABLE',
-        `keepalived refuses its configuration: ${lastLine(stderr + stdout)}`,
-        { hint: `This is ${keepalivedVersion(program)}. lvs-operator is tested with 2.2 and 2.3.` },
-      );
+    if (!mayTrust || !differsOnlyInVips(this.#loaded ?? '', configuration)) testConfiguration(next);
     this.#withFiles(() => {
       writeFileSync(this.#unreadMark, '', { mode: 0o600 });
       renameSync(next, this.#path('keepalived.conf'));
@@ -330,6 +315,30 @@ export class KeepalivedProcess {
   #path(file: string): string {
     return join(this.#folder, file);
   }
+}
+
+/** @throws LvsError LVS_FAILOVER_UNAVAILABLE */
+function testConfiguration(file: string): void {
+  const program = findKeepalived();
+  const { status, stderr, stdout } = spawnSync(
+    program,
+    ['--vrrp', '--log-console', '--config-test', `--use-file=${file}`],
+    { encoding: 'utf8', timeout: checkMs },
+  );
+  if (status === null)
+    throw new LvsError(
+      'LVS_FAILOVER_UNAVAILABLE',
+      'keepalived did not check its configuration within 5 seconds.',
+      {
+        hint: 'The check is retried. Check whether this host has free CPU time and memory.',
+      },
+    );
+  if (status !== 0)
+    throw new LvsError(
+      'LVS_FAILOVER_UNAVAILABLE',
+      `keepalived refuses its configuration: ${lastLine(stderr + stdout)}`,
+      { hint: `This is ${keepalivedVersion(program)}. lvs-operator is tested with 2.2 and 2.3.` },
+    );
 }
 
 /** @throws LvsError LVS_FAILOVER_UNAVAILABLE */

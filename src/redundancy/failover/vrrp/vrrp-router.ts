@@ -168,19 +168,22 @@ export class VrrpRouter {
       ? findRoutedMaster(configuration, vrrpInterface, directors, commandFiles)
       : undefined;
     const text = this.#format(configuration, vrrpInterface, configured, heartbeatFiles, routedMaster);
-    keepalived.ensure(text + this.#formatIndexes([vrrpInterface, ...listAddresses(configured)]));
+    const indexes = this.#formatIndexes([vrrpInterface, ...listAddresses(configured)]);
+    // keepalived would reject a reload while an interface is missing, so the comment stays.
+    const comment = indexes ?? /^# Interfaces: .*\n/m.exec(keepalived.configuration ?? '')?.[0] ?? '';
+    keepalived.ensure(text + comment, indexes !== undefined);
     this.#instances = { desired, configured };
   }
 
   /**
    * Returns a comment that causes a reload when an interface was made anew, because keepalived can stay in its fault
-   * state then. It would reject a reload while an interface is missing.
+   * state then.
+   * @returns undefined if an interface is missing
    */
-  #formatIndexes(addresses: readonly AddressOnDevice[]): string {
+  #formatIndexes(addresses: readonly AddressOnDevice[]): string | undefined {
     const names = new Set(addresses.map(({ device }) => device));
     const links = this.#options.link.observeLinks().filter(({ name }) => names.has(name));
-    if (links.length < names.size)
-      return /^# Interfaces: .*\n/m.exec(this.keepalived.configuration ?? '')?.[0] ?? '';
+    if (links.length < names.size) return undefined;
     return `# Interfaces: ${links
       .map(({ name, index }) => `${name}=${index}`)
       .toSorted()

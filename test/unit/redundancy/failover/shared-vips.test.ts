@@ -35,6 +35,7 @@ function address(text: string, prefixLength: number, protocol = 0): ObservedAddr
 let host: ObservedAddress[];
 /** The configuration that keepalived has. */
 let given: string | undefined;
+let links: ReturnType<Link['observeLinks']>;
 let shared: SharedVips;
 let router: VrrpRouter;
 const time = new FakeTime();
@@ -49,7 +50,7 @@ function open(): SharedVips {
       warning: undefined,
     }));
   const link: Partial<Link> = {
-    observeLinks: () => [],
+    observeLinks: () => links,
     observeAddresses: () => host,
     limitVips: () => {},
     bindVips: (bindings) => {
@@ -92,6 +93,7 @@ const isSeen = (): boolean => shared.observeAddresses().some((one) => one.ip ===
 beforeEach(() => {
   host = [address('192.0.2.2', 24)];
   given = undefined;
+  links = [];
   shared = open();
 });
 
@@ -101,6 +103,18 @@ describe('an address of a pool with announce.l2', () => {
     shared.bindVips([binding]);
     assert.match(given ?? '', /192\.0\.2\.10\/32 dev eth0/);
     assert.deepEqual([isOnHost(), isSeen()], [false, true]);
+  });
+
+  it('is vouched for only while its interface exists', (t) => {
+    const ensure = t.mock.method(router.keepalived, 'ensure');
+    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.bindVips([binding]);
+    links = [{ name: 'eth0', index: 2 }];
+    shared.configure();
+    assert.deepEqual(
+      ensure.mock.calls.map((call) => call.arguments[1]),
+      [false, true],
+    );
   });
 
   it('is bound by a director that has no other one in its network', () => {
