@@ -126,7 +126,7 @@ export class AddressConflicts {
         // The VIP was desired in the last reconcile too, but it was this probe that kept it off the host.
         return isWithheld.has(change.binding) ? [] : { ...change, isRepair: false };
       }),
-      wakeAfterMs: this.#awaited.length > 0 ? repeatMs : undefined,
+      wakeAfterMs: this.#awaited.length > 0 ? this.#nextStepInMs(nowMs) : undefined,
     };
   }
 
@@ -182,6 +182,13 @@ export class AddressConflicts {
       nowMs,
     );
     if (this.#freed.size > 0) this.#take(new Map([...this.#taken].filter(([ip]) => !this.#freed.has(ip))));
+  }
+
+  /** Replies are read at each `repeatMs`, and as soon as the time for them is over. */
+  #nextStepInMs(nowMs: number): number {
+    return this.#awaited
+      .map((vip) => (this.#inquiries.get(vip)?.askedMs ?? nowMs) + answerMs - nowMs)
+      .reduce((soonestMs, leftMs) => (leftMs > 0 ? Math.min(soonestMs, leftMs) : soonestMs), repeatMs);
   }
 
   #needsProbe({ vip, announce, isDual }: VipBinding): boolean {

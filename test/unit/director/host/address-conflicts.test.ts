@@ -42,6 +42,7 @@ describe('an address is asked for before it is bound', () => {
     const conflicts = new AddressConflicts(others);
     assert.deepEqual(conflicts.select([bind], 0), { changes: [], wakeAfterMs: 200 });
     assert.deepEqual(conflicts.select([bind], 200), { changes: [], wakeAfterMs: 200 });
+    assert.deepEqual(conflicts.select([bind], 400), { changes: [], wakeAfterMs: 100 });
     assert.deepEqual(conflicts.select([bind], 500), { changes: [bind], wakeAfterMs: undefined });
     assert.equal(others.questions, 2);
   });
