@@ -1,14 +1,9 @@
-import {
-  explainInFolder,
-  switchFolderOf,
-  type RouteExplanation,
-  type RouteQuestion,
-  type RunningSwitch,
-} from '#switch';
+import { explainInFolder, switchFolderOf, type RouteExplanation, type RouteQuestion } from '#switch';
 import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { stateDirFlag } from '../flags/common-flags.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
+import type { RoutesResponse } from './routes-question.ts';
 
 export const routesCommand: Command = {
   name: 'routes',
@@ -44,16 +39,6 @@ Exit status: 0 if a rule matches, otherwise 1.`,
   takesArguments: true,
   run: runRoutesCommand,
 };
-
-type RoutesResponse = readonly RouteExplanation[] | { readonly problem: string };
-
-/** The L7 switch's side of the control socket. */
-export function answerRoutesQuestion(running: Pick<RunningSwitch, 'explain'>, line: string): string {
-  const response: RoutesResponse = running.explain(JSON.parse(line) as RouteQuestion) ?? {
-    problem: 'the L7 switch has not read its routes yet',
-  };
-  return JSON.stringify(response);
-}
 
 async function runRoutesCommand(input: CommandInput, io: CommandIo): Promise<number> {
   const question = readQuestion(input);

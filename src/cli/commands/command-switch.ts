@@ -25,7 +25,7 @@ import { takeServiceManager } from '../process/service-manager.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
-import { answerRoutesQuestion } from './command-routes.ts';
+import { answerRoutesQuestion } from './routes-question.ts';
 import { answerAsSwitch } from './stats-question.ts';
 
 /** Each thread of each worker has a cache, and the memory limit of a pod does not grow with its node. */
