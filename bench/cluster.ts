@@ -1,6 +1,6 @@
 /** Controller and director at size, with an API server in this process: from an event to the kernel, and what it costs. */
 import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,12 +12,15 @@ import { makeCertificate } from '../test/unit/lib/kube/certificates.ts';
 import { LabCluster, labApiServerPort } from '../test/lab/cluster.ts';
 import type { LabHost } from '../test/lab/host.ts';
 import { until } from '../test/support/until.ts';
+import { makeServiceAccount, podEnvironment } from './as-pod.ts';
 import { createContent, serviceKey, type ContentService } from './content.ts';
 import { waitForTable } from './fresh-host.ts';
 import { onFreshNode } from './real-node.ts';
-import type { BenchmarkOptions } from './options.ts';
+import type { BenchmarkOptions, Build } from './options.ts';
 import { ProductProcess } from './product-process.ts';
-import type { Measurement, PartResult } from './report.ts';
+import { joinResults, type Measurement, type PartResult } from './report.ts';
+import { takeTurns } from './turns.ts';
+import { measureTwoNodes } from './two-nodes.ts';
 
 const nodeName = 'bench';
 const port = 80;
@@ -34,7 +37,23 @@ interface Bench {
   readonly progress: (line: string) => void;
 }
 
-export function benchmarkCluster(
+export async function benchmarkCluster(
+  options: BenchmarkOptions,
+  folder: string,
+  progress: (line: string) => void,
+): Promise<PartResult> {
+  const sizes = {
+    small: ({ product }: Build) => measureTwoNodes({ ...options, product }, progress),
+    large: ({ product }: Build) => measureLarge({ ...options, product }, folder, progress),
+  };
+  const results: PartResult[] = [];
+  for (const [name, measure] of Object.entries(sizes))
+    if ((process.env['LVS_BENCH_ONLY'] || name) === name)
+      results.push(await takeTurns(options, options.against === undefined ? 1 : 2, measure));
+  return joinResults(results);
+}
+
+function measureLarge(
   options: BenchmarkOptions,
   folder: string,
   progress: (line: string) => void,
@@ -233,22 +252,6 @@ function putPod({ server }: LabCluster, { service, pod, rip, isReady, isTerminat
       conditions: [{ type: 'Ready', status: isReady ? 'True' : 'False' }],
     },
   });
-}
-
-/**
- * Both find the API server as in a pod: a kubeconfig would load a library for it, and with it some 50 MB. `/run` is the
- * lab's own.
- */
-function makeServiceAccount(certificate: string): void {
-  const folder = '/run/secrets/kubernetes.io/serviceaccount';
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(`${folder}/token`, 'bench');
-  writeFileSync(`${folder}/ca.crt`, certificate);
-  writeFileSync(`${folder}/namespace`, 'default');
-}
-
-function podEnvironment(port: string) {
-  return { ...process.env, KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: port };
 }
 
 function startController({ options, cluster }: Bench): ProductProcess {

@@ -201,9 +201,9 @@ async function main(argv: readonly string[]): Promise<number> {
 
 function chooseParts(named: readonly string[], against: string | undefined): readonly string[] {
   if (against === undefined) return named;
-  const comparable = ['director', 'forwarding'];
+  const comparable = ['director', 'cluster', 'forwarding'];
   if (named.some((part) => !comparable.includes(part)))
-    throw new UsageError(`--against belongs to the parts ${comparable.join(' and ')}.`);
+    throw new UsageError(`--against belongs to the parts ${comparable.join(', ')}.`);
   return named.length === 0 ? comparable : named;
 }
 
