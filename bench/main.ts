@@ -57,6 +57,8 @@ async function main(argv: readonly string[]): Promise<number> {
       product: { type: 'string' },
       baseline: { type: 'string' },
       seeds: { type: 'string' },
+      seed: { type: 'string' },
+      through: { type: 'string', multiple: true },
       'own-time': { type: 'boolean' },
       plot: { type: 'string' },
       services: { type: 'string' },

@@ -1,5 +1,5 @@
 import { createRandom, exponential, normal, type Random } from '../weights/random.ts';
-import { Pod, timeoutMs, usualCpuMs, type PodTraits } from './pod.ts';
+import { Pod, timeoutMs, usualCpuMs, type PodTraits, type Work } from './pod.ts';
 
 export interface Connection {
   /** The index of the pod that has accepted it. */
@@ -7,9 +7,14 @@ export interface Connection {
   close(isReset: boolean): void;
 }
 
+export interface Handshake {
+  /** Undefined while the client waits for an answer to its SYN. */
+  readonly outcome: Connection | 'Refused' | undefined;
+  giveUp?(): void;
+}
+
 export interface Balancer {
-  /** @returns undefined if no pod gets the connection */
-  connect(application: Application): Connection | undefined;
+  connect(application: Application): Handshake;
   /** Called after the events of each second. */
   follow(application: Application, second: number): void;
 }
@@ -19,9 +24,11 @@ export interface Situation {
   readonly perSecond: number;
   /** How long requests are counted. */
   readonly seconds: number;
-  /** The mean CPU time of a request. It waits half as long for I/O. @default 20 */
+  /** The mean CPU time of a request. @default 20 */
   readonly requestMs?: number;
-  /** The idle connections of mixed traffic. @default 90 */
+  /** The mean time for which a request waits for I/O. @default half of its CPU time */
+  readonly ioMs?: number;
+  /** The idle connections of mixed traffic. If it is set, no other traffic runs. @default 90 */
   readonly idle?: number;
   /** The weight of each RealServer at first. @default [100] */
   readonly weights?: readonly number[];
@@ -73,6 +80,13 @@ interface IdleConnection {
   readonly sinceMs: number;
 }
 
+interface Waiting {
+  readonly handshake: Handshake;
+  readonly startMs: number;
+  readonly isLasting: boolean;
+  proceed(connection: Connection | undefined): void;
+}
+
 /** The kernel's count of closed connections is steady after two minutes. */
 export const leadMs = 125_000;
 const meanIdleSeconds = 600;
@@ -96,6 +110,7 @@ export class Application {
   #arrivalMs = -leadMs;
   readonly #churn: Random;
   #lasting: Connection[] = [];
+  #waiting: Waiting[] = [];
 
   constructor(situation: Situation, clients: Clients, balancer: Balancer, seed = 1) {
     this.situation = situation;
@@ -134,6 +149,7 @@ export class Application {
   runUntil(endMs: number): void {
     for (; this.nowMs < endMs && !this.isOver; this.nowMs++) {
       if (this.nowMs % 1000 === 0) this.#beginSecond(this.nowMs / 1000);
+      if (this.#waiting.length > 0) this.#waiting = this.#waiting.filter((one) => !this.#settle(one));
       while (this.#arrivalMs <= this.nowMs) {
         this.#send();
         this.#arrivalMs += (1000 * exponential(this.#random)) / this.perSecond;
@@ -172,27 +188,52 @@ export class Application {
   /** At most a ninth of them connect in one second. */
   #openLasting(): void {
     const { idle = 90 } = this.situation;
-    for (let left = Math.min(idle / 9, idle - this.#lasting.length); left > 0; left--) {
-      const connection = this.#balancer.connect(this);
-      if (connection !== undefined) this.#lasting.push(connection);
-    }
+    const missing = idle - this.#lasting.length - this.#waiting.filter((one) => one.isLasting).length;
+    for (let left = Math.min(idle / 9, missing); left > 0; left--)
+      this.#connect((connection) => connection && this.#lasting.push(connection), true);
+  }
+
+  #connect(proceed: Waiting['proceed'], isLasting = false): void {
+    const waiting = { handshake: this.#balancer.connect(this), startMs: this.nowMs, isLasting, proceed };
+    if (!this.#settle(waiting)) this.#waiting.push(waiting);
+  }
+
+  /** @returns false if the client goes on waiting */
+  #settle(waiting: Waiting): boolean {
+    const { outcome } = waiting.handshake;
+    if (outcome === undefined && this.nowMs - waiting.startMs < timeoutMs) return false;
+    if (outcome === undefined) waiting.handshake.giveUp?.();
+    waiting.proceed(outcome === 'Refused' ? undefined : outcome);
+    return true;
   }
 
   /** Closes the connection unless both sides want to keep it. */
   #keep(connection: Connection, isWanted: boolean): boolean {
     const { state, isTerminating } = this.pods[connection.pod] ?? {};
-    if (isWanted && state !== 'Crashed' && isTerminating === false) return true;
+    if (isWanted && state !== 'Crashed' && state !== 'Closing' && isTerminating === false) return true;
     connection.close(state === 'Crashed');
     return false;
   }
 
   #send(): void {
-    const { count, requestsPerConnection } = this.#clients;
     const startMs = this.nowMs;
     const cpuMs = this.#requestMs * Math.exp(0.6 * normal(this.#random) - 0.6 ** 2 / 2);
-    const ioMs = this.#requestMs * (0.25 + this.#random() / 2);
-    const client = Math.floor(this.#random() * count);
-    const { connection = this.#balancer.connect(this), requests = 0 } = this.#idle[client]?.pop() ?? {};
+    const ioMs = (this.situation.ioMs ?? this.#requestMs / 2) * (0.5 + this.#random());
+    const client = Math.floor(this.#random() * this.#clients.count);
+    const work = { startMs, cpuMs, ioMs };
+    const kept = this.#idle[client]?.pop();
+    if (kept === undefined) this.#connect((connection) => this.#request(client, work, connection, 0));
+    else this.#request(client, work, kept.connection, kept.requests);
+  }
+
+  /** @param requests those that the connection has carried before */
+  #request(
+    client: number,
+    { startMs, cpuMs, ioMs }: Omit<Work, 'finish'>,
+    connection: Connection | undefined,
+    requests: number,
+  ): void {
+    const { requestsPerConnection } = this.#clients;
     const finish = (isServed: boolean): void => {
       const ms = this.nowMs + 1 - startMs;
       if (startMs >= 0 && startMs < this.situation.seconds * 1000)

@@ -7,6 +7,7 @@ import { formatRows, type Row } from './report.ts';
 import { measureOnModel, measureRows, type Measure } from './rows.ts';
 import { search } from './search.ts';
 import { situations, type SituationName } from './situations.ts';
+import { listTrials } from './trials.ts';
 
 interface EverydayOptions {
   /** The situations to run, or `search`. @default all situations */
@@ -14,6 +15,12 @@ interface EverydayOptions {
   /** Uses the model of the kernel instead of the lab. */
   readonly quick?: boolean;
   readonly seeds?: string;
+  /** The first seed. @default 1 */
+  readonly seed?: string;
+  /** Kinds of clients, separated by commas. @default all */
+  readonly connections?: string;
+  /** The contenders. @default all */
+  readonly through?: readonly string[];
   readonly product?: string;
   /** A file with the JSON output for an earlier release. */
   readonly baseline?: string;
@@ -31,13 +38,23 @@ export async function benchmarkEveryday(options: EverydayOptions): Promise<strin
     throw new Error('The model runs the sources of this checkout: leave out --product.');
   const earlier = baseline === undefined ? [] : (JSON.parse(readFileSync(baseline, 'utf8')) as Row[]);
   const rows = aspect.includes('search') ? [...(await search(Number(seeds ?? 40)))] : [];
+  const runs = {
+    seeds: listSeeds(options),
+    only: { connections: options.connections?.split(','), contender: options.through },
+  };
   let measure: Measure | undefined;
   for (const name of aspect.filter((one) => one !== 'search')) {
     console.error(name);
     measure ??= quick === true ? measureOnModel : await prepareLab(product);
-    rows.push(...(await measureRows(name, situations[name as SituationName], Number(seeds ?? 1), measure)));
+    rows.push(...(await measureRows(name, situations[name as SituationName], runs, measure)));
   }
   return json === true ? JSON.stringify(rows, undefined, 2) : formatRows(rows, earlier);
+}
+
+function listSeeds({ seed = '1', seeds = '1' }: EverydayOptions): readonly number[] {
+  if (![seed, seeds].every((text) => /^[1-9]\d*$/.test(text)))
+    throw new Error('--seed and --seeds take a whole number from 1.');
+  return Array.from({ length: Number(seeds) }, (_, index) => Number(seed) + index);
 }
 
 /** Each measurement boots a lab. */
@@ -49,11 +66,14 @@ async function prepareLab(product: string | undefined): Promise<Measure> {
     outfile: 'build/bench/everyday.mjs',
   });
   const program = path.resolve(product ?? built.file);
-  return async (_situation, seed, name) => {
+  return async (situation, seed, only, name) => {
+    // A wrong selection fails before the boot.
+    listTrials(situation, seed, only);
+    const parameters = [name, String(seed), program, JSON.stringify(only)];
     let output = '';
     const ended = await bootLab(
       {
-        argv: ['prlimit', '--nofile=65536', process.execPath, file, name, String(seed), program],
+        argv: ['prlimit', '--nofile=65536', process.execPath, file, ...parameters],
         env: { ...fastStarts.lab },
       },
       {

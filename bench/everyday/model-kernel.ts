@@ -24,7 +24,7 @@ export class ModelKernel {
   closedSeconds = 120;
   reads = 0;
   readonly #scheduler: SchedulerModel<ModelServer>;
-  readonly #expiring = new Map<number, ModelServer[]>();
+  readonly #expiring = new Map<number, (() => void)[]>();
   readonly #table = new Map<string, object>();
   #ramps = this.#createRamps();
   #second = 0;
@@ -53,7 +53,7 @@ export class ModelKernel {
 
   /** Begins the next second with a round of the director. */
   async step(desired: DesiredState): Promise<void> {
-    for (const server of this.#expiring.get(++this.#second) ?? []) server.inactive--;
+    for (const expire of this.#expiring.get(++this.#second) ?? []) expire();
     this.#expiring.delete(this.#second);
     if (this.#second % 2 === 0)
       for (const { server } of this.entries.values()) {
@@ -87,8 +87,16 @@ export class ModelKernel {
   close(server: ModelServer, isReset = false): void {
     server.open--;
     server.inactive++;
-    const second = this.#second + (isReset ? 10 : this.closedSeconds);
-    if (this.#expiring.get(second)?.push(server) === undefined) this.#expiring.set(second, [server]);
+    this.#expireAfter(isReset ? 10 : this.closedSeconds, () => server.inactive--);
+  }
+
+  /** The kernel counts a SYN without an answer as an open connection, for a minute after its last repetition. */
+  leaveUnanswered(server: ModelServer): void {
+    this.#expireAfter(63, () => server.open--);
+  }
+
+  #expireAfter(seconds: number, expire: () => void): void {
+    this.#expiring.getOrInsert(this.#second + seconds, []).push(expire);
   }
 
   #observe(): ReadonlyMap<string, object> {

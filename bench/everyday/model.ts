@@ -3,7 +3,7 @@ import { advisedWeightUnit, type DesiredState } from '#plan';
 import { createWeightController, type WeightController } from '#weight';
 import { desire, endpoint, podServer, slice, virtualService } from '../../test/unit/balancing/plan/world.ts';
 import type { ModelledScheduler } from '../weights/scheduler-model.ts';
-import { Application, type Balancer, type Connection } from './application.ts';
+import { Application, type Balancer, type Handshake } from './application.ts';
 import { ModelKernel } from './model-kernel.ts';
 import { windowSeconds, type Pod } from './pod.ts';
 import type { Trial } from './trials.ts';
@@ -45,25 +45,31 @@ class ModelSite implements Balancer {
       createWeightController({ scheduler, leavesRamp, policy: { type: spec.weightPolicy.type } });
   }
 
-  connect(): Connection | undefined {
+  connect(application: Application): Handshake {
     const master = this.#master;
-    const server = this.#kernels[master]?.connect();
-    return (
-      server && {
-        pod: Number(server.address.split('.')[3]) - 1,
-        // A director that has failed does not see its connections end.
-        close: (isReset) => master === this.#master && this.#kernels[master]?.close(server, isReset),
-      }
-    );
+    const kernel = this.#kernels[master];
+    const server = kernel?.connect();
+    const pod = server && application.pods[Number(server.address.split('.')[3]) - 1];
+    if (kernel === undefined || server === undefined || pod === undefined) return { outcome: 'Refused' };
+    if (pod.answerToSyn === 'Accept') {
+      // A director that has failed does not see its connections end.
+      const close = (isReset: boolean) => master === this.#master && kernel.close(server, isReset);
+      return { outcome: { pod: pod.index, close } };
+    }
+    if (pod.answerToSyn === 'None') kernel.leaveUnanswered(server);
+    else kernel.close(server, true);
+    return { outcome: pod.answerToSyn === 'Reset' ? 'Refused' : undefined };
   }
 
   follow({ situation, pods, nowMs }: Application, second: number): void {
     if (situation.failovers?.includes(second) === true) this.#master = 1 - this.#master;
     if (this.#spec.healthCheck === undefined || second % check.intervalSeconds !== 0) return;
     for (const pod of pods) {
-      const hasFailed = pod.state === 'Sick' || pod.state === 'Crashed';
       const failures = 1 + (this.#checks.get(pod)?.failures ?? 0);
-      this.#checks.set(pod, hasFailed ? { failures } : { failures: 0, probeMs: 1 + pod.probeMs(nowMs) });
+      this.#checks.set(
+        pod,
+        pod.passesChecks ? { failures: 0, probeMs: 1 + pod.probeMs(nowMs) } : { failures },
+      );
     }
   }
 

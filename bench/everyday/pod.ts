@@ -20,14 +20,25 @@ export const windowSeconds = 15;
 /** As in examples/quick-start. */
 const readinessProbe = { periodSeconds: 5, timeoutMs: 3000, failureThreshold: 3 };
 
+/**
+ * | state | a client | the pod's checks |
+ * |---|---|---|
+ * | Failing | gets a 503 at once | pass |
+ * | Sick | gets a 503 at once | fail |
+ * | Closing | is accepted, and closed at once | fail |
+ * | Crashed | is refused | fail |
+ * | Hung | is accepted, and gets no response | time out |
+ * | Silent | gets no packet, as from a dead node | time out |
+ */
+type PodState = 'Serving' | 'Failing' | 'Sick' | 'Closing' | 'Crashed' | 'Hung' | 'Silent';
+
 /** A modelled pod with one core, which its requests share. After its CPU work, a request waits for I/O. */
 export class Pod {
   readonly index: number;
   readonly group: number;
   readonly #traits: PodTraits;
   readonly #requestMs: number;
-  /** `Failing` responds with errors at once but passes its check, and `Sick` fails the check too. */
-  state: 'Serving' | 'Failing' | 'Sick' | 'Crashed' = 'Serving';
+  state: PodState = 'Serving';
   isReady = true;
   isTerminating = false;
   startedMs: number;
@@ -44,6 +55,19 @@ export class Pod {
     this.startedMs = nowMs;
   }
 
+  get answerToSyn(): 'Accept' | 'Reset' | 'None' {
+    if (this.state === 'Silent') return 'None';
+    return this.state === 'Crashed' ? 'Reset' : 'Accept';
+  }
+
+  get passesChecks(): boolean {
+    return this.state === 'Serving' || this.state === 'Failing';
+  }
+
+  get isStuck(): boolean {
+    return this.state === 'Hung' || this.state === 'Silent';
+  }
+
   accept(work: Work): void {
     this.#work.push(work);
   }
@@ -51,16 +75,18 @@ export class Pod {
   /** Works for one millisecond. */
   tick(nowMs: number): void {
     if (this.#work.length === 0) return;
-    const running = this.#countRunning();
+    const { isStuck } = this;
+    const running = isStuck ? 0 : this.#countRunning();
+    const keepsWork = isStuck || this.state === 'Serving';
     const progressMs = 1 / (running * this.#cost(nowMs));
     this.usedCpuMs += Math.min(1, running);
     // This runs for each pod and millisecond, so it makes no new list.
     let kept = 0;
     for (const work of this.#work) {
-      if (work.cpuMs > 0) work.cpuMs -= progressMs;
-      else work.ioMs--;
+      if (!isStuck && work.cpuMs > 0) work.cpuMs -= progressMs;
+      else if (!isStuck) work.ioMs--;
       const isDone = work.cpuMs <= 0 && work.ioMs <= 0;
-      if (!isDone && this.state === 'Serving' && nowMs - work.startMs < timeoutMs) this.#work[kept++] = work;
+      if (!isDone && keepsWork && nowMs - work.startMs < timeoutMs) this.#work[kept++] = work;
       else work.finish(isDone);
     }
     if (kept < this.#work.length) this.#work.length = kept;
@@ -83,8 +109,10 @@ export class Pod {
 
   probeReadiness(second: number): void {
     const { periodSeconds, timeoutMs, failureThreshold } = readinessProbe;
-    if ((second + this.index) % periodSeconds !== 0 || this.isTerminating || this.state === 'Crashed') return;
-    const hasFailed = this.state === 'Sick' || this.probeMs(1000 * second) > timeoutMs;
+    // The event says when Kubernetes notices a crash or a dead node.
+    if ((second + this.index) % periodSeconds !== 0 || this.isTerminating || this.answerToSyn !== 'Accept')
+      return;
+    const hasFailed = !this.passesChecks || this.probeMs(1000 * second) > timeoutMs;
     this.#failedProbes = hasFailed ? this.#failedProbes + 1 : 0;
     this.isReady = this.#failedProbes < failureThreshold;
   }

@@ -1,16 +1,13 @@
-/** The part of `bench -- everyday` inside the lab: `program.mjs SITUATION SEED PRODUCT` prints its rows as JSON. */
+/** The part of `bench -- everyday` inside the lab: `program.mjs SITUATION SEED PRODUCT SELECTION` prints JSON rows. */
 import type { Situation } from './application.ts';
 import { computeFigures } from './figures.ts';
 import { runTrials } from './site.ts';
 import { situations, type SituationName } from './situations.ts';
-import { listTrials } from './trials.ts';
+import { listTrials, type Selection } from './trials.ts';
 
-const [name, seed, product] = process.argv.slice(2);
+const [name, seed, product, only = '{}'] = process.argv.slice(2);
 const situation: Situation = situations[name as SituationName];
-// The finds of the search concern only mixed traffic.
-const trials = listTrials(situation, Number(seed)).filter(
-  ({ clients }) => situation.idle === undefined || clients.hasIdle,
-);
+const trials = listTrials(situation, Number(seed), JSON.parse(only) as Selection);
 // With two directors, the lab's one processor cannot carry all trials at once.
 const batches = Map.groupBy(trials, ({ clients }) => situation.failovers && clients);
 const applications = [];

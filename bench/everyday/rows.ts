@@ -4,17 +4,18 @@ import { computeFigures, type Figures } from './figures.ts';
 import { runOnModel } from './model.ts';
 import { usualCpuMs } from './pod.ts';
 import type { Row } from './report.ts';
-import { listTrials, runAtRandom, type Labels } from './trials.ts';
+import { listTrials, runAtRandom, type Labels, type Selection } from './trials.ts';
 
 export type Measure = (
   situation: Situation,
   seed: number,
+  only: Selection,
   name: string,
 ) => Promise<readonly (Figures & Labels)[]>;
 
-export const measureOnModel: Measure = async (situation, seed) => {
+export const measureOnModel: Measure = async (situation, seed, only) => {
   const results = [];
-  for (const trial of listTrials(situation, seed))
+  for (const trial of listTrials(situation, seed, only))
     results.push({ ...trial.labels, ...computeFigures(await runOnModel(trial)) });
   return results;
 };
@@ -23,14 +24,14 @@ export const measureOnModel: Measure = async (situation, seed) => {
 export async function measureRows(
   name: string,
   situation: Situation,
-  seeds: number,
+  { seeds, only = {} }: { readonly seeds: readonly number[]; readonly only?: Selection },
   measure: Measure,
 ): Promise<readonly Row[]> {
   const { perSecond, requestMs = usualCpuMs, pods } = situation;
   const load = (perSecond * requestMs) / pods.reduce((sum, { cost = 1 }) => sum + 1000 / cost, 0);
   const all: (Figures & Labels)[] = [];
-  for (let seed = 1; seed <= seeds; seed++) {
-    const results = await measure(situation, seed, name);
+  for (const seed of seeds) {
+    const results = await measure(situation, seed, only, name);
     for (const [connections, clients] of Object.entries(clientKinds))
       if (results.some((one) => one.connections === connections))
         all.push(

@@ -25,7 +25,7 @@ export async function search(seeds: number, reported = 5): Promise<readonly Row[
   const found = [];
   for (let seed = 1; seed <= seeds; seed++) {
     const { name, situation } = drawSituation(seed);
-    const rows = await measureRows(name, situation, 1, measureOnModel);
+    const rows = await measureRows(name, situation, { seeds: [1] }, measureOnModel);
     found.push({
       rows,
       worst: Math.max(...rows.flatMap((row) => Object.values(compareWithTargets(row, rows)))),

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { readVirtualServiceStatus } from '#api';
 import { nodeType, virtualServiceType } from '#cluster';
 import { directorAudience } from '#http-server';
+import { inNetns, loadLibc } from '#netlink';
 import { PodMetrics } from '../../test/apiserver/pod-metrics.ts';
 import { controllerAccount, directorAccount } from '../../test/chart/deployment.ts';
 import { configFlags } from '../../test/kernel/director-eyes.ts';
@@ -41,7 +42,7 @@ export async function runTrials(
   const cluster = await LabCluster.startWithAccounts([client, ...directors], { podMetrics });
   stack.defer(() => cluster.close());
   stack.defer(await startProduct(network, cluster, product));
-  const wire = stack.adopt(new Wire(client, worker), (own) => own.close());
+  const wires: Wire[] = [];
   const applications: Application[] = [];
   const sockets = stack.adopt(new LabSockets(), (own) => own.close());
   await sockets.serve(worker, 'TCP', checkPort, {
@@ -49,14 +50,19 @@ export async function runTrials(
   });
   for (const [index, { situation, clients, spec, seed }] of trials.entries()) {
     const kubelet = new Kubelet(index, cluster.objects, podMetrics);
-    const [from, ip] = [clientAddress(index), network.vip4(index)];
+    const ip = network.vip4(index);
+    const wire = new Wire(index, worker, { from: clientAddress(index), to: ip });
+    wires.push(stack.adopt(wire, (own) => own.close()));
     const balancer: Balancer = {
-      connect: () => wire.connect(from, ip),
-      follow: (own, second) => kubelet.follow(own, second),
+      connect: () => wire.connect(),
+      follow(own, second) {
+        wire.follow(own.pods);
+        kubelet.follow(own, second);
+      },
     };
     const application = new Application(situation, clients, balancer, seed);
     applications.push(application);
-    kubelet.follow(application, -Infinity);
+    balancer.follow(application, -Infinity);
     await kubelet.written;
     const ports = (situation.ports ?? [80]).map((port) => ({ name: `p${port}`, port }));
     await deploy(cluster, kubelet.name, { ...spec, ports, addresses: [{ ip }] });
@@ -65,13 +71,17 @@ export async function runTrials(
   for (const name of ['buckets', 'max'])
     writeFileSync(`/proc/sys/net/netfilter/nf_conntrack_${name}`, '262144');
   await sleep(6000);
+  const runUntil = (nowMs: number): void => {
+    for (const wire of wires) wire.collect();
+    inNetns(loadLibc(), client.netnsPath, () => applications.forEach((one) => one.runUntil(nowMs)));
+  };
   for (const second of failovers) {
-    await drive(applications, wire, 1000 * second);
+    await drive(applications, runUntil, 1000 * second);
     const master = await failOver(network);
-    await drive(applications, wire, 1000 * second + outageMs);
+    await drive(applications, runUntil, 1000 * second + outageMs);
     await network.plugIn(master);
   }
-  await drive(applications, wire, Infinity);
+  await drive(applications, runUntil, Infinity);
   return applications;
 }
 
@@ -93,11 +103,15 @@ async function failOver(network: LabNetwork): Promise<DirectorHost> {
   return master;
 }
 
-async function drive(applications: readonly Application[], wire: Wire, endMs: number): Promise<void> {
+async function drive(
+  applications: readonly Application[],
+  runUntil: (nowMs: number) => void,
+  endMs: number,
+): Promise<void> {
   const zeroMs = performance.now() - (applications[0]?.nowMs ?? 0);
   while (applications.some(({ isOver, nowMs }) => !isOver && nowMs < endMs)) {
     const nowMs = Math.min(endMs, performance.now() - zeroMs, (applications[0]?.nowMs ?? 0) + longestStepMs);
-    wire.asClient(() => applications.forEach((application) => application.runUntil(nowMs)));
+    runUntil(nowMs);
     if (performance.now() - zeroMs > nowMs + 15_000)
       throw new Error('The lab cannot keep up with these trials.');
     await sleep(performance.now() - zeroMs > nowMs + longestStepMs ? 10 : 90);
@@ -165,6 +179,8 @@ function answerCheck(socket: Socket, applications: readonly Application[]): void
   const pod = application?.pods[Number(host) - 1];
   if (application === undefined || pod === undefined || pod.state === 'Crashed')
     return void socket.resetAndDestroy();
+  if (pod.state === 'Closing') return void socket.resume().end();
+  if (pod.isStuck) return void socket.resume();
   const response = `HTTP/1.1 ${pod.state === 'Sick' ? '503 Unavailable' : '200 OK'}\r\ncontent-length: 0\r\n\r\n`;
   socket.once('data', () => setTimeout(() => socket.end(response), pod.probeMs(application.nowMs)));
 }

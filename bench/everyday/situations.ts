@@ -1,5 +1,5 @@
 import type { Situation } from './application.ts';
-import type { PodTraits } from './pod.ts';
+import type { Pod, PodTraits } from './pod.ts';
 
 const equalPods = (length: number): readonly PodTraits[] => Array.from({ length }, () => ({}));
 
@@ -30,6 +30,26 @@ function editWeight(from: number, to: number): Situation {
     },
   };
 }
+
+/** The first pod fails in second 5. The other times count from then. */
+function fault(
+  state: Pod['state'],
+  { unreadyAfter = Infinity, backAfter = Infinity },
+): Pick<Situation, 'seconds' | 'act'> {
+  return {
+    seconds: 60,
+    act(second, application) {
+      if (second === 5) application.change(0, { state });
+      if (second === 5 + unreadyAfter) application.change(0, { isReady: false });
+      if (second === 5 + backAfter) application.change(0, { state: 'Serving', isReady: true });
+    },
+  };
+}
+
+const crash = fault('Crashed', { unreadyAfter: 2, backAfter: 20 });
+/** Both are at 40 % load, with slow requests. */
+const tenPods = { pods: equalPods(10), perSecond: 20, requestMs: 200 };
+const fiftyPods = { pods: equalPods(50), perSecond: 50, requestMs: 400, idle: 500 };
 
 /** The events of an ordinary day. A warm pod can serve 50 requests a second. */
 const events = {
@@ -97,6 +117,15 @@ const events = {
     },
   },
   failover: { pods: equalPods(4), perSecond: 50, requestMs: 40, seconds: 150, failovers: [0, 60] },
+  'slow-requests': { ...tenPods, perSecond: 35, idle: 1000, seconds: 180 },
+  'crash-of-10': { ...tenPods, ...crash },
+  'crash-of-50': { ...fiftyPods, ...crash },
+  'port-closed': { pods: equalPods(3), perSecond: 30, ...fault('Crashed', { backAfter: 12 }) },
+  'accepts-and-closes': { ...tenPods, ...fault('Closing', { backAfter: 30 }) },
+  '503-of-6': { pods: equalPods(6), perSecond: 30, ioMs: 580, ...fault('Failing', {}) },
+  '503-of-50': { ...fiftyPods, ...fault('Failing', {}) },
+  hang: { ...tenPods, ...fault('Hung', { backAfter: 30 }) },
+  'dead-node': { ...tenPods, ...fault('Silent', { unreadyAfter: 45 }) },
 } satisfies Record<string, Situation>;
 
 export const resizableEvents = [

@@ -17,6 +17,9 @@ export interface Labels {
   readonly contender: string;
 }
 
+/** Selects trials by their labels. */
+export type Selection = { readonly [Label in keyof Labels]?: readonly string[] | undefined };
+
 /** The listener on port 80 reads no requests. */
 export const checkPort = 81;
 
@@ -29,6 +32,7 @@ export function readReadmeSpec(): Trial['spec'] {
 export function listTrials(
   situation: Situation,
   seed: number,
+  only: Selection = {},
 ): readonly (Trial & { readonly labels: Labels })[] {
   const readme = readReadmeSpec();
   const specs = {
@@ -36,8 +40,11 @@ export function listTrials(
     'README, wlc': { ...readme, scheduler: 'wlc' },
     'README, wrr': { ...readme, scheduler: 'wrr' },
   } as const;
-  return Object.entries(clientKinds).flatMap(([connections, clients]) =>
-    Object.entries(specs).map(([contender, spec]) => ({
+  const kinds = Object.entries<Clients>(clientKinds).filter(
+    ([, { hasIdle }]) => situation.idle === undefined || hasIdle,
+  );
+  return select(kinds, only.connections).flatMap(([connections, clients]) =>
+    select(Object.entries(specs), only.contender).map(([contender, spec]) => ({
       situation,
       clients,
       spec,
@@ -45,6 +52,13 @@ export function listTrials(
       labels: { connections, contender },
     })),
   );
+}
+
+function select<Value>(entries: [string, Value][], names?: readonly string[]): [string, Value][] {
+  const known = entries.map(([name]) => name);
+  const unknown = names?.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new Error(`This event has no "${unknown}", only "${known.join('", "')}".`);
+  return entries.filter(([name]) => names?.includes(name) ?? true);
 }
 
 /** The reference: clients connect to a random ready pod, as through kube-proxy, but in proportion to the weights. */
@@ -55,10 +69,13 @@ export function runAtRandom({ situation, clients, seed = 1 }: Omit<Trial, 'spec'
     follow(own) {
       weights = own.pods.map((pod) => (pod.isReady ? own.weightOf(pod) : 0));
     },
-    connect() {
+    connect({ pods }) {
       let rest = random() * weights.reduce((sum, weight) => sum + weight, 0);
       const pod = weights.findIndex((weight) => (rest -= weight) < 0);
-      return pod < 0 ? undefined : { pod, close: () => {} };
+      const answer = pods[pod]?.answerToSyn ?? 'Reset';
+      // Conntrack sends a repeated SYN to the same pod.
+      if (answer === 'None') return { outcome: undefined };
+      return { outcome: answer === 'Reset' ? 'Refused' : { pod, close: () => {} } };
     },
   };
   const application = new Application(situation, clients, balancer, seed);
