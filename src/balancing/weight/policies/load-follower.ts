@@ -10,6 +10,7 @@ import { IdleConnections } from '../shares/idle-connections.ts';
 import { LimitBelief } from '../shares/limit-belief.ts';
 import { measureFreshness } from '../member/freshness.ts';
 import type { Member, PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
+import { clamp, sum } from '../member/statistics.ts';
 import type { BasePolicy } from '../policy.ts';
 import {
   certaintyOf,
@@ -80,9 +81,10 @@ export class LoadFollower implements PolicyEngine {
   step(pool: Pool, nowMs: number, elapsedMs: number): PolicyOutcome {
     this.#firstStepMs ??= nowMs;
     const { members } = pool;
-    const { hasMetrics } = this.#options;
+    const { hasMetrics, countsConnections, countsClosed } = this.#options;
     if (pool.isEdited === true) followEdit(pool);
     const measured = this.#measure(members, nowMs);
+    // After a pause of the controller, a step is at most three usual ones.
     const steps = Math.min(3, elapsedMs / usualPeriodMs);
     const residences = this.#failingFast.evaluate(members, measured, steps);
     this.#chooseUnit(members, residences);
@@ -94,7 +96,8 @@ export class LoadFollower implements PolicyEngine {
     });
     this.#limits.learn(pool, responseTimes, steps);
     fadeFallbacks(pool, residences, hasMetrics, elapsedMs);
-    setRelatives(pool, nowMs, this.#limits.usableFractions(pool));
+    const ignored = countsConnections && responseTimes.areLong ? ignoredIfLong[this.#unit] : 0;
+    setRelatives(pool, nowMs, this.#limits.usableFractions(pool), ignored);
     noteClaims(members);
     const isHarmful = this.#guard.evaluate(members, nowMs);
     const lastReadingMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
@@ -104,19 +107,19 @@ export class LoadFollower implements PolicyEngine {
     else forgetFactors(members);
     const isUntested = hasReadings && this.#isUntested(responseTimes, residences, nowMs);
     if (isHarmful || isUntested) returnToStart(members);
-    const { countsConnections, countsClosed } = this.#options;
     const catchUpMs = countsConnections ? catchUpTime(residences, countsClosed ? closedMs : 0) : 0;
-    this.#setLevels(pool, { nowMs, elapsedMs, isIdle, catchUpMs });
+    this.#setLevels(pool, { nowMs, elapsedMs, steps, isIdle, catchUpMs });
     const least = this.#mayWrite(residences, nowMs) ? minChange(catchUpMs) : Infinity;
     for (const member of members) if (chooseWeight(member, least)) this.#writtenMs = nowMs;
     return explainOutcome(members, { ...freshness, hasReadings, isIdle, isUntested, isHarmful, hasMetrics });
   }
 
   #measure(members: readonly Member[], nowMs: number): readonly Residence[] {
-    const { countsRequests, hasKernelChecks } = this.#options;
+    const { countsRequests, countsConnections, hasKernelChecks } = this.#options;
     const residences = members.map((member) => measureResidence(member, nowMs));
+    if (countsRequests) return residences;
     const probes = hasKernelChecks ? [] : members.map(({ responses }) => responses.meanMs(nowMs));
-    return countsRequests ? residences : this.#idle.subtract(members, residences, probes, nowMs);
+    return this.#idle.subtract(members, residences, probes, nowMs, countsConnections);
   }
 
   /**
@@ -165,6 +168,7 @@ export class LoadFollower implements PolicyEngine {
     residences: readonly Residence[],
     { nowMs, steps, isIdle, responseTimes }: Observed,
   ): void {
+    const { countsConnections, countsClosed } = this.#options;
     const pool = comparePool(residences);
     const saturated = new Set<number>();
     // Connections that clients keep open do not show how busy a server is.
@@ -179,7 +183,7 @@ export class LoadFollower implements PolicyEngine {
       member.isProven ||= !isLoadHidden && isAsFastAsOthers(residence, pool);
       trace.arrivalsPerSecond = residence.arrivalsPerSecond;
       // wlc and sed react to a backlog themselves, with the next connection.
-      const needsNoDrain = isLoadHidden || this.#options.countsConnections;
+      const needsNoDrain = isLoadHidden || countsConnections;
       trace.drain = needsNoDrain ? 1 : drainFactor(residence, timeWithoutBacklog(pool));
       if (trace.drain < saturatedBelow) saturated.add(index);
       else if (hasTrustedCapacity(member)) member.backoff *= trustedRecovery ** steps;
@@ -190,21 +194,17 @@ export class LoadFollower implements PolicyEngine {
     const isSteady = !isIdle && members.every((member) => rampOf(member, nowMs) === 1);
     if (isSteady) {
       const ageMs = nowMs - (this.#firstStepMs ?? nowMs);
-      confirmShares(members, responseTimes, {
-        steps,
-        ageMs,
-        countsConnections: this.#options.countsConnections,
-      });
+      confirmShares(members, responseTimes, { steps, ageMs, countsConnections, hasIdle: this.#idle.areMany });
     }
     // Other schedulers need every correction, and beside a failing server none is chance.
-    const ignoresNoise = this.#options.countsClosed && !members.some(({ isFailingFast }) => isFailingFast);
+    const ignoresNoise = countsClosed && !members.some(({ isFailingFast }) => isFailingFast);
     for (const member of members)
       member.trace.confirmed = ignoresNoise ? confirmedWithoutNoise(member) : member.confirmed;
     capAtCompletions(members, residences, saturated);
     decayBackoffs(members, pool !== undefined && hasSpareCapacity(pool.typicalMs, pool));
   }
 
-  #setLevels({ members, shares }: Pool, { nowMs, elapsedMs, isIdle, catchUpMs }: Circumstances) {
+  #setLevels({ members, shares }: Pool, { nowMs, elapsedMs, steps, isIdle, catchUpMs }: Circumstances) {
     const { policy, meanWeight, leavesRamp } = this.#options;
     const { minPercent = 10, maxPercent = 400 } = policy;
     const ramps = members.map((member) => (leavesRamp ? 1 : rampOf(member, nowMs)));
@@ -226,10 +226,7 @@ export class LoadFollower implements PolicyEngine {
       const { level = trace.wanted } = member;
       const targetLevel =
         trace.wanted + (level - trace.wanted) * Math.exp(-elapsedMs / Math.max(1, catchUpMs));
-      member.level = limitStep(member.level, targetLevel, {
-        elapsedMs,
-        isSaturated: trace.drain < saturatedBelow,
-      });
+      member.level = limitStep(member.level, targetLevel, steps, trace.drain < saturatedBelow);
     }
     for (const [index, member] of members.entries()) {
       const { trace } = member;
@@ -270,10 +267,8 @@ interface Observed {
   readonly responseTimes: PoolResponseTimes;
 }
 
-interface Circumstances {
-  readonly nowMs: number;
+interface Circumstances extends Omit<Observed, 'responseTimes'> {
   readonly elapsedMs: number;
-  readonly isIdle: boolean;
   /** How long a server would attract new connections after its share rises; see `catchUpTime`. */
   readonly catchUpMs: number;
 }
@@ -343,6 +338,8 @@ const maxCatchUpMs = 500;
 const closedMs = 120_000 / 256;
 /** This floor keeps a share from taking longer to rise than closed connections are counted. */
 const shortestOpenMs = 2;
+/** Beside many open connections, a few percent of weight decide which server gets all new ones. */
+const ignoredIfLong = { Completions: 0.3, ConnectionSeconds: 0.18 };
 const silentAfterMs = 15_000;
 /** Two thresholds give hysteresis, so that a pool near one does not keep changing its unit and losing its estimates. */
 const longLivedSeconds = 30;
@@ -393,12 +390,4 @@ function poolUtilisation(members: readonly Member[]): number | undefined {
   );
   if (known.length === 0) return undefined;
   return sum(known.map(({ lastUtilisation }) => lastUtilisation ?? 0)) / known.length;
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((left, right) => left + right, 0);
-}
-
-function clamp(value: number, low: number, high: number): number {
-  return Math.min(high, Math.max(low, value));
 }

@@ -6,6 +6,7 @@
  * connections is its capacity, whatever its CPU metric says.
  */
 import type { Member } from '../member/member.ts';
+import { sum } from '../member/statistics.ts';
 import type { Residence } from './residence.ts';
 
 /**
@@ -49,10 +50,10 @@ export function capAtCompletions(
   residences: readonly Residence[],
   saturated: ReadonlySet<number>,
 ): void {
-  const arrivals = sumBy(residences, ({ arrivalsPerSecond }) => arrivalsPerSecond);
+  const arrivals = sum(residences.map(({ arrivalsPerSecond }) => arrivalsPerSecond));
   if (saturated.size === 0 || arrivals <= 0) return;
   const share = (index: number): number => (residences[index]?.completionsPerSecond ?? 0) / arrivals;
-  const saturatedShare = sumBy([...saturated], share);
+  const saturatedShare = sum([...saturated].map(share));
   let others = 0;
   for (const [index, { trace, backoff }] of members.entries())
     if (!saturated.has(index)) others += trace.relative * backoff;
@@ -68,7 +69,3 @@ export function capAtCompletions(
 }
 
 const maxSaturatedShare = 0.95;
-
-function sumBy<T>(values: readonly T[], value: (one: T) => number): number {
-  return values.reduce((sum, one) => sum + value(one), 0);
-}

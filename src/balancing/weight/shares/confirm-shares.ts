@@ -1,4 +1,5 @@
 import type { Member } from '../member/member.ts';
+import { clamp, quantile, sum } from '../member/statistics.ts';
 
 /** The response time of a server. */
 export interface ResponseTime {
@@ -34,16 +35,16 @@ export interface PoolResponseTimes {
 export function confirmShares(
   members: readonly Member[],
   { connections, probes, areLong }: PoolResponseTimes,
-  { steps, ageMs, countsConnections }: Pace,
+  { steps, ageMs, countsConnections, hasIdle }: Pace,
 ): void {
   const times = connections ?? [];
-  const typicalMs = quantile(times, median);
-  const fastMs = quantile(times, lowerQuartile);
-  const shortMs = countsConnections ? fastMs : typicalMs;
-  const typicalProbeMs = quantile(probes, median);
+  const typicalMs = quantile(times.map(msOf), median);
+  const shortMs = countsConnections ? quantile(times.map(msOf), lowerQuartile) : typicalMs;
+  const typicalProbeMs = quantile(probes.map(msOf), median);
   const startupGain = countsConnections ? 1 + initialStartupGain * Math.exp(-ageMs / startupMs) : 1;
   const pace = steps * (countsConnections || areLong ? startupGain : wrrDamping(times));
   const minFactor = countsConnections ? maxFallIfCounted ** startupGain : maxFall;
+  const meanArrivals = sum(members.map(({ trace }) => trace.arrivalsPerSecond)) / members.length;
   for (const [index, member] of members.entries()) {
     const { level = 1 } = member;
     const allowed = Math.log(tolerance * Math.max(1, 1 / level));
@@ -67,8 +68,10 @@ export function confirmShares(
           );
     // Without fresh metrics, weights stop rising.
     const hasStaleMetrics = member.lastSample !== undefined && !member.trace.isFresh;
+    // Where idle connections are uneven, the scheduler itself overloads a server, which says nothing of its capacity.
+    const isOverfed = countsConnections && hasIdle && member.trace.arrivalsPerSecond > Math.max(1, level) * meanArrivals;
     const maxFactor = hasStaleMetrics ? 1 : maxRise;
-    member.confirmed *= Math.min(maxFactor, Math.max(minFactor, Math.exp(-gain * pace * excess)));
+    member.confirmed *= clamp(Math.exp(-gain * pace * excess), isOverfed ? 1 : minFactor, maxFactor);
     const { start, relative } = member.trace;
     member.confirmed = Math.max(member.confirmed, minConfirmed * Math.min(1, start / relative));
     if (connections !== undefined) weighDoubt(member, compare(ms, typicalMs), trust * steps);
@@ -105,6 +108,7 @@ export interface Pace {
    * has to respond like the faster ones.
    */
   readonly countsConnections: boolean;
+  readonly hasIdle: boolean;
 }
 
 /** Treats capacity claimed beyond the start share as unconfirmed, so that it takes effect over minutes. */
@@ -123,8 +127,8 @@ export function noteClaims(members: readonly Member[]): void {
  * chance. Shares therefore adapt more slowly if even the faster servers have many requests in flight.
  */
 function wrrDamping(times: readonly ResponseTime[]): number {
-  const active = times.flatMap(({ active }) => active ?? []).toSorted((a, b) => a - b);
-  return Math.min(1, fewActive / (active[Math.floor((active.length - 1) * lowerQuartile)] ?? 0));
+  const counts = times.map(({ active }) => active);
+  return Math.min(1, fewActive / quantile(counts, lowerQuartile));
 }
 
 /** The log ratio of two times; 0 if `ms` is unknown or network distance explains the difference. */
@@ -149,11 +153,6 @@ function slowestPossible(time: ResponseTime | undefined, typicalMs: number): num
   return Math.log((seen + 2 * Math.sqrt(seen) + 2) / ((completions * typicalMs) / 1000));
 }
 
-function quantile(times: readonly ResponseTime[], part: number): number {
-  const known = times.flatMap(({ ms }) => (ms === undefined ? [] : [ms])).toSorted((a, b) => a - b);
-  return known[Math.floor((known.length - 1) * part)] ?? 0;
-}
-
 /** Normalizes the factors, since only ratios count. The faster half gets 1, so that chance alone lowers no share. */
 function normalize(members: readonly Member[]): void {
   const sorted = members.map(({ confirmed }) => Math.min(1, confirmed)).toSorted((a, b) => a - b);
@@ -162,6 +161,7 @@ function normalize(members: readonly Member[]): void {
     member.confirmed = Math.min(member.isFailingFast ? failFastCap : 1, member.confirmed / usual);
 }
 
+const msOf = ({ ms }: ResponseTime): number | undefined => ms;
 /** With this tolerance, a claim is confirmed if all servers respond alike, as when network latency dominates. */
 const tolerance = 1.15;
 const noiseBand = 0.2;

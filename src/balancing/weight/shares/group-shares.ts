@@ -1,4 +1,5 @@
 import type { Member } from '../member/member.ts';
+import { sum } from '../member/statistics.ts';
 import { defaultWeight } from '../member/start-shares.ts';
 import { wholeWeight } from './whole-weights.ts';
 
@@ -16,10 +17,10 @@ export function divideGroupShares(
   const all = groups.flat();
   // The smallest share becomes a whole number, because rounding would change it most.
   const smallest = Math.min(...all.map(configuredOf));
-  const scale = wholeWeight((meanWeight * all.length * smallest) / sum(all, configuredOf)) / smallest;
+  const scale = wholeWeight((meanWeight * all.length * smallest) / sum(all.map(configuredOf))) / smallest;
   return new Map(
     groups.flatMap((group) => {
-      const factor = (scale * sum(group, configuredOf)) / sum(group, advisedOf);
+      const factor = (scale * sum(group.map(configuredOf))) / sum(group.map(advisedOf));
       return group.map((member) => [member, wholeWeight(factor * advisedOf(member))] as const);
     }),
   );
@@ -27,7 +28,3 @@ export function divideGroupShares(
 
 const configuredOf = ({ server }: Member): number => server.configuredWeight ?? defaultWeight;
 const advisedOf = ({ advised }: Member): number => advised ?? defaultWeight;
-
-function sum(members: readonly Member[], valueOf: (member: Member) => number): number {
-  return members.reduce((total, member) => total + valueOf(member), 0);
-}

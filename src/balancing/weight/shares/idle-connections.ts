@@ -1,4 +1,5 @@
 import type { Member } from '../member/member.ts';
+import { quantile, sum } from '../member/statistics.ts';
 import { comparePool, type Residence } from './residence.ts';
 
 /**
@@ -11,6 +12,8 @@ export class IdleConnections {
   /** Moving averages for the whole pool, whose sum no scheduler evens out. */
   readonly #pool = { open: 0, running: 0, arrivals: 0 };
   #areLong = true;
+  /** Whether far more connections are open than requests explain. */
+  areMany = false;
 
   /** @param probes the response times of health checks that the application itself answers */
   subtract(
@@ -18,6 +21,7 @@ export class IdleConnections {
     residences: readonly Residence[],
     probes: readonly (number | undefined)[],
     nowMs: number,
+    countsConnections = false,
   ): readonly Residence[] {
     const counts = members.map(({ connections }) => connections.recentActive(nowMs));
     const slowness = compareProbes(probes, quantile(probes, 0.5));
@@ -30,11 +34,16 @@ export class IdleConnections {
     const isBrief = pool.open < shortSeconds * pool.arrivals;
     const mostLong = isBrief ? longFraction.ofBrief : longFraction[this.#areLong ? 'toLeave' : 'toEnter'];
     this.#areLong = pool.running >= mostLong * pool.arrivals || pool.open > longSeconds * pool.arrivals;
+    this.areMany = pool.open > Math.max(0.5, (chance - 1) * pool.running);
     // Where most connections last for seconds, they are the load.
-    if (this.#areLong) return isBrief ? residences : limitByProbes(residences, slowness);
-    const busy = residences.map((one, index) => withoutIdle(one, counts[index] ?? []));
-    if (pool.open > Math.max(0.5, (chance - 1) * pool.running))
-      return restoreBacklogs(limitByProbes(busy, slowness), residences, slowness);
+    if (this.#areLong)
+      return isBrief && !(countsConnections && this.areMany)
+        ? residences
+        : limitByProbes(residences, slowness);
+    // A scheduler that counts connections can hold one count so steady that its server would seem to fail fast.
+    const fewest = countsConnections ? quantile(counts.map(countRunning), 0.5) / 2 : 0;
+    const busy = residences.map((one, index) => withoutIdle(one, counts[index] ?? [], fewest));
+    if (this.areMany) return restoreBacklogs(limitByProbes(busy, slowness), residences, slowness);
     const fastMs = quantile(
       residences.map(({ residenceMs }) => residenceMs),
       0.25,
@@ -80,12 +89,14 @@ function hasIdle(counts: readonly number[], slowness: number | undefined): boole
   return least >= 1 && least <= fewIdle && resting > (hasFastChecks ? 0.1 : 0.2);
 }
 
-function withoutIdle(residence: Residence, counts: readonly number[]): Residence {
+function countRunning(counts: readonly number[]): number {
+  return Math.min(sum(counts) / counts.length - Math.min(...counts), chance * varianceOf(counts)) || 0;
+}
+
+function withoutIdle(residence: Residence, counts: readonly number[], fewest: number): Residence {
   if (counts.length === 0) return residence;
-  const least = Math.min(...counts);
-  const running = Math.min(sum(counts) / counts.length - least, chance * varianceOf(counts));
-  const ms = (1000 * running) / residence.completionsPerSecond;
-  return atMost({ ...residence, active: residence.active - least }, ms);
+  const ms = (1000 * Math.max(fewest, countRunning(counts))) / residence.completionsPerSecond;
+  return atMost({ ...residence, active: residence.active - Math.min(...counts) }, ms);
 }
 
 /** Idle connections that arrive look like a backlog, but leave the health checks fast. */
@@ -136,13 +147,4 @@ function addUp(series: readonly (readonly number[])[]): readonly number[] {
   for (const counts of series)
     for (const [age, count] of counts.entries()) sums[age] = (sums[age] ?? 0) + count;
   return sums;
-}
-
-function quantile(values: readonly (number | undefined)[], part: number): number {
-  const known = values.filter((value) => value !== undefined).toSorted((a, b) => a - b);
-  return known[Math.floor((known.length - 1) * part)] ?? 0;
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((left, right) => left + right, 0);
 }

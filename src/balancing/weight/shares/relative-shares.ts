@@ -7,8 +7,14 @@ import { toShares } from '../member/start-shares.ts';
  * share.
  *
  * @param usable the fraction of each server's CPU limit that counts
+ * @param ignored the log ratio below which a difference hardly counts
  */
-export function setRelatives({ members, shares }: Pool, nowMs: number, usable: readonly number[]): void {
+export function setRelatives(
+  { members, shares }: Pool,
+  nowMs: number,
+  usable: readonly number[],
+  ignored: number,
+): void {
   const believed = believeEstimates({ members, shares });
   const starts = toShares(shares.start.map((start, index) => start * (usable[index] ?? 1)));
   let estimates = 0;
@@ -32,7 +38,7 @@ export function setRelatives({ members, shares }: Pool, nowMs: number, usable: r
     trace.speed = speed ?? 1;
     trace.cost = cost;
     trace.trust =
-      trace.estimate === undefined ? 1 : trustIn(Math.log(found / trace.start), learner.variation);
+      trace.estimate === undefined ? 1 : trustIn(Math.log(found / trace.start), learner.variation, ignored);
     const known = found ** trace.trust * trace.start ** (1 - trace.trust);
     const reported = trace.isFresh ? Math.min(1, lastSample?.failing ?? 0) : 0;
     trace.failing = Math.max(reported, responses.failing(nowMs));
@@ -44,6 +50,6 @@ export function setRelatives({ members, shares }: Pool, nowMs: number, usable: r
  * How far to trust an estimate that differs from the start share. A difference no larger than the variation between
  * successive values is chance, or a noisy metric.
  */
-function trustIn(difference: number, variation: number): number {
-  return difference === 0 ? 1 : difference ** 2 / (difference ** 2 + variation ** 2);
+function trustIn(difference: number, variation: number, ignored: number): number {
+  return difference === 0 ? 1 : 1 / (1 + (variation / difference) ** 2 + (ignored / difference) ** 6);
 }

@@ -1,5 +1,6 @@
 import { usualDistanceMs, type PoolResponseTimes, type ResponseTime } from './confirm-shares.ts';
 import type { Member } from '../member/member.ts';
+import { quantile } from '../member/statistics.ts';
 
 /** What the connection counts of the last seconds say about a server. */
 export interface Residence {
@@ -72,12 +73,8 @@ export interface PoolResidence {
 
 /** How long connections stay in this pool. */
 export function comparePool(residences: readonly Residence[]): PoolResidence | undefined {
-  const sorted = residences
-    .flatMap(({ residenceMs }) => (residenceMs === undefined ? [] : [residenceMs]))
-    .toSorted((a, b) => a - b);
-  const medianMs = sorted[Math.floor((sorted.length - 1) / 2)];
-  const shortMs = sorted[Math.floor((sorted.length - 1) / 4)];
-  return medianMs === undefined || shortMs === undefined ? undefined : { typicalMs: medianMs, shortMs };
+  const times = residences.flatMap(({ residenceMs }) => residenceMs ?? []);
+  return times.length === 0 ? undefined : { typicalMs: quantile(times, 0.5), shortMs: quantile(times, 0.25) };
 }
 
 /** How long a connection takes without a backlog. The median is misleading if half of the servers have one. */

@@ -1,4 +1,5 @@
 import type { Member, Pool } from '../member/member.ts';
+import { clamp, quantile, sum } from '../member/statistics.ts';
 import { isFaultOfSource } from '../member/metric-intake.ts';
 import type { Flow } from '../member/server-connections.ts';
 import type { MetricRejection, MetricSample } from '../types.ts';
@@ -13,17 +14,15 @@ export type WorkUnit = 'Completions' | 'ConnectionSeconds';
  */
 export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: WorkUnit): void {
   const openSeconds = measureOpenTime(members);
+  const sizes = shares.capacities ?? shares.start;
+  const speeds = members.map(
+    ({ learner: { estimate } }, index) => estimate && estimate / (sizes[index] ?? 1),
+  );
+  const ofPool = { isReal: shares.capacities !== undefined, unit, openSeconds, speed: quantile(speeds, 0.5) };
   for (const [index, member] of members.entries()) {
     const { untilMs } = member.connections.knownSpan(nowMs, 'Pod');
-    const cores = (shares.capacities ?? shares.start)[index];
-    const comparison = {
-      cores,
-      isReal: shares.capacities !== undefined,
-      unit,
-      openSeconds,
-    };
     member.intake.take(nowMs, Math.max(untilMs, nowMs - longestWaitMs), (sample, fault) => {
-      const rejection = fault ?? learnFrom(member, sample, comparison);
+      const rejection = fault ?? learnFrom(member, sample, { ...ofPool, cores: sizes[index] });
       if (rejection !== 'SeenBefore') member.lastRejection = rejection;
       if (rejection !== undefined && rejection !== 'SeenBefore') member.uncounted.push(rejection);
       if (!isFaultOfSource(rejection)) member.lastReport = sample;
@@ -40,12 +39,14 @@ interface Comparison {
   readonly isReal: boolean;
   readonly unit: WorkUnit;
   readonly openSeconds: number;
+  /** The typical estimate for one core, or 0 if there is none. */
+  readonly speed: number;
 }
 
 function learnFrom(
   member: Member,
   sample: MetricSample,
-  { cores, isReal, unit, openSeconds }: Comparison,
+  { cores, isReal, unit, openSeconds, speed }: Comparison,
 ): MetricRejection | undefined {
   const { windowMs, timestampMs, cpuCores } = sample;
   const fromMs = timestampMs - windowMs;
@@ -61,34 +62,36 @@ function learnFrom(
   if (flow === undefined) return 'NotWatched';
   member.lastUtilisation = isPart ? utilisation : undefined;
   const seconds = windowMs / 1000;
-  const work = unit === 'Completions' ? flow.completions : workOfOpen(flow, openSeconds);
+  const typicalWork = speed * (cores ?? 1) * utilisation * seconds;
+  const work = unit === 'Completions' ? flow.completions : workOfOpen(flow, openSeconds, typicalWork);
   member.learner.learn(work, utilisation, { seconds, isReal: isPart });
   return undefined;
 }
 
 /**
  * The work of long-lived connections, in connection seconds. Some cause work when they are new and some all the time,
- * so both count. Open time alone would mistake a saturated server for a strong one, because its connections stay
- * longer.
+ * so a server differs from the typical one only as far as both measures agree. Open time alone would mistake a
+ * saturated server, or one with idle connections, for a strong one.
  */
-function workOfOpen({ meanActive, spanMs, arrivals }: Flow, openSeconds: number): number {
+function workOfOpen({ meanActive, spanMs, arrivals }: Flow, openSeconds: number, typical: number): number {
   const open = (meanActive * spanMs) / 1000;
   if (!(openSeconds > 0 && Number.isFinite(openSeconds))) return open;
   // A few new connections are only noise.
-  const part = open / (open + fewArrivals * openSeconds) / 2;
-  return open + part * (arrivals * openSeconds - open);
+  const opened = open + (open / (open + fewArrivals * openSeconds)) * (arrivals * openSeconds - open);
+  return clamp(typical || (open + opened) / 2, Math.min(open, opened), Math.max(open, opened));
 }
 
 /** How long connections stay open in the whole pool, in seconds; not finite if none arrive. */
 function measureOpenTime(members: readonly Member[]): number {
-  const active = members.reduce((sum, { trace }) => sum + trace.active, 0);
-  return active / members.reduce((sum, { trace }) => sum + trace.arrivalsPerSecond, 0);
+  return (
+    sum(members.map(({ trace }) => trace.active)) / sum(members.map(({ trace }) => trace.arrivalsPerSecond))
+  );
 }
 
 /** The kernel updates totals every 2 s and directors read them every second, so they are complete after this time. */
 const longestWaitMs = 5000;
 const firstSecondsMs = 10_000;
-const fewArrivals = 10;
+const fewArrivals = 2;
 /** Above this multiple of its limit, the limit was changed or the sample is wrong. A request is no upper bound. */
 const mostUtilisation = 20;
 

@@ -8,21 +8,13 @@ import type { Member } from '../member/member.ts';
 export function limitStep(
   level: number | undefined,
   wanted: number,
-  { elapsedMs, isSaturated }: StepLimits,
+  steps: number,
+  isSaturated: boolean,
 ): number {
   if (level === undefined || level <= 0) return wanted;
-  const steps = Math.min(mostSteps, elapsedMs / 5000);
   const least = level / (isSaturated ? 4 : 2) ** steps;
   return Math.min(Math.max(wanted, least), level * 1.5 ** steps);
 }
-
-export interface StepLimits {
-  readonly elapsedMs: number;
-  readonly isSaturated: boolean;
-}
-
-/** After a pause of the controller, a step is at most this many times the usual one. */
-const mostSteps = 3;
 
 /** Whether a weight changed enough to be written. Under wrr, each write makes the kernel restart its round. */
 function isWorthWriting(exact: number, kernelWeight: number | undefined, least: number): boolean {

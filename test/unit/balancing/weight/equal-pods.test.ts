@@ -64,6 +64,21 @@ describe('with little load, equal pods keep equal weights', () => {
     it(`when ${name}`, () => expectEqual({ pods, load, requestMs, idle }, scheduler, seed));
 });
 
+describe('with slow requests beside many idle connections, equal pods keep equal weights', () => {
+  for (const [name, pods, perSecond, requestMs, ioMs, idle, seed] of [
+    ['the idle ones look like the load', 10, 35, 200, 100, 1000, 1],
+    ['wlc holds the count of one steady', 10, 35, 200, 100, 90, 1],
+    ['connections are brief on average', 6, 30, 20, 580, 90, 2],
+  ])
+    it(`when ${name}`, async () => {
+      const size = { pods: Array.from({ length: pods }, () => ({})), perSecond, requestMs, ioMs, idle };
+      const situation = { ...size, seconds: 180 };
+      const trial = { situation, clients: clientKinds.mixed, spec: readReadmeSpec(), seed };
+      const { spread } = computeFigures(await runOnModel(trial));
+      assert.ok(spread <= 1.15, `${spread}`);
+    });
+});
+
 for (const type of ['CapacityEstimate', 'InFlight'] as const) {
   const load = ['a', 'b'].map((name) => ({ name, perSecond: 30, cpuCores: 0.6 }));
 
