@@ -76,6 +76,14 @@ export class ModelKernel {
     return [...this.entries.values()].map(({ weight }) => weight);
   }
 
+  /** Gives a server weight 0 until the next round. */
+  takeOut(address: string): void {
+    const entry = this.entries.values().find(({ server }) => server.address === address);
+    if (entry === undefined || entry.weight === 0) return;
+    entry.weight = 0;
+    this.#scheduler.changed([...this.entries.values()].toReversed());
+  }
+
   connect(): ModelServer | undefined {
     const server = this.#scheduler.pick()?.server;
     if (server === undefined) return undefined;

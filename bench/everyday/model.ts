@@ -21,6 +21,8 @@ export async function runOnModel({ situation, clients, spec, seed }: Trial): Pro
 }
 
 const reactionMs = 100;
+/** From a server's first refusal until it is out, and until the client repeats its SYN. */
+const refusal = { outMs: 200, repeatMs: 1000 };
 /** The defaults of a health check. */
 const check = { intervalSeconds: 2, failureThreshold: 3 };
 const addressOf = ({ index }: Pod): string => `10.0.1.${index + 1}`;
@@ -31,6 +33,7 @@ class ModelSite implements Balancer {
   readonly #kernels: readonly ModelKernel[];
   readonly #controller: WeightController | undefined;
   readonly #checks = new Map<Pod, { readonly failures: number; readonly probeMs?: number }>();
+  readonly #refusingSinceMs = new Map<Pod, number>();
   #master = 0;
   #planned: { readonly text: string; readonly desired: DesiredState } | undefined;
 
@@ -48,6 +51,8 @@ class ModelSite implements Balancer {
   connect(application: Application): Handshake {
     const master = this.#master;
     const kernel = this.#kernels[master];
+    for (const [pod, sinceMs] of this.#refusingSinceMs)
+      if (application.nowMs >= sinceMs + refusal.outMs) kernel?.takeOut(addressOf(pod));
     const server = kernel?.connect();
     const pod = server && application.pods[Number(server.address.split('.')[3]) - 1];
     if (kernel === undefined || server === undefined || pod === undefined) return { outcome: 'Refused' };
@@ -56,13 +61,30 @@ class ModelSite implements Balancer {
       const close = (isReset: boolean) => master === this.#master && kernel.close(server, isReset);
       return { outcome: { pod: pod.index, close } };
     }
-    if (pod.answerToSyn === 'None') kernel.leaveUnanswered(server);
-    else kernel.close(server, true);
-    return { outcome: pod.answerToSyn === 'Reset' ? 'Refused' : undefined };
+    if (pod.answerToSyn === 'None') {
+      kernel.leaveUnanswered(server);
+      return { outcome: undefined };
+    }
+    kernel.close(server, true);
+    return this.#hideRefusal(application, pod);
+  }
+
+  #hideRefusal(application: Application, pod: Pod): Handshake {
+    const { nowMs, pods } = application;
+    if (!pods.some((one) => one.isReady && one.answerToSyn === 'Accept')) return { outcome: 'Refused' };
+    this.#refusingSinceMs.getOrInsert(pod, nowMs);
+    const repeat = (): Handshake => this.connect(application);
+    let repeated: Handshake | undefined;
+    return {
+      get outcome() {
+        return application.nowMs < nowMs + refusal.repeatMs ? undefined : (repeated ??= repeat()).outcome;
+      },
+    };
   }
 
   follow({ situation, pods, nowMs }: Application, second: number): void {
     if (situation.failovers?.includes(second) === true) this.#master = 1 - this.#master;
+    for (const pod of pods) if (pod.answerToSyn === 'Accept') this.#refusingSinceMs.delete(pod);
     if (this.#spec.healthCheck === undefined || second % check.intervalSeconds !== 0) return;
     for (const pod of pods) {
       const failures = 1 + (this.#checks.get(pod)?.failures ?? 0);
@@ -115,7 +137,10 @@ class ModelSite implements Balancer {
 
   #plan({ pods, weights, advisedWeights, situation: { weightOf } }: Application): DesiredState {
     const serving = pods.filter(
-      (pod) => pod.isReady && (this.#checks.get(pod)?.failures ?? 0) < check.failureThreshold,
+      (pod) =>
+        pod.isReady &&
+        !this.#refusingSinceMs.has(pod) &&
+        (this.#checks.get(pod)?.failures ?? 0) < check.failureThreshold,
     );
     const text = JSON.stringify([weights, serving.map(addressOf), [...advisedWeights]]);
     if (this.#planned?.text === text) return this.#planned.desired;
