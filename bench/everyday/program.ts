@@ -8,8 +8,11 @@ import { listTrials, type Selection } from './trials.ts';
 const [name, seed, product, only = '{}'] = process.argv.slice(2);
 const situation: Situation = situations[name as SituationName];
 const trials = listTrials(situation, Number(seed), JSON.parse(only) as Selection);
-// With two directors, the lab's one processor cannot carry all trials at once.
-const batches = Map.groupBy(trials, ({ clients }) => situation.failovers && clients);
+// With two directors or many pods, the lab's one processor cannot carry all trials at once.
+const batches = Map.groupBy(
+  trials,
+  ({ clients }) => (situation.failovers !== undefined || situation.pods.length > 6) && clients,
+);
 const applications = [];
 for (const batch of batches.values()) applications.push(...(await runTrials(batch, product)));
 console.log(
