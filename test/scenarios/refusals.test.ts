@@ -45,6 +45,13 @@ test('a crash loop refuses no client of either family, and turns no conntrack on
   assert.equal(await readExpiry(), '0');
   await apply(...objects({ ...sourceNat, healthCheck: { tcp: {} } }));
   assertUnnoticed(await crashLoop());
+  const restart = (index: number) =>
+    sleep(1000 * index).then(async () => {
+      close(servers[index % 3]);
+      await sleep(1800);
+      await open(servers[index % 3]);
+    });
+  assertUnnoticed(await askDuring(vips, () => Promise.all([0, 1, 2, 3].map((index) => restart(index)))));
 
   await apply(...objects({ ignoredClientFaults: ['ConnectionsRefused'] }));
   assert.ok((await crashLoop()).failures.length > 0, 'the control');
@@ -123,7 +130,7 @@ test('clients get their refusal if all servers refuse, if one bans them, or with
   assertRefusedAtOnce(await ask(vip));
 });
 
-test('it is off where clients must keep their server, and hides nothing beside those or FTP', async (context) => {
+test('it is off where clients must keep their server, and hides nothing beside their clients or FTP', async (context) => {
   const { network, director, servers, rips, vip, start, apply, open, close, ask, askDuring, readExpiry } =
     await layOut(context);
   const kinds = [
@@ -144,8 +151,13 @@ test('it is off where clients must keep their server, and hides nothing beside t
     assert.equal(await readExpiry(), '0');
   };
   await start(...plain, ...others);
+  close(servers[0]);
+  assertUnnoticed(await askDuring([vip], () => sleep(1000)));
+  await open(servers[0]);
+  await sleep(5000);
+  for (let count = 0; count < 3; count++) await ask(network.vip4(2));
   await crash();
-  assert.deepEqual(director.log.match(/(?<=gets no new clients.*service=default\/)\w+/g), ['web']);
+  assert.deepEqual(director.log.match(/(?<=gets no new clients.*service=default\/)\w+/g), ['web', 'web']);
   await open(servers[0]);
 
   await network.director.check(['modprobe', 'ip_vs_ftp']);

@@ -5,7 +5,7 @@
  * Anybody can cause or forge a reset, so it only starts a trial. A server is taken out if it refuses the director's own
  * connection, and another server of its service accepts one.
  */
-import { inParts, withEdits, type Caches, type IpAddress, type Timers } from '#base';
+import { inParts, isLvsError, withEdits, type Caches, type IpAddress, type Timers } from '#base';
 import type { ProbeOutcome, Target } from '#health/pure';
 import { hasTrait } from '#host-network';
 import { formatRealServerKey, formatVirtualServiceKey, type RealServerKey } from '#ipvs';
@@ -19,13 +19,17 @@ import {
   type WithoutRefusing,
 } from '#plan';
 import type { HostState } from '../host/host-state.ts';
+import type { HostTraffic } from '../host/host-traffic.ts';
 
 export interface RefusingServersOptions {
   readonly timers: Timers;
   readonly nowMs: () => number;
   /** Opens and closes one TCP connection. */
   readonly connect: (target: Target, timeoutMs: number) => Promise<ProbeOutcome>;
-  readonly host: { readonly state: Pick<HostState, 'addresses' | 'packetRules'> };
+  readonly host: {
+    readonly state: Pick<HostState, 'addresses' | 'packetRules'>;
+    readonly traffic: Pick<HostTraffic, 'observeRealServerStats'>;
+  };
   readonly onChange: () => void;
 }
 
@@ -42,7 +46,9 @@ const repeatMs = 4000;
 /** As for the faults that traffic shows. */
 const lastingMs = 9000;
 const witnessesAtOnce = 8;
-/** The limit of trials, of their probes within a second, and of servers that are out. Beyond it, refusals pass. */
+/** Trials share a failed probe for this long. */
+const sharedMs = 200;
+/** The limit of trials, of their probes, and of servers that are out. Beyond it, refusals pass. */
 const mostAtOnce = 200;
 
 export class RefusingServers {
@@ -50,7 +56,7 @@ export class RefusingServers {
   /** Before any server was taken out. */
   #desired: DesiredState | undefined;
   #refusals: ReadonlyMap<string, Refusal> = new Map();
-  readonly #outSinceMs = new Map<string, number>();
+  readonly #out = new Map<string, { readonly sinceMs: number }>();
   readonly #trials = new Map<string, Promise<boolean>>();
   /** The probes that are under way, or have lately failed. */
   readonly #probes = new Map<string, Promise<Reply>>();
@@ -74,9 +80,12 @@ export class RefusingServers {
     const name = formatRealServerKey({ rip: source.ip, port: source.port });
     const known = this.#trials.get(name);
     if (known !== undefined || this.#trials.size >= mostAtOnce) return known ?? Promise.resolve(false);
-    const trial = this.#tryAll(source);
+    // If the kernel cannot be read, the next reconcile reports that.
+    const trial = this.#tryAll(source).catch((error: unknown) =>
+      isLvsError(error) ? false : Promise.reject(error),
+    );
     this.#trials.set(name, trial);
-    this.#after(trialMs, () => this.#trials.delete(name));
+    this.#after(trialMs, () => this.#trials.get(name) === trial && this.#trials.delete(name));
     return trial;
   }
 
@@ -101,13 +110,18 @@ export class RefusingServers {
       server,
       users.filter((one) => mayTakeOut(one, desired)),
     );
-    // The reset does not name its service, so the client must be able to move in each. FTP needs the sysctl at 0.
+    // The reset does not name its service. A client that waits for its handshake counts as inactive there.
+    const isIdle = ({ key }: DesiredVirtualService): boolean =>
+      nameServer(server).every(
+        (name) => !host.traffic.observeRealServerStats(key).get(name)?.connections.inactive,
+      );
     const isSafe =
-      users.every((one) => mayTakeOut(one, desired)) &&
+      users.every((one) => mayTakeOut(one, desired) || isIdle(one)) &&
       users.some(({ key }) => key.kind === 'address' && isOwnAddress(key.vip)) &&
       packetRules !== undefined &&
       !hasTrait(packetRules, 'ftp');
-    if (!isSafe || !(await trial)) return false;
+    const movable = isSafe ? await trial : [];
+    if (movable.length === 0 || !users.every((one) => movable.includes(one) || isIdle(one))) return false;
     this.#cancelRepeat?.();
     this.#cancelRepeat = this.#after(trialMs + repeatMs, () => {
       this.#cancelRepeat = undefined;
@@ -117,28 +131,38 @@ export class RefusingServers {
     return true;
   }
 
-  /** @returns whether the server has just been taken out, and each of the services has one that works */
-  async #try(server: RealServerKey, services: readonly DesiredVirtualService[]): Promise<boolean> {
-    const name = formatRealServerKey(server);
-    const outForMs = this.#options.nowMs() - (this.#outSinceMs.get(name) ?? Infinity);
-    if (services.length === 0 || outForMs > trialMs || (await this.#ask(server)) !== 'Refused') return false;
-    const found = await Promise.all(services.map((service) => this.#findWitness(service, server)));
-    return found.every(Boolean) && this.#refusals.has(name);
+  /** @returns the services that have just lost the server, and have one that works */
+  async #try(
+    server: RealServerKey,
+    services: readonly DesiredVirtualService[],
+  ): Promise<readonly DesiredVirtualService[]> {
+    const outForMs =
+      this.#options.nowMs() - (this.#out.get(formatRealServerKey(server))?.sinceMs ?? Infinity);
+    // A server that has long been out gets clients only where all are out.
+    const tried = services.filter((one) => outForMs <= trialMs || listWeighted(one).every(this.#isOut));
+    if (tried.length === 0 || (await this.#ask(server)) !== 'Refused') return [];
+    const found = await Promise.all(tried.map((service) => this.#findWitness(service, server)));
+    return tried.filter((_, index) => found[index] === true && this.#isOut(server));
   }
 
   /** Looks for a server that accepts connections. If there is one, all that have refused are taken out. */
   async #findWitness(service: DesiredVirtualService, suspect: RealServerKey): Promise<boolean> {
-    const others = listWeighted(service).filter((one) => !this.#refusals.has(formatRealServerKey(one)));
+    const servers = listWeighted(service).toSorted((a, b) => Number(this.#isOut(a)) - Number(this.#isOut(b)));
     const replies = new Map<RealServerKey, Promise<Reply>>();
-    for (const part of inParts(others, witnessesAtOnce)) {
+    let isFound = false;
+    for (const part of inParts(servers, witnessesAtOnce)) {
       for (const one of part) replies.set(one, this.#ask(one));
-      if (!(await isAnyAccepted([...replies.values()]))) continue;
-      this.#takeOut(suspect);
-      for (const [one, reply] of replies) void reply.then((is) => is === 'Refused' && this.#takeOut(one));
-      return true;
+      isFound = await isAnyAccepted([...replies.values()]);
+      if (isFound) break;
     }
-    return false;
+    // If all are out, all get clients again, so that one that rejects only the director can serve.
+    if (!isFound && !servers.some(this.#isOut)) return false;
+    this.#takeOut(suspect);
+    for (const [one, reply] of replies) void reply.then((is) => is === 'Refused' && this.#takeOut(one));
+    return isFound;
   }
+
+  readonly #isOut = (server: RealServerKey): boolean => this.#out.has(formatRealServerKey(server));
 
   #ask(server: RealServerKey): Promise<Reply> {
     const name = formatRealServerKey(server);
@@ -147,7 +171,7 @@ export class RefusingServers {
     const reply = this.#connect(server).then((is) => {
       // A server that has just accepted may be the next to crash.
       if (is === 'Accepted') this.#probes.delete(name);
-      else this.#after(trialMs, () => this.#probes.delete(name));
+      else this.#after(sharedMs, () => this.#probes.delete(name));
       return is;
     });
     this.#probes.set(name, reply);
@@ -156,29 +180,34 @@ export class RefusingServers {
 
   async #connect({ rip, port }: RealServerKey): Promise<Reply> {
     const outcome = await this.#options.connect({ ip: rip, port }, probeMs);
-    if (outcome.kind === 'passed') return 'Accepted';
-    return outcome.kind === 'failed' && outcome.reason === 'ConnectionRefused' ? 'Refused' : 'None';
+    if (outcome.kind === 'passed') this.#putBack(formatRealServerKey({ rip, port }));
+    if (outcome.kind === 'failed' && outcome.reason === 'ConnectionRefused') return 'Refused';
+    return outcome.kind === 'passed' ? 'Accepted' : 'None';
   }
 
   #takeOut(server: RealServerKey): void {
     const name = formatRealServerKey(server);
-    if (this.#refusals.has(name) || this.#refusals.size >= mostAtOnce) return;
+    if (this.#out.has(name) || this.#out.size >= mostAtOnce) return;
     const { nowMs } = this.#options;
-    const sinceMs = nowMs();
-    const probeLater = (): void => void this.#after(probeMs, () => void probe());
+    const out = { sinceMs: nowMs() };
     const probe = async (): Promise<void> => {
       const desired = this.#desired;
-      const isUsed = desired && listUsers(server, desired).some((one) => mayTakeOut(one, desired));
-      if (!isUsed || (await this.#connect(server)) === 'Accepted') {
-        this.#outSinceMs.delete(name);
-        return this.#note(name, undefined);
-      }
-      if (nowMs() - sinceMs >= lastingMs) this.#note(name, 'Lasting');
-      probeLater();
+      if (desired && listUsers(server, desired).some((one) => mayTakeOut(one, desired)))
+        await this.#connect(server);
+      else this.#putBack(name);
+      if (this.#out.get(name) !== out) return;
+      if (nowMs() - out.sinceMs >= lastingMs) this.#note(name, 'Lasting');
+      this.#after(probeMs, () => void probe());
     };
-    this.#outSinceMs.set(name, sinceMs);
+    this.#out.set(name, out);
     this.#note(name, 'New');
-    probeLater();
+    this.#after(probeMs, () => void probe());
+  }
+
+  #putBack(name: string): void {
+    if (!this.#out.delete(name)) return;
+    this.#trials.delete(name);
+    this.#note(name, undefined);
   }
 
   #note(name: string, refusal: Refusal | undefined): void {
@@ -196,9 +225,13 @@ export class RefusingServers {
   }
 }
 
-/** Lists the services that can send clients to a port of a server. A server of a firewall mark has port 0. */
+/** A server of a firewall mark has port 0. */
+const nameServer = (server: RealServerKey): readonly string[] =>
+  [server, { ...server, port: 0 }].map(formatRealServerKey);
+
+/** Lists the services that can send clients to a port of a server. */
 function listUsers(server: RealServerKey, { services }: DesiredState): readonly DesiredVirtualService[] {
-  const names = [server, { ...server, port: 0 }].map(formatRealServerKey);
+  const names = nameServer(server);
   return [...services.values()].filter(
     ({ key, realServers }) =>
       (key.kind === 'mark' || key.protocol === 'TCP') &&

@@ -104,3 +104,28 @@ test('forged resets for many servers cause a bounded number of probes', async (c
   }
   assert.equal(director.probed.length, 200);
 });
+
+test('a server that has reopened returns as soon as the last other one closes', async (context) => {
+  const ports = ['closed', 'open'];
+  const director = open(context, ports);
+  await director.refuse(0);
+  await director.pass(0.5);
+  ports.reverse();
+  assert.equal(await director.refuse(1), true);
+  assert.deepEqual(director.weights(), [1, 0]);
+});
+
+test('when the last server closes too, all get clients until one opens', async (context) => {
+  const ports = ['closed', 'open'];
+  const director = open(context, ports);
+  await director.refuse(0);
+  ports[1] = 'closed';
+  await director.pass(2);
+  assert.equal(await director.refuse(1), false);
+  assert.deepEqual(director.weights(), [1, 1]);
+  await director.pass(0.2);
+  ports[1] = 'open';
+  await director.pass(0.1);
+  assert.equal(await director.refuse(0), true);
+  assert.deepEqual(director.weights(), [0, 1]);
+});
