@@ -198,7 +198,10 @@ test('a restart keeps the connections of a server that a lost quorum has set to 
   assert.deepEqual(await sample(), { server1: 6 });
   await director.stop().then(() => director.start());
   await sleep(5000);
-  assert.deepEqual((await Promise.all(held.map((socket) => isOpen(socket)))).toSorted(), [false, true]);
+  assert.deepEqual(
+    (await Promise.all(held.map((socket) => isOpen(socket)))).toSorted((a, b) => a - b),
+    [false, true],
+  );
 });
 
 test('a restart keeps a backup although a service in panic uses the same dead servers', async (context) => {
