@@ -2,8 +2,8 @@
  * Our chains, in the order in which a request and then its response meet them. The rules take their names from here,
  * and docs/reference/packet-path.md is generated from it.
  *
- * A new iptables chain must reuse one of these names, in another table or with a number: a rollback removes only the
- * chains that the earlier release recognizes. So the keys say what a chain does, and its name may not.
+ * A rollback removes only the chains that the earlier release recognizes. For 0.6.0, a new iptables chain must reuse one
+ * of these names, in another table or with a number. So the keys say what a chain does, and its name may not.
  */
 
 export interface OwnChain {
@@ -273,5 +273,8 @@ export const nftablesChains = {
 
 const stems = new Set(Object.values(iptablesChains).map(({ name }) => name.replace(/-\d+$/, '')));
 
+/** Releases since 0.7.0 remove every chain with this prefix that they do not need, so later ones can choose any name. */
+const reservedPrefix = 'LVSOP1-';
+
 /** An iptables chain of ours, in any table. */
-export const ownChainPattern = new RegExp(`^(?:${[...stems].join('|')})(?:-\\d+)?$`);
+export const ownChainPattern = new RegExp(`^(?:(?:${[...stems].join('|')})(?:-\\d+)?$|${reservedPrefix})`);

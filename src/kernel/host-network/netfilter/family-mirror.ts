@@ -172,7 +172,7 @@ export class FamilyMirror {
 
   #storeForeign(table: TableName, name: string, chain: SavedChain | undefined): void {
     const kept =
-      table !== 'nat' || isBuiltIn(name) || chain?.text.includes(' LVS-') === true ? chain : undefined;
+      table !== 'nat' || isBuiltIn(name) || chain?.text.includes(' LVS') === true ? chain : undefined;
     if (isEqualJson(kept, this.#foreign[table].get(name))) return;
     if (kept === undefined) this.#foreign[table].delete(name);
     else this.#foreign[table].set(detach(name), detachChain(kept));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, test } from 'node:test';
 import { isLvsError, parseIpAddress, type IpFamily } from '#base';
-import { isSamePacketRules, type PacketRules, type RunCommand } from '#host-network';
+import { emptyPacketRules, isSamePacketRules, type PacketRules, type RunCommand } from '#host-network';
 import { Netfilter } from '../../../../src/kernel/host-network/netfilter/netfilter.ts';
 import type { RuleChangeProbe } from '../../../../src/kernel/host-network/netfilter/rule-change-probe.ts';
 import { fakeIptablesHost, type FakeIptables } from '../../../fakes/fake-iptables.ts';
@@ -373,6 +373,26 @@ describe('netfilter: a host with both notations', () => {
       host.open(now).remove();
       assert.deepEqual([host.nft.ipv4.save(), host.legacy.ipv4.save()], others);
     });
+  }
+});
+
+test('netfilter: the chains of a later release go with their jumps, and similar names stay', () => {
+  for (const rules of [rulesFor(80), emptyPacketRules]) {
+    const host = fakeIptablesHost();
+    const start = () => new Netfilter({ run: host.run, probe: probeOf(host) });
+    for (const name of ['LVSOP1', 'LVSOP2-GUARD', 'MY-LVSOP1-GUARD']) host.ipv4.chain('filter', name);
+    host.ipv4.chain('nat', 'FOREIGN').push('-j RETURN');
+    for (const table of ['mangle', 'raw']) host.ipv4.addTable(table);
+    start().apply(rules);
+    const before = host.ipv4.save();
+    for (const table of ['filter', 'mangle', 'nat', 'raw']) {
+      host.ipv4.chain(table, 'LVSOP1-any_name.2').push('-j ACCEPT');
+      host.ipv4.chain(table, 'LVSOP1-GUARD').push('-g LVSOP1-any_name.2');
+      host.ipv4.chain(table, 'OUTPUT').unshift('-p tcp -j LVSOP1-GUARD');
+    }
+    host.ipv4.chain('nat', 'FOREIGN').push('-g LVSOP1-GUARD');
+    start().apply(rules);
+    assert.equal(host.ipv4.save(), before);
   }
 });
 
