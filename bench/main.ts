@@ -14,6 +14,7 @@ import { measureDirectorNatively } from './director-scale.ts';
 import { benchmarkEveryday } from './everyday/benchmark.ts';
 import { healthAspects, type HealthAspect } from './health/aspects.ts';
 import { measureNativeCpu } from './health/cpu.ts';
+import { benchmarkPackets } from './packets/benchmark.ts';
 import { benchmarkPage } from './page.ts';
 import { benchmarkRealWeights } from './real-weights.ts';
 import { benchmarkBurst } from './scale/burst.ts';
@@ -38,6 +39,7 @@ const separateParts = [
   'weights',
   'real-weights',
   'scrape',
+  'packets',
   'page',
   'switch',
 ];
@@ -130,6 +132,10 @@ async function main(argv: readonly string[]): Promise<number> {
     print(await measureConnections(values), values.json);
     return 0;
   }
+  if (asked.includes('packets')) {
+    print(await measurePackets(values), values.json);
+    return 0;
+  }
   if (asked.includes('burst') || asked.includes('scale')) {
     print(await measureOnRealServer(asked.includes('scale'), values), values.json);
     return 0;
@@ -204,8 +210,8 @@ async function main(argv: readonly string[]): Promise<number> {
 function chooseParts(named: readonly string[], against: string | undefined): readonly string[] {
   if (against === undefined) return named;
   const comparable = ['director', 'cluster', 'forwarding'];
-  if (named.some((part) => !comparable.includes(part)))
-    throw new UsageError(`--against belongs to the parts ${comparable.join(', ')}.`);
+  if (named.some((part) => !comparable.includes(part) && part !== 'packets'))
+    throw new UsageError(`--against belongs to the parts ${comparable.join(', ')} and packets.`);
   return named.length === 0 ? comparable : named;
 }
 
@@ -279,6 +285,23 @@ async function measureConnections(values: {
     ...result,
     environment: { node: process.version, load, clock: hasOwnTime ? "the lab's own" : "the host's" },
   };
+}
+
+async function measurePackets(values: {
+  readonly quick?: boolean;
+  readonly product?: string;
+  readonly against?: string;
+}): Promise<Report> {
+  const { against } = values;
+  const result = await benchmarkPackets(
+    [
+      ['today', path.resolve(values.product ?? (await buildProduct()).file)],
+      ...(against === undefined ? [] : [[against, buildRival(against).product] as const]),
+    ],
+    values.quick === true,
+  );
+  const kernel = `${os.release()}, with DNAT in the place of IPVS`;
+  return { ...result, environment: { kernel, cpu: os.cpus()[0]?.model ?? os.arch() } };
 }
 
 function print(report: Report, isJson: boolean | undefined): void {

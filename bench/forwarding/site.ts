@@ -24,7 +24,7 @@ export interface Site {
   readonly isAsUsed: boolean;
 }
 
-const vipNetwork = '198.18.0.0/16';
+export const vipNetwork = '198.18.0.0/16';
 
 export const portOf = ({ isAsUsed }: Site, index: number): number => (isAsUsed ? 20_000 + index : 80);
 
