@@ -308,6 +308,7 @@ function accessPacketRules(
       hidesInvalid,
       keepsClientAddresses: hasEnabledConntrack && hidesInvalid && !native.needsTrackedResponses,
       isBehindPodNetwork: netfilter.isBehindPodNetwork,
+      leadingNatChains: netfilter.leadingNatChains,
       acceptsInMangle: netfilter.acceptsInMangle,
       passing: netfilter.passing,
     });

@@ -80,7 +80,7 @@ export const iptablesChains = {
     feature: 'SNAT with VRRP failover',
   }),
   relay: chain('mangle', 'LVS-PASS', 'LVS-ENTER', {
-    purpose: "Returns the master's known connections at once, and selects the SNAT ports for the rest.",
+    purpose: "Returns the master's own connections at once, and selects the SNAT ports for the rest.",
     feature: 'SNAT with VRRP failover',
   }),
   relayClassify: chain('mangle', 'LVS-JUDGE', 'LVS-PASS', {
@@ -217,6 +217,10 @@ export const nftablesChains = {
     purpose: 'Keeps foreign DNAT away from VIPs.',
     feature: 'NAT in a foreign nftables table',
   }),
+  earlyKept: chain('lvs-operator', 'early-keep', 'prerouting', {
+    purpose: 'Does the work of LVS-KEEP for TCP with SNAT, by one lookup in a set.',
+    feature: 'SNAT beside foreign NAT rules, unless one can precede LVS-KEEP',
+  }),
   keptConnections: chain('lvs-operator', 'kept-connections', 'prerouting', {
     purpose: "Serves a former master's connections although a pod network accepts them before LVS-JUDGE.",
     feature: 'SNAT with VRRP failover beside Calico',
@@ -256,6 +260,10 @@ export const nftablesChains = {
   clientAddresses: chain('lvs-operator', 'client-addresses', 'postrouting', {
     purpose: 'Does the same for NAT servers.',
     feature: 'NAT in a foreign nftables table',
+  }),
+  earlySourceNat: chain('lvs-operator', 'early-source-nat', 'postrouting', {
+    purpose: 'Does the work of LVS-SNAT for TCP, by one lookup in a set.',
+    feature: 'SNAT, unless a foreign rule can precede LVS-SNAT',
   }),
   sourceNat: chain('lvs-operator', 'source-nat', 'postrouting', {
     purpose: 'Stands in for LVS-SNAT while a firewall reloads iptables.',

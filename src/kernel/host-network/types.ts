@@ -86,6 +86,7 @@ export interface Interception {
 /** The chains of netfilter through which every packet of a service may pass. */
 export const hostChainNames = ['PREROUTING', 'INPUT', 'FORWARD', 'OUTPUT'] as const;
 export type HostChainName = (typeof hostChainNames)[number];
+export type NatChainName = 'PREROUTING' | 'POSTROUTING';
 
 /** A built-in chain of one family: PREROUTING in the table `nat`, the others in `filter`. */
 export type HostChain = `${IpFamily} ${HostChainName}`;

@@ -1,5 +1,11 @@
 /** What the foreign rules of a host mean for the rules that we need. */
-import { hostChainNames, syncGroup, type HostChainName, type StateRule } from '../types.ts';
+import {
+  hostChainNames,
+  syncGroup,
+  type HostChainName,
+  type NatChainName,
+  type StateRule,
+} from '../types.ts';
 import { overlap } from './destinations.ts';
 import {
   isAccept,
@@ -30,6 +36,14 @@ export function isTranslatedFirst({ nat }: ForeignTables): boolean {
   const rules = rulesOf(nat, 'PREROUTING');
   const ours = rules.findIndex(({ target }) => nat.isOwn(target));
   return ours > 0 && follow(rules.slice(0, ours), nat).some(isTranslation);
+}
+
+/** Finds the chains of `nat` in which our jumps precede all foreign rules. A missing jump is about to be inserted first. */
+export function findLeadingNatChains({ nat }: ForeignTables): readonly NatChainName[] {
+  return (['PREROUTING', 'POSTROUTING'] as const).filter((name) => {
+    const isOurs = rulesOf(nat, name).map(({ target }) => nat.isOwn(target));
+    return isOurs.slice(0, isOurs.lastIndexOf(true) + 1).every(Boolean);
+  });
 }
 
 /** Whether a rule of INPUT can admit a packet past all later ones. */

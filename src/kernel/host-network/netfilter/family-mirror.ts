@@ -4,6 +4,7 @@ import { parseForeignTables } from '../firewall/foreign-tables.ts';
 import {
   acceptsInMangle,
   findDenyingChains,
+  findLeadingNatChains,
   findStateRules,
   needsTrackedPeers,
 } from '../firewall/host-firewall.ts';
@@ -15,7 +16,7 @@ import {
   type TableName,
 } from '../rules/chain-parts.ts';
 import { findOwnRules, movesJumps, respell } from '../rules/saved-rules.ts';
-import type { HostChainName, StateRule } from '../types.ts';
+import type { HostChainName, NatChainName, StateRule } from '../types.ts';
 import type { Steps } from './run-command.ts';
 import {
   detach,
@@ -44,6 +45,7 @@ export class FamilyMirror {
   firewall: RuleTable['firewall'];
   needsTrackedPeers = false;
   acceptsInMangle = false;
+  leadingNatChains: readonly NatChainName[] = [];
   stateRules: readonly StateRule[] = [];
   readonly #own = byTable(() => new Map<string, readonly string[]>());
   readonly #foreign = byTable((): SavedChains => new Map());
@@ -147,6 +149,7 @@ export class FamilyMirror {
     this.stateRules = findStateRules(foreign);
     this.needsTrackedPeers = needsTrackedPeers(foreign);
     this.acceptsInMangle = acceptsInMangle(foreign);
+    this.leadingNatChains = findLeadingNatChains(foreign);
     this.denyingChains = findDenyingChains(foreign);
     this.firewall = keepIfEqual<RuleTable['firewall']>(this.firewall, jumps.get('filter')?.firewall);
     this.#jumps = jumps;

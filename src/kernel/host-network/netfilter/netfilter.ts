@@ -14,7 +14,7 @@ import { RuleMirror, type RuleMirrorOptions } from './rule-mirror.ts';
 import { ChainLayout } from '../rules/chain-layout.ts';
 import type { RuleTables } from '../rules/chain-parts.ts';
 import { forgiveInputJumps, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
-import type { HostChain, PacketRules, StateRule } from '../types.ts';
+import type { HostChain, NatChainName, PacketRules, StateRule } from '../types.ts';
 import { chooseBackend, readBackendUse } from './backend-choice.ts';
 import { OtherBackend } from './other-backend.ts';
 import { WriteQueue } from './write-queue.ts';
@@ -116,6 +116,13 @@ export class Netfilter {
 
   get acceptsInMangle(): boolean {
     return this.#openMirror?.acceptsInMangle === true;
+  }
+
+  /** The chains of `nat` in which no foreign rule can precede ours. The order of the two backends is not known. */
+  get leadingNatChains(): readonly NatChainName[] {
+    const hasLegacyNat = (family: IpFamily): boolean => this.#probe.listLegacyTables(family).includes('nat');
+    if (this.#backend === 'nft' && ipFamilies.some(hasLegacyNat)) return [];
+    return this.#openMirror?.leadingNatChains ?? [];
   }
 
   get isBehindPodNetwork(): boolean {

@@ -8,7 +8,7 @@ import { inParts, isLvsError, type IpFamily } from '#base';
 import type { InputFirewalls } from '../firewall/catch-alls.ts';
 import { tableNames, type TableName } from '../rules/chain-parts.ts';
 import { movesJumps } from '../rules/saved-rules.ts';
-import type { HostChain, StateRule } from '../types.ts';
+import type { HostChain, NatChainName, StateRule } from '../types.ts';
 import { FamilyMirror, type ReadChains } from './family-mirror.ts';
 import { ipFamilies, type FamilyTables, type IptablesCommands } from './iptables-commands.ts';
 import type { NftablesClient } from './nftables-client.ts';
@@ -105,6 +105,11 @@ export class RuleMirror {
 
   get acceptsInMangle(): boolean {
     return ipFamilies.some((family) => this.#families[family].acceptsInMangle);
+  }
+
+  get leadingNatChains(): readonly NatChainName[] {
+    const { IPv4, IPv6 } = this.#families;
+    return IPv4.leadingNatChains.filter((name) => IPv6.leadingNatChains.includes(name));
   }
 
   get stateRules(): readonly StateRule[] {

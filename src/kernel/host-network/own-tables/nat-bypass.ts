@@ -65,7 +65,7 @@ const isProbe = [
   compare('==', hostOrder(serviceMarkBase)),
 ];
 
-function keep(family: IpFamily, which: keyof typeof natTypes): Rule {
+export function keep(family: IpFamily, which: keyof typeof natTypes): Rule {
   return [
     loadAddress(family, which),
     expression('nat', natTypes[which], families[family].protocol, firstRegister),

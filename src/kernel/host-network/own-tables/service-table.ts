@@ -6,15 +6,16 @@ import { isEqualJson, type IpFamily } from '#base';
 import { ipFamilies } from '../netfilter/iptables-commands.ts';
 import { isNative, isOwnTable, listTables, type BaseChain } from '../netfilter/nftables-client.ts';
 import type { NetfilterBackend } from '../netfilter/rule-change-probe.ts';
+import type { Trait } from '../rules/address-rules.ts';
 import { emptyPacketRules, hasTrait, indexRules } from '../rules/packet-rules.ts';
 import { inputDevices } from '../rules/vrrp-relay-rules.ts';
-import type { PacketRules, VrrpRelayPath } from '../types.ts';
+import type { NatChainName, PacketRules, VrrpRelayPath } from '../types.ts';
 import { families } from './expressions.ts';
 import { FamilyTable, type Nftables } from './family-table.ts';
 import { otherPortsPart, sourceRangesPart } from './guard-parts.ts';
 import { exactMarksPart, interceptedPart, keptConnectionsPart, spentMarksPart } from './mark-parts.ts';
 import { bypassPart, bypassPriority, clientAddressesPart } from './nat-bypass.ts';
-import { sourceNatPart } from './source-nat-part.ts';
+import { sourceNatPart, type Shortcuts } from './source-nat-part.ts';
 import type { TablePart } from './table-part.ts';
 
 export interface Surroundings {
@@ -26,6 +27,8 @@ export interface Surroundings {
   readonly keepsClientAddresses?: boolean;
   /** Whether a pod network accepts packets before LVS-GUARD, which cannot move ahead of it. */
   readonly isBehindPodNetwork?: boolean;
+  /** The chains of iptables' table `nat` in which no foreign rule precedes ours. */
+  readonly leadingNatChains?: readonly NatChainName[];
   /** See the function of this name. */
   readonly acceptsInMangle?: boolean;
   /** The relay that iptables has. Failover adds it to the planned rules. */
@@ -103,18 +106,42 @@ function chooseParts(
   rules: PacketRules,
   family: IpFamily,
   foreign: readonly BaseChain[],
-  { keepsClientAddresses = false, isBehindPodNetwork = false }: Surroundings,
+  { keepsClientAddresses = false, isBehindPodNetwork = false, leadingNatChains = [] }: Surroundings,
 ): readonly TablePart[] {
   if (!hasTrait(rules, 'vips', family)) return [];
   const parts: TablePart[] = [];
   if (hasTrait(rules, 'restricted', family)) parts.push(sourceRangesPart(family));
   if (isBehindPodNetwork) parts.push(otherPortsPart(family, hasTrait(rules, 'ftp', family)));
   const protocols = (['TCP', 'UDP', 'SCTP'] as const).filter((protocol) => hasTrait(rules, protocol, family));
-  if (hasTrait(rules, 'sourceNat', family)) parts.push(sourceNatPart(family, protocols));
+  if (hasTrait(rules, 'sourceNat', family))
+    parts.push(sourceNatPart(family, protocols, chooseShortcuts(rules, family, foreign, leadingNatChains)));
   // Beside an SNAT service, every release has let the host's own rules translate NAT services.
   if (keepsClientAddresses && !hasTrait(rules, 'sourceNat') && foreign.some(canMasquerade))
     parts.push(clientAddressesPart(family));
   return parts;
+}
+
+/** A set takes the work of a tree only where it decides alike, and hides no connection from a foreign rule. */
+function chooseShortcuts(
+  rules: PacketRules,
+  family: IpFamily,
+  foreign: readonly BaseChain[],
+  leading: readonly NatChainName[],
+): Shortcuts {
+  const { acceptIn = [], uplinks = [] } = indexRules(rules).host;
+  const has = (trait: Trait): boolean => hasTrait(rules, trait, family);
+  // Beside native DNAT, `bypassPart` does the same. Addresses that other programs use too keep their DNAT.
+  const keeps =
+    acceptIn.includes(`${family} PREROUTING`) &&
+    leading.includes('PREROUTING') &&
+    !foreign.some(({ canTranslate }) => canTranslate) &&
+    !has('sharedVips');
+  return {
+    keptUplinks: keeps && has('TCP') ? uplinks : [],
+    // Only LVS-SNAT can translate to a VIP.
+    translates:
+      has('TCP') && leading.includes('POSTROUTING') && !foreign.some(canMasquerade) && !has('sourceVips'),
+  };
 }
 
 function chooseMarkParts(

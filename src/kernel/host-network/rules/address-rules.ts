@@ -74,6 +74,8 @@ export type Trait =
   | 'marked'
   | 'relayed'
   | 'restricted'
+  /** Beside foreign NAT, conntrack must not see all of its services, or it has none. */
+  | 'untracked'
   | PortSpan['protocol']
   /** It may have DR or TUN servers, whose probes through the VIP carry a mark. */
   | 'probed';
@@ -81,6 +83,7 @@ export type Trait =
 export function listTraits(rules: AddressRules): readonly Trait[] {
   const traits: Trait[] = addressLists.filter((name) => rules[name].length > 0);
   if (canEvade(rules)) traits.push('evading');
+  if (rules.direct.length > 0 || (canEvade(rules) && !isWhollyTracked(rules))) traits.push('untracked');
   if (relayedPorts(rules).length > 0) traits.push('relayed');
   traits.push(...new Set(rules.claims.map(({ protocol }) => protocol)));
   if (rules.mixed.length > 0 || subtractSpans(rules.claims, rules.sourceNat).length > 0)
@@ -88,6 +91,10 @@ export function listTraits(rules: AddressRules): readonly Trait[] {
   if (rules.claims.some(({ sourceRanges }) => sourceRanges.length > 0)) traits.push('restricted');
   if (rules.claims.some(({ mark }) => mark !== undefined)) traits.push('marked');
   return traits;
+}
+
+function isWhollyTracked({ claims, tracked }: AddressRules): boolean {
+  return tracked.length > 0 && subtractSpans(claims, tracked).length === 0;
 }
 
 /** Whether a VIP has ports to exempt from foreign DNAT. conntrack keeps tracking addresses that other programs use too. */

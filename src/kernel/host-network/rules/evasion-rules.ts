@@ -23,6 +23,15 @@ function matchTracked({ claims, tracked, sourceVips, ftp }: AddressRules): reado
   return [...matchPorts(tracked), ...unclaimed.map((range) => matchTcpRange('--dport', range))];
 }
 
+const opensNothing = '-p tcp -m tcp ! --tcp-flags SYN,ACK SYN';
+
+/**
+ * While all services are tracked, the tree only hides the other ports of a VIP. No connection opens there without a SYN,
+ * so other packets skip the tree. conntrack would pick stray ones up, and the second rule keeps them from foreign DNAT.
+ */
+export const trackOpenRule = `${opensNothing} -j RETURN`;
+export const keepStraysRule = `${opensNothing} -m addrtype --dst-type LOCAL -j ACCEPT`;
+
 /**
  * Exempts packets for VIPs from conntrack, so that the nat table never sees them. Otherwise kube-proxy and Docker would
  * translate some before IPVS: packets for a port that they publish on all addresses of the host, and packets for a VIP
@@ -63,6 +72,7 @@ export function renderUntracked({
   const evasion = enter(
     untrackedTree,
     uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j ${untrackedTree.root}` })),
+    has('untracked') ? [] : [trackOpenRule],
   );
   if (evasion === undefined || !accepts.PREROUTING) return evasion;
   // The empty chain tells the next process what these rules were rendered from.
@@ -82,14 +92,14 @@ export const dnatBypassTree: Dispatch = {
   table: 'nat',
   root: iptablesChains.kept.name,
   by: 'destination',
-  leaf: (rules, { accepts }) =>
-    accepts.PREROUTING
-      ? unlessEmpty(
-          [...matchTracked(rules), ...matchPorts(rules.direct)].map(
-            (match) => `${match} -m addrtype --dst-type LOCAL -j ACCEPT`,
-          ),
-        )
-      : undefined,
+  leaf: (rules, { accepts }) => {
+    const ports = [...matchTracked(rules), ...matchPorts(rules.direct)];
+    if (!accepts.PREROUTING || ports.length === 0) return undefined;
+    return [
+      ...ports.map((match) => `${match} -m addrtype --dst-type LOCAL -j ACCEPT`),
+      ...(canEvade(rules) && rules.openVips.length === 0 ? [keepStraysRule] : []),
+    ];
+  },
 };
 
 export function renderDnatBypass({

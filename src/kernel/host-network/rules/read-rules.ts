@@ -5,6 +5,7 @@ import { digestPattern, type Dispatch, type RuleTables } from './chain-parts.ts'
 import { directChain, readDirectTracking } from './direct-rules.ts';
 import { readDispatched } from './dispatch-tree.ts';
 import { untrackedTree } from './evasion-rules.ts';
+import { toFormerLayout } from './former-layout.ts';
 import { ftpTree } from './ftp-rules.ts';
 import { translateLegacyRules, withoutIdleHolds } from './legacy-rules.ts';
 import { markTree } from './mark-rules.ts';
@@ -76,9 +77,9 @@ export function readRuleTables(
       const there = withTrackedAdverts(observed[family]);
       const hasQueue = holdsAnswers ?? there.get('filter')?.chains.has(heldAnswersChain);
       const rendered = fitToHost(toPlainTables(render(rules, family, hasQueue)), there);
-      return (
-        isSameRuleTables(rendered, withoutIdleHolds(there, rendered)) || isEarlierLayout(there, rendered)
-      );
+      if (isSameRuleTables(rendered, there)) return true;
+      const former = toFormerLayout(rendered);
+      return isSameRuleTables(former, withoutIdleHolds(there, former)) || isEarlierLayout(there, former);
     });
     return isProven ? rules : undefined;
   };

@@ -21,7 +21,7 @@ import {
   vrrpRelayTree,
   renderAbsentVips,
   renderVrrpRelay,
-  resetLostRules,
+  resetLostRule,
 } from './vrrp-relay-rules.ts';
 import { refusalTree, renderForwardedResets, toQueue } from './reset-rules.ts';
 import { renderRing, ringTree } from './ring-rules.ts';
@@ -142,7 +142,7 @@ export const guardTree: Dispatch = {
 
 function renderGuard({ family, accepts, opensFirewall, enter, uses }: FamilyRules): RuleTable | undefined {
   const preamble = [
-    ...(uses(vrrpRelayTree) ? resetLostRules : []),
+    ...(uses(vrrpRelayTree) ? [resetLostRule] : []),
     // Established traffic is accepted before foreign rules, as in most firewalls, because conntrack knows these
     // connections only in part.
     ...(accepts.INPUT && opensFirewall
@@ -280,17 +280,20 @@ const hold = toQueue('answers');
  * confirms a connection only after both, and a queue loses a response to an unconfirmed connection (nf_queue.c).
  */
 function renderHeldAnswers({ family, isTracking, has, enter }: FamilyRules): RuleTable | undefined {
-  const resets = [
-    '-p tcp -m tcp --tcp-flags RST,ACK RST',
-    '-p tcp -m tcp --tcp-flags RST,ACK RST,ACK -m owner --socket-exists',
-  ];
-  const matches = [...(has('TCP') ? resets : []), ...(has('UDP') ? [portUnreachable[family]] : [])];
+  const matches = [...(has('TCP') ? [isReset] : []), ...(has('UDP') ? [portUnreachable[family]] : [])];
   return enter(
     heldAnswerTree,
     matches.map((match) => ({ chain: 'OUTPUT', rule: `${match} -j ${heldAnswersChain}` })),
-    isTracking ? ['-m conntrack ! --ctstatus CONFIRMED -j RETURN'] : [],
+    [
+      ...(has('TCP') ? [passRejectionsRule] : []),
+      ...(isTracking ? ['-m conntrack ! --ctstatus CONFIRMED -j RETURN'] : []),
+    ],
   );
 }
+
+/** All that IPVS sends meets the jump, so it is one rule for both kinds of resets. */
+export const isReset = '-p tcp -m tcp --tcp-flags RST RST';
+export const passRejectionsRule = '-p tcp -m tcp --tcp-flags ACK ACK -m owner ! --socket-exists -j RETURN';
 
 const portUnreachable: Readonly<Record<IpFamily, string>> = {
   IPv4: '-p icmp -m icmp --icmp-type 3/3',

@@ -42,6 +42,10 @@ export const unroutedChain = iptablesChains.unrouted.name;
 
 const isKnown = '-m conntrack ! --ctstate INVALID,NEW';
 const isOwner = '-m addrtype --dst-type LOCAL';
+const isSyn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
+
+/** Returns the owner's new connections before the search for their VIP and port, as LVS-JUDGE would after it. */
+export const serveSynRule = `${isSyn} ${isNotRelayed} ${isOwner} -j RETURN`;
 
 export const vrrpRelayTree: Dispatch = {
   table: 'mangle',
@@ -58,8 +62,8 @@ export const vrrpRelayTree: Dispatch = {
  * not get one. A packet that is delivered locally gets its mark after routing.
  */
 export function renderVrrpRelay({ host: { passing }, enter, uses }: FamilyRules): RuleTable | undefined {
-  // Nearly all packets end at this rule, and need no search for their VIP and port.
-  const preamble = [`${isKnown} ${isOwner} -j RETURN`];
+  // Nearly all packets end at these rules.
+  const preamble = [`${isKnown} ${isOwner} -j RETURN`, serveSynRule];
   const dispatch = enter(vrrpRelayTree, [{ chain: 'PREROUTING', rule: `-j ${enterChain}` }], preamble);
   if (passing === undefined || dispatch === undefined) return undefined;
   const toMarks = uses(markTree) ? [`-j ${markTree.root}`] : [];
@@ -86,7 +90,6 @@ export function renderVrrpRelay({ host: { passing }, enter, uses }: FamilyRules)
  */
 function renderClassifyChains(directors: readonly string[]): Chains {
   const { onward, here, lost } = vrrpRelayMarks;
-  const isSyn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
   const isStandby = '-m addrtype ! --dst-type LOCAL';
   const isFromDirector = directors.map((address) => `-m mac --mac-source ${address}`);
   const keepRelayedSyn = isFromDirector.map((match) => `${isSyn} ${isStandby} ${match} -j ${setMark(here)}`);
@@ -149,12 +152,10 @@ export function inputDevices({
   return [device, ...clientDevices];
 }
 
-/**
- * Rules for LVS-GUARD that reset unknown connections. Packets marked `onward` get there if there is no other director.
- */
-export const resetLostRules: readonly string[] = [vrrpRelayMarks.onward, vrrpRelayMarks.lost].map(
-  (mark) => `-p tcp -m mark --mark ${formatMark(mark)} -j REJECT --reject-with tcp-reset`,
-);
+const onwardOrLost = [vrrpRelayMarks.onward, ~(vrrpRelayMarks.onward ^ vrrpRelayMarks.lost) >>> 0];
+
+/** Resets unknown connections in LVS-GUARD. Packets marked `onward` get there if there is no other director. */
+export const resetLostRule = `-p tcp -m mark --mark ${onwardOrLost.map(formatMark).join('/')} -j REJECT --reject-with tcp-reset`;
 
 /** Accepts relayed packets on hosts with a default-deny FORWARD chain. */
 export const acceptRelayedRule = `-m mark --mark ${formatMark(vrrpRelayMarks.onward)} -j ACCEPT`;

@@ -161,3 +161,26 @@ describe('the table that bypasses foreign DNAT', () => {
     assert.deepEqual(bypass.apply({ ...emptyPacketRules, vips }, { backend: 'nft' }), ['inet netavark']);
   });
 });
+
+it('a set takes the work of LVS-KEEP and LVS-SNAT only where it decides alike', () => {
+  const both = ['PREROUTING', 'POSTROUTING'];
+  const list = (more: Partial<PacketRules>, foreign: BaseChain[] = [], leadingNatChains = both): string => {
+    const nftables = new Nftables();
+    nftables.foreign = foreign;
+    const host = { acceptIn: ['IPv4 PREROUTING'], uplinks: ['eth0'] };
+    const rules = { ...emptyPacketRules, ...host, claims, sourceNat: claims, ...more };
+    nftables.bypass.apply(rules, { backend: 'nft', leadingNatChains });
+    return nftables
+      .listBaseChains()
+      .flatMap(({ family, name }) => (family === 'ip' && name.startsWith('early-') ? name : []))
+      .join();
+  };
+  assert.equal(list({}), 'early-keep,early-source-nat');
+  assert.equal(list({}, [], ['PREROUTING']), 'early-keep');
+  assert.equal(list({ sourceVips: [own] }), 'early-keep');
+  assert.equal(list({}, [{ ...podman, canTranslate: false, canMasquerade: true }]), 'early-keep');
+  assert.equal(list({}, [], ['POSTROUTING']), 'early-source-nat');
+  assert.equal(list({ sharedVips: [own] }), 'early-source-nat');
+  assert.equal(list({ acceptIn: [] }), 'early-source-nat');
+  assert.equal(list({}, [podman]), 'early-source-nat');
+});

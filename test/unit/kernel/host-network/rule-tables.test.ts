@@ -21,6 +21,7 @@ import {
 } from '#host-network/pure';
 import type { RuleTable, RuleTables } from '../../../../src/kernel/host-network/rules/chain-parts.ts';
 import { toPlainTables } from '../../../../src/kernel/host-network/rules/older-iptables.ts';
+import { parseSavedRules } from '../../../../src/kernel/host-network/rules/saved-rules.ts';
 import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';
 
 const ip = parseIpAddress;
@@ -65,9 +66,9 @@ test('rule tables: what the host answers for ports of services goes to the queue
   assert.deepEqual(
     print(tables.IPv4).filter((line) => line.includes('LVS-HOLD')),
     [
-      '-A OUTPUT -p tcp -m tcp --tcp-flags RST,ACK RST -j LVS-HOLD',
-      '-A OUTPUT -p tcp -m tcp --tcp-flags RST,ACK RST,ACK -m owner --socket-exists -j LVS-HOLD',
+      '-A OUTPUT -p tcp -m tcp --tcp-flags RST RST -j LVS-HOLD',
       '-A OUTPUT -p icmp -m icmp --icmp-type 3/3 -j LVS-HOLD',
+      '-A LVS-HOLD -p tcp -m tcp --tcp-flags ACK ACK -m owner ! --socket-exists -j RETURN',
       '-A LVS-HOLD -m conntrack ! --ctstatus CONFIRMED -j RETURN',
       '-A LVS-HOLD -s 192.0.2.1/32 -g LVS-HOLD-1',
       '-A LVS-HOLD -s 192.0.2.2/32 -g LVS-HOLD-2',
@@ -155,11 +156,42 @@ test('rule tables: where others translate addresses, packets for VIPs pass them 
     '-A PREROUTING -i eth1 -j LVS-KEEP',
     '-A LVS-KEEP -d 192.0.2.1/32 -g LVS-KEEP-1',
     '-A LVS-KEEP-1 -p tcp -m multiport --dports 80,443 -m addrtype --dst-type LOCAL -j ACCEPT',
+    '-A LVS-KEEP-1 -p tcp -m tcp ! --tcp-flags SYN,ACK SYN -m addrtype --dst-type LOCAL -j ACCEPT',
   ]);
   assert.deepEqual(
     raw('IPv6').at(-2),
     '-A LVS-EVADE-1 ! -p ipv6-icmp -m addrtype --dst-type LOCAL -j CT --notrack',
   );
+});
+
+test('rule tables: open connections skip LVS-EVADE only while every service is tracked', () => {
+  const [web, other] = example.claims;
+  const render = (more: Partial<PacketRules>) => {
+    const host = { acceptIn: ['IPv4 PREROUTING'], uplinks: ['eth0'] } as const;
+    const rules = { ...emptyPacketRules, ...host, claims: [web, other], tracked: [web, other], ...more };
+    return print(renderRuleTables(rules, 'IPv4'));
+  };
+  const skips = (more: Partial<PacketRules>) =>
+    render(more).includes('-A LVS-EVADE -p tcp -m tcp ! --tcp-flags SYN,ACK SYN -j RETURN');
+  assert.ok(skips({}));
+  assert.ok(!skips({ tracked: [web] }), 'an untracked port');
+  assert.ok(!skips({ tracked: [web], direct: [other] }), 'DR');
+  assert.ok(!skips({ acceptIn: [], tracked: [web], direct: [other] }), 'DR without foreign NAT');
+  assert.ok(!skips({ vips: [ip('192.0.2.9')] }), 'a VIP that LVS-KEEP does not cover');
+  assert.deepEqual(
+    render({ openVips: [web.vip] }).filter((line) => line.startsWith('-A LVS-KEEP-1')),
+    ['-A LVS-KEEP-1 -p tcp -m multiport --dports 80,443 -m addrtype --dst-type LOCAL -j ACCEPT'],
+    'an open VIP leaves its other ports to foreign DNAT',
+  );
+});
+
+test('rule tables: the rules of 0.6.0 are read, unless they are damaged', () => {
+  const text = readFileSync('test/unit/kernel/host-network/rules-of-0.6.0.txt', 'utf8');
+  const read = (saved: string) => readRuleTables({ IPv4: parseSavedRules(saved), IPv6: new Map() });
+  const rules = read(text);
+  assert.deepEqual(rules?.tracked, [{ vip: '192.0.2.150', protocol: 'TCP', port: 80, endPort: 80 }]);
+  for (const line of [/^-A LVS-KEEP-1 .*\n/m, /^-A OUTPUT .* --socket-exists .*\n/m, /^-A LVS-PASS -m .*\n/m])
+    assert.equal(read(text.replace(line, '')), undefined, line.source);
 });
 
 test('rule tables: packets for own pods end if no Service takes them', () => {
@@ -188,6 +220,7 @@ test('rule tables: connections that another director knows are passed on', () =>
     '-A PREROUTING -j LVS-ENTER',
     '-A FORWARD -m mark --mark 0x60000002 -j LVS-STRAY',
     '-A LVS-PASS -m conntrack ! --ctstate INVALID,NEW -m addrtype --dst-type LOCAL -j RETURN',
+    `-A LVS-PASS ${isSyn} -m connmark ! --mark 0x60000001 -m connmark ! --mark 0x4c560000/0xffff0000 -m addrtype --dst-type LOCAL -j RETURN`,
     '-A LVS-PASS -d 192.0.2.1/32 -g LVS-PASS-1',
     '-A LVS-PASS-1 -p tcp -m multiport --dports 80 -g LVS-JUDGE',
     '-A LVS-ENTER -i eth0 -p tcp -j LVS-PASS',
@@ -204,7 +237,9 @@ test('rule tables: connections that another director knows are passed on', () =>
     '-A LVS-STRAY -j DROP',
   ]);
   assert.ok(
-    print(tables).includes('-A LVS-GUARD -p tcp -m mark --mark 0x60000003 -j REJECT --reject-with tcp-reset'),
+    print(tables).includes(
+      '-A LVS-GUARD -p tcp -m mark --mark 0x60000001/0xfffffffd -j REJECT --reject-with tcp-reset',
+    ),
   );
   assert.deepEqual(
     print(new Map([...tables].filter(([name]) => name === 'raw'))),
