@@ -22,8 +22,8 @@ export type Times = Readonly<Record<'known' | 'new', number[]>>;
 
 const [SYN, RST, ACK] = [0x02, 0x04, 0x10];
 const [firstVip, firstPort, clientAddress] = [0xc612_0001, 20_000, 0xc000_02c8];
-/** In a pass, each of 1,000 services gets one packet. */
-const [batchesPerPass, batchSize] = [10, 100];
+/** In a pass, each of 1,000 services gets one packet. Few batches of this size are interrupted on a busy machine. */
+const [batchesPerPass, batchSize] = [40, 25];
 const perPass = batchesPerPass * batchSize;
 
 function iptables(host: LabHost, words: string, input = ''): Promise<string> {
@@ -60,7 +60,7 @@ async function prepare(contender: Contender): Promise<{ run(): void; finish(): P
   const socket = new BatchSocket(client);
   const pass = (first: number, flags: number): readonly number[] =>
     Array.from({ length: batchesPerPass }, (_, batch) => {
-      for (const [at, packet] of socket.packets.entries()) {
+      for (const [at, packet] of socket.packets.slice(0, batchSize).entries()) {
         const connection = first + batch * batchSize + at;
         // A prime stride spreads a batch over the whole table.
         const service = (connection * 7919) % contender.services;
@@ -71,7 +71,7 @@ async function prepare(contender: Contender): Promise<{ run(): void; finish(): P
           flags,
         );
       }
-      return socket.send();
+      return socket.send(batchSize);
     });
 
   // conntrack knows a connection once it has seen the server's SYN-ACK. The first pass also resolves the neighbours.
