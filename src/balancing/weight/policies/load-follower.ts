@@ -96,7 +96,7 @@ export class LoadFollower implements PolicyEngine {
     });
     this.#limits.learn(pool, responseTimes, steps);
     fadeFallbacks(pool, residences, hasMetrics, elapsedMs);
-    const ignored = countsConnections && responseTimes.areLong ? ignoredIfLong[this.#unit] : 0;
+    const ignored = countsClosed && responseTimes.areLong ? ignoredIfLong[this.#unit] : 0;
     setRelatives(pool, nowMs, this.#limits.usableFractions(pool), ignored);
     noteClaims(members);
     const isHarmful = this.#guard.evaluate(members, nowMs);
@@ -194,7 +194,8 @@ export class LoadFollower implements PolicyEngine {
     const isSteady = !isIdle && members.every((member) => rampOf(member, nowMs) === 1);
     if (isSteady) {
       const ageMs = nowMs - (this.#firstStepMs ?? nowMs);
-      confirmShares(members, responseTimes, { steps, ageMs, countsConnections, hasIdle: this.#idle.areMany });
+      const hasIdle = countsClosed && this.#idle.areMany;
+      confirmShares(members, responseTimes, { steps, ageMs, countsConnections, hasIdle });
     }
     // Other schedulers need every correction, and beside a failing server none is chance.
     const ignoresNoise = countsClosed && !members.some(({ isFailingFast }) => isFailingFast);

@@ -69,8 +69,7 @@ export function confirmShares(
     // Without fresh metrics, weights stop rising.
     const hasStaleMetrics = member.lastSample !== undefined && !member.trace.isFresh;
     // Where idle connections are uneven, the scheduler itself overloads a server, which says nothing of its capacity.
-    const isOverfed =
-      countsConnections && hasIdle && member.trace.arrivalsPerSecond > Math.max(1, level) * meanArrivals;
+    const isOverfed = hasIdle && member.trace.arrivalsPerSecond > Math.max(1, level) * meanArrivals;
     const maxFactor = hasStaleMetrics ? 1 : maxRise;
     member.confirmed *= clamp(Math.exp(-gain * pace * excess), isOverfed ? 1 : minFactor, maxFactor);
     const { start, relative } = member.trace;
@@ -109,6 +108,7 @@ export interface Pace {
    * has to respond like the faster ones.
    */
   readonly countsConnections: boolean;
+  /** Whether the scheduler is like wlc, and counts many idle connections. */
   readonly hasIdle: boolean;
 }
 
