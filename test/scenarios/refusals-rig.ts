@@ -56,7 +56,7 @@ export async function layOut(context: TestContext, directors = 1) {
     return {
       failures: answers.filter(({ outcome }) => outcome !== 'answered'),
       slowestMs: Math.max(...answers.map(({ ms }) => ms)),
-      servers: [...new Set(answers.flatMap(({ server }) => server ?? []))].toSorted(),
+      servers: [...new Set<string>(answers.flatMap(({ server }) => server ?? []))].toSorted(),
     };
   };
   const start = async (...objects: string[]) => {
@@ -69,7 +69,17 @@ export async function layOut(context: TestContext, directors = 1) {
   };
   const readOf = (path: string) => network.director.check(['cat', path]).then((text) => text.trim());
   return {
-    ...{ site, network, sockets, servers, accepted, open, close, ask, askDuring, start, apply },
+    site,
+    network,
+    sockets,
+    servers,
+    accepted,
+    open,
+    close,
+    ask,
+    askDuring,
+    start,
+    apply,
     director: site.directors[0],
     rips: servers.map(({ rip4 }) => rip4),
     vip: network.vip4(0),

@@ -86,7 +86,10 @@ export class AnswerQueue {
   /** @returns undefined if the kernel has no NFQUEUE, or another program has bound our first queue number */
   static open(libc: Libc): AnswerQueue | undefined {
     const queue = new AnswerQueue(NetlinkSocket.open({ libc, protocol: NETLINK_NETFILTER }));
-    if (!queue.#bind('answers')) return void queue.close();
+    if (!queue.#bind('answers')) {
+      queue.close();
+      return undefined;
+    }
     queue.#bind('refusals');
     return queue;
   }

@@ -45,7 +45,8 @@ function open(context: TestContext, ports: string[], holdsVip = true) {
   return {
     probed,
     apply,
-    refuse: (index: number) => refusing.mayHide({ ip: ripOf(index), port: 80 }).finally(idle),
+    refuse: async (index: number) =>
+      (await Promise.all([refusing.mayHide({ ip: ripOf(index), port: 80 }), idle()]))[0],
     weights: () =>
       Array.from(apply().services.get('web').realServers.values(), ({ config }) => config.weight),
     pass: async (seconds: number) => {
