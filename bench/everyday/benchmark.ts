@@ -40,7 +40,7 @@ export async function benchmarkEveryday(options: EverydayOptions): Promise<strin
   const rows = aspect.includes('search') ? [...(await search(Number(seeds ?? 40)))] : [];
   const runs = {
     seeds: listSeeds(options),
-    only: { connections: options.connections?.split(','), contender: options.through },
+    selection: { connections: options.connections?.split(','), contender: options.through },
   };
   let measure: Measure | undefined;
   for (const name of aspect.filter((one) => one !== 'search')) {
@@ -66,10 +66,10 @@ async function prepareLab(product: string | undefined): Promise<Measure> {
     outfile: 'build/bench/everyday.mjs',
   });
   const program = path.resolve(product ?? built.file);
-  return async (situation, seed, only, name) => {
+  return async (situation, seed, selection, name) => {
     // A wrong selection fails before the boot.
-    listTrials(situation, seed, only);
-    const parameters = [name, String(seed), program, JSON.stringify(only)];
+    listTrials(situation, seed, selection);
+    const parameters = [name, String(seed), program, JSON.stringify(selection)];
     let output = '';
     const ended = await bootLab(
       {

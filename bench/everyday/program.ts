@@ -5,9 +5,9 @@ import { runTrials } from './site.ts';
 import { situations, type SituationName } from './situations.ts';
 import { listTrials, type Selection } from './trials.ts';
 
-const [name, seed, product, only = '{}'] = process.argv.slice(2);
+const [name, seed, product, selection = '{}'] = process.argv.slice(2);
 const situation: Situation = situations[name as SituationName];
-const trials = listTrials(situation, Number(seed), JSON.parse(only) as Selection);
+const trials = listTrials(situation, Number(seed), JSON.parse(selection) as Selection);
 // With two directors or many pods, the lab's one processor cannot carry all trials at once.
 const batches = Map.groupBy(
   trials,

@@ -9,13 +9,13 @@ import { listTrials, runAtRandom, type Labels, type Selection } from './trials.t
 export type Measure = (
   situation: Situation,
   seed: number,
-  only: Selection,
+  selection: Selection,
   name: string,
 ) => Promise<readonly (Figures & Labels)[]>;
 
-export const measureOnModel: Measure = async (situation, seed, only) => {
+export const measureOnModel: Measure = async (situation, seed, selection) => {
   const results = [];
-  for (const trial of listTrials(situation, seed, only))
+  for (const trial of listTrials(situation, seed, selection))
     results.push({ ...trial.labels, ...computeFigures(await runOnModel(trial)) });
   return results;
 };
@@ -24,14 +24,14 @@ export const measureOnModel: Measure = async (situation, seed, only) => {
 export async function measureRows(
   name: string,
   situation: Situation,
-  { seeds, only = {} }: { readonly seeds: readonly number[]; readonly only?: Selection },
+  { seeds, selection = {} }: { readonly seeds: readonly number[]; readonly selection?: Selection },
   measure: Measure,
 ): Promise<readonly Row[]> {
   const { perSecond, requestMs = usualCpuMs, pods } = situation;
   const load = (perSecond * requestMs) / pods.reduce((sum, { cost = 1 }) => sum + 1000 / cost, 0);
   const all: (Figures & Labels)[] = [];
   for (const seed of seeds) {
-    const results = await measure(situation, seed, only, name);
+    const results = await measure(situation, seed, selection, name);
     for (const [connections, clients] of Object.entries(clientKinds))
       if (results.some((one) => one.connections === connections))
         all.push(

@@ -32,7 +32,7 @@ export function readReadmeSpec(): Trial['spec'] {
 export function listTrials(
   situation: Situation,
   seed: number,
-  only: Selection = {},
+  selection: Selection = {},
 ): readonly (Trial & { readonly labels: Labels })[] {
   const readme = readReadmeSpec();
   const specs = {
@@ -43,8 +43,8 @@ export function listTrials(
   const kinds = Object.entries<Clients>(clientKinds).filter(
     ([, { hasIdle }]) => situation.idle === undefined || hasIdle,
   );
-  return select(kinds, only.connections).flatMap(([connections, clients]) =>
-    select(Object.entries(specs), only.contender).map(([contender, spec]) => ({
+  return select(kinds, selection.connections).flatMap(([connections, clients]) =>
+    select(Object.entries(specs), selection.contender).map(([contender, spec]) => ({
       situation,
       clients,
       spec,
