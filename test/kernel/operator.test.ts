@@ -88,12 +88,17 @@ describe('the operator', () => {
   });
 
   it('loses requests to a pod that dies without warning: the control of the tests above', async () => {
+    // By default, its clients would get another pod.
+    const ignore = (ignoredClientFaults: readonly string[]) =>
+      rig.cluster.objects.patch(virtualServiceType, 'web', { spec: { ignoredClientFaults } });
+    await ignore(['ConnectionsRefused']);
     await rig.startPod(3);
     await rig.untilServing(1, 2, 3);
     const counts = await underTraffic(async () => {
       await rig.endPodWithoutWarning(3);
       await rig.untilServing(1, 2);
     });
+    await ignore([]);
     assert.ok(counts.failed > 0, JSON.stringify(counts));
   });
 
