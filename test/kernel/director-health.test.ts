@@ -81,7 +81,11 @@ describe('a director that checks its real servers', () => {
     await until('it has left', () => weights('tcp')[0] === undefined);
     assert.equal(weights('http')[0] ?? 0, 0);
     const unchecked = await send('unchecked', 20);
-    assert.deepEqual([unchecked.failed, unchecked.byServer], [0, { server2: 20 }], 'its refusals take it out');
+    assert.deepEqual(
+      [unchecked.failed, unchecked.byServer],
+      [0, { server2: 20 }],
+      'its refusals take it out',
+    );
   });
 
   it('lets it in again when it is back', async () => {
