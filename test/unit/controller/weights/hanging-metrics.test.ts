@@ -43,14 +43,23 @@ async function runWithHangingMetrics(t: TestContext, intercept: NonNullable<Star
   });
   await rig.director('a');
   const fault = environment.inProcess?.faults.add({ group: 'metrics.k8s.io' }, { do: 'stall' });
-  const { controller } = await rig.start({ lease, intercept });
+  let failedRenewals = 0;
+  const { controller } = await rig.start({
+    lease,
+    intercept: (request, send) =>
+      intercept(request, send).catch((error) => {
+        // A Lease that is lost can be back within a second, because the end of the work frees the connections.
+        if (request.method === 'PUT' && request.path.includes('/leases/')) failedRenewals++;
+        throw error;
+      }),
+  });
   await time.until('requests for metrics hang', () => (fault?.hits ?? 0) >= 4);
   let secondsWithoutLease = 0;
   for (let second = 0; second < 60; second++) {
     await sleep(1000);
     if (!controller.isLeading) secondsWithoutLease++;
   }
-  return { rig, namespaces, secondsWithoutLease };
+  return { rig, namespaces, leaseFaults: secondsWithoutLease + failedRenewals };
 }
 
 /** Lifts the limits on requests for metrics: each comes four times, and waits as long as any other request. */
@@ -65,12 +74,12 @@ function withoutLimits(
 describe('a metrics API that hangs', () => {
   it('costs neither the Lease nor other work, and the condition names it', async (t) => {
     let [open, mostOpen] = [0, 0];
-    const { rig, namespaces, secondsWithoutLease } = await runWithHangingMetrics(t, (request, send) => {
+    const { rig, namespaces, leaseFaults } = await runWithHangingMetrics(t, (request, send) => {
       if (!isForMetrics(request)) return send(request);
       mostOpen = Math.max(mostOpen, ++open);
       return send(request).finally(() => open--);
     });
-    assert.equal(secondsWithoutLease, 0);
+    assert.equal(leaseFaults, 0);
     assert.equal(mostOpen, 4);
     await rig.pod('new', '10.8.1.1', { app: 'new' });
     await rig.virtualService('new');
@@ -85,14 +94,14 @@ describe('a metrics API that hangs', () => {
   });
 
   it('does not cost the Lease even if it takes all shared connections', async (t) => {
-    const { secondsWithoutLease } = await runWithHangingMetrics(t, withoutLimits);
-    assert.equal(secondsWithoutLease, 0);
+    const { leaseFaults } = await runWithHangingMetrics(t, withoutLimits);
+    assert.equal(leaseFaults, 0);
   });
 
-  it('negative control: then costs the Lease if that has no connection of its own', async (t) => {
-    const { secondsWithoutLease } = await runWithHangingMetrics(t, (request, send) =>
+  it('negative control: then fails a renewal if the Lease has no connection of its own', async (t) => {
+    const { leaseFaults } = await runWithHangingMetrics(t, (request, send) =>
       withoutLimits({ ...request, isReserved: false }, send),
     );
-    assert.ok(secondsWithoutLease > 0);
+    assert.ok(leaseFaults > 0);
   });
 });
