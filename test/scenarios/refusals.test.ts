@@ -48,7 +48,7 @@ test('a crash loop refuses no client of either family, and turns no conntrack on
   const restart = (index: number) =>
     sleep(1000 * index).then(async () => {
       close(servers[index % 3]);
-      await sleep(1800);
+      await sleep(1550);
       await open(servers[index % 3]);
     });
   assertUnnoticed(await askDuring(vips, () => Promise.all([0, 1, 2, 3].map((index) => restart(index)))));
