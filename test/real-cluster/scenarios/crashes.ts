@@ -5,7 +5,8 @@ import { listPods } from '../pods.ts';
 import { untilPasses } from '../until.ts';
 import { findOwner, shopPods, startTraffic, untilAllPodsRespond } from './shop.ts';
 
-const killNginx = 'kill -9 $(grep -lx nginx /proc/[0-9]*/comm | cut -d/ -f3)';
+/** The workers can end with their master before their own signal. */
+const killNginx = 'kill -9 $(grep -lx nginx /proc/[0-9]*/comm | cut -d/ -f3) || true';
 
 /** The second kill of a pod leaves it in CrashLoopBackOff. `Local` has no NAT, so it is the negative control. */
 export async function crashPods(cluster: Cluster, test: TestContext): Promise<void> {
