@@ -10,7 +10,7 @@ import { defaultDirectorConfiguration } from '#api';
 import type { Logger } from '#base';
 import { sizeHeapFor } from '../src/cli/process/v8-flags.ts';
 import { systemClock as clock } from '../src/cli/system-clock.ts';
-import { DirectorHealth, firstCheckStates } from '../src/director/health/director-health.ts';
+import { previewHealth } from '../src/director/health/preview-health.ts';
 import { Host } from '../src/director/host/host.ts';
 import { DirectorAgent } from '../src/director/loop/agent.ts';
 import { ManifestSource } from '../src/director/source/manifest-source.ts';
@@ -87,7 +87,7 @@ function openDirector(): { source: ManifestSource; agent: DirectorAgent; lastGoo
     ledgerStore,
     lastGood,
     tableStore: openTableStore({ ...common, origin: 'bench' }, 'auto'),
-    health: new DirectorHealth({ checkStates: firstCheckStates(nowMs), nowMs, wallMs: () => clock.wallMs() }),
+    health: previewHealth(nowMs),
     statusReporter: new StatusReporter({
       version: 'bench',
       pid: 1,

@@ -20,6 +20,10 @@ function assertRefusedAtOnce({ outcome, ms }): void {
   assert.ok(ms < 200, `${ms} ms`);
 }
 
+function plan(director) {
+  return director.command(['plan', ...director.objectSourceFlags, '--state-dir', director.stateDirectory]);
+}
+
 test('a crash loop refuses no client of either family, and turns no conntrack on', async (context) => {
   const { network, director, servers, rips, vip, start, apply, open, close, askDuring, readExpiry } =
     await layOut(context);
@@ -43,6 +47,12 @@ test('a crash loop refuses no client of either family, and turns no conntrack on
   assert.doesNotMatch(director.log, /drain/);
   await sleep(5000);
   assert.equal(await readExpiry(), '0');
+  close(servers[0]);
+  await askDuring(vips, () => sleep(1000));
+  await sleep(6000);
+  const idle = await plan(director);
+  assert.equal(idle.code, 0, idle.stdout);
+  await open(servers[0]);
   await apply(...objects({ ...sourceNat, healthCheck: { tcp: {} } }));
   assertUnnoticed(await crashLoop());
   const restart = (index: number) =>
@@ -81,6 +91,9 @@ test('a server that closes its port keeps its connections, is reported, and retu
   await sleep(15_000);
   assert.match((await director.status()).stdout, /WARNING ConnectionsRefused[^]*lvsvs\/web +Degraded/);
   assert.equal(director.log.match(/real server gets no new clients.*198\.51\.100\.11:80/g).length, 1);
+
+  const idle = await plan(director);
+  assert.equal(idle.code, 0, idle.stdout);
 
   const reset = once(aborted, 'error');
   accepted

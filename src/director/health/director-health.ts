@@ -104,7 +104,7 @@ export interface DirectorHealthOptions {
   /** Resolves references to Secrets and ConfigMaps. Without it, they are not resolved. */
   readonly references?: CheckReferences | undefined;
   /** @default servers that refuse connections stay in use */
-  readonly refusing?: RefusingServers | undefined;
+  readonly refusing?: Pick<RefusingServers, 'apply' | 'mayHide' | 'close'> | undefined;
   /** Whether most servers were silent when the previous process ended. @default false */
   readonly wasIsolated?: boolean | undefined;
 }
@@ -341,15 +341,8 @@ export function knownStates(stateOf: (entry: string) => CheckState | undefined):
   };
 }
 
-/** Returns the initial check states, derived from the weights in the kernel. No probe changes them. */
-export function firstCheckStates(nowMs: () => number): HealthChecker {
-  const checkStates = new Map<string, CheckState>();
-  return {
-    ...knownStates((entry) => checkStates.get(entry)),
-    setChecks: (checks) => {
-      for (const { id, beginning } of checks) checkStates.set(id, firstCheckState(beginning, nowMs()));
-    },
-  };
+export function connectWith(timers: Timers): RefusingServersOptions['connect'] {
+  return (target, timeoutMs) => probeOnce({ type: 'tcp', settings: {} }, target, timeoutMs, timers);
 }
 
 /** Creates a `DirectorHealth` with a prober. The prober's thread starts with the first check. */
@@ -369,7 +362,7 @@ export function openDirectorHealth(options: {
     refusing: new RefusingServers({
       ...options,
       nowMs: sharedNowMs,
-      connect: (target, timeoutMs) => probeOnce({ type: 'tcp', settings: {} }, target, timeoutMs, timers),
+      connect: connectWith(timers),
       onChange: options.onCheckStates,
     }),
     checkStates: checker,

@@ -4,7 +4,8 @@ import { connectCluster, type ConnectClusterOptions } from '#cluster';
 import { DrainedServers, openManifestFolder } from '#manifests';
 import { formatPlan } from '#plan';
 import { warnUnusable } from '#runtime';
-import { DirectorHealth, firstCheckStates } from '../health/director-health.ts';
+import { connectWith, type DirectorHealth } from '../health/director-health.ts';
+import { findRefusing, previewHealth } from '../health/preview-health.ts';
 import { openHost } from '../host/open-host.ts';
 import { clusterKindList, watchClusterKinds } from '../source/cluster-kinds.ts';
 import type { DesiredSource, ProblemStatus } from '../source/desired-source.ts';
@@ -16,7 +17,7 @@ import { readLedgerOnly } from '../state/ledger.ts';
 import { collectProblems } from '../status/status-parts.ts';
 import { DirectorWeights } from '../weights/director-weights.ts';
 import { keepRamps } from './ramps.ts';
-import { ReconcilePlanner } from './reconcile-planner.ts';
+import { ReconcilePlanner, type PlannedReconcile } from './reconcile-planner.ts';
 
 export interface PreviewOptions {
   readonly stateDirectory: string;
@@ -114,25 +115,32 @@ async function previewReconcile(
 ): Promise<Preview> {
   const host = openHost(options);
   try {
-    // As in a director's first reconcile, the weights in the kernel are the only evidence of real server health.
-    const health = new DirectorHealth({
-      checkStates: firstCheckStates(() => options.clock.wallMs()),
-      nowMs: () => options.clock.wallMs(),
-      wallMs: () => options.clock.wallMs(),
-    });
-    const weights =
-      source.current().cluster === undefined
-        ? new DirectorWeights({ ...options, host, health, running: undefined })
-        : undefined;
     let served: LastGood | undefined;
     const ramps = keepRamps(host, ({ owner }) => {
       const resource = (served ??= lastGood.load()).objects.get(formatObjectRef(owner))?.resource;
       return resource?.kind === 'RealServer' ? resource.spec.weight : undefined;
     });
-    const planner = new ReconcilePlanner({ ...options, source, host, lastGood, health, weights, ramps });
     const { ledger, damage } = readLedgerOnly(options.stateDirectory);
     if (damage !== undefined) warnUnusable(options.logger, damage);
-    const pass = await planner.plan(ledger, { isFull: true, isDriftCheck: true });
+    const planWith = (health: DirectorHealth): Promise<PlannedReconcile> => {
+      const weights =
+        source.current().cluster === undefined
+          ? new DirectorWeights({ ...options, host, health, running: undefined })
+          : undefined;
+      const planner = new ReconcilePlanner({ ...options, source, host, lastGood, health, weights, ramps });
+      return planner.plan(ledger, { isFull: true, isDriftCheck: true });
+    };
+    const nowMs = (): number => options.clock.wallMs();
+    let pass = await planWith(previewHealth(nowMs));
+    const refusing =
+      pass.plan.changes.length === 0
+        ? undefined
+        : await findRefusing(pass.declared, host.state.table, connectWith(options.timers));
+    if (refusing !== undefined && refusing.size > 0) {
+      // A server with a closed port may have failed its check or not. The kernel shows which of the two is so.
+      const other = await planWith(previewHealth(nowMs, refusing));
+      if (other.plan.changes.length < pass.plan.changes.length) pass = other;
+    }
     return {
       lines: formatPlan(pass.plan),
       hasChanges: pass.plan.changes.length > 0,
