@@ -1,4 +1,5 @@
 /** A node: a User-Mode Linux on a tap device, with containerd, kubelet and kube-proxy (node/init.sh). */
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { findKubernetesProgram } from '../../tools/kubernetes-programs.ts';
 import { nftModules } from '../lab/nft-modules.ts';
@@ -90,12 +91,23 @@ export class ClusterNode {
   async run(script: string): Promise<string> {
     if (!(await this.isOn())) throw new Error(`${this.name} is off.`);
     const talk = 'exec 3<>"/dev/tcp/$0/2323" && cat >&3 && cat <&3';
-    const output = await this.#sandbox.run(['timeout', '180', 'bash', '-c', talk, this.address], {
-      input: `(\n${script}\n) 2>&1 </dev/null; echo "status $?"; exit\n`,
-      label: `${script} on ${this.name}`,
-    });
+    const output = await this.#sandbox
+      .run(['timeout', '180', 'bash', '--norc', '-c', talk, this.address], {
+        input: `(\n${script}\n) 2>&1 </dev/null; echo "status $?"; exit\n`,
+        label: `${script} on ${this.name}`,
+      })
+      .catch((error: Error) => {
+        throw new Error(`${error.message}\n${this.#describeCrash()}`, { cause: error });
+      });
     const success = 'status 0\n';
     if (!output.endsWith(success)) throw new Error(`"${script}" failed on ${this.name}:\n${output}`);
     return output.slice(0, -success.length);
+  }
+
+  /** A kernel that has crashed can leave processes behind, so its node only seems not to respond. */
+  #describeCrash(): string {
+    const log = readFileSync(this.#sandbox.logFile(this.name), 'utf8');
+    const lines = log.match(/^.*(?:panic|BUG|Oops|RIP:|Bus error|Segmentation fault).*$/gm) ?? [];
+    return `The console of ${this.name} shows ${lines.length === 0 ? 'no crash.' : `this:\n${lines.slice(0, 6).join('\n')}`}`;
   }
 }

@@ -343,7 +343,7 @@ export type Intent =
   /** It leaves at once with its connections, as under `onFailure: Remove`. */
   | 'Expelled';
 
-/** How a server fails its check: its port is closed, no packet comes from it, or anything else but a refusal to serve. */
+/** How a server fails its check: its port is closed, no packet comes from it, or its response is wrong. */
 export type ServerFault = 'Refusing' | 'Silent' | 'Broken';
 
 /** How long a server has refused connections. Only a lasting refusal is reported in the status. */

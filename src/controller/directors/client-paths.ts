@@ -10,7 +10,7 @@ import type { LiveDirector } from './live-directors.ts';
 /** Which directors get the clients of one VirtualService. */
 export interface ClientPaths {
   /** The directors that get none of them, while others get them all. */
-  readonly backups: ReadonlySet<string>;
+  readonly standbys: ReadonlySet<string>;
   /** Whether each VIP is on a VRRP master among the given directors, so that no other host gets its clients. */
   readonly isHeld: boolean;
   /** Whether a VIP is on none of them. */
@@ -19,7 +19,7 @@ export interface ClientPaths {
   readonly isForbidden?: boolean;
 }
 
-export const unknownPaths: ClientPaths = { backups: new Set(), isHeld: false, isOrphaned: false };
+export const unknownPaths: ClientPaths = { standbys: new Set(), isHeld: false, isOrphaned: false };
 
 /** @param directors those that work and are not in maintenance */
 export function findClientPaths(
@@ -35,9 +35,9 @@ export function findClientPaths(
       isOrphaned: true,
       isForbidden: byVip.some((roles) => roles.every((role) => role === 'Excluded')),
     };
-  const backups = directors.filter((_, at) => byVip.every((roles) => getsNone(roles[at])));
+  const standbys = directors.filter((_, at) => byVip.every((roles) => getsNone(roles[at])));
   return {
-    backups: new Set(backups.map(({ name }) => name)),
+    standbys: new Set(standbys.map(({ name }) => name)),
     isHeld: byVip.every((roles) => roles.includes('Master')),
     isOrphaned: false,
   };

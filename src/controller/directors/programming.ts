@@ -196,12 +196,12 @@ function askEach(
   asked: readonly LiveDirector[],
   object: string,
   needed: NeededVersions,
-  { backups }: ClientPaths,
+  { standbys }: ClientPaths,
 ): Answer {
   // Another director takes over from one without a link, by VRRP or BGP. Only a backup can see that a VIP is not held.
   const isBlocking = ({ name, refused }: LiveDirector): boolean => {
     const { reason = noLink } = refused.get(object) ?? {};
-    return backups.has(name) ? reason === 'AddressNotHeld' : reason !== noLink;
+    return standbys.has(name) ? reason === 'AddressNotHeld' : reason !== noLink;
   };
   const rejecting =
     asked.find(isBlocking) ?? (asked.every(({ refused }) => refused.has(object)) ? asked[0] : undefined);
@@ -210,7 +210,7 @@ function askEach(
   );
   const stuck = behind.filter(({ faults }) => faults?.includes('Stuck')).map(({ name }) => name);
   // A working backup follows within a second, and a user who has waited for Ready may rely on a failover.
-  const awaited = behind.filter(({ name }) => !backups.has(name) || !stuck.includes(name));
+  const awaited = behind.filter(({ name }) => !standbys.has(name) || !stuck.includes(name));
   const done = asked.filter((director) => !director.refused.has(object) && !behind.includes(director)).length;
   const rejection = rejecting?.refused.get(object);
   const verdict: ProgrammingState =

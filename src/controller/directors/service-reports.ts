@@ -20,27 +20,27 @@ export interface ServiceReports {
 export function sumUpReports(
   directors: readonly LiveDirector[],
   key: ObjectKey,
-  { backups }: ClientPaths,
+  { standbys }: ClientPaths,
 ): ServiceReports {
   const object = `VirtualService ${key}`;
-  const active = directors.filter(({ name }) => !backups.has(name));
+  const active = directors.filter(({ name }) => !standbys.has(name));
   const says = ({ problems }: LiveDirector, reason: Problem['reason']): boolean =>
     problems?.get(object)?.some((one) => one.reason === reason) === true;
   const failed = active.filter((one) => hasFailedPort(one, key));
   const isPartial = failed.length > 0 && failed.every((one) => says(one, 'PortDown'));
   const health = findServiceHealth(active, key);
-  const ofBackups = findServiceHealth(
-    directors.filter(({ name }) => backups.has(name)),
+  const ofStandbys = findServiceHealth(
+    directors.filter(({ name }) => standbys.has(name)),
     key,
   );
   const full = active.filter(({ faults }) => faults?.includes('ConntrackFull')).map(({ name }) => name);
   const reported = reportedProblems(directors, object).filter(
     ({ reason }) => reason !== 'NoRealServers' && (isPartial || reason !== 'PortDown'),
   );
-  if (ofBackups !== undefined && ofBackups.failing > (health?.failing ?? 0))
+  if (ofStandbys !== undefined && ofStandbys.failing > (health?.failing ?? 0))
     reported.push({
-      reason: ofBackups.worst.reason,
-      message: `${describeServiceHealth(ofBackups)} Other directors announce the VIP.`,
+      reason: ofStandbys.worst.reason,
+      message: `${describeServiceHealth(ofStandbys)} Other directors announce the VIP.`,
     });
   if (full.length > 0)
     reported.push({

@@ -123,7 +123,7 @@ function listFaults(
   }));
 }
 
-/** A server that is out shows no failing clients, but its fault is the same. */
+/** Reports the servers that have long been out for their refusals. Traffic cannot, because they get no clients. */
 function listTakenOut(
   key: string,
   service: DesiredVirtualService,

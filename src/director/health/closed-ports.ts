@@ -18,7 +18,7 @@ export type Reply = 'Accepted' | 'Refused' | 'None';
 
 /** The timeout of a probe, and the pause between two probes of a closed port. */
 export const probeMs = 1000;
-/** As for the faults that traffic shows. */
+/** A closed port is reported in the status after this time, like the faults that traffic shows. */
 const lastingMs = 9000;
 /** Callers share a failed probe for this long. */
 const sharedMs = 200;

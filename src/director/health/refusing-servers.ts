@@ -107,7 +107,7 @@ export class RefusingServers {
       server,
       services.filter((one) => mayTakeOut(one, desired)),
     );
-    // The reset does not name its service. A client that waits for its handshake counts as inactive there.
+    // A reset does not name its service. It can belong to any that has an inactive connection, as a handshake is.
     const isIdle = ({ key }: DesiredVirtualService): boolean =>
       nameServer(server).every(
         (name) => !host.traffic.observeRealServerStats(key).get(name)?.connections.inactive,
@@ -134,7 +134,7 @@ export class RefusingServers {
     services: readonly DesiredVirtualService[],
   ): Promise<readonly DesiredVirtualService[]> {
     const closedPorts = this.#closedPorts;
-    // A server that has long been out gets clients only where all are out.
+    // A server that has long been out is probed only for services whose servers are all out, because only they use it.
     const affected = closedPorts.hasBeenClosedFor(server, verdictMs)
       ? services.filter((one) => listWeighted(one).every(closedPorts.has))
       : services;
@@ -155,7 +155,8 @@ export class RefusingServers {
       isFound = await isAnyAccepted([...replies.values()]);
       if (isFound) break;
     }
-    // If all are out, all get clients again, so that one that rejects only the director can serve.
+    // If none accepts, the server is still marked where others are out. Once all are, all get clients again, so that one
+    // that rejects only the director can serve.
     if (!isFound && !servers.some(isOut)) return false;
     closedPorts.add(refusing);
     for (const [one, reply] of replies) void reply.then((is) => is === 'Refused' && closedPorts.add(one));

@@ -46,7 +46,7 @@ export class OlderEntries {
           this.#wait();
         if (!isDirect || (last && config.forwarding === 'DR')) continue;
         this.#suspects.set(formatEntry(key, name), last !== undefined);
-        // A UDP flow would keep its method for as long as it sends.
+        // A UDP server leaves at once, because a flow would keep its old forwarding method for as long as it sends.
         if (last && is.key.kind === 'address' && is.key.protocol === 'UDP')
           this.#harmful.add(formatEntry(key, name));
       }

@@ -83,7 +83,7 @@ function listCutOff(pass: ReconcileResult): readonly DirectorRejection[] {
   ).map((one) => ({ ...one, object: formatObjectRef(one.object) }));
 }
 
-/** Health checks and maintenance have reports of their own, which say more. */
+/** Lists the services without a server, unless health checks or maintenance are the cause, whose reports say more. */
 function listEmpty(pass: ReconcileResult): Partial<Record<Emptiness, readonly DirectorRejection[]>> {
   if (pass.maintenance !== undefined) return {};
   const failing = new Set(

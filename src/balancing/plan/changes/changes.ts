@@ -153,7 +153,7 @@ function desiredSysctls(
   const mustReschedule = hasLostEntries || input.desired.hasHiddenRefusals === true;
   const edits = [
     ...(keepingClients.size > 0 && !mustMoveClients ? [[expireQuiescentTemplatePath, '0'] as const] : []),
-    // With 1, the SYN of a data connection would leave the entry that ip_vs_ftp has made for a draining server.
+    // A host with FTP keeps 0. With 1, a data connection would not reach the draining server of its control connection.
     ...(mustReschedule && !hasTrait(rules, 'ftp') ? [[expireNodestConnPath, '1'] as const] : []),
   ].filter(([path]) => profile.has(path));
   return edits.length === 0 ? profile : new Map([...profile, ...edits]);

@@ -41,7 +41,7 @@ export function exitOf(why: Departure, fault: ServerFault | undefined, context: 
   const { config, drain } = context;
   const mayReturn = why === 'Failed' || why === 'Unready';
   const hasFailed = mayReturn || fault !== undefined;
-  // A closed port says nothing about the other UDP ports of a group, such as the media of a call.
+  // A refused check ends no flows of a group with several UDP ports, because its other ports may still work.
   const isDead = fault !== undefined && (fault !== 'Refusing' || context.udpPorts <= 1);
   const losesFlows = why === 'Inherited' || ((isDead || why === 'Unready') && context.hasOtherServers);
   // An unready pod keeps its connections, as behind kube-proxy, unless the user has chosen a drain timeout.
@@ -49,15 +49,15 @@ export function exitOf(why: Departure, fault: ServerFault | undefined, context: 
     why === 'Serving' ||
     why === 'Moved' ||
     (why === 'Unready' && drain.timeoutMs === defaultDrainSettings.timeoutMs);
-  // Only a deletion moves flows. It waits for the TCP connections, unless no packet comes from the server.
+  // A silent server with UDP flows is deleted without waiting for its TCP connections, because only that moves flows.
   const isClosed = losesFlows && context.hasFlows && fault === 'Silent';
   const isCut = why === 'Expelled' || (refusesAtZero(config) && why !== 'Moved');
   return {
     tcp: isCut ? 'Cut' : isClosed ? 'Close' : isKept ? 'Keep' : 'Drain',
-    // A VRRP backup can bind the sync of a moved server's flows only to its old service.
+    // A moved server stays in its old service while it has flows, because a VRRP backup can bind them only to that.
     udp: isCut || losesFlows ? 'Cut' : why === 'Moved' && !hasFailed ? 'Keep' : 'Drain',
-    // Under `sh`, a removal would move the clients of other servers. The table of `mh` depends on the last weight above
-    // 0, which not every director has seen.
+    // Under `sh`, a failed server stays at weight 0, because its removal would move the clients of other servers.
+    // Under `mh` it leaves, because that table depends on the last weight above 0, which not every director has seen.
     keepsPlace: mayReturn && config.scheduler === 'sh',
     stickyClients: stickyClients[why],
     isLost: hasFailed || ['Removed', 'Inherited', 'Terminating', 'Expelled'].includes(why),

@@ -50,7 +50,8 @@ export function describeChecks(
   isFirst: boolean,
   former: ReadonlyMap<string, Beginning> = emptyMap,
 ): readonly Check[] {
-  // Checks that share a probe begin like the first. A new service tells nothing, and one in panic uses dead servers.
+  // The services whose weights show most about health come first, because checks that share a probe all begin like
+  // the first. A new service has no weights yet, and one in panic gives weights to dead servers too.
   const doubt = ({ serviceKey, service }: CheckedServer): number =>
     table.get(serviceKey) === undefined ? 2 : Math.sign(service.policy.panicThresholdPercent);
   return (isFirst ? checked.toSorted((a, b) => doubt(a) - doubt(b)) : checked).map((one) => ({
@@ -96,8 +97,8 @@ function beginningOf(
   const { weight } = there.config;
   // The object sets weight 0, so the weight in the kernel does not show the server's health.
   if (weight === 0 && server.config.weight === 0) return { kind: 'new', initialState: check.initialState };
-  // One probe is enough if the weight need not come from a failed check: this process would know of that, a lost
-  // quorum sets it too, and `Remove` would have deleted the server.
+  // A server at weight 0 returns after one probe, unless it has surely failed its check. It has not if this process was
+  // running, or if `Remove` would have deleted it. A lost quorum also sets the weight 0.
   return weight === 0 && (!isFirst || policy.hasOwnQuorum || policy.onFailure === 'Remove')
     ? { kind: 'new', initialState: 'Down' }
     : { kind: 'kept', isUp: weight > 0 };

@@ -62,7 +62,7 @@ export interface ServerHealth {
   readonly heldUntilMs: number | undefined;
   /** The server is silent, but stays up until this time, because this director is or was isolated. May be Infinity. */
   readonly graceUntilMs: number | undefined;
-  /** Set while a new server awaits its first probe or its start delay, for until when at most. */
+  /** When a new server takes clients at the latest. It is set while its first probe or its start delay is awaited. */
   readonly usableAtMs?: number;
   /** When its slow start began. */
   readonly upSinceMs: number;

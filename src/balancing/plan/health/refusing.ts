@@ -18,7 +18,7 @@ export interface WithoutRefusing {
 
 type Rules = Pick<DesiredState, 'ruleSources'>;
 
-/** The data connections of FTP must reach the server of their control connection. */
+/** Whether a refusal may take a server out. FTP is exempt, because its data connections need one particular server. */
 export function mayTakeOut(service: DesiredVirtualService, { ruleSources }: Rules): boolean {
   const { key, owner } = service;
   const isFtp = ruleSources.parts

@@ -45,7 +45,7 @@ export function findUsableAt(
   nowMs: number,
 ): number | undefined {
   if (startsAtMs !== undefined && startsAtMs !== Infinity) return startsAtMs;
-  // A node refuses its first probes, until kube-proxy has opened its health port.
+  // A node is awaited although it fails, because it refuses probes until kube-proxy has opened its health port.
   const isAwaited = state?.isUp === false && (!state.isProven || startsAtMs !== undefined);
   return isAwaited && nowMs < state.sinceMs + firstProbeMs ? state.sinceMs + firstProbeMs : undefined;
 }

@@ -35,14 +35,14 @@ export function breakCircles(
       failover?.isFromFiles && !own.some(([, { key }]) => failover.directors.includes(key.rip));
     const isUnknown = otherDirectors === undefined || isDisguised === true;
     isOpen ||= isUnknown && keepers.length > 1 && (role === undefined || peers.length === 0);
-    // A director that is silent may still have the table of a master.
+    // The master uses only the directors that it hears, because a silent one may still have the table of a master.
     for (const [name, { key, config, lastResort }] of peers) {
       if (role === 'Backup' || (role === 'Master' && rules.vrrpRole?.livePeers.includes(key.rip))) continue;
       service.realServers.delete(name);
       if (role === undefined) removed.add(key.rip);
       if (role === undefined && (config.weight > 0 || lastResort)) service.omitsPeers = true;
     }
-    // A backup goes on checking the others, for a takeover. If its own server is out, the master sends it nothing.
+    // A VRRP backup uses only its own server. It keeps the others as standbys, so that they are checked for a takeover.
     for (const [name, server] of role === 'Backup' ? service.realServers : []) {
       const { key, config, isSorry } = server;
       const isSpare = config.weight > 0 && !isSorry && otherDirectors?.has(key.rip) !== true;
@@ -69,8 +69,8 @@ export function breakCircles(
 }
 
 /**
- * The election counts only if the backups can serve, for which they need the VIP on `lo`. This host shows whether they
- * have it, unless its pod takes no clients: the address then comes and goes with the pod.
+ * Returns this director's VRRP role, provided that VRRP backups can serve, for which they need the VIP on `lo`. They are
+ * assumed to have it if this host does, or if its pod takes no clients, because the address comes and goes with the pod.
  * @returns undefined if the role does not decide, as for routed VIPs
  */
 function findRole(

@@ -25,7 +25,7 @@ import {
 } from '../shares/residence.ts';
 import { PoolGuard } from '../shares/pool-guard.ts';
 import { takeMetrics, type WorkUnit } from '../shares/take-metrics.ts';
-import { setRelatives } from '../shares/relative-shares.ts';
+import { setRelativeCapacities } from '../shares/relative-shares.ts';
 import { explainOutcome } from '../shares/verdict.ts';
 import { chooseWeight, limitStep } from '../shares/whole-weights.ts';
 
@@ -97,7 +97,7 @@ export class LoadFollower implements PolicyEngine {
     this.#limits.learn(pool, responseTimes, steps);
     fadeFallbacks(pool, residences, hasMetrics, elapsedMs);
     const ignored = countsClosed && responseTimes.areLong ? ignoredIfLong[this.#unit] : 0;
-    setRelatives(pool, nowMs, this.#limits.usableFractions(pool), ignored);
+    setRelativeCapacities(pool, nowMs, this.#limits.usableFractions(pool), ignored);
     noteClaims(members);
     const isHarmful = this.#guard.evaluate(members, nowMs);
     const lastReadingMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
@@ -339,7 +339,7 @@ const maxCatchUpMs = 500;
 const closedMs = 120_000 / 256;
 /** This floor keeps a share from taking longer to rise than closed connections are counted. */
 const shortestOpenMs = 2;
-/** Beside many open connections, a few percent of weight decide which server gets all new ones. */
+/** With long connections, larger differences are ignored, because a few percent of weight would divert all new ones. */
 const ignoredIfLong = { Completions: 0.3, ConnectionSeconds: 0.18 };
 const silentAfterMs = 15_000;
 /** Two thresholds give hysteresis, so that a pool near one does not keep changing its unit and losing its estimates. */

@@ -9,7 +9,7 @@ import { toShares } from '../member/start-shares.ts';
  * @param usable the fraction of each server's CPU limit that counts
  * @param ignored the log ratio below which a difference hardly counts
  */
-export function setRelatives(
+export function setRelativeCapacities(
   { members, shares }: Pool,
   nowMs: number,
   usable: readonly number[],

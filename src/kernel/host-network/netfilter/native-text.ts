@@ -19,7 +19,7 @@ export interface PrintedRule {
 }
 
 export const unreadable = '-m unreadable';
-/** A DROP with a comment is no end of a firewall, whatever the comment says. */
+/** Stands for any comment. Only its presence matters, because a DROP with one is not the end of a firewall. */
 const comment = '-m comment --comment ...';
 const syn = '--tcp-flags FIN,SYN,RST,ACK SYN';
 
@@ -170,7 +170,7 @@ function printComparison(
 const isSyn = (mask: number | undefined, flags: number | undefined): boolean =>
   mask === 0x17 && flags === 0x02;
 
-/** It is not `--ctstate`, so that no rule is taken for a jump of kube-proxy, which we would have to write anew. */
+/** Prints `--state` and not `--ctstate`, so that no rule is taken for a jump of kube-proxy, which we would write anew. */
 function printStates(bits: number, UNTRACKED: number, isNegated: boolean): string {
   const states = Object.entries({ INVALID: 1, ESTABLISHED: 2, RELATED: 4, NEW: 8, UNTRACKED });
   const names = states.flatMap(([name, bit]) => ((bits & bit) === 0 ? [] : name));

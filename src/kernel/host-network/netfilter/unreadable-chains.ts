@@ -197,7 +197,7 @@ export class UnreadableChains {
     const { rules = [], old } = this.#copies.get(formatChainName(chain)) ?? {};
     if (old !== undefined) {
       const present = new Set(found.map(({ handle }) => handle));
-      // A ban must not inherit the jumps of a deleted catch-all.
+      // A rule counts as new if the one between it and our jumps was deleted, or a ban would inherit a catch-all's jumps.
       const isHeir = (index: number): boolean => {
         const [jump, gone] = [rules[index - 2], rules[index - 1]];
         return (

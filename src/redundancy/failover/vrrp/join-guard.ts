@@ -6,7 +6,7 @@ import { toBinding } from './vrrp-instances.ts';
 interface Wait {
   /** The withheld addresses, each with the number of probes in a row that got no reply. */
   readonly misses: Map<IpAddress, number>;
-  backupSinceMs: number | undefined;
+  vrrpBackupSinceMs: number | undefined;
   askedMs: number | undefined;
 }
 
@@ -62,7 +62,7 @@ export class JoinGuard {
         this.#held.size === 0 ? [] : addresses.map(({ ip }) => ip).filter((ip) => this.#held.delete(ip));
       if (held.length > 0 && !this.isWaiting(virtualRouterId) && isJoining(instance)) {
         const misses = new Map(addresses.flatMap(({ ip }) => (gateways.includes(ip) ? [[ip, 0]] : [])));
-        this.#waits.set(virtualRouterId, { misses, backupSinceMs: undefined, askedMs: undefined });
+        this.#waits.set(virtualRouterId, { misses, vrrpBackupSinceMs: undefined, askedMs: undefined });
       }
       const wait = this.#waits.get(virtualRouterId);
       if (wait === undefined) return instance;
@@ -84,13 +84,13 @@ export class JoinGuard {
   ): void {
     const wait = this.#waits.get(virtualRouterId);
     if (wait === undefined) return;
-    wait.backupSinceMs = role === 'Backup' ? (wait.backupSinceMs ?? nowMs) : undefined;
+    wait.vrrpBackupSinceMs = role === 'Backup' ? (wait.vrrpBackupSinceMs ?? nowMs) : undefined;
     if (role !== 'Master') wait.askedMs = undefined;
     else if (nowMs - (wait.askedMs ?? -Infinity) >= answerMs) {
       this.#probe(wait, addresses);
       wait.askedMs = nowMs;
     }
-    if (wait.misses.size === 0 || nowMs - (wait.backupSinceMs ?? nowMs) >= electionMs)
+    if (wait.misses.size === 0 || nowMs - (wait.vrrpBackupSinceMs ?? nowMs) >= electionMs)
       this.#waits.delete(virtualRouterId);
   }
 
