@@ -4,7 +4,9 @@ import { playSeeds } from './play-seeds.ts';
 import { readRecord, recordedSeeds } from './record.ts';
 
 /** Each has shown a fault that the recorded seeds miss. */
-const foundSeeds = [7613, 8970, 101_745, 102_054, 103_834, 205_180, 205_474, 207_440, 209_193, 209_794];
+const foundSeeds = [
+  7613, 8970, 101_745, 102_054, 103_834, 205_180, 205_474, 207_440, 209_193, 209_794, 402_099, 403_874,
+];
 
 describe('the model of a director', () => {
   let results: Awaited<ReturnType<typeof playSeeds>>;

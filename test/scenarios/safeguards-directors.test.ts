@@ -114,15 +114,22 @@ test('DR pods on the directors serve while the pod of the master is out, and thr
   assert.deepEqual(await sample(), both);
 });
 
-test('the master uses a director that is a DR server through its own restart, and while that is drained', async (context) => {
+test('the master uses a director that is a DR server through a restart, its drain and its lost quorum', async (context) => {
   const { network, sockets, processes, vip, sample, askDuring, findMaster } = await layOut(context);
   for (const host of network.directors) {
     await host.ip([`address add ${vip}/32 dev lo`]);
     await sockets.serve(host, 'TCP', 80);
   }
   const rips = network.directors.map(({ uplink }) => uplink.ip4);
-  const objects = file(pool(), virtualService('web', vip, direct), realServer('web', rips));
-  processes.push(...(await startPair(network, { 'all.yaml': objects })));
+  const sorryServer = {
+    addresses: [network.realServers[0].rip4],
+    forwarding: { method: 'NAT' },
+    healthCheck: { none: {} },
+  };
+  const service = virtualService('web', vip, { ...direct, quorum: { minimum: 2 }, sorryServer });
+  processes.push(
+    ...(await startPair(network, { 'all.yaml': file(pool(), service, realServer('web', rips)) })),
+  );
   await sleep(20_000);
   const both = Object.fromEntries(network.directors.map(({ name }) => [name, 3]));
   assert.deepEqual(await sample(), both);
@@ -142,6 +149,14 @@ test('the master uses a director that is a DR server through its own restart, an
     await sleep(15_000);
   });
   assert.deepEqual([answers['(none)'], await sample()], [undefined, both]);
+
+  // Only the backup loses the quorum, and must not pass the master's clients on to the sorry server.
+  await backup.command(['undrain', 'director', '--state-dir', backup.stateDirectory]);
+  await network.directors[1 - index].check(
+    `iptables -I OUTPUT -p tcp -d ${rips[index]} --dport 80 -j DROP`.split(' '),
+  );
+  await sleep(15_000);
+  assert.deepEqual(await sample(), both);
 });
 
 test('the VIP leaves a master that has only its own sorry server, if the other director reaches the servers', async (context) => {

@@ -36,6 +36,10 @@ test('a backup serves when the servers of two services die together, and one wit
   assert.match((await director.status()).stdout, /0 of 2 services ready[^]*^lvsvs\/api +NoneUp/m);
   const { stdout } = await director.command(['inspect', 'web', '--state-dir', director.stateDirectory]);
   assert.match(stdout, /^Servers .*the backup serves/m);
+  // The other service keeps the silent servers, and shares their probes.
+  await director.stop().then(() => director.start());
+  assert.deepEqual(await sample(), { server1: 6 });
+  assert.match(await network.director.check(['ipvsadm', '-Ln', '-t', `${network.vip4(1)}:80`]), /Masq +100/);
 });
 
 for (const restarts of [false, true])

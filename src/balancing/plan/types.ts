@@ -382,8 +382,11 @@ export interface DesiredRealServer {
   readonly isSorry: boolean;
   /** Set if the entry is not a server: the director itself rejects these clients (`reject` of a RealServer). */
   readonly refuses?: true;
-  /** Set if it is this host, and other directors send it clients. Maintenance and the quorum leave it alone. */
-  readonly servesPeers?: true;
+  /**
+   * Set if it is this host, and other directors send it clients. Maintenance and the quorum leave it alone. `Only` means
+   * that this host gets no other clients, as a VRRP backup does.
+   */
+  readonly servesPeers?: 'Only' | 'Also';
   /** Set if the weight is 0 only because this director is in maintenance, so the server stays (`quiesceDirector`). */
   readonly isInMaintenance?: true;
   readonly owner: ObjectRef;

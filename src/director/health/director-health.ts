@@ -242,12 +242,12 @@ export class DirectorHealth {
       this.#waiting.delete(entry);
       this.#unasked.delete(entry);
     }
-    const checks = describeChecks([...checked.values()], table, last === undefined, former).flatMap(
-      (described) => {
-        const [one, check] = [checked.get(described.id), this.#unlessWaiting(described, table)];
-        return one === undefined || check === undefined ? [] : this.#fill(check, one);
-      },
-    );
+    const { wasIsolated } = this.#options;
+    const all = describeChecks([...checked.values()], table, last === undefined, former, wasIsolated);
+    const checks = all.flatMap((described) => {
+      const [one, check] = [checked.get(described.id), this.#unlessWaiting(described, table)];
+      return one === undefined || check === undefined ? [] : this.#fill(check, one);
+    });
     this.#options.checkStates.setChecks(checks, [...gone, ...this.#waiting.keys()]);
     return keys;
   }

@@ -49,11 +49,17 @@ export function describeChecks(
   table: Pick<IpvsTable, 'get'>,
   isFirst: boolean,
   former: ReadonlyMap<string, Beginning> = emptyMap,
+  wasIsolated = false,
 ): readonly Check[] {
   // The services whose weights show most about health come first, because checks that share a probe all begin like
-  // the first. A new service has no weights yet, and one in panic gives weights to dead servers too.
-  const doubt = ({ serviceKey, service }: CheckedServer): number =>
-    table.get(serviceKey) === undefined ? 2 : Math.sign(service.policy.panicThresholdPercent);
+  // the first. A new service has no weights yet, and panic or isolation gives weights to dead servers too.
+  const doubt = ({ serviceKey, serverKey, service }: CheckedServer): number => {
+    const servers = table.get(serviceKey)?.realServers;
+    const isInUse = (servers?.get(serverKey)?.config.weight ?? 0) > 0;
+    return servers === undefined
+      ? 2
+      : Number(service.policy.panicThresholdPercent > 0 || (wasIsolated && isInUse));
+  };
   return (isFirst ? checked.toSorted((a, b) => doubt(a) - doubt(b)) : checked).map((one) => ({
     id: one.entry,
     probe: one.check.probe,

@@ -62,6 +62,10 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const hasStarted = (key: string): boolean =>
     startsAtMs === undefined || !isNode(service.realServers.get(key));
   const isUp = (key: string): boolean => hasStarted(key) && (panics || (servers.get(key)?.isUp ?? true));
+  // A VRRP backup sends no client to a sorry server elsewhere, because the master has chosen this host's server for it.
+  const servesMaster = members.some(
+    ({ key }) => service.realServers.get(key)?.servesPeers === 'Only' && isUp(key),
+  );
   const times: number[] = [];
   const effectiveServers = new Map<string, DesiredRealServer>();
   for (const [key, server] of withSharedWeights(service, isUp)) {
@@ -72,7 +76,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
       server: isUp(key) ? withScriptWeight(server, health?.checkState?.weight) : markIfDead(server, health),
       service,
       isUp: isUp(key),
-      isSorryServing,
+      isSorryServing: isSorryServing && !(servesMaster && server.isSorry && !server.servesPeers),
       isBehindSorry: isSorryServing && policy.hasOwnQuorum && input.view.weightOf(input.key, key) === 0,
       health,
       nowMs,
@@ -224,7 +228,9 @@ function evaluateServer(
   const entry = formatEntry(key, serverKey);
   const checkState = server.check === undefined ? undefined : view.stateOf(entry);
   const isPassing = checkState?.isUp ?? true;
-  const flaps = known?.flaps ?? newFlapHistory(isPassing);
+  // After a restart of an isolated director, a silent server stays in the services whose weights still use it.
+  const wasInUse = view.wasIsolated === true && (view.weightOf(key, serverKey) ?? 0) > 0;
+  const flaps = known?.flaps ?? newFlapHistory(isPassing || wasInUse);
   const isSilent =
     check !== undefined &&
     checkState?.isUp === false &&

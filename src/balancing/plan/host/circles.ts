@@ -27,9 +27,10 @@ export function breakCircles(
     if (own.length === 0) continue;
     const peers = keepers.filter(([, { key }]) => otherDirectors?.has(key.rip) === true);
     const vips = claims.map(({ vip }) => vip);
-    if (getsClientsOfPeers(keepers, vips, rules))
-      for (const [name, server] of own) service.realServers.set(name, { ...server, servesPeers: true });
     const role = findRole(own, vips, rules);
+    const servesPeers = role === 'Backup' ? 'Only' : 'Also';
+    if (getsClientsOfPeers(keepers, vips, rules))
+      for (const [name, server] of own) service.realServers.set(name, { ...server, servesPeers });
     // Files list one address of each director. If this one goes by another, its peers may too.
     const isDisguised =
       failover?.isFromFiles && !own.some(([, { key }]) => failover.directors.includes(key.rip));
