@@ -85,7 +85,13 @@ async function refuseClient(site: Site, host: Machine, { vip, port }: Target, se
   );
   const source = isOwn ? { ip: vip, port: ports[port].port } : { ip: rip, port: serverPort };
   const { process } = site.nodes.get(host.number);
-  if (!(isOwn || isQueued) || !(await process?.health.mayHide(source))) return undefined;
+  if (!isOwn && !isQueued) return undefined;
+  // IPVS counts a handshake as inactive.
+  const handshake = { protocol: 'TCP', closedMs: clock.nowMs };
+  server.entries.push(handshake);
+  const isHidden = await process?.health.mayHide(source);
+  server.entries = server.entries.filter((one) => one !== handshake);
+  if (!isHidden) return undefined;
   await new Promise((resolve) => clock.after(50, resolve));
   const isRunning = site.nodes.get(host.number)?.process === process;
   return !isRunning || (host.ipvs.expiresEntries && server.config.weight === 0);

@@ -39,12 +39,15 @@ const verdictMs = 800;
 const repeatMs = 4000;
 const serversProbedAtOnce = 8;
 
+/** Tells for each reset whether all clients that may have caused it can move. Undefined if none can. */
+type Verdict = (() => boolean) | undefined;
+
 export class RefusingServers {
   readonly #options: RefusingServersOptions;
   /** Before any server was taken out. */
   #desired: DesiredState | undefined;
   readonly #closedPorts: ClosedPorts;
-  readonly #verdicts = new Map<string, Promise<boolean>>();
+  readonly #verdicts = new Map<string, Promise<Verdict>>();
   #cancelRepeat: (() => void) | undefined;
   readonly #cancels = new Set<() => void>();
   #isClosed = false;
@@ -73,17 +76,20 @@ export class RefusingServers {
   }
 
   /** @param source of a reset that answers a SYN. For a server on this host, IPVS has already put the VIP there. */
-  mayHide(source: Target): Promise<boolean> {
+  async mayHide(source: Target): Promise<boolean> {
     const name = formatRealServerKey({ rip: source.ip, port: source.port });
-    const known = this.#verdicts.get(name);
-    if (known !== undefined || this.#verdicts.size >= mostAtOnce) return known ?? Promise.resolve(false);
-    // If the kernel cannot be read, the next reconcile reports that.
-    const verdict = this.#judge(source).catch((error: unknown) =>
-      isLvsError(error) ? false : Promise.reject(error),
-    );
-    this.#verdicts.set(name, verdict);
-    this.#after(verdictMs, () => this.#verdicts.get(name) === verdict && this.#verdicts.delete(name));
-    return verdict;
+    if (!this.#verdicts.has(name) && this.#verdicts.size < mostAtOnce) {
+      const verdict = this.#judge(source);
+      this.#verdicts.set(name, verdict);
+      this.#after(verdictMs, () => this.#verdicts.get(name) === verdict && this.#verdicts.delete(name));
+    }
+    try {
+      return (await this.#verdicts.get(name))?.() ?? false;
+    } catch (error) {
+      // If the kernel cannot be read, the next reconcile reports that.
+      if (isLvsError(error)) return false;
+      throw error;
+    }
   }
 
   close(): void {
@@ -91,17 +97,17 @@ export class RefusingServers {
     for (const stop of this.#cancels) stop();
   }
 
-  async #judge({ ip, port }: Target): Promise<boolean> {
+  async #judge({ ip, port }: Target): Promise<Verdict> {
     const { host, onChange } = this.#options;
     const { addresses, packetRules } = host.state;
     const isOwnAddress = (address: IpAddress): boolean => addresses.some((one) => one.ip === address);
     const desired = this.#desired;
-    if (desired === undefined) return false;
+    if (desired === undefined) return undefined;
     const own = desired.services.get(
       formatVirtualServiceKey({ kind: 'address', protocol: 'TCP', vip: ip, port }),
     );
     const server = own ? listWeighted(own).find(({ rip }) => isOwnAddress(rip)) : { rip: ip, port };
-    if (server === undefined) return false;
+    if (server === undefined) return undefined;
     const services = own ? [own] : listServices(server, desired);
     const takingOut = this.#takeOutIfClosed(
       server,
@@ -118,14 +124,14 @@ export class RefusingServers {
       packetRules !== undefined &&
       !hasTrait(packetRules, 'ftp');
     const movable = isSafe ? await takingOut : [];
-    if (movable.length === 0 || !services.every((one) => movable.includes(one) || isIdle(one))) return false;
+    if (movable.length === 0) return undefined;
     this.#cancelRepeat?.();
     this.#cancelRepeat = this.#after(verdictMs + repeatMs, () => {
       this.#cancelRepeat = undefined;
       onChange();
     });
     onChange();
-    return true;
+    return () => services.every((one) => movable.includes(one) || isIdle(one));
   }
 
   /** @returns the services that have just lost the server, and have one that works */

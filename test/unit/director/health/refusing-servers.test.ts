@@ -27,10 +27,14 @@ function open(context: TestContext, ports: string[], holdsVip = true) {
   };
   const desired = { services: new Map([['web', service]]), ruleSources: { parts: new Map() } };
   const probed: string[] = [];
+  const connections = { inactive: 0 };
   const refusing = new RefusingServers({
     timers: { after: (ms, act) => clearTimeout.bind(undefined, setTimeout(act, ms)) },
     nowMs: () => Date.now(),
-    host: { state: { addresses: holdsVip ? [{ ip: vip }] : [], packetRules: { vips: [] } } },
+    host: {
+      state: { addresses: holdsVip ? [{ ip: vip }] : [], packetRules: { vips: [] } },
+      traffic: { observeRealServerStats: () => new Map([[`${ripOf(0)}:80`, { connections }]]) },
+    },
     connect: ({ ip }, timeoutMs) => {
       probed.push(ip);
       const state = ports[ports.findIndex((_, index) => ripOf(index) === ip)];
@@ -45,6 +49,10 @@ function open(context: TestContext, ports: string[], holdsVip = true) {
   return {
     probed,
     apply,
+    addStickyService: () => {
+      desired.services.set('sticky', { ...service, config: { scheduler: 'mh', flags: 0 } });
+      return connections;
+    },
     refuse: async (index: number) =>
       (await Promise.all([refusing.mayHide({ ip: ripOf(index), port: 80 }), idle()]))[0],
     weights: () =>
@@ -129,4 +137,12 @@ test('when the last server closes too, all get clients until one opens', async (
   await director.pass(0.1);
   assert.equal(await director.refuse(0), true);
   assert.deepEqual(director.weights(), [0, 1]);
+});
+
+test('resets pass again as soon as a service that cannot move its clients has one on that server', async (context) => {
+  const director = open(context, ['closed', 'open']);
+  const connections = director.addStickyService();
+  assert.equal(await director.refuse(0), true);
+  connections.inactive = 1;
+  assert.equal(await director.refuse(0), false);
 });
