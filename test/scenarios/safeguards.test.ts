@@ -123,17 +123,40 @@ for (const [what, others, isKept] of [
     assert.equal((await call.ask(20_000)).server, isKept ? server : other);
   });
 
-test('a change of portGrouping keeps the connections of dh', async (context) => {
-  const { vip, rips, apply, sample, hold } = await layOut(context, 1);
+test('a change of portGrouping keeps the connections of dh, also during a restart', async (context) => {
+  const { director, vip, rips, apply, sample, hold } = await layOut(context, 1);
   const edit = (portGrouping: string) =>
     apply(
-      virtualService('web', vip, { ports: twoPorts, scheduler: 'dh', portGrouping }),
+      virtualService('web', vip, { ports: twoPorts, scheduler: 'dh', portGrouping, healthCheck }),
       realServer('web', rips),
     );
   await edit('Separate');
   const socket = await hold();
   await edit('Together');
   assert.deepEqual([await isOpen(socket), await sample()], [true, { server1: 6 }]);
+  const second = await hold();
+  await director.stop();
+  await edit('Separate');
+  await director.start().then(() => sleep(3000));
+  assert.deepEqual([await isOpen(second), await sample()], [true, { server1: 6 }]);
+});
+
+test('a server that drains in one service stays in use in another, also during a restart', async (context) => {
+  const { network, sockets, director, vip, rips, apply, sample } = await layOut(context, 2);
+  const edit = (ofApi: string) =>
+    apply(
+      virtualService('api', network.vip4(1), { healthCheck }),
+      virtualService('web', vip, { healthCheck }),
+      realServer('api', ofApi),
+      realServer('web', rips[0]),
+    );
+  await edit(rips[0]);
+  await sockets.hold(network.client, network.vip4(1), 80);
+  await edit(rips[1]);
+  await director.stop();
+  await edit(rips[0]);
+  await director.start();
+  assert.deepEqual(await sample(), { server1: 6 });
 });
 
 test('a change to dh deletes a draining server at once, which would refuse its share', async (context) => {

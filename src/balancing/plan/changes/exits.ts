@@ -34,6 +34,8 @@ export interface ExitContext {
   /** Whether the server has entries that may be UDP flows. */
   readonly hasFlows: boolean;
   readonly hasOtherServers: boolean;
+  /** Whether another kernel service has the server now, so that this one gets no new clients. */
+  readonly isRegrouped: boolean;
 }
 
 /** @param fault undefined if the server passes its check, or declines it and so is alive */
@@ -51,7 +53,7 @@ export function exitOf(why: Departure, fault: ServerFault | undefined, context: 
     (why === 'Unready' && drain.timeoutMs === defaultDrainSettings.timeoutMs);
   // A silent server with UDP flows is deleted without waiting for its TCP connections, because only that moves flows.
   const isClosed = losesFlows && context.hasFlows && fault === 'Silent';
-  const isCut = why === 'Expelled' || (refusesAtZero(config) && why !== 'Moved');
+  const isCut = why === 'Expelled' || (refusesAtZero(config) && !context.isRegrouped);
   return {
     tcp: isCut ? 'Cut' : isClosed ? 'Close' : isKept ? 'Keep' : 'Drain',
     // A moved server stays in its old service while it has flows, because a VRRP backup can bind them only to that.

@@ -126,6 +126,7 @@ function findExit(
     drain,
     udpPorts,
     hasFlows,
+    isRegrouped: heir?.server !== undefined,
     hasOtherServers:
       !desired || (udpPorts > 0 && [...desired.realServers.values()].some(({ config }) => config.weight > 0)),
   });

@@ -52,13 +52,12 @@ export function describeChecks(
   wasIsolated = false,
 ): readonly Check[] {
   // The services whose weights show most about health come first, because checks that share a probe all begin like
-  // the first. A new service has no weights yet, and panic or isolation gives weights to dead servers too.
+  // the first. A weight proves health, except in panic or isolation. Its absence can have other causes, such as a drain.
   const doubt = ({ serviceKey, serverKey, service }: CheckedServer): number => {
     const servers = table.get(serviceKey)?.realServers;
-    const isInUse = (servers?.get(serverKey)?.config.weight ?? 0) > 0;
-    return servers === undefined
-      ? 2
-      : Number(service.policy.panicThresholdPercent > 0 || (wasIsolated && isInUse));
+    if (servers === undefined) return 3;
+    if (!servers.get(serverKey)?.config.weight) return 1;
+    return wasIsolated || service.policy.panicThresholdPercent > 0 ? 2 : 0;
   };
   return (isFirst ? checked.toSorted((a, b) => doubt(a) - doubt(b)) : checked).map((one) => ({
     id: one.entry,
