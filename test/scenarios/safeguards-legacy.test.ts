@@ -18,3 +18,20 @@ test('a change of portGrouping refuses no client while iptables fails', async (c
   assert.deepEqual(await sample(), { server1: 6 });
   await unlock();
 });
+
+test('the clients of sh pass over a server that is drained with such a change', async (context) => {
+  const { network, vip, rips, apply, sample, hold } = await layOut(context, 2);
+  const edit = (portGrouping: string, more = {}) =>
+    apply(
+      virtualService('web', vip, { ports: twoPorts, scheduler: 'sh', portGrouping }),
+      realServer('web', rips, more),
+    );
+  await edit('Separate');
+  await hold();
+  const used = 'server1' in (await sample()) ? 0 : 1;
+  const unlock = await lockIptables(network.director);
+  await edit('Together', { drainedAddresses: [rips[used]] });
+  await sleep(30_000);
+  assert.deepEqual(await sample(), { [`server${2 - used}`]: 6 });
+  await unlock();
+});

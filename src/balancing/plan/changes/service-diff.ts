@@ -89,11 +89,25 @@ export function isUpToDate(observed: ObservedVirtualService, desired: DesiredVir
 export function removeService(key: string, observed: ObservedVirtualService, context: DiffContext): void {
   const { input, phases } = context;
   let isEmpty = true;
+  const earlier = phases.quiesced.length;
   // When every weight is 0, the kernel replies to new clients with "port unreachable", as it would without the service.
   for (const [serverKey, there] of observed.realServers) {
     const weight = drainOrDelete({ key, service: observed, serverKey, there, desired: undefined, context });
     isEmpty &&= weight === undefined;
   }
+  // A regrouped service gets the hash fallback, because it serves with some servers until the new rules are written.
+  const config = withFallback(
+    observed.config,
+    phases.quiesced.slice(earlier).some((one) => 'awaitsRules' in one),
+  );
+  if (!isSameVirtualServiceConfig(observed.config, config))
+    phases.serviceEdits.push(
+      ipvsChange(
+        { type: 'editVirtualService', service: observed.key, config },
+        'FallbackWhileQuiesced',
+        undefined,
+      ),
+    );
   if (!isEmpty || !input.isComplete) return;
   phases.deletedServices.push(
     ipvsChange(
