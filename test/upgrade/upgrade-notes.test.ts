@@ -10,8 +10,8 @@ import { findProtection, refuseOpening } from './kept-out.ts';
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'reports `OutsidePool`': ['a VIP that has left its pool'],
   'chain whose name begins': ['an allow-list named like a chain of kube-proxy'],
-  'sets or maps': ['an allow-list in a set of nft'],
-  'was meant to keep': [],
+  'iptables cannot show': ['an allow-list in a set of nft'],
+  '`FirewallPassed`': [],
   // test/scenarios/unlike-directors.test.ts and iptables-backends.test.ts have the clients of these two.
   'only some directors': [],
   'both iptables backends': [],
