@@ -267,3 +267,22 @@ test('the VIP of a service with only a backup leaves a master that cannot reach 
   await sleep(30_000);
   assert.deepEqual([await findMaster(), await sample()], [1 - master, { server1: 6 }]);
 });
+
+test('the VIP leaves a master that also loses the backup, while the servers of both directors are silent', async (context) => {
+  const { network, sockets, processes, sample, findMaster } = await layOut(context, 4);
+  for (const host of network.realServers) await sockets.serve(host, 'TCP', 80);
+  const [backup, ...rips] = network.realServers.map(({ rip4 }) => rip4);
+  const services = ['web', 'api'].flatMap((name, index) => [
+    virtualService(name, network.vip4(index), { healthCheck: { tcp: {} }, forwarding: { sourceNAT: true } }),
+    realServer(name, rips),
+  ]);
+  const objects = file(pool(), ...services, realServer('web', backup, { backup: true }));
+  processes.push(...(await startPair(network, { 'all.yaml': objects })));
+  await sleep(20_000);
+  await network.wires.ip([2, 3, 4].map((number) => `link set server${number}-eth0 down`));
+  await sleep(25_000);
+  const master = await findMaster();
+  await network.directors[master].check(`iptables -t raw -I PREROUTING -s ${backup} -j DROP`.split(' '));
+  await sleep(25_000);
+  assert.deepEqual([await findMaster(), await sample()], [1 - master, { server1: 6 }]);
+});

@@ -55,12 +55,19 @@ function reachOf(
   if (weighted.length === 0 && !hasOwnObjects && !service.omitsPeers) return undefined;
   const members = weighted.filter(isMember);
   const { counts, isAllSilent = false, isSorryServing = false, isPanicking = false } = health ?? {};
+  // A sorry server that only isolation keeps in use gives no response.
+  const hasSorryPage =
+    isSorryServing &&
+    [...(health?.servers ?? [])].some(
+      ([key, { isUp, graceUntilMs }]) =>
+        service.realServers.get(key)?.isSorry && isUp && graceUntilMs === undefined,
+    );
   const check = (members.length > 0 ? members : weighted).find((server) => server.check !== undefined)?.check;
   const intervalMs = check === undefined ? 0 : longestTurnMs(check.probe);
   return keepIfEqual(last, {
     vipOrMark: vipOrMarkOf(service),
     isLost: counts?.up === 0 || isAllSilent || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
-    hasFallback: isSorryServing || isPanicking || service.policy.hasBypass === true,
+    hasFallback: hasSorryPage || isPanicking || service.policy.hasBypass === true,
     intervalMs,
     detectionMs: ((check?.policy.failureThreshold ?? 0) + 1) * intervalMs + (check?.probe.timeoutMs ?? 0),
   });
