@@ -10,6 +10,7 @@ import {
   reaches,
   vipAddress,
   type Event,
+  type Server,
   type Service,
   type World,
 } from './world.ts';
@@ -94,6 +95,15 @@ export class Judge {
     } of event && 'service' in event ? this.#beliefs : [])
       if (directors.length >= place.director)
         seconds.push(safeSeconds({ ...world, conditions, directors }, service, place));
+    // "A state in between that is valid takes effect": the user undrains a pod by name just before it is gone.
+    const isUndrained = ({ machine, state }: Server) =>
+      state === 'Drained' &&
+      was.kind !== 'Machines' &&
+      service.servers.every((one) => one.machine !== machine);
+    if (was.servers.some(isUndrained)) {
+      const servers = was.servers.map((one) => (isUndrained(one) ? { ...one, state: 'Serving' } : one));
+      seconds.push(safeSeconds(world, { ...was, servers }, place));
+    }
     if (first.kind === 'Pods' && service.kind !== 'Pods') seconds.push(0);
     // A pod has another address than its machine, so the machine's own server has been removed.
     if (first.kind !== 'Pods' && service.kind === 'Pods')
