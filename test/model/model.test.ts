@@ -6,7 +6,7 @@ import { readRecord, recordedSeeds } from './record.ts';
 /** Each has shown a fault that the recorded seeds miss. */
 const foundSeeds = [
   7613, 8970, 101_745, 102_054, 103_834, 205_180, 205_474, 207_440, 209_193, 209_794, 402_099, 403_874,
-  404_057, 408_013, 408_595, 413_229, 421_721, 421_805,
+  404_057, 408_013, 408_595, 413_229, 421_721, 421_805, 432_248,
 ];
 
 describe('the model of a director', () => {

@@ -137,8 +137,33 @@ test('a change of portGrouping keeps the connections of dh, also during a restar
   const second = await hold();
   await director.stop();
   await edit('Separate');
-  await director.start().then(() => sleep(3000));
-  assert.deepEqual([await isOpen(second), await sample()], [true, { server1: 6 }]);
+  await director.start();
+  assert.deepEqual(
+    [await sample(), await isOpen(socket), await isOpen(second)],
+    [{ server1: 6 }, true, true],
+  );
+});
+
+test('udpSeconds holds for a port and a service that are removed while the director is down', async (context) => {
+  const { network, sockets, director, vip, rips, apply } = await layOut(context, 1);
+  await sockets.serve(network.realServers[0], 'UDP', 53);
+  const [http, dns] = [twoPorts[0], { name: 'dns', protocol: 'UDP', port: 53 }];
+  const service = (name: string, address: string, ports: object[]) => [
+    virtualService(name, address, { ports, drain: { udpSeconds: 20 } }),
+    realServer(name, rips),
+  ];
+  await apply(...service('web', vip, [http, dns]), ...service('dns', network.vip4(1), [dns]));
+  const flows = [];
+  for (const address of [vip, network.vip4(1)])
+    flows.push(await sockets.openDatagramClient(network.client, address, { timeoutMs: 500 }));
+  const areServed = () => Promise.all(flows.map(async (flow) => (await flow.ask(53)).server === 'server1'));
+  assert.deepEqual(await areServed(), [true, true]);
+  await director.stop();
+  await apply(...service('web', vip, [http]));
+  await director.start().then(() => sleep(10_000));
+  assert.deepEqual(await areServed(), [true, true]);
+  await sleep(25_000);
+  assert.deepEqual(await areServed(), [false, false]);
 });
 
 test('a server that drains in one service stays in use in another, also during a restart', async (context) => {

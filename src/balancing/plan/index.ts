@@ -85,6 +85,7 @@ export {
   type CheckedServer,
 } from './checks/health-checks.ts';
 export type { HealthMemory, HealthView, ServerHealth, ServiceHealth } from './health/health-types.ts';
+export { listMovingServers } from './changes/regrouped.ts';
 export { quiesceDirector, tableWithoutMaintenance } from './health/maintenance.ts';
 export {
   listCheckIntervals,

@@ -294,7 +294,7 @@ export interface DrainSettings {
   readonly udpMs: number;
 }
 
-/** The API defaults, used for a real server if its VirtualService is gone and this process has never seen it. */
+/** The API defaults. */
 export const defaultDrainSettings: DrainSettings = { timeoutMs: 300_000, settleMs: 120_000, udpMs: 0 };
 
 /** The health check of one real server in one service. */
@@ -524,6 +524,8 @@ export interface ChangesInput {
    */
   readonly ownedVips: readonly VipBinding[];
   readonly drains: readonly DrainRecord[];
+  /** From the state file. */
+  readonly drainSettings?: ChangePlan['drainSettings'];
   /** False until every kind was read completely once. Nothing is removed before that. */
   readonly isComplete: boolean;
   /** Wall-clock time. */
@@ -594,6 +596,8 @@ export interface ChangePlan {
   readonly sysctls: SysctlProfile;
   /** All drains after this reconcile. They must be in the state file before the changes are applied. */
   readonly drains: readonly DrainRecord[];
+  /** For the state file: the settings that differ from the defaults, by service. They outlast its object. */
+  readonly drainSettings: Readonly<Record<string, DrainSettings>> | undefined;
   /** The services whose connection counts matter although they may have no drain. */
   readonly recounted: readonly string[];
   /** Wall-clock time of the next reconcile if nothing happens earlier; undefined if none is needed. */

@@ -37,6 +37,7 @@ import {
   hasProbeRoute,
   isSameChecks,
   listCheckedServers,
+  listMovingServers,
   noHealthMemory,
   serviceOfEntry,
   type CheckedServer,
@@ -109,7 +110,7 @@ export interface DirectorHealthOptions {
   readonly wasIsolated?: boolean | undefined;
 }
 
-type Table = Pick<IpvsTable, 'get'>;
+type Table = Pick<IpvsTable, 'get' | 'entries'>;
 
 interface Unasked {
   readonly check: CheckedServer['check'];
@@ -166,7 +167,7 @@ export class DirectorHealth {
     const { checkStates, nowMs, wallMs } = this.#options;
     const wasIsolated = this.#options.wasIsolated === true && this.#services === undefined;
     const reported = checkStates.takeChanged()?.map(serviceOfEntry);
-    const asked = this.#updateChecks(desired.services, table, caches);
+    const asked = this.#updateChecks(desired, table, caches);
     const now = nowMs();
     const view: HealthView = {
       stateOf: this.#stateOf,
@@ -221,7 +222,8 @@ export class DirectorHealth {
   }
 
   /** Tells the prober about the services whose checks may have changed. @returns their keys */
-  #updateChecks(services: DesiredState['services'], table: Table, caches: Caches): ReadonlySet<string> {
+  #updateChecks(desired: DesiredState, table: Table, caches: Caches): ReadonlySet<string> {
+    const { services } = desired;
     const last = this.#services;
     this.#services = services;
     const edited = listEdits(last, services).filter(
@@ -243,7 +245,9 @@ export class DirectorHealth {
       this.#unasked.delete(entry);
     }
     const { wasIsolated } = this.#options;
-    const all = describeChecks([...checked.values()], table, last === undefined, former, wasIsolated);
+    const isFirst = last === undefined;
+    const moving = new Set(isFirst ? listMovingServers(table, desired) : []);
+    const all = describeChecks([...checked.values()], table, isFirst, { former, moving, wasIsolated });
     const checks = all.flatMap((described) => {
       const [one, check] = [checked.get(described.id), this.#unlessWaiting(described, table)];
       return one === undefined || check === undefined ? [] : this.#fill(check, one);

@@ -148,7 +148,7 @@ export function tableForHealth(
   table: IpvsTable,
   wanted: DesiredState,
   { drains }: Pick<Ledger, 'drains'>,
-): Pick<IpvsTable, 'get'> {
+): Pick<IpvsTable, 'get' | 'entries'> {
   const leaving = new Set(drains.map((drain) => formatEntry(drain.service, drain.realServer)));
   return tableWithoutMaintenance(table, wanted, (entry) => leaving.has(entry));
 }

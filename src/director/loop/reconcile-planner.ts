@@ -197,6 +197,7 @@ export class ReconcilePlanner {
         observed: host.state,
         ownedVips: ledger.vips,
         drains: ledger.drains,
+        drainSettings: ledger.drainSettings,
         isComplete: view.isComplete,
         nowMs,
         previous: this.#previous?.desired,

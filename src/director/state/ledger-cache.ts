@@ -57,6 +57,7 @@ export class LedgerCache {
       services,
       vips: keepIfEqual(before.vips, plan.ownedVips),
       drains: keepIfEqual(before.drains, plan.drains),
+      drainSettings: plan.drainSettings && keepIfEqual(before.drainSettings, plan.drainSettings),
       // With other services, the ledger is written anyway.
       allocations:
         services === before.services ? keepIfEqual(before.allocations, plan.allocations) : plan.allocations,

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { AddressHolder, VirtualAddressSpec } from '#api';
 import { Caches, cacheSlot, isRecord, isSameList, LvsError } from '#base';
 import type { VipBinding } from '#host-network/pure';
-import type { Allocations, DrainRecord } from '#plan';
+import type { Allocations, ChangePlan, DrainRecord } from '#plan';
 import { vipBindingSchema } from '#restart';
 import { checkSchema, stored, type StoredFormat } from '#runtime';
 import { migrateAllocations, type NamedPoolFinder } from './ledger-migration.ts';
@@ -18,6 +18,7 @@ export interface Ledger {
   readonly services: readonly string[];
   readonly vips: readonly VipBinding[];
   readonly drains: readonly DrainRecord[];
+  readonly drainSettings?: ChangePlan['drainSettings'];
   readonly allocations: Allocations;
   /** The values of sysctls before a director wrote them for the first time, for `cleanup`. */
   readonly sysctlsBefore: Readonly<Record<string, string>>;
@@ -44,13 +45,15 @@ const holder = object<AddressHolder>({
   releasedVersion: optional(text),
 });
 
+const settings = object<DrainRecord['settings']>({ timeoutMs: number, settleMs: number, udpMs: number });
+
 const drain = object<DrainRecord>({
   service: text,
   realServer: text,
   sinceMs: number,
   deadlineMs: number,
   idleSinceMs: optional(number),
-  settings: object({ timeoutMs: number, settleMs: number, udpMs: number }),
+  settings,
   ownDeadlineMs: optional(number),
   reason: oneOf('Removed', 'Drained', 'ServiceRemoved'),
 });
@@ -59,6 +62,7 @@ const schema = object<Ledger>({
   services: list(text),
   vips: list(vipBindingSchema),
   drains: list(drain),
+  drainSettings: optional(map(settings)),
   allocations: object<Allocations>({
     addresses: map(
       object<VirtualAddressSpec>({

@@ -12,7 +12,7 @@ import {
 } from '#host-network/pure';
 import { formatEntry } from '../format-entry.ts';
 import { compareTables, type TableComparison } from './compare-tables.ts';
-import { nextDrainCheckMs } from './drain.ts';
+import { collectDrainSettings, nextDrainCheckMs } from './drain.ts';
 import { computeDesiredRules } from './desired-rules.ts';
 import type { DiffContext } from './leaving-servers.ts';
 import { emptyPhases, inOrder, type Phases } from './order.ts';
@@ -81,6 +81,7 @@ export function computeChanges(
     packetRules: rules,
     sysctls,
     drains: context.drains,
+    drainSettings: collectDrainSettings(input, services.leftover, caches),
     recounted: [...context.recounted, ...caches.map(ifDeadAtZero, input.desired.services).keys()],
     warnings: context.mustMoveClients ? [...context.keepingClients].map(warnOfMovedClients) : [],
     wakeAtMs: earliest(context.drains.map((record) => nextDrainCheckMs(record, input.nowMs))),

@@ -1,6 +1,15 @@
 import type { VirtualPort } from '#api';
+import { isEqualJson, keepIfEqual, type Caches } from '#base';
 import type { ConnectionCounts, RealServerConfig, VirtualServiceKey } from '#ipvs/pure';
-import type { Allocations, DrainRecord, DrainSettings } from '../types.ts';
+import {
+  defaultDrainSettings,
+  type Allocations,
+  type ChangePlan,
+  type ChangesInput,
+  type DesiredVirtualService,
+  type DrainRecord,
+  type DrainSettings,
+} from '../types.ts';
 
 /** How often connection counts are read during a drain. */
 export const drainRecheckMs = 1000;
@@ -49,6 +58,30 @@ function drainDeadlineMs(
 ): number {
   const deadlineMs = ownDeadlineMs ?? sinceMs + settings.timeoutMs;
   return isUdp ? Math.min(sinceMs + settings.udpMs, ownDeadlineMs ?? Infinity) : deadlineMs;
+}
+
+/** @param leftover the services that are no longer desired, which keep their stored settings */
+export function collectDrainSettings(
+  { desired, drainSettings }: ChangesInput,
+  leftover: readonly string[],
+  caches: Caches,
+): ChangePlan['drainSettings'] {
+  const wanted = caches.memo(toRecord, caches.map(unlessDefault, desired.services), {});
+  const kept = leftover.flatMap((key) => (drainSettings?.[key] ? [[key, drainSettings[key]] as const] : []));
+  return kept.length === 0 ? wanted : { ...wanted, ...Object.fromEntries(kept) };
+}
+
+function unlessDefault(
+  { drain }: DesiredVirtualService,
+  _key: string,
+  _inputs: object,
+  last?: DrainSettings,
+): DrainSettings | undefined {
+  return isEqualJson(drain, defaultDrainSettings) ? undefined : keepIfEqual(last, drain);
+}
+
+function toRecord(settings: ReadonlyMap<string, DrainSettings>): ChangePlan['drainSettings'] {
+  return settings.size === 0 ? undefined : Object.fromEntries(settings);
 }
 
 /** Shifts a drain after the wall clock was set forward by `byMs`. */

@@ -34,8 +34,6 @@ export interface ExitContext {
   /** Whether the server has entries that may be UDP flows. */
   readonly hasFlows: boolean;
   readonly hasOtherServers: boolean;
-  /** Whether another kernel service has taken the server over. */
-  readonly isRegrouped: boolean;
 }
 
 /** @param fault undefined if the server passes its check, or declines it and so is alive */
@@ -53,9 +51,7 @@ export function exitOf(why: Departure, fault: ServerFault | undefined, context: 
     (why === 'Unready' && drain.timeoutMs === defaultDrainSettings.timeoutMs);
   // A silent server with UDP flows is deleted without waiting for its TCP connections, because only that moves flows.
   const isClosed = losesFlows && context.hasFlows && fault === 'Silent';
-  // A moved server counts as failed until the first probe of its new service.
-  const mayHaveMoved = why === 'Moved' || (context.isRegrouped && why === 'Failed' && fault === undefined);
-  const isCut = why === 'Expelled' || (refusesAtZero(config) && !mayHaveMoved);
+  const isCut = why === 'Expelled' || (refusesAtZero(config) && why !== 'Moved');
   return {
     tcp: isCut ? 'Cut' : isClosed ? 'Close' : isKept ? 'Keep' : 'Drain',
     // A moved server stays in its old service while it has flows, because a VRRP backup can bind them only to that.

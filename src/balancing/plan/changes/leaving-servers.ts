@@ -112,6 +112,7 @@ function findExit(
     desired?.drain ??
     before?.settings ??
     (last ?? heir?.service ?? heirIn(previous)?.service)?.drain ??
+    input.drainSettings?.[key] ??
     defaultDrainSettings;
   const isInherited = !before && there.config.weight === 0 && last?.realServers.has(serverKey) === false;
   const intent: Departure = server?.intent ?? (isInherited ? 'Inherited' : 'Removed');
@@ -126,7 +127,6 @@ function findExit(
     drain,
     udpPorts,
     hasFlows,
-    isRegrouped: heir?.server !== undefined,
     hasOtherServers:
       !desired || (udpPorts > 0 && [...desired.realServers.values()].some(({ config }) => config.weight > 0)),
   });

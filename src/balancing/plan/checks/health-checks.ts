@@ -37,26 +37,32 @@ export function isSameChecks(a: readonly CheckedServer[], b: readonly CheckedSer
   );
 }
 
+/** What is known of the servers besides their own entries in the kernel. */
+interface History {
+  /** From `describeFormer`. */
+  readonly former?: ReadonlyMap<string, Beginning>;
+  /** From `listMovingServers`. */
+  readonly moving?: ReadonlySet<string>;
+  readonly wasIsolated?: boolean | undefined;
+}
+
 /**
  * Returns the checks that should run. Until the first probes complete, a server in the kernel keeps its state there, so
  * a director restart or a new check neither empties the table nor readmits a failed server.
  * @param isFirst true in the first reconcile of this process: a server that is then missing from our services was
  * removed by the previous process
- * @param former from `describeFormer`
  */
 export function describeChecks(
   checked: readonly CheckedServer[],
   table: Pick<IpvsTable, 'get'>,
   isFirst: boolean,
-  former: ReadonlyMap<string, Beginning> = emptyMap,
-  wasIsolated = false,
+  { former = emptyMap, moving = new Set(), wasIsolated = false }: History = {},
 ): readonly Check[] {
   // The services whose weights show most about health come first, because checks that share a probe all begin like
   // the first. A weight proves health, except in panic or isolation. Its absence can have other causes, such as a drain.
-  const doubt = ({ serviceKey, serverKey, service }: CheckedServer): number => {
+  const doubt = ({ entry, serviceKey, serverKey, service }: CheckedServer): number => {
     const servers = table.get(serviceKey)?.realServers;
-    if (servers === undefined) return 3;
-    if (!servers.get(serverKey)?.config.weight) return 1;
+    if (!servers?.get(serverKey)?.config.weight && !moving.has(entry)) return servers ? 1 : 3;
     return wasIsolated || service.policy.panicThresholdPercent > 0 ? 2 : 0;
   };
   return (isFirst ? checked.toSorted((a, b) => doubt(a) - doubt(b)) : checked).map((one) => ({
@@ -66,7 +72,9 @@ export function describeChecks(
     policy: one.check.policy,
     beginning:
       (former.size === 0 ? undefined : former.get(nameServer(one, 'address'))) ??
-      beginningOf(one, table.get(one.serviceKey), isFirst),
+      (moving.has(one.entry)
+        ? { kind: 'kept', isUp: true }
+        : beginningOf(one, table.get(one.serviceKey), isFirst)),
   }));
 }
 

@@ -42,9 +42,10 @@ export function tableWithoutMaintenance(
   table: IpvsTable,
   desired: DesiredState,
   isLeaving: (entry: string) => boolean,
-): Pick<IpvsTable, 'get'> {
+): Pick<IpvsTable, 'get' | 'entries'> {
   const known = new Map<string, ObservedVirtualService>();
   return {
+    entries: () => table.entries(),
     get(key) {
       const [service, wanted] = [table.get(key), desired.services.get(key)];
       if (service !== undefined && wanted !== undefined && !known.has(key))
