@@ -65,7 +65,21 @@ export function drawHistory(seed: number): History {
     }
   }
   const last = steps.pop();
-  return { world: first, steps: [...steps, { ...last, wait: dice.is(30) ? 'Long' : 'Settle' }] };
+  steps.push({ ...last, wait: dice.is(30) ? 'Long' : 'Settle' });
+  // The recorded seeds keep their pool, so that their tables still compare with those of 0.6.0.
+  return { world: first, steps: seed > 200 && seed % 10 === 6 ? shrinkPool(steps) : steps };
+}
+
+/** The pool shrinks after the last rename or new host, because neither gets a VIP outside the pools. */
+function shrinkPool(steps: readonly Step[]): readonly Step[] {
+  const at =
+    1 + steps.findLastIndex(({ event }) => event.edit?.name !== undefined || event.set?.isOn === true);
+  const settle = (mishap: 'None' | 'PoolShrinks'): Step => ({
+    event: { mishap },
+    wait: 'Settle',
+    isBusy: true,
+  });
+  return steps.toSpliced(at, 0, settle('None'), settle('PoolShrinks'));
 }
 
 function drawWorld(dice: Dice): World {

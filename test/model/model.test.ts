@@ -8,11 +8,12 @@ const foundSeeds = [
   7613, 8970, 101_745, 102_054, 103_834, 205_180, 205_474, 207_440, 209_193, 209_794, 402_099, 403_874,
   404_057, 408_013, 408_595, 413_229, 421_721, 421_805, 432_248,
 ];
+const seedsWithKeptVips = [206, 216, 226, 236, 246];
 
 describe('the model of a director', () => {
   let results: Awaited<ReturnType<typeof playSeeds>>;
   before(async () => {
-    results = await playSeeds([...recordedSeeds, ...foundSeeds], 1);
+    results = await playSeeds([...recordedSeeds, ...foundSeeds, ...seedsWithKeptVips], 1);
   });
 
   it('keeps its laws', () => {

@@ -18,7 +18,7 @@ const inNamespace = (kind: string, name: string, spec: object) =>
 /** In the order in which Helm creates them. */
 export function listObjects(world: World) {
   const pool = ownObject('AddressPool', 'all', {
-    addresses: [`${vipAddress(world, 100)}-${vipAddress(world, 110)}`],
+    addresses: [`${vipAddress(world, world.isPoolShrunk ? 105 : 100)}-${vipAddress(world, 110)}`],
     namespaces: ['*'],
     realServerCIDRs: ['192.0.2.0/24'],
     announce: world.isRouted ? { routed: {} } : { l2: {} },

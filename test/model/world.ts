@@ -65,6 +65,8 @@ export interface World {
   readonly isRouted: boolean;
   /** Whether another host has the first VIP for some seconds at the start. */
   readonly isVipTaken: boolean;
+  /** Whether the pool has lost the VIPs. */
+  readonly isPoolShrunk?: boolean;
   /** The first is on machine 1. */
   readonly directors: readonly Director[];
   readonly services: readonly Service[];
@@ -81,7 +83,7 @@ export type Event =
   | { readonly director: number; readonly restart: 'Quick' | 'WithoutApi' }
   /** Another program deletes all real servers, once or every second for a while. */
   | { readonly director: number; readonly meddle: 'Once' | 'Rival' }
-  | { readonly mishap: 'IptablesFails' | 'EmptyList' | 'None' };
+  | { readonly mishap: 'IptablesFails' | 'EmptyList' | 'PoolShrinks' | 'None' };
 
 export interface Step {
   readonly event: Event;
@@ -147,6 +149,7 @@ export function applyEvent(world: World, event: Event, nowMs = 0): World {
       without,
     );
   }
+  if (event.mishap === 'PoolShrinks') return { ...world, isPoolShrunk: true };
   if (!('set' in event)) return world;
   const directors = [...world.directors];
   directors[event.director - 1] = { ...usualDirector, ...directors[event.director - 1], ...event.set };
