@@ -243,8 +243,10 @@ export class Election {
     const { instances, keepalived } = this.#router;
     const isMaster = this.#observeMasters();
     const entries = instances.map((one) => this.#enter(one, isMaster, facts));
-    const subnets = (facts.uplinks ?? []).flatMap((one) => (facts.hasLink(one.name) ? one.subnets : []));
-    this.#networks.tell(entries, subnets);
+    const { uplinks = [] } = facts;
+    const subnets = uplinks.flatMap((one) => one.subnets);
+    const linked = uplinks.flatMap((one) => (facts.hasLink(one.name) ? one.subnets : []));
+    this.#networks.tell(entries, subnets, linked);
     for (const entry of entries) {
       if (entry.bid !== undefined) keepalived.writeWeight(entry.bid.virtualRouterId, entry.bid.weight);
       keepalived.writeWeight(entry.virtualRouterId, entry.fixedWeight ?? this.#weigh(entry));

@@ -46,12 +46,19 @@ export class NetworkPreference {
     this.#exchange = exchange;
   }
 
-  /** Call it once a second. @param subnets those of this director's uplinks */
-  tell(entrants: readonly Entrant[], subnets: readonly Cidr[]): void {
+  /**
+   * Call it once a second. A subnet without a link is not offered, but is no reason to yield either. keepalived tracks
+   * the link, and the others may have lost theirs too since their last report.
+   * @param subnets those of this director's uplinks
+   * @param linked those of them that have a link
+   */
+  tell(entrants: readonly Entrant[], subnets: readonly Cidr[], linked = subnets): void {
     this.#subnets = subnets;
     this.#exchange?.tell({
       subnets: entrants.flatMap(({ virtualRouterId: id, addresses }) =>
-        this.#sort(addresses).near.map(({ cidr, vip }) => `${id} ${formatCidr(cidr)} ${vip}`),
+        this.#sort(addresses)
+          .near.filter(({ vip }) => linked.some((cidr) => isInCidr(vip, cidr)))
+          .map(({ cidr, vip }) => `${id} ${formatCidr(cidr)} ${vip}`),
       ),
       ranks: entrants.flatMap(({ virtualRouterId: id, rank }) =>
         rank === undefined ? [] : `${id} ${rank.health} ${rank.written}`,

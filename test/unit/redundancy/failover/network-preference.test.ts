@@ -8,15 +8,17 @@ const addresses = ['192.0.2.9', '198.51.100.9', '203.0.113.9'].map((ip) => ({ ip
 const usual = { health: 0, written: 0 };
 
 /** @returns for each director, whether it yields, and the VIPs whose network only others have */
-function elect(...directors: { subnets: string[]; rank?: object | null; virtualRouterId?: number }[]) {
+function elect(
+  ...directors: { subnets: string[]; linked?: string[]; rank?: object | null; virtualRouterId?: number }[]
+) {
   const reports = new Map();
-  const all = directors.map(({ subnets, rank = usual, virtualRouterId = 77 }, own) => {
+  const all = directors.map(({ subnets, linked = subnets, rank = usual, virtualRouterId = 77 }, own) => {
     const preference = new NetworkPreference({
       tell: (report) => reports.set(own, report),
       read: () => new Map([...reports].filter(([from]) => from !== own)),
     });
     const entrant = { virtualRouterId, addresses, rank: rank ?? undefined };
-    preference.tell([entrant], subnets.map(parseCidr));
+    preference.tell([entrant], subnets.map(parseCidr), linked.map(parseCidr));
     return { preference, entrant };
   });
   return all.map(({ preference, entrant }) =>
@@ -33,6 +35,12 @@ test('a director yields to one with more of the networks', () => {
 test('nobody yields for a subnet that all lack, or that another instance has', () => {
   assert.deepEqual(elect(edge, edge), ['false', 'false']);
   assert.deepEqual(elect({ ...edge, virtualRouterId: 5 }, { subnets: [inside] }), ['false', 'false']);
+});
+
+test('a subnet without a link makes neither its director nor another one yield', () => {
+  const unplugged = { ...edge, linked: [inside] };
+  assert.deepEqual(elect(unplugged, edge), ['false', 'false']);
+  assert.deepEqual(elect(unplugged, { subnets: [inside] }), ['false', 'false']);
 });
 
 test('nobody gives one network up for another', () => {
