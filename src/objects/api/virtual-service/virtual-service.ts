@@ -179,7 +179,8 @@ export const virtualServiceSpecSchema = fields(
     sourceRanges: set(cidr(), 0, maxSourceRanges)
       .prefault([])
       .describe(
-        'Client CIDRs that may connect. If empty, all clients may. With networks, other clients are routed as usual.',
+        'Client CIDRs that may connect. If empty, all clients may. ' +
+          'If `addresses` lists networks, other clients are routed as usual.',
       ),
     whenUnavailable: choice(['Route', 'Refuse'])
       .optional()

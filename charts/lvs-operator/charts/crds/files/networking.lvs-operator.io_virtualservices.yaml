@@ -381,8 +381,9 @@ spec:
                   type: boolean
                   default: false
                 sourceRanges:
-                  description: "Client CIDRs that may connect. If empty, all clients may. With networks, other clients are
-                    routed as usual. Related in Kubernetes: loadBalancerSourceRanges. At most 256 entries."
+                  description: "Client CIDRs that may connect. If empty, all clients may. If `addresses` lists networks, other
+                    clients are routed as usual. Related in Kubernetes: loadBalancerSourceRanges. At most 256
+                    entries."
                   type: array
                   default: []
                   maxItems: 256
