@@ -116,7 +116,9 @@ before(async () => {
     'pool.yaml': labPool,
     'checked.yaml': virtualService('checked', network.vip4(0), { healthCheck: { http, ...check } }),
     'checked-servers.yaml': realServer('checked', rips),
-    'unchecked.yaml': virtualService('unchecked', network.vip4(1)),
+    'unchecked.yaml': virtualService('unchecked', network.vip4(1), {
+      ignoredClientFaults: ['ConnectionsRefused'],
+    }),
     'unchecked-servers.yaml': realServer('unchecked', rips),
   });
   await director.start();
