@@ -115,7 +115,10 @@ function awaitNewServers(
   members: readonly Member[],
   { key, service, view, before, isRegrouped, nowMs }: ServiceHealthInput,
 ): number | undefined {
-  const nodes = members
+  const lastResorts = [...servers].flatMap(([name, { isUp }]) =>
+    service.realServers.get(name)?.lastResort ? { key: name, isUp } : [],
+  );
+  const nodes = [...members, ...lastResorts]
     .filter((one) => isNode(service.realServers.get(one.key)))
     .map((one) => ({ ...one, isInUse: isRegrouped || (view.weightOf(key, one.key) ?? 0) > 0 }));
   const startsAtMs = findStart(service, before, nodes, nowMs);
