@@ -42,16 +42,21 @@ export async function play({ world, steps }: History, trace?: (line: string) => 
     judge.tick(isBusy);
     if (trace) for (const line of traced.take()) say(() => `  ${line}`);
   };
+  const judgeSettled = async () => {
+    // The last tick may have ended in the moment for which a DR server with older entries is deleted.
+    if (site.nodes.values().some(({ machine }) => machine.misrouted.size > 0)) await clock.advance(100);
+    judge.judgeSettled();
+  };
   for (const [index, { event, wait, isBusy }] of [start, ...steps].entries()) {
     say(() => `STEP ${JSON.stringify({ event, wait, isBusy })}`);
     judge.note(event, applyEvent(site.world, event, clock.nowMs));
     await site.apply(event, () => judge.tick(isBusy));
     const endMs = typeof wait === 'number' ? clock.nowMs + 1000 * wait : judge.settledMs;
     for (let count = 0; clock.nowMs < endMs; count++) await tick(firstTicksMs[count] ?? 2000, isBusy);
-    if (typeof wait !== 'number') judge.judgeSettled();
+    if (typeof wait !== 'number') await judgeSettled();
     if (wait === 'Long') {
       for (const ms of longTicksMs) await tick(ms, isBusy);
-      judge.judgeSettled();
+      await judgeSettled();
     }
     tables.push(...record.take().map((line) => `${index} ${line}`));
   }
