@@ -85,6 +85,11 @@ export class Judge {
     // It stays in the kernel service in which it began, and a drain may have begun under the earlier settings.
     const group = { isTogether: first.isTogether, ports: first.ports };
     const variants = [service, { ...service, spec: was.spec }, { ...service, ...group }];
+    // A group that has lost the port still has the connection, and checks its server.
+    const origin = world.services.find(
+      (one) => one !== service && one.name === first.name && first.isTogether,
+    );
+    if (origin !== undefined) variants.push(origin);
     const seconds = variants.map((one) => safeSeconds(world, one, place));
     // The exceptions "You change the forwarding method or sourceNAT" and "You change portGrouping". Pods drain for `Local`.
     const isRegrouped =
@@ -239,12 +244,12 @@ export class Judge {
     return method === 'Local' && machine === director && clock.nowMs < this.#natUntilMs;
   }
 
-  #mayBeDamped({ check }: Service, machine: number): boolean {
+  #mayBeDamped(service: Service, machine: number): boolean {
     const failures = this.#failedMs.get(machine) ?? [];
     return (
-      check.flapDamping !== false &&
+      service.check.flapDamping !== false &&
       failures.length > 1 &&
-      clock.nowMs - failures.at(-1) < 1000 * dampingSeconds
+      clock.nowMs - failures.at(-1) < 1000 * dampingSeconds(service)
     );
   }
 

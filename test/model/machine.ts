@@ -25,6 +25,7 @@ export class Machine {
   rules: object | undefined;
   /** The next write of iptables fails. */
   failsRules = false;
+  rulesFailedMs = -Infinity;
   /** The VIPs for which a packet has ever met a wrong route. */
   readonly misrouted = new Set<string>();
   readonly link: object;
@@ -144,6 +145,7 @@ export class Machine {
       writePacketRules: (rules) => {
         if (!this.failsRules) return void (this.rules = rules);
         this.failsRules = false;
+        this.rulesFailedMs = clock.nowMs;
         throw new LvsError('LVS_NETFILTER_UNAVAILABLE', 'Another program holds the lock of iptables.');
       },
     };

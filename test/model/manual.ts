@@ -21,7 +21,8 @@ const seconds = { down: 7, up: 4, isolation: 7, nodeRefusal: 30, edit: 5, nodeRu
 const moveSeconds = { l2: 6, routed: 14 };
 /** The status is written a second after a change, and a tick takes up to two. */
 const slackSeconds = 3;
-export const dampingSeconds = 60 + seconds.down + seconds.up;
+export const dampingSeconds = ({ method }: Service): number =>
+  60 + (method === 'Local' ? seconds.nodeRefusal : seconds.down) + seconds.up;
 
 /** How long an event may take to have its effect. @param world as it is after the event */
 export function statedSeconds(event: Event, world: World): number {
@@ -134,7 +135,8 @@ export function rate(world: World, service: Service, director: number): number {
     (state === 'Serving' || machines.includes(machine)) &&
     weight > 0 &&
     !isLeftOut(world, service, director, machine) &&
-    passes(world, service, director, machine);
+    passes(world, service, director, machine) &&
+    (!isUncheckedNode(service, machine) || reaches(world, director, machine));
   if (world.directors[director - 1].isDrained) return -1;
   return service.servers.some(isUp) ? 2 : Number(usesBackup);
 }

@@ -43,6 +43,9 @@ export async function play({ world, steps }: History, trace?: (line: string) => 
     if (trace) for (const line of traced.take()) say(() => `  ${line}`);
   };
   const judgeSettled = async () => {
+    // A failure of iptables strikes at the next write, long after its event. The retry and the status take a second each.
+    while (site.nodes.values().some(({ machine }) => clock.nowMs - machine.rulesFailedMs < 3000))
+      await tick(1000, false);
     // The last tick may have ended in the moment for which a DR server with older entries is deleted.
     if (site.nodes.values().some(({ machine }) => machine.misrouted.size > 0)) await clock.advance(100);
     judge.judgeSettled();
