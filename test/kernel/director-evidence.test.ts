@@ -76,7 +76,8 @@ suite('evidence from traffic and from probes through the VIP', () => {
     await setMistakes([2], true);
     const failed = await site.knock(site.services, 30);
     const broken = site.services.filter(({ name }) => name !== 'syslog').map(({ name }) => name);
-    assert.deepEqual(Object.keys(failed).toSorted(), broken.toSorted());
+    // The clients of snat6 pass over the server that refuses them.
+    assert.deepEqual(Object.keys(failed).toSorted(), broken.filter((name) => name !== 'snat6').toSorted());
     assert.deepEqual(site.troublesAtEnd, Object.fromEntries(broken.map((name) => [name, 'Degraded'])));
     assert.match(
       site.statusOf('nat4').message,
@@ -90,7 +91,10 @@ suite('evidence from traffic and from probes through the VIP', () => {
     assert.match(site.statusOf('dr4').message, /198\.51\.100\.12:8004 \(DR\)\. .*has the VIP/);
     assert.match(site.statusOf('tun6').message, /\(TUN\)\. .*tunnel/);
     assert.equal((await run('status')).code, 0);
-    assert.deepEqual(await site.director.table(), table, 'evidence changes no weight');
+    const expected = table.map((line) =>
+      line.includes('::12]:8003') ? line.replace('-w 100', '-w 0') : line,
+    );
+    assert.deepEqual(await site.director.table(), expected, 'only a closed port changes a weight');
   });
 
   test('with every server broken, evidence that a stranger cannot fake ends Ready of the service alone', async () => {

@@ -154,7 +154,15 @@ function connectHttp1(port: number): Client {
   return {
     close: () => agent.destroy(),
     send(method, path, headers = {}) {
-      const request = http.request({ host: '127.0.0.1', port, agent, method, path, headers });
+      const request = http.request({
+        host: '127.0.0.1',
+        port,
+        agent,
+        method,
+        path,
+        headers,
+        maxHeaderSize: 65_536,
+      });
       request.flushHeaders();
       return {
         output: request,

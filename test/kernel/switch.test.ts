@@ -32,7 +32,10 @@ before(async () => {
   const { ip4, ip6 } = network.director.inside;
   director = new LabDirector(network.director, {
     'pool.yaml': labPool,
-    'web.yaml': switchedService('web', [network.vip4(0), network.vip6(0)], [ip4, ip6], 8080),
+    'web.yaml': switchedService('web', [network.vip4(0), network.vip6(0)], [ip4, ip6], 8080, {
+      // Only a drain may spare the clients of a switch that leaves.
+      ignoredClientFaults: ['ConnectionsRefused'],
+    }),
     'one.yaml': backend('one', ['198.51.100.11']),
     'two.yaml': backend('two', ['198.51.100.12']),
     'both.yaml': backend('both', ['198.51.100.11', '198.51.100.12']),
