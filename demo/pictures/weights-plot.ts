@@ -27,7 +27,7 @@ export function drawWeights({ pods, weights, slowFromSeconds }: Recording): stri
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" viewBox="0 0 ${width} ${height}" font-family="DejaVu Sans, Verdana, sans-serif" font-size="12">`,
     `<rect width="${width}" height="${height}" fill="#ffffff"/>`,
-    '<text x="16" y="26" font-size="15" font-weight="bold">The weights of three pods in IPVS</text>',
+    '<text x="16" y="26" font-size="15" font-weight="bold">The computed weights of three pods</text>',
     `<rect x="${slowX}" y="${top}" width="${right - slowX}" height="${bottom - top}" fill="#fdf3ec"/>`,
     `<text x="${slowX + 8}" y="${top + 16}">${pods.at(-1)} needs eight times the CPU for a request</text>`,
     ...listTicks(largest, 50).flatMap((weight) => [

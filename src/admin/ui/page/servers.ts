@@ -76,8 +76,8 @@ function stateBadge({ state, isFailingClients }: ServerView): ComponentChildren 
 }
 
 function describeWeight({ weight, configuredWeight = weight }: ServerView): ComponentChildren {
-  const isChanged = configuredWeight !== weight;
-  return [el('span', formatFigure(weight)), isChanged && el('small', `of ${formatFigure(configuredWeight)}`)];
+  const isLowered = (weight ?? 0) < (configuredWeight ?? 0);
+  return [el('span', formatFigure(weight)), isLowered && el('small', `of ${formatFigure(configuredWeight)}`)];
 }
 
 function explain({ state, message, reason, drain }: ServerView, nowMs: number): string {
