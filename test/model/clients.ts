@@ -65,7 +65,7 @@ export function tryNewClient(site: Site, host: Machine, target: Target, path = [
       })),
     });
     const isRefused = !failure && failureOfServer(site, machine) && ports[port].protocol === 'TCP';
-    const refuse = () => refuseClient(site, host, target, server);
+    const refuse = () => refuseClient(site, host, target, { service, server });
     return {
       machine,
       failure: failure ?? failureOfServer(site, machine),
@@ -76,7 +76,7 @@ export function tryNewClient(site: Site, host: Machine, target: Target, path = [
 }
 
 /** @returns undefined if the client gets the reset */
-async function refuseClient(site: Site, host: Machine, { vip, port }: Target, server) {
+async function refuseClient(site: Site, host: Machine, { vip, port }: Target, { service, server }) {
   const { rip } = server.key;
   const serverPort = server.key.port || ports[port].port;
   const isOwn = host.has(rip);
@@ -86,15 +86,18 @@ async function refuseClient(site: Site, host: Machine, { vip, port }: Target, se
   const source = isOwn ? { ip: vip, port: ports[port].port } : { ip: rip, port: serverPort };
   const { process } = site.nodes.get(host.number);
   if (!isOwn && !isQueued) return undefined;
-  // IPVS counts a handshake as inactive.
-  const handshake = { protocol: 'TCP', closedMs: clock.nowMs };
+  // IPVS counts a handshake as active.
+  const handshake = { protocol: 'TCP' };
   server.entries.push(handshake);
+  const hadOthers = host.ipvs.schedule(service).some((one) => one !== server);
   const isHidden = await process?.health.mayHide(source);
   server.entries = server.entries.filter((one) => one !== handshake);
   if (!isHidden) return undefined;
   await new Promise((resolve) => clock.after(50, resolve));
   const isRunning = site.nodes.get(host.number)?.process === process;
-  return !isRunning || (host.ipvs.expiresEntries && server.config.weight === 0);
+  // If an edit has just removed all other servers, the repeated SYN gets the refusal.
+  const isAlone = hadOthers && host.ipvs.schedule(service).every((one) => one === server);
+  return !isRunning || isAlone || (host.ipvs.expiresEntries && server.config.weight === 0);
 }
 
 function forward(site: Site, host: Machine, target: Target, server, method: string) {

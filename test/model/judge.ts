@@ -112,7 +112,7 @@ export class Judge {
     if (first.kind === 'Pods' && service.kind !== 'Pods') seconds.push(0);
     // A pod has another address than its machine, so the machine's own server has been removed.
     if (first.kind !== 'Pods' && service.kind === 'Pods')
-      seconds.push(safeSeconds(world, { ...service, servers: [] }, place));
+      seconds.push(...variants.map((one) => safeSeconds(world, { ...one, servers: [] }, place)));
     if (first.method !== service.method)
       seconds.push(isToNodes ? safeSeconds(world, { ...service, servers: [] }, place) : 0);
     if ((isRegrouped && ports[port].protocol === 'UDP') || event?.meddle !== undefined) seconds.push(0);

@@ -35,8 +35,9 @@ export function statedSeconds(event: Event, world: World): number {
 
 function secondsOf(event: Event, world: World): number {
   const silent = Object.values(world.conditions).filter((one) => one === 'Silent').length;
-  // An isolation that three hosts began lasts while some of them stay silent.
-  const mayBeIsolated = silent > 0 && Object.keys(world.conditions).length >= 3;
+  // An isolation that three hosts began lasts while some of them stay silent. A pod is a host of its own.
+  const hostsOfMachine = new Set(world.services.map(({ kind }) => kind === 'Pods')).size;
+  const mayBeIsolated = silent > 0 && hostsOfMachine * Object.keys(world.conditions).length >= 3;
   const isolation = mayBeIsolated || world.directors.some(({ isCutOff }) => isCutOff) ? seconds.isolation : 0;
   const isLocal = world.services.some(({ method }) => method === 'Local');
   const isRefusing = Object.values(world.conditions).some((one) => one === 'Refusing' || one === 'Closed');

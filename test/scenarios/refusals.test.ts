@@ -143,6 +143,20 @@ test('clients get their refusal if all servers refuse, if one bans them, or with
   assertRefusedAtOnce(await ask(vip));
 });
 
+test('a client gets its refusal if an edit removes the other servers just after a crash', async (context) => {
+  const { director, servers, rips, vip, start, apply, close, ask } = await layOut(context);
+  await start(virtualService('web', vip), realServer('web', rips));
+  close(servers[0]);
+  const earlier = Promise.all(servers.map(() => ask(vip)));
+  await director.waitForLog(/gets no new clients/);
+  const from = director.log.length;
+  const applied = apply(virtualService('web', vip), realServer('web', rips[0]));
+  await director.waitForLog(/Quiesced=2/, { from });
+  const { outcome, ms } = await ask(vip);
+  assert.ok(outcome === 'ECONNREFUSED' && ms < 1000, `${outcome} after ${ms} ms`);
+  await Promise.all([earlier, applied]);
+});
+
 test('it is off where clients must keep their server, and hides nothing beside their clients or FTP', async (context) => {
   const { network, director, servers, rips, vip, start, apply, open, close, ask, askDuring, readExpiry } =
     await layOut(context);

@@ -113,11 +113,13 @@ export class RefusingServers {
       server,
       services.filter((one) => mayTakeOut(one, desired)),
     );
-    // A reset does not name its service. It can belong to any that has an inactive connection, as a handshake is.
+    // A reset does not name its service. It can belong to any that has a connection, because IPVS counts a handshake
+    // as active (tcp_state_active), and as inactive once it has seen the reset.
     const isIdle = ({ key }: DesiredVirtualService): boolean =>
-      nameServer(server).every(
-        (name) => !host.traffic.observeRealServerStats(key).get(name)?.connections.inactive,
-      );
+      nameServer(server).every((name) => {
+        const counts = host.traffic.observeRealServerStats(key).get(name)?.connections;
+        return counts === undefined || counts.active + counts.inactive === 0;
+      });
     const isSafe =
       services.every((one) => mayTakeOut(one, desired) || isIdle(one)) &&
       services.some(({ key }) => key.kind === 'address' && isOwnAddress(key.vip)) &&
@@ -131,7 +133,13 @@ export class RefusingServers {
       onChange();
     });
     onChange();
-    return () => services.every((one) => movable.includes(one) || isIdle(one));
+    return () => services.every((one) => (movable.includes(one) && this.#hasOpenServer(one)) || isIdle(one));
+  }
+
+  /** Tests the present servers, because an edit or a failure may have taken the others since the verdict. */
+  #hasOpenServer({ key }: DesiredVirtualService): boolean {
+    const service = this.#desired?.services.get(formatVirtualServiceKey(key));
+    return service !== undefined && !listWeighted(service).every(this.#closedPorts.has);
   }
 
   /** @returns the services that have just lost the server, and have one that works */
