@@ -286,3 +286,22 @@ test('the VIP leaves a master that also loses the backup, while the servers of b
   await sleep(25_000);
   assert.deepEqual([await findMaster(), await sample()], [1 - master, { server1: 6 }]);
 });
+
+test('an isolated director with a backup gets the VIP from one that has never reached a server', async (context) => {
+  const { network, sockets, processes, sample, findMaster } = await layOut(context, 4);
+  for (const host of network.realServers) await sockets.serve(host, 'TCP', 80);
+  const [backup, ...rips] = network.realServers.map(({ rip4 }) => rip4);
+  const services = ['web', 'api'].flatMap((name, index) => [
+    virtualService(name, network.vip4(index), { healthCheck: { tcp: {} }, forwarding: { sourceNAT: true } }),
+    realServer(name, rips),
+  ]);
+  const objects = file(pool(), ...services, realServer('web', backup, { backup: true }));
+  await network.directors[1].check(
+    `iptables -t raw -I PREROUTING -s ${[backup, ...rips].join()} -j DROP`.split(' '),
+  );
+  processes.push(...(await startPair(network, { 'all.yaml': objects })));
+  await sleep(25_000);
+  await network.wires.ip([2, 3, 4].map((number) => `link set server${number}-eth0 down`));
+  await sleep(30_000);
+  assert.deepEqual([await findMaster(), await sample()], [0, { server1: 6 }]);
+});

@@ -88,7 +88,12 @@ export class Candidacy {
    * @param covers whether a VIP depends on the instance
    */
   assess(isMaster: boolean, covers: (vip: IpAddress) => boolean): Omit<Fitness, 'standing'> {
-    const { services: all = [], isDrained = false, failingScripts = [] } = this.#facts ?? {};
+    const {
+      services: all = [],
+      isDrained = false,
+      canServe = false,
+      failingScripts = [],
+    } = this.#facts ?? {};
     const isIncumbent = isMaster && this.hasContact;
     const isCovered = ({ vips }: ServiceReach): boolean => vips.some(covers);
     const isLost = (service: ServiceReach): boolean =>
@@ -99,6 +104,7 @@ export class Candidacy {
       isAllLost:
         all.some(isCovered) && all.every((one) => (isLost(one) && !one.hasFallback) || !isCovered(one)),
       isDrained,
+      canServe,
       failingScripts: failingScripts.filter(({ vip }) => vip === undefined || covers(vip)).length,
     };
   }

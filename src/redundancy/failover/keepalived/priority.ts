@@ -16,7 +16,8 @@ import type { TrackedScriptSpec } from '#api';
  * | 56–97    | has lost some services or links, or scripts fail        |
  * | 55       | has just started keepalived                             |
  * | 48–51    | has no heartbeat, or is isolated                        |
- * | 38–44    | has lost all real servers                               |
+ * | 22–46    | the same, and has lost some services                    |
+ * | 13–20    | has lost all real servers                               |
  * | 8–11     | is drained                                              |
  * | 1        | waits to join (`JoinGuard`)                             |
  */
@@ -33,8 +34,10 @@ export const faultWeight = -254;
 
 /** Larger than any difference that standing and preference make. */
 const lossStep = 7;
+/** A director without a heartbeat gets no preference. Its smaller steps keep it above one that has lost all. */
+const silentLossStep = 5;
 const mostLossSteps = 5;
-const allLostWeight = -60;
+const allLostWeight = -84;
 const drainedWeight = -40;
 const allLinksWeight = -42;
 
@@ -64,15 +67,18 @@ export interface Fitness {
   /** Whether no client would get any response. */
   readonly isAllLost: boolean;
   readonly isDrained: boolean;
+  /** If false, keepalived adds `silenceWeight`. */
+  readonly canServe: boolean;
   /** The number of tracked scripts that fail. @default 0 */
   readonly failingScripts?: number | undefined;
 }
 
 /** Returns what the director adds to `basePriority`. Lost services count as 1, 2, up to 4, up to 8, or more. */
-export function computeWeight({ standing, lost, isAllLost, isDrained, failingScripts = 0 }: Fitness): number {
+export function computeWeight(fitness: Fitness): number {
+  const { standing, lost, isAllLost, isDrained, canServe, failingScripts = 0 } = fitness;
   const ofServices = lost === 0 ? 0 : 1 + Math.ceil(Math.log2(lost));
   const steps = Math.min(mostLossSteps, ofServices + failingScripts);
-  const loss = isAllLost ? allLostWeight : -lossStep * steps;
+  const loss = isAllLost ? allLostWeight : -steps * (canServe ? lossStep : silentLossStep);
   return standingWeights[standing] + loss + (isDrained ? drainedWeight : 0);
 }
 

@@ -118,6 +118,16 @@ describe('the priority of a director', () => {
     assert.ok(backup() + homeWeight > master({ hasClients: true }));
   });
 
+  it('ranks isolated directors by their losses, and all above one that gives no response', () => {
+    const silentMaster = master({ services: services(20, 20), hasClients: true }) + homeWeight;
+    const isolated = (lost) => ({ services: services(20, lost, { hasFallback: true }), canServe: false });
+    for (const lost of [1, 2, 4, 8]) {
+      const worse = master({ ...isolated(lost + 1), hasClients: true });
+      assert.ok(backup({ ...isolated(lost), cordon: 'Own' }) > worse, `${lost} lost`);
+    }
+    assert.ok(backup({ ...isolated(20), cordon: 'Own' }) + silenceWeight > silentMaster);
+  });
+
   it('ranks the faults by what clients get', () => {
     const descending = [
       backup({}, 20),
