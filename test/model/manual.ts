@@ -139,7 +139,10 @@ export function rate(world: World, service: Service, director: number): number {
     passes(world, service, director, machine) &&
     (!isUncheckedNode(service, machine) || reaches(world, director, machine));
   if (world.directors[director - 1].isDrained) return -1;
-  return service.servers.some(isUp) ? 2 : Number(usesBackup);
+  const up = service.servers.filter(isUp);
+  // A terminating pod serves only where the backup fails, so it is no better than that.
+  if (up.length > 0) return service.backup === undefined || up.some(isServing) ? 2 : 1;
+  return Number(usesBackup);
 }
 
 /** See "Use a director as a real server" in docs/guides/virtual-services.md. */
