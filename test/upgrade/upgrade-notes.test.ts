@@ -15,7 +15,14 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   // test/scenarios/unlike-directors.test.ts and iptables-backends.test.ts have the clients of these two.
   'only some directors': [],
   'both iptables backends': [],
-  // test/scenarios/safeguards.test.ts has the transfers that this serves.
+  'less than a second': [
+    'a client that needs a prompt refusal',
+    'a server that closes its port while it finishes its work',
+  ],
+  'your own iptables chains': [],
+  // test/scenarios/safeguards.test.ts has the clients of these three.
+  '`DirectorIsolated`': [],
+  'UDP ports are `Together`': [],
   'serves FTP': [],
   'admits only some clients': ['an allow-list without a port', 'an allow-list in a chain'],
   // test/upgrade/lab/firewalls.test.ts compares who is served.

@@ -4,6 +4,7 @@ import { Caches } from '#base';
 import { RefusingServers } from '../../../../src/director/health/refusing-servers.ts';
 
 const vip = '192.0.2.1';
+const name = `TCP ${vip}:80`;
 const replies = {
   open: { kind: 'passed' },
   closed: { kind: 'failed', reason: 'ConnectionRefused' },
@@ -25,9 +26,9 @@ function open(context: TestContext, ports: string[], holdsVip = true) {
     owner: { name: 'web' },
     realServers: new Map(servers),
   };
-  const desired = { services: new Map([['web', service]]), ruleSources: { parts: new Map() } };
+  const desired = { services: new Map([[name, service]]), ruleSources: { parts: new Map() } };
   const probed: string[] = [];
-  const connections = { inactive: 0 };
+  const connections = { active: 0, inactive: 0 };
   const refusing = new RefusingServers({
     timers: { after: (ms, act) => clearTimeout.bind(undefined, setTimeout(act, ms)) },
     nowMs: () => Date.now(),
@@ -55,8 +56,7 @@ function open(context: TestContext, ports: string[], holdsVip = true) {
     },
     refuse: async (index: number) =>
       (await Promise.all([refusing.mayHide({ ip: ripOf(index), port: 80 }), idle()]))[0],
-    weights: () =>
-      Array.from(apply().services.get('web').realServers.values(), ({ config }) => config.weight),
+    weights: () => Array.from(apply().services.get(name).realServers.values(), ({ config }) => config.weight),
     pass: async (seconds: number) => {
       for (let step = 0; step < 10 * seconds; step++) await idle().then(() => context.mock.timers.tick(100));
       await idle();
@@ -139,10 +139,11 @@ test('when the last server closes too, all get clients until one opens', async (
   assert.deepEqual(director.weights(), [0, 1]);
 });
 
-test('resets pass again as soon as a service that cannot move its clients has one on that server', async (context) => {
-  const director = open(context, ['closed', 'open']);
-  const connections = director.addStickyService();
-  assert.equal(await director.refuse(0), true);
-  connections.inactive = 1;
-  assert.equal(await director.refuse(0), false);
-});
+for (const count of ['active', 'inactive'])
+  test(`resets pass again as soon as a service that cannot move its clients has an ${count} one on that server`, async (context) => {
+    const director = open(context, ['closed', 'open']);
+    const connections = director.addStickyService();
+    assert.equal(await director.refuse(0), true);
+    connections[count] = 1;
+    assert.equal(await director.refuse(0), false);
+  });
