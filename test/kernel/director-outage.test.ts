@@ -23,6 +23,8 @@ import { WeightWatch } from './weight-watch.ts';
  */
 
 const port = 80;
+/** On a shared port, a new client of one service can collide with a held connection of the other, and reset it. */
+const uncheckedPort = 81;
 const check = { intervalSeconds: 1, timeoutSeconds: 1, failureThreshold: 3, successThreshold: 2 };
 /** What the check promises. */
 const promisedMs = (check.intervalSeconds * check.failureThreshold + check.timeoutSeconds) * 1000;
@@ -42,7 +44,7 @@ interface Fate {
 
 const servers = new Map<number, RunningServer>();
 const start = async (host: RealServerHost): Promise<void> =>
-  void servers.set(host.number, await startServer(host, { http: [port] }));
+  void servers.set(host.number, await startServer(host, { http: [port, uncheckedPort] }));
 const server = (host: RealServerHost): RunningServer => servers.get(host.number) ?? assert.fail();
 const firewall = (host: RealServerHost, verb: '-I' | '-D', ...rule: readonly string[]) =>
   host.check(['iptables', '--wait', verb, 'INPUT', '-i', 'eth0', '-p', 'tcp', ...rule]);
@@ -117,6 +119,7 @@ before(async () => {
     'checked.yaml': virtualService('checked', network.vip4(0), { healthCheck: { http, ...check } }),
     'checked-servers.yaml': realServer('checked', rips),
     'unchecked.yaml': virtualService('unchecked', network.vip4(1), {
+      ports: [{ port: uncheckedPort }],
       ignoredClientFaults: ['ConnectionsRefused'],
     }),
     'unchecked-servers.yaml': realServer('unchecked', rips),
@@ -139,8 +142,8 @@ const realServerOf = ({ rip4 }: RealServerHost) => `${rip4}:${port}`;
 const weight = (host: RealServerHost) => eyes.weight(service(), realServerOf(host));
 
 /** Three for each server, when all of them are there. */
-function send(vip: string): Promise<RequestCounts> {
-  return sendRequests(network.client, { host: vip, port, count: 3 * all, timeoutMs: 2500 });
+function send(vip: string, to = port): Promise<RequestCounts> {
+  return sendRequests(network.client, { host: vip, port: to, count: 3 * all, timeoutMs: 2500 });
 }
 
 describe('servers that fail in every way at once, under traffic', () => {
@@ -194,7 +197,7 @@ describe('servers that fail in every way at once, under traffic', () => {
 
   // The negative control.
   it('would get their clients without a check, and these would fail', async () => {
-    const unchecked = await send(network.vip4(1));
+    const unchecked = await send(network.vip4(1), uncheckedPort);
     console.log(`without a check: ${JSON.stringify(unchecked)}`);
     assert.equal(unchecked.failed, 3 * fates.filter(({ isFailure }) => isFailure).length);
     assert.equal(unchecked.byServer['out of order'], 3);
