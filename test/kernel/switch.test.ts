@@ -53,9 +53,11 @@ before(async () => {
   });
   lvsSwitch = new LabSwitch(network.director, director.manifests);
   await Promise.all([director.start(), lvsSwitch.start()]);
-  await director.waitForTable('the switch listens', (lines) =>
-    lines.some((line) => line.includes(`${ip4}:8080`) && line.endsWith('-w 100')),
-  );
+  // Each family has its own check.
+  for (const server of [`${ip4}:8080`, `[${ip6}]:8080`])
+    await director.waitForTable(`the switch listens on ${server}`, (lines) =>
+      lines.some((line) => line.includes(server) && line.endsWith('-w 100')),
+    );
 });
 
 after(async () => {
