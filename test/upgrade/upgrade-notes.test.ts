@@ -17,13 +17,14 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'both iptables backends': [],
   'less than a second': [
     'a client that needs a prompt refusal',
+    'an impatient client that tries again while another server works',
     'a server that closes its port while it finishes its work',
   ],
   'your own iptables chains': [],
-  // test/scenarios/safeguards.test.ts has the clients of these three.
-  '`DirectorIsolated`': [],
-  'UDP ports are `Together`': [],
-  'serves FTP': [],
+  '`DirectorIsolated`': ['working servers that drop all checks'],
+  'drain a director that is': ['a drained director that is a DR server'],
+  'UDP ports are `Together`': ['several UDP ports with udpSeconds', 'several UDP ports under Remove'],
+  'serves FTP': ['a repeated SYN beside FTP', 'a repeated SYN beside FTP under Remove'],
   'admits only some clients': ['an allow-list without a port', 'an allow-list in a chain'],
   // test/upgrade/lab/firewalls.test.ts compares who is served.
   'keeps a service closed': [],

@@ -5,9 +5,9 @@ import { layOutNetwork } from '../../lab/network.ts';
 import { LabSockets, type AskOptions } from '../../lab/sockets.ts';
 import type { Upgradable } from './compare-outcomes.ts';
 
-/** A client, directors and two real servers, until the test ends. */
-export async function layOutHosts(context: TestContext, directors: 1 | 2 = 1) {
-  const network = await layOutNetwork({ realServers: 2, directors });
+/** A client, directors and real servers, until the test ends. */
+export async function layOutHosts(context: TestContext, directors: 1 | 2 = 1, realServers = 2) {
+  const network = await layOutNetwork({ realServers, directors });
   const sockets = new LabSockets();
   const watch = new AddressWatch(network);
   context.after(async () => {

@@ -96,6 +96,24 @@ compareOutcomes('a client that needs a prompt refusal', {
   },
 });
 
+compareOutcomes('an impatient client that tries again while another server works', {
+  releases,
+  right: { servers: 'server2' },
+  setUp: async (program, context) => {
+    const spec = { scheduler: 'rr' };
+    const { network, sockets, servers, processes, openAll } = await startServers(program, context, spec);
+    const ask = async () => (await sockets.ask(network.client, vip, 80, { timeoutMs: 500 })).server;
+    const observe = async () => {
+      await openAll();
+      servers[0].close();
+      const found = new Set();
+      for (let client = 0; client < 4; client++) found.add((await ask()) ?? (await ask()));
+      return { servers: [...found].map(String).join() };
+    };
+    return { processes, observe };
+  },
+});
+
 compareOutcomes('a server that closes its port while it finishes its work', {
   releases,
   right: { finished: 'server1,server2' },
