@@ -18,8 +18,8 @@ import {
 import type { Environment } from '../apiserver/environment.ts';
 import { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
 import { until } from '../support/until.ts';
-import { addressesOf, exportObjects, listAt, nameOf, tenants } from './objects-summary.ts';
-import type { Release } from './releases.ts';
+import { addressesOf, exportObjects, hasDrainingPod, nameOf, tenants } from './objects-summary.ts';
+import { releases, type Release } from './releases.ts';
 
 const ports = [{ name: 'http', port: 80 }];
 const pool = (ipv4: string) => ({
@@ -82,6 +82,15 @@ export async function populate(environment: Environment, release: Release): Prom
     await addService(shop, 'reports', { weightPolicy: { type: 'CapacityEstimate', metrics } }, pods);
     await addService(shop, 'ssh', { ports: [{ port: 22 }] }, { addresses: ['198.51.100.2'] });
   } else await addServiceAndGateway(shop);
+  if (releases.indexOf(release) >= releases.indexOf('6caaf15')) {
+    const spec = { addresses: [{ ip: '192.0.2.19' }], ports: [{ port: 80, targetPort: 8080 }] };
+    await addService(shop, 'standby', spec, statics);
+    await shop.createPod('sorry', '10.244.0.9', { app: 'sorry' });
+    const backup = { backup: true, podSelector: { matchLabels: { app: 'sorry' } } };
+    await shop.create(realServerType, 'sorry', {
+      spec: { virtualServiceRef: { name: 'standby' }, ...backup },
+    });
+  }
 
   // A pool that has shrunk, an edit that is refused, and a drain under way.
   await shop.patch(addressPoolType, 'all', { spec: pool('192.0.2.10-192.0.2.19') });
@@ -90,10 +99,7 @@ export async function populate(environment: Environment, release: Release): Prom
   await until('the pod drains, and the edit is refused', async () => {
     const objects = await exportObjects(environment);
     const edited = objects.find((object) => nameOf(object) === 'VirtualService blog/edited');
-    return (
-      JSON.stringify(edited).includes('AddressNotInPool') &&
-      objects.some((object) => listAt(object, '.spec.endpoints').some(({ phase }) => phase === 'Draining'))
-    );
+    return JSON.stringify(edited).includes('AddressNotInPool') && hasDrainingPod(objects);
   });
   await untilQuiet(environment);
 }

@@ -72,6 +72,12 @@ export const conditionOf = (object: KubeObject | undefined, type: string): unkno
 export const addressesOf = (object: object | undefined): string[] =>
   listAt<{ ip: string }>(object as KubeObject | undefined, '.status.addresses').map(({ ip }) => ip);
 
+/** The phase of a backup is always Draining. */
+export const hasDrainingPod = (objects: readonly KubeObject[]): boolean =>
+  objects.some((object) =>
+    listAt(object, '.spec.endpoints').some(({ phase, backup }) => phase === 'Draining' && backup !== true),
+  );
+
 /** By `nameOf`. The uids show that no object was made anew. */
 export function summarize(objects: readonly KubeObject[]): Record<string, unknown> {
   return Object.fromEntries(
@@ -99,11 +105,12 @@ function contentOf(object: KubeObject): object | undefined {
     case 'RealServerSlice':
       return {
         ports: at('.spec.ports'),
-        endpoints: listAt(object, '.spec.endpoints').map(({ address, phase, podUID, deadline }) => ({
+        endpoints: listAt(object, '.spec.endpoints').map(({ address, phase, podUID, deadline, backup }) => ({
           address,
           phase,
           podUID,
           deadline,
+          backup,
         })),
       };
     case 'Service':

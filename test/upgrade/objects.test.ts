@@ -19,6 +19,7 @@ import {
   exportObjects,
   exportedTypes,
   fixtureOf,
+  hasDrainingPod,
   listHolders,
   nameOf,
   summarize,
@@ -76,7 +77,7 @@ for (const release of releases)
       await shop.endPod('web-3');
       await time.until(
         'the drain ends with its pod',
-        async () => !JSON.stringify(await shop.list(realServerSliceType)).includes('Draining'),
+        async () => !hasDrainingPod(await shop.list(realServerSliceType)),
       );
     });
   });

@@ -1,6 +1,6 @@
 /**
  * Runs in the lab: `state-scenarios.ts RELEASE_FOLDER`. A release serves each scenario, and what it has stored is copied
- * to `$LAB_SCRATCH`. Manifests use only what the first release knows, so that all releases record the same.
+ * to `$LAB_SCRATCH`. Most manifests use only what the first release knows, so that all releases record the same.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,9 +33,11 @@ import type { LabHost } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, startServers } from '../lab/traffic.ts';
 import { until } from '../support/until.ts';
+import { releases } from './releases.ts';
 import { labFolder, scenariosOf } from './state-fixtures.ts';
 
 const [releaseFolder = ''] = process.argv.slice(2);
+const release = path.basename(releaseFolder);
 const product = [process.execPath, path.join(releaseFolder, 'dist/lvs-operator.mjs')];
 const manifests = path.join(labFolder, 'manifests');
 const state = path.join(labFolder, 'state');
@@ -106,6 +108,14 @@ async function files(network: LabNetwork): Promise<void> {
   write('gone.yaml', pooled('a-gone', { addressFamilies: ['IPv4', 'IPv6'] }, [...rips, rip6]));
   write('echo.yaml', echo(rips));
   write('edited.yaml', edited('wrr'));
+  if (releases.indexOf(release) >= releases.indexOf('6caaf15'))
+    write(
+      'standby.yaml',
+      file(
+        pooled('standby', { ports: [{ port: 8080, targetPort: 80 }] }, [rips[0]]),
+        realServer('standby', rips[1], { backup: true }),
+      ),
+    );
   write(
     'services.yaml',
     file(
@@ -244,7 +254,7 @@ async function layer7(network: LabNetwork): Promise<void> {
 
 const scenarios = { files, cluster, failover, switch: layer7 };
 
-for (const name of scenariosOf(path.basename(releaseFolder))) {
+for (const name of scenariosOf(release)) {
   console.log(`# ${name}`);
   rmSync(labFolder, { recursive: true, force: true });
   mkdirSync(manifests, { recursive: true });
