@@ -46,4 +46,7 @@ export async function keepSourceNat(cluster: Cluster, test: TestContext): Promis
     assert.deepEqual(new Set(errors), new Set([undefined]));
   }
   await second.powerOn();
+  // The next scenario kills a pod, and needs the other one to serve.
+  await waitForChart(cluster);
+  for (const way of ['checked', 'cluster'] as const) await untilAllPodsRespond(cluster, way);
 }
