@@ -84,9 +84,9 @@ for (const release of earlierReleases)
     });
 
     it('control: the comparison sees an address that moves', async () => {
-      await shop.patch(virtualServiceType, 'outside', { spec: { addresses: [{ ip: '192.0.2.19' }] } });
+      await shop.patch(virtualServiceType, 'outside', { spec: { addresses: [{ ip: '192.0.2.18' }] } });
       await until('it has moved', async () =>
-        addressesOf(await shop.get(virtualServiceType, 'outside')).includes('192.0.2.19'),
+        addressesOf(await shop.get(virtualServiceType, 'outside')).includes('192.0.2.18'),
       );
       const name = 'VirtualService shop/outside';
       const [now, then] = [summarize(await exportObjects(environment))[name], expected[name]] as {
