@@ -225,13 +225,14 @@ export class Judge {
     const world = this.#world;
     const other = 3 - director;
     if (!world.directors[other - 1]?.isOn) return false;
-    const gain = (one: Service) => rate(world, one, other) - rate(world, one, director);
+    const own = (one: Service) => rate(world, one, director, true);
+    const gain = (one: Service) => rate(world, one, other) - own(one);
     // A route is withdrawn only if "all servers of a VIP fail", and "if all have the same fault, they keep their routes".
     const isRouteKept = (one: Service) =>
-      one.vip === service.vip && (rate(world, one, director) === 2 || rate(world, one, other) < 2);
+      one.vip === service.vip && (own(one) === 2 || rate(world, one, other) < 2);
     if (world.isRouted && world.services.some(isRouteKept)) return false;
     // A backup alone moves the VIPs only from a director that has nothing at all.
-    const isLost = world.services.every((one) => rate(world, one, director) < 1);
+    const isLost = world.services.every((one) => own(one) < 1);
     return (
       gain(service) > 0 &&
       rate(world, service, other) > (isLost ? 0 : 1) &&

@@ -129,15 +129,18 @@ function avoidsRefusals({ method, isTogether, spec }: Service, port: PortName | 
   return method === 'NAT' && !isTogether && isFree && (port === 'http' || port === 'https');
 }
 
-/** 2 if a director has a server of the service that passes, 1 if only a backup, and otherwise 0. */
-export function rate(world: World, service: Service, director: number): number {
+/**
+ * 2 if a director has a server of the service that passes, 1 if only a backup, and otherwise 0.
+ * @param isHolder a node without a check counts for the holder of the VIP, which cannot know that it has lost the node
+ */
+export function rate(world: World, service: Service, director: number, isHolder = false): number {
   const { machines, usesBackup } = expect(world, service, director);
   const isUp = ({ machine, state, weight }: Server) =>
     (state === 'Serving' || machines.includes(machine)) &&
     weight > 0 &&
     !isLeftOut(world, service, director, machine) &&
     passes(world, service, director, machine) &&
-    (!isUncheckedNode(service, machine) || reaches(world, director, machine));
+    (isHolder || !isUncheckedNode(service, machine) || reaches(world, director, machine));
   if (world.directors[director - 1].isDrained) return -1;
   const up = service.servers.filter(isUp);
   // A terminating pod serves only where the backup fails, so it is no better than that.
