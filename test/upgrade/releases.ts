@@ -13,6 +13,7 @@ const versions = [
   ['4448d51', '0.4.0'],
   ['553a870', '0.5.0'],
   ['6caaf15', '0.6.0'],
+  ['d481414', '0.7.0'],
 ] as const;
 
 export type Release = (typeof versions)[number][0];
