@@ -1,5 +1,6 @@
 /** Today's code opens the state directories that each release has written, and finds in them what the release had. */
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
@@ -77,7 +78,10 @@ function describeDirector(release: string, scenario: 'files' | 'cluster' | 'fail
 
   it(`${scenario}: the ledger is written as the release reads it`, () => {
     using copy = copyScenario(release, scenario);
-    assert.equal(encodeLedger(openDirector(copy).ledger), copy.read('ledger.json'));
+    const written = JSON.parse(encodeLedger(openDirector(copy).ledger));
+    // The order of the fields is free. A release computes the checksum of the body in the order that it finds.
+    const checksum = `sha256:${hash('sha256', JSON.stringify(written.body))}`;
+    assert.deepEqual(written, { ...JSON.parse(copy.read('ledger.json')), checksum });
   });
 }
 
