@@ -189,7 +189,8 @@ onRealServer(
 
     it('exits with 0 when all is well, with the live figures of directors and no others', async () => {
       hasDirectors = true;
-      await untilStatus('--live-timeout=0', (_, code) => code === 0);
+      // The controller writes the status of a pool at most once a second.
+      await untilStatus('--live-timeout=0', (out, code) => code === 0 && out.includes(' 5/90 '));
       for (const name of [a, b]) {
         const addresses = [{ type: 'InternalIP', address: '127.0.0.1' }];
         const daemonEndpoints = { kubeletEndpoint: { Port: kubelet.port } };
