@@ -79,9 +79,11 @@ function describeDirector(release: string, scenario: 'files' | 'cluster' | 'fail
   it(`${scenario}: the ledger is written as the release reads it`, () => {
     using copy = copyScenario(release, scenario);
     const written = JSON.parse(encodeLedger(openDirector(copy).ledger));
+    const released = JSON.parse(copy.read('ledger.json'));
     // The order of the fields is free. A release computes the checksum of the body in the order that it finds.
-    const checksum = `sha256:${hash('sha256', JSON.stringify(written.body))}`;
-    assert.deepEqual(written, { ...JSON.parse(copy.read('ledger.json')), checksum });
+    for (const { body, checksum } of [released, written])
+      assert.equal(checksum, `sha256:${hash('sha256', JSON.stringify(body))}`);
+    assert.deepEqual(written, { ...released, checksum: written.checksum });
   });
 }
 
