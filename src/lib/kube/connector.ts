@@ -14,7 +14,8 @@ export function connectorOf({ server, proxy, tls: material }: Credentials): () =
   const url = new URL(server);
   const address = addressOf(url);
   const secureContext = tls.createSecureContext({ ca, cert, key });
-  const servername = serverName ?? (net.isIP(address.host) === 0 ? address.host : undefined);
+  // As for kubectl, an empty name is none, and an IPv6 address may be in brackets.
+  const name = serverName?.replace(/^\[(.*)\]$/, '$1') || address.host;
   return () => {
     const tunnel = proxy === undefined ? undefined : openTunnel(new URL(proxy), url, ca, connectMs);
     const isPlain = url.protocol === 'http:';
@@ -25,7 +26,9 @@ export function connectorOf({ server, proxy, tls: material }: Credentials): () =
           ...address,
           socket: tunnel,
           secureContext,
-          servername,
+          // SNI cannot carry an address (RFC 6066), but the certificate must still be valid for it.
+          servername: net.isIP(name) === 0 ? name : '',
+          checkServerIdentity: (_, certificate) => tls.checkServerIdentity(name, certificate),
           rejectUnauthorized: !isUnverified,
         });
     const timer = setTimeout(() => socket.destroy(new Error(`no connection in ${connectMs} ms`)), connectMs);

@@ -1,4 +1,5 @@
 import { X509Certificate, createHash } from 'node:crypto';
+import { isIP } from 'node:net';
 import {
   checkServerIdentity,
   connect,
@@ -92,15 +93,15 @@ export function secure(
   then: (secure: SecureConnection) => void,
 ): void {
   const { settings, context, protocols } = tls;
+  const name = settings.serverName ?? target.ip;
   const socket = connect({
     socket: connection.socket,
     secureContext: context,
     rejectUnauthorized: !settings.insecureSkipVerify,
-    // Without a name there is no SNI, and the certificate must be for the address.
-    servername: settings.serverName ?? '',
+    // SNI cannot carry an address (RFC 6066), but the certificate must still be valid for it.
+    servername: isIP(name) === 0 ? name : '',
     host: target.ip,
-    checkServerIdentity: (_, certificate) =>
-      checkServerIdentity(settings.serverName ?? target.ip, certificate),
+    checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
     ALPNProtocols: protocols,
   });
   connection.onEnd(() => {

@@ -1,5 +1,6 @@
 /** Certificates for a test server, made on the spot: a private key in a repository ends up in somebody's trust store. */
 import { createSign, generateKeyPairSync } from 'node:crypto';
+import { isIPv4, isIPv6 } from 'node:net';
 
 export interface TestCertificate {
   /** PEM */
@@ -16,7 +17,7 @@ const basicConstraintsId = Buffer.from('0603551d13', 'hex');
 /**
  * An X.509 certificate (RFC 5280) for 127.0.0.1.
  * @param ends as UTCTime
- * @param others further IPv4 addresses
+ * @param others further addresses and DNS names. An IPv6 address needs all its 32 digits
  */
 export function makeCertificate(
   commonName: string,
@@ -26,9 +27,8 @@ export function makeCertificate(
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const name = sequence(der(0x31, sequence(commonNameId, der(0x0c, Buffer.from(commonName)))));
   const validity = sequence(utcTime('200101000000Z'), utcTime(ends));
-  const addresses = ['127.0.0.1', ...others].map((ip) => der(0x87, Buffer.from(ip.split('.').map(Number))));
   const extensions = sequence(
-    sequence(subjectAltNameId, der(0x04, sequence(...addresses))),
+    sequence(subjectAltNameId, der(0x04, sequence(...['127.0.0.1', ...others].map(generalName)))),
     sequence(basicConstraintsId, der(0x04, sequence(der(0x01, Buffer.from([0xff]))))),
   );
   const content = sequence(
@@ -48,6 +48,11 @@ export function makeCertificate(
     key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
     cert: `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`,
   };
+}
+
+function generalName(name: string): Buffer {
+  if (isIPv6(name)) return der(0x87, Buffer.from(name.replaceAll(':', ''), 'hex'));
+  return isIPv4(name) ? der(0x87, Buffer.from(name.split('.').map(Number))) : der(0x82, Buffer.from(name));
 }
 
 function utcTime(text: string): Buffer {

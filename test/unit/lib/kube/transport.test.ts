@@ -19,7 +19,7 @@ interface Rig {
   readonly transport: KubeTransport;
   readonly time: FakeTime;
   /** What a reading of the credentials gives; a test may change it. */
-  readonly identity: { headers: Record<string, string>; ca?: string; failure?: Error };
+  readonly identity: { headers: Record<string, string>; ca?: string; serverName?: string; failure?: Error };
   readonly reads: boolean[];
 }
 
@@ -37,7 +37,7 @@ async function open(t: TestContext, script: Script, options: RigOptions = {}): P
   const read = async (isRefused: boolean): Promise<Credentials> => {
     reads.push(isRefused);
     if (identity.failure !== undefined) throw identity.failure;
-    const tls = { isUnverified: false, ...(identity.ca === undefined ? {} : { ca: identity.ca }) };
+    const tls = { isUnverified: false, ca: identity.ca, serverName: identity.serverName };
     return { server: server.url, tls, headers: { ...identity.headers } };
   };
   const timers = options.hasFakeTimers === true ? time : systemTimers;
@@ -360,6 +360,26 @@ describe('rotation of credentials', () => {
     assert.equal(error.code, 'LVS_KUBE_UNREACHABLE');
     assert.match(error.message, /certificate/);
   });
+
+  for (const [serverName, isTrusted] of [
+    ['kubernetes', true],
+    ['192.0.2.1', true],
+    ['2001:db8::1', true],
+    ['[2001:db8::1]', true],
+    ['', true],
+    ['other', false],
+    ['192.0.2.2', false],
+    ['2001:db8::2', false],
+  ])
+    it(`${isTrusted ? 'trusts' : 'refuses'} the server with "${serverName}" as tls-server-name`, async (t) => {
+      const names = ['kubernetes', '192.0.2.1', '2001:0db8:0000:0000:0000:0000:0000:0001'];
+      const tls = makeCertificate('api', undefined, names);
+      const { transport, identity, server } = await open(t, greet, { tls });
+      Object.assign(identity, { ca: tls.cert, serverName });
+      if (isTrusted) await transport.request(get);
+      else assert.match((await failureOf(transport.request(get))).message, /does not match certificate/);
+      assert.equal(server.requests.length, isTrusted ? 1 : 0);
+    });
 
   it('lets a watch run on when new connections get another authority', async (t) => {
     let watch: ScriptedReply | undefined;

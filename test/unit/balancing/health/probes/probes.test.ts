@@ -14,6 +14,12 @@ import { OrderlyCloser } from '../../../../../src/balancing/health/probes/orderl
 
 const certificate = makeCertificate('server');
 const expired = makeCertificate('late', '210101000000Z');
+const named = makeCertificate('web', undefined, [
+  '192.0.2.1',
+  'web.example.org',
+  'my_web',
+  '*.pods.example.org',
+]);
 const trusting = { caBundle: certificate.cert };
 const blind = { insecureSkipVerify: true };
 const http = specOf({ http: {} });
@@ -325,6 +331,19 @@ describe('https', () => {
       server: good,
       outcome: 'passed',
     },
+    ...[
+      ['192.0.2.1', 'passed'],
+      ['WEB.example.org', 'passed'],
+      ['my_web', 'passed'],
+      ['a.pods.example.org', 'passed'],
+      ['192.0.2.2', 'CertificateNameMismatch'],
+      ['a.b.pods.example.org', 'CertificateNameMismatch'],
+    ].map(([serverName, outcome]) => ({
+      scenario: `${serverName} as serverName`,
+      spec: secure({ caBundle: named.cert, serverName }),
+      server: serveTls(named),
+      outcome,
+    })),
     {
       scenario: 'one that no trusted authority has signed',
       spec: secure({}),
