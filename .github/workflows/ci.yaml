@@ -82,7 +82,10 @@ jobs:
       - name: Image names are in lower case
         id: names
         run: echo "image=ghcr.io/$GITHUB_REPOSITORY" | tr '[:upper:]' '[:lower:]' >>"$GITHUB_OUTPUT"
-      - run: npm ci && npm run release -- --image "$IMAGE"
+      - run: npm ci
+      - name: The packages get the newest Node.js of their line
+        run: npm run check:node
+      - run: npm run release -- --image "$IMAGE"
         env:
           IMAGE: ${{ steps.names.outputs.image }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0

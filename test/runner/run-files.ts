@@ -15,10 +15,19 @@ async function fixSeed(): Promise<void> {
   configureGlobal({ seed: Number(process.env['LVS_FUZZ_SEED'] ?? 1) });
 }
 
+// The files are loaded one by one. Otherwise those that wait for the same module would all join the first one's suite.
+let loaded: Promise<unknown> = isBundled ? Promise.resolve() : fixSeed();
+
 for (const [index, file] of process.argv.slice(2).entries())
   suite(nameOfFile(index), async () => {
     // By itself, since the reporter is late: what the file prints must come behind it.
     before(() => void process.stdout.write(formatEvent(index, { kind: 'began' })));
-    if (!isBundled) await fixSeed();
-    await import(pathToFileURL(path.resolve(file)).href);
+    const [earlier, own] = [loaded, Promise.withResolvers<void>()];
+    loaded = own.promise;
+    try {
+      await earlier;
+      await import(pathToFileURL(path.resolve(file)).href);
+    } finally {
+      own.resolve();
+    }
   });
