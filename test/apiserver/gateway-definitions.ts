@@ -46,7 +46,7 @@ const parametersRef = struct(
   'kind',
   'name',
 );
-const address = struct({ type: withDefault(text, 'IPAddress'), value: text });
+const address = struct({ type: withDefault(text, 'IPAddress'), value: text, routability: text });
 
 const certificateRef = struct(
   { group: withDefault(text, ''), kind: withDefault(text, 'Secret'), namespace: text, name: text },
@@ -59,6 +59,7 @@ const listener = struct(
     port,
     protocol: text,
     hostname: text,
+    filters: anything,
     tls: struct({
       mode: withDefault(text, 'Terminate'),
       certificateRefs: list(certificateRef),
@@ -317,6 +318,7 @@ export function gatewayDefinitions(): Definition[] {
           tls: gatewayTls,
           allowedListeners: struct({ namespaces: struct({ from: text, selector: labelSelector }) }),
           infrastructure: struct({
+            routability: text,
             parametersRef,
             annotations: { type: 'object', additionalProperties: { type: 'string' } },
           }),

@@ -1,7 +1,14 @@
 import { isNamespaceAdmitted, readVirtualServiceStatus } from '#api';
 import { ipFamily, tryParseIpAddress, type IpFamily, type Problem } from '#base';
 import type { GatewayRecord } from '#cluster';
-import { addressesOf, readAnnotations, describeAnnotation, isAmong } from '../services/annotations.ts';
+import { lacksPublicAddress } from '#gateway';
+import {
+  addressesOf,
+  annotationKey,
+  readAnnotations,
+  describeAnnotation,
+  isAmong,
+} from '../services/annotations.ts';
 import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { gatewayServiceKeyOf } from './object-names.ts';
 
@@ -36,7 +43,18 @@ export function addressFields(gateway: GatewayRecord, available: readonly IpFami
   };
 }
 
+/** Names the addresses that a Gateway does not get, because we cannot keep other clients from them. */
+export function routabilityProblems({ restrictedRoutability = [] }: GatewayRecord): readonly Problem[] {
+  return restrictedRoutability.map((field) => ({
+    reason: 'UnsupportedAddress',
+    message:
+      `${field} asks for an address that only some clients can reach, which lvs-operator cannot ensure, so it is ` +
+      `not served. Remove that field, and list the clients in the annotation ${annotationKey('source-ranges')}.`,
+  }));
+}
+
 export function addressProblems(gateway: GatewayRecord): readonly Problem[] {
+  if (lacksPublicAddress(gateway)) return routabilityProblems(gateway);
   const odd = gateway.addresses.find(({ type }) => type !== 'IPAddress');
   if (odd !== undefined) {
     const message = `spec.addresses has an address of type ${odd.type}, and only IPAddress is supported.`;

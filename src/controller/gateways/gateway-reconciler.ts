@@ -36,6 +36,7 @@ import {
   holdsPlace,
   isEdited,
   isListenerSet,
+  lacksPublicAddress,
   validateListeners,
   limitsOfSwitches,
   needsSwitch,
@@ -285,7 +286,9 @@ export class GatewayReconciler {
       problems.push(...(this.#switches?.problemsOfPorts(key, desired.switchedPorts.length) ?? []));
     let result = done;
     const rejection = await catchRejection(async () => {
-      if (problems.length === 0) result = await this.#serve(gateway, desired, signal);
+      // Without a public address nothing is desired, and no other mistake may keep the previous objects serving.
+      if (problems.length === 0 || lacksPublicAddress(gateway))
+        result = await this.#serve(gateway, desired, signal);
       else if ((await this.#restrict(gateway, signal))?.isClosed === true) problems.push(closedByMistake);
     });
     const wanted = desired.objects.find(({ type }) => type === virtualServiceType);

@@ -19,7 +19,7 @@ import type {
   ListenerSetRecord,
   ListenerStatus,
 } from '#cluster';
-import { isOfIngress, needsSwitch, type AttachedListener } from '#gateway';
+import { isOfIngress, lacksPublicAddress, needsSwitch, type AttachedListener } from '#gateway';
 import { annotationKey } from '../services/annotations.ts';
 import { addressNotKept } from '../addresses/assign-addresses.ts';
 import { uninstalled } from '../status/uninstalled.ts';
@@ -31,6 +31,7 @@ import {
   remarkOnCertificates,
   type CertificateWorld,
 } from './certificate-status.ts';
+import { routabilityProblems } from './gateway-addresses.ts';
 import { isToNodes } from './gateway-objects.ts';
 import { obstacleOf, type ClusterParts } from './listener-obstacles.ts';
 import { fails, holds, withConditions, type DesiredCondition } from './own-conditions.ts';
@@ -59,6 +60,7 @@ export interface GatewayStatusInput {
 export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
   const { gateway, listeners, now } = input;
   const { generation, status } = gateway;
+  const isClosed = lacksPublicAddress(gateway);
   const accepted = acceptedCondition(input);
   const served = input.virtualService && readVirtualServiceStatus(input.virtualService);
   const ofDirectors = programmedCondition(input, accepted, served);
@@ -70,7 +72,10 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
     accepted,
     programmed,
     ...clients,
-    ...warningsCondition(readWarnings(served?.conditions ?? []).filter(isOfGateway)),
+    ...warningsCondition([
+      ...(isClosed ? [] : routabilityProblems(gateway)),
+      ...readWarnings(served?.conditions ?? []).filter(isOfGateway),
+    ]),
     ...clientCertificateConditions(gateway, input.certificates),
   ];
   const serving =
@@ -89,7 +94,7 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
   };
   return {
     conditions: withProgress(conditions, obstacle, { stored: status.conditions, now }),
-    addresses: addressesOf(status.addresses, served),
+    addresses: isClosed ? [] : addressesOf(status.addresses, served),
     listeners: listeners
       .filter(isOwn)
       .map((listener) => listenerStatus(listener, ofDirectors, input, gateway)),

@@ -26,6 +26,8 @@ export { findBackends, remarksOnAppProtocols, type Backend, type BackendWorld } 
 export { remarksOnCertificate } from './certificate-remarks.ts';
 export { endsTls, findCertificateRefs, type CertificateRights } from './certificates.ts';
 export {
+  claimsHosts,
+  lacksPublicAddress,
   validateListeners,
   keepsClientAddresses,
   needsSwitch,

@@ -6,7 +6,7 @@ import { validationOf } from './client-certificates.ts';
 import { commonHostnames, hostsAbove } from './hostnames.ts';
 import type { IngressAdmission } from './ingress-hosts.ts';
 import { isAcmeChallenge } from './ingress-paths.ts';
-import type { ValidatedListener } from './listeners.ts';
+import { claimsHosts, type ValidatedListener } from './listeners.ts';
 
 interface ListenerRoutes extends ValidatedListener {
   readonly routes: readonly ServedRoute[];
@@ -24,9 +24,9 @@ export function admitPassthrough(
     const asking = routes.filter(isOfIngress).filter(({ ingress }) => ingress.passthrough);
     if (asking.length === 0) return attached;
     const ofPort = new Set(
-      listeners.flatMap(({ listener: { port, hostname = '*' }, problem }) =>
-        port === listener.port && !problem ? hostname : [],
-      ),
+      listeners
+        .filter(claimsHosts)
+        .flatMap(({ listener: { port, hostname = '*' } }) => (port === listener.port ? hostname : [])),
     );
     const claims = routes
       .filter((route) => !isSolver(route))

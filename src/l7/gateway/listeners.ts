@@ -37,7 +37,7 @@ export interface ValidatedListener {
 }
 
 export type ListenerProblem = Problem<
-  'UnsupportedProtocol' | 'TooManyListeners' | 'ProtocolConflict' | 'HostnameConflict'
+  'UnsupportedProtocol' | 'UnsupportedValue' | 'TooManyListeners' | 'ProtocolConflict' | 'HostnameConflict'
 >;
 
 /** Ends the messages about a missing L7 switch. */
@@ -60,9 +60,10 @@ export function portNameOf({ protocol, port }: Pick<GatewayListener, 'protocol' 
 
 /** Validates each listener of a Gateway. An invalid one does not affect the others, unless they share its port. */
 export function validateListeners(
-  { listeners, quotas = defaultQuotas }: Pick<GatewayRecord, 'listeners' | 'quotas'>,
+  gateway: Pick<GatewayRecord, 'listeners' | 'quotas' | 'addresses' | 'restrictedRoutability'>,
   rules: ListenerRules,
 ): readonly ValidatedListener[] {
+  const { listeners, quotas = defaultQuotas } = gateway;
   const own = listeners.filter(({ origin }) => origin === undefined);
   const users = Map.groupBy(own, socketOf);
   const added = own.length < listeners.length ? new AddedListeners(own, rules, quotas) : undefined;
@@ -80,9 +81,40 @@ export function validateListeners(
         problemOfProtocol(listener, rules) ??
         (listener.origin
           ? added?.admit(listener)
-          : problemOfPort(listener, users.get(socketOf(listener)) ?? [], rules)),
+          : problemOfPort(listener, users.get(socketOf(listener)) ?? [], rules)) ??
+        problemOfProtection(listener, gateway),
     };
   });
+}
+
+/** Whether all addresses of a Gateway are meant for fewer clients than can reach a VIP. It then serves nobody. */
+export function lacksPublicAddress({
+  addresses,
+  restrictedRoutability,
+}: Pick<GatewayRecord, 'addresses' | 'restrictedRoutability'>): boolean {
+  return restrictedRoutability !== undefined && addresses.length === 0;
+}
+
+/** A protection that we cannot apply closes what it protects. */
+function problemOfProtection(
+  { hasFilters }: GatewayListener,
+  gateway: Parameters<typeof lacksPublicAddress>[0],
+): ListenerProblem | undefined {
+  if (lacksPublicAddress(gateway))
+    return { reason: 'UnsupportedValue', message: 'No address of its Gateway has a supported routability.' };
+  if (hasFilters !== true) return undefined;
+  const message =
+    'lvs-operator cannot run the filters of a listener, so it serves none of its clients. ' +
+    'Move the filters to the rules of its routes.';
+  return { reason: 'UnsupportedValue', message };
+}
+
+/**
+ * Whether a listener keeps its hosts from the wider listeners of its port. One that is closed for a protection does,
+ * because a route that is attached to both would otherwise serve its clients without that protection.
+ */
+export function claimsHosts({ problem }: ValidatedListener): boolean {
+  return problem === undefined || problem.reason === 'UnsupportedValue';
 }
 
 /** Whether a listener would take routes of this kind if the cluster had L7 switches. */

@@ -13,6 +13,7 @@ import {
   isOfIngress,
   listPasswordSecrets,
   mostPasswordSecrets,
+  claimsHosts,
   validateListeners,
   needsSwitch,
   remarksOnCertificate,
@@ -151,11 +152,9 @@ function listPorts(objects: ClusterObjects, ownAddresses: readonly IpAddress[]):
         port,
         binds: ownAddresses.map((ip) => formatSocket(ip, ownPort)).toSorted(),
         listeners: validateListeners(gateway, { hasSwitches: true })
-          .filter(
-            ({ listener, problem }) =>
-              listener.port === port && needsSwitch(listener) && problem === undefined,
-          )
-          .map(({ listener: { name } }) => ({ gateway, name })),
+          .filter(claimsHosts)
+          .filter(({ listener }) => listener.port === port && needsSwitch(listener))
+          .map(({ listener: { name }, problem }) => ({ gateway, name, isClosed: problem !== undefined })),
         drainMs: defaultDrainSettings.timeoutMs,
       };
     });

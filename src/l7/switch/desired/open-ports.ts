@@ -112,9 +112,11 @@ export function openPorts(
     };
   };
   const ports = world.ports.map((port) => {
-    const listeners = port.listeners.flatMap(({ gateway, name }) => {
+    const listeners = port.listeners.flatMap(({ gateway, name, isClosed }): readonly OpenListener[] => {
       const listener = gateway.listeners.find((one) => one.name === name);
-      return listener === undefined ? [] : withPassedHosts(open(gateway, listener), world);
+      if (listener === undefined) return [];
+      const opened = open(gateway, listener);
+      return isClosed === true ? [{ ...opened, isClosed }] : withPassedHosts(opened, world);
     });
     const policies = listeners.map(({ policy }) => policy);
     const isDirect = listeners.every(({ gateway }) => keepsClientAddresses(gateway));

@@ -41,6 +41,8 @@ export interface PortListener {
    * so that no other listener responds for them.
    */
   readonly certificates: readonly ServedCertificate[];
+  /** Set if it only claims its hosts, whatever its mode and certificates. */
+  readonly isClosed?: true;
   /** It is the same for all HTTPS listeners of a port. */
   readonly clientCheck?: ClientCheck | undefined;
 }
@@ -71,7 +73,7 @@ export function layOutPort(port: OpenPort, listeners: readonly PortListener[]): 
       return [hostname, socket === undefined || !isServing(listener) ? [] : [handOver(hostname, socket)]];
     }),
   );
-  const served = listeners.filter(({ mode }) => mode === 'Passthrough');
+  const served = serving.filter(({ mode }) => mode === 'Passthrough');
   return [
     { ...port, handOvers: first, served, certificates: undefined, by: 'Name', socket: undefined },
     ...[...sockets].map(([mode, socket]) => ({
@@ -85,8 +87,8 @@ export function layOutPort(port: OpenPort, listeners: readonly PortListener[]): 
   ];
 }
 
-function isServing({ mode, certificates }: PortListener): boolean {
-  return mode === 'HTTP' || mode === 'Passthrough' || certificates.length > 0;
+function isServing({ mode, certificates, isClosed }: PortListener): boolean {
+  return isClosed !== true && (mode === 'HTTP' || mode === 'Passthrough' || certificates.length > 0);
 }
 
 /** Listeners of other modes also claim their hosts here, but without routes. */

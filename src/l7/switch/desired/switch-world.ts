@@ -41,7 +41,12 @@ export interface BoundPort {
   /** `198.51.100.1:8080` */
   readonly binds: readonly string[];
   /** The listeners that are served. With manifest files, several Gateways can share a port. */
-  readonly listeners: readonly { readonly gateway: GatewayRecord; readonly name: string }[];
+  readonly listeners: readonly {
+    readonly gateway: GatewayRecord;
+    readonly name: string;
+    /** Whether it only keeps its hosts from the other listeners. */
+    readonly isClosed?: boolean;
+  }[];
   /** The drain timeout for Gateways that set none in a policy. */
   readonly drainMs: number;
 }

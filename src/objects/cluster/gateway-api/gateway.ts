@@ -57,7 +57,10 @@ export interface GatewayRecord extends GatewayObject {
   /** Only the annotations of our API group. */
   readonly annotations: Readonly<Record<string, string>>;
   readonly className: string;
+  /** The entries of `spec.addresses` that any client may reach. */
   readonly addresses: readonly GatewayAddress[];
+  /** The fields that ask for an address which only some clients can reach, such as `spec.addresses[0].routability`. */
+  readonly restrictedRoutability?: readonly string[];
   readonly listeners: readonly GatewayListener[];
   readonly parametersRef: ParametersRef | undefined;
   readonly tls: GatewayTls;
@@ -111,6 +114,8 @@ export interface GatewayListener {
   readonly allowedKinds: readonly RouteKind[];
   /** Undefined if the listener has no `tls` field. */
   readonly tls: ListenerTls | undefined;
+  /** Set if it has `filters` (GEP-5224), such as a login for all its routes. We cannot run them. */
+  readonly hasFilters?: true;
   /** Set if it comes from a ListenerSet. Its name is then `NAMESPACE/SET/LISTENER`. */
   readonly origin?: { readonly set: ListenerSetRecord; readonly name: string };
 }
@@ -182,7 +187,7 @@ export function parseGateway(object: KubeObject): GatewayRecord {
       Object.entries(textMapOf(metadata['annotations'])).filter(([key]) => key.startsWith(`${apiGroup}/`)),
     ),
     className: textOf(spec['gatewayClassName']) ?? '',
-    addresses: listOf(spec['addresses']).map(parseAddress),
+    ...parseSpecAddresses(spec),
     listeners: listOf(spec['listeners']).map((listener) =>
       parseListener(fieldsOf(listener), metadata.namespace ?? ''),
     ),
@@ -281,13 +286,30 @@ function parseRef(ref: unknown, ownNamespace: string): ReferredObject {
   };
 }
 
+/** Anybody who has a route can reach a VIP, so it meets only the widest `routability`, or none. */
+function parseSpecAddresses(spec: Fields): Pick<GatewayRecord, 'addresses' | 'restrictedRoutability'> {
+  const isPublic = (owner: unknown): boolean =>
+    ['', 'External', 'Public'].includes(textOf(fieldsOf(owner)['routability']) ?? '');
+  // GEP-1651 has one field for the whole Gateway, and its successor GEP-5093 one for each address.
+  if (!isPublic(spec['infrastructure']))
+    return { addresses: [], restrictedRoutability: ['spec.infrastructure.routability'] };
+  const entries = listOf(spec['addresses']);
+  const restrictedRoutability = entries.flatMap((entry, index) =>
+    isPublic(entry) ? [] : `spec.addresses[${index}].routability`,
+  );
+  return {
+    addresses: entries.filter(isPublic).map(parseAddress),
+    ...(restrictedRoutability.length > 0 && { restrictedRoutability }),
+  };
+}
+
 function parseAddress(address: unknown): GatewayAddress {
   const { type, value } = fieldsOf(address);
   return { type: textOf(type) ?? 'IPAddress', value: textOf(value) ?? '' };
 }
 
 function parseListener(
-  { name, port, protocol, hostname, allowedRoutes, tls }: Fields,
+  { name, port, protocol, hostname, allowedRoutes, tls, filters }: Fields,
   namespace: string,
 ): GatewayListener {
   const { namespaces, kinds } = fieldsOf(allowedRoutes);
@@ -299,7 +321,14 @@ function parseListener(
     allowedNamespaces: parseNamespaces(fieldsOf(namespaces)),
     allowedKinds: listOf(kinds).map(parseRouteKind),
     tls: tls === undefined ? undefined : parseTls(fieldsOf(tls), namespace),
+    ...(!isEmpty(filters) && { hasFilters: true }),
   };
+}
+
+/** Templates and the defaults of a CRD can leave `{}` or `{ requests: [] }`. */
+function isEmpty(value: unknown): boolean {
+  if (Array.isArray(value)) return value.length === 0;
+  return Object.values(fieldsOf(value)).every(isEmpty);
 }
 
 /** @param namespace of the Gateway, which is the default */
