@@ -8,11 +8,15 @@ const vpnOf = (command: string) =>
   [`-N vpn`, '-A vpn -s 100.64.0.0/10 ! -i tun0 -j DROP', '-A INPUT -j vpn']
     .map((rule) => `${command} ${rule}`)
     .join('\n');
+const dnatOf = (command: string) =>
+  `${command} -t nat -A PREROUTING -m addrtype --dst-type LOCAL -p tcp --dport 80 -j DNAT --to-destination 198.51.100.99`;
 const hintOf = (command: string) => `${command} -t mangle -N KUBE-IPTABLES-HINT`;
 
 for (const [name, backend, ...rules] of [
   ['a firewall in nft and a VPN in legacy', 'nft', firewallOf('iptables-nft'), vpnOf('iptables-legacy')],
   ['a firewall in legacy and a VPN in nft', 'legacy', firewallOf('iptables-legacy'), vpnOf('iptables-nft')],
+  ['DNAT in legacy and a VPN in nft', 'legacy', dnatOf('iptables-legacy'), vpnOf('iptables-nft')],
+  ['DNAT in nft and a VPN in legacy', 'nft', dnatOf('iptables-nft'), vpnOf('iptables-legacy')],
   [
     "the kubelet's hint in legacy and a VPN in nft",
     'legacy',

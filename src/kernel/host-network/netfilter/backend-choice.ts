@@ -1,5 +1,6 @@
 import { isLvsError } from '#base';
 import { parseForeignTables } from '../firewall/foreign-tables.ts';
+import { findDenyingChains } from '../firewall/host-firewall.ts';
 import { ownChainPattern } from '../own-chains.ts';
 import { findOwnRules } from '../rules/saved-rules.ts';
 import { ipFamilies, type IptablesCommands } from './iptables-commands.ts';
@@ -13,6 +14,8 @@ export interface BackendUse {
   readonly hasHint: boolean;
   /** Whether a firewall there lets no client or response pass unless we open it. */
   readonly isClosing: boolean;
+  /** Whether PREROUTING leads to DNAT, as for Docker's ports. We can keep that from the VIPs only in its own backend. */
+  readonly hasDnat: boolean;
 }
 
 export function readBackendUse(commands: IptablesCommands, backend: NetfilterBackend): BackendUse {
@@ -33,6 +36,7 @@ export function readBackendUse(commands: IptablesCommands, backend: NetfilterBac
     ),
     hasHint: has(/^:KUBE-IPTABLES-HINT /m),
     isClosing,
+    hasDnat: tables.some((one) => findDenyingChains(one).includes('PREROUTING')),
   };
 }
 
@@ -48,8 +52,8 @@ function saveOrNothing(commands: IptablesCommands, backend: NetfilterBackend): r
 }
 
 /**
- * Chooses where our rules are, else by the kubelet's hint, else nft if it has rules. But if the only firewall is in
- * legacy, no client is served from nft, and earlier releases have served them.
+ * Chooses the backend in which the rules of other programs could harm our clients, because only there can we open a
+ * firewall or precede a DNAT rule. docs/reference/kube-proxy.md lists the signs in their order.
  * @param host the backend of plain `iptables`
  */
 export function chooseBackend(
@@ -59,10 +63,14 @@ export function chooseBackend(
   const legacy = read('legacy');
   if (host === 'nft' && !Object.values(legacy).includes(true)) return host;
   const nft = read('nft');
-  const by = (sign: keyof BackendUse): NetfilterBackend | undefined =>
+  const onlyWith = (sign: keyof BackendUse): NetfilterBackend | undefined =>
     legacy[sign] === nft[sign] ? undefined : nft[sign] ? 'nft' : 'legacy';
-  if (legacy.hasOurs || nft.hasOurs) return by('hasOurs') ?? host;
-  if (by('isClosing') === 'legacy') return 'legacy';
-  if (nft.hasRules && !legacy.isClosing) return by('hasHint') ?? 'nft';
-  return by('hasHint') ?? (legacy.hasRules ? 'legacy' : host);
+  if (legacy.hasOurs || nft.hasOurs) return onlyWith('hasOurs') ?? host;
+  if (onlyWith('isClosing') === 'legacy') return 'legacy';
+  return (
+    onlyWith('hasHint') ??
+    (legacy.isClosing ? 'legacy' : onlyWith('isClosing')) ??
+    onlyWith('hasDnat') ??
+    (onlyWith('hasRules') === 'legacy' ? 'legacy' : host)
+  );
 }
