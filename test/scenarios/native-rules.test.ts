@@ -53,6 +53,42 @@ test('bans and allow-lists hold beside rules that iptables prints wrongly or not
       'FirewallRestricts',
       unread,
     ],
+    [
+      [`${add} 'ip saddr . tcp dport { ${client} . 80 } accept'`, drop],
+      true,
+      false,
+      'FirewallRestricts',
+      unread,
+    ],
+    [
+      [`${add} 'ct state new meta l4proto . th dport { tcp . 22, udp . 53 } accept'`, drop],
+      true,
+      true,
+      unread,
+    ],
+    [
+      [`${add} 'ip saddr ${client} meta l4proto . th dport { tcp . 80 } accept'`, drop],
+      true,
+      false,
+      'FirewallRestricts',
+      unread,
+    ],
+    [[`${add} 'tcp dport 80 jump { ip saddr ${client} accept; }'`, drop], true, false],
+    [[`${add} 'ct state vmap { established : accept, invalid : drop }'`, drop], true, true, unread],
+    [
+      [`${add} 'ip saddr ${client} ct state vmap { new : accept }'`, drop],
+      true,
+      false,
+      'FirewallRestricts',
+      unread,
+    ],
+    // The reader must not take the byte of the option for a port, and fail over its length.
+    [
+      [`${add} 'tcp dport 22 tcp option maxseg exists accept'`, `${add} 'ip saddr ${banned} drop'`, drop],
+      true,
+      false,
+      unread,
+    ],
     [[native, 'iptables -A INPUT -p tcp --syn -j REJECT'], true, true, unread],
     [[native, 'iptables -A INPUT -p tcp --dport 70:90 -j DROP'], false, false, 'FirewallClosed', unread],
   ]) {

@@ -12,10 +12,32 @@ interface Exception {
   readonly why: string;
 }
 
-const [v020, v030, v040, v050, v060] = ['ca8c528', '084eba8', '4448d51', '553a870', '6caaf15'] as const;
+const [v020, v030, v040] = ['ca8c528', '084eba8', '4448d51'] as const;
+const [v050, v060, v070] = ['553a870', '6caaf15', 'd481414'] as const;
 
 /** `setUp` names a test in `outcomes`, and `was` is the part of its outcome that those releases had instead. */
 export const outcomeExceptions: readonly (Exception & { readonly setUp: string; readonly was: Outcome })[] = [
+  {
+    setUp: 'a login on a listener, and an address for the cluster alone',
+    releases: [v070],
+    was: { behindLogin: true, insideCluster: true },
+    ground: 'security fix',
+    why: 'The fields filters and routability were ignored, so clients were served whom they keep out.',
+  },
+  {
+    setUp: 'an allow-list of pairs in nft',
+    releases: [v060, v070],
+    was: { stranger: true },
+    ground: 'security fix',
+    why: 'The director took the pairs of address and port for ports, and opened the listed port to everybody.',
+  },
+  {
+    setUp: 'a ban of nft that iptables lists as a catch-all',
+    releases: [v060, v070],
+    was: { stranger: true },
+    ground: 'security fix',
+    why: 'iptables prints the rule without its condition, so the director passed it like the end of a firewall.',
+  },
   ...['an allow-list without a port', 'an allow-list in a chain'].map((setUp) => ({
     setUp,
     releases: [v050],

@@ -24,11 +24,23 @@ for (const [name, rules] of Object.entries({
     `nft add rule ip filter INPUT ip saddr { ${office}, 192.0.2.9 } tcp dport 80 accept`,
     '-A INPUT -i eth0 -j DROP',
   ],
+  'an allow-list of pairs in nft': [
+    `nft add rule ip filter INPUT ip saddr . tcp dport { ${office} . 80, 192.0.2.9 . 80 } accept`,
+    '-A INPUT -i eth0 -j DROP',
+  ],
+  'a ban of nft that iptables lists as a catch-all': [
+    `-A INPUT -s ${office} -j ACCEPT`,
+    'nft add rule ip filter INPUT th dport != 22-25 drop',
+  ],
+  'ports of two protocols in nft': [
+    'nft add rule ip filter INPUT meta l4proto . th dport { tcp . 22, udp . 53 } accept',
+    '-A INPUT -i eth0 -j DROP',
+  ],
 }))
   compareOutcomes(name, {
     ...(name === 'an allow-list without a port' && { isInCi: true }),
     ...(name.includes('nft') && { releases: releasesSince('6caaf15') }),
-    right: { office: true, stranger: false },
+    right: { office: true, stranger: name.startsWith('ports') },
     setUp: async (program, context) => {
       const { network, isServed } = await layOutHosts(context);
       const vip = network.vip4(0);

@@ -12,6 +12,7 @@ import {
   listClauses,
   listInterfaces,
   namesPort,
+  selects,
   shareInterface,
   sharePath,
   type Clause,
@@ -106,6 +107,16 @@ function findSparedWholly(sparing: Clause, denial: Clause): Destinations {
     : subtract(sparing.destinations, sparing.partlyReturned);
 }
 
+/** Whether a clause takes all clients of some unknown ports. It chooses no clients, and so is no allow-list. */
+function sparesUnknownPorts(sparing: Clause, denial: Clause): boolean {
+  return (
+    selects(sparing, 'SomePorts') &&
+    !selects(sparing, 'Sources', 'OtherSources', 'Rate', 'Unknown') &&
+    coversInterfaces(sparing, denial) &&
+    sparing.partlyReturned.length === 0
+  );
+}
+
 export const opensPort = (one: Clause): boolean => one.verdict === 'Accept' && namesPort(one);
 
 /**
@@ -114,7 +125,9 @@ export const opensPort = (one: Clause): boolean => one.verdict === 'Accept' && n
  */
 function findWithheld(catchAll: Clause, clauses: readonly Clause[]): Destinations {
   const index = clauses.indexOf(catchAll);
-  const sparing = listSparing(catchAll, clauses.slice(0, index));
+  const sparing = listSparing(catchAll, clauses.slice(0, index)).filter(
+    (one) => !sparesUnknownPorts(one, catchAll),
+  );
   const choosing = listInterfaces(catchAll).some(({ isNegated }) => isNegated)
     ? [catchAll]
     : [...sparing, ...clauses.slice(index).filter(opensPort)];

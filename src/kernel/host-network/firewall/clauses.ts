@@ -163,7 +163,7 @@ export function selects({ conditions }: Conditional, ...selections: readonly Sel
 }
 
 export const isSelective = (one: Conditional): boolean =>
-  selects(one, 'Sources', 'OtherSources', 'Rate', 'Unknown');
+  selects(one, 'Sources', 'OtherSources', 'Rate', 'SomePorts', 'Unknown');
 
 export const namesPort = ({ conditions }: Conditional): boolean =>
   conditions.some((one) => one.on === 'ports' && !one.isNegated);

@@ -58,7 +58,7 @@ export function listFindings(arrival: Arrival): readonly Finding[] {
     if (
       clause.verdict !== 'Deny' ||
       !matchesInterface(clause, device) ||
-      selects(clause, 'Sources', 'Rate', 'Unknown')
+      selects(clause, 'Sources', 'Rate', 'SomePorts', 'Unknown')
     )
       continue;
     const sparing = listSparing(clause, firewall.reachable.slice(0, index));

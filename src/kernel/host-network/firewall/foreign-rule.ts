@@ -15,9 +15,11 @@ export type Interval<Point> = readonly [first: Point, last: Point];
  * - `Everybody`: it tests something that holds for all clients, such as `--dst-type LOCAL`.
  * - `Sources`, `OtherSources`: some addresses, or all but some.
  * - `Rate`: any client, up to the rate of `-m limit`.
+ * - `SomePorts`: all clients, but the parser cannot tell of which ports.
  * - `Unknown`: the parser cannot tell.
  */
-export type Selection = 'Nobody' | 'Everybody' | 'Sources' | 'OtherSources' | 'Rate' | 'Unknown';
+export type Selection =
+  'Nobody' | 'Everybody' | 'Sources' | 'OtherSources' | 'Rate' | 'SomePorts' | 'Unknown';
 
 export type Condition =
   | ({ readonly on: '-i' | '-o' | '-p' | 'destination' } & Match<string>)
@@ -42,6 +44,9 @@ export const unreadableVerdict = 'UNREADABLE';
 
 /** The module that stands for unreadable matches which iptables may have shown when our jumps were placed. */
 export const unreadableOld = 'unreadable-old';
+
+/** The module that stands for an unreadable match of nothing but the protocol and the destination port. */
+export const unreadablePorts = 'unreadable-ports';
 
 /** Whether it is a jump of ours past the catch-all behind it. Only those have a comment. */
 export const isOpeningJump = ({ modules, target }: ForeignRule): boolean =>
@@ -108,6 +113,7 @@ function parseOption(option: string, match: Match<string>): Condition | Selectio
     case '-p':
       return { on: option, ...match };
     case '-m':
+      if (value === unreadablePorts) return 'SomePorts';
       return knownModules.has(value) ? undefined : 'Unknown';
     case '-d':
     case '--dst-range':

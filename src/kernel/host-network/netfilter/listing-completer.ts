@@ -37,7 +37,11 @@ export class ListingCompleter {
   *completeSave(family: IpFamily, table: TableName | undefined, { result, read }: Output): Steps<string> {
     const hasSets = (name: TableName): boolean =>
       result?.stdout.includes(`*${name}\n`) === true && this.unreadable.hasSets(nftFamilies[family], name);
-    if (!meetsNativeRule(result) && !(table === undefined ? tableNames : [table]).some(hasSets)) {
+    const isRight =
+      !meetsNativeRule(result) &&
+      !(table === undefined ? tableNames : [table]).some(hasSets) &&
+      !(yield* this.#misprintsFilter(family, read()));
+    if (isRight) {
       const text = read();
       this.unreadable.forget(
         (one) => one.family === nftFamilies[family] && one.table === (table ?? one.table),
@@ -60,7 +64,7 @@ export class ListingCompleter {
     if (meetsNativeRule(result)) return yield* this.#listAround(family, table, names);
     const chains = yield* cutTable(table, read());
     const place = { family: nftFamilies[family], table };
-    const misprinted = this.unreadable.listMisprinted(place.family, table, names);
+    const misprinted = this.unreadable.listMisprinted(place.family, table, chains);
     this.unreadable.forget(
       (one) =>
         one.family === place.family &&
@@ -75,6 +79,13 @@ export class ListingCompleter {
       else chains.set(name, chain);
     }
     return chains;
+  }
+
+  *#misprintsFilter(family: IpFamily, saved: string): Steps<boolean> {
+    const start = saved.indexOf('*filter\n');
+    if (start < 0) return false;
+    const chains = yield* cutTable('filter', saved.slice(start, saved.indexOf('\nCOMMIT', start) + 1));
+    return this.unreadable.listMisprinted(nftFamilies[family], 'filter', chains).length > 0;
   }
 
   *#listAll(family: IpFamily, table: TableName): Steps<SavedChains> {

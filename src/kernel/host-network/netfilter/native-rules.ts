@@ -79,8 +79,11 @@ export function decodeNativeRule(message: MessageReader): NativeRule | undefined
   let verdict: NativeRule['verdict'];
   for (const { name, data } of listExpressions(message)) {
     if (isStateLoaded && name === 'lookup') set = data(NFTA_LOOKUP_SET)?.string('set');
-    if (isStateLoaded && (name === 'bitwise' || name === 'cmp'))
-      states |= data(name === 'cmp' ? NFTA_CMP_DATA : NFTA_BITWISE_MASK, NFTA_DATA_VALUE)?.u32('states') ?? 0;
+    if (isStateLoaded && (name === 'bitwise' || name === 'cmp')) {
+      const value = data(name === 'cmp' ? NFTA_CMP_DATA : NFTA_BITWISE_MASK, NFTA_DATA_VALUE);
+      // A longer value is a concatenation, and an error here would hide the whole table.
+      if (value?.bytes('states').length === 4) states |= value.u32('states');
+    }
     const key = name === 'ct' ? data(NFTA_CT_KEY)?.u32be('key') : undefined;
     isStateLoaded = key === NFT_CT_STATE;
     if (key === NFT_CT_MARK || name === 'connlimit') return { states: NEW, verdict: undefined };
@@ -101,6 +104,10 @@ export function decodeStateElements(message: MessageReader): readonly NativeRule
     verdict: readVerdict(element, NFTA_SET_ELEM_DATA),
   }));
 }
+
+/** Whether an element of a map of states may let a new connection pass. The element `*` names no state. */
+export const mayAdmitNew = ({ states, verdict }: NativeRule): boolean =>
+  verdict !== 'Deny' && (states === 0 || (states & NEW) !== 0);
 
 /** Replaces a lookup by one rule for each verdict. */
 export function resolveSet(rule: NativeRule, elements: readonly NativeRule[]): readonly NativeRule[] {

@@ -1,21 +1,24 @@
 /**
  * Prints a rule of nf_tables about as iptables would, for a chain that iptables refuses to list. It covers what decides
- * who passes a firewall. Any other condition becomes `-m unreadable`, which may select any clients.
+ * who passes a firewall. A condition that it cannot print exactly becomes `-m unreadable`, which may select any clients.
  */
 import type { MessageReader } from '#netlink';
-import { unreadableVerdict } from '../firewall/foreign-rule.ts';
-import { descend, listExpressions, listItems, type Expression } from './native-rules.ts';
+import { unreadablePorts, unreadableVerdict } from '../firewall/foreign-rule.ts';
+import { countConditions } from './misprints.ts';
+import { descend, listExpressions, type Expression } from './native-rules.ts';
 import { NFGENMSG_LENGTH } from './nftables-events.ts';
 
 export interface PrintedRule {
   readonly handle: bigint;
-  /** Without `-A CHAIN`. A set of ports stands as `--dports @NAME`. */
+  /** Without `-A CHAIN`. A set of ports stands as `--dports @NAME`, with its name encoded as in a URL. */
   readonly text: string;
   readonly target: string | undefined;
+  /** The map that gives its verdict, if its key is the state of conntrack alone. */
+  readonly stateMap?: string | undefined;
   /** Whether iptables has written it, to accept by the state of conntrack. Nearly every firewall has such a rule. */
   readonly isIptablesFirewall: boolean;
-  /** iptables prints such a rule without that condition, and reports no error. */
-  readonly hasSet: boolean;
+  /** See `countConditions`. */
+  readonly conditions: number;
 }
 
 export const unreadable = '-m unreadable';
@@ -26,20 +29,33 @@ const syn = '--tcp-flags FIN,SYN,RST,ACK SYN';
 // include/uapi/linux/netfilter/nf_tables.h and nf_tables_compat.h
 export const NFTA_RULE_HANDLE = 3;
 const NFTA_RULE_USERDATA = 7;
-const NFTA_SET_ELEM_LIST_ELEMENTS = 3;
-const NFTA_SET_ELEM = { KEY: 1, FLAGS: 3 } as const;
-const NFTA_META_KEY = 2;
-const NFTA_LOOKUP = { SET: 1, DREG: 3, FLAGS: 5 } as const;
-const NFTA_RANGE = { OP: 2, FROM: 3, TO: 4 } as const;
+const NFTA_LOOKUP = { SET: 1, SREG: 2, DREG: 3, FLAGS: 5 } as const;
+const NFTA_RANGE = { SREG: 1, OP: 2, FROM: 3, TO: 4 } as const;
 const NFTA_PAYLOAD = { BASE: 2, OFFSET: 3, LEN: 4 } as const;
-const NFTA_CMP = { OP: 2, DATA: 3 } as const;
+const NFTA_BITWISE = { SREG: 1, DREG: 2, MASK: 4, XOR: 5 } as const;
+const NFTA_CMP = { SREG: 1, OP: 2, DATA: 3 } as const;
 const NFTA_COMPAT = { NAME: 1, INFO: 3 } as const;
 const NFTA_VERDICT = { CODE: 1, CHAIN: 2 } as const;
-const [NFTA_CT_KEY, NFTA_BITWISE_MASK, NFTA_IMMEDIATE_DATA] = [2, 4, 2];
+const [NFTA_LOAD_DREG, NFTA_META_KEY, NFTA_CT_KEY, NFTA_IMMEDIATE_DATA, NFTA_NAT_TYPE] = [1, 2, 2, 2, 1];
 const [NFTA_DATA_VALUE, NFTA_DATA_VERDICT] = [1, 2];
-const [NFT_CMP_NEQ, NFT_GOTO, NFPROTO_IPV4] = [1, -4, 2];
+const [NFT_CMP_NEQ, NFT_GOTO, NFPROTO_IPV4, NFT_REG_VERDICT, NFT_NAT_DNAT] = [1, -4, 2, 0, 1];
 
 type Field = '-i' | '-o' | '-p' | '--dport' | '--tcp-flags' | 'state';
+
+/** A value that a rule has put into a register, to test it next. Several in a row are a concatenation. */
+interface Load {
+  /** Undefined for anything else, such as an address. */
+  readonly field: Field | undefined;
+  readonly register: number | undefined;
+  /** The bits that it keeps. `Other` stands for any other arithmetic. */
+  readonly mask?: Buffer | 'Other';
+}
+
+interface Verdict {
+  readonly option: '-j' | '-g';
+  readonly target: string | undefined;
+  readonly stateMap?: string | undefined;
+}
 
 const metaFields: Readonly<Record<number, Field>> = { 6: '-i', 7: '-o', 16: '-p' };
 const verdicts: Readonly<Record<number, string>> = { 0: 'DROP', 1: 'ACCEPT', [-5]: 'RETURN' };
@@ -51,148 +67,194 @@ const protocols: Readonly<Record<number, string>> = {
   132: 'sctp',
 };
 const statements: Readonly<Record<string, string>> = {
-  reject: 'REJECT',
+  masq: 'MASQUERADE',
   queue: 'NFQUEUE',
   redir: 'REDIRECT',
+  reject: 'REJECT',
 };
-/** These let every packet go on. */
-const passing: ReadonlySet<string> = new Set(['counter', 'log', 'masq', 'nat', 'notrack']);
+/** These test nothing. The first five only load a value or set one. */
+const passing: ReadonlySet<string> = new Set(
+  'bitwise ct immediate meta payload counter log notrack'.split(' '),
+);
 
 export function printNativeRule(message: MessageReader): PrintedRule {
+  const attribute = (type: number) => descend(message.attributes(NFGENMSG_LENGTH, 'rule'), type);
+  const { matches, verdict, hasIptablesState } = readExpressions(message);
+  if (attribute(NFTA_RULE_USERDATA) !== undefined) matches.push(comment);
+  const target = verdict?.target;
+  const words = [
+    ...new Set(matches.map((match) => match ?? unreadable)),
+    target && `${verdict.option} ${target}`,
+  ];
+  return {
+    handle: toBuffer(attribute(NFTA_RULE_HANDLE)).readBigUInt64BE(),
+    text: words.filter(Boolean).join(' '),
+    target,
+    stateMap: verdict?.stateMap,
+    isIptablesFirewall: hasIptablesState && target === 'ACCEPT',
+    conditions: countConditions(message),
+  };
+}
+
+/** Nothing here may throw for a value of an unexpected length, because the whole chain would then seem to be gone. */
+function readExpressions(message: MessageReader) {
   const matches: (string | undefined)[] = [];
-  let field: Field | undefined;
-  let mask: Buffer | undefined;
-  let verdict: { readonly option: string; readonly target: string | undefined } | undefined;
-  let [hasIptablesState, hasSet] = [false, false];
+  let loads: readonly Load[] = [];
+  let verdict: Verdict | undefined;
+  let [hasIptablesState, hasVerdictMap, isRewritten] = [false, false, false];
   for (const expression of listExpressions(message)) {
     const { name, data } = expression;
-    if (name === 'meta' || name === 'payload' || name === 'ct')
-      [field, mask] = [readField(expression, message.u8(0) === NFPROTO_IPV4), undefined];
-    else if (name === 'bitwise') mask = toBuffer(data(NFTA_BITWISE_MASK, NFTA_DATA_VALUE));
-    else if (name === 'cmp') matches.push(printComparison(expression, field, mask));
-    else if (name === 'range') matches.push(printRange(expression, field));
-    else if (name === 'lookup') {
-      hasSet = true;
-      const isMap = data(NFTA_LOOKUP.DREG) !== undefined;
-      // A map of verdicts may admit some clients and ban others. One by state only bans.
-      if (isMap) verdict = { option: '-j', target: field === 'state' ? 'DROP' : unreadableVerdict };
-      const not = data(NFTA_LOOKUP.FLAGS)?.u32be('flags') === 1 ? '! ' : '';
-      const set = data(NFTA_LOOKUP.SET)?.string('set');
-      matches.push(field === '--dport' && !isMap ? `${not}--dports @${set}` : undefined);
-    } else if (name === 'match') {
+    const number = (type: number) => data(type)?.u32be(name);
+    const own = readVerdict(expression);
+    if (name === 'cmp') matches.push(printComparison(expression, loads, matches.includes('-p tcp')));
+    else if (name === 'range') matches.push(printRange(expression, loads));
+    else if (name === 'lookup') matches.push(printLookup(expression, loads));
+    else if (name === 'match') {
       const printed = printMatch(
         data(NFTA_COMPAT.NAME)?.string('match') ?? '',
         toBuffer(data(NFTA_COMPAT.INFO)),
       );
       hasIptablesState ||= printed?.includes('--state') === true;
       matches.push(printed);
-    } else if (name === 'immediate') verdict = readVerdict(expression) ?? verdict;
-    else if (name === 'target') verdict = { option: '-j', target: data(NFTA_COMPAT.NAME)?.string('target') };
-    else if (name in statements) verdict = { option: '-j', target: statements[name] };
-    else if (!passing.has(name)) matches.push(undefined);
+    } else if (own === undefined && !passing.has(name)) matches.push(undefined);
+    // What follows a map of verdicts applies only to the packets for which that says `continue`.
+    if (!hasVerdictMap) verdict = own ?? readMap(expression, loads) ?? verdict;
+    hasVerdictMap ||= name === 'lookup' && number(NFTA_LOOKUP.DREG) === NFT_REG_VERDICT;
+    // After `tcp dport set 80`, a header no longer is what the client has sent.
+    isRewritten ||= name === 'payload' && number(NFTA_LOAD_DREG) === undefined;
+    const field = isRewritten && name === 'payload' ? undefined : readField(expression, message.u8(0));
+    loads = nextLoads(loads, expression, field);
   }
-  const attribute = (type: number) => descend(message.attributes(NFGENMSG_LENGTH, 'rule'), type);
-  if (attribute(NFTA_RULE_USERDATA) !== undefined) matches.push(comment);
-  const target = verdict?.target;
-  const words = [
-    ...new Set(matches.map((match) => match ?? unreadable)),
-    target && `${verdict?.option} ${target}`,
-  ];
-  return {
-    handle: toBuffer(attribute(NFTA_RULE_HANDLE)).readBigUInt64BE(),
-    text: words.filter(Boolean).join(' '),
-    target,
-    isIptablesFirewall: hasIptablesState && target === 'ACCEPT',
-    hasSet,
-  };
+  return { matches, verdict, hasIptablesState };
 }
 
 const toBuffer = (reader: ReturnType<typeof descend>): Buffer => Buffer.from(reader?.bytes('data') ?? []);
 
-function readField({ name, data }: Expression, isIpv4: boolean): Field | undefined {
+/** Any expression but a load or arithmetic has used the loads before it, or may have overwritten them. */
+function nextLoads(
+  loads: readonly Load[],
+  { name, data }: Expression,
+  field: Load['field'],
+): readonly Load[] {
+  const number = (type: number) => data(type)?.u32be(name);
+  if (name === 'meta' || name === 'payload' || name === 'ct') {
+    const register = number(NFTA_LOAD_DREG);
+    return register === undefined ? [] : [...loads, { field, register }];
+  }
+  const last = loads.at(-1);
+  if (name !== 'bitwise' || last === undefined || last.register !== number(NFTA_BITWISE.SREG)) return [];
+  const mask = toBuffer(data(NFTA_BITWISE.MASK, NFTA_DATA_VALUE));
+  const isPlainMask =
+    last.mask === undefined && mask.length > 0 && isZero(toBuffer(data(NFTA_BITWISE.XOR, NFTA_DATA_VALUE)));
+  return loads.with(-1, { ...last, register: number(NFTA_BITWISE.DREG), mask: isPlainMask ? mask : 'Other' });
+}
+
+const isZero = (bytes: Buffer): boolean => bytes.every((byte) => byte === 0);
+
+function readField({ name, data }: Expression, family: number): Field | undefined {
   const number = (type: number) => data(type)?.u32be(name);
   if (name === 'ct') return number(NFTA_CT_KEY) === 0 ? 'state' : undefined;
   if (name === 'meta') return metaFields[number(NFTA_META_KEY) ?? -1];
+  if (name !== 'payload') return undefined;
   const place = [NFTA_PAYLOAD.BASE, NFTA_PAYLOAD.OFFSET, NFTA_PAYLOAD.LEN].map(number).join();
-  if (place === (isIpv4 ? '1,9,1' : '1,6,1')) return '-p';
+  if (place === (family === NFPROTO_IPV4 ? '1,9,1' : '1,6,1')) return '-p';
   return place === '2,2,2' ? '--dport' : place === '2,13,1' ? '--tcp-flags' : undefined;
 }
 
-function printRange({ data }: Expression, field: Field | undefined): string | undefined {
-  if (field !== '--dport') return undefined;
-  const ports = [NFTA_RANGE.FROM, NFTA_RANGE.TO].map((end) =>
-    toBuffer(data(end, NFTA_DATA_VALUE)).readUInt16BE(),
-  );
-  return `${data(NFTA_RANGE.OP)?.u32be('operator') === NFT_CMP_NEQ ? '! ' : ''}--dport ${ports.join(':')}`;
+/** @returns the load that an expression tests, unless it tests several or another register */
+function findTested(loads: readonly Load[], { data }: Expression, attribute: number): Load | undefined {
+  const [load, second] = loads;
+  return second === undefined && load?.register === data(attribute)?.u32be('register') ? load : undefined;
 }
 
-/** Decodes the elements of a set of ports. A range is its first port, and an element that marks the port behind it. */
-export function decodePorts(
-  message: MessageReader,
-): readonly { readonly port: number; readonly isEnd: boolean }[] {
-  return Array.from(listItems(message, NFTA_SET_ELEM_LIST_ELEMENTS), (element) => ({
-    port: element(NFTA_SET_ELEM.KEY, NFTA_DATA_VALUE)?.u16be('port') ?? 0,
-    isEnd: ((element(NFTA_SET_ELEM.FLAGS)?.u32be('flags') ?? 0) & 1) === 1,
-  }));
+const isPlain = (load: Load | undefined, field: Field): boolean =>
+  load?.field === field && load.mask === undefined;
+
+function printRange(expression: Expression, loads: readonly Load[]): string | undefined {
+  const { data } = expression;
+  const ends = [NFTA_RANGE.FROM, NFTA_RANGE.TO].map((end) => toBuffer(data(end, NFTA_DATA_VALUE)));
+  const isOfPort = isPlain(findTested(loads, expression, NFTA_RANGE.SREG), '--dport');
+  if (!isOfPort || ends.some(({ length }) => length !== 2)) return undefined;
+  const not = data(NFTA_RANGE.OP)?.u32be('operator') === NFT_CMP_NEQ ? '! ' : '';
+  return `${not}--dport ${ends.map((end) => end.readUInt16BE()).join(':')}`;
 }
 
-export function printPorts(elements: ReturnType<typeof decodePorts>): string {
-  const sorted = elements.toSorted((a, b) => a.port - b.port || Number(b.isEnd) - Number(a.isEnd));
-  const hasRanges = sorted.some(({ isEnd }) => isEnd);
-  const ports = sorted.flatMap(({ port, isEnd }, index) =>
-    isEnd ? [] : hasRanges ? `${port}:${(sorted[index + 1]?.port ?? 65_536) - 1}` : port,
-  );
-  return ports.join() || '0';
+function printLookup(expression: Expression, loads: readonly Load[]): string | undefined {
+  const { data } = expression;
+  if (data(NFTA_LOOKUP.DREG) !== undefined || loads.at(-1)?.field !== '--dport') return undefined;
+  if (isPlain(findTested(loads, expression, NFTA_LOOKUP.SREG), '--dport')) {
+    const not = data(NFTA_LOOKUP.FLAGS)?.u32be('flags') === 1 ? '! ' : '';
+    return `${not}--dports @${encodeURIComponent(data(NFTA_LOOKUP.SET)?.string('set') ?? '')}`;
+  }
+  // The key is known to name no client if these loads are all of it, as in `meta l4proto . th dport { … }`.
+  const isWholeKey = findTested(loads.slice(0, 1), expression, NFTA_LOOKUP.SREG) !== undefined;
+  return isWholeKey && loads.every(({ field }) => field === '-p' || field === '--dport')
+    ? `-m ${unreadablePorts}`
+    : undefined;
 }
 
-function printComparison(
-  { data }: Expression,
-  field: Field | undefined,
-  mask: Buffer | undefined,
-): string | undefined {
+/** @param isTcp whether the rule has tested for TCP, without which the byte of its flags could be anything */
+function printComparison(expression: Expression, loads: readonly Load[], isTcp: boolean): string | undefined {
+  const { data } = expression;
+  const { field, mask } = findTested(loads, expression, NFTA_CMP.SREG) ?? {};
   const operator = data(NFTA_CMP.OP)?.u32be('operator') ?? 0;
   const value = toBuffer(data(NFTA_CMP.DATA, NFTA_DATA_VALUE));
-  if (field === undefined || operator > NFT_CMP_NEQ) return undefined;
+  if (field === undefined || mask === 'Other' || operator > NFT_CMP_NEQ) return undefined;
   const isNegated = operator === NFT_CMP_NEQ;
-  // A list of states is a mask, whose result must not be zero.
-  if (field === 'state')
-    return printStates((mask ?? value).readUInt32LE(), 64, isNegated === (mask === undefined));
+  const not = isNegated ? '! ' : '';
+  if (field === 'state') return printStateTest(value, mask, isNegated);
   if (field === '--tcp-flags')
-    return isSyn(mask?.[0], value[0]) ? `${isNegated ? '! ' : ''}${syn}` : undefined;
+    return isTcp && value.length === 1 && isSyn(mask?.[0], value[0]) ? not + syn : undefined;
   if (mask !== undefined) return undefined;
-  const option = `${isNegated ? '! ' : ''}${field}`;
-  if (field === '--dport') return `${option} ${value.readUInt16BE()}`;
-  if (field === '-p') return `${option} ${protocols[value.readUInt8()] ?? value.readUInt8()}`;
-  const [device = '', end] = value.toString('latin1').split('\0');
-  return /^\w[\w.@-]*$/.test(device) ? `${option} ${device}${end === undefined ? '+' : ''}` : undefined;
+  if (field === '--dport') return value.length === 2 ? `${not}--dport ${value.readUInt16BE()}` : undefined;
+  // For iptables, the protocol 0 means all.
+  const [number = 0] = value;
+  if (field === '-p')
+    return value.length === 1 && number > 0 ? `${not}-p ${protocols[number] ?? number}` : undefined;
+  // A whole name ends with zeros, and a prefix does not.
+  const [, device, end] = /^(\w[\w.@-]*)(\0*)$/.exec(value.toString('latin1')) ?? [];
+  return device && `${not}${field} ${device}${end === '' ? '+' : ''}`;
 }
 
 const isSyn = (mask: number | undefined, flags: number | undefined): boolean =>
   mask === 0x17 && flags === 0x02;
 
-/** Prints `--state` and not `--ctstate`, so that no rule is taken for a jump of kube-proxy, which we would write anew. */
-function printStates(bits: number, UNTRACKED: number, isNegated: boolean): string {
-  const states = Object.entries({ INVALID: 1, ESTABLISHED: 2, RELATED: 4, NEW: 8, UNTRACKED });
+/** A list of states is a mask, whose result must not be zero. Only a single state can be compared directly. */
+function printStateTest(value: Buffer, mask: Buffer | undefined, isNegated: boolean): string | undefined {
+  if (value.length !== 4 || (mask ?? value).length !== 4) return undefined;
+  const bits = (mask ?? value).readUInt32LE();
+  if (mask === undefined ? (bits & (bits - 1)) !== 0 : !isZero(value)) return undefined;
+  return printStates(bits, { UNTRACKED: 64 }, isNegated === (mask === undefined));
+}
+
+/**
+ * Prints `--state` and not `--ctstate`, so that no rule is taken for a jump of kube-proxy, which we would write anew.
+ * @param others the bits in which nf_tables and the match of iptables differ
+ */
+function printStates(bits: number, others: Record<string, number>, isNegated: boolean): string | undefined {
+  const states = Object.entries({ INVALID: 1, ESTABLISHED: 2, RELATED: 4, NEW: 8, ...others });
   const names = states.flatMap(([name, bit]) => ((bits & bit) === 0 ? [] : name));
-  return names.length === 0 ? unreadable : `-m state ${isNegated ? '! ' : ''}--state ${names.join()}`;
+  if (names.every((name) => name.endsWith('NAT'))) return undefined;
+  return `-m state ${isNegated ? '! ' : ''}--state ${names.join()}`;
 }
 
 /** @param info the structure of the same name in include/uapi/linux/netfilter */
 function printMatch(name: string, info: Buffer): string | undefined {
   const short = (offset: number): number => (offset + 2 > info.length ? 0 : info.readUInt16LE(offset));
-  const isZero = (start: number, end: number): boolean =>
-    info.subarray(start, end).every((byte) => byte === 0);
+  const areZero = (start: number, end: number): boolean => isZero(info.subarray(start, end));
+  const isAnySource = short(0) === 0 && short(2) === 65_535;
   switch (name) {
     case 'comment':
       return comment;
     case 'conntrack':
       // The flag 0x2000 only tells that the user wrote `-m state`.
-      return (short(146) & ~0x2000) === 1 ? printStates(short(150), 256, short(148) !== 0) : undefined;
+      if ((short(146) & ~0x2000) !== 1) return undefined;
+      return printStates(short(150), { UNTRACKED: 256, SNAT: 64, DNAT: 128 }, short(148) !== 0);
     case 'tcp':
     case 'udp':
-      if (name === 'tcp' && isSyn(info[9], info[10]) && short(2) === 65_535 && isZero(0, 2) && isZero(11, 12))
+      if (name === 'tcp' && isSyn(info[9], info[10]) && isAnySource && areZero(8, 9) && areZero(11, 12))
         return `--dport ${short(4)}:${short(6)} ${syn}`.replace('--dport 0:65535 ', '');
-      return short(0) === 0 && short(2) === 65_535 && isZero(8, name === 'tcp' ? 12 : 9)
+      return isAnySource && areZero(8, name === 'tcp' ? 12 : 9)
         ? `--dport ${short(4)}:${short(6)}`
         : undefined;
     case 'multiport': {
@@ -200,19 +262,34 @@ function printMatch(name: string, info: Buffer): string | undefined {
         { length: info[1] ?? 0 },
         (_, at) => `${short(2 + 2 * at)}${info[32 + at] ? ':' : ','}`,
       );
-      return info[0] === 1 && isZero(47, 48) ? `--dports ${ports.join('').slice(0, -1)}` : undefined;
+      return info[0] === 1 && areZero(47, 48) ? `--dports ${ports.join('').slice(0, -1)}` : undefined;
     }
     default:
       return undefined;
   }
 }
 
-function readVerdict({
-  data,
-}: Expression): { readonly option: string; readonly target: string | undefined } | undefined {
+/** A map may admit some clients and ban others. */
+function readMap(expression: Expression, loads: readonly Load[]): Verdict | undefined {
+  const { name, data } = expression;
+  if (name !== 'lookup' || data(NFTA_LOOKUP.DREG) === undefined) return undefined;
+  const isByState = isPlain(findTested(loads, expression, NFTA_LOOKUP.SREG), 'state');
+  const stateMap = isByState ? data(NFTA_LOOKUP.SET)?.string('set') : undefined;
+  return { option: '-j', target: unreadableVerdict, stateMap };
+}
+
+function readVerdict({ name, data }: Expression): Verdict | undefined {
+  if (name === 'target') return { option: '-j', target: data(NFTA_COMPAT.NAME)?.string('target') };
+  if (name === 'nat')
+    return { option: '-j', target: data(NFTA_NAT_TYPE)?.u32be('type') === NFT_NAT_DNAT ? 'DNAT' : 'SNAT' };
+  if (name !== 'immediate')
+    return Object.hasOwn(statements, name) ? { option: '-j', target: statements[name] } : undefined;
   const part = (type: number) => data(NFTA_IMMEDIATE_DATA, NFTA_DATA_VERDICT, type);
   const code = part(NFTA_VERDICT.CODE)?.u32be('verdict');
   if (code === undefined) return undefined;
-  const target = part(NFTA_VERDICT.CHAIN)?.string('chain') ?? verdicts[code | 0];
-  return { option: (code | 0) === NFT_GOTO ? '-g' : '-j', target };
+  const chain = part(NFTA_VERDICT.CHAIN)?.string('chain');
+  // nft allows names that would be read as something else.
+  if (chain !== undefined && !/^(?!RETURN$)[^-!"\s]\S*$/.test(chain))
+    return { option: '-j', target: unreadableVerdict };
+  return { option: (code | 0) === NFT_GOTO ? '-g' : '-j', target: chain ?? verdicts[code | 0] };
 }

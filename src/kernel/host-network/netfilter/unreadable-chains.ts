@@ -1,6 +1,6 @@
 /**
- * One native rule keeps iptables-nft from listing a chain, and from deleting a rule of it by its text. A rule with a set
- * is worse, because iptables lists it without that condition. Such a chain is therefore read by netlink. iptables still
+ * One native rule keeps iptables-nft from listing a chain, and from deleting a rule of it by its text. Other rules are
+ * worse, because iptables lists them without a condition. Such a chain is therefore read by netlink. iptables still
  * inserts our jumps, which are then known by their handles. A jump that another process has written is replaced once.
  */
 import { inParts, LvsError } from '#base';
@@ -9,25 +9,18 @@ import { isOfCluster } from '../firewall/foreign-tables.ts';
 import { ownChainPattern } from '../own-chains.ts';
 import { isLastJump } from '../rules/extra-jumps.ts';
 import { respell } from '../rules/saved-rules.ts';
-import {
-  decodePorts,
-  NFTA_RULE_HANDLE,
-  printNativeRule,
-  printPorts,
-  unreadable,
-  type PrintedRule,
-} from './native-text.ts';
+import { countConditions, isMisprinted } from './misprints.ts';
+import { resolveSets } from './native-sets.ts';
+import { NFTA_RULE_HANDLE, printNativeRule, unreadable, type PrintedRule } from './native-text.ts';
 import { listTables, tableRequest, type NftablesClient } from './nftables-client.ts';
 import { formatChainName, type ChainName } from './nftables-events.ts';
 import type { Steps } from './run-command.ts';
-import { listLines, type SavedChain } from './saved-chains.ts';
+import { listLines, type SavedChain, type SavedChains } from './saved-chains.ts';
 
 const NFT_MSG_GETRULE = 7;
 const NFT_MSG_DELRULE = 8;
 const NFT_MSG_GETSET = 10;
-const NFT_MSG_GETSETELEM = 13;
 const NFTA_RULE_CHAIN = 2;
-const NFTA_SET_ELEM_LIST_SET = 2;
 
 export type NativeAccess = Pick<
   NftablesClient,
@@ -83,20 +76,22 @@ export class UnreadableChains {
     return (this.#nftables.dump(request, () => true)?.length ?? 0) > 0;
   }
 
-  /** Selects the chains that iptables lists wrongly. */
-  listMisprinted(family: string, table: string, names: readonly string[]): readonly string[] {
-    if (!this.hasSets(family, table)) return [];
-    return names.filter(
-      (name) =>
-        !ownChainPattern.test(name) &&
-        this.#dump({ family, table, name })?.some(({ hasSet }) => hasSet) === true,
-    );
+  /** Selects the chains that iptables has listed wrongly. Only `filter` is searched for other causes than sets. */
+  listMisprinted(family: string, table: string, listed: SavedChains): readonly string[] {
+    if (table !== 'filter' && !this.hasSets(family, table)) return [];
+    return [...listed].flatMap(([name, chain]) => {
+      if (chain.text === '' || ownChainPattern.test(name)) return [];
+      const counts = this.#nftables.dump(rulesRequest({ family, table, name }), countConditions) ?? [];
+      const lines = listLines(chain);
+      const lineAt = (index: number) => (lines.length === counts.length ? lines[index] : undefined);
+      return counts.some((count, index) => isMisprinted(count, lineAt(index))) ? name : [];
+    });
   }
 
   /**
    * @param hidesNative whether to show a firewall that was written with nft as if it denied nothing. Its owner opens its
    * ports, so we must pass neither its policy nor its last rule.
-   * @param listed what iptables has printed, which is right but for the rules with sets
+   * @param listed what iptables has printed, which is right but for some rules
    * @returns undefined if the chain has gone
    */
   show(chain: ChainName, hidesNative: boolean, listed?: SavedChain): SavedChain | undefined {
@@ -110,11 +105,11 @@ export class UnreadableChains {
     const lines = listLines(listed);
     const old = lines.length === found.length ? undefined : this.#findOld(chain, found);
     const print = (rule: PrintedRule, index: number): string => {
-      if (old === undefined && !rule.hasSet)
+      if (old === undefined && !isMisprinted(rule.conditions, lines[index]))
         return respell(lines[index]?.slice(`-A ${chain.name} `.length) ?? '');
       const known = written.get(rule.handle) ?? '';
       if (isOwn(rule)) return targetOf(known) === rule.target ? known : `${unreadable} ${rule.text}`;
-      const text = isNative ? unreadable : this.#resolvePorts(chain, rule.text);
+      const text = isNative ? unreadable : resolveSets(rule, chain, this.#nftables);
       return old?.has(rule.handle) === true ? text.replace(unreadable, `-m ${unreadableOld}`) : text;
     };
     const rules = found.map((rule, index) => ({ ...rule, text: print(rule, index) }));
@@ -213,8 +208,9 @@ export class UnreadableChains {
     // Handles rise within a table. A catch-all is older than its jumps, but an ACCEPT that chose nobody can be newer.
     const all = this.#nftables.dump(tableRequest('NFT_MSG_GETRULE', NFT_MSG_GETRULE, chain), printNativeRule);
     const jumps = all?.filter(isOpening) ?? [];
-    const isOld = ({ handle, target, hasSet }: PrintedRule): boolean =>
-      !hasSet && jumps.some((jump) => handle < jump.handle || target === 'ACCEPT');
+    const isOld = ({ handle, target, conditions }: PrintedRule): boolean =>
+      !isMisprinted(conditions, undefined) &&
+      jumps.some((jump) => handle < jump.handle || target === 'ACCEPT');
     return new Set(found.filter(isOld).map(({ handle }) => handle));
   }
 
@@ -235,20 +231,13 @@ export class UnreadableChains {
     return false;
   }
 
-  #resolvePorts(chain: ChainName, text: string): string {
-    return text.replaceAll(/(?<=--dports )@(\S+)/g, (_, set: string) => {
-      const request = tableRequest('NFT_MSG_GETSETELEM', NFT_MSG_GETSETELEM, chain, [
-        NFTA_SET_ELEM_LIST_SET,
-        set,
-      ]);
-      return printPorts(this.#nftables.dump(request, decodePorts)?.flat() ?? []);
-    });
-  }
-
   #dump(chain: ChainName): readonly PrintedRule[] | undefined {
-    const request = tableRequest('NFT_MSG_GETRULE', NFT_MSG_GETRULE, chain, [NFTA_RULE_CHAIN, chain.name]);
-    return this.#nftables.dump(request, printNativeRule);
+    return this.#nftables.dump(rulesRequest(chain), printNativeRule);
   }
+}
+
+function rulesRequest(chain: ChainName): ReturnType<typeof tableRequest> {
+  return tableRequest('NFT_MSG_GETRULE', NFT_MSG_GETRULE, chain, [NFTA_RULE_CHAIN, chain.name]);
 }
 
 function encodeDeletion(chain: ChainName, handle: bigint): ReturnType<typeof tableRequest> {

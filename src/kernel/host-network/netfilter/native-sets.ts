@@ -1,0 +1,79 @@
+/** Completes the text of a native rule with the elements of the sets that it names. */
+import type { MessageReader } from '#netlink';
+import { unreadablePorts, unreadableVerdict } from '../firewall/foreign-rule.ts';
+import { decodeStateElements, descend, listItems, mayAdmitNew } from './native-rules.ts';
+import { unreadable, type PrintedRule } from './native-text.ts';
+import { tableRequest, type NftablesClient } from './nftables-client.ts';
+import { NFGENMSG_LENGTH, type ChainName } from './nftables-events.ts';
+
+// include/uapi/linux/netfilter/nf_tables.h
+const NFT_MSG_GETSET = 10;
+const NFT_MSG_GETSETELEM = 13;
+const NFTA_SET = { NAME: 2, FLAGS: 3 } as const;
+const NFTA_SET_ELEM_LIST = { SET: 2, ELEMENTS: 3 } as const;
+const NFTA_SET_ELEM = { KEY: 1, FLAGS: 3, EXPR: 7, EXPRESSIONS: 11 } as const;
+const [NFTA_DATA_VALUE, NFTA_EXPR_NAME, NFT_SET_INTERVAL, NFT_SET_ELEM_INTERVAL_END] = [1, 1, 4, 1];
+
+type Nftables = Pick<NftablesClient, 'dump'>;
+
+interface PortElement {
+  /** Undefined for the element `*`. */
+  readonly port: number | undefined;
+  /** A range is its first port, and an element that marks the port behind it. */
+  readonly isEnd: boolean;
+  /** Whether it has a condition of its own, such as a rate. */
+  readonly isConditional: boolean;
+}
+
+export function resolveSets({ text, stateMap }: PrintedRule, chain: ChainName, nftables: Nftables): string {
+  const resolved = text.replaceAll(/((?:! )?--dports) @(\S+)/g, (_, option: string, name: string) =>
+    printPortSet(option, decodeURIComponent(name), chain, nftables),
+  );
+  if (stateMap === undefined) return resolved;
+  const elements = nftables.dump(elementsRequest(chain, stateMap), decodeStateElements)?.flat();
+  // For new clients, the usual `{ established : accept, invalid : drop }` is at most a ban.
+  return elements === undefined || elements.some(mayAdmitNew)
+    ? resolved
+    : resolved.replace(`-j ${unreadableVerdict}`, '-j DROP');
+}
+
+function elementsRequest(chain: ChainName, name: string): ReturnType<typeof tableRequest> {
+  return tableRequest('NFT_MSG_GETSETELEM', NFT_MSG_GETSETELEM, chain, [NFTA_SET_ELEM_LIST.SET, name]);
+}
+
+function printPortSet(option: string, name: string, chain: ChainName, nftables: Nftables): string {
+  const elements = nftables.dump(elementsRequest(chain, name), decodePorts)?.flat();
+  const [hasRanges] =
+    nftables.dump(tableRequest('NFT_MSG_GETSET', NFT_MSG_GETSET, chain), (message) => {
+      const attribute = (type: number) => descend(message.attributes(NFGENMSG_LENGTH, 'set'), type);
+      if (attribute(NFTA_SET.NAME)?.string('name') !== name) return undefined;
+      return ((attribute(NFTA_SET.FLAGS)?.u32be('flags') ?? 0) & NFT_SET_INTERVAL) !== 0;
+    }) ?? [];
+  if (elements === undefined || hasRanges === undefined) return unreadable;
+  const isConditional = elements.some((element) => element.isConditional);
+  const ports = printPorts(elements, hasRanges);
+  if (!isConditional) return ports === undefined ? `-m ${unreadablePorts}` : `${option} ${ports}`;
+  return ports === undefined || option.startsWith('!') ? unreadable : `${option} ${ports} ${unreadable}`;
+}
+
+function decodePorts(message: MessageReader): readonly PortElement[] {
+  return Array.from(listItems(message, NFTA_SET_ELEM_LIST.ELEMENTS), (element) => ({
+    port: element(NFTA_SET_ELEM.KEY, NFTA_DATA_VALUE)?.u16be('port'),
+    isEnd: ((element(NFTA_SET_ELEM.FLAGS)?.u32be('flags') ?? 0) & NFT_SET_ELEM_INTERVAL_END) !== 0,
+    isConditional:
+      element(NFTA_SET_ELEM.EXPRESSIONS) !== undefined ||
+      (element(NFTA_SET_ELEM.EXPR, NFTA_EXPR_NAME)?.string('name') ?? 'counter') !== 'counter',
+  }));
+}
+
+/** An empty set is printed as port 0, which no client can use. */
+function printPorts(elements: readonly PortElement[], hasRanges: boolean): string | undefined {
+  const sorted = elements
+    .flatMap(({ port, isEnd }) => (port === undefined ? [] : { port, isEnd }))
+    .toSorted((a, b) => a.port - b.port || Number(b.isEnd) - Number(a.isEnd));
+  if (sorted.length < elements.length) return undefined;
+  const ports = sorted.flatMap(({ port, isEnd }, index) =>
+    isEnd ? [] : hasRanges ? `${port}:${(sorted[index + 1]?.port ?? 65_536) - 1}` : port,
+  );
+  return ports.join() || '0';
+}
