@@ -40,7 +40,9 @@ spec:
               properties:
                 addresses:
                   description: "VIPs of the pool, as CIDRs (192.0.2.0/24) or ranges (192.0.2.10-192.0.2.20). Every address of a
-                    CIDR is usable. Related in MetalLB: avoidBuggyIPs. At most 256 entries."
+                    CIDR is usable, except the network and broadcast address of a director's subnet. In a
+                    cluster, a pool with announce.l2 therefore assigns addresses that end in .0, .255 or ::
+                    last. Related in MetalLB: avoidBuggyIPs. At most 256 entries."
                   type: array
                   default: []
                   maxItems: 256

@@ -476,8 +476,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -549,8 +549,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -705,8 +705,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -1383,8 +1383,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253
@@ -1458,8 +1458,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253
@@ -1616,8 +1616,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253

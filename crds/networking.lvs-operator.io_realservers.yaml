@@ -730,8 +730,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -803,8 +803,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -959,8 +959,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253

@@ -775,8 +775,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -848,8 +848,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -1004,8 +1004,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -1683,8 +1683,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253
@@ -1758,8 +1758,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253
@@ -1916,8 +1916,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253
@@ -3602,8 +3602,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -3675,8 +3675,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -3831,8 +3831,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -4575,7 +4575,9 @@ spec:
               properties:
                 addresses:
                   description: "VIPs of the pool, as CIDRs (192.0.2.0/24) or ranges (192.0.2.10-192.0.2.20). Every address of a
-                    CIDR is usable. Related in MetalLB: avoidBuggyIPs. At most 256 entries."
+                    CIDR is usable, except the network and broadcast address of a director's subnet. In a
+                    cluster, a pool with announce.l2 therefore assigns addresses that end in .0, .255 or ::
+                    last. Related in MetalLB: avoidBuggyIPs. At most 256 entries."
                   type: array
                   default: []
                   maxItems: 256
@@ -6682,8 +6684,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -6755,8 +6757,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -6911,8 +6913,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -7589,8 +7591,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253
@@ -7664,8 +7666,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253
@@ -7822,8 +7824,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253

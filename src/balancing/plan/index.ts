@@ -93,7 +93,7 @@ export {
   listServiceReach,
   listStartingVips,
 } from './health/service-reach.ts';
-export { reportVipFaults } from './addresses/vip-faults.ts';
+export { reportVipFaults, type VipFault } from './addresses/vip-faults.ts';
 export { findUnannouncedVips } from './addresses/vip-placement.ts';
 export {
   findLostVips,

@@ -28,6 +28,8 @@ export interface VipAllocationInput {
   readonly appliesLimits: boolean;
   /** The real server addresses, which a pool must not assign. Called only when something is allocated. */
   readonly realServerAddresses: () => ReadonlySet<string>;
+  /** Whether L2 pools give likely ends of a subnet last. The controller does not know the directors' subnets. */
+  readonly avoidsSubnetEnds: boolean;
   readonly refusals: RejectionList;
 }
 
@@ -57,6 +59,9 @@ function requestPath(resource: VirtualServiceResource, index: number): FieldPath
 /** Ends a search after this many rejected addresses, because a pool may hold too many to check one by one. */
 const rejectedAddressesMax = 65_536;
 
+/** The usual network, broadcast and router anycast addresses, which directors refuse in their own subnets. */
+const likelySubnetEnd = /\.(?:0|255)$|::$/;
+
 /** Whether the namespace may have this address of a pool, or with undefined, any new one. */
 type HasRoom = (pool: Pool, ip: IpAddress | undefined) => boolean;
 
@@ -70,7 +75,10 @@ class VipAllocator {
    * The search in progress for each pool and family. Thousands of new VirtualServices may need an address at once, so
    * each resumes where the last one stopped.
    */
-  readonly #searches = new Map<string, Generator<IpAddress, undefined>>();
+  readonly #searches = new Map<
+    string,
+    { free: Generator<IpAddress, undefined>; lastResorts: AssignedAddress[] }
+  >();
   /** Messages by pools and family: thousands of VirtualServices may wait for the same pool. */
   readonly #exhausted = new Map<string, string>();
   #realServers: ReadonlySet<string> | undefined;
@@ -295,14 +303,20 @@ class VipAllocator {
   }
 
   #lowestFree(candidates: readonly Pool[], family: IpFamily): AssignedAddress | undefined {
+    const postponed: AssignedAddress[][] = [];
     for (const pool of candidates) {
       const key = `${pool.name} ${family}`;
-      const search = this.#searches.get(key) ?? this.#freeAddresses(pool, family);
+      const search = this.#searches.get(key) ?? { free: this.#freeAddresses(pool, family), lastResorts: [] };
       this.#searches.set(key, search);
-      for (let next = search.next(); next.done !== true; next = search.next())
-        if (!this.#taken.has(next.value)) return { ip: next.value, pool: pool.name };
+      const isWary = this.#input.avoidsSubnetEnds && pool.isAnnouncedByL2;
+      for (let next = search.free.next(); next.done !== true; next = search.free.next()) {
+        const found = { ip: next.value, pool: pool.name };
+        if (isWary && likelySubnetEnd.test(found.ip)) search.lastResorts.push(found);
+        else if (!this.#taken.has(found.ip)) return found;
+      }
+      postponed.push(search.lastResorts);
     }
-    return undefined;
+    return postponed.flat().find(({ ip }) => !this.#taken.has(ip));
   }
 
   *#freeAddresses(pool: Pool, family: IpFamily): Generator<IpAddress, undefined> {

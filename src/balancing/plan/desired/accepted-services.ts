@@ -119,6 +119,7 @@ function assignAddresses(
     claims: input.addressClaims,
     otherAddresses: input.otherAddresses,
     appliesLimits: !rules.hasCluster || releases !== undefined,
+    avoidsSubnetEnds: rules.hasCluster,
     realServerAddresses: () => new Set(input.serverAddresses()),
     refusals,
   });

@@ -25,7 +25,8 @@ export const addressPoolSpecSchema = fields({
     .prefault([])
     .describe(
       'VIPs of the pool, as CIDRs (192.0.2.0/24) or ranges (192.0.2.10-192.0.2.20). Every address of a CIDR is ' +
-        'usable.',
+        "usable, except the network and broadcast address of a director's subnet. In a cluster, a pool with " +
+        'announce.l2 therefore assigns addresses that end in .0, .255 or :: last.',
     ),
   floatingAddresses: set(ipAddress(), 1, 256)
     .optional()

@@ -28,8 +28,8 @@ const tlsSchema = fields({
   serverName: hostName('a host name')
     .optional()
     .describe(
-      'Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be valid ' +
-        'for the IP address.',
+      'Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If omitted, ' +
+        "the certificate must be valid for the server's IP address.",
     ),
   caBundle: text('certificates in PEM', /^\s*-----BEGIN CERTIFICATE-----[\s\S]+$/, 262_144)
     .optional()

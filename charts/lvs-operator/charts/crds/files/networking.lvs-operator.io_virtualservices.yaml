@@ -772,8 +772,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -845,8 +845,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -1001,8 +1001,8 @@ spec:
                               type: boolean
                               default: false
                             serverName:
-                              description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                valid for the IP address.
+                              description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                omitted, the certificate must be valid for the server's IP address.
                               type: string
                               pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                               maxLength: 253
@@ -1680,8 +1680,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253
@@ -1755,8 +1755,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253
@@ -1913,8 +1913,8 @@ spec:
                                   type: boolean
                                   default: false
                                 serverName:
-                                  description: Server name to send as SNI and to verify in the certificate. If omitted, the certificate must be
-                                    valid for the IP address.
+                                  description: Server name to send as SNI and to verify in the certificate. An IPv4 address is only verified. If
+                                    omitted, the certificate must be valid for the server's IP address.
                                   type: string
                                   pattern: ^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$
                                   maxLength: 253
