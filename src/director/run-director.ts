@@ -162,7 +162,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
 export function requireDirectors({ failover }: DirectorConfiguration): readonly IpAddress[] | undefined {
   if (failover === undefined || failover.directors !== undefined) return failover?.directors;
   throw new LvsError('LVS_CONFIG_INVALID', 'failover.directors is missing in the director configuration.', {
-    hint: 'List the address of each director, this one included.',
+    hint: 'List the address of each director, this one included. If there is no other, remove "failover".',
   });
 }
 

@@ -6,18 +6,25 @@ import type { Table, TableService } from '../table/table.ts';
 import { integer, seconds, type Statement } from './statement.ts';
 import { takeNotes } from './unread.ts';
 import { readVirtualRouting } from './virtual-routing.ts';
-import { readInstances } from './vrrp-instances.ts';
+import { readInstances, readLoneInstances } from './vrrp-instances.ts';
 
 type Settings = Written<DirectorConfiguration>;
 type Options = Pick<ImportInput, 'target' | 'flags'>;
 
-/** Reads the settings of the host: IPVS timeouts, and the VRRP instances as failover. */
+const withoutFailover =
+  '--directors names one host, so it gets no failover and always holds these addresses. Do not use this for one ' +
+  'host of a pair. Stop keepalived before you start the director.';
+
+/**
+ * Reads the settings of the host: IPVS timeouts, and the VRRP instances as failover.
+ * @param given the addresses of `--directors`
+ */
 export function readDirector(
   root: Statement,
   services: readonly TableService[],
-  options: Options,
-): Pick<Table, 'director' | 'ownAddresses' | 'floatingAddresses'> {
-  const given = readDirectorsFlag(options);
+  options: Pick<Options, 'target'>,
+  given: readonly IpAddress[] | undefined,
+): Pick<Table, 'director' | 'ownAddresses' | 'floatingAddresses' | 'loneDirector'> {
   const globals = root.blocks('global_defs');
   const instances = root.blocks('vrrp_instance');
   const timeoutLines = globals.flatMap((block) => block.all('lvs_timeouts'));
@@ -35,6 +42,25 @@ export function readDirector(
     const at = timeoutLines[0]?.at;
     return { director: at && { at, configuration: { timeouts }, notes: [] } };
   }
+  if (given?.length === 1) {
+    for (const line of syncLines)
+      line.skip(`${line.keyword} is not needed without a second director.`, remark);
+    const { vips, floating } = readLoneInstances(root, services);
+    const virtualRouting = readVirtualRouting(root, {
+      adoptAddresses: [...vips, ...floating],
+      directors: given,
+    });
+    return {
+      ownAddresses: vips,
+      floatingAddresses: floating,
+      loneDirector: given[0],
+      director: {
+        at: first.at,
+        configuration: { timeouts, virtualRouting },
+        notes: [remark(first.at, withoutFailover), ...instances.flatMap(takeNotes)],
+      },
+    };
+  }
   for (const line of syncLines)
     line.skip(
       `${line.keyword} becomes synchronizeConnections, which chooses its own interface and ID.`,
@@ -47,7 +73,8 @@ export function readDirector(
   const directors = options.target === 'files' ? (given ?? named) : undefined;
   if (directors === undefined && options.target === 'files') {
     const message =
-      'The file does not name all directors. Set failover.directors, or import with --directors.';
+      'The file does not name all directors. Set failover.directors, or import with --directors. If this host has ' +
+      'no partner, give --directors only its own address.';
     notes.push(dropped(first.at, message));
   }
   const failover = {
@@ -104,7 +131,7 @@ function findDirectors(instances: readonly Statement[]): readonly IpAddress[] | 
 }
 
 /** @throws LvsError LVS_CONFIG_INVALID */
-function readDirectorsFlag({ target, flags }: Options): readonly IpAddress[] | undefined {
+export function readDirectorsFlag({ target, flags }: Options): readonly IpAddress[] | undefined {
   const given = flags['directors'];
   if (given === undefined) return undefined;
   const reject = (why: string): LvsError => new LvsError('LVS_CONFIG_INVALID', `--directors ${why}.`);
@@ -112,8 +139,8 @@ function readDirectorsFlag({ target, flags }: Options): readonly IpAddress[] | u
     throw reject('is for files. In a cluster, the directors are the nodes with their label');
   const words = given.split(',');
   const directors = [...new Set(words.flatMap((word) => tryParseIpAddress(word.trim()) ?? []))];
-  if (directors.length < Math.max(words.length, 2) || directors.length > 16)
-    throw reject(`must list 2 to 16 different IP addresses, not ${quote(given)}`);
+  if (directors.length < words.length || directors.length > 16)
+    throw reject(`must list 1 to 16 different IP addresses, not ${quote(given)}`);
   return directors;
 }
 

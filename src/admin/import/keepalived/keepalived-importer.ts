@@ -2,9 +2,9 @@ import type { ImportInput, Importer } from '../importer.ts';
 import { convertTable } from '../table/convert-table.ts';
 import { iptablesFlag, readFirewallMarks } from '../table/firewall-marks.ts';
 import type { Table } from '../table/table.ts';
-import { readDirector } from './director.ts';
+import { readDirector, readDirectorsFlag } from './director.ts';
 import { Preprocessor } from './preprocessor.ts';
-import { ScriptReader } from './scripts.ts';
+import { ScriptReader, skipVrrpScripts } from './scripts.ts';
 import { parseStatements } from './statement.ts';
 import { takeNotes } from './unread.ts';
 import { readVirtualServers } from './virtual-servers.ts';
@@ -21,7 +21,8 @@ export const keepalivedImporter: Importer = {
     {
       name: 'directors',
       placeholder: 'IP,IP',
-      description: 'the addresses of all directors. Default: unicast_src_ip and unicast_peer.',
+      description:
+        'the addresses of all directors; one gives no failover. Default: unicast_src_ip and unicast_peer.',
     },
     iptablesFlag,
   ],
@@ -34,8 +35,10 @@ function readKeepalivedTable(input: ImportInput): Table {
   const marks = readFirewallMarks(input);
   const scripts = new ScriptReader(root, input);
   const services = readVirtualServers(root, marks, scripts);
-  scripts.readVrrp(root, services);
-  const host = readDirector(root, services, input);
+  const directors = readDirectorsFlag(input);
+  if (directors?.length === 1) skipVrrpScripts(root);
+  else scripts.readVrrp(root, services);
+  const host = readDirector(root, services, input, directors);
   return scripts.list.addTo({
     services,
     ...host,

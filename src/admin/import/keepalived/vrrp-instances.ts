@@ -74,6 +74,31 @@ export function readInstances(
   };
 }
 
+/** Reads the addresses of a host that has no partner. It holds its NAT servers' gateway like any floating address. */
+export function readLoneInstances(
+  root: Statement,
+  services: readonly TableService[],
+): Omit<ImportedInstances, 'failover'> {
+  const [seen, globals] = [new Set<IpAddress>(), root.blocks('global_defs')];
+  const served = new Set(services.flatMap(({ addresses }) => addresses));
+  const ips = root.blocks('vrrp_instance').flatMap((block) => {
+    // These only concern the election.
+    block.all('advert_int', 'unicast_src_ip', 'mcast_src_ip');
+    for (const peer of block.entries('unicast_peer'))
+      peer.skip(`The peer ${quote(peer.keyword)}. If that host still runs, both hold the addresses.`);
+    const device = block.value('interface', text);
+    return readInstance(block, seen, globals).addresses.flatMap(({ line, ip, device: own = '' }) => {
+      if (isInCidr(ip, linkLocal))
+        return line.skip(`${ip}. Add link-local addresses to the host itself.`) ?? [];
+      const advice = `If the host has no address in the subnet of ${ip}, list that in uplinks[].cidrs of ${quote(own)}.`;
+      if (own !== device) line.notes.push(changed(line.at, advice));
+      return ip;
+    });
+  });
+  for (const group of root.blocks('vrrp_sync_group')) group.entries('group');
+  return { vips: ips.filter((ip) => served.has(ip)), floating: ips.filter((ip) => !served.has(ip)) };
+}
+
 const delay: Reader<number> = ([word = '']) =>
   /^\d*\.?\d+$/.test(word) && Number(word) <= 1000 ? Math.ceil(Number(word)) : undefined;
 

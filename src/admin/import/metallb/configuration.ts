@@ -41,6 +41,8 @@ export interface Advertisement {
   /** A node must match one of them. Without any, all nodes announce. */
   readonly nodeSelectors: readonly LabelSelector[];
   readonly preferences: readonly { readonly weight: number; readonly selector: LabelSelector }[];
+  /** Without any, MetalLB announces on all. */
+  readonly interfaces?: readonly { readonly name: string; readonly at: Place }[];
   readonly routes: readonly Route[];
   readonly notes: readonly Note[];
 }

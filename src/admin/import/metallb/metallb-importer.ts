@@ -5,6 +5,7 @@ import { changed, dropped, formatPlace, quote, remark, sourceError, type Note } 
 import { keepValidObjects } from '../valid-objects.ts';
 import { convertPeers } from './bgp-peers.ts';
 import type { MetalConfiguration, MetalPool, MetalService } from './configuration.ts';
+import { noteInterfaces, type AdvertisedPool } from './interfaces.ts';
 import { convertAddresses } from './pool-addresses.ts';
 import { convertAdmission, noteOrder } from './pool-admission.ts';
 import { convertAnnouncement, isAdvertisedBy } from './pool-announcement.ts';
@@ -23,11 +24,13 @@ function convertConfiguration(configuration: MetalConfiguration): ImportResult {
   rejectDuplicates(pools);
   const admissions = pools.map(convertAdmission);
   const unplaced = Map.groupBy(services.flatMap(holdingsOf), ({ address }) => address);
+  const advertised: AdvertisedPool[] = [];
   const objects = admissions.map((admission): ImportedObject => {
     const { pool, namespaces, namespaceSelector, isDefault } = admission;
     const addresses = convertAddresses(pool);
     const own = advertisements.filter((advertisement) => isAdvertisedBy(pool, advertisement));
     const { announce, notes } = convertAnnouncement(pool, addresses.ranges, own, configuration);
+    advertised.push({ name: pool.name, ranges: addresses.ranges, advertisements: own });
     const sharers = namespacesThatShare(takeHoldings(unplaced, addresses.ranges));
     const spec = {
       addresses: addresses.texts,
@@ -60,7 +63,13 @@ function convertConfiguration(configuration: MetalConfiguration): ImportResult {
   const peers = convertPeers(configuration);
   return {
     objects: [...objects, ...peers.objects],
-    notes: [...configuration.notes, ...peers.notes, ...noteAdvertisements(configuration), ...strays],
+    notes: [
+      ...configuration.notes,
+      ...peers.notes,
+      ...noteAdvertisements(configuration),
+      ...noteInterfaces(advertised),
+      ...strays,
+    ],
   };
 }
 

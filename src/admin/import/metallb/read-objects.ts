@@ -120,7 +120,6 @@ function readPoolSelection(object: Field): Pick<Advertisement, 'at' | 'pools' | 
 }
 
 const l2Losses = {
-  interfaces: 'A director announces a VIP on the uplink that has its subnet. Set "uplinks" to choose others.',
   serviceSelectors: 'All VIPs of a pool are announced. Give the other Services a pool of their own.',
 };
 
@@ -129,7 +128,13 @@ function readL2Advertisement(object: Field): Advertisement {
   const losses = Object.entries(l2Losses).flatMap(([key, advice]): Note[] =>
     spec.get(key).isSet ? [dropped(spec.get(key).at, `${key}. ${advice}`)] : [],
   );
-  const known = [...poolFields, 'nodeSelectors', 'preferredNodeSelectors', ...Object.keys(l2Losses)];
+  const known = [
+    ...poolFields,
+    'interfaces',
+    'nodeSelectors',
+    'preferredNodeSelectors',
+    ...Object.keys(l2Losses),
+  ];
   return {
     protocol: 'layer2',
     ...readPoolSelection(object),
@@ -141,6 +146,10 @@ function readL2Advertisement(object: Field): Advertisement {
         weight: item.get('weight').number(1),
         selector: readSelector(item.get('preference')),
       })),
+    interfaces: spec
+      .get('interfaces')
+      .items()
+      .map((item) => ({ name: item.text(), at: spec.get('interfaces').at })),
     routes: [],
     notes: [...losses, ...spec.noteUnknown(known)],
   };

@@ -25,7 +25,7 @@ export function convertTable(written: Table, input: ImportInput): ImportResult {
     table.services.flatMap((service) => service.addresses.map((ip) => ({ ip, service }))),
     ({ ip }) => ip,
   );
-  const directors = table.director?.configuration.failover?.directors ?? [];
+  const directors = table.director?.configuration.failover?.directors ?? [table.loneDirector ?? []].flat();
   const checks: FittedChecks = new Map();
   const fitted = table.services.map((service) =>
     noteLocalServers(fitService(service, vips, input.target, checks), directors),

@@ -42,7 +42,9 @@ export function makePoolObjects(
     const ranges = inParts(joinRanges(vips), maxEntries);
     const networks = inParts(listServerNetworks(members), maxEntries);
     const hasFailover = table.director?.configuration.failover !== undefined;
-    const announce = own ? (target === 'cluster' && hasFailover ? { l2: {} } : undefined) : { none: {} };
+    // VRRP has also announced the VIPs outside the host's subnets.
+    const isByL2 = (target === 'cluster' && hasFailover) || table.loneDirector !== undefined;
+    const announce = own ? (isByL2 ? { l2: {} } : undefined) : { none: {} };
     const notes = own
       ? [...(vips.length > 0 ? [remark(at, open)] : []), ...noteTakenAddresses(members, elected)]
       : [remark(at, leftAlone)];

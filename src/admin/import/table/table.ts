@@ -24,6 +24,8 @@ export interface Table {
   readonly ownAddresses?: readonly IpAddress[] | undefined;
   /** The addresses that fail over without a service. */
   readonly floatingAddresses?: readonly IpAddress[] | undefined;
+  /** The address of a host whose VRRP has no partner, and so does not become failover. */
+  readonly loneDirector?: IpAddress | undefined;
   readonly director?: TableDirector | undefined;
   readonly notes: readonly Note[];
 }

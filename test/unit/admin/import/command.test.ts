@@ -48,7 +48,7 @@ describe('lvs-operator import', () => {
     [['keepalived', join(folder, 'missing')], 1, /^\S+missing:1: /],
     [['keepalived', file, '--to', 'helm'], 2, /--to must be one of files, cluster/],
     [['keepalived', file, '-n', 'Shop'], 2, /--namespace must be/],
-    [['keepalived', file, '--directors', '192.0.2.1'], 1, /--directors must list 2 to 16/],
+    [['keepalived', file, '--directors', '192.0.2.1,'], 1, /--directors must list 1 to 16/],
     [
       ['keepalived', file, '--directors', '192.0.2.1,192.0.2.2', '--to', 'cluster'],
       1,

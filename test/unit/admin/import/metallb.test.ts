@@ -110,6 +110,17 @@ const cases: Readonly<
     /^input:4: .*"autoassign"/,
     /^input:9: .*interfaces/,
   ],
+  'a VLAN, with a small range and a huge one': [
+    [pool('', '203.0.113.10-203.0.113.11, "2001:db8::/127", "fd00::/64"'), l2('{ interfaces: [eth0.20] }')],
+    { addresses: ['203.0.113.10-203.0.113.11', '2001:db8::/127', 'fd00::/64'] },
+    /failover\.interfaces: \[\{ name: "eth0\.20", addresses: \["203\.0\.113\.10", "203\.0\.113\.11", "2001:db8::", "2001:db8::1"\] \}\]$/,
+    /fd00::-\S+ is too large .* cidrs of "eth0\.20"/,
+  ],
+  'two interfaces for one pool': [
+    [pool(), l2('{ interfaces: [eth0, eth0.20] }')],
+    {},
+    /one of "eth0" and "eth0\.20" in director\.configuration\.failover\.interfaces/,
+  ],
   'pools by label': [
     [
       object('IPAddressPool', 'a', '{ addresses: [192.0.2.0/28] }', '{ zone: east }'),

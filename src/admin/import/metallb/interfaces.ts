@@ -1,0 +1,65 @@
+/** MetalLB announces on interfaces without an address too. Directors do so only for the VIPs of `failover.interfaces`. */
+import { ipFamily, ipFromBigInt, ipToBigInt, type IpAddress, type IpRange } from '#base';
+import { changed, dropped, quote, type Note, type Place } from '../notes.ts';
+import type { Advertisement } from './configuration.ts';
+
+/** As many as an entry of `failover.interfaces` holds. */
+const maxAddresses = 4096;
+
+export interface AdvertisedPool {
+  readonly name: string;
+  readonly ranges: readonly IpRange[];
+  readonly advertisements: readonly Advertisement[];
+}
+
+/** Prints the setting for all pools at once, because it is one list in the chart's values. */
+export function noteInterfaces(pools: readonly AdvertisedPool[]): readonly Note[] {
+  const notes: Note[] = [];
+  const listed = new Map<string, readonly IpAddress[]>();
+  let firstAt: Place | undefined;
+  for (const { name: pool, ranges, advertisements } of pools) {
+    const interfaces = advertisements.flatMap((advertisement) => advertisement.interfaces ?? []);
+    const [first] = interfaces;
+    if (first === undefined) continue;
+    const names = [...new Set(interfaces.map(({ name }) => quote(name)))];
+    const lose = (why: string): void =>
+      void notes.push(dropped(first.at, `interfaces of the pool ${quote(pool)}. ${why}`));
+    if (names.length > 1) {
+      lose(
+        'A director announces a VIP only on the interface that has its subnet. If the nodes have no address in that ' +
+          `subnet, list the VIPs for one of ${names.join(' and ')} in director.configuration.failover.interfaces.`,
+      );
+      continue;
+    }
+    for (const range of ranges) {
+      const earlier = listed.get(first.name) ?? [];
+      const addresses = listAddresses(range, maxAddresses - earlier.length);
+      if (addresses === undefined)
+        lose(
+          `${range.first}-${range.last} is too large for failover.interfaces. If the nodes have no address in its ` +
+            `subnet, add that to the cidrs of ${quote(first.name)} in director.configuration.uplinks.`,
+        );
+      else {
+        listed.set(first.name, [...earlier, ...addresses]);
+        firstAt ??= first.at;
+      }
+    }
+  }
+  if (firstAt === undefined) return notes;
+  const entries = [...listed].map(
+    ([name, addresses]) =>
+      `{ name: ${JSON.stringify(name)}, addresses: [${addresses.map((ip) => `"${ip}"`).join(', ')}] }`,
+  );
+  const message =
+    'interfaces. A director announces a VIP on the interface that has its subnet. If the nodes have no address in that ' +
+    `subnet, put this into the Helm value director.configuration.failover.interfaces: [${entries.join(', ')}]`;
+  return [changed(firstAt, message), ...notes];
+}
+
+/** @returns undefined if the range has more than `max` */
+function listAddresses({ first, last }: IpRange, max: number): readonly IpAddress[] | undefined {
+  const start = ipToBigInt(first);
+  const length = Number(ipToBigInt(last) - start) + 1;
+  if (length > max) return undefined;
+  return Array.from({ length }, (_, index) => ipFromBigInt(start + BigInt(index), ipFamily(first)));
+}
