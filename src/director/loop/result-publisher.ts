@@ -87,7 +87,7 @@ export class ResultPublisher {
     const { host, configuration } = this.#options;
     const { contested, awaited } = host.conflicts;
     const ofHost = [
-      ...rejectUnreachableVips(desired, outcome.failover),
+      ...rejectUnreachableVips(desired, outcome.failover, host.state, this.#caches),
       ...plan.warnings,
       ...findFirewallProblems(desired, { host: host.state, configuration }, this.#caches),
     ];

@@ -1,15 +1,21 @@
+import type { Caches } from '#base';
 import { findUnannouncedVips, reportVipFaults, type DesiredState, type Rejection } from '#plan';
+import type { HostState } from '../host/host-state.ts';
 import type { SharingState } from '../host/shared-connections.ts';
+import { adviseOnUnnumberedLinks } from './unnumbered-links.ts';
 
-/** Reports the VirtualServices with a VIP for which no director replies to ARP or neighbour solicitations. */
+/** Reports the VirtualServices with a VIP for which no director may reply to ARP or neighbour solicitations. */
 export function rejectUnreachableVips(
   desired: DesiredState,
   failover: SharingState | undefined,
+  { links, addresses, uplinkHistory: { uplinks } }: HostState,
+  caches: Caches,
 ): readonly Rejection[] {
   const { unheld = [], unassigned = [], distant = [] } = failover ?? {};
   const fault = { severity: 'error', reason: 'AddressNotHeld' } as const;
   return reportVipFaults(desired, [
     ...findUnannouncedVips(desired),
+    ...caches.memo(adviseOnUnnumberedLinks, desired.acceptedServices.bindings, { links, addresses, uplinks }),
     ...unassigned.map((ip) => ({
       ...fault,
       ip,

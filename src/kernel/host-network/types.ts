@@ -275,6 +275,8 @@ export interface ObservedLink {
   readonly hardwareAddress: Uint8Array;
   /** The index of the parent link; undefined if there is none here. */
   readonly parentIndex?: number;
+  /** Whether it belongs to a bridge, a bond or a VRF. */
+  readonly isPort?: boolean;
 }
 
 /**

@@ -31,6 +31,7 @@ import {
   IFLA_INFO_KIND,
   IFLA_LINK,
   IFLA_LINKINFO,
+  IFLA_MASTER,
   IFLA_MTU,
   INFINITY_LIFE_TIME,
   RTM_DELADDR,
@@ -203,6 +204,7 @@ export function decodeLink(message: MessageReader): ObservedLink | undefined {
   let mtu = 0;
   let carrierUps = 0;
   let parentIndex: number | undefined;
+  let isPort = false;
   let hardwareAddress: Uint8Array = new Uint8Array(0);
   const attributes = message.attributes(IFINFOMSG_LENGTH, 'RTM_NEWLINK');
   while (attributes.next()) {
@@ -210,6 +212,7 @@ export function decodeLink(message: MessageReader): ObservedLink | undefined {
     else if (attributes.type === IFLA_MTU) mtu = attributes.u32('IFLA_MTU');
     else if (attributes.type === IFLA_CARRIER_UP_COUNT) carrierUps = attributes.u32('IFLA_CARRIER_UP_COUNT');
     else if (attributes.type === IFLA_LINK) parentIndex = attributes.u32('IFLA_LINK');
+    else if (attributes.type === IFLA_MASTER) isPort = true;
     else if (attributes.type === IFLA_ADDRESS) hardwareAddress = attributes.bytes('IFLA_ADDRESS').slice();
     else if (attributes.type === IFLA_LINKINFO) kind = decodeKind(attributes.nested('IFLA_LINKINFO'));
   }
@@ -225,6 +228,7 @@ export function decodeLink(message: MessageReader): ObservedLink | undefined {
     hasArp: (flags & (IFF_NOARP | IFF_LOOPBACK)) === 0,
     hardwareAddress,
     ...(parentIndex === undefined ? {} : { parentIndex }),
+    ...(isPort && { isPort }),
   };
 }
 

@@ -219,6 +219,11 @@ export const directorReasons = [
         'List the clients to admit in sourceRanges, or in loadBalancerSourceRanges of a Service.',
       ],
       [
+        ['InterfaceAssumed'],
+        'The VIP is in no subnet of a director, and may belong to a VLAN or network card without an address.',
+        "Name the VIP's interface in failover.interfaces, or its network in uplinks[].cidrs.",
+      ],
+      [
         ['FirewallPassed'],
         'A director lets all clients pass a catch-all rule of its firewall that has a match or a chain of its own.',
         'To keep clients out, use sourceRanges or "firewall: Report". Otherwise, open the port in the firewall too.',
