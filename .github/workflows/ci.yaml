@@ -111,17 +111,16 @@ jobs:
           name: release
           path: release
       # The runner has skopeo and helm.
-      - run: tools/publish.sh release "$IMAGE"
+      - run: tools/publish.sh release "$IMAGE" | tee published.txt
+        shell: bash
         env:
           IMAGE: ${{ needs.build.outputs.image }}
           REGISTRY_USER: ${{ github.actor }}
           REGISTRY_PASSWORD: ${{ github.token }}
-      - name: Create the release, with the command that installs it
+      - name: Create the release, with the commands that install it
         run: |
-          command="helm install lvs-operator oci://$IMAGE/charts/lvs-operator --version ${GITHUB_REF_NAME#v}"
-          gh release create "$GITHUB_REF_NAME" release/* --verify-tag --generate-notes \
-            --notes "In a cluster: \`$command --namespace lvs-system --create-namespace\`"
+          notes=$(printf 'In a cluster:\n\n%s' "$(tail -n 2 published.txt | sed 's/^/    /')")
+          gh release create "$GITHUB_REF_NAME" release/* --verify-tag --generate-notes --notes "$notes"
         env:
-          IMAGE: ${{ needs.build.outputs.image }}
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}

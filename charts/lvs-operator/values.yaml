@@ -47,7 +47,8 @@ priorityClasses:
   # Create the PriorityClasses lvs-director and lvs-controller. If false, the classes named below must exist, or the
   # names must be empty.
   create: true
-  # PriorityClass of the director pods.
+  # PriorityClass of the director pods. A kubelet with a full disk evicts them unless it is system-node-critical, as in
+  # recommended.yaml.
   director: lvs-director
   # PriorityClass of the controller pods.
   controller: lvs-controller

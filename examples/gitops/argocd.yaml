@@ -18,6 +18,10 @@ spec:
     path: charts/lvs-operator
     helm:
       valuesObject:
+        # These are the values of charts/lvs-operator/recommended.yaml, for a new installation.
+        priorityClasses:
+          director: system-node-critical
+        # The rest depends on your cluster.
         image:
           repository: REPOSITORY/lvs-operator
         services:

@@ -33,6 +33,10 @@ spec:
     createNamespace: true
   driftDetection: { mode: enabled }
   values:
+    # These are the values of charts/lvs-operator/recommended.yaml, for a new installation.
+    priorityClasses:
+      director: system-node-critical
+    # The rest depends on your cluster.
     image:
       repository: REPOSITORY/lvs-operator
     services:

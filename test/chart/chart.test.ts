@@ -23,6 +23,8 @@ import { restrictedViolations } from './pod-security.ts';
 import { chart, find, helm, render, template } from './render.ts';
 import { badValues, valueMatrix } from './value-matrix.ts';
 
+const recommended = parse(readFileSync('charts/lvs-operator/recommended.yaml', 'utf8'));
+
 const listAt = (value: unknown, at: string): unknown[] => {
   const found = valueAt(value, at);
   return Array.isArray(found) ? (found as unknown[]) : [];
@@ -90,8 +92,27 @@ describe('the chart', () => {
       assert.ok(parseResource(find(objects, 'AddressPool', 'public')).ok);
       const args = listAt(podOf(find(objects, 'Deployment', 'lvs-controller')), '.spec.containers[0].args');
       assert.ok(args.includes('--director-nodes=node-role.kubernetes.io/control-plane'));
+      assert.partialDeepStrictEqual(valueAt(release, at), recommended);
     });
   }
+
+  it('makes the directors critical with recommended.yaml, and not by default', () => {
+    const classOf = (values: object) =>
+      valueAt(podOf(find(render(values), 'DaemonSet', 'lvs-director')), '.spec.priorityClassName');
+    assert.deepEqual([classOf(recommended), classOf({})], ['system-node-critical', 'lvs-director']);
+  });
+
+  it('is installed with recommended.yaml on every page, and upgraded with the values that it has', () => {
+    const commands = globSync(['*.md', 'docs/**/*.md', 'charts/**/*.md']).flatMap(
+      (page) => readFileSync(page, 'utf8').match(/^helm (?:install|upgrade) (?:.*\\\n)*.*/gm) ?? [],
+    );
+    assert.ok(commands.length > 10);
+    for (const command of commands) {
+      const isInstall = command.startsWith('helm install');
+      assert.equal(/--values \S+\/recommended\.yaml/.test(command), isInstall, command);
+      assert.equal(command.includes('--reset-then-reuse-values'), !isInstall, command);
+    }
+  });
 
   it('keeps Flux and Argo CD from pruning the definitions of deploy/', () => {
     const guard = {
