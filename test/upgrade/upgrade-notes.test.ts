@@ -8,6 +8,17 @@ import { findProtection, refuseOpening } from './kept-out.ts';
 
 /** Some words of each note, with its set-ups in `outcomes`. A note without any changes nothing for clients. */
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
+  // test/real-cluster/full-disk.test.ts covers it.
+  'being evicted': [],
+  '`routability`': ['a login on a listener, and an address for the cluster alone'],
+  'accepts pairs': [
+    'an allow-list of pairs in nft',
+    'a ban of nft that iptables lists as a catch-all',
+    'ports of two protocols in nft',
+  ],
+  // test/unit/kernel/host-network/backend-choice.test.ts has the choices of each release.
+  'neither has a firewall': [],
+  emSign: [],
   'reports `OutsidePool`': ['a VIP that has left its pool'],
   'chain whose name begins': ['an allow-list named like a chain of kube-proxy'],
   'iptables cannot show': ['an allow-list in a set of nft'],
