@@ -1,6 +1,7 @@
 /** CPU for a request, beside a plain HAProxy and nginx, which find the host in a map of the same size. */
 import { execFile, execFileSync, type ChildProcess } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { makeCertificate } from '#http-server';
@@ -40,7 +41,12 @@ interface Workload {
   readonly reuses?: boolean;
 }
 
-const hosts = { wildcard: 'www.wildcard.example.org', split: 'split.example.org', tls: 'tls.example.org' };
+const hosts = {
+  wildcard: 'www.wildcard.example.org',
+  split: 'split.example.org',
+  tls: 'tls.example.org',
+  large: 'large.example.org',
+};
 const workloads: readonly Workload[] = [
   { name: 'GET by HTTP/1.1' },
   { name: 'GET by HTTP/2 with TLS', isHttp2: true },
@@ -51,6 +57,8 @@ const workloads: readonly Workload[] = [
   { name: 'POST with reuse, TLS to the server', isPost: true, reuses: true, host: hosts.tls },
   { name: 'POST', isPost: true },
   { name: 'POST, TLS to the server', isPost: true, host: hosts.tls },
+  { name: '1 MB', host: hosts.large },
+  { name: '1 MB in chunks of 1 kB', host: hosts.large, path: '/chunks' },
 ];
 const browser = [
   'user-agent: Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0',
@@ -76,13 +84,18 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
   };
   const version = `HAProxy ${/\d+\.\d+/.exec(execFileSync(program, ['-v'], { encoding: 'utf8' }))?.[0]}`;
   const [ours, plain, alike] = ['L7 switch', `plain ${version}`, 'plain with our buffers and retries'];
-  add(ours, (port) => {
+  const corked = 'L7 switch without http-no-delay';
+  const startOurs = (port: number, leftOut = ''): ChildProcess => {
     const moved = readFileSync(configuration, 'utf8').replaceAll(
       /:808([012])\b/g,
       (_, nth: string) => `:${port + Number(nth)}`,
     );
-    return startHaproxy(program, `${configuration}.${port}`, [moved.replace(/stats socket .*/, '')]);
-  });
+    return startHaproxy(program, `${configuration}.${port}`, [
+      moved.replace(/stats socket .*/, '').replace(leftOut, ''),
+    ]);
+  };
+  add(ours, startOurs);
+  add(corked, (port) => startOurs(port, 'option http-no-delay'));
   add(plain, (port) => startHaproxy(program, join(folder, `${port}.cfg`), formatPlain(folder, port)));
   add(alike, (port) =>
     startHaproxy(program, join(folder, `${port}.cfg`), formatPlain(folder, port, promises)),
@@ -94,6 +107,7 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
     join(folder, 'tls.cfg'),
     formatServer(`443 ssl crt ${folder}/site.pem`),
   );
+  const largeServer = startLargeServer();
   for (const { port } of contenders)
     for (const host of [usualHost, hosts.tls]) await untilServed(port, host, addressOf(0));
   writeFileSync(join(folder, 'body'), 'x'.repeat(200));
@@ -102,7 +116,9 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
       id: `${workload.name}: ${name}`,
       load: formatLoad({ host: usualHost, ...workload }, port, folder),
       // A connection for each request takes long.
-      count: workload.isPost === true && workload.reuses !== true ? requests / 10 : requests,
+      count: Math.ceil(
+        requests / (workload.host === hosts.large ? 50 : workload.isPost && !workload.reuses ? 10 : 1),
+      ),
       child,
       samples: [] as number[],
     })),
@@ -114,13 +130,15 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
       if (!stdout.includes(`${count} 2xx`)) throw new Error(`${id} has failed requests:\n${stdout}`);
       samples.push((readCpuUs(child) - before) / count);
     }
-  const comparisons = workloads.flatMap(({ name }): Comparison[] =>
-    [ours, alike].map((of) => ({
+  const comparisons = workloads.flatMap(({ name }): Comparison[] => [
+    ...[ours, alike].map((of) => ({
       title: `${name}: ${of} / plain`,
       of: `${name}: ${of}`,
       to: `${name}: ${plain}`,
     })),
-  );
+    { title: `${name}: with / without http-no-delay`, of: `${name}: ${ours}`, to: `${name}: ${corked}` },
+  ]);
+  largeServer.close();
   tlsServer.kill();
   for (const { child } of contenders) child.kill();
   return {
@@ -132,6 +150,16 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
     })),
     comparisons,
   };
+}
+
+function startLargeServer(): Server {
+  const body = Buffer.alloc(1_000_000);
+  return createServer(({ url }, response) => {
+    if (url !== '/chunks') return void response.end(body);
+    for (let start = 0; start < body.length; start += 1000)
+      response.write(body.subarray(start, start + 1000));
+    response.end();
+  }).listen(8000, addressOf(0));
 }
 
 /** The arguments of h2load. */
@@ -169,6 +197,8 @@ function listObjects({ cert, key }: { readonly cert: string; readonly key: strin
     backend('server', [addressOf(0)]),
     backend('canary', [addressOf(1)]),
     backend('tls', [addressOf(0)], 443),
+    backend('large', [addressOf(0)], 8000),
+    gatewayRoute('large', 'web', to('large'), [hosts.large]),
     secret('site', { 'tls.crt': cert, 'tls.key': key }),
     `${JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'ca' }, data: { 'ca.crt': cert } })}\n`,
     foreign('BackendTLSPolicy', 'tls', {
@@ -204,7 +234,7 @@ async function writeFiles(folder: string, { product, routes }: SwitchBenchmarkOp
   const plainHosts = [...indexes(0, routes).map(hostOf), hosts.wildcard, hosts.split];
   writeFileSync(
     join(folder, 'hosts.map'),
-    `${plainHosts.map((host) => `${host} servers\n`).join('')}${hosts.tls} tls\n`,
+    `${plainHosts.map((host) => `${host} servers\n`).join('')}${hosts.tls} tls\n${hosts.large} large\n`,
   );
   const running = startSwitch(product, folder, ['--manifests', manifests.path, '--haproxy', 'wait']);
   const file = join(folder, 'state/switch/current/haproxy.cfg');
@@ -235,6 +265,7 @@ function formatPlain(folder: string, port: number, more: Partial<typeof promises
     ],
     [`use_backend %[req.hdr(host),lower,map_str(${folder}/hosts.map)]`],
     ['backend servers', `server one ${addressOf(0)}:80`],
+    ['backend large', `server one ${addressOf(0)}:8000`],
     ['backend tls', `server one ${addressOf(0)}:443 ssl ca-file ${folder}/site.pem sni str(${hosts.tls})`],
   ].flat();
 }
@@ -253,11 +284,12 @@ function startNginx(folder: string, port: number): ChildProcess {
       map $host $servers { ${readFileSync(join(folder, 'hosts.map'), 'utf8').replaceAll('\n', ';\n')} }
       upstream servers { server ${addressOf(0)}:80; keepalive 32; keepalive_requests 1000000; }
       upstream tls { server ${addressOf(0)}:443; keepalive 32; keepalive_requests 1000000; }
-      map $servers $to { servers http; tls https; }
+      upstream large { server ${addressOf(0)}:8000; keepalive 32; keepalive_requests 1000000; }
+      map $servers $to { servers http; large http; tls https; }
       server {
         listen ${own}:${port}; listen ${own}:${port + 1} ssl; listen ${own}:${port + 2}; http2 on;
         ssl_certificate ${folder}/site.pem; ssl_certificate_key ${folder}/site.pem;
-        proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $host;
+        proxy_max_temp_file_size 0; proxy_http_version 1.1; proxy_set_header Connection ""; proxy_set_header Host $host;
         location / { proxy_pass $to://$servers; }
       }
     }`,
