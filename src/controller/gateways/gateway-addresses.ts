@@ -49,7 +49,8 @@ export function routabilityProblems({ restrictedRoutability = [] }: GatewayRecor
     reason: 'UnsupportedAddress',
     message:
       `${field} asks for an address that only some clients can reach, which lvs-operator cannot ensure, so it is ` +
-      `not served. Remove that field, and list the clients in the annotation ${annotationKey('source-ranges')}.`,
+      `not served, and neither are addresses without a value beside it. ` +
+      `Remove that field, and list the clients in the annotation ${annotationKey('source-ranges')}.`,
   }));
 }
 

@@ -87,7 +87,7 @@ export function validateListeners(
   });
 }
 
-/** Whether all addresses of a Gateway are meant for fewer clients than can reach a VIP. It then serves nobody. */
+/** Whether `routability` leaves a Gateway no address that any client may reach. It then serves nobody. */
 export function lacksPublicAddress({
   addresses,
   restrictedRoutability,
@@ -101,7 +101,7 @@ function problemOfProtection(
   gateway: Parameters<typeof lacksPublicAddress>[0],
 ): ListenerProblem | undefined {
   if (lacksPublicAddress(gateway))
-    return { reason: 'UnsupportedValue', message: 'No address of its Gateway has a supported routability.' };
+    return { reason: 'UnsupportedValue', message: 'Its Gateway has no address, because of routability.' };
   if (hasFilters !== true) return undefined;
   const message =
     'lvs-operator cannot run the filters of a listener, so it serves none of its clients. ' +

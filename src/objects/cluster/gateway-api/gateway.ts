@@ -57,7 +57,7 @@ export interface GatewayRecord extends GatewayObject {
   /** Only the annotations of our API group. */
   readonly annotations: Readonly<Record<string, string>>;
   readonly className: string;
-  /** The entries of `spec.addresses` that any client may reach. */
+  /** The entries of `spec.addresses` that are served. With `restrictedRoutability`, these are not all. */
   readonly addresses: readonly GatewayAddress[];
   /** The fields that ask for an address which only some clients can reach, such as `spec.addresses[0].routability`. */
   readonly restrictedRoutability?: readonly string[];
@@ -297,10 +297,10 @@ function parseSpecAddresses(spec: Fields): Pick<GatewayRecord, 'addresses' | 're
   const restrictedRoutability = entries.flatMap((entry, index) =>
     isPublic(entry) ? [] : `spec.addresses[${index}].routability`,
   );
-  return {
-    addresses: entries.filter(isPublic).map(parseAddress),
-    ...(restrictedRoutability.length > 0 && { restrictedRoutability }),
-  };
+  if (restrictedRoutability.length === 0) return { addresses: entries.map(parseAddress) };
+  // An entry without a value would inherit the VIP that the Gateway has for a restricted one.
+  const named = entries.filter(isPublic).map(parseAddress);
+  return { addresses: named.filter(({ value }) => value !== ''), restrictedRoutability };
 }
 
 function parseAddress(address: unknown): GatewayAddress {

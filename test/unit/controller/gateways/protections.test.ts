@@ -103,6 +103,7 @@ describe('a protection that we cannot apply', () => {
     const typo = { annotations: { 'networking.lvs-operator.io/sheduler': 'rr' } };
     for (const [open, narrow, metadata] of [
       [{}, { addresses: [{ routability: 'Cluster' }] }],
+      [{}, { addresses: [{ value: '192.0.2.80', routability: 'Cluster' }, { routability: 'External' }] }],
       [{ addresses: [{ routability: '' }] }, { infrastructure: { routability: 'Private' } }],
       [
         { addresses: [{ routability: 'External' }] },
