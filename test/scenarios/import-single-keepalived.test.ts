@@ -38,6 +38,7 @@ test('--directors with one address gives a director that holds the VIP and the g
   assert.equal(code, 0, stderr);
   assert.match(stderr, /gets no failover/);
   assert.match(stderr, /not imported: notify_master/);
+  assert.match(stderr, /changed: If "eth1" has no address in the subnet of 198\.51\.100\.254/);
   const manifests = readdirSync(`${folder}/manifests`).map((name) => [
     name,
     readFileSync(`${folder}/manifests/${name}`, 'utf8'),

@@ -3,10 +3,11 @@ import { LvsError, compareIpAddresses, tryParseIpAddress, type IpAddress } from 
 import type { ImportInput, Written } from '../importer.ts';
 import { changed, dropped, quote, remark, type Note } from '../notes.ts';
 import type { Table, TableService } from '../table/table.ts';
+import { readLoneInstances } from './lone-host.ts';
 import { integer, seconds, type Statement } from './statement.ts';
 import { takeNotes } from './unread.ts';
 import { readVirtualRouting } from './virtual-routing.ts';
-import { readInstances, readLoneInstances } from './vrrp-instances.ts';
+import { readInstances } from './vrrp-instances.ts';
 
 type Settings = Written<DirectorConfiguration>;
 type Options = Pick<ImportInput, 'target' | 'flags'>;
@@ -42,10 +43,8 @@ export function readDirector(
     const at = timeoutLines[0]?.at;
     return { director: at && { at, configuration: { timeouts }, notes: [] } };
   }
-  if (given?.length === 1) {
-    for (const line of syncLines)
-      line.skip(`${line.keyword} is not needed without a second director.`, remark);
-    const { vips, floating } = readLoneInstances(root, services);
+  if (given?.length === 1 && given[0] !== undefined) {
+    const { vips, floating } = readLoneInstances(root, services, given[0]);
     const virtualRouting = readVirtualRouting(root, {
       adoptAddresses: [...vips, ...floating],
       directors: given,

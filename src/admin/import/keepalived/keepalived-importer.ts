@@ -4,7 +4,7 @@ import { iptablesFlag, readFirewallMarks } from '../table/firewall-marks.ts';
 import type { Table } from '../table/table.ts';
 import { readDirector, readDirectorsFlag } from './director.ts';
 import { Preprocessor } from './preprocessor.ts';
-import { ScriptReader, skipVrrpScripts } from './scripts.ts';
+import { ScriptReader } from './scripts.ts';
 import { parseStatements } from './statement.ts';
 import { takeNotes } from './unread.ts';
 import { readVirtualServers } from './virtual-servers.ts';
@@ -36,8 +36,7 @@ function readKeepalivedTable(input: ImportInput): Table {
   const scripts = new ScriptReader(root, input);
   const services = readVirtualServers(root, marks, scripts);
   const directors = readDirectorsFlag(input);
-  if (directors?.length === 1) skipVrrpScripts(root);
-  else scripts.readVrrp(root, services);
+  if (directors?.length !== 1) scripts.readVrrp(root, services);
   const host = readDirector(root, services, input, directors);
   return scripts.list.addTo({
     services,

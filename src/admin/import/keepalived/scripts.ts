@@ -28,14 +28,6 @@ const vrrpHooks = {
 /** keepalived never ends a notify script. This is our longest timeout. */
 const timeoutSeconds = 3600;
 
-/** Without failover, a director has no VRRP states and no priority. */
-export function skipVrrpScripts(root: Statement): void {
-  for (const block of root.blocks('vrrp_instance', 'vrrp_sync_group'))
-    for (const line of block.all('notify', 'track_script', ...Object.keys(vrrpHooks)))
-      line.skip(`${line.keyword}. A director without failover has no VRRP state, and keeps its addresses.`);
-  for (const script of root.blocks('vrrp_script')) script.skip('vrrp_script, which needs failover.');
-}
-
 /** Reads the keywords that run programs into a `ScriptList`. */
 export class ScriptReader {
   readonly list: ScriptList;

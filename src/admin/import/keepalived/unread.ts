@@ -147,7 +147,7 @@ export const advice: readonly Advice[] = [
   {
     keywords: words('ha_suspend'),
     note: remark,
-    text: 'Every director probes, so that a backup knows which servers are up.',
+    text: 'A director probes whether or not it holds the VIP.',
   },
   { keywords: words('http_protocol'), note: remark, text: 'Probes use HTTP/1.1.' },
   {

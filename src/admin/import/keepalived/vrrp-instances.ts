@@ -34,7 +34,7 @@ export interface ImportedInstances {
 
 const maxGateways = 16;
 const maxInstances = 64;
-const linkLocal = parseCidr('fe80::/10');
+export const linkLocal = parseCidr('fe80::/10');
 
 /** Reads the addresses and priorities of the VRRP instances. The files of all hosts must give the same groups and IDs. */
 export function readInstances(
@@ -74,31 +74,6 @@ export function readInstances(
   };
 }
 
-/** Reads the addresses of a host that has no partner. It holds its NAT servers' gateway like any floating address. */
-export function readLoneInstances(
-  root: Statement,
-  services: readonly TableService[],
-): Omit<ImportedInstances, 'failover'> {
-  const [seen, globals] = [new Set<IpAddress>(), root.blocks('global_defs')];
-  const served = new Set(services.flatMap(({ addresses }) => addresses));
-  const ips = root.blocks('vrrp_instance').flatMap((block) => {
-    // These only concern the election.
-    block.all('advert_int', 'unicast_src_ip', 'mcast_src_ip');
-    for (const peer of block.entries('unicast_peer'))
-      peer.skip(`The peer ${quote(peer.keyword)}. If that host still runs, both hold the addresses.`);
-    const device = block.value('interface', text);
-    return readInstance(block, seen, globals).addresses.flatMap(({ line, ip, device: own = '' }) => {
-      if (isInCidr(ip, linkLocal))
-        return line.skip(`${ip}. Add link-local addresses to the host itself.`) ?? [];
-      const advice = `If the host has no address in the subnet of ${ip}, list that in uplinks[].cidrs of ${quote(own)}.`;
-      if (own !== device) line.notes.push(changed(line.at, advice));
-      return ip;
-    });
-  });
-  for (const group of root.blocks('vrrp_sync_group')) group.entries('group');
-  return { vips: ips.filter((ip) => served.has(ip)), floating: ips.filter((ip) => !served.has(ip)) };
-}
-
 const delay: Reader<number> = ([word = '']) =>
   /^\d*\.?\d+$/.test(word) && Number(word) <= 1000 ? Math.ceil(Number(word)) : undefined;
 
@@ -126,7 +101,11 @@ function readStrictMode(block: Statement, globals: readonly Statement[]): boolea
 }
 
 /** @param seen the addresses of earlier instances, which keep them */
-function readInstance(block: Statement, seen: Set<IpAddress>, globals: readonly Statement[]): Instance {
+export function readInstance(
+  block: Statement,
+  seen: Set<IpAddress>,
+  globals: readonly Statement[],
+): Instance {
   // keepalived clears nopreempt and preempt_delay in an instance that starts as master.
   const isMaster = block.value('state', text) === 'MASTER';
   const mayPreempt = block.all('preempt', 'nopreempt').at(-1)?.keyword !== 'nopreempt';

@@ -48,7 +48,7 @@ export function noteInterfaces(pools: readonly AdvertisedPool[]): readonly Note[
   if (firstAt === undefined) return notes;
   const entries = [...listed].map(
     ([name, addresses]) =>
-      `{ name: ${JSON.stringify(name)}, addresses: [${addresses.map((ip) => `"${ip}"`).join(', ')}] }`,
+      `{ "name": ${JSON.stringify(name)}, "addresses": [${addresses.map((ip) => `"${ip}"`).join(', ')}] }`,
   );
   const message =
     'interfaces. A director announces a VIP on the interface that has its subnet. If the nodes have no address in that ' +

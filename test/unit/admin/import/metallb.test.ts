@@ -113,7 +113,7 @@ const cases: Readonly<
   'a VLAN, with a small range and a huge one': [
     [pool('', '203.0.113.10-203.0.113.11, "2001:db8::/127", "fd00::/64"'), l2('{ interfaces: [eth0.20] }')],
     { addresses: ['203.0.113.10-203.0.113.11', '2001:db8::/127', 'fd00::/64'] },
-    /failover\.interfaces: \[\{ name: "eth0\.20", addresses: \["203\.0\.113\.10", "203\.0\.113\.11", "2001:db8::", "2001:db8::1"\] \}\]$/,
+    /failover\.interfaces: \[\{ "name": "eth0\.20", "addresses": \["203\.0\.113\.10", "203\.0\.113\.11", "2001:db8::", "2001:db8::1"\] \}\]$/,
     /fd00::-\S+ is too large .* cidrs of "eth0\.20"/,
   ],
   'two interfaces for one pool': [

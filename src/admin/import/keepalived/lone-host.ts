@@ -1,0 +1,56 @@
+/** A keepalived without a partner uses VRRP only to bring up its addresses, which a director does without failover. */
+import { ipFamily, isInCidr, maskAddress, type IpAddress } from '#base';
+import { changed, quote, remark } from '../notes.ts';
+import type { TableService } from '../table/table.ts';
+import type { Statement } from './statement.ts';
+import { linkLocal, readInstance, type ImportedInstances } from './vrrp-instances.ts';
+
+/** The usual notes for these keywords speak of a second director. */
+const ofElection =
+  /^(?:advert_int|(?:uni|m)cast_src_ip|authentication|lvs_sync_daemon\w*|\w*down_timer_adverts|dont_track_primary|interface_up_down_delays)$/;
+const ofStates = /^(?:notify(?:_master|_backup|_fault|_stop)?|(?:vrrp_)?track_\w+|vrrp_script)$/;
+
+/**
+ * Reads the addresses of the VRRP instances. The gateway of NAT servers becomes a floating address like any other.
+ * @param host the address that `--directors` names
+ */
+export function readLoneInstances(
+  root: Statement,
+  services: readonly TableService[],
+  host: IpAddress,
+): Omit<ImportedInstances, 'failover'> {
+  skipFailover(root);
+  const [seen, globals] = [new Set<IpAddress>(), root.blocks('global_defs')];
+  const addresses = root
+    .blocks('vrrp_instance')
+    .flatMap((block) => readInstance(block, seen, globals).addresses);
+  const ips = addresses.flatMap(({ line, ip, device = '' }) => {
+    if (isInCidr(ip, linkLocal))
+      return line.skip(`${ip}. Add link-local addresses to the host itself.`) ?? [];
+    const prefixLength = ipFamily(ip) === 'IPv4' ? 24 : 64;
+    const message =
+      `If ${quote(device)} has no address in the subnet of ${ip}, list that subnet in its uplinks[].cidrs. ` +
+      'Otherwise the director puts the address on the interface of the default route.';
+    // The file does not say which subnets the host has, except that of its own address.
+    if (!isInCidr(host, { address: maskAddress(ip, prefixLength), prefixLength }))
+      line.notes.push(changed(line.at, message));
+    return ip;
+  });
+  const served = new Set(services.flatMap((service) => service.addresses));
+  return { vips: ips.filter((ip) => served.has(ip)), floating: ips.filter((ip) => !served.has(ip)) };
+}
+
+function skipFailover(root: Statement): void {
+  const ofVrrp = [root, ...root.blocks('vrrp_instance', 'vrrp_sync_group')];
+  for (const line of ofVrrp.flatMap(({ children = [] }) => children)) {
+    if (ofStates.test(line.keyword))
+      line.skip(`${line.keyword}. A director without failover has no VRRP state, and keeps its addresses.`);
+    else if (line.keyword.startsWith('use_vmac'))
+      line.skip('use_vmac. VIPs use the MAC address of their interface.');
+    else if (line.keyword === 'unicast_peer')
+      line.skip('unicast_peer. If a peer still runs, both hold the addresses.');
+  }
+  for (const group of root.blocks('vrrp_sync_group')) group.entries('group');
+  for (const line of [...ofVrrp, ...root.blocks('global_defs')].flatMap(({ children = [] }) => children))
+    if (ofElection.test(line.keyword)) line.skip(`${line.keyword} is not needed without failover.`, remark);
+}
