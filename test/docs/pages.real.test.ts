@@ -233,6 +233,8 @@ withReader('without Helm', [], () => {
     writeFileSync(path.join(reader.folder, 'own/kustomization.yaml'), reader.fillIn(file.text));
     for (const line of [...commandsOf(commands), ...commandsOf(commands)])
       await reader.run(`cd own && ${line}`);
+    const priorityClass = '.spec.template.spec.priorityClassName';
+    await expectField('-n lvs-directors ds/lvs-director', priorityClass, 'system-node-critical');
     await expectField('-n lvs-directors ds/lvs-director', image, `images.example/lvs-operator:${version}`);
   });
 });

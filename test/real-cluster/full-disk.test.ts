@@ -6,8 +6,9 @@ import { serveQuickStart } from './scenarios/quick-start.ts';
 import { directorPods, startTrafficTo } from './scenarios/shop.ts';
 import { untilPasses } from './until.ts';
 
-/** The kubelet's default thresholds. */
-const eviction = '--eviction-hard=nodefs.available<10%,imagefs.available<15%';
+/** The kubelet's defaults. Without the first, it does not measure its disks. */
+const eviction =
+  '--local-storage-capacity-isolation=true --eviction-hard=nodefs.available<10%,imagefs.available<15%';
 const fillTo92Percent = `set -- $(df --output=size,avail -B1 /var | tail -n 1); fallocate -l $(($2 - $1 * 8 / 100)) /var/filler`;
 
 useCluster()('a full disk evicts no director of a new installation', async (cluster, test) => {
