@@ -16,6 +16,19 @@ for (const [name, backend, ...rules] of [
   ['a firewall in nft and a VPN in legacy', 'nft', firewallOf('iptables-nft'), vpnOf('iptables-legacy')],
   ['a firewall in legacy and a VPN in nft', 'legacy', firewallOf('iptables-legacy'), vpnOf('iptables-nft')],
   ['DNAT in legacy and a VPN in nft', 'legacy', dnatOf('iptables-legacy'), vpnOf('iptables-nft')],
+  [
+    'DNAT beside a native rule in nft, and a VPN in legacy',
+    'nft',
+    dnatOf('iptables-nft'),
+    'nft add rule ip nat PREROUTING ct state new tcp dport 2222 counter',
+    vpnOf('iptables-legacy'),
+  ],
+  [
+    'a closed FORWARD in nft and DNAT in legacy',
+    'nft',
+    'iptables-nft -A FORWARD -j REJECT',
+    dnatOf('iptables-legacy').replace('80', '8080'),
+  ],
   ['DNAT in nft and a VPN in legacy', 'nft', dnatOf('iptables-nft'), vpnOf('iptables-legacy')],
   [
     "the kubelet's hint in legacy and a VPN in nft",
@@ -30,7 +43,10 @@ for (const [name, backend, ...rules] of [
     await director.start();
     await director.waitUntil('a status', () => hasStatus(director));
     const [usual, , outside] = await ask();
-    assert.deepEqual([usual, outside, listProblems()], [true, false, []]);
+    const problems = listProblems().filter(
+      ({ reason }) => reason !== 'TableUnreadable' || !name.includes('native'),
+    );
+    assert.deepEqual([usual, outside, problems], [true, false, []]);
     assert.match(await run(`iptables-${backend}-save`), /LVS-GUARD/);
   });
 

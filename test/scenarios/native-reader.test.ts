@@ -46,6 +46,7 @@ const on =
 const webOrUdp = ({ protocol, port }) => port === (protocol === 'tcp' ? 80 : 443);
 
 const sets = `
+  counter total {}
   set web { type inet_service; elements = { 80, 443 }; }
   set counted { type inet_service; counter; elements = { 80 }; }
   set rated { type inet_service; limit rate 5/second; elements = { 80 }; }
@@ -103,6 +104,13 @@ const otherMatches = (ip, [a, b]) => ({
   'th dport . meta l4proto { 80 . tcp, 443 . udp }': webOrUdp,
   'meta l4proto { tcp, sctp }': tcp(always),
   'iifname { "eth0", "wg0" }': not(on('eth1')),
+  'meta l4proto . th dport { tcp . 80-81, udp . 443 }': (packet) =>
+    webOrUdp(packet) || tcp(ports(81))(packet),
+  'counter name total': always,
+  'meta l4proto 6-17': always,
+  'meta l4proto > 6': not(tcp(always)),
+  'tcp dport 64/10': tcp(ports(80, 81)),
+  'tcp dport & 0xff00 == 0': tcp(ports(22, 80, 81)),
   'iif lo': () => false,
   'tcp window 0': tcp(listed),
   'th dport != 80 th dport != 443': not(ports(80, 443)),
@@ -307,6 +315,25 @@ for (const [family, ip, addresses] of [
 test('a ban that iptables lists as a catch-all is found in a table without sets', () => {
   const saved = writeAndRead('IPv4', 'chain c { ip saddr 192.0.2.1 accept; th dport != 80-443 drop; }', '');
   assert.deepEqual(listRules(saved, 'c'), ['-s 192.0.2.1/32 -j ACCEPT', '! --dport 80:443 -j DROP']);
+});
+
+test('a range of destinations is not taken for one address', () => {
+  const saved = writeAndRead('IPv4', 'chain c { ip daddr 192.0.2.1-192.0.2.9 tcp dport 80 accept; }', '');
+  assert.deepEqual(listRules(saved, 'c'), ['-m unreadable -p tcp --dport 80 -j ACCEPT']);
+});
+
+test('pairs of protocol and port name no client, however they are written', () => {
+  const rules = [
+    'meta l4proto . th dport { tcp . 22, udp . 60000-61000 }',
+    'meta l4proto . th dport { tcp . 22 } counter name total',
+    'meta l4proto { tcp, udp } meta l4proto . th dport { tcp . 22 }',
+    'ip protocol . th dport { tcp . 22 }',
+  ];
+  const saved = writeAndRead('IPv4', `chain c { ${rules.map((rule) => `${rule} accept;`).join(' ')} }`);
+  assert.deepEqual(
+    listRules(saved, 'c'),
+    rules.map(() => '-m unreadable-ports -j ACCEPT'),
+  );
 });
 
 test('a native translation is printed as one', () => {

@@ -14,6 +14,8 @@ export interface BackendUse {
   readonly hasHint: boolean;
   /** Whether a firewall there lets no client or response pass unless we open it. */
   readonly isClosing: boolean;
+  /** Whether a catch-all stops what the host forwards or sends, such as the responses of NAT servers. */
+  readonly closesTransit: boolean;
   /** Whether PREROUTING leads to DNAT, as for Docker's ports. We can keep that from the VIPs only in its own backend. */
   readonly hasDnat: boolean;
 }
@@ -36,6 +38,7 @@ export function readBackendUse(commands: IptablesCommands, backend: NetfilterBac
     ),
     hasHint: has(/^:KUBE-IPTABLES-HINT /m),
     isClosing,
+    closesTransit: has(/^(?::OUTPUT DROP|-A (?:FORWARD|OUTPUT) (?:-[io] \S+ )*-j (?:DROP|REJECT))\b/m),
     hasDnat: tables.some((one) => findDenyingChains(one).includes('PREROUTING')),
   };
 }
@@ -70,6 +73,7 @@ export function chooseBackend(
   return (
     onlyWith('hasHint') ??
     (legacy.isClosing ? 'legacy' : onlyWith('isClosing')) ??
+    onlyWith('closesTransit') ??
     onlyWith('hasDnat') ??
     (onlyWith('hasRules') === 'legacy' ? 'legacy' : host)
   );

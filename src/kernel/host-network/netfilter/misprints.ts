@@ -1,21 +1,48 @@
 /**
- * iptables-nft lists some native rules without an error, but leaves a condition out. Every version does so for a set,
- * 1.8.9 also for `th dport != 80-443`, and 1.8.7 for any port. A ban would then look like a catch-all.
+ * iptables-nft lists some native rules wrongly, and reports no error. Every version leaves out a set, 1.8.9 also
+ * `th dport != 80-443`, and 1.8.7 any port, so that a ban looks like a catch-all. A range of destinations becomes one
+ * address, so that an allow-list seems to concern another VIP.
  */
 import type { MessageReader } from '#netlink';
-import { listExpressions } from './native-rules.ts';
+import { listExpressions, type Expression } from './native-rules.ts';
 
-/** Counts the options that iptables must print for a rule. No number of them can stand for a set. */
+// include/uapi/linux/netfilter/nf_tables.h
+const NFTA_PAYLOAD = { BASE: 2, OFFSET: 3, LEN: 4 } as const;
+const [NFTA_CMP_OP, NFT_CMP_NEQ] = [2, 1];
+
+/** By base, offset and length. A range of sources is printed wrongly too, but still as a choice of clients. */
+const payloads: Readonly<Record<string, 'Port' | 'Source'>> = {
+  '2,0,2': 'Port',
+  '2,2,2': 'Port',
+  '1,12,4': 'Source',
+  '1,8,16': 'Source',
+};
+
+/** Counts the options that iptables must print for a rule. Returns Infinity if it cannot print one of them. */
 export function countConditions(message: MessageReader): number {
   let [count, wasComparison] = [0, false];
-  for (const { name } of listExpressions(message)) {
-    if (name === 'lookup') return Infinity;
+  let loaded: ReturnType<typeof readPayload>;
+  for (const expression of listExpressions(message)) {
+    const { name, data } = expression;
+    const isOrder = name === 'cmp' && (data(NFTA_CMP_OP)?.u32be('operator') ?? 0) > NFT_CMP_NEQ;
+    if (name === 'lookup' || (isOrder && loaded === undefined) || (name === 'bitwise' && loaded === 'Port'))
+      return Infinity;
     const isComparison = name === 'cmp' || name === 'range';
     // Two comparisons in a row are the ends of a range.
     if (isComparison && !wasComparison) count++;
     wasComparison = isComparison;
+    if (!isComparison) loaded = readPayload(expression);
   }
   return count;
+}
+
+function readPayload({ name, data }: Expression): 'Port' | 'Source' | undefined {
+  if (name !== 'payload') return undefined;
+  return payloads[
+    Object.values(NFTA_PAYLOAD)
+      .map((type) => data(type)?.u32be(name))
+      .join()
+  ];
 }
 
 /** @param line as iptables prints the rule; undefined if the chain has changed since */

@@ -37,6 +37,7 @@ const NFTA_CMP = { SREG: 1, OP: 2, DATA: 3 } as const;
 const NFTA_COMPAT = { NAME: 1, INFO: 3 } as const;
 const NFTA_VERDICT = { CODE: 1, CHAIN: 2 } as const;
 const [NFTA_LOAD_DREG, NFTA_META_KEY, NFTA_CT_KEY, NFTA_IMMEDIATE_DATA, NFTA_NAT_TYPE] = [1, 2, 2, 2, 1];
+const [NFTA_OBJREF_IMM_TYPE, NFT_OBJECT_COUNTER] = [1, 1];
 const [NFTA_DATA_VALUE, NFTA_DATA_VERDICT] = [1, 2];
 const [NFT_CMP_NEQ, NFT_GOTO, NFPROTO_IPV4, NFT_REG_VERDICT, NFT_NAT_DNAT] = [1, -4, 2, 0, 1];
 
@@ -72,9 +73,9 @@ const statements: Readonly<Record<string, string>> = {
   redir: 'REDIRECT',
   reject: 'REJECT',
 };
-/** These test nothing. The first five only load a value or set one. */
+/** These test nothing. The first six only load a value or set one. */
 const passing: ReadonlySet<string> = new Set(
-  'bitwise ct immediate meta payload counter log notrack'.split(' '),
+  'bitwise byteorder ct immediate meta payload counter log notrack'.split(' '),
 );
 
 export function printNativeRule(message: MessageReader): PrintedRule {
@@ -102,13 +103,18 @@ function readExpressions(message: MessageReader) {
   let loads: readonly Load[] = [];
   let verdict: Verdict | undefined;
   let [hasIptablesState, hasVerdictMap, isRewritten] = [false, false, false];
+  // Whether a part is unreadable, but known to name no client. It adds nothing to a match of unreadable ports.
+  let hasHarmlessRest = false;
   for (const expression of listExpressions(message)) {
     const { name, data } = expression;
     const number = (type: number) => data(type)?.u32be(name);
     const own = readVerdict(expression);
-    if (name === 'cmp') matches.push(printComparison(expression, loads, matches.includes('-p tcp')));
-    else if (name === 'range') matches.push(printRange(expression, loads));
-    else if (name === 'lookup') matches.push(printLookup(expression, loads));
+    if (name === 'cmp' || name === 'range' || name === 'lookup') {
+      const printed = printTest(expression, loads, matches.includes('-p tcp'));
+      if (printed === undefined && testsOnlyPorts(expression, loads)) hasHarmlessRest = true;
+      else matches.push(printed);
+    } else if (name === 'objref' && number(NFTA_OBJREF_IMM_TYPE) === NFT_OBJECT_COUNTER)
+      hasHarmlessRest = true;
     else if (name === 'match') {
       const printed = printMatch(
         data(NFTA_COMPAT.NAME)?.string('match') ?? '',
@@ -125,6 +131,7 @@ function readExpressions(message: MessageReader) {
     const field = isRewritten && name === 'payload' ? undefined : readField(expression, message.u8(0));
     loads = nextLoads(loads, expression, field);
   }
+  if (hasHarmlessRest && !matches.includes(`-m ${unreadablePorts}`)) matches.push(undefined);
   return { matches, verdict, hasIptablesState };
 }
 
@@ -142,7 +149,10 @@ function nextLoads(
     return register === undefined ? [] : [...loads, { field, register }];
   }
   const last = loads.at(-1);
-  if (name !== 'bitwise' || last === undefined || last.register !== number(NFTA_BITWISE.SREG)) return [];
+  // Both kinds of arithmetic have the same attributes for their registers.
+  const isArithmetic = name === 'bitwise' || name === 'byteorder';
+  if (!isArithmetic || last === undefined || last.register !== number(NFTA_BITWISE.SREG)) return [];
+  if (name === 'byteorder') return loads.with(-1, { ...last, mask: 'Other' });
   const mask = toBuffer(data(NFTA_BITWISE.MASK, NFTA_DATA_VALUE));
   const isPlainMask =
     last.mask === undefined && mask.length > 0 && isZero(toBuffer(data(NFTA_BITWISE.XOR, NFTA_DATA_VALUE)));
@@ -170,6 +180,18 @@ function findTested(loads: readonly Load[], { data }: Expression, attribute: num
 const isPlain = (load: Load | undefined, field: Field): boolean =>
   load?.field === field && load.mask === undefined;
 
+/** Whether a test is known to look at nothing but the protocol and the port, as `meta l4proto . th dport { … }` does. */
+function testsOnlyPorts(expression: Expression, loads: readonly Load[]): boolean {
+  const register = expression.name === 'lookup' ? NFTA_LOOKUP.SREG : NFTA_CMP.SREG;
+  const isWholeKey = findTested(loads.slice(0, 1), expression, register) !== undefined;
+  return isWholeKey && loads.every(({ field }) => field === '-p' || field === '--dport');
+}
+
+function printTest(expression: Expression, loads: readonly Load[], isTcp: boolean): string | undefined {
+  if (expression.name === 'cmp') return printComparison(expression, loads, isTcp);
+  return expression.name === 'range' ? printRange(expression, loads) : printLookup(expression, loads);
+}
+
 function printRange(expression: Expression, loads: readonly Load[]): string | undefined {
   const { data } = expression;
   const ends = [NFTA_RANGE.FROM, NFTA_RANGE.TO].map((end) => toBuffer(data(end, NFTA_DATA_VALUE)));
@@ -186,11 +208,7 @@ function printLookup(expression: Expression, loads: readonly Load[]): string | u
     const not = data(NFTA_LOOKUP.FLAGS)?.u32be('flags') === 1 ? '! ' : '';
     return `${not}--dports @${encodeURIComponent(data(NFTA_LOOKUP.SET)?.string('set') ?? '')}`;
   }
-  // The key is known to name no client if these loads are all of it, as in `meta l4proto . th dport { … }`.
-  const isWholeKey = findTested(loads.slice(0, 1), expression, NFTA_LOOKUP.SREG) !== undefined;
-  return isWholeKey && loads.every(({ field }) => field === '-p' || field === '--dport')
-    ? `-m ${unreadablePorts}`
-    : undefined;
+  return testsOnlyPorts(expression, loads) ? `-m ${unreadablePorts}` : undefined;
 }
 
 /** @param isTcp whether the rule has tested for TCP, without which the byte of its flags could be anything */

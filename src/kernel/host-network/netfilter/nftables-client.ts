@@ -1,7 +1,8 @@
-import { compareText, keepIfEqual, type IpFamily } from '#base';
+import { compareText, isLvsError, keepIfEqual, type IpFamily } from '#base';
 import {
   dumpInBackground,
   dumpInParts,
+  errno,
   NetlinkConnection,
   NetlinkMonitor,
   type Libc,
@@ -317,7 +318,9 @@ export class NftablesClient {
       const result = query(this.#connection);
       this.#hasReplied = true;
       return result;
-    } catch {
+    } catch (error) {
+      // Only a kernel with nf_tables can say that a table does not exist.
+      this.#hasReplied ||= isLvsError(error, 'LVS_KERNEL_REFUSED') && error.errno === errno.ENOENT;
       if (!this.#hasReplied) this.#queriesToSkip = skippedQueries;
       return undefined;
     }

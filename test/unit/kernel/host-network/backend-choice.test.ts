@@ -15,6 +15,7 @@ const signs = {
 -A DOCKER -p tcp -m tcp --dport 80 -j DNAT --to-destination 172.17.0.2:80`,
   },
   wall: { filter: ':INPUT DROP\n-A INPUT -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT' },
+  forward: { filter: '-A FORWARD -j REJECT --reject-with icmp-host-prohibited' },
   hint: { mangle: ':KUBE-IPTABLES-HINT -' },
   ours: { filter: ':LVS-GUARD -\n-A INPUT -j LVS-GUARD' },
 };
@@ -76,3 +77,20 @@ for (const [host, table] of Object.entries(choices)) {
       }
     });
 }
+
+test('a catch-all in FORWARD outweighs DNAT and stray rules, but not a firewall or the hint', () => {
+  for (const host of ['nft', 'legacy'])
+    for (const [legacy, nft, expected] of [
+      ['none', 'forward', 'nft'],
+      ['dnat', 'forward', 'nft'],
+      ['forward', 'dnat', 'legacy'],
+      ['forward', 'wall', 'nft'],
+      ['wall', 'forward+hint', 'legacy'],
+      ['hint', 'forward', 'legacy'],
+    ])
+      assert.equal(
+        chooseBackend(host, (backend) => use(backend === 'nft' ? nft : legacy)),
+        expected,
+        `${legacy}, ${nft}`,
+      );
+});
