@@ -89,7 +89,7 @@ it('complete requests still share a server connection', async () => {
 it('a filter cannot remove "Connection: close"', async () => {
   const filters = [{ type: 'RequestHeaderModifier', requestHeaderModifier: { remove: ['Connection'] } }];
   await rig.apply([route('r', [{ filters, backendRefs: [serverRef(1)] }])]);
-  assert.equal(await isLeaking(uploads['a long body'], endings['resets its stream'], 10), false);
+  assert.equal(await isLeaking(uploads['a long body'], endings['ends its stream'], 10), false);
 });
 
 it('negative control: without "Connection: close", such a request goes into the upload', async () => {
@@ -98,7 +98,7 @@ it('negative control: without "Connection: close", such a request goes into the 
   const version = /^Version: (\d+\.\d+)/m.exec(await sendCommand(rig.socket, 'show info'))?.[1];
   await rig.apply(routes, { lines: ['http-request unset-var(txn.alone)', 'http-request allow'] });
   assert.equal(
-    await isLeaking(uploads['a long body'], endings['resets its stream'], 100),
+    await isLeaking(uploads['a long body'], endings['ends its stream'], 100),
     Number(version) < 3.4,
   );
 });
