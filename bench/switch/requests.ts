@@ -91,7 +91,7 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
       (_, nth: string) => `:${port + Number(nth)}`,
     );
     return startHaproxy(program, `${configuration}.${port}`, [
-      moved.replace(/stats socket .*/, '').replace(leftOut, ''),
+      moved.replace(/stats socket .*/, '').replaceAll(leftOut, ''),
     ]);
   };
   add(ours, startOurs);

@@ -109,8 +109,6 @@ export function formatConfiguration(
       'balance roundrobin',
       'option http-keep-alive',
       'http-reuse safe',
-      // Otherwise the kernel holds each piece of a streamed response back for 200 ms, because more is announced.
-      'option http-no-delay',
       'timeout connect 5s',
       'timeout client 60s',
       'timeout server 60s',

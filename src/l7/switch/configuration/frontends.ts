@@ -23,6 +23,9 @@ const onlyIpv6 = ' v6only';
 /** HAProxy warns of defaults that do not apply. */
 const withoutHttp = ['mode tcp', 'no option http-ignore-probes', 'no option idle-close-on-response'];
 
+/** Without it, HAProxy tells the kernel that more will follow, and each piece of a streamed response waits 200 ms. */
+const noDelay = 'option http-no-delay';
+
 /** Returns the frontend section of a listener. */
 export function formatFrontend(
   listener: Listener,
@@ -41,7 +44,9 @@ export function formatFrontend(
     isShared: tls?.isShared === true,
   };
   return [
-    ...(by === 'Name' ? [...withoutHttp, `unique-id-format ${settings.handOverKey}`] : relaxParser),
+    ...(by === 'Name'
+      ? [...withoutHttp, `unique-id-format ${settings.handOverKey}`]
+      : [...relaxParser, noDelay]),
     ...binds.map((bind) => `bind ${bind}${bind.startsWith('[') ? onlyIpv6 : ''}${own}`),
     ...declareStreams(streamTenants),
     ...formatLogging(listener, settings),
