@@ -187,3 +187,82 @@ describe('a claim of another host on an address that the director holds', () => 
     assert.equal(conflicts.contested.length, 1);
   });
 });
+
+describe('the times of probes', () => {
+  /** Lists the seconds in which a probe is sent. */
+  function listProbes(
+    method: string,
+    start: (conflicts: AddressConflicts) => void,
+    seconds: number,
+  ): number[] {
+    const [others, probed] = [new Neighbours(), []];
+    const conflicts = new AddressConflicts(others);
+    others.owners.set(ip, '02:00:00:00:00:01');
+    start(conflicts);
+    for (let second = 0; second <= seconds; second++) {
+      others[method] = (bindings) => void probed.push(...bindings.map(() => second));
+      conflicts.check(1000 * second);
+    }
+    return probed;
+  }
+  const findTaken = (conflicts: AddressConflicts) =>
+    [0, 0].forEach((nowMs) => conflicts.select([bind], nowMs));
+
+  it('an address of another host is probed again after two seconds, and then every ten', () =>
+    assert.deepEqual(listProbes('askForVips', findTaken, 24), [2, 13, 24]));
+
+  it('it gets the two seconds anew when it becomes shared', () => {
+    const share = (isShared: boolean) => (conflicts: AddressConflicts) => {
+      findTaken(conflicts);
+      conflicts.followSharing({ released: [], isNewlyShared: () => isShared }, 3000);
+    };
+    assert.deepEqual(
+      [listProbes('askForVips', share(true), 9), listProbes('askForVips', share(false), 9)],
+      [[5], [2]],
+    );
+  });
+
+  it('a VIP on a link is probed every 30 seconds, also one of an earlier process', () => {
+    const routed = { vip: parseIpAddress('198.51.100.1'), device: 'lvs0', announce: false };
+    assert.deepEqual(
+      listProbes('probeDuplicates', (conflicts) => conflicts.adopt([binding, routed]), 60),
+      [0, 30, 60],
+    );
+  });
+});
+
+it('a VIP is probed again once keepalived has released it, or if it was bound only on lvs0', () => {
+  const dual = { ...binding, isDual: true };
+  const onDummy = { ...dual, device: 'lvs0', announce: false };
+  const isBoundAtOnce = (prepare: (conflicts: AddressConflicts) => void) => {
+    const conflicts = new AddressConflicts(new Neighbours());
+    prepare(conflicts);
+    return conflicts.select([{ ...bind, binding: dual }], 0).changes.length === 1;
+  };
+  const release = (conflicts: AddressConflicts) => {
+    conflicts.adopt([dual]);
+    conflicts.followSharing({ released: [ip] }, 0);
+  };
+  assert.deepEqual(
+    [
+      (conflicts) => conflicts.adopt([dual, onDummy]),
+      (conflicts) => conflicts.record([dual, onDummy].map((bound) => ({ ...bind, binding: bound }))),
+      (conflicts) => conflicts.adopt([onDummy]),
+      release,
+    ].map(isBoundAtOnce),
+    [true, true, false, false],
+  );
+});
+
+it('no address waits where probes are turned off', () =>
+  assert.deepEqual(new AddressConflicts(new Neighbours(), false).select([bind], 0).changes, [bind]));
+
+it('the plan learns of each new holder and each new claim, and of nothing else', () => {
+  const others = new Neighbours();
+  const conflicts = new AddressConflicts(others);
+  others.owners.set(ip, '02:00:00:00:00:01');
+  const counts = [0, 200, 400].map((nowMs) => (conflicts.select([bind], nowMs), conflicts.changes));
+  conflicts.adopt([binding]);
+  counts.push(...[500, 600, 700].map((nowMs) => (conflicts.check(nowMs), conflicts.changes)));
+  assert.deepEqual(counts, [0, 1, 1, 1, 2, 2]);
+});

@@ -169,6 +169,64 @@ describe('changes of a service', () => {
     assert.deepEqual(asked, ['addRealServer 8080', 'editRealServer 80']);
   });
 
+  it('leave a service alone whose creation awaits a retry, but not one with a refused server', async () => {
+    const creation = ipvs({ type: 'addVirtualService', service, config: {} });
+    for (const [refused, expected] of [
+      [creation, []],
+      [server('addRealServer', 79), ['addRealServer 80']],
+    ]) {
+      const { host, asked } = fakeHost((operation) => operation === refused.operation);
+      const options = { host, gate: new RetryGate(), nowMs: 0, desired: goal() };
+      await applyChanges([refused], options);
+      asked.length = 0;
+      await applyChanges([refused, server('addRealServer', 80)], options);
+      assert.deepEqual(asked, expected);
+    }
+  });
+
+  it('raise a weight although an addition is refused', async () => {
+    const { host, asked } = fakeHost(isAddition);
+    const changes = [...replacement.slice(0, 2), server('editRealServer', 78, 5)];
+    await applyChanges(changes, { host, gate: new RetryGate(), nowMs: 0, desired: goal() });
+    assert.deepEqual(asked, ['addRealServer 8080', 'editRealServer 78']);
+  });
+
+  it('keep the old servers while a new one awaits rules that fail', async () => {
+    const { host, asked } = fakeHost(() => false);
+    host.applyPacketRules = () => Promise.reject(new LvsError('LVS_NETFILTER_UNAVAILABLE', 'no'));
+    const [added, quiesced] = replacement;
+    const changes = [
+      { type: 'setPacketRules', rules: emptyPacketRules },
+      { ...added, awaitsRules: true },
+      quiesced,
+    ];
+    const { waiting } = await applyChanges(changes, {
+      host,
+      gate: new RetryGate(),
+      nowMs: 0,
+      desired: goal(),
+    });
+    assert.deepEqual([asked, waiting], [[], 2]);
+  });
+
+  it('begin their delays anew after a success', async () => {
+    const gate = new RetryGate();
+    const listNew = async (isRefused: boolean, nowMs: number) => {
+      const { host } = fakeHost(() => isRefused);
+      const { failures } = await applyChanges([replacement[0]], { host, gate, nowMs, desired: goal() });
+      return failures.map(({ isNew }) => isNew);
+    };
+    assert.deepEqual(
+      [
+        await listNew(true, 0),
+        await listNew(true, 1000),
+        await listNew(false, 3000),
+        await listNew(true, 3000),
+      ],
+      [[true], [false], [], [true]],
+    );
+  });
+
   it('go on in other services', async () => {
     const { host, asked } = fakeHost(isAddition);
     const changes = [...replacement, server('deleteRealServer', 99, 0, otherService)];

@@ -17,3 +17,23 @@ it('a shared VIP waits five seconds for a successor, and is then released', () =
     [0, 0, 1],
   );
 });
+
+it('nothing else waits: no other change, no other VIP, and no VIP that is not shared', () => {
+  const pools = [addressPool('lab')];
+  const [shared, own, stray] = ['192.0.2.10', '192.0.2.11', '192.0.2.12'];
+  const releases = new VipReleases((vip) => vip !== own);
+  const serving = (...vips: string[]) => ({
+    acceptedServices: { vips: new Map(vips.map((vip) => [vip, 1])) },
+  });
+  const changes = [
+    { type: 'bindVip', binding: { vip: shared } },
+    ...[own, stray, shared].map((vip) => ({ type: 'releaseVip', binding: { vip } })),
+  ];
+  releases.select([], serving(shared, own), pools, 0);
+  assert.deepEqual(releases.select(changes, serving(stray), pools, 0), changes.slice(0, -1));
+  assert.deepEqual(
+    releases.select(changes, serving(shared), pools, 1).at(-1),
+    changes.at(-1),
+    'it has a service again',
+  );
+});

@@ -60,3 +60,52 @@ it('a director that leaves the list stays a peer for a while, also over a restar
     '192.0.2.2',
   ]);
 });
+
+describe('the wait of a director that joins', () => {
+  function begin() {
+    const asked = [];
+    const guard = new JoinGuard({
+      askForVips: (bindings) => asked.push(bindings),
+      answeredVips: () => new Map(),
+    });
+    guard.noteHeld(held);
+    guard.admit([instance], () => true, []);
+    const isWaitingAfter = (role, ...timesMs) => {
+      for (const nowMs of timesMs) guard.reconcile(instance, role, 2500, nowMs);
+      return guard.isWaiting(77);
+    };
+    return { guard, asked, isWaitingAfter };
+  }
+
+  it('ends when it has been a backup for a whole election', () => {
+    const { guard, isWaitingAfter } = begin();
+    assert.deepEqual([guard.isWithheld(77, held), guard.isWithheld(77, free)], [true, false]);
+    assert.deepEqual([isWaitingAfter('Backup', 0, 2499), isWaitingAfter('Backup', 2500)], [true, false]);
+  });
+
+  it('ends after two probes that have each had their time for a reply', () => {
+    const { asked, isWaitingAfter } = begin();
+    assert.deepEqual([isWaitingAfter('Master', 0, 500, 900, 1400, 1799), asked.length], [true, 2]);
+    assert.equal(isWaitingAfter('Master', 1800), false);
+  });
+
+  it('counts the probes anew after an interruption', () => {
+    const { isWaitingAfter } = begin();
+    isWaitingAfter('Master', 0, 1000);
+    isWaitingAfter(undefined, 2000);
+    assert.equal(isWaitingAfter('Master', 3000, 4000), true);
+  });
+
+  it('takes in a further address, and ends with its instance', () => {
+    const { guard } = begin();
+    const other = { virtualRouterId: 78, addresses: [] };
+    guard.noteHeld(free);
+    const [admitted] = guard.admit([instance, other], () => true, []);
+    assert.deepEqual(
+      admitted.addresses.map(({ ip }) => ip),
+      [gateway],
+    );
+    guard.admit([other], () => true, []);
+    assert.equal(guard.isWaiting(77), false);
+  });
+});

@@ -171,3 +171,34 @@ it('reconciles after a repair leave its record alone until that expires', () => 
   assert.equal(recordRepairs(state, [], 1000), state);
   assert.deepEqual(recordRepairs(state, [], 3_600_000), noRepairs);
 });
+
+describe('the delay of repairs', () => {
+  const repairAt = (key: string, seconds: readonly number[], log = noRepairs) =>
+    seconds.reduce((state, second) => recordRepairs(state, [key], second * 1000), log);
+  const sysctl = (path: string) => ({ type: 'setSysctl', path, isRepair: true });
+
+  it('does not begin with three repairs in more than a minute', () =>
+    assert.deepEqual(repairs(0, 30, 60).contested, []));
+
+  it('stays at a second for the iptables rules', () => {
+    const rules = { type: 'setPacketRules', isRepair: true };
+    assert.equal(
+      withholdRepairs([rules], repairAt(entryOfChange(rules), [0, 1, 2, 3, 4]), 4000).wakeAtMs,
+      5000,
+    );
+  });
+
+  it('ends first for the entry that is due first', () => {
+    const log = repairAt('sysctl b', [0, 1, 2], repairAt('sysctl a', [0, 0, 1, 2]));
+    for (const paths of ['ab', 'ba'])
+      assert.equal(withholdRepairs(Array.from(paths, sysctl), log, 2000).wakeAtMs, 3000);
+  });
+
+  it('is forgotten two minutes after the last repair of that entry', () => {
+    const log = repairAt('other', [100], repairs(0, 1, 2));
+    assert.deepEqual(
+      [121_999, 122_000].map((nowMs) => recordRepairs(log, [], nowMs).contested),
+      [[entry], []],
+    );
+  });
+});

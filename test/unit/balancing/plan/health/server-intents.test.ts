@@ -1,0 +1,145 @@
+/** What the health stage makes of one server, by "What a failed check does" in docs/reference/health-checks.md. */
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { applyHealth, listStartingVips, noHealthMemory } from '#plan';
+import { findStart, findUsableAt, isSettling } from '../../../../../src/balancing/plan/health/settling.ts';
+import { desire, draining, endpoint, podServer, slice, virtualService, webKey } from '../world.ts';
+
+const [first, second] = ['10.0.0.5', '10.0.0.6'];
+const up = { isUp: true, isProven: true, contradictions: 0, sinceMs: 0 };
+const failed = (reason: string) => ({ ...up, isUp: false, reason });
+const [dead, unprobed] = [failed('ConnectTimeout'), { ...up, isUp: false, isProven: false }];
+
+/** Applies the state of the first pod. @param more the second pod's state, and the first one's weight in the kernel */
+function evaluate(
+  state,
+  { spec = {}, server = {}, pod = endpoint(first), other = up, inKernel = undefined } = {},
+) {
+  const [own, others] = [podServer('a', 'web', server), podServer('b', 'web')];
+  const desired = desire({
+    virtualServices: [virtualService('web', { healthCheck: { tcp: {} }, ...spec })],
+    realServers: [own, others],
+    realServerSlices: [slice(own, [pod]), slice(others, [second])],
+  });
+  const view = {
+    stateOf: (entry: string) => (entry.includes(first) ? state : other),
+    weightOf: (_service: string, name: string) => (name.includes(first) ? inKernel : undefined),
+  };
+  const result = applyHealth({ desired, view, memory: noHealthMemory, nowMs: 1000 });
+  return { ...result, server: result.desired.services.get(webKey).realServers.get(`${first}:80`) };
+}
+
+describe('a server', () => {
+  const remove = { spec: { onFailure: 'Remove' } };
+  const drained = { server: { state: 'Drained' } };
+  const unready = { pod: endpoint(first, { phase: 'Draining', notReady: true }) };
+  const terminating = { pod: draining(first, 9000) };
+  const backup = { server: { backup: true }, pod: endpoint(first, { phase: 'Draining', backup: true }) };
+
+  for (const [what, state, more, expected] of [
+    ['that fails drains', dead, {}, 'Failed 0'],
+    ['that fails is cut with onFailure Remove', dead, remove, 'Expelled 0'],
+    ['is not cut before its first probe', unprobed, remove, 'Failed 0'],
+    ['that is drained keeps its sticky clients', up, drained, 'Drained 0'],
+    ['that is drained loses them when it fails', dead, drained, 'Standby 0'],
+    ['that is drained is cut when it fails, with Remove', dead, { ...drained, ...remove }, 'Expelled 0'],
+    ['that is not ready keeps its connections', up, unready, 'Unready 0'],
+    ['that is not ready drains when it fails', dead, unready, 'Failed 0'],
+    ['that terminates gets no clients beside another', up, terminating, 'Terminating 0'],
+    ['that terminates gets them when the other fails', up, { ...terminating, other: dead }, 'Serving 100'],
+    ['that terminates and fails gets none', dead, { ...terminating, other: dead }, 'Terminating 0'],
+    ['that is a backup waits', up, backup, 'Standby 0'],
+    ['that is a backup serves when the other fails', up, { ...backup, other: dead }, 'Serving 100'],
+    ['that is a backup does not serve if it fails too', dead, { ...backup, other: dead }, 'Standby 0'],
+    ['takes the weight of its script', { ...up, weight: 7 }, {}, 'Serving 7'],
+    ['gets no clients if its script says 0', { ...up, weight: 0 }, {}, 'Serving 0'],
+    ['has at most the highest weight of the kernel', { ...up, weight: 99_999 }, {}, 'Serving 65535'],
+    ['of weight 0 is not raised by its script', { ...up, weight: 7 }, { server: { weight: 0 } }, 'Serving 0'],
+  ])
+    it(what, () => {
+      const { intent, config } = evaluate(state, more).server;
+      assert.equal(`${intent} ${config.weight}`, expected);
+    });
+
+  it('is dead in the way that its check has failed, and alive if it declines', () => {
+    const reasons = ['ConnectTimeout', 'ConnectionRefused', 'CertificateExpired', 'StatusUnexpected'];
+    assert.deepEqual(
+      [...reasons.map(failed), unprobed].map((state) => evaluate(state).server.fault),
+      ['Silent', 'Refusing', 'Broken', undefined, undefined],
+    );
+  });
+
+  it('resumes its slow start from its weight in the kernel', () => {
+    const spec = { slowStart: { durationSeconds: 100 } };
+    assert.deepEqual(
+      [undefined, 0, 50, 100].map((inKernel) => evaluate(up, { spec, inKernel }).server.config.weight),
+      [9, 9, 55, 100],
+    );
+  });
+
+  it('wakes the director for the earliest step of any server', () => {
+    const spec = { slowStart: { durationSeconds: 100 } };
+    assert.equal(evaluate(unprobed, { spec }).wakeAtMs, 5000);
+  });
+
+  it('holds its VIP back while all servers await their first probe', () => {
+    const listStarting = (other) => {
+      const { memory, desired } = evaluate(unprobed, { other });
+      return [...listStartingVips(memory, desired)];
+    };
+    assert.deepEqual([listStarting(unprobed), listStarting(up)], [['192.0.2.10'], []]);
+  });
+});
+
+describe('new servers', () => {
+  it('are awaited for five seconds, and a node although its probe has failed', () => {
+    assert.deepEqual(
+      [4999, 5000].map((nowMs) => findUsableAt(unprobed, undefined, nowMs)),
+      [5000, undefined],
+    );
+    assert.deepEqual(
+      [undefined, Infinity, 3000].map((startsAtMs) => findUsableAt(dead, startsAtMs, 0)),
+      [undefined, 5000, 3000],
+    );
+  });
+
+  it('that are nodes start three seconds after the first is up, unless one is in use', () => {
+    const service = { policy: { startDelayMs: 3000 } };
+    const [down, passing, inUse] = [{ isUp: false }, { isUp: true }, { isUp: true, isInUse: true }];
+    const started = { base: service, startsAtMs: 3000 };
+    assert.deepEqual(
+      [
+        findStart(service, undefined, [down], 0),
+        findStart(service, undefined, [down, passing], 0),
+        findStart(service, undefined, [passing, inUse], 0),
+        findStart(service, started, [passing], 2999),
+        findStart(service, started, [passing], 3000),
+        findStart({ policy: {} }, undefined, [passing], 0),
+      ],
+      [Infinity, 3000, undefined, 3000, undefined, undefined],
+    );
+  });
+
+  const member = { config: { weight: 1 } };
+  const awaited = [member, { usableAtMs: 1 }];
+  for (const [what, expected, servers, policy] of [
+    ['if no other serves', true, [awaited, [member, { isUp: false }]]],
+    ['not beside one that serves', false, [awaited, [member, { isUp: true }]]],
+    ['beside one of weight 0', true, [awaited, [{ config: { weight: 0 } }, { isUp: true }]]],
+    ['beside a sorry server', true, [awaited, [{ ...member, isSorry: true }, { isUp: true }]]],
+    ['beside one that only refuses', true, [awaited, [{ ...member, refuses: true }, { isUp: true }]]],
+    ['for a quorum', true, [awaited, [member, { isUp: true }]], { hasOwnQuorum: true }],
+    ['for a panic threshold', true, [awaited, [member, { isUp: true }]], { panicThresholdPercent: 1 }],
+    ['if they are nodes that nobody has checked yet', true, [[{ ...member, members: [] }]]],
+    ['not if they start as up', false, [[{ ...member, check: { initialState: 'Up' } }]]],
+  ])
+    it(`are awaited: ${what}`, () => {
+      const [realServers, health] = [0, 1].map(
+        (part) => new Map(servers.map((pair, key) => [key, pair[part]])),
+      );
+      assert.equal(
+        isSettling({ realServers, policy: { panicThresholdPercent: 0, ...policy } }, health),
+        expected,
+      );
+    });
+});

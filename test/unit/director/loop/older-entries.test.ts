@@ -1,0 +1,98 @@
+/** The exception "You change the method to DR" in docs/reference/edits.md. */
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { OlderEntries } from '../../../../src/director/loop/older-entries.ts';
+
+const vip = '192.0.2.10';
+
+/** A director that has the servers `a` and `b` with the first method, and then with the second. */
+class Rig {
+  nowMs = 0;
+  readonly host = {
+    state: {},
+    traffic: { listUnresolved: () => [vip] },
+    conflicts: { isBound: () => true },
+    failover: { isElsewhere: () => false },
+  };
+  readonly entries = new OlderEntries(this.host, { monotonicMs: () => this.nowMs });
+  readonly #protocol: string;
+  #services;
+
+  constructor(before, after, protocol = 'TCP') {
+    this.#protocol = protocol;
+    for (const servers of [before, after]) this.write(servers);
+  }
+
+  write(methods, weight = 1): void {
+    const servers = Object.entries(methods).map(([name, forwarding]) => [
+      name,
+      { config: { forwarding, weight } },
+    ]);
+    const service = {
+      key: { kind: 'address', vip, protocol: this.#protocol },
+      realServers: new Map(servers),
+    };
+    this.host.state = { table: (this.#services = new Map([['web', service]])) };
+    this.entries.observe();
+  }
+
+  /** @returns the servers that the plan deletes */
+  at(nowMs: number, isDriftCheck = true): string {
+    this.nowMs = nowMs;
+    const { realServers } = this.entries
+      .apply({ services: this.#services }, isDriftCheck)
+      .services.get('web');
+    return [...realServers].flatMap(([name, { intent }]) => (intent === 'Expelled' ? name : [])).join();
+  }
+}
+
+const [nat, direct] = ['NAT', 'DR'].map((method) => ({ a: method, b: method }));
+
+describe('servers that have changed to DR', () => {
+  it('leave in two halves of 30 ms if the host looks for its own VIP', () => {
+    const rig = new Rig(nat, direct);
+    assert.deepEqual(
+      [4000, 4029, 4030, 4059, 4060].map((nowMs) => rig.at(nowMs)),
+      ['a', 'a', 'b', 'b', ''],
+    );
+    assert.equal(rig.entries.dueAtMs, undefined);
+  });
+
+  it('stay away for 30 ms from their deletion', () => {
+    const rig = new Rig(nat, direct);
+    rig.at(4000);
+    rig.nowMs = 4020;
+    rig.write({ b: 'DR' });
+    assert.equal(rig.entries.dueAtMs, 4050);
+  });
+
+  it('leave at once with UDP', () => {
+    const rig = new Rig(nat, direct, 'UDP');
+    assert.deepEqual([rig.entries.dueAtMs, rig.at(0, false)], [0, 'a']);
+    assert.equal(new Rig(direct, direct, 'UDP').at(0), '', 'not at a start');
+    assert.equal(new Rig(nat, { a: 'TUN', b: 'NAT' }, 'UDP').at(0), '', 'not with another method');
+  });
+
+  it('go before those that had DR at the start, which may have older entries too', () =>
+    assert.deepEqual(
+      [new Rig({ a: 'DR', b: 'NAT' }, direct).at(4000), new Rig(direct, direct).at(4000)],
+      ['b', 'a'],
+    ));
+
+  for (const [what, prepare, nowMs = 4000] of [
+    ['while the host looks for nothing', ({ host }) => (host.traffic.listUnresolved = () => [])],
+    ['while the VIP is not bound', ({ host }) => (host.conflicts.isBound = () => false)],
+    ['while another director has the VIP', ({ host }) => (host.failover.isElsewhere = () => true)],
+    ['while they get no clients', (rig) => rig.write(direct, 0)],
+    [
+      'once they have been added anew',
+      (rig) => [{}, direct, direct].forEach((servers) => rig.write(servers)),
+    ],
+    ['for three seconds after the start', () => {}, 3000],
+  ])
+    it(`stay ${what}`, () => {
+      const rig = new Rig(nat, direct);
+      prepare(rig);
+      assert.equal(rig.at(nowMs), '');
+    });
+});
