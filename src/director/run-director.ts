@@ -182,7 +182,7 @@ function openWatches(
   const onChange = (): void => director.refreshStatus();
   const describeSelf = (): PeerReport => {
     const { conditions, lastReconcile } = director.snapshot();
-    const { state, reason, role } = describeState(conditions);
+    const { state, reason, role, rankReason } = describeState(conditions);
     const addresses = lastReconcile?.failover?.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : []));
     const unserved = listUnserved(lastReconcile).slice(0, 4);
     return {
@@ -191,6 +191,7 @@ function openWatches(
       state,
       reason,
       role,
+      ...(rankReason !== undefined && { rankReason }),
       addresses,
       drainedServers: drained.addresses,
       ...(unserved.length > 0 && { unserved }),

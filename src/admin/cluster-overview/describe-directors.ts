@@ -1,4 +1,11 @@
-import { findUnannouncedVip, formatObjectRef, isSplitBrain, isTrouble, listDestinations } from '#api';
+import {
+  findUnannouncedVip,
+  formatObjectRef,
+  isSplitBrain,
+  isTrouble,
+  listDestinations,
+  readRankReason,
+} from '#api';
 import { clientsFailing } from '#director';
 import type { DirectorOverview, ExplainedState, ReportedProblem, ServiceOnDirector } from '#overview';
 import { conditionOf, stateOf, problemOf, warningsOf } from './findings.ts';
@@ -14,12 +21,14 @@ export function describeDirector(director: DirectorRecord): DirectorOverview {
   const { conditions, counts } = status;
   const ready = conditionOf(conditions, 'Ready');
   const owner = conditionOf(conditions, 'Owner');
+  const rankReason = isAbsent ? undefined : readRankReason(owner);
   return {
     name,
     ...(ready === undefined ? noReport : stateOf(problemsOfDirector(director), ready)),
     isResponding: !isAbsent,
     isInMaintenance: status.maintenance !== undefined,
     role: owner && ({ True: 'Master', False: 'Backup', Unknown: undefined } as const)[owner.status],
+    ...(rankReason !== undefined && { rankReason }),
     version: status.version,
     kernelRelease: status.kernel?.release,
     conditions,

@@ -12,6 +12,7 @@ import {
   type ExplainedState,
   type ListenerSetOverview,
   type Overview,
+  formatRole,
   type OverviewEvent,
   type ReportedProblem,
   type RouteOverview,
@@ -152,6 +153,7 @@ export function formatDirector(director: DirectorOverview, view: InspectView): s
         role &&
           (election ? `${role} for ${ageOf(election.lastTransitionTime, view)} (${election.reason})` : role),
       ],
+      ['Rank', director.rankReason && formatRole(director)],
       [
         'Holds',
         held && (held.shown.join(', ') || 'no VIP') + (held.left > 0 ? ` and ${held.left} more` : ''),
@@ -287,13 +289,13 @@ function formatDirectors(service: ServiceOverview, view: InspectView): string {
   const { shown, rest } = limit(service.directors.toSorted(compareStates), 'directors', view);
   const reported = new Set([service.message, ...view.overview.problems.map(({ message }) => message)]);
   const rows = shown.map((one): Row => {
-    const { role } = view.overview.directors.find(({ name }) => name === one.name) ?? {};
+    const director = view.overview.directors.find(({ name }) => name === one.name);
     const held = one.addresses?.length;
     return {
       cells: [
         one.name,
         formatState(one),
-        role,
+        director && formatRole(director),
         held === undefined ? undefined : held === 0 ? 'no' : held < service.addresses.length ? 'some' : 'yes',
         figure(one.traffic?.activeConnections),
         figure(one.traffic?.connectionsPerSecond),

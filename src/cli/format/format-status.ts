@@ -2,6 +2,7 @@ import { formatObjectRef } from '#api';
 import { formatCount, formatNumber } from '#base';
 import {
   compareStates,
+  formatRole,
   isAttachedKind,
   isMeantToServe,
   type ExplainedState,
@@ -119,7 +120,7 @@ function formatDirectors({ directors }: Overview): string {
       director.address,
       // `Serving` is the reason of a director that is only degraded.
       director.reason === 'Serving' ? director.state : stateOf(director),
-      director.role,
+      formatRole(director),
       director.version,
       figure(director.traffic?.activeConnections),
       figure(director.traffic?.connectionsPerSecond),

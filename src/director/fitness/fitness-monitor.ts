@@ -76,7 +76,7 @@ export class FitnessMonitor {
     const hasOthers = directors.length > 1;
     this.unrouted = hasOthers ? this.#routes.check(effective, nowMs) : emptyMap;
     const own = this.#describeSelf(situation);
-    const others = hasOthers ? this.#exchangeReports(own) : [];
+    const others = hasOthers ? this.#exchangeReports({ ...own, isDrained }) : [];
     const hasBgp = bgp !== undefined && (view.resources.bgpPeers?.length ?? 0) > 0;
     const facts: FitnessFacts = {
       own,
@@ -122,14 +122,19 @@ export class FitnessMonitor {
     };
   }
 
-  #exchangeReports({ isServing, isMaster, ...lists }: Fitness): readonly Fitness[] {
+  #exchangeReports({ isServing, isDrained, isMaster, ...lists }: Fitness): readonly Fitness[] {
     this.#exchange?.tell({
       ...lists,
-      roles: [...(isServing ? ['Serving'] : []), ...(isMaster ? ['Master'] : [])],
+      roles: [
+        ...(isServing ? ['Serving'] : []),
+        ...(isDrained === true ? ['Drained'] : []),
+        ...(isMaster ? ['Master'] : []),
+      ],
     });
     return [...(this.#exchange?.read().values() ?? [])].map(
       ({ roles = [], faults = [], lostVips = [], fallbackVips = [], announced = [], interrupted = [] }) => ({
         isServing: roles.includes('Serving'),
+        isDrained: roles.includes('Drained'),
         isMaster: roles.includes('Master'),
         faults,
         lostVips,

@@ -6,11 +6,14 @@
  * so that no two can yield to each other.
  */
 import type { IpAddress, Problem } from '#base';
+import type { Handicap } from '#failover';
 
 /** What directors tell each other about themselves. No part depends on a verdict, except who is the master. */
 export interface Fitness {
   /** Whether it has current objects, and is not drained. */
   readonly isServing: boolean;
+  /** Releases up to 0.7.0 do not tell. @default false */
+  readonly isDrained?: boolean;
   /** Whether it is the routed master, or without routed VIPs a VRRP master. */
   readonly isMaster: boolean;
   /** The `HostFault`s, which affect every VIP. */
@@ -33,7 +36,7 @@ const faultMessages = {
 export type HostFault = keyof typeof faultMessages;
 
 export interface FitnessFacts {
-  readonly own: Omit<Fitness, 'faults' | 'lostVips' | 'fallbackVips'> & {
+  readonly own: Omit<Fitness, 'isDrained' | 'faults' | 'lostVips' | 'fallbackVips'> & {
     readonly faults: readonly HostFault[];
     readonly lostVips: readonly IpAddress[];
     readonly fallbackVips?: readonly IpAddress[];
@@ -62,6 +65,8 @@ export interface Verdict {
   readonly withdrawn: 'All' | ReadonlySet<IpAddress>;
   /** If false, every election prefers a director that can. */
   readonly canServe: boolean;
+  /** Why it cannot serve, unless it is drained. */
+  readonly handicap: Handicap | undefined;
   /** If false, another director is preferred as the routed master. */
   readonly mayKeepRouted: boolean;
   /** Why it leaves all clients to others. It fails `/readyz`. */
@@ -107,12 +112,16 @@ export function judgeFitness(facts: FitnessFacts, last?: Verdict): Verdict {
   const isDeaf = hasSilent && others.length === 0;
   const isBehind =
     (isDeaf ? own.lostVips : servedElsewhere).length > 0 || lacking !== undefined || hasFitterHeir;
-  const canServe =
-    own.isServing && !facts.isIsolated && (isDeaf ? own.faults.length === 0 : fault === undefined);
+  const handicap = facts.isDrained ? undefined : findHandicap(facts, isDeaf ? own.faults[0] : fault);
+  const canServe = own.isServing && handicap === undefined;
+  // A drained routed master keeps its routes and refuses their clients, so even a director with a handicap replaces it.
+  const replacesDrained =
+    handicap !== undefined && others.some(({ isMaster, isDrained }) => isMaster && isDrained === true);
   return {
     withdrawn: leaves ? 'All' : new Set(facts.hasOtherMaster ? servedElsewhere.filter(hasLasted) : []),
     canServe,
-    mayKeepRouted: canServe && !isBehind && !facts.isCutOff,
+    handicap,
+    mayKeepRouted: ((canServe && !isBehind) || replacesDrained) && !facts.isCutOff,
     unfit: fault && {
       reason: fault,
       message: `This director leaves its clients to the others, because ${faultMessages[fault]}.`,
@@ -122,6 +131,10 @@ export function judgeFitness(facts: FitnessFacts, last?: Verdict): Verdict {
       : lacking && 'another director announces a pool for which this one has no established session',
     behindSinceMs,
   };
+}
+
+function findHandicap({ own, isIsolated }: FitnessFacts, fault: HostFault | undefined): Handicap | undefined {
+  return fault ?? (isIsolated ? 'Isolated' : own.isServing ? undefined : 'StaleObjects');
 }
 
 /** Whether the routed master and all serving directors have lost their sessions, so that open connections need its own. */

@@ -118,6 +118,7 @@ export class FailoverFollower implements Follower {
     };
     return {
       canServe: verdict.canServe,
+      handicap: verdict.handicap,
       hasHealthyServers: verdict.mayKeepRouted,
       routedVips: caches.memo(routedAmong, desired.vips, {}),
       isDrained: maintenance !== undefined,

@@ -1,7 +1,7 @@
 import { formatObjectRef, objectRefOf, type DirectorConfiguration } from '#api';
 import { Caches, diffLists, isEqualJson, isSameInputs, keepIfEqual, type Logger } from '#base';
 import { conntrackPath } from '#host-network/pure';
-import { rejectContestedVips, type DesiredState, type Rejection } from '#plan';
+import { rejectContestedVips, reportVipFaults, type DesiredState, type Rejection } from '#plan';
 import type { Host } from '../host/host.ts';
 import { SettingsMonitor } from '../host/settings-monitor.ts';
 import type { DesiredSource } from '../source/desired-source.ts';
@@ -9,7 +9,8 @@ import type { LastGoodStore } from '../state/last-good.ts';
 import type { TableStore } from '../state/table-store.ts';
 import { findEmptyServices } from '../status/empty-services.ts';
 import { findFirewallProblems, listUnreadableTables } from '../status/firewall-problems.ts';
-import { findPodNetworkProblems } from '../status/pod-network-problems.ts';
+import { adviseOnMissingSubnets } from '../status/missing-subnets.ts';
+import { adviseOnUnknownPodNetwork, findPodNetworkProblems } from '../status/pod-network-problems.ts';
 import { ProgrammedVersions } from '../status/programmed-versions.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
 import type { StatusReporter } from '../status/status-reporter.ts';
@@ -88,6 +89,8 @@ export class ResultPublisher {
     const { contested, awaited } = host.conflicts;
     const ofHost = [
       ...rejectUnreachableVips(desired, outcome.failover, host.state, this.#caches),
+      ...reportVipFaults(desired, adviseOnMissingSubnets(outcome.failover, view.cluster !== undefined)),
+      ...adviseOnUnknownPodNetwork(desired, host.state, { cluster: view.cluster?.facts, configuration }),
       ...plan.warnings,
       ...findFirewallProblems(desired, { host: host.state, configuration }, this.#caches),
     ];

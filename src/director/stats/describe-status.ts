@@ -167,9 +167,17 @@ function describePeer(
       reason: 'Responding',
       message: 'Its version does not tell its state.',
     };
-  const { state, reason, role, addresses } = report;
+  const { state, reason, role, rankReason, addresses } = report;
   const message = state === 'Ready' ? '' : '"lvs-operator status" on that host has the details.';
-  return { ...known, state, reason, message, role, addresses };
+  return {
+    ...known,
+    state,
+    reason,
+    message,
+    role,
+    ...(rankReason !== undefined && { rankReason }),
+    addresses,
+  };
 }
 
 function listSilence(

@@ -60,6 +60,7 @@ export interface PeerReport {
   readonly state: State;
   readonly reason: Reason;
   readonly role?: 'Master' | 'Backup' | undefined;
+  readonly rankReason?: string | undefined;
   readonly addresses?: readonly string[] | undefined;
   readonly drainedServers?: readonly string[] | undefined;
   /** A few objects that it rejects, or that have a port without working servers there. */

@@ -1,4 +1,4 @@
-import type { UndatedCondition } from '#api';
+import { withRankReason, type UndatedCondition } from '#api';
 import { formatErrorForPeople, type IpAddress, type Reason } from '#base';
 import { formatVips } from '#failover';
 import type { SharingState } from '../host/shared-connections.ts';
@@ -31,9 +31,8 @@ export function describeOwner(
       'NotAllowed',
       'AddressPools let only other directors have their addresses (announce.l2.allowedNodes).',
     ]);
-  return isOwner
-    ? condition('True', describeMaster(failover, contested))
-    : condition('False', describeVrrpBackup(failover));
+  const [reason, message] = isOwner ? describeMaster(failover, contested) : describeVrrpBackup(failover);
+  return condition(isOwner ? 'True' : 'False', [reason, withRankReason(message, failover.rankReason)]);
 }
 
 function describeMaster(failover: SharingState, contested: ReconcileResult['contested']): ReasonAndMessage {
@@ -67,7 +66,6 @@ function describeVrrpBackup({
   heldUnheard,
   isDecided,
   hasLeft,
-  isCordoned,
   canServe,
 }: SharingState): ReasonAndMessage {
   if (deadVrrpDevice !== undefined)
@@ -86,8 +84,7 @@ function describeVrrpBackup({
   const role = canServe
     ? 'This one takes over when that one fails.'
     : 'This one cannot serve, and takes over only if no other is left.';
-  const cordon = isCordoned === true ? ' It ranks last, because its node is cordoned.' : '';
-  return ['Standby', `Another director advertises the virtual addresses. ${role}${cordon}`];
+  return ['Standby', `Another director advertises the virtual addresses. ${role}`];
 }
 
 function describeUnheard(vips: readonly IpAddress[]): string {

@@ -1,4 +1,6 @@
+import { objectRefOf, type DirectorConfiguration } from '#api';
 import { hasTrait } from '#host-network/pure';
+import type { ClusterFacts, DesiredState, Rejection } from '#plan';
 import type { HostState } from '../host/host-state.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 
@@ -37,4 +39,35 @@ export function findPodNetworkProblems({
     hasTrait(packetRules, 'marked') &&
     links.some(({ kind }) => kind === 'vxlan' || kind === 'geneve');
   return [...(losesMarks ? [acceptedTooEarly] : []), ...(keepsMarks ? [markedOverlay] : [])];
+}
+
+/**
+ * A director tells a pod bridge from an uplink only by the Nodes' `podCIDRs`. Packets from an uplink bypass kube-proxy,
+ * so IPVS would send the bridge's pods to another node, whose response the master drops for having the VIP as its source.
+ */
+export function adviseOnUnknownPodNetwork(
+  desired: DesiredState,
+  { uplinkHistory: { uplinks } }: HostState,
+  {
+    cluster,
+    configuration,
+  }: { readonly cluster: ClusterFacts | undefined; readonly configuration: DirectorConfiguration },
+): readonly Rejection[] {
+  const lacksPodCidrs = cluster?.podCidrs.length === 0 && cluster.nodeAddresses.length > 0;
+  if (!lacksPodCidrs || configuration.uplinks !== undefined || uplinks.length < 2) return [];
+  const message =
+    `No Node has spec.podCIDR, so this director takes ${uplinks
+      .map(({ name }) => name)
+      .join(', ')} for uplinks. If one of them is ` +
+    'the bridge of its pods, they cannot reach this VIP while the director holds it. Give the Nodes spec.podCIDR, or ' +
+    "list the real uplinks under uplinks in the director's configuration.";
+  return desired.accepted.virtualServices
+    .filter(({ spec }) => spec.forwarding.deliverTo === 'Node')
+    .map((resource) => ({
+      object: objectRefOf(resource),
+      path: ['spec', 'forwarding', 'deliverTo'],
+      severity: 'warning',
+      reason: 'PodNetworkUnknown',
+      message,
+    }));
 }

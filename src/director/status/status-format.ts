@@ -75,6 +75,7 @@ export const peerReportSchema = object<PeerReport>({
   state: oneOf('Ready', 'Degraded', 'NotReady', 'Unknown'),
   reason: name(),
   role: optional(oneOf('Master', 'Backup')),
+  rankReason: optional(text),
   addresses: optional(list(text)),
   drainedServers: optional(list(text)),
   unserved: optional(list(text)),

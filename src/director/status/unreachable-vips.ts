@@ -11,7 +11,7 @@ export function rejectUnreachableVips(
   { links, addresses, uplinkHistory: { uplinks } }: HostState,
   caches: Caches,
 ): readonly Rejection[] {
-  const { unheld = [], unassigned = [], distant = [] } = failover ?? {};
+  const { unheld = [], unassigned = [] } = failover ?? {};
   const fault = { severity: 'error', reason: 'AddressNotHeld' } as const;
   return reportVipFaults(desired, [
     ...findUnannouncedVips(desired),
@@ -22,15 +22,6 @@ export function rejectUnreachableVips(
       message:
         `No director has ${ip}, because announce.l2.allowedNodes of its pool selects none. Label the node of a ` +
         'director, or correct the selector.',
-    })),
-    ...distant.map((ip) => ({
-      ip,
-      severity: 'warning' as const,
-      reason: 'HeldOutsideSubnet' as const,
-      message:
-        `This director holds ${ip}, but only another one has an address in its subnet. If clients do not reach it ` +
-        'here, connect it to that network, or in a cluster select the other directors with announce.l2.allowedNodes ' +
-        "in the AddressPool. If they do, add the subnet to uplinks[].cidrs in the director's configuration.",
     })),
     ...unheld.map(({ vip, device }) => ({
       ...fault,

@@ -194,6 +194,8 @@ export {
 export {
   directorConditionOf,
   isSplitBrain,
+  readRankReason,
+  withRankReason,
   isTrouble,
   type DirectorConditionType,
 } from './director/director-conditions.ts';

@@ -78,6 +78,8 @@ export interface DirectorOverview extends ExplainedState {
   readonly isInMaintenance: boolean;
   /** Its VRRP role; `Master` if it holds any shared VIP. Absent without failover. */
   readonly role?: 'Master' | 'Backup' | undefined;
+  /** Why it ranks where it does, in a few words for people. Absent without a fault or a preference. */
+  readonly rankReason?: string | undefined;
   /** The VIPs that it holds now. */
   readonly addresses?: readonly string[] | undefined;
   readonly version?: string | undefined;

@@ -55,6 +55,8 @@ export interface FailoverState extends ElectionState {
   readonly canServe: boolean;
   /** The subnet in which the election runs, such as `192.0.2.0/24`. Undefined until the VRRP interface is known. */
   readonly network: string | undefined;
+  /** Why this director ranks where it does, such as "drained". Undefined without a fault or a preference. */
+  readonly rankReason?: string | undefined;
   readonly problem: LvsError | undefined;
   /** Why connections are not synchronized or relayed to other directors. */
   readonly syncProblem: LvsError | undefined;
@@ -64,7 +66,7 @@ export interface FailoverState extends ElectionState {
 export interface Ability extends ElectionFacts {
   /** If false, keepalived prefers a director that can serve. */
   readonly canServe: boolean;
-  /** False if some VIP has no healthy real server here. Other directors are then preferred as routed master. */
+  /** If false, other directors are preferred as routed master, as when some VIP has no healthy real server here. */
   readonly hasHealthyServers: boolean;
   /** The VIPs that this director wants on `lvs0`, or undefined if none of its VIPs is routed. */
   readonly routedVips: readonly IpAddress[] | undefined;
@@ -337,6 +339,8 @@ export class Failover {
       unassigned: this.#router.policy.listUnassigned(this.vips.all),
       gatewayAddresses: this.#options.configuration.gatewayAddresses,
       groups: election.groups,
+      rankReason:
+        state.deadVrrpDevice === undefined ? election.rankReason : `no link on ${state.deadVrrpDevice}`,
       canServe:
         ability.canServe && problem === undefined && state.deadVrrpDevice === undefined && !state.hasLeft,
       network: this.#router.peers.vrrpInterface?.network,
@@ -377,9 +381,10 @@ export class Failover {
     // These two decide which addresses and instances keepalived gets.
     this.vips.advanceHandover();
     this.#routed.prepare(ability.routedVips);
-    const failure = attempt(() => this.#reconcileKeepalived(ability));
+    const hasHeartbeat = ability.canServe && !this.#isBehind;
+    const failure = attempt(() => this.#reconcileKeepalived(ability, hasHeartbeat));
     // The priorities depend on what this director is seen to hold.
-    const state = this.#election.observe(ability);
+    const state = this.#election.observe(ability, hasHeartbeat);
     const unweighed = this.sharesAddresses ? attempt(() => this.#election.writeWeights(ability)) : undefined;
     return { state, problem: failure ?? unweighed ?? this.#findProblem() };
   }
@@ -408,13 +413,16 @@ export class Failover {
   }
 
   /** @returns an error if keepalived could not be configured, or was killed because it hung */
-  #reconcileKeepalived({ canServe, hasHealthyServers }: Ability): LvsError | undefined {
+  #reconcileKeepalived(
+    { canServe, hasHealthyServers }: Ability,
+    hasHeartbeat: boolean,
+  ): LvsError | undefined {
     const { keepalived } = this.#router;
     if (this.isInUse)
       keepalived.writeHeartbeat({
-        canServe: canServe && !this.#isBehind,
+        canServe: hasHeartbeat,
         mayPreempt: canServe && this.#election.mayPreempt,
-        hasHealthyServers: canServe && hasHealthyServers,
+        hasHealthyServers,
       });
     const problem = this.isInUse ? keepalived.endHanging() : undefined;
     const failure = this.vips.configure();

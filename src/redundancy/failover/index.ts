@@ -11,6 +11,7 @@ export { Failover, type Ability, type FailoverOptions, type FailoverState } from
 export { findVrrpInterface, rejectStrangers } from './keepalived/keepalived-configuration.ts';
 export { findKeepalived, keepalivedVersion } from './keepalived/keepalived-process.ts';
 export { warnOfSettings, type SettingFacts } from './keepalived/setting-warnings.ts';
+export type { Handicap } from './keepalived/priority.ts';
 export type { VipLink } from './addresses/shared-vips.ts';
 export type { SharingChange } from './keepalived/sharing.ts';
 export type { RepairGate } from './repair-gate.ts';

@@ -34,7 +34,8 @@ export function directorsScreen(view: View, route: Route): ComponentChildren {
       [
         'Role',
         '',
-        ({ role, isInMaintenance }) => joinParts(role, isInMaintenance && 'in maintenance') || '–',
+        ({ role, rankReason, isInMaintenance }) =>
+          joinParts(role, isInMaintenance ? 'in maintenance' : rankReason) || '–',
       ],
       [
         'VIPs held',

@@ -10,6 +10,7 @@ interface Reach {
   readonly vips: readonly IpAddress[];
   readonly isLost: boolean;
   readonly hasFallback: boolean;
+  readonly hasServerInUse: boolean;
   readonly intervalMs: number;
   readonly detectionMs: number;
 }
@@ -67,6 +68,9 @@ function reachOf(
   return keepIfEqual(last, {
     vipOrMark: vipOrMarkOf(service),
     isLost: counts?.up === 0 || isAllSilent || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
+    hasServerInUse: [...(health?.effective.realServers.values() ?? [])].some(
+      ({ key, config, refuses }) => config.weight > 0 && !refuses && deadLinkTo(key.rip) === undefined,
+    ),
     hasFallback: hasSorryPage || isPanicking || service.policy.hasBypass === true,
     intervalMs,
     detectionMs: ((check?.policy.failureThreshold ?? 0) + 1) * intervalMs + (check?.probe.timeoutMs ?? 0),
@@ -79,9 +83,17 @@ function withVips(
 ): readonly Reach[] {
   const vipsOfMark = vipsByMark(marks);
   const list: Reach[] = [];
-  services.forEach(({ vipOrMark, isLost, hasFallback, intervalMs, detectionMs }, name) => {
-    const vips = listVips(vipOrMark, vipsOfMark);
-    list.push({ name, vips, isLost: isLost || unrouted.has(name), hasFallback, intervalMs, detectionMs });
+  services.forEach(({ vipOrMark, isLost, hasFallback, hasServerInUse, intervalMs, detectionMs }, name) => {
+    const isRouted = !unrouted.has(name);
+    list.push({
+      name,
+      vips: listVips(vipOrMark, vipsOfMark),
+      isLost: isLost || !isRouted,
+      hasFallback,
+      hasServerInUse: hasServerInUse && isRouted,
+      intervalMs,
+      detectionMs,
+    });
   });
   return list;
 }

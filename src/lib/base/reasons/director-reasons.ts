@@ -224,6 +224,11 @@ export const directorReasons = [
         "Name the VIP's interface in failover.interfaces, or its network in uplinks[].cidrs.",
       ],
       [
+        ['PodNetworkUnknown'],
+        'The Nodes have no spec.podCIDR, so a director may take a pod bridge for an uplink, and its pods miss a Local Service.',
+        "Give the Nodes spec.podCIDR, or list the real uplinks under uplinks in the director's configuration.",
+      ],
+      [
         ['FirewallPassed'],
         'A director lets all clients pass a catch-all rule of its firewall that has a match or a chain of its own.',
         'To keep clients out, use sourceRanges or "firewall: Report". Otherwise, open the port in the firewall too.',

@@ -162,6 +162,11 @@ export const failoverReasons = [
         'Select the directors of that network with announce.l2.allowedNodes, or add the subnet to uplinks[].cidrs.',
       ],
       [
+        ['DirectorOutsideSubnet'],
+        'A director that can take over the VIP has no address in its subnet, although another one has.',
+        'Select the directors of that network with announce.l2.allowedNodes, or add the subnet to uplinks[].cidrs.',
+      ],
+      [
         ['AdvertRounded'],
         'advertMilliseconds is not a multiple of 10.',
         'Write the value that the message names.',

@@ -74,6 +74,18 @@ export function isSplitBrain({ type, reason }: Pick<Condition, 'type' | 'reason'
   return type === 'Owner' && reason === 'TwoOwners';
 }
 
+/**
+ * Ends the message of the condition `Owner` with why the director ranks where it does. The status has no field for it,
+ * because the CRD of an earlier release would refuse the whole status.
+ */
+export function withRankReason(message: string, rankReason: string | undefined): string {
+  return rankReason === undefined ? message : `${message} Its rank: ${rankReason}.`;
+}
+
+export function readRankReason(owner: Pick<Condition, 'message'> | undefined): string | undefined {
+  return / Its rank: (.+)\.$/.exec(owner?.message ?? '')?.[1];
+}
+
 /** Whether a condition of a director reports a problem. Deprecated ones never do, because they repeat another. */
 export function isTrouble({ type, status, reason }: Pick<Condition, 'type' | 'status' | 'reason'>): boolean {
   const { health, aliasOf } = directorConditionOf(type);

@@ -1,6 +1,7 @@
 import type { TrackedScriptSpec } from '#api';
 import type { IpAddress } from '#base';
-import type { Fitness, Standing } from '../keepalived/priority.ts';
+import type { DirectorState, Fitness, Standing } from '../keepalived/priority.ts';
+import { FaultTimes, slackMs } from './fault-times.ts';
 
 /** Whether this director can serve the clients of one virtual service. */
 export interface ServiceReach {
@@ -10,6 +11,8 @@ export interface ServiceReach {
   readonly isLost: boolean;
   /** Whether clients get a response all the same, as from a sorry server. */
   readonly hasFallback: boolean;
+  /** Whether clients get any server at all. A lost service keeps silent servers in use on an isolated director. */
+  readonly hasServerInUse: boolean;
   /** The interval of its health check, or 0 without one. */
   readonly intervalMs: number;
   /** How long its health check needs to notice a failure, or 0 without one. */
@@ -19,6 +22,10 @@ export interface ServiceReach {
 export interface CandidacyFacts {
   readonly canServe: boolean;
   readonly isDrained: boolean;
+  /** Whether keepalived is told that this director can serve. */
+  readonly hasHeartbeat: boolean;
+  /** The interfaces with shared addresses that have no link, besides the VRRP interface. */
+  readonly deadLinks: readonly string[];
   /** Whether packets of clients have arrived in the last few seconds. */
   readonly hasClients: boolean;
   /** Whether another director or a client has been heard. */
@@ -32,8 +39,17 @@ export interface CandidacyFacts {
   readonly failingScripts?: readonly Pick<TrackedScriptSpec, 'vip' | 'weight'>[] | undefined;
 }
 
-/** Directors see the same change up to one check interval apart, plus this for their reconciles. */
-const slackMs = 1500;
+/** What depends on one VRRP instance. */
+export interface InstanceScope {
+  readonly covers: (vip: IpAddress) => boolean;
+  /** The links that keepalived tracks, each with a test for its addresses. */
+  readonly links: ReadonlyMap<string, Pick<ReadonlySet<IpAddress>, 'has'>>;
+}
+
+export type Assessment = Fitness & Pick<DirectorState, 'hasHeartbeat' | 'links' | 'deadLinks'>;
+
+/** keepalived tests the heartbeat once a second, and counts the second failure. */
+const missingHeartbeat = { name: 'heartbeat', intervalMs: 1000 };
 
 /**
  * Decides how strongly this director competes for the VIPs.
@@ -45,8 +61,10 @@ export class Candidacy {
   /** A host that boots before its Ethernet port forwards becomes master of nothing. It has no contact. */
   #contactSinceMs: number | undefined;
   #ableSinceMs: number | undefined;
-  /** The last loss of each service, while it lasts or has just ended. */
-  #losses = new Map<string, { readonly sinceMs: number; readonly lastMs: number }>();
+  readonly #lostServices = new FaultTimes();
+  readonly #servicesWithoutServer = new FaultTimes();
+  readonly #deadLinks = new FaultTimes();
+  readonly #heartbeat = new FaultTimes();
   #facts: CandidacyFacts | undefined;
   #nowMs = 0;
   readonly #steadyMs: number;
@@ -73,39 +91,58 @@ export class Candidacy {
     if (facts.hasContact) this.#contactSinceMs ??= nowMs;
     const isAble = facts.canServe && this.hasContact && !facts.isAlone;
     this.#ableSinceMs = isAble ? (this.#ableSinceMs ?? nowMs) : undefined;
-    const before = this.#losses;
-    this.#losses = new Map();
-    for (const { name, isLost, intervalMs } of facts.services) {
-      const loss = before.get(name);
-      const isRecent = loss !== undefined && nowMs - loss.lastMs < intervalMs + slackMs;
-      if (isLost) this.#losses.set(name, { sinceMs: loss?.sinceMs ?? nowMs, lastMs: nowMs });
-      else if (isRecent) this.#losses.set(name, loss);
-    }
+    const lost = facts.services.filter(({ isLost }) => isLost);
+    this.#lostServices.observe(lost, nowMs);
+    this.#servicesWithoutServer.observe(
+      lost.filter(({ hasServerInUse }) => !hasServerInUse),
+      nowMs,
+    );
+    this.#deadLinks.observe(
+      facts.deadLinks.map((name) => ({ name, intervalMs: 0 })),
+      nowMs,
+    );
+    this.#heartbeat.observe(facts.hasHeartbeat ? [] : [missingHeartbeat], nowMs);
   }
 
-  /**
-   * Returns the health of this director in one VRRP instance.
-   * @param covers whether a VIP depends on the instance
-   */
-  assess(isMaster: boolean, covers: (vip: IpAddress) => boolean): Omit<Fitness, 'standing'> {
+  /** Returns the health of this director in one VRRP instance. */
+  assess(isMaster: boolean, { covers, links }: InstanceScope): Assessment {
     const {
       services: all = [],
       isDrained = false,
       canServe = false,
       failingScripts = [],
     } = this.#facts ?? {};
-    const isIncumbent = isMaster && this.hasContact;
-    const isCovered = ({ vips }: ServiceReach): boolean => vips.some(covers);
-    const isLost = (service: ServiceReach): boolean =>
-      isIncumbent ? this.#isLostForLong(service) : this.#losses.has(service.name);
+    const timing = isMaster && this.hasContact ? 'Late' : 'Early';
+    const isLost = ({ name }: ServiceReach): boolean => this.#lostServices.has(name, timing);
+    const isServed = (service: ServiceReach): boolean => !isLost(service) || service.hasFallback;
+    const services = all.filter(({ vips }) => vips.some(covers));
+    const unlinked = [...links].flatMap(([name, ips]) => (this.#deadLinks.has(name, timing) ? [ips] : []));
+    const reachable = services.filter(({ vips }) =>
+      vips.some((vip) => covers(vip) && !unlinked.some((ips) => ips.has(vip))),
+    );
+    const isUnconfirmed = reachable.some(({ name }) => !this.#servicesWithoutServer.has(name, timing));
+    // The director makes up for what keepalived subtracts, and cannot see the moment at which that begins. So a master
+    // rather ranks too high for a moment, and a backup too low.
+    const penaltyTiming = isMaster ? 'Early' : 'Late';
     return {
-      lost: all.filter((one) => (isLost(one) || (!isIncumbent && this.#isUntested(one))) && isCovered(one))
-        .length,
-      isAllLost:
-        all.some(isCovered) && all.every((one) => (isLost(one) && !one.hasFallback) || !isCovered(one)),
+      lost: services.filter(isLost).length,
+      untested:
+        timing === 'Late'
+          ? 0
+          : services.filter((service) => !isLost(service) && this.#isUntested(service)).length,
+      isAllLost: services.length > 0 && !services.some(isServed),
+      serves:
+        services.length === 0 || reachable.some(isServed)
+          ? 'Somebody'
+          : isUnconfirmed
+            ? 'Unconfirmed'
+            : 'Nobody',
       isDrained,
       canServe,
       failingScripts: failingScripts.filter(({ vip }) => vip === undefined || covers(vip)).length,
+      hasHeartbeat: !this.#heartbeat.has(missingHeartbeat.name, penaltyTiming),
+      links: links.size,
+      deadLinks: [...links.keys()].filter((name) => this.#deadLinks.has(name, penaltyTiming)).toSorted(),
     };
   }
 
@@ -116,11 +153,6 @@ export class Candidacy {
     if (isMaster && this.hasContact)
       return hasClients && !(isPreferred && cordon === 'Other') ? 'Busy' : 'Master';
     return this.isSteady ? 'Backup' : 'Newcomer';
-  }
-
-  #isLostForLong({ name, isLost, intervalMs }: ServiceReach): boolean {
-    const loss = this.#losses.get(name);
-    return isLost && loss !== undefined && this.#nowMs - loss.sinceMs >= intervalMs + slackMs;
   }
 
   /** A director starts with the health that it had before, which must not win an election until checks confirm it. */

@@ -11,23 +11,29 @@ import {
 import type { Link, VipBinding } from '#host-network';
 import { ReportExchange, type Peers } from '#peers';
 import { isInPool, type SharedGroup } from '../keepalived/address-groups.ts';
-import { Candidacy, type CandidacyFacts } from './candidacy.ts';
-import { NetworkPreference, type Entrant } from './network-preference.ts';
+import { Candidacy, type Assessment, type CandidacyFacts, type InstanceScope } from './candidacy.ts';
+import { NetworkPreference, type DistantPeer, type Entrant } from './network-preference.ts';
 import { PriorityExchange, type Bid } from './priority-exchange.ts';
 import { readPeers, type AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
 import {
-  computeWeight,
+  computeHealth,
   faultWeight,
-  homeWeight,
-  joiningWeight,
+  rankDirector,
   sumScriptWeights,
-  type Fitness,
+  type DirectorState,
+  type Handicap,
+  type Rank,
 } from '../keepalived/priority.ts';
 import type { SharedVips } from '../addresses/shared-vips.ts';
 import { isMasterOf, listAddresses, toBinding, type InstanceAddresses } from '../vrrp/vrrp-instances.ts';
 import type { RouterOptions, VrrpRouter } from '../vrrp/vrrp-router.ts';
 
-export interface ElectionFacts extends Omit<CandidacyFacts, 'hasContact' | 'isAlone' | 'cordon'> {
+export interface ElectionFacts extends Omit<
+  CandidacyFacts,
+  'hasContact' | 'isAlone' | 'cordon' | 'hasHeartbeat' | 'deadLinks'
+> {
+  /** Why it cannot serve, unless it is drained. */
+  readonly handicap?: Handicap | undefined;
   /** Whether the kernel knows open connections to shared VIPs. */
   readonly hasConnections: boolean;
   /** Whether an interface is up and has a carrier. */
@@ -52,16 +58,17 @@ export interface ElectionState {
   readonly isCordoned?: boolean;
   /** The addresses that another director holds although no adverts arrive. This director leaves them alone. */
   readonly heldUnheard: readonly IpAddress[];
-  /** The addresses that it holds outside its subnets, although another director is in theirs. @default none */
+  /** The addresses that it may hold outside its subnets, although another director is in theirs. @default none */
   readonly distant?: readonly IpAddress[];
+  /** The other directors for which that is so. @default none */
+  readonly distantPeers?: readonly DistantPeer[];
 }
 
 /** This director's part in one instance. */
 interface Entry extends InstanceAddresses, Entrant {
   readonly isMaster: boolean;
-  readonly fitness: Omit<Fitness, 'standing'>;
-  /** Set while it must not win. */
-  readonly fixedWeight: number | undefined;
+  readonly fitness: Assessment;
+  readonly exclusion: DirectorState['exclusion'];
   /** For the instance that compares configured priorities. */
   readonly bid: (Bid & { readonly weight: number }) | undefined;
 }
@@ -77,6 +84,17 @@ const probeMs = 4000;
 const peerCheckMs = 15_000;
 
 const toIpSet = (addresses: readonly AddressOnDevice[]) => new Set(addresses.map(({ ip }) => ip));
+
+/** keepalived tracks the links of these addresses, and leaves the election without that of the VRRP interface. */
+function groupByLink(
+  addresses: readonly AddressOnDevice[],
+  { vrrpDevice }: { readonly vrrpDevice: string | undefined },
+): InstanceScope['links'] {
+  const tracked = addresses.filter(({ device }) => device !== vrrpDevice);
+  return new Map(
+    [...Map.groupBy(tracked, ({ device }) => device)].map(([name, own]) => [name, toIpSet(own)]),
+  );
+}
 
 /** Sets this director's priorities, and reads from the host how the election stands. */
 export class Election {
@@ -96,6 +114,8 @@ export class Election {
   #peers: { readonly isAlone: boolean; readonly checkedMs: number };
   /** The VRRP instances at the last `observeGroups`. */
   groups: readonly SharedGroup[] = [];
+  /** Why this director ranks where it does at the last `writeWeights`, in the instance in which it ranks lowest. */
+  rankReason: string | undefined;
 
   constructor(
     router: VrrpRouter,
@@ -147,7 +167,7 @@ export class Election {
   }
 
   /** Call it once a second, after keepalived is configured. */
-  observe(facts: ElectionFacts): ElectionState {
+  observe(facts: ElectionFacts, hasHeartbeat: boolean): ElectionState {
     const nowMs = this.#clock.monotonicMs();
     const { instances, peers, joining, keepalived, policy } = this.#router;
     const electionMs = this.#electionMs;
@@ -160,8 +180,11 @@ export class Election {
     this.#listeningSinceMs = isListening ? (this.#listeningSinceMs ?? nowMs) : undefined;
     const { isAlone } = this.#peers;
     this.#cordon = policy.findCordon(peers.vrrpInterface);
+    this.#followLinks(facts.hasLink);
+    const deadLinks = [...new Set(this.#unreachable.map(({ device }) => device))];
+    const canServe = facts.canServe && isListening;
     this.#candidacy.observe(
-      { ...facts, canServe: facts.canServe && isListening, hasContact, isAlone, cordon: this.#cordon },
+      { ...facts, canServe, hasHeartbeat, deadLinks, hasContact, isAlone, cordon: this.#cordon },
       nowMs,
     );
     const isMaster = this.#observeMasters();
@@ -174,15 +197,14 @@ export class Election {
         nowMs,
       );
     }
-    this.#followLinks(facts.hasLink);
     const isDecided = nowMs - (this.#listeningSinceMs ?? nowMs) >= electionMs;
     const isAwaited = !isDecided && deadVrrpDevice === undefined && instances.length > 0;
     this.#undecidedSinceMs = isAwaited ? (this.#undecidedSinceMs ?? nowMs) : undefined;
-    const distant = instances.flatMap((one) =>
-      isMaster(one.virtualRouterId) ? this.#networks.listDistant(one) : [],
-    );
+    const distant = instances.flatMap((instance) => this.#networks.listDistant(instance));
+    const distantPeers = instances.flatMap((instance) => this.#networks.listDistantPeers(instance));
     return {
       ...(distant.length > 0 && { distant }),
+      ...(distantPeers.length > 0 && { distantPeers }),
       deadVrrpDevice,
       unreachable: this.#unreachable,
       isDecided,
@@ -247,10 +269,14 @@ export class Election {
     const subnets = uplinks.flatMap((one) => one.subnets);
     const linked = uplinks.flatMap((one) => (facts.hasLink(one.name) ? one.subnets : []));
     this.#networks.tell(entries, subnets, linked);
+    let lowest: Rank | undefined;
     for (const entry of entries) {
+      const rank = this.#rank(entry, facts);
+      if (rank.priority < (lowest?.priority ?? Infinity)) lowest = rank;
       if (entry.bid !== undefined) keepalived.writeWeight(entry.bid.virtualRouterId, entry.bid.weight);
-      keepalived.writeWeight(entry.virtualRouterId, entry.fixedWeight ?? this.#weigh(entry));
+      keepalived.writeWeight(entry.virtualRouterId, rank.weight);
     }
+    this.rankReason = lowest?.reason;
     const bids = entries.flatMap(({ bid }) => bid ?? []);
     if (facts.weighingScripts !== undefined) this.#priorities.announce(bids, this.#clock.monotonicMs());
   }
@@ -262,7 +288,7 @@ export class Election {
     const isJoining =
       listAddresses(this.#router.configured, virtualRouterId).length < Math.max(1, addresses.length);
     const isFaulty = this.#isFaulty(instance, facts);
-    const fixedWeight = isFaulty ? faultWeight : isJoining ? joiningWeight : undefined;
+    const exclusion = isFaulty ? 'Fault' : isJoining ? 'Joining' : undefined;
     const isAble = facts.canServe && this.#listeningSinceMs !== undefined;
     const added = sumScriptWeights(
       (facts.weighingScripts ?? []).filter(({ vip }) => vip === undefined || covers(vip)),
@@ -276,29 +302,32 @@ export class Election {
       weight: isOut ? faultWeight : added,
     };
     const isMaster = isMasterIn(virtualRouterId);
-    const fitness = this.#candidacy.assess(isMaster, covers);
+    const vrrpDevice = this.#router.peers.vrrpInterface?.device;
+    const links = this.#caches.memo(groupByLink, addresses, { vrrpDevice });
+    const fitness = this.#candidacy.assess(isMaster, { covers, links });
     const rank = {
-      health: computeWeight({ ...fitness, standing: 'Master' }),
+      health: computeHealth(fitness),
       written: priority + (this.#isOnPreferredNode(instance) ? preferredNodeRank : 0),
     };
-    const isCandidate = isAble && fixedWeight === undefined;
-    return { ...instance, isMaster, fixedWeight, bid, fitness, rank: isCandidate ? rank : undefined };
+    const isCandidate = isAble && exclusion === undefined;
+    return { ...instance, isMaster, exclusion, bid, fitness, rank: isCandidate ? rank : undefined };
   }
 
-  #weigh(entry: Entry): number {
-    const { isMaster, isHome = false, preference, bid, fitness } = entry;
-    // keepalived itself adds the bonus of a home.
-    if (this.#networks.yields(entry))
-      return (
-        computeWeight({ ...fitness, standing: 'Distant' }) - (isHome && this.mayPreempt ? homeWeight : 0)
-      );
-    const isPreferred =
-      bid !== undefined &&
-      preference?.preempts === true &&
-      this.mayPreempt &&
-      this.#priorities.isWinning(bid);
-    const standing = this.#candidacy.findStanding(isMaster, isPreferred || isHome);
-    return computeWeight({ ...fitness, standing }) + (isPreferred ? homeWeight : 0);
+  #rank(entry: Entry, { handicap }: ElectionFacts): Rank {
+    const { isMaster, isHome = false, exclusion, bid, fitness } = entry;
+    const hasBestPriority =
+      bid !== undefined && entry.preference?.preempts === true && this.#priorities.isWinning(bid);
+    const preference = isHome ? 'Home' : hasBestPriority ? 'Priority' : undefined;
+    const standing = this.#networks.yields(entry)
+      ? 'Distant'
+      : this.#candidacy.findStanding(isMaster, isHome || (hasBestPriority && this.mayPreempt));
+    return rankDirector({
+      ...fitness,
+      standing,
+      exclusion,
+      handicap,
+      preference: this.mayPreempt ? preference : undefined,
+    });
   }
 
   /** `spread` also gives VIPs a home, but the user has not chosen that director. */

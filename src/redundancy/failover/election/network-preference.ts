@@ -28,10 +28,21 @@ export interface Entrant {
   readonly rank: Rank | undefined;
 }
 
-/** `subnets` has `VRID CIDR VIP` for each own subnet with VIPs, and `ranks` has `VRID HEALTH WRITTEN`. */
-type Names = 'subnets' | 'ranks';
+/**
+ * `subnets` has `VRID CIDR VIP` for each own subnet with VIPs, `lacks` has `VRID CIDR` for each such subnet of another
+ * director that the sender lacks, and `ranks` has `VRID HEALTH WRITTEN`.
+ */
+type Names = 'subnets' | 'lacks' | 'ranks';
 
-interface Rival {
+/** Another director that may get VIPs, although it has no address in their subnet. */
+export interface DistantPeer {
+  readonly director: IpAddress;
+  readonly vips: readonly IpAddress[];
+}
+
+interface Peer {
+  readonly director: IpAddress;
+  readonly lacks: readonly Cidr[];
   /** Its subnets with VIPs of the instance, and one of those. */
   readonly subnets: readonly { readonly cidr: Cidr; readonly vip: IpAddress }[];
   readonly rank: Rank | undefined;
@@ -60,6 +71,11 @@ export class NetworkPreference {
           .near.filter(({ vip }) => linked.some((cidr) => isInCidr(vip, cidr)))
           .map(({ cidr, vip }) => `${id} ${formatCidr(cidr)} ${vip}`),
       ),
+      lacks: entrants.flatMap(({ virtualRouterId: id }) =>
+        this.#listPeers(id)
+          .flatMap((peer) => peer.subnets)
+          .flatMap(({ cidr, vip }) => (this.#hasSubnetOf(vip) ? [] : `${id} ${formatCidr(cidr)}`)),
+      ),
       ranks: entrants.flatMap(({ virtualRouterId: id, rank }) =>
         rank === undefined ? [] : `${id} ${rank.health} ${rank.written}`,
       ),
@@ -68,13 +84,13 @@ export class NetworkPreference {
 
   /** Whether another director ranks as high, and has the networks of this one and more. */
   yields({ virtualRouterId, addresses, rank: own }: Entrant): boolean {
-    return this.#listRivals(virtualRouterId).some(
+    return this.#listPeers(virtualRouterId).some(
       ({ subnets, rank }) =>
         own !== undefined &&
         rank !== undefined &&
         rank.health >= own.health &&
         rank.written >= own.written &&
-        subnets.some(({ vip }) => !this.#subnets.some((cidr) => isInCidr(vip, cidr))) &&
+        subnets.some(({ vip }) => !this.#hasSubnetOf(vip)) &&
         this.#sort(addresses).near.every(({ vip }) => subnets.some(({ cidr }) => isInCidr(vip, cidr))),
     );
   }
@@ -83,18 +99,35 @@ export class NetworkPreference {
   listDistant({ virtualRouterId, addresses }: Omit<Entrant, 'rank'>): readonly IpAddress[] {
     const { far } = this.#sort(addresses);
     if (far.length === 0) return far;
-    const subnets = this.#listRivals(virtualRouterId).flatMap((rival) => rival.subnets);
+    const subnets = this.#listPeers(virtualRouterId).flatMap((peer) => peer.subnets);
     return far.filter((vip) => subnets.some(({ cidr }) => isInCidr(vip, cidr)));
+  }
+
+  /** Lists the other directors that lack the subnet of addresses which are in a subnet of this one. */
+  listDistantPeers({ virtualRouterId, addresses }: Omit<Entrant, 'rank'>): readonly DistantPeer[] {
+    return this.#listPeers(virtualRouterId).flatMap(({ director, lacks }) => {
+      if (lacks.length === 0) return [];
+      const vips = addresses
+        .map(({ ip }) => ip)
+        .filter((vip) => this.#hasSubnetOf(vip) && lacks.some((cidr) => isInCidr(vip, cidr)));
+      return vips.length === 0 ? [] : { director, vips };
+    });
+  }
+
+  #hasSubnetOf(vip: IpAddress): boolean {
+    return this.#subnets.some((cidr) => isInCidr(vip, cidr));
   }
 
   #sort(addresses: Entrant['addresses']): ReturnType<typeof sortBySubnet> {
     return this.#caches.memo(sortBySubnet, addresses, { subnets: this.#subnets });
   }
 
-  #listRivals(virtualRouterId: number): readonly Rival[] {
+  #listPeers(virtualRouterId: number): readonly Peer[] {
     const select = (lines: readonly string[] = []) =>
       lines.map((line) => line.split(' ')).filter(([id]) => id === String(virtualRouterId));
-    return [...(this.#exchange?.read().values() ?? [])].map(({ subnets, ranks }) => ({
+    return [...(this.#exchange?.read() ?? [])].map(([director, { subnets, lacks, ranks }]) => ({
+      director,
+      lacks: select(lacks).flatMap(([, network = '']) => tryParseCidr(network) ?? []),
       subnets: select(subnets).flatMap(([, network = '', address = '']) => {
         const [cidr, vip] = [tryParseCidr(network), tryParseIpAddress(address)];
         return cidr === undefined || vip === undefined ? [] : { cidr, vip };
@@ -110,7 +143,7 @@ export class NetworkPreference {
 function sortBySubnet(
   addresses: Entrant['addresses'],
   { subnets }: { readonly subnets: readonly Cidr[] },
-): { readonly near: Rival['subnets']; readonly far: readonly IpAddress[] } {
+): { readonly near: Peer['subnets']; readonly far: readonly IpAddress[] } {
   const groups = Map.groupBy(
     addresses.map(({ ip }) => ip),
     (ip) => subnets.find((cidr) => isInCidr(ip, cidr)),

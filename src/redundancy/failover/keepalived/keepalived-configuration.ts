@@ -54,7 +54,7 @@ export interface HeartbeatFiles {
   readonly alive: string;
   /** Current while the director has been able to serve for long enough to preempt. */
   readonly preempt: string;
-  /** Current while the director has healthy real servers for every VIP. */
+  /** Current while the director is preferred as routed master, mostly because all its VIPs have healthy servers. */
   readonly healthy: string;
   /** Followed by a VRID, the file that holds what is added to the priority in that instance. */
   readonly weightPrefix: string;

@@ -137,7 +137,7 @@ export class KeepalivedProcess {
   /**
    * Tells keepalived whether this director can serve. If not, another one that can takes over within 2 seconds.
    * @param heartbeat.mayPreempt whether it may take back the VIPs for which it is preferred
-   * @param heartbeat.hasHealthyServers whether it has healthy real servers for every VIP
+   * @param heartbeat.hasHealthyServers whether it is preferred as the routed master
    * @throws LvsError LVS_FAILOVER_UNAVAILABLE
    */
   writeHeartbeat({

@@ -28,6 +28,27 @@ function judge(own: Partial<Fitness>, others: readonly Partial<Fitness>[], more:
     .join(', ');
 }
 
+it('an isolated director replaces a drained routed master, and no other', () => {
+  const mayKeepRouted = (other: object, more = {}) =>
+    judgeFitness({
+      own: fit,
+      others: [{ ...fit, ...other }],
+      isIsolated: true,
+      skewMsOf: () => 0,
+      nowMs: 0,
+      ...more,
+    }).mayKeepRouted;
+  const drained = { isServing: false, isDrained: true };
+  assert.equal(mayKeepRouted({ ...drained, ...master }), true);
+  assert.equal(mayKeepRouted(drained), false);
+  assert.equal(mayKeepRouted({ ...master, isServing: false }), false);
+  assert.equal(
+    mayKeepRouted({ ...drained, ...master }, { isDrained: true, own: { ...fit, ...drained } }),
+    false,
+  );
+  assert.equal(mayKeepRouted({ ...drained, ...master }, { isCutOff: true }), false);
+});
+
 describe('a director', () => {
   const silent = { hasSilent: true };
   const cases: Record<string, readonly [expected: string, ...Parameters<typeof judge>]> = {

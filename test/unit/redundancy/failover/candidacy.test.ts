@@ -3,9 +3,8 @@ import { describe, it } from 'node:test';
 import { Candidacy } from '../../../../src/redundancy/failover/election/candidacy.ts';
 import {
   basePriority,
-  computeLinkWeight,
-  computeWeight,
   homeWeight,
+  rankDirector,
   silenceWeight,
 } from '../../../../src/redundancy/failover/keepalived/priority.ts';
 
@@ -18,17 +17,26 @@ const services = (count, lost = 0, more = {}) =>
     vips: ['192.0.2.10'],
     isLost: index < lost,
     hasFallback: false,
+    hasServerInUse: index >= lost,
     intervalMs: 2000,
     detectionMs: 9000,
     ...more,
   }));
-const sound = { canServe: true, isDrained: false, hasClients: false, hasContact: true, isAlone: false };
+const sound = {
+  canServe: true,
+  isDrained: false,
+  hasClients: false,
+  hasContact: true,
+  isAlone: false,
+  hasHeartbeat: true,
+  deadLinks: [],
+};
 
 const weigh = (candidacy, isMaster, isPreferred = false) =>
-  computeWeight({
-    ...candidacy.assess(isMaster, () => true),
+  rankDirector({
+    ...candidacy.assess(isMaster, { covers: () => true, links: new Map() }),
     standing: candidacy.findStanding(isMaster, isPreferred),
-  });
+  }).weight;
 
 /** Returns the priority in each second. Each step is a number of seconds and the facts in that time. */
 function live(isMaster, ...steps) {
@@ -126,21 +134,6 @@ describe('the priority of a director', () => {
       assert.ok(backup({ ...isolated(lost), cordon: 'Own' }) > worse, `${lost} lost`);
     }
     assert.ok(backup({ ...isolated(20), cordon: 'Own' }) + silenceWeight > silentMaster);
-  });
-
-  it('ranks the faults by what clients get', () => {
-    const descending = [
-      backup({}, 20),
-      master({ hasClients: true }) + computeLinkWeight(1),
-      master() + silenceWeight,
-      master({ services: services(2, 2) }),
-      master({ isDrained: true }) + silenceWeight,
-    ];
-    assert.deepEqual(
-      descending,
-      [...new Set(descending)].toSorted((a, b) => b - a),
-    );
-    assert.ok(backup({ services: services(1, 1, { hasFallback: true }) }) > master() + silenceWeight);
   });
 
   it('fits between those of the last release', () => {

@@ -55,3 +55,22 @@ test('health and written preferences rank higher, and the advice stays', () => {
 test('an address of failover.interfaces counts as its network', () => {
   assert.deepEqual(elect(edge, { subnets: [inside, '198.51.100.9/32'] }), ['false', 'false']);
 });
+
+test('a director learns which others lack its subnets, but not from a link that is down', () => {
+  const reports = new Map();
+  const entrant = { virtualRouterId: 77, addresses, rank: usual };
+  const all = [edge, { subnets: [inside] }, { ...edge, linked: [inside] }].map((director, own) => {
+    const preference = new NetworkPreference({
+      tell: (report) => reports.set(`director${own}`, report),
+      read: () => new Map([...reports].filter(([from]) => from !== `director${own}`)),
+    });
+    const { subnets, linked = subnets } = director;
+    preference.tell([entrant], subnets.map(parseCidr), linked.map(parseCidr));
+    return preference;
+  });
+  const lacking = [{ director: 'director1', vips: ['198.51.100.9'] }];
+  assert.deepEqual(
+    all.map((preference) => preference.listDistantPeers(entrant)),
+    [lacking, [], lacking],
+  );
+});

@@ -1,0 +1,56 @@
+/**
+ * A director without an address in a VIP's subnet may be in a second subnet on the same LAN, or in another network. It
+ * keeps its rank, because only the administrator knows which it is.
+ */
+import type { IpAddress } from '#base';
+import type { FailoverState } from '#failover';
+import type { VipFault } from '#plan';
+
+const remedies =
+  'If clients cannot reach the VIP on that director, connect it to their network, or in a cluster select the other ' +
+  'directors with announce.l2.allowedNodes in the AddressPool. If they can, add the subnet to uplinks[].cidrs in its ' +
+  'configuration.';
+
+/** @param hasCluster in a cluster, the controller collects what each director says about itself */
+export function adviseOnMissingSubnets(
+  failover: FailoverState | undefined,
+  hasCluster: boolean,
+): readonly VipFault[] {
+  const { distant = [], distantPeers = [], groups = [] } = failover ?? {};
+  const held = new Set(
+    distant.length === 0 ? [] : groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])),
+  );
+  const advise = (ip: IpAddress, reason: VipFault['reason'], finding: string): VipFault => ({
+    ip,
+    severity: 'warning',
+    reason,
+    message: `${finding} ${remedies}`,
+  });
+  const own = distant.map((ip) =>
+    held.has(ip)
+      ? advise(
+          ip,
+          'HeldOutsideSubnet',
+          `This director holds ${ip}, but only another one has an address in its subnet.`,
+        )
+      : advise(
+          ip,
+          'DirectorOutsideSubnet',
+          `This director can take over ${ip}, but only another one has an address in its subnet.`,
+        ),
+  );
+  const peersOfVip = Map.groupBy(
+    hasCluster ? [] : distantPeers.flatMap(({ director, vips }) => vips.map((ip) => ({ ip, director }))),
+    ({ ip }) => ip,
+  );
+  const ofPeers = [...peersOfVip].map(([ip, peers]) =>
+    advise(
+      ip,
+      'DirectorOutsideSubnet',
+      peers
+        .map(({ director }) => `The director ${director} can get ${ip}, but has no address in its subnet.`)
+        .join(' '),
+    ),
+  );
+  return [...own, ...ofPeers];
+}

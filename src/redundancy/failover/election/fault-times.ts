@@ -1,0 +1,33 @@
+/** Directors see the same change up to one check interval apart, plus this for their reconciles. */
+export const slackMs = 1500;
+
+interface Fault {
+  readonly sinceMs: number;
+  readonly lastMs: number;
+  /** How much earlier or later another director may notice that it begins or ends. */
+  readonly skewMs: number;
+}
+
+/** Remembers when faults began and ended, so that they can be counted late or early. */
+export class FaultTimes {
+  #faults = new Map<string, Fault>();
+  #nowMs = 0;
+
+  /** @param present the faults of this moment, each with the interval of the check that finds it */
+  observe(present: readonly { readonly name: string; readonly intervalMs: number }[], nowMs: number): void {
+    const before = this.#faults;
+    this.#nowMs = nowMs;
+    this.#faults = new Map([...before].filter(([, { lastMs, skewMs }]) => nowMs - lastMs < skewMs));
+    for (const { name, intervalMs } of present) {
+      const sinceMs = before.get(name)?.sinceMs ?? nowMs;
+      this.#faults.set(name, { sinceMs, lastMs: nowMs, skewMs: intervalMs + slackMs });
+    }
+  }
+
+  /** `Late` counts a fault once it has lasted, until it ends. `Early` counts it at once, and a while after its end. */
+  has(name: string, timing: 'Late' | 'Early'): boolean {
+    const fault = this.#faults.get(name);
+    if (fault === undefined || timing === 'Early') return fault !== undefined;
+    return fault.lastMs === this.#nowMs && this.#nowMs - fault.sinceMs >= fault.skewMs;
+  }
+}
