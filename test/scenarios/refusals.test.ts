@@ -67,6 +67,15 @@ test('a crash loop refuses no client of either family, and turns no conntrack on
   assert.ok((await crashLoop()).failures.length > 0, 'the control');
 });
 
+test('servers that crash together and stay down refuse no client', async (context) => {
+  const { servers, rips, vip, start, close, ask } = await layOut(context);
+  await start(virtualService('web', vip, { scheduler: 'rr' }), realServer('web', rips));
+  close(servers[0], servers[1]);
+  // The first client finds one of them. The other has refused only the director, so it returns and meets a later one.
+  for (let client = 0; client < 8; client++, await sleep(2000))
+    assert.equal((await ask(vip)).server, 'server3');
+});
+
 test('a server that closes its port keeps its connections, is reported, and returns', async (context) => {
   const { network, sockets, director, servers, rips, vip, accepted, start, open, close, askDuring } =
     await layOut(context);

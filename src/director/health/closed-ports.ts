@@ -1,4 +1,4 @@
-/** Probes the ports of NAT servers, and remembers the closed ones until they accept a connection. */
+/** Probes the ports of NAT servers, and remembers the closed ones. */
 import { withEdits } from '#base';
 import type { ProbeOutcome, Target } from '#health/pure';
 import { formatRealServerKey, type RealServerKey } from '#ipvs';
@@ -20,6 +20,11 @@ export type Reply = 'Accepted' | 'Refused' | 'None';
 export const probeMs = 1000;
 /** A closed port is reported in the status after this time, like the faults that traffic shows. */
 const lastingMs = 9000;
+/**
+ * A server that has refused only the director may just have a firewall, so it is forgotten after this time. Until then,
+ * a client whom another server has refused repeats its SYN.
+ */
+const unconfirmedMs = 4500;
 /** Callers share a failed probe for this long. */
 const sharedMs = 200;
 /** The limit of probes, and of closed ports. Beyond it, refusals pass. */
@@ -28,7 +33,7 @@ export const mostAtOnce = 200;
 export class ClosedPorts {
   readonly #options: ClosedPortsOptions;
   #refusals: ReadonlyMap<string, Refusal> = new Map();
-  readonly #closed = new Map<string, { readonly sinceMs: number }>();
+  readonly #closed = new Map<string, { readonly sinceMs: number; hasRefusedClient: boolean }>();
   /** The probes that are under way, or have lately failed. */
   readonly #probes = new Map<string, Promise<Reply>>();
 
@@ -62,11 +67,14 @@ export class ClosedPorts {
     return probe;
   }
 
-  add(server: RealServerKey): void {
+  /** A server that has refused a client stays until it accepts the director's connection. */
+  add(server: RealServerKey, { hasRefusedClient }: { readonly hasRefusedClient: boolean }): void {
     const name = formatRealServerKey(server);
-    if (this.#closed.has(name) || this.#closed.size >= mostAtOnce) return;
+    const known = this.#closed.get(name);
+    if (known !== undefined) known.hasRefusedClient ||= hasRefusedClient;
+    if (known !== undefined || this.#closed.size >= mostAtOnce) return;
     const { after, nowMs, isNeeded } = this.#options;
-    const closed = { sinceMs: nowMs() };
+    const closed = { sinceMs: nowMs(), hasRefusedClient };
     const probeAgain = async (): Promise<void> => {
       if (isNeeded(server)) await this.#connect(server);
       else this.#delete(name);
@@ -77,6 +85,9 @@ export class ClosedPorts {
     this.#closed.set(name, closed);
     this.#note(name, 'New');
     after(probeMs, () => void probeAgain());
+    after(unconfirmedMs, () => {
+      if (this.#closed.get(name) === closed && !closed.hasRefusedClient) this.#delete(name);
+    });
   }
 
   async #connect({ rip, port }: RealServerKey): Promise<Reply> {

@@ -172,8 +172,9 @@ export class RefusingServers {
     // If none accepts, the server is still marked where others are out. Once all are, all get clients again, so that one
     // that rejects only the director can serve.
     if (!isFound && !servers.some(isOut)) return false;
-    closedPorts.add(refusing);
-    for (const [one, reply] of replies) void reply.then((is) => is === 'Refused' && closedPorts.add(one));
+    closedPorts.add(refusing, { hasRefusedClient: true });
+    for (const [server, reply] of replies)
+      void reply.then((is) => is === 'Refused' && closedPorts.add(server, { hasRefusedClient: false }));
     return isFound;
   }
 

@@ -78,6 +78,28 @@ for (const [ports, isHidden, weights] of [
     assert.equal(director.apply().hasHiddenRefusals ?? false, isHidden);
   });
 
+test('a server that has refused only the director returns within five seconds, and one that has refused a client does not', async (context) => {
+  const director = open(context, ['closed', 'closed', 'closed', 'open']);
+  await director.refuse(0);
+  await director.pass(0.3);
+  await director.refuse(1);
+  await director.pass(3.7);
+  assert.deepEqual(director.weights(), [0, 0, 0, 1], 'a client repeats its SYN for up to four seconds');
+  await director.pass(0.9);
+  assert.deepEqual(director.weights(), [0, 0, 1, 1]);
+  await director.pass(60);
+  assert.deepEqual(director.weights(), [0, 0, 1, 1]);
+});
+
+test('a crashed server that has returned unconfirmed refuses no client, and then stays out', async (context) => {
+  const director = open(context, ['closed', 'closed', 'open']);
+  await director.refuse(0);
+  await director.pass(5);
+  assert.equal(await director.refuse(1), true);
+  await director.pass(60);
+  assert.deepEqual(director.weights(), [0, 0, 1]);
+});
+
 test('the one working server of fifty is found', async (context) => {
   const director = open(context, [...Array.from({ length: 49 }, () => 'closed'), 'open']);
   assert.equal(await director.refuse(0), true);
