@@ -12,15 +12,33 @@ import type { MarkAllocation } from '../types.ts';
 import { ownerName } from './address-records.ts';
 import { doPortsOverlap } from './claims.ts';
 
+type Claims = MarkAllocation['claims'];
+
+/** A VirtualService with the addresses and ports that it has in this reconcile. */
+export interface MarkCandidate {
+  /** `namespace/name` */
+  readonly owner: string;
+  readonly vips: readonly IpAddress[];
+  readonly claims: Claims;
+  /** False with `portGrouping: Separate`. */
+  readonly needsMark: boolean;
+}
+
 /** Assigns marks. An owner keeps its mark, and a new owner gets the lowest free number. */
 export class MarkAllocator {
   readonly marks: Record<string, MarkAllocation>;
   /** The keys of each mark before this reconcile. */
   readonly #keysOf = new Map<number, string[]>();
   readonly #used: Set<number>;
+  readonly #listCandidates: () => readonly MarkCandidate[];
   #lowest = 1;
 
-  constructor(before: Readonly<Record<string, MarkAllocation>>) {
+  /** @param listCandidates all that may ask for a mark. It is called only if ports have changed their owner. */
+  constructor(
+    before: Readonly<Record<string, MarkAllocation>>,
+    listCandidates = (): readonly MarkCandidate[] => [],
+  ) {
+    this.#listCandidates = listCandidates;
     // Marks of objects that are gone stay reserved: their services may still drain.
     this.marks = { ...before };
     for (const [key, { mark }] of Object.entries(before)) {
@@ -37,14 +55,14 @@ export class MarkAllocator {
    * @param owner `namespace/name` of the VirtualService.
    * @returns undefined when all 65,535 marks are in use.
    */
-  allocate(owner: string, vips: readonly IpAddress[], claims: MarkAllocation['claims']): number | undefined {
+  allocate(owner: string, vips: readonly IpAddress[], claims: Claims): number | undefined {
     const keys = new Map(vips.map((vip) => [`${owner} ${vip}`, vip]));
     const known = [...keys.keys()]
       .flatMap((key) => this.marks[key]?.mark ?? [])
       .find((mark) => this.#keysOf.get(mark)?.every((key) => keys.has(key)));
     const mark =
       known ??
-      this.#inherit(owner, vips, claims) ??
+      this.#inherit({ owner, vips, claims, needsMark: true }) ??
       (vips.some(isAnyDestination) ? this.#lowestToIntercept() : this.#lowestFree());
     if (mark === undefined) return undefined;
     for (const [key, vip] of keys) this.marks[key] = { mark, vip, claims };
@@ -64,25 +82,38 @@ export class MarkAllocator {
 
   /**
    * A VirtualService that replaces another of its namespace gets that one's mark, and so its connections and persistent
-   * clients. The other has left, because two never have the same VIP and port.
+   * clients. An owner that keeps some of its ports is not replaced, and of several successors the one with most of the
+   * ports inherits.
    */
-  #inherit(owner: string, vips: readonly IpAddress[], claims: MarkAllocation['claims']): number | undefined {
-    const namespace = owner.slice(0, owner.indexOf('/') + 1);
-    const isLeft = (key: string, mark: number): boolean => {
-      const held = this.marks[key];
-      return (
-        held?.mark === mark &&
-        vips.includes(held.vip) &&
-        key.startsWith(namespace) &&
-        held.claims.some((one) => claims.some((claim) => doPortsOverlap(one, claim)))
-      );
-    };
+  #inherit(successor: MarkCandidate): number | undefined {
     for (const [mark, keys] of this.#keysOf) {
-      if (isInterceptMark(mark) || !keys.every((key) => isLeft(key, mark))) continue;
+      const ports = this.#countInheritedPorts(successor, mark, keys);
+      if (ports === 0) continue;
+      const hasBetterClaim = (other: MarkCandidate): boolean => {
+        const ownKeys = other.vips.map((vip) => `${other.owner} ${vip}`);
+        if (ownKeys.some((key) => keys.includes(key) && countShared(this.marks[key], other) > 0)) return true;
+        const isNew = other.needsMark && !ownKeys.some((key) => key in this.marks);
+        return isNew && this.#countInheritedPorts(other, mark, keys) > ports;
+      };
+      if (this.#listCandidates().some((other) => other.owner !== successor.owner && hasBetterClaim(other)))
+        continue;
       for (const key of keys) Reflect.deleteProperty(this.marks, key);
       return mark;
     }
     return undefined;
+  }
+
+  /** Returns how many ports of a mark a VirtualService has, or 0 if it lacks one of its VIPs or has another namespace. */
+  #countInheritedPorts(candidate: MarkCandidate, mark: number, keys: readonly string[]): number {
+    const { owner, vips } = candidate;
+    let ports = isInterceptMark(mark) ? 0 : Infinity;
+    for (const key of keys) {
+      const held = this.marks[key];
+      if (held?.mark !== mark || !vips.includes(held.vip)) return 0;
+      if (!key.startsWith(owner.slice(0, owner.indexOf('/') + 1))) return 0;
+      ports = Math.min(ports, countShared(held, candidate));
+    }
+    return ports;
   }
 
   #lowestToIntercept(): number | undefined {
@@ -100,6 +131,10 @@ export class MarkAllocator {
     this.#used.add(mark);
     return mark;
   }
+}
+
+function countShared(held: MarkAllocation | undefined, { claims }: MarkCandidate): number {
+  return held?.claims.filter((old) => claims.some((claim) => doPortsOverlap(old, claim))).length ?? 0;
 }
 
 /**

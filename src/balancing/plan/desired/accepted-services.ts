@@ -10,14 +10,14 @@ import {
 import { resolveClaims } from '../addresses/claims.ts';
 import { warnOfFailoverAddresses } from '../addresses/failover-addresses.ts';
 import { findLastPool } from '../addresses/kept-addresses.ts';
-import { MarkAllocator } from '../addresses/mark-allocation.ts';
+import { MarkAllocator, type MarkCandidate } from '../addresses/mark-allocation.ts';
 import type { Pools } from '../addresses/pools.ts';
 import { allocateVips } from '../addresses/vip-allocation.ts';
 import { compareByAge } from '../age.ts';
 import { hasCluster, weightsNeedCluster, weightsNeedPrometheus } from '../needs-cluster.ts';
 import { rejectSorryServer } from '../real-servers/sorry-server.ts';
 import { RejectionList } from '../rejections.ts';
-import { draftServices } from '../services/service-draft.ts';
+import { draftServices, listPortRanges } from '../services/service-draft.ts';
 import { limitServices } from '../services/service-limit.ts';
 import {
   rejectManagedElsewhere,
@@ -67,7 +67,8 @@ export function accept(
   );
   for (const one of assigned) warnOf(warnOfFailoverAddresses(one, facts, pools), refusals);
 
-  const marks = new MarkAllocator(allocations.marks);
+  let candidates: readonly MarkCandidate[] | undefined;
+  const marks = new MarkAllocator(allocations.marks, () => (candidates ??= assigned.map(toMarkCandidate)));
   const drafts = new Map<string, VirtualServiceDraft>();
   const poolNames = new Map<string, readonly (string | undefined)[]>();
   for (const { resource, addresses } of assigned) {
@@ -94,6 +95,15 @@ export function accept(
     findLastPool(ip, [input.addressRecords?.[ip], records[ip]], surroundings),
   );
   return { drafts, poolNames, refusals: refusals.list, allocations: { addresses, marks: marks.marks } };
+}
+
+function toMarkCandidate({ resource, addresses }: AcceptedAddresses): MarkCandidate {
+  return {
+    owner: ownerName(resource),
+    vips: addresses.map(({ ip }) => ip),
+    claims: listPortRanges(resource.spec),
+    needsMark: resource.spec.portGrouping !== 'Separate',
+  };
 }
 
 /** Returns the valid VirtualServices with their VIPs, oldest first, and rejects those that lose a conflict. */

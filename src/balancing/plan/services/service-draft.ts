@@ -13,7 +13,7 @@ import {
   type VirtualServiceKey,
   type VirtualServiceConfig,
 } from '#ipvs/pure';
-import type { MarkAllocator } from '../addresses/mark-allocation.ts';
+import type { MarkAllocator, MarkCandidate } from '../addresses/mark-allocation.ts';
 import type { RejectionList } from '../rejections.ts';
 import { healthPolicyOf } from '../checks/health-policy.ts';
 import { ownerName } from '../addresses/address-records.ts';
@@ -41,11 +41,7 @@ export function draftServices(
   const hasNetworks = standIns.length > 0;
   if (spec.portGrouping === 'Separate' && !hasNetworks) return draftSeparately(resource, vips);
   const services: ServiceDraft[] = [];
-  const claims = spec.ports.map(({ protocol, port, endPort }) => ({
-    protocol,
-    port,
-    endPort: endPort ?? port,
-  }));
+  const claims = listPortRanges(spec);
   for (const [family, group] of Map.groupBy(hasNetworks ? standIns : vips, ipFamily)) {
     const mark = marks.allocate(ownerName(resource), group, claims);
     if (mark === undefined) {
@@ -63,6 +59,10 @@ export function draftServices(
     services.push(hasNetworks ? { ...one, claims: [] } : one);
   }
   return { ...base, vips, services };
+}
+
+export function listPortRanges({ ports }: VirtualServiceResource['spec']): MarkCandidate['claims'] {
+  return ports.map(({ protocol, port, endPort }) => ({ protocol, port, endPort: endPort ?? port }));
 }
 
 export function draftSeparately(

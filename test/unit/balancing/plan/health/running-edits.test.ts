@@ -147,6 +147,25 @@ it('a renamed service keeps its servers and its mark', () => {
   );
 });
 
+for (const name of ['admin', 'tools'])
+  for (const [what, stays] of [
+    ['stays', 'shop'],
+    ['is renamed', 'store'],
+  ])
+    it(`a service that ${what} keeps its mark when one of its ports goes to the new service "${name}"`, () => {
+      const together = (owner: string, server: string, ...ports: number[]) => [
+        virtualService(owner, {
+          portGrouping: 'Together',
+          ports: ports.map((port) => ({ name: `p${port}`, port })),
+        }),
+        realServer(owner, owner, [server]),
+      ];
+      const director = new Editing().apply(...together('shop', one, 80, 443, 8080));
+      director.host.connect(markKey, `${one}:0`, busy);
+      director.apply(...together(stays, one, 80, 443), ...together(name, two, 8080, 8443)).wait(600);
+      assert.deepEqual(director.list(markKey), [one]);
+    });
+
 it('connections outlive a change of portGrouping, but not a later drain', () => {
   const [separate, together] = ['Separate', 'Together'].map((portGrouping) =>
     virtualService('web', { portGrouping, drain: { timeoutSeconds: 0 } }),
