@@ -4,7 +4,7 @@ import type { Change } from '#plan';
 import type { HostState } from './host-state.ts';
 
 /**
- * Finds the changes that give a service its first real servers while its source ranges are not in force yet. If writing
+ * Finds the changes that give a service its first servers with a weight while its source ranges are not in force yet. If writing
  * the iptables rules failed after them, the service would serve every client.
  */
 export function findRestrictedServers(
@@ -15,12 +15,17 @@ export function findRestrictedServers(
   if (rules === undefined || !hasTrait(rules, 'restricted')) return new Set();
   return new Set(
     changes.filter((change) => {
-      if (change.type !== 'ipvs' || change.operation.type !== 'addRealServer') return false;
-      const { service } = change.operation;
+      if (change.type !== 'ipvs') return false;
+      const { operation } = change;
+      const isRaised = operation.type === 'editRealServer' && operation.config.weight > 0;
+      if (operation.type !== 'addRealServer' && !isRaised) return false;
+      const { service } = operation;
       // Without the rules, no packet has the mark of a service.
       if (service.kind === 'mark' || !hasSourceRanges(rules, service)) return false;
-      const servers = observed.table.get(formatVirtualServiceKey(service))?.realServers.size ?? 0;
-      return servers === 0 && !hasSourceRanges(observed.packetRules, service);
+      // The servers of a predecessor may still drain at weight 0.
+      const servers = observed.table.get(formatVirtualServiceKey(service))?.realServers.values() ?? [];
+      const isServing = [...servers].some(({ config }) => config.weight > 0);
+      return !isServing && !hasSourceRanges(observed.packetRules, service);
     }),
   );
 }

@@ -272,9 +272,21 @@ describe('the real servers of a service with source ranges', () => {
     assert.deepEqual(await apply(1000, false), ['addRealServer 8081', 'rules', 'addRealServer 8080']);
   });
 
+  const tableWithWeight = (weight: number) =>
+    new Map(
+      [...goal(80).services.keys()].map((key) => [
+        key,
+        { realServers: new Map([['old', { config: { weight } }]]) },
+      ]),
+    );
+
+  it('wait if only the servers of a predecessor drain on that port', async () => {
+    assert.deepEqual(await prepare({ table: tableWithWeight(0) })(0, true), ['addRealServer 8081']);
+  });
+
   for (const [why, state] of Object.entries({
     'the ranges are in force': { packetRules: restricted },
-    'the service is served already': { table: goal(80).services },
+    'the service is served already': { table: tableWithWeight(1) },
     'the ranges admit everybody': { rules: rulesWith('0.0.0.0/0') },
   }))
     it(`do not wait if ${why}`, async () => {
