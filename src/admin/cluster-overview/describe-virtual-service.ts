@@ -101,9 +101,9 @@ function problemsOf(
     ...(programmed === undefined || (inUse !== undefined && programmed.reason === 'AddressInUse')
       ? []
       : [problemOf(isSpreading ? 'warning' : 'error', object, programmed)]),
+    ...(clients === undefined ? [] : [problemOf(isOutage ? 'error' : 'warning', object, clients)]),
     ...around.realServers.flatMap(warningsOfRealServer),
     ...problemsOfServers(virtualService, around),
-    ...(clients === undefined ? [] : [problemOf(isOutage ? 'error' : 'warning', object, clients)]),
     ...[...outside, ...(blind ? [blind] : [])].map((one) => problemOf('warning', object, one)),
     ...warningsOf(object, conditions).filter((one) => !isOfRealServer(one)),
   ];

@@ -247,6 +247,8 @@ function gatherService(
     gathering.absence = target.absence;
     return;
   }
+  const listPresent = ({ endpoints }: EndpointSliceRecord): readonly EndpointRecord[] =>
+    endpoints.filter((endpoint) => !isOfExitedPod(endpoint, namespace, world));
   gathering.absence =
     slices.length === 0
       ? {
@@ -256,7 +258,7 @@ function gatherService(
       : {
           reason: 'NoEndpoints',
           message: `Service ${serviceName} has no endpoints.`,
-          hasNoPods: slices.every(({ endpoints }) => endpoints.length === 0),
+          hasNoPods: slices.every((slice) => listPresent(slice).length === 0),
         };
   if (slices.some(({ addressType }) => addressType === 'FQDN')) {
     gathering.absence = {
@@ -273,7 +275,7 @@ function gatherService(
         : joinTargetPort(slice, target.port, { ...target, all: service?.ports ?? [] });
     // Kubernetes leaves out a port if the pod lacks its named targetPort.
     const lacksTargetPort = slice.followsService && slice.ports.length === 0;
-    for (const endpoint of slice.endpoints) {
+    for (const endpoint of listPresent(slice)) {
       gatherEndpoint(realServer, endpoint, {
         ports,
         targets,
@@ -286,6 +288,21 @@ function gatherService(
       });
     }
   }
+}
+
+/**
+ * A pod that exits leaves the store or loses its address a moment before Kubernetes removes its endpoint, which is no
+ * fault. An endpoint without a uid is hand-written, so its pod may never have existed.
+ */
+function isOfExitedPod(
+  { target, address, isReady }: EndpointRecord,
+  namespace: string,
+  world: EndpointWorld,
+): boolean {
+  if (target?.kind !== 'Pod' || target.namespace !== namespace) return false;
+  const pod = world.pod(namespace, target.name);
+  if (!isReady && pod?.ips.includes(address) !== true) return true;
+  return target.uid !== undefined && (pod?.uid !== target.uid || pod.ips.length === 0);
 }
 
 function gatherEndpoint(

@@ -27,9 +27,11 @@ export function describeReady(
     ...conditions.filter((one) => lookUpReason(one.reason).condition !== undefined),
     ...warnings.filter(({ isIdle }) => isIdle !== true),
   ].filter(({ reason }) => lookUpReason(reason).severity !== 'advice');
-  // Missing metrics harm clients least, so they must not hide another fault.
+  // Failing clients matter most. Missing metrics harm clients least, so they must not hide another fault.
   const first =
-    faults.find(({ reason }) => lookUpReason(reason).condition !== 'LoadSourcesAvailable') ?? faults[0];
+    conditions.find((condition) => condition.type === 'ClientsServed') ??
+    faults.find(({ reason }) => lookUpReason(reason).condition !== 'LoadSourcesAvailable') ??
+    faults[0];
   if (first === undefined) return { type, status: 'True', reason: 'Ready', message: describeWell(decision) };
   const more = faults.length > 1 ? ' The other conditions name more problems.' : '';
   return { type, status: 'True', reason: 'Degraded', message: first.message + more + remedyOf(first) };

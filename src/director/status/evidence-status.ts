@@ -65,6 +65,9 @@ export function withEvidence(status: VirtualServiceStatus, pass: ReconcileResult
   if (!status.ready) return proven;
   if (fault?.isOutage === true && !findDownPorts(pass).has(name))
     return { ...proven, ready: false, reason: fault.reason, message: fault.message };
+  // Failing clients come first, because "2 of 3 real servers are up" suggests that they are served.
+  if (fault !== undefined && status.reason === 'Degraded')
+    return { ...proven, message: `${fault.message} ${status.message}` };
   const message = fault?.message ?? (evidence.isConntrackFull ? conntrackFullMessage : undefined);
   return message === undefined || status.reason !== 'Serving'
     ? proven

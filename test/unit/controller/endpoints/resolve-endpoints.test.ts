@@ -272,14 +272,33 @@ describe('endpoints from EndpointSlices', () => {
       told: ['none: NoEndpoints'],
     },
     {
-      name: 'its pod is not known',
+      name: 'its pod has exited and left the store',
       ...service([endpointSlice([endpoint('10.0.0.1', { pod: 'a' })])], { pods: [] }),
+      told: ['none: NoEndpoints'],
+    },
+    {
+      name: 'its pod has lost its address',
+      ...service([endpointSlice([endpoint('10.0.0.1', { pod: 'a' })])], { pods: [pod('a', { ips: [] })] }),
+      told: ['none: NoEndpoints'],
+    },
+    {
+      name: 'it is not ready, and its pod has restarted with another address',
+      ...service([endpointSlice([endpoint('10.0.0.66', { pod: 'a', isReady: false })])]),
+      told: ['none: NoEndpoints'],
+    },
+    {
+      name: 'it is hand-written, and its pod is not known',
+      ...service([
+        endpointSlice([
+          endpoint('10.0.0.1', { target: { kind: 'Pod', namespace: 'shop', name: 'b', uid: undefined } }),
+        ]),
+      ]),
       told: ['10.0.0.1 refused PodNotConfirmed', 'none: NoEndpoints'],
     },
     {
       name: 'its pod is a namesake',
       ...service([endpointSlice([endpoint('10.0.0.1', { pod: 'a', uid: 'another' })])]),
-      told: ['10.0.0.1 refused PodNotConfirmed', 'none: NoEndpoints'],
+      told: ['none: NoEndpoints'],
     },
     {
       name: 'it names its pod without a uid',

@@ -19,6 +19,22 @@ describe('the message of Ready', () => {
     assert.match(describeReady({}, [ofLoad], []).message, /^No metrics/);
   });
 
+  it('begins with the failing clients, although some servers pass their checks', () => {
+    const conditions = [
+      {
+        type: 'RealServersAvailable',
+        status: 'True',
+        reason: 'Degraded',
+        message: '2 of 3 real servers are up.',
+      },
+      { type: 'ClientsServed', status: 'False', reason: 'NoResponse', message: 'Clients get no response.' },
+    ];
+    assert.match(
+      describeReady({}, conditions, []).message,
+      /^Clients get no response\. The other conditions/,
+    );
+  });
+
   it('does not blame the selector of a drained RealServer', () => {
     const drained = { reason: 'NoMatchingPods', message: 'No pod matches.', isIdle: true };
     const available = realServersAvailable({ assignment: {}, endpoints: { realServers: 0 } }, [drained]);
