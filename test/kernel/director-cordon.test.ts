@@ -70,6 +70,9 @@ describe('a cordon of the master', () => {
     assert.equal(holders(), '2 2 1');
     assert.match(first.log, /this node is cordoned/);
     assert.equal(await countLost(streams), 0);
+    const { outcome } = await site.sockets.ask(first.host, vips[0], echoPort);
+    assert.equal(outcome, 'answered', 'unlike a drained director, it serves its own host');
+    assert.match((await first.status()).stdout, /cordoned/);
   });
 
   it('yields to health', async () => {

@@ -39,6 +39,10 @@ VirtualService expires. The command warns if a service has no server left. "lvs-
   director         Does the same for the director on this host that runs from
                    files. It must be running, and stays drained after a reboot.
 
+A drained director also refuses the connections of its own host to VIPs, even if another director holds them. If the
+host needs a VIP as its registry, resolver or API server, use "kubectl cordon" instead, which moves VRRP VIPs and
+refuses nobody. Without a cluster, drain with --wait, stop the director, and run "lvs-operator cleanup".
+
 Requires permission to patch the object, or root on the director's host. In a cluster, --wait takes the whole drain
 timeout for a pod behind the L7 switch, and if you may not list Directors.`,
   flags: [

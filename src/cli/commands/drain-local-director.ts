@@ -5,7 +5,7 @@ import { systemTimers } from '#kube';
 import type { CommandIo } from '../command.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
 import type { DrainRequest, DrainResponse } from '../process/drain-requests.ts';
-import { noSuccessorWarning } from './find-successor.ts';
+import { noSuccessorWarning, ownHostNote } from './find-successor.ts';
 
 export interface LocalDrain {
   readonly stateDirectory: string;
@@ -44,6 +44,7 @@ export async function drainLocalDirector(drain: LocalDrain): Promise<number> {
         ? 'This director takes new connections again.\n'
         : 'This director drains: it takes no new connections.\n',
     );
+    if (maintenance !== null) io.out(ownHostNote);
     if (maintenance !== null && !hasSuccessor) io.err(noSuccessorWarning);
     if (waitSignal !== undefined) await awaitLastConnection(drain, waitSignal);
     return 0;

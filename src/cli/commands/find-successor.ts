@@ -6,6 +6,10 @@ import { isKubeError, type KubeObject } from '#kube';
 export const noSuccessorWarning =
   'No other director is known to take over, so new clients may be rejected until the undrain.\n';
 
+/** It goes to stdout, because scripts take any text on stderr for a reason not to go on. */
+export const ownHostNote =
+  'It also refuses the connections of its own host to VIPs. "lvs-operator drain --help" has a way around that.\n';
+
 const mostNamed = 5;
 
 /** Says what clients would lose if the others took over from a director. Empty if the user may not list Directors. */

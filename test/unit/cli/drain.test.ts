@@ -117,12 +117,14 @@ describe('lvs-operator drain', () => {
   };
   const isDraining = async () =>
     ((await director())['spec'] as { maintenance?: { drain?: boolean } }).maintenance?.drain ?? false;
+  const ownHost =
+    'It also refuses the connections of its own host to VIPs. "lvs-operator drain --help" has a way around that.';
   const untilDraining = () => until('it drains', isDraining);
 
   it('drains a director with a reason, without one, and takes it back', async () => {
     assert.deepEqual(await run('drain', 'director', 'edge-1', '--reason', 'new disks'), {
       code: 0,
-      stdout: 'Director edge-1 drains: it takes no new connections.\n',
+      stdout: `Director edge-1 drains: it takes no new connections.\n${ownHost}\n`,
       stderr: '',
     });
     assert.deepEqual((await director())['spec'], { maintenance: { drain: true, reason: 'new disks' } });
@@ -176,6 +178,7 @@ describe('lvs-operator drain', () => {
     assert.deepEqual([code, stderr], [0, '']);
     assert.deepEqual(stdout.trimEnd().split('\n'), [
       'Director edge-1 drains: it takes no new connections.',
+      ownHost,
       'Waiting for Director edge-1 to begin.',
       '2 connections are left (1 open, 1 closing).',
       'No connection is left.',
