@@ -18,6 +18,27 @@ const [v050, v060, v070] = ['553a870', '6caaf15', 'd481414'] as const;
 /** `setUp` names a test in `outcomes`, and `was` is the part of its outcome that those releases had instead. */
 export const outcomeExceptions: readonly (Exception & { readonly setUp: string; readonly was: Outcome })[] = [
   {
+    setUp: 'a drained backup beside a master whose checks are lost',
+    releases: [v070],
+    was: { isServed: false },
+    ground: 'corrected result',
+    why: 'The drained director took the VIP, and refused all clients.',
+  },
+  {
+    setUp: 'a server that admits only clients, beside one that restarts',
+    releases: [v070],
+    was: { isHealthyServerOut: true },
+    ground: 'corrected result',
+    why: "A server that had refused only the director's probe stayed out for good.",
+  },
+  {
+    setUp: 'a worker that accepts a single connection',
+    releases: [v060],
+    was: { isServed: true },
+    ground: 'corrected result',
+    why: "Clients were refused by a crashed server. The probes that prevent this use up a worker's single connection.",
+  },
+  {
     setUp: 'a login on a listener, and an address for the cluster alone',
     releases: [v070],
     was: { behindLogin: true, insideCluster: true },

@@ -19,6 +19,8 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   // test/unit/kernel/host-network/backend-choice.test.ts has the choices of each release.
   'neither has a firewall': [],
   emSign: [],
+  'reports `DirectorIsolated`, do not drain': ['a drained backup beside a master whose checks are lost'],
+  'firewall rejects the director': ['a server that admits only clients, beside one that restarts'],
   'reports `OutsidePool`': ['a VIP that has left its pool'],
   'chain whose name begins': ['an allow-list named like a chain of kube-proxy'],
   'iptables cannot show': ['an allow-list in a set of nft'],
@@ -30,6 +32,7 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
     'a client that needs a prompt refusal',
     'an impatient client that tries again while another server works',
     'a server that closes its port while it finishes its work',
+    'a worker that accepts a single connection',
   ],
   'your own iptables chains': [],
   '`DirectorIsolated`': ['working servers that drop all checks'],

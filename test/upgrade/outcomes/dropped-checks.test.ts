@@ -1,7 +1,8 @@
-/** Users whose servers have begun to drop the checks of the director, but not the clients. */
+/** Users whose servers turn the director away, but not the clients. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { file, labPool, realServer, virtualService } from '../../kernel/director-objects.ts';
 import { LabDirector } from '../../lab/director-process.ts';
+import { LabSockets } from '../../lab/sockets.ts';
 import { compareOutcomes, releasesSince } from './compare-outcomes.ts';
 import { layOutHosts, startAll } from './hosts.ts';
 
@@ -33,6 +34,37 @@ compareOutcomes('working servers that drop all checks', {
         usesServersBesideBackup: isServer(web),
         usesServersWithoutBackup: isServer(api),
       };
+    };
+    return { processes, observe };
+  },
+});
+
+compareOutcomes('a server that admits only clients, beside one that restarts', {
+  releases: releasesSince('6caaf15'),
+  right: { isHealthyServerOut: false },
+  setUp: async (program, context) => {
+    const { network, sockets } = await layOutHosts(context, 1, 3);
+    const [restarting, guarded, plain] = network.realServers;
+    const ofRestarting = new LabSockets();
+    context.after(() => ofRestarting.close());
+    sockets.stopListening();
+    for (const host of [guarded, plain]) await sockets.serve(host, 'TCP', 80);
+    await guarded.check('iptables -A INPUT -p tcp ! -s 192.0.2.0/24 -j REJECT'.split(' '));
+    const [vip, rips] = [network.vip4(0), network.realServers.map(({ rip4 }) => rip4)];
+    const objects = file(labPool, virtualService('web', vip, { scheduler: 'rr' }), realServer('web', rips));
+    const processes = await startAll(program, new LabDirector(network.director, { 'all.yaml': objects }));
+    const askAll = () =>
+      sockets.askMany(
+        network.client,
+        Array.from({ length: 6 }, () => ({ vip, port: 80 })),
+        1,
+      );
+    const observe = async () => {
+      ofRestarting.stopListening();
+      await askAll();
+      await ofRestarting.serve(restarting, 'TCP', 80);
+      await sleep(6000);
+      return { isHealthyServerOut: (await askAll()).every(({ server }) => server !== guarded.name) };
     };
     return { processes, observe };
   },

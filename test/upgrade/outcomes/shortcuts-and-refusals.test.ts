@@ -135,3 +135,31 @@ compareOutcomes('a server that closes its port while it finishes its work', {
     return { processes, observe };
   },
 });
+
+compareOutcomes('a worker that accepts a single connection', {
+  releases,
+  right: { isServed: false },
+  setUp: async (program, context) => {
+    const { network, sockets, servers, processes, openAll } = await startServers(program, context, {
+      scheduler: 'rr',
+    });
+    const [busy, idle] = servers;
+    const onConnection = (socket) => {
+      idle.close();
+      socket.end(`${idle.host.name} sees a job\n`);
+    };
+    const ask = async () => (await sockets.ask(network.client, vip, 80, { timeoutMs: 5000 })).server;
+    const observe = async () => {
+      await openAll();
+      busy.close();
+      const workers = [];
+      // One of two clients meets the busy worker first, and tries again.
+      for (let job = 0; job < 2; job++) {
+        await idle.open({ onConnection });
+        workers.push((await ask()) ?? (await ask()));
+      }
+      return { isServed: !workers.includes(undefined) };
+    };
+    return { processes, observe };
+  },
+});

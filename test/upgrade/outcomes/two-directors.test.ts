@@ -115,3 +115,31 @@ compareOutcomes('one upgraded director of two, while they lose their servers in 
     return { processes: [pair[0]], observe };
   },
 });
+
+compareOutcomes('a drained backup beside a master whose checks are lost', {
+  releases,
+  right: { isServed: true },
+  setUp: async (program, context) => {
+    const { network, sockets, watch, isServed } = await layOutHosts(context, 2, 3);
+    for (const host of network.realServers) await sockets.serve(host, 'TCP', 81);
+    const services = ['web', 'api'].flatMap((name, index) => [
+      virtualService(name, network.vip4(index), { ...checked, healthCheck: { tcp: {}, port: 81 } }),
+      realServer(
+        name,
+        network.realServers.map(({ rip4 }) => rip4),
+      ),
+    ]);
+    const pair = await startPair(network, { 'all.yaml': file(labPool, ...services) }, {}, program);
+    await sleep(20_000);
+    const masterHost = await watch.untilOwned(network.vip4(0));
+    const [master, backup] = masterHost === network.directors[0] ? pair : pair.toReversed();
+    await command(backup, 'drain');
+    for (const host of network.realServers)
+      await host.ip([`rule add to ${masterHost.inside.ip4} ipproto tcp sport 81 blackhole`]);
+    await sleep(30_000);
+    return {
+      processes: [backup, master],
+      observe: async () => ({ isServed: await isServed(network.vip4(0)) }),
+    };
+  },
+});
