@@ -60,6 +60,15 @@ onEveryServer('the first status of a VirtualService', (environment) => {
     );
   });
 
+  it('waits for three seconds at most', async () => {
+    held = '/realservers/late';
+    const beganMs = ownTime.clock.monotonicMs();
+    await createService('late');
+    await rig.waitFor('late', 'AddressAssigned', 'True Assigned');
+    held = undefined;
+    assert.equal(Math.floor((statusesOf('late')[0].atMs - beganMs) / 1000), 3);
+  });
+
   it('does not wait for a Service without pods', async () => {
     const beganMs = ownTime.clock.monotonicMs();
     await createService('empty');

@@ -293,3 +293,55 @@ describe('the real servers of a service with source ranges', () => {
       assert.deepEqual(await prepare(state)(0, true), ['addRealServer 8080', 'addRealServer 8081']);
     });
 });
+
+it('changes of every type reach the host in their order, and in batches', async () => {
+  const calls = [];
+  const note = (name: string) => (items) => (
+    calls.push([name, [...items].length]),
+    Array.from(items, () => 'done')
+  );
+  const host = Object.fromEntries(
+    ['writeSysctls', 'bindVips', 'releaseVips', 'applyOperations'].map((name) => [name, note(name)]),
+  );
+  const changes = [
+    { type: 'setSysctl', path: 'a', value: '1' },
+    ...[80, 81].map((port) => server('addRealServer', port)),
+    ...['bindVip', 'releaseVip'].map((type) => ({ type, binding: { vip: service.vip, device: 'eth0' } })),
+  ];
+  const { applied } = await applyChanges(changes, { host, gate: new RetryGate(), nowMs: 0, desired: goal() });
+  assert.deepEqual(applied, changes);
+  assert.deepEqual(calls, [
+    ['writeSysctls', 1],
+    ['applyOperations', 2],
+    ['bindVips', 1],
+    ['releaseVips', 1],
+  ]);
+});
+
+it('a failure of the rules is reported for the service that it keeps closed, and its servers are added once', async () => {
+  const claims = [{ ...service, endPort: 80, sourceRanges: [parseCidr('203.0.113.0/24')] }];
+  const rules = { type: 'setPacketRules', rules: { ...emptyPacketRules, vips: [service.vip], claims } };
+  const changes = [
+    { type: 'setSysctl', path: 'a', value: '1' },
+    { ...server('addRealServer', 80), owner: 'web' },
+    rules,
+  ];
+  const { host, asked } = fakeHost(() => false);
+  const apply = (writer) =>
+    applyChanges(changes, {
+      host: writer,
+      gate: new RetryGate(),
+      nowMs: 0,
+      desired: goal(),
+      observed: { table: new Map() },
+    });
+  assert.deepEqual([(await apply(host)).failures, asked], [[], ['a=1', 'rules', 'addRealServer 80']]);
+  const { failures } = await apply({
+    ...host,
+    applyPacketRules: () => Promise.reject(new LvsError('LVS_NETFILTER_UNAVAILABLE', 'no')),
+  });
+  assert.deepEqual(
+    failures.map(({ owner }) => owner),
+    [undefined, 'web'],
+  );
+});

@@ -58,6 +58,14 @@ describe('servers that have changed to DR', () => {
     assert.equal(rig.entries.dueAtMs, undefined);
   });
 
+  it('are all gone after the second half', () => {
+    const rig = new Rig(...['NAT', 'DR'].map((method) => ({ a: method, b: method, c: method, d: method })));
+    assert.deepEqual(
+      [4000, 4030, 4060].map((nowMs) => rig.at(nowMs)),
+      ['a,c', 'b,d', ''],
+    );
+  });
+
   it('stay away for 30 ms from their deletion', () => {
     const rig = new Rig(nat, direct);
     rig.at(4000);

@@ -7,6 +7,7 @@ import { defaultFailover, type AddressPoolResource } from '#api';
 import { Failover } from '#failover';
 import { ipFamily, parseIpAddress, parseIpRange } from '#base';
 import { vipAddressProtocol, type Link, type ObservedAddress } from '#host-network';
+import { KeepalivedProcess } from '../../../../src/redundancy/failover/keepalived/keepalived-process.ts';
 import { FakeTime } from '../../lib/kube/fake-time.ts';
 import { addressPool } from '../../balancing/plan/world.ts';
 
@@ -97,4 +98,13 @@ describe('a director that shares addresses', () => {
     assert.equal(holderOf('192.0.2.200'), 1, 'an address that is not shared');
     assert.equal(holderOf('192.0.2.11', 'eth1'), 0, 'where directors are not known');
   });
+});
+
+it('the packets of a starting VIP stay tracked only while it is to be shared, and nobody has it', (t) => {
+  t.mock.method(KeepalivedProcess.prototype, 'ensure', () => {});
+  const directors = ['192.0.2.2', '192.0.2.3'].map((text) => ({ ip: ip(text), labels: {} }));
+  failover.vips.follow({ directors, addressPools: pools, isComplete: true });
+  t.mock.method(failover.vips, 'has', (vip) => vip === '192.0.2.11');
+  failover.reconcile({ ...able, startingVips: ['192.0.2.10', '192.0.2.11', '198.51.100.1'] });
+  assert.deepEqual(failover.packetRules.pendingVips, ['192.0.2.10']);
 });

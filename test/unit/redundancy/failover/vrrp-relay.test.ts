@@ -131,3 +131,13 @@ describe('connections that another director knows', () => {
     assert.deepEqual([host.passing, route], [undefined, undefined]);
   });
 });
+
+it('the rules name the VIPs that nobody holds yet, and forget them afterwards', async () => {
+  await passing.writePacketRules(rules);
+  for (const pendingVips of [[vip], []]) {
+    passing.pendingVips = pendingVips;
+    passing.reconcile(place, false, 0);
+    await setImmediate();
+    assert.deepEqual(host.passing.pendingVips ?? [], pendingVips);
+  }
+});

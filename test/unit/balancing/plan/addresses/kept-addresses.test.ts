@@ -68,3 +68,14 @@ test('a damaged record announces nothing', () => {
   for (const announce of ['{', '{"l3":{}}', '7'])
     assert.deepEqual(announceAfter([[]], { record: { holders: [], lastPool: { name: 'a', announce } } }), []);
 });
+
+test('a VIP that another pool contains again is announced only by that one', () => {
+  const lastPool = findLastPool(vip, [], { pools: compilePools([pool('a', own, routed)], undefined) });
+  const addressRecords = new Map([[vip, { lastPool, holders: [] }]]);
+  const floating = pool('b', other, l2);
+  for (const addressPools of [
+    [pool('b', own, l2)],
+    [{ ...floating, spec: { ...floating.spec, floatingAddresses: [vip] } }],
+  ])
+    assert.deepEqual(listAnnouncingPools({ addressPools, addressRecords }, {}, new Caches()), addressPools);
+});

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { serviceFlags } from '#ipvs/pure';
 import { computeChanges } from '#plan';
-import { moveDrain, stepDrain } from '../../../../../src/balancing/plan/changes/drain.ts';
-import { listMovingServers } from '../../../../../src/balancing/plan/changes/regrouped.ts';
+import { countUdpPorts, moveDrain, stepDrain } from '../../../../../src/balancing/plan/changes/drain.ts';
+import { findRegrouped, listMovingServers } from '../../../../../src/balancing/plan/changes/regrouped.ts';
 import {
   busy,
   desire,
@@ -247,4 +248,99 @@ describe('a change of portGrouping', () => {
     regroup(director, 'Together').plan();
     assert.deepEqual(listMovingServers(director.host.table, director.desired), [`${markKey} 10.0.0.5:0`]);
   });
+});
+
+it('a regrouped server is found only in a service that has its VIP and one of its ports', () => {
+  const group = (name: string, ip: string, ports: readonly number[]) =>
+    virtualService(name, {
+      addresses: [{ ip }],
+      portGrouping: 'Together',
+      ports: ports.map((port) => ({ name: `p${port}`, port })),
+    });
+  const virtualServices = [
+    group('a', '192.0.2.11', [80]),
+    group('b', '192.0.2.10', [81]),
+    group('c', '192.0.2.10', [82, 80]),
+  ];
+  const desired = desire({
+    virtualServices,
+    realServers: ['a', 'b', 'c'].map((name) => realServer(name, name, ['10.0.0.5'])),
+  });
+  const find = (key, port: number) => findRegrouped(key, { rip: '10.0.0.5', port }, desired);
+  const key = { kind: 'address', protocol: 'TCP', vip: '192.0.2.10', port: 80 };
+  assert.equal(find(key, 80).server.owner.name, 'c');
+  assert.equal(find(key, 8080).server, undefined, 'another target port is another server');
+  assert.equal(find({ kind: 'mark', family: 'IPv4', mark: 0x40_00_00_09 }, 0), undefined);
+});
+
+describe('a group of UDP ports', () => {
+  const spec = { ports: [{ port: 80, protocol: 'UDP' }], portGrouping: 'Together' };
+
+  it('counts each port of a range', () => {
+    const claims = [
+      { protocol: 'UDP', port: 10, endPort: 12 },
+      { protocol: 'UDP', port: 53 },
+      { protocol: 'TCP', port: 53 },
+    ];
+    assert.equal(countUdpPorts({ kind: 'mark', mark: 1 }, { web: { mark: 1, claims } }), 4);
+  });
+
+  it('drains the TCP connections of a port that it has lost, and moves flows at once', () =>
+    assert.deepEqual(
+      [{ active: 1 }, { inactive: 1 }].map((connections) => {
+        const director = servingDirector(spec);
+        director.host.connect(markKey, '10.0.0.5:0', connections);
+        return secondsUntilGone(withServers(director, serverB), markKey, '10.0.0.5:0', 5);
+      }),
+      [Infinity, 1],
+    ));
+});
+
+it('udpSeconds applies to a removed server, but not to one that a new master has added for old flows', () => {
+  const key = 'UDP 192.0.2.10:80';
+  const start = () => servingDirector({ ports: [{ port: 80, protocol: 'UDP' }], drain: { udpSeconds: 4 } });
+  const [removing, inheriting] = [start(), start()];
+  removing.host.connect(key, first, { inactive: 1 });
+  const { config, ...server } = removing.host.table.get(key).realServers.get(first);
+  inheriting.host.setServer(key, '10.0.0.9:80', {
+    ...server,
+    key: { rip: '10.0.0.9', port: 80 },
+    config: { ...config, weight: 0 },
+  });
+  assert.equal(secondsUntilGone(withServers(removing, serverB), key, first), 4);
+  assert.equal(secondsUntilGone(inheriting, key, '10.0.0.9:80'), 0);
+});
+
+it('the director wakes for the drain that ends first', () => {
+  for (const order of [
+    [200, 700],
+    [700, 200],
+  ]) {
+    const director = servingDirector();
+    const fields = [first, '10.0.0.6:80'].map((name, index) => {
+      director.host.connect(webKey, name, busy);
+      return [name, { intent: 'Terminating', drainDeadlineMs: director.nowMs + order[index] }];
+    });
+    assert.equal(override(director, Object.fromEntries(fields)).pass().wakeAtMs, director.nowMs + 200);
+  }
+});
+
+it('without a full list, no VIP is released', () => {
+  const director = servingDirector();
+  director.host.table.clear();
+  const releases = (isComplete: boolean) =>
+    Object.assign(director.read({}), { isComplete })
+      .plan()
+      .changes.filter(({ type }) => type === 'releaseVip').length;
+  assert.deepEqual([releases(false), releases(true)], [0, 1]);
+});
+
+it('a new service under mh has the fallback if one of its servers has weight 0', () => {
+  const flagsWith = (weight: number) => {
+    const director = servingDirector({ scheduler: 'mh' });
+    director.host.table.clear();
+    withServers(director, serverA, realServer('b', 'web', ['10.0.0.6'], { weight })).pass();
+    return director.host.table.get(webKey).config.flags & serviceFlags.SCHED1;
+  };
+  assert.deepEqual([flagsWith(1), flagsWith(0)], [0, serviceFlags.SCHED1]);
 });

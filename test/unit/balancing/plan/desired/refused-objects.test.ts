@@ -44,6 +44,12 @@ describe('the source ranges of a VirtualService whose previous version stays in 
     ['are the new ones', {}, { ...mistake, sourceRanges: office }, office],
     ['stay if the new version has none', { sourceRanges: office }, mistake, office],
     ['close a family that they lack', both, { ...both, sourceRanges: office }, [...office, '::/128']],
+    [
+      'leave out a family that the old version lacks',
+      {},
+      { ...both, ...mistake, sourceRanges: [...office, '2001:db8:9::/48'] },
+      office,
+    ],
     ['are the old ones from files', {}, { ...mistake, sourceRanges: office }, [], facts],
   ] as const)
     it(what, () => {

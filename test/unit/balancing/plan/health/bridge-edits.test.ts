@@ -123,6 +123,14 @@ describe('while the names of the ports disagree', () => {
   ])
     it(what, () => assert.deepEqual(play(whole, 10, objects), expected));
 
+  it('a RealServer that fits loses its servers at once, despite the mistake of another', () => {
+    const wrong = podServer('b', 'web', named('www'));
+    const objects = [web, pods, wrong, slice(wrong, [third], named('www'))];
+    assert.deepEqual(play([...objects, podSlice], 10, [...objects, slice(pods, [first], named('http'))]), [
+      first,
+    ]);
+  });
+
   it('further edits do not prolong the five seconds', () =>
     assert.deepEqual(play(whole, 10, [renamed, pods, podSlice], 3, withSecond(second), 2), gone));
 });

@@ -71,6 +71,12 @@ describe('an isolated director keeps its silent servers', () => {
     assert.deepEqual([isInUse(world.after(graceMs - 1)), isInUse(world.after(1))], [true, false]);
   });
 
+  it('while a third of the services is still silent', () => {
+    const third = virtualService('mail', { healthCheck, addresses: [{ ip: '192.0.2.12' }] });
+    const world = isolate([realServer('mail', 'mail', addresses(6))], {}, [third]);
+    assert.ok(isInUse(world.up(3, 4).after(60_000)));
+  });
+
   it('across a restart, if the kernel has them in use', () => {
     const world = isolate();
     const realServers = new Map(
@@ -156,6 +162,25 @@ describe('the reach of a service', () => {
       const reach = reachOf(world(), rules);
       assert.deepEqual([reach?.isLost, reach?.hasFallback], [isLost, hasFallback]);
     });
+
+  it('has no fallback in a sorry server that only isolation keeps in use', () => {
+    const world = open({ sorryServer }).fail('ConnectionRefused', 1, 2);
+    world.isUplinkDown = true;
+    world.evaluate().down(9);
+    assert.deepEqual([world.health().isSorryServing, reachOf(world).hasFallback], [true, false]);
+  });
+
+  it('is lost without servers if other directors were left out, and is none for probes', () => {
+    const reachWith = (more) => {
+      const { desired, memory } = open({}, { weight: 0 });
+      const services = new Map([[service, { ...desired.services.get(service), ...more }]]);
+      return reachOf({ desired: { ...desired, services }, memory })?.isLost;
+    };
+    assert.deepEqual(
+      [reachWith({ omitsPeers: true }), reachWith({ omitsPeers: true, isForProbes: true })],
+      [true, undefined],
+    );
+  });
 
   it('has the times of its check', () => {
     const world = open({ healthCheck: { ...healthCheck, intervalSeconds: 5 } });

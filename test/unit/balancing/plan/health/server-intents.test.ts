@@ -51,6 +51,14 @@ describe('a server', () => {
     ['that is a backup waits', up, backup, 'Standby 0'],
     ['that is a backup serves when the other fails', up, { ...backup, other: dead }, 'Serving 100'],
     ['that is a backup does not serve if it fails too', dead, { ...backup, other: dead }, 'Standby 0'],
+    ['that is not ready is not cut when it fails, with Remove', dead, { ...unready, ...remove }, 'Standby 0'],
+    ['that is a backup is cut with Remove', up, { ...backup, ...remove }, 'Expelled 0'],
+    [
+      'that is a backup does not serve while it is drained',
+      up,
+      { ...backup, server: { backup: true, state: 'Drained' }, other: dead },
+      'Standby 0',
+    ],
     ['takes the weight of its script', { ...up, weight: 7 }, {}, 'Serving 7'],
     ['gets no clients if its script says 0', { ...up, weight: 0 }, {}, 'Serving 0'],
     ['has at most the highest weight of the kernel', { ...up, weight: 99_999 }, {}, 'Serving 65535'],
@@ -142,4 +150,82 @@ describe('new servers', () => {
         expected,
       );
     });
+});
+
+describe('one service', () => {
+  /** Applies the states of the servers, by the last digit of their address, to a plan with further fields of servers and policy. */
+  function open(spec, fields = {}, policy = {}) {
+    const pods = podServer('a', 'web');
+    let memory = noHealthMemory;
+    return (states, more = {}, nowMs = 1000) => {
+      const declared = desire({
+        virtualServices: [virtualService('web', { healthCheck: { tcp: {} }, ...spec, ...more })],
+        realServers: [pods],
+        realServerSlices: [slice(pods, [first, second])],
+      });
+      const services = [...declared.services].map(([key, service]) => {
+        const servers = [...service.realServers].map(([name, server]) => [
+          name,
+          { ...server, ...fields[name] },
+        ]);
+        return [key, { ...service, policy: { ...service.policy, ...policy }, realServers: new Map(servers) }];
+      });
+      const view = {
+        stateOf: (entry: string) => states[/(\d):\d+$/.exec(entry)[1]] ?? up,
+        weightOf: () => undefined,
+      };
+      const result = applyHealth({
+        desired: { ...declared, services: new Map(services) },
+        view,
+        memory,
+        nowMs,
+      });
+      ({ memory } = result);
+      const [service] = result.desired.services.values();
+      const used = [...service.realServers.values()].flatMap(({ key, config }) =>
+        config.weight > 0 ? key.rip.at(-1) : [],
+      );
+      return { service, used: used.toSorted().join(), health: [...memory.services.values()][0] };
+    };
+  }
+  const sorry = { sorryServer: { addresses: ['10.0.0.9'] }, quorum: { minimum: 2 } };
+  const own = (servesPeers: string) => ({ [`${first}:80`]: { servesPeers } });
+
+  it('follows an edit of its scheduler or its drain while a server is down', () => {
+    const apply = open({});
+    apply({ 5: dead });
+    assert.equal(apply({ 5: dead }, { scheduler: 'rr' }).service.config.scheduler, 'rr');
+    assert.equal(
+      apply({ 5: dead }, { scheduler: 'rr', drain: { timeoutSeconds: 9 } }).service.drain.timeoutMs,
+      9000,
+    );
+  });
+
+  it('meets its quorum while it ignores the checks', () => {
+    const { used, health } = open({ quorum: { minimum: 2 }, panicThresholdPercent: 60 })({ 5: dead });
+    assert.deepEqual([used, health.isQuorumMet], ['5,6', true]);
+  });
+
+  it('loses its quorum with its last server, although a new one is awaited', () => {
+    const apply = open({ sorryServer: sorry.sorryServer });
+    apply({ 6: unprobed });
+    assert.equal(apply({ 5: dead, 6: unprobed }).used, '9');
+  });
+
+  it('keeps a server for the clients of another director when the sorry server takes over', () => {
+    assert.equal(open(sorry)({ 6: dead }).used, '9');
+    assert.equal(open(sorry, own('Also'))({ 6: dead }).used, '5,9');
+    assert.equal(open(sorry, own('Only'))({ 6: dead }).used, '5');
+    assert.equal(open(sorry, own('Only'))({ 5: dead }).used, '9');
+  });
+
+  it('needs no new delay for its nodes after a change of portGrouping', () => {
+    const nodes = Object.fromEntries([80, 0].map((port) => [`${first}:${port}`, { members: [] }]));
+    const regroupAfter = (nowMs: number) => {
+      const apply = open({}, nodes, { startDelayMs: 3000 });
+      for (const atMs of [0, nowMs]) apply({}, {}, atMs);
+      return apply({}, { portGrouping: 'Together' }, nowMs).used;
+    };
+    assert.deepEqual([regroupAfter(2999), regroupAfter(3000)], ['6', '5,6']);
+  });
 });
