@@ -77,7 +77,7 @@ describe('a released VIP', () => {
     ['a director still has it', director({ releasing: new Set([vip]) })],
     ['a director has too many to list', director({ isReleasingCut: true })],
     ['the status of its service names it', service([vip])],
-  ])
+  ] as const)
     it(`stays reserved while ${what}`, () =>
       assert.deepEqual(release(released, 999, facts).holder, released));
 

@@ -93,7 +93,7 @@ describe('a pod that has ended stays with a past deadline, so that its UDP flows
     ['not if its flows move anyway', { spec: { ports: mixed } }, []],
     ['not without UDP', { spec: { drain } }, []],
     ['not while it runs', { spec: { ports: mixed, drain }, pods: [runningPod] }, []],
-  ])
+  ] as const)
     it(what, () => {
       const kept = add({ pods: [], stored: { ...endpoint, lastResort: true }, ...facts });
       assert.deepEqual(

@@ -48,6 +48,6 @@ describe('a controller that starts', () => {
       [all, ['a', 'c'], ['a', 'c']],
       ['a', 'list at 6000', 'list at 11000', 'shop/web free'],
     ],
-  ])
+  ] as const)
     it(what, async () => assert.deepEqual(await play(...lists), expected));
 });

@@ -50,7 +50,7 @@ describe('a director withdraws', () => {
     ['all beside a master that has lost only some', {}, [{ ...master, interrupted: ['q'] }], drained, 'All'],
     ['all if it has no session itself', cutOff, [{ ...master, ...cutOff }], drained, 'All'],
     ['all if no master is known', {}, [cutOff], drained, 'All'],
-  ])
+  ] as const)
     it(what, () => {
       const facts = {
         own: { ...fit, ...own },
@@ -116,7 +116,7 @@ describe('a director beside a silent routed master', () => {
     for (const spec of [{}, { sorryServer: { addresses: ['10.0.0.9'] } }]) {
       const judgeAt = start({ spec, isUp: false });
       assert.deepEqual(
-        [0, 7.4, 7.5].map((second) => [...judgeAt(second).withdrawn]),
+        [0, 7.4, 7.5].map((second) => Array.from(judgeAt(second).withdrawn)),
         [[], [], [vip]],
       );
     }

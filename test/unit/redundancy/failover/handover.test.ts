@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { compareText } from '#base';
 import { vipAddressProtocol } from '#host-network';
 import { Handover } from '../../../../src/redundancy/failover/vrrp/handover.ts';
 
@@ -31,7 +32,7 @@ class Host {
 
   devicesOf({ vip } = own): string {
     return [...new Set(this.addresses.flatMap(({ ip, device }) => (ip === vip ? device : [])))]
-      .toSorted()
+      .toSorted(compareText)
       .join();
   }
 

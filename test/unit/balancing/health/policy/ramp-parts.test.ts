@@ -129,7 +129,7 @@ describe('a server in a ramp', () => {
       8,
     ],
     ['fall faster and faster while it gets too many', repeat(3, [11, 80]), 3],
-  ])
+  ] as const)
     it(`has overlooked connections that ${what}`, () =>
       assert.equal(play(10, ...periods).overlooked, expected));
 

@@ -36,7 +36,7 @@ describe('a director is isolated if most servers of most services are silent', (
     ['it ends at a quarter', false, [lost, fine, fine, fine], { wasIsolated: true }],
     ['one of two namespaces cannot keep it up', false, [lost, lost, ofOther(fine)], { wasIsolated: true }],
     ['two namespaces can cause it', true, [lost, ofOther(lost)]],
-  ])
+  ] as const)
     it(what, () => {
       const input = { services, failingHosts: 3, isUplinkDown: false, wasIsolated: false, ...more };
       assert.equal(detectIsolation(input), isIsolated ? 'MostServersFail' : undefined);

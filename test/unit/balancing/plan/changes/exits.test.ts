@@ -39,7 +39,7 @@ describe('the TCP connections and UDP flows', () => {
     ['that a new master has inherited: the flows move', ['Inherited'], 'Drain Cut'],
     ['are cut with onFailure Remove', ['Expelled'], 'Cut Cut'],
     ['are cut under dh', ['Drained', undefined, under('dh')], 'Cut Cut'],
-  ])
+  ] as const)
     it(what, () => assert.equal(`${exit(...args).tcp} ${exit(...args).udp}`, expected));
 });
 

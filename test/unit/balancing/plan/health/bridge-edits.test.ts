@@ -1,7 +1,7 @@
 /** "While they do not fit together, the directors keep the old servers for up to five seconds" (docs/reference/edits.md). */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { Caches } from '#base';
+import { Caches, compareText } from '#base';
 import { bridgeEdits, keyResources } from '#plan';
 import { desire, draining, endpoint, podServer, slice, virtualService, webKey } from '../world.ts';
 
@@ -30,7 +30,7 @@ function play(...steps): readonly string[] {
     desired = bridgeEdits({ declared: desire(input, caches), objects: keyed, nowMs }, caches);
   }
   const servers = [...(desired.services.get(webKey)?.realServers.values() ?? [])];
-  return servers.flatMap(({ key, config }) => (config.weight > 0 ? key.rip : [])).toSorted();
+  return servers.flatMap(({ key, config }) => (config.weight > 0 ? key.rip : [])).toSorted(compareText);
 }
 
 const [kept, gone] = [[first, second], []];
@@ -99,7 +99,7 @@ describe('a service keeps the servers of a RealServer', () => {
       gone,
     ],
     ['not if its pods have ended', [[web, pods, slice(pods, [], named('http'))]], gone],
-  ])
+  ] as const)
     it(what, () => assert.deepEqual(play(whole, 10, ...steps), expected));
 });
 

@@ -1,6 +1,7 @@
 /** "When a director loses its network" in docs/reference/health-checks.md. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { compareText } from '#base';
 import { listCheckIntervals, listIsolatedServices, listServiceReach } from '#plan';
 import { realServer, virtualService } from '../world.ts';
 import { HealthWorld, service } from './health-world.ts';
@@ -39,7 +40,7 @@ describe('an isolated director keeps its silent servers', () => {
     ['has weight 0', { weight: 0 }],
     ['is drained', { state: 'Drained' }],
     ['has weight 0 and no check', { weight: 0, healthCheck: { none: {} } }],
-  ])
+  ] as const)
     it(`beside a server that passes but ${what}`, () =>
       assert.ok(isInUse(isolate(fifth(spec)).after(60_000))));
 
@@ -49,7 +50,7 @@ describe('an isolated director keeps its silent servers', () => {
   for (const [what, spec] of [
     ['a server that passes', {}],
     ['a backup that passes', { backup: true }],
-  ])
+  ] as const)
     it(`for three intervals beside ${what}`, () => {
       const world = isolate(fifth(spec));
       assert.deepEqual([isInUse(world.after(graceMs - 1)), world.wakeAtMs - world.nowMs], [true, 1]);
@@ -108,7 +109,7 @@ it('an isolation puts all services in doubt, unless only one of several namespac
   const inDoubt = ({ memory, desired }) => listIsolatedServices(memory, desired);
   const unchecked = virtualService('other', { addresses: [{ ip: '192.0.2.12' }] }, { namespace: 'other' });
   assert.equal(inDoubt(isolate()), 'All');
-  assert.deepEqual([...inDoubt(isolate([], {}, [unchecked])).keys()].toSorted(), [
+  assert.deepEqual([...inDoubt(isolate([], {}, [unchecked])).keys()].toSorted(compareText), [
     service,
     'TCP 192.0.2.11:80',
   ]);
@@ -157,7 +158,7 @@ describe('the reach of a service', () => {
       false,
     ],
     ['all directors have weight 0 for the servers', () => open({}, { weight: 0 }), {}, undefined, undefined],
-  ])
+  ] as const)
     it(`if ${what}`, () => {
       const reach = reachOf(world(), rules);
       assert.deepEqual([reach?.isLost, reach?.hasFallback], [isLost, hasFallback]);

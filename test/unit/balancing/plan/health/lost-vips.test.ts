@@ -43,7 +43,7 @@ describe('a routed VIP is lost', () => {
       [vip],
     ],
     ['not if it is on a link', [{ ...serving, ip: linkVip }], [{ ...empty, ip: linkVip }], []],
-  ])
+  ] as const)
     it(what, () =>
       assert.deepEqual([...findLostVips(stateOf(...declared), stateOf(...effective))], expected),
     );

@@ -1,6 +1,7 @@
 /** What the health stage makes of one server, by "What a failed check does" in docs/reference/health-checks.md. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { compareText } from '#base';
 import { applyHealth, listStartingVips, noHealthMemory } from '#plan';
 import { findStart, findUsableAt, isSettling } from '../../../../../src/balancing/plan/health/settling.ts';
 import { desire, draining, endpoint, podServer, slice, virtualService, webKey } from '../world.ts';
@@ -11,10 +12,7 @@ const failed = (reason: string) => ({ ...up, isUp: false, reason });
 const [dead, unprobed] = [failed('ConnectTimeout'), { ...up, isUp: false, isProven: false }];
 
 /** Applies the state of the first pod. @param more the second pod's state, and the first one's weight in the kernel */
-function evaluate(
-  state,
-  { spec = {}, server = {}, pod = endpoint(first), other = up, inKernel = undefined } = {},
-) {
+function evaluate(state, { spec = {}, server = {}, pod = endpoint(first), other = up, inKernel } = {}) {
   const [own, others] = [podServer('a', 'web', server), podServer('b', 'web')];
   const desired = desire({
     virtualServices: [virtualService('web', { healthCheck: { tcp: {} }, ...spec })],
@@ -140,7 +138,7 @@ describe('new servers', () => {
     ['for a panic threshold', true, [awaited, [member, { isUp: true }]], { panicThresholdPercent: 1 }],
     ['if they are nodes that nobody has checked yet', true, [[{ ...member, members: [] }]]],
     ['not if they start as up', false, [[{ ...member, check: { initialState: 'Up' } }]]],
-  ])
+  ] as const)
     it(`are awaited: ${what}`, () => {
       const [realServers, health] = [0, 1].map(
         (part) => new Map(servers.map((pair, key) => [key, pair[part]])),
@@ -185,7 +183,7 @@ describe('one service', () => {
       const used = [...service.realServers.values()].flatMap(({ key, config }) =>
         config.weight > 0 ? key.rip.at(-1) : [],
       );
-      return { service, used: used.toSorted().join(), health: [...memory.services.values()][0] };
+      return { service, used: used.toSorted(compareText).join(), health: [...memory.services.values()][0] };
     };
   }
   const sorry = { sorryServer: { addresses: ['10.0.0.9'] }, quorum: { minimum: 2 } };
