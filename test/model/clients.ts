@@ -1,4 +1,5 @@
 /** Follows packets from the holder of a VIP through its rules and its table to a server. */
+import { isInCidr } from '#base';
 import { rulesOfVip } from '#host-network';
 import { formatVirtualServiceKey } from '#ipvs';
 import { clock } from './clock.ts';
@@ -40,17 +41,43 @@ const covers =
     span.port <= ports[name].port &&
     ports[name].port <= span.endPort;
 
+const kernelServiceOf = ({ vip, port }: Target, mark: number | undefined): string =>
+  formatVirtualServiceKey(
+    mark === undefined
+      ? { kind: 'address', vip, protocol: ports[port].protocol, port: ports[port].port }
+      : { kind: 'mark', family: 'IPv4', mark },
+  );
+
+/**
+ * Lists the machines to which a director would send a new client, whether or not they work. A VIP without any rules
+ * rejects nobody.
+ * @param source undefined for a client within every source range
+ */
+export function listScheduled(site: Site, host: Machine, target: Target, source?: string): readonly number[] {
+  const rules = rulesOfVip(host.rules, target.vip);
+  const claim = rules.claims.find(covers(target));
+  if (claim === undefined && rules.vips.length > 0) return [];
+  const ranges = source === undefined ? [] : (claim?.sourceRanges ?? []);
+  if (ranges.length > 0 && !ranges.some((range) => isInCidr(source, range))) return [];
+  return host.ipvs.schedule(kernelServiceOf(target, claim?.mark)).flatMap((server) => {
+    if (server === undefined) return [];
+    return server.key.rip === target.vip ? ownPage : site.machineOf(server.key.rip);
+  });
+}
+
+/** Whether a director has an address, a rule or a kernel service of a VIP. A server's own address on `lo` is not its. */
+export const hasTraceOf = ({ addresses, rules, ipvs }: Machine, vip: string): boolean =>
+  addresses.some(({ ip, device }) => ip === vip && device !== 'lo') ||
+  rulesOfVip(rules, vip).claims.length > 0 ||
+  ipvs.services.values().some(({ key }) => key.vip === vip);
+
 /** Lists all that can happen to a new client, since any server with a weight can get one. */
 export function tryNewClient(site: Site, host: Machine, target: Target, path = []): readonly Outcome[] {
   const { vip, port } = target;
   if (path.some((hop) => hop.host === host)) return [{ failure: 'packets loop between the directors' }];
   const claim = host.rules && rulesOfVip(host.rules, vip).claims.find(covers(target));
   if (claim === undefined) return [{ failure: `the rules of n${host.number} close the port` }];
-  const service = formatVirtualServiceKey(
-    claim.mark === undefined
-      ? { kind: 'address', vip, protocol: ports[port].protocol, port: ports[port].port }
-      : { kind: 'mark', family: 'IPv4', mark: claim.mark },
-  );
+  const service = kernelServiceOf(target, claim.mark);
   return host.ipvs.schedule(service).flatMap((server) => {
     if (server === undefined) return { failure: `IPVS of n${host.number} has no server` };
     const hops = [...path, { host, service, server }];

@@ -25,7 +25,9 @@ export interface DirectorOptions {
   readonly stateDirectory: string;
   readonly peers: object;
   readonly openSource: (options: { remembered: object; onChange: () => void }) => object;
+  /** What a health check finds at an address, and what a connection to the port of the clients finds. */
   readonly probe: (ip: string) => Condition;
+  readonly reach: (ip: string) => Condition;
   readonly log: (level: string, message: string, keys?: object) => void;
 }
 
@@ -40,7 +42,7 @@ export class DirectorProcess {
   readonly #refusing: RefusingServers;
   #published: object | undefined;
 
-  constructor({ world, machine, stateDirectory, peers, openSource, probe, log }: DirectorOptions) {
+  constructor({ world, machine, stateDirectory, peers, openSource, probe, reach, log }: DirectorOptions) {
     const { files, link, ipvs } = machine;
     const levels = ['debug', 'info', 'warn', 'error'].map((level) => [level, log.bind(undefined, level)]);
     const logger = Object.fromEntries(levels);
@@ -69,7 +71,7 @@ export class DirectorProcess {
         host,
         timers: clock,
         nowMs: clock.wallMs,
-        connect: ({ ip }, timeoutMs) => connect(probe(ip), timeoutMs),
+        connect: ({ ip }, timeoutMs) => connect(reach(ip), timeoutMs),
         onChange: () => this.#agent.wake('health'),
       })),
     });

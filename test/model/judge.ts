@@ -1,29 +1,32 @@
-/** Plays clients, and holds what they get against the manual. */
-import { close, send, tryNewClient, type Connection } from './clients.ts';
+/** Plays new clients for the laws "Served" and "True", and calls the judges of the other two. */
+import { listScheduled, tryNewClient } from './clients.ts';
 import { clock } from './clock.ts';
-import { dampingSeconds, expect, isHarmless, rate, safeSeconds, statedSeconds, works } from './manual.ts';
+import { Exclusions } from './exclusions.ts';
+import {
+  awaitsMove,
+  dampingSeconds,
+  expect,
+  isEditOf,
+  isHarmless,
+  isTouchedByFailure,
+  rate,
+  statedSeconds,
+  works,
+} from './manual.ts';
+import { OpenConnections } from './open-connections.ts';
 import type { Site } from './site.ts';
 import {
   backupMachine,
-  conditionOf,
-  ports,
-  reaches,
+  findOwner,
+  probedCondition,
   vipAddress,
   type Event,
-  type Server,
   type Service,
   type World,
 } from './world.ts';
 
-export type Law = 'Served' | 'Not cut' | 'True';
-
-interface Open extends Connection {
-  /** The service of its port when it began, and now. */
-  readonly first: Service;
-  service: Service;
-  /** From when it may end. */
-  safeUntilMs: number;
-}
+type Law = 'Served' | 'Not cut' | 'Excluded' | 'True';
+export type Breach = (law: Law, text: string) => void;
 
 export class Judge {
   /** The first breach of each law. */
@@ -31,15 +34,15 @@ export class Judge {
   /** When all events have had their stated time. */
   settledMs = 0;
   readonly #site: Site;
+  readonly #connections: OpenConnections;
+  readonly #exclusions: Exclusions;
   #world: World;
-  #open: Open[] = [];
-  /** The ports that were served flawlessly, and have met only harmless edits since. */
+  /** The ports that were served flawlessly, and have met only harmless events since. */
   #steady = new Set<string>();
-  /** What a director may still believe of the machines, because it learns only from its next checks. */
-  #beliefs: { readonly world: World; readonly untilMs: number }[] = [];
   #toNodesMs = -Infinity;
   #natUntilMs = 0;
-  #editedMs = 0;
+  /** When the service of each port was last edited. */
+  readonly #editedMs = new Map<string, number>();
   #restartMs = 0;
   /** The times at which each machine began to fail. */
   readonly #failedMs = new Map<number, number[]>();
@@ -47,6 +50,8 @@ export class Judge {
   constructor(site: Site) {
     this.#site = site;
     this.#world = site.world;
+    this.#connections = new OpenConnections(site, this.#breach);
+    this.#exclusions = new Exclusions(site, this.#breach);
   }
 
   /** @param world as it is after the event */
@@ -54,74 +59,44 @@ export class Judge {
     const before = this.#world;
     this.#world = world;
     this.settledMs = Math.max(this.settledMs, clock.nowMs + 1000 * statedSeconds(event, world));
-    this.#beliefs = this.#beliefs.filter(({ untilMs }) => clock.nowMs < untilMs);
-    if ('become' in event || 'set' in event) this.#beliefs.push({ world: before, untilMs: this.settledMs });
-    // The exception "A Service gets externalTrafficPolicy: Local" also covers an edit in its five seconds.
-    const meetsNodes = 'service' in event && clock.nowMs < this.#toNodesMs + 5000;
+    this.#keepSteady(event, before);
     if (event.edit?.method === 'Local') this.#toNodesMs = clock.nowMs;
     if (event.edit?.method === 'Local') this.#natUntilMs = clock.nowMs + 302_000;
-    // The old servers stay for an edit only while one process sees all of it.
-    const meetsRestart =
-      clock.nowMs < ('restart' in event ? this.#editedMs + 6000 : this.#restartMs + 10_000);
     if ('restart' in event) this.#restartMs = clock.nowMs;
-    if ('service' in event) this.#editedMs = clock.nowMs;
-    const stays = new Set(Array.from(this.#listPorts(), ({ name }) => name));
-    const isSteady = !meetsRestart && !meetsNodes && isHarmless(event, before);
-    this.#steady = isSteady ? this.#steady.intersection(stays) : new Set();
-    const isFailing = (one: World, machine: number) =>
-      conditionOf(one, machine) !== 'Up' || one.directors.some((_, at) => !reaches(one, at + 1, machine));
     for (let machine = 1; machine <= backupMachine; machine++)
       if (isFailing(world, machine) && (!isFailing(before, machine) || 'become' in event || 'set' in event))
         this.#failedMs.set(machine, [...(this.#failedMs.get(machine) ?? []), clock.nowMs]);
-    for (const open of this.#open) this.#limit(open, event);
+    this.#connections.note(event, world, this.settledMs);
+    this.#exclusions.note(event, world);
   }
 
-  #limit(open: Open, event?: Event): void {
-    const world = this.#world;
-    const { service: was, first, port } = open;
-    const now = world.services.find((one) => one.vip === was.vip && one.ports.includes(port));
-    const service = (open.service = now ?? was);
-    const place = { ...open, director: open.hops[0].host.number, isServed: now !== undefined };
-    // It stays in the kernel service in which it began, and a drain may have begun under the earlier settings.
-    const group = { isTogether: first.isTogether, ports: first.ports };
-    const variants = [service, { ...service, spec: was.spec }, { ...service, ...group }];
-    // A group that has lost the port still has the connection, and checks its server.
-    const origin = world.services.find(
-      (one) => one !== service && one.name === first.name && first.isTogether,
-    );
-    if (origin !== undefined) variants.push(origin);
-    const seconds = variants.map((one) => safeSeconds(world, one, place));
-    // The exceptions "You change the forwarding method or sourceNAT" and "You change portGrouping". Pods drain for `Local`.
-    const isRegrouped =
-      [was, first].some((one) => one.isTogether !== service.isTogether) || event?.move !== undefined;
-    const isToNodes = service.method === 'Local' && service.servers[0]?.machine > 2 && !isRegrouped;
-    for (const {
-      world: { conditions, directors },
-    } of event && 'service' in event ? this.#beliefs : [])
-      if (directors.length >= place.director)
-        seconds.push(safeSeconds({ ...world, conditions, directors }, service, place));
-    // "A state in between that is valid takes effect": the user undrains a pod by name just before it is gone.
-    const isUndrained = ({ machine, state }: Server) =>
-      state === 'Drained' &&
-      was.kind !== 'Machines' &&
-      service.servers.every((one) => one.machine !== machine);
-    if (was.servers.some(isUndrained)) {
-      const servers = was.servers.map((one) => (isUndrained(one) ? { ...one, state: 'Serving' } : one));
-      seconds.push(safeSeconds(world, { ...was, servers }, place));
+  /** Suspends "Served" until the stated time has passed, but only for the ports that the event may interrupt. */
+  #keepSteady(event: Event, before: World): void {
+    const steady = new Set<string>();
+    for (const { service, target, name } of this.#listPorts()) {
+      const was = findOwner(before, service.vip, target.port);
+      if (was === undefined) continue;
+      const isEdited = isEditOf(event, was);
+      // The exception "A Service gets externalTrafficPolicy: Local" also covers an edit in its five seconds.
+      const meetsNodes = isEdited && clock.nowMs < this.#toNodesMs + 5000;
+      // The old servers stay for an edit only while one process sees all of it.
+      const meetsRestart =
+        'restart' in event
+          ? clock.nowMs < this.#editedMs.get(name) + 6000
+          : isEdited && clock.nowMs < this.#restartMs + 10_000;
+      if (isEdited) this.#editedMs.set(name, clock.nowMs);
+      const meetsFailure = isTouchedByFailure(before, was) || isTouchedByFailure(this.#world, service);
+      const meetsMove = awaitsMove(this.#world, service);
+      if (!meetsNodes && !meetsRestart && !meetsFailure && !meetsMove && isHarmless(event, before, was))
+        steady.add(name);
     }
-    if (first.kind === 'Pods' && service.kind !== 'Pods') seconds.push(0);
-    // A pod has another address than its machine, so the machine's own server has been removed.
-    if (first.kind !== 'Pods' && service.kind === 'Pods')
-      seconds.push(...variants.map((one) => safeSeconds(world, { ...one, servers: [] }, place)));
-    if (first.method !== service.method)
-      seconds.push(isToNodes ? safeSeconds(world, { ...service, servers: [] }, place) : 0);
-    if ((isRegrouped && ports[port].protocol === 'UDP') || event?.meddle !== undefined) seconds.push(0);
-    open.safeUntilMs = Math.min(open.safeUntilMs, clock.nowMs + 1000 * Math.min(...seconds));
+    this.#steady = this.#steady.intersection(steady);
   }
 
   /** Lets open connections send, and then new clients come. @param isBusy whether TCP connections send too */
   tick(isBusy: boolean): void {
-    this.#open = this.#open.filter((open) => this.#keep(open, isBusy));
+    this.#connections.tick(isBusy);
+    this.#exclusions.tick();
     for (const { service, target, name } of this.#listPorts()) {
       const holders = this.#site.holdersOf(target.vip);
       const outcomes = holders.flatMap((host) => tryNewClient(this.#site, host, target));
@@ -137,43 +112,15 @@ export class Judge {
       // A change to DR has its exception, and is judged after the stated time.
       const isDue = (host) =>
         !host.misrouted.has(target.vip) && expect(this.#world, service, host.number).isFlawless;
-      if (holders.every(isDue)) this.#breach('Served', `an edit interrupts ${name}: ${failure}`);
+      if (holders.every(isDue)) this.#breach('Served', `a harmless event interrupts ${name}: ${failure}`);
       this.#steady.delete(name);
     }
   }
 
-  /** @returns whether the connection goes on */
-  #keep(open: Open, isBusy: boolean): boolean {
-    const site = this.#site;
-    // The model's directors do not synchronize connections, and those that move are judged in the lab.
-    const isMoved = !site.holdersOf(open.vip).includes(open.hops[0].host);
-    const isIdle =
-      !isBusy && ports[open.port].protocol === 'TCP' && open.hops.every(({ entry }) => !entry.isExpired);
-    const failure = isMoved ? 'moved' : isIdle ? undefined : send(site, open);
-    if (failure === undefined || failure === 'the server is silent') return true;
-    const isExcused =
-      isMoved ||
-      failure.startsWith('the server') ||
-      !works(this.#world, open.hops[0].host.number, open.machine) ||
-      clock.nowMs >= open.safeUntilMs - 1000;
-    if (!isExcused && !this.#meetsOlder(open))
-      this.#breach(
-        'Not cut',
-        `a connection of ${open.vip} ${open.port} to machine ${open.machine} ends: ${failure}`,
-      );
-    // The sender of a flow does not notice that its server has closed.
-    if (failure === 'the server refuses' && ports[open.port].protocol === 'UDP') return true;
-    close(open);
-    return false;
-  }
-
-  /** "The director then cuts the connections of the DR servers on that VIP." */
-  #meetsOlder({ vip, hops }: Open): boolean {
-    return hops.some(({ host, entry }) => entry.method === 'DR' && host.misrouted.has(vip));
-  }
-
   /** Judges a world in which every event has had its time, and opens connections to all servers in use. */
   judgeSettled(): void {
+    this.#exclusions.judgeSettled();
+    this.#judgeElection();
     const readiness = this.#site.readReady();
     for (const { service, target, name } of this.#listPorts()) {
       const holders = this.#site.holdersOf(target.vip);
@@ -185,6 +132,27 @@ export class Judge {
       const [expected, ...others] = new Set(verdicts.map((one) => one.isReady));
       if (others.length === 0 && expected === !isReady)
         this.#breach('True', `${service.name} is ${isReady ? 'ready' : 'not ready'}, with "${why}"`);
+    }
+  }
+
+  /** The VIPs are not only on directors that refuse everybody, while another would serve somebody. */
+  #judgeElection(): void {
+    const [site, world] = [this.#site, this.#world];
+    const targets = Array.from(this.#listPorts(), ({ target }) => target);
+    // The VIPs of VRRP move together, and each routed one alone.
+    for (const group of Map.groupBy(targets, ({ vip }) => world.isRouted && vip).values()) {
+      const holders = group.flatMap(({ vip }) => site.holdersOf(vip));
+      const listServers = (host) => group.flatMap((target) => listScheduled(site, host, target));
+      if (holders.length === 0 || holders.some((host) => listServers(host).length > 0)) continue;
+      for (const [number, { machine: host }] of site.nodes)
+        if (
+          !world.directors[number - 1].isDrained &&
+          listServers(host).some((machine) => works(world, number, machine))
+        )
+          this.#breach(
+            'Served',
+            `n${holders[0].number} has ${group[0].vip} and serves nobody, although n${number} would`,
+          );
     }
   }
 
@@ -207,15 +175,7 @@ export class Judge {
     else if (lacking !== undefined) this.#breach('Served', `machine ${lacking} gets no clients of ${where}`);
     else if (this.#isBetterElsewhere(service, host.number))
       this.#breach('Served', `the VIP of ${where} stays, although another director reaches its servers`);
-    for (const { machine, connect, failure: own } of outcomes) {
-      const isThere = (one: Open) =>
-        one.vip === target.vip && one.port === target.port && one.machine === machine;
-      if (own !== undefined || this.#open.some((one) => isThere(one) && one.safeUntilMs === Infinity))
-        continue;
-      const open = { ...connect(), first: service, service, safeUntilMs: Infinity };
-      this.#limit(open);
-      this.#open.push(open);
-    }
+    this.#connections.connect(service, target, outcomes);
     // Ready is about the kernel, so it is wrong beside a kernel that refuses everybody, whatever the cause.
     return { ...expected, isReady: reached.every((one) => one === undefined) ? false : expected.isReady };
   }
@@ -262,8 +222,11 @@ export class Judge {
       }
   }
 
-  #breach(law: Law, text: string): void {
+  readonly #breach: Breach = (law, text) => {
     if (!this.breaches.has(law)) this.#site.log(() => `BREACH of ${law}: ${text}`);
     this.breaches.getOrInsert(law, text);
-  }
+  };
 }
+
+const isFailing = (world: World, machine: number): boolean =>
+  world.directors.some((_, index) => probedCondition(world, index + 1, machine) !== 'Up');

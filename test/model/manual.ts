@@ -6,7 +6,10 @@ import {
   backupMachine,
   conditionOf,
   isDirect,
+  findService,
   ports,
+  probedCondition,
+  siteMachines,
   reaches,
   type Event,
   type PortName,
@@ -58,7 +61,7 @@ const isUncheckedNode = ({ method, servers }: Service, machine: number): boolean
 export const passes = (world: World, service: Service, director: number, machine: number): boolean =>
   !service.hasCheck ||
   isUncheckedNode(service, machine) ||
-  (reaches(world, director, machine) && conditionOf(world, machine) === 'Up');
+  probedCondition(world, director, machine) === 'Up';
 
 export const works = (world: World, director: number, machine: number): boolean =>
   machine === ownPage || (reaches(world, director, machine) && conditionOf(world, machine) !== 'Closed');
@@ -156,25 +159,111 @@ function isLeftOut(world: World, service: Service, director: number, machine: nu
   return world.isRouted || (!world.directors[director - 1].hasSidecar && own.state === 'Serving');
 }
 
-/** Whether `event` is an edit that "interrupts nothing that it leaves in place" (docs/reference/edits.md). */
-export function isHarmless(event: Event, before: World): boolean {
-  const service = before.services.find(({ name }) => name === event.service);
-  if (event.mishap === 'EmptyList' || event.mishap === 'None') return true;
-  if (Object.values(before.conditions).some((one) => one !== 'Up')) return false;
-  if (before.directors.some(({ isCutOff, hasSidecar }) => isCutOff || !hasSidecar)) return false;
-  if (service === undefined) return 'restart' in event;
+const machinesOf = ({ servers, backup }: Service): readonly number[] => [
+  ...servers.map(({ machine }) => machine),
+  ...(backup === undefined || backup === 'Master' ? [] : [backupMachine]),
+];
+
+/** Whether a machine of the service fails, or a director does not reach it. */
+export function isTouchedByFailure(world: World, service: Service): boolean {
+  const isCutOff = world.directors.some((director) => director.isCutOff);
+  return machinesOf(service).some(
+    (machine) =>
+      conditionOf(world, machine) !== 'Up' ||
+      (isCutOff && (siteMachines.includes(machine) || machine === backupMachine)) ||
+      (isDirect(service) && world.directors[machine - 1]?.hasSidecar === false),
+  );
+}
+
+/** Whether the table of a service depends on who is master, and a move of the VIPs may be due, which clients notice. */
+export const awaitsMove = (world: World, service: Service): boolean =>
+  isDirect(service) &&
+  service.servers[0]?.machine <= 2 &&
+  [1, 2].some((director) => mayYield(world, director));
+
+/** Whether an event changes the objects of a service. */
+export const isEditOf = (event: Event, { name }: Service): boolean =>
+  name === event.service || name === event.to;
+
+/** Whether the clients of a service must not notice an event, provided that no failure touches the service. */
+export function isHarmless(event: Event, before: World, service: Service): boolean {
+  if ('meddle' in event) return false;
+  // Clients notice "little" of a move, and a drained director refuses them.
+  if ('set' in event) return 'isCutOff' in event.set || 'hasSidecar' in event.set;
+  return !isEditOf(event, service) || isHarmlessEdit(event, before);
+}
+
+/** Whether an edit "interrupts nothing that it leaves in place" (docs/reference/edits.md). */
+function isHarmlessEdit(event: Event, before: World): boolean {
+  const service = findService(before, event.service);
   // Each director checks a server on another one at its own times.
   if (isDirect(service) && service.servers[0]?.machine <= 2 && !('move' in event)) return false;
   if ('move' in event)
-    return (
-      service.method === before.services.find(({ name }) => name === event.to).method &&
-      service.method !== 'Local'
-    );
+    return service.method === (findService(before, event.to) ?? service).method && service.method !== 'Local';
   if (!('edit' in event)) return event.server?.state !== 'Serving' || service.servers.some(isServing);
   const { method = service.method } = event.edit;
   if (method === 'Local')
     return service.method !== 'Local' || !('name' in event.edit || 'ports' in event.edit);
   return method === service.method || service.method === 'Local';
+}
+
+/**
+ * Whether a director may rank below the other. "A fault that all directors share, such as a dead real server, moves
+ * nothing" ("Who is elected" in docs/reference/failover.md).
+ */
+export function mayYield(world: World, director: number): boolean {
+  const [own, other] = [world.directors[director - 1], world.directors[2 - director]];
+  if (own === undefined) return false;
+  if (!own.isOn || own.isDrained) return true;
+  if (other?.isOn !== true) return false;
+  const isWorse = (service: Service) =>
+    rate(world, service, director) < rate(world, service, 3 - director) ||
+    // "It loses all real servers of a service, and another director has one", if only its own terminating pod.
+    (rate(world, service, director) < 2 &&
+      isDirect(service) &&
+      service.servers.some(({ machine, state }) => machine === 3 - director && state === 'Terminating'));
+  // A drained director is no better than one that serves anybody.
+  if (other.isDrained)
+    return world.services.every((service) => rate(world, service, director) === 0) && Boolean(own.isCutOff);
+  return Boolean(own.isCutOff) || world.services.some(isWorse);
+}
+
+/** How long a director may act on objects that have been replaced. See docs/reference/edits.md. */
+export const staleSeconds = {
+  /** "Source ranges, drains and a weight of 0 apply at once." */
+  exclusion: 0.4,
+  /** "The directors keep the old servers for up to five seconds." A tick takes up to two. */
+  removal: seconds.edit + 2,
+};
+
+/** Whether the user has written a machine as a server of the service, and if so, whether it may get new clients. */
+export function standingOf(service: Service | undefined, machine: number): 'Absent' | 'Excluded' | 'Allowed' {
+  if (machine === ownPage) return service?.backup === 'Master' ? 'Allowed' : 'Absent';
+  if (service === undefined || !machinesOf(service).includes(machine)) return 'Absent';
+  const server = service.servers.find((candidate) => candidate.machine === machine);
+  return server === undefined || isServing(server) || server.state === 'Terminating' ? 'Allowed' : 'Excluded';
+}
+
+/** Whether a machine is a terminating pod, which is a last resort, although a server that stays passes its check. */
+export const isNeedlessResort = (
+  world: World,
+  service: Service,
+  director: number,
+  machine: number,
+): boolean =>
+  service.servers.some((server) => server.machine === machine && server.state === 'Terminating') &&
+  service.servers.some(
+    (server) =>
+      isServing(server) &&
+      !isLeftOut(world, service, director, server.machine) &&
+      passes(world, service, director, server.machine),
+  );
+
+/** The longest time for which the connections of a removed service drain. */
+export function drainSeconds({ spec, ports: names, isTogether }: Service): number {
+  const { timeoutSeconds = 300, udpSeconds = 0 } = spec.drain;
+  const isUdp = !isTogether && names.every((name) => ports[name].protocol === 'UDP');
+  return isUdp ? Math.min(udpSeconds, timeoutSeconds) : timeoutSeconds;
 }
 
 const isServing = ({ state, weight }: Server): boolean => state === 'Serving' && weight > 0;
@@ -201,14 +290,14 @@ export function safeSeconds(
   const isBackup = machine === ownPage || machine === backupMachine;
   const server = service.servers.find((one) => one.machine === machine);
   // The rules of a group close a port that the user has removed from it.
-  if (!isServed && isTogether) return 0;
+  if (!isServed && isTogether && findService(world, service.name)?.vip === service.vip) return 0;
   if (!isServed || (isBackup ? service.backup === undefined : server === undefined)) return drain;
   const isChecked = hasCheck && machine !== ownPage && !(isBackup && service.backup === 'Unchecked');
   const grouped = (isTogether ? service.ports : [port]).map((name) => ports[name]);
   const udpPorts = grouped.filter(({ protocol }) => protocol === 'UDP');
   const limits = [];
   if (isChecked && !passes(world, service, director, machine)) {
-    const condition = reaches(world, director, machine) ? conditionOf(world, machine) : 'Silent';
+    const condition = probedCondition(world, director, machine);
     const hasSeveral = udpPorts.length > 1 || udpPorts.some(({ endPort }) => endPort !== undefined);
     const losesFlows = isUdp && (condition === 'Silent' || (condition !== 'Declining' && !hasSeveral));
     const isCutWithFlows = condition === 'Silent' && udpPorts.length > 0;

@@ -12,6 +12,7 @@ import {
   conditionOf,
   isDirect,
   nodeAddress,
+  probedCondition,
   reaches,
   vipAddress,
   type Event,
@@ -109,10 +110,10 @@ export class Site {
     for (const node of this.nodes.values()) await this.#stop(node);
   }
 
-  /** New objects come first, then the edit of `heir`, and deletions last. In a cluster, they arrive one by one. */
-  async #writeObjects(heir: string | undefined, onWrite: () => void): Promise<void> {
+  /** New objects come first, then the edit of `successor`, and deletions last. In a cluster, they arrive one by one. */
+  async #writeObjects(successor: string | undefined, onWrite: () => void): Promise<void> {
     const objects = listObjects(this.world).toSorted(
-      (a, b) => Number(b.metadata.name === heir) - Number(a.metadata.name === heir),
+      (a, b) => Number(b.metadata.name === successor) - Number(a.metadata.name === successor),
     );
     const texts = new Map(objects.map((object) => [idOf(object), JSON.stringify(object)]));
     const writes = [
@@ -197,7 +198,8 @@ export class Site {
       stateDirectory,
       peers: this.#openPeers(node),
       openSource: (options) => this.source.open(number, options, withoutApiMs),
-      probe: (ip) => {
+      probe: (ip) => probedCondition(this.world, number, this.machineOf(ip)),
+      reach: (ip) => {
         const target = this.machineOf(ip);
         return reaches(this.world, number, target) ? conditionOf(this.world, target) : 'Silent';
       },

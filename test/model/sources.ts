@@ -19,7 +19,7 @@ const maintenanceOf = ({ directors }: World, number: number) => ({
   maintenance: { drain: directors[number - 1].isDrained },
 });
 
-/** All objects of an edit arrive together. */
+/** All objects of an edit arrive together. They have no age, so their names decide their order. */
 export class Folder {
   readonly #objects = new Map<string, object>();
   readonly #listeners = new Set<() => void>();
@@ -28,13 +28,8 @@ export class Folder {
 
   write(id: string, object: object | undefined): void {
     if (object === undefined) this.#objects.delete(id);
-    else this.#objects.set(id, { resource: this.#parse(object, this.#objects.get(id)?.resource) });
+    else this.#objects.set(id, { resource: toParsed(object) });
     this.#view = undefined;
-  }
-
-  #parse(object, before): object {
-    const creationTimestamp = before?.metadata.creationTimestamp ?? formatTime(clock.nowMs);
-    return toParsed({ ...object, metadata: { ...object.metadata, creationTimestamp } });
   }
 
   follow(world: World): void {

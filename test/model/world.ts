@@ -15,6 +15,11 @@ export const siteMachines = [3, 4, 5, 6];
 export const backupMachine = 7;
 export const checkPort = 8081;
 export const graceSeconds = 30;
+/** The last bytes of the VIPs that services can have. */
+export const vips = [101, 102, 103];
+/** The only source range that is drawn. It has all clients but `outsider`. */
+export const clientRange = '203.0.113.0/24';
+export const outsider = '198.18.0.1';
 
 /** `Refusing` closes only the port of the check, and `Declining` answers it with 503. Both still serve clients. */
 export type Condition = 'Up' | 'Refusing' | 'Declining' | 'Closed' | 'Silent';
@@ -54,8 +59,11 @@ export interface Service {
 export interface Director {
   readonly isOn: boolean;
   readonly isDrained: boolean;
-  /** Whether it reaches none of the `siteMachines`, and with `Wholly` not the backup either. */
-  readonly isCutOff: boolean | 'Wholly';
+  /**
+   * Whether it reaches none of the `siteMachines`, and with `Wholly` not the backup either. With `FromChecks`, a
+   * firewall drops only its health checks.
+   */
+  readonly isCutOff: boolean | 'Wholly' | 'FromChecks';
   /** Whether it has the VIPs of its own DR and TUN servers on `lo`. */
   readonly hasSidecar: boolean;
 }
@@ -78,7 +86,15 @@ export type Event =
   | { readonly service: string; readonly server: Server }
   | { readonly service: string; readonly remove: number }
   | { readonly service: string; readonly edit: Partial<Service> }
-  | { readonly service: string; readonly move: PortName; readonly to: string }
+  /** With `split`, the port goes to a new service, which is a copy of the old one with these fields. */
+  | {
+      readonly service: string;
+      readonly move: PortName;
+      readonly to: string;
+      readonly split?: Partial<Service>;
+    }
+  | { readonly create: Service }
+  | { readonly service: string; readonly delete: true }
   | { readonly director: number; readonly set: Partial<Director> }
   | { readonly director: number; readonly restart: 'Quick' | 'WithoutApi' }
   /** Another program deletes all real servers, once or every second for a while. */
@@ -116,7 +132,14 @@ export const isDirect = ({ method }: Service): boolean => method === 'DR' || met
 export function reaches(world: World, director: number, machine: number): boolean {
   if (conditionOf(world, machine) === 'Silent' || world.directors[machine - 1]?.isOn === false) return false;
   const { isCutOff } = world.directors[director - 1];
+  if (isCutOff === 'FromChecks') return true;
   return !(machine === backupMachine ? isCutOff === 'Wholly' : isCutOff && siteMachines.includes(machine));
+}
+
+/** What the health checks of a director see of a machine. */
+export function probedCondition(world: World, director: number, machine: number): Condition {
+  const isDropped = world.directors[director - 1].isCutOff === 'FromChecks' && siteMachines.includes(machine);
+  return isDropped || !reaches(world, director, machine) ? 'Silent' : conditionOf(world, machine);
 }
 
 export function applyEvent(world: World, event: Event, nowMs = 0): World {
@@ -141,13 +164,20 @@ export function applyEvent(world: World, event: Event, nowMs = 0): World {
   if ('remove' in event)
     return edit(({ servers }) => ({ servers: servers.filter(({ machine }) => machine !== event.remove) }));
   if ('edit' in event) return edit(() => event.edit);
+  if ('create' in event) return { ...world, services: [...world.services, event.create] };
+  if ('delete' in event)
+    return { ...world, services: world.services.filter(({ name }) => name !== event.service) };
   if ('move' in event) {
-    const without = { service: event.service, edit: {} };
-    without.edit.ports = findService(world, event.service).ports.filter((name) => name !== event.move);
-    return applyEvent(
-      edit((heir) => ({ ports: [...heir.ports, event.move] }), event.to),
-      without,
-    );
+    const origin = findService(world, event.service);
+    // "Add before you remove": the objects of the first service are written first.
+    const added = event.split
+      ? {
+          ...world,
+          services: [{ ...origin, ...event.split, name: event.to, ports: [event.move] }, ...world.services],
+        }
+      : edit((successor) => ({ ports: [...successor.ports, event.move] }), event.to);
+    const remaining = origin.ports.filter((name) => name !== event.move);
+    return applyEvent(added, { service: event.service, edit: { ports: remaining } });
   }
   if (event.mishap === 'PoolShrinks') return { ...world, isPoolShrunk: true };
   if (!('set' in event)) return world;
@@ -158,3 +188,7 @@ export function applyEvent(world: World, event: Event, nowMs = 0): World {
 
 export const findService = ({ services }: World, name: string): Service =>
   services.find((one) => one.name === name);
+
+/** The service that has a port of a VIP, if any. */
+export const findOwner = ({ services }: World, vip: number, port: PortName): Service | undefined =>
+  services.find((service) => service.vip === vip && service.ports.includes(port));
