@@ -8,10 +8,7 @@ import { Site, type SiteDirector } from '../site/site.ts';
 const checked = { forwarding: { sourceNAT: true }, healthCheck: { tcp: {}, port: 81 } };
 
 /** Two directors serve two services on three servers. @param vips default: those in the network of VRRP */
-async function layOut(
-  context: TestContext,
-  { announce = { l2: {} }, vips = undefined, prepare = undefined } = {},
-) {
+async function layOut(context: TestContext, { announce = { l2: {} }, vips, prepare } = {}) {
   const site = await Site.layOut({ directors: 2, realServers: 3, prepare });
   context.after(async () => {
     await Promise.all(site.directors.map((director) => director.stop()));

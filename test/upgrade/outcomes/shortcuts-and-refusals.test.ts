@@ -146,7 +146,7 @@ compareOutcomes('a worker that accepts a single connection', {
     const [busy, idle] = servers;
     const onConnection = (socket) => {
       idle.close();
-      socket.end(`${idle.host.name} sees a job\n`);
+      socket.end(`${idle.host.name} sees job\n`);
     };
     const ask = async () => (await sockets.ask(network.client, vip, 80, { timeoutMs: 5000 })).server;
     const observe = async () => {

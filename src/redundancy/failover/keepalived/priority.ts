@@ -3,7 +3,8 @@
  *
  * Faults lower the priority instead of leaving the election, so a fault that all directors share takes no VIP down.
  * Uplinks share one instance, because NAT real servers have one gateway. A backup preempts a master with a lower
- * priority, so a changed number moves VIPs, also between the directors of two releases during an upgrade.
+ * priority, so a changed number moves VIPs, also between the directors of two releases during an upgrade. The first
+ * releases advertise 100, 110 if preferred, and 50 if they cannot serve.
  */
 import type { TrackedScriptSpec } from '#api';
 import { formatCount } from '#base';
