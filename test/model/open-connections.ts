@@ -109,6 +109,10 @@ export class OpenConnections {
       if (first.method !== owner.method)
         seconds.push(isToNodes ? safeSeconds(world, { ...owner, servers: [] }, place) : 0);
     }
+    // New nodes wait for kube-proxy, and "with the scheduler `dh`, a server is removed without a drain".
+    const awaitsNodes = event?.split !== undefined && service.method === 'Local' && service.name === event.to;
+    if (awaitsNodes && service.spec.scheduler === 'dh' && first.isTogether !== service.isTogether)
+      seconds.push(0);
     if ((isRegrouped && ports[port].protocol === 'UDP') || event?.meddle !== undefined) seconds.push(0);
     open.safeUntilMs = Math.min(open.safeUntilMs, clock.nowMs + 1000 * Math.min(...seconds));
   }
