@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { LvsError, parseCidr, type IpAddress } from '#base';
 import { applyChanges, type HostWriter } from '../../../../src/director/host/apply.ts';
+import { findRestrictedServers } from '../../../../src/director/host/restricted-servers.ts';
 import { RetryGate } from '../../../../src/director/host/retry-gate.ts';
 import { emptyPacketRules } from '#host-network';
 import {
@@ -344,4 +345,12 @@ it('a failure of the rules is reported for the service that it keeps closed, and
     failures.map(({ owner }) => owner),
     [undefined, 'web'],
   );
+});
+
+it('on a port that drains, a raised weight waits for the source ranges, and a drain does not', () => {
+  const claims = [{ ...service, endPort: 80, sourceRanges: [parseCidr('203.0.113.0/24')] }];
+  const rules = { type: 'setPacketRules', rules: { ...emptyPacketRules, vips: [service.vip], claims } };
+  const raised = server('editRealServer', 80, 1);
+  const changes = [raised, server('editRealServer', 81, 0), server('deleteRealServer', 82), rules];
+  assert.deepEqual([...findRestrictedServers(changes, { table: new Map() })], [raised]);
 });
