@@ -152,6 +152,24 @@ test('clients get their refusal if all servers refuse, if one bans them, or with
   assertRefusedAtOnce(await ask(vip));
 });
 
+test('with SNAT, a proxy that is routed to the same servers gets its refusals at once', async (context) => {
+  const { network, servers, rips, vip, start, apply, open, close, ask, askDuring, countQueued } =
+    await layOut(context);
+  const objects = [virtualService('web', vip, sourceNat), realServer('web', rips)];
+  await start(...objects);
+  await network.client.ip([`route add 198.51.100.0/24 via ${network.director.uplink.ip4}`]);
+  close(servers[0]);
+  assertRefusedAtOnce(await ask(rips[0]));
+  assert.equal(countQueued(), 0);
+  assertUnnoticed(await askDuring([vip], () => sleep(1000)));
+
+  await open(servers[0]);
+  const plainVip = network.vip4(1);
+  await apply(...objects, virtualService('plain', plainVip), realServer('plain', rips));
+  close(servers[0]);
+  assertUnnoticed(await askDuring([plainVip], () => sleep(1000)));
+});
+
 test('a client gets its refusal if an edit removes the other servers just after a crash', async (context) => {
   const { director, servers, rips, vip, start, apply, close, ask } = await layOut(context);
   await start(virtualService('web', vip), realServer('web', rips));

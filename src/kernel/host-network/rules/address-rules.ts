@@ -78,7 +78,10 @@ export type Trait =
   | 'untracked'
   | PortSpan['protocol']
   /** It may have DR or TUN servers, whose probes through the VIP carry a mark. */
-  | 'probed';
+  | 'probed'
+  | 'tcpWithoutSourceNat'
+  /** Such a port may have NAT servers. Only the rules beside foreign NAT record which ports do. */
+  | 'plainNat';
 
 export function listTraits(rules: AddressRules): readonly Trait[] {
   const traits: Trait[] = addressLists.filter((name) => rules[name].length > 0);
@@ -88,9 +91,15 @@ export function listTraits(rules: AddressRules): readonly Trait[] {
   traits.push(...new Set(rules.claims.map(({ protocol }) => protocol)));
   if (rules.mixed.length > 0 || subtractSpans(rules.claims, rules.sourceNat).length > 0)
     traits.push('probed');
+  if (lacksSourceNat(rules.claims, rules)) traits.push('tcpWithoutSourceNat');
+  if (lacksSourceNat(canEvade(rules) ? rules.tracked : rules.claims, rules)) traits.push('plainNat');
   if (rules.claims.some(({ sourceRanges }) => sourceRanges.length > 0)) traits.push('restricted');
   if (rules.claims.some(({ mark }) => mark !== undefined)) traits.push('marked');
   return traits;
+}
+
+function lacksSourceNat(spans: readonly PortSpan[], { sourceNat }: AddressRules): boolean {
+  return subtractSpans(spans, sourceNat).some(({ protocol }) => protocol === 'TCP');
 }
 
 function isWhollyTracked({ claims, tracked }: AddressRules): boolean {

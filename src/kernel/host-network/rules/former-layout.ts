@@ -1,10 +1,11 @@
 /**
- * Up to version 0.6.0, packets met more rules. Those are recognized, or an upgraded director would forget what only its
- * rules record, and count their replacement as a repair.
+ * Earlier versions wrote other rules. Those are recognized, or an upgraded director would forget what only its rules
+ * record, and count their replacement as a repair.
  */
 import { formatMark, vrrpRelayMarks } from '../marks.ts';
 import { mapTables, type RuleTables } from './chain-parts.ts';
 import { keepStraysRule, trackOpenRule } from './evasion-rules.ts';
+import { passRoutedRule } from './reset-rules.ts';
 import { heldAnswersChain, isReset, passRejectionsRule } from './rule-tables.ts';
 import { resetLostRule, serveSynRule } from './vrrp-relay-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
@@ -36,5 +37,15 @@ export function toFormerLayout(rendered: RuleTables): RuleTables {
   return mapTables(rendered, ({ chains, jumps }) => ({
     chains: new Map([...chains].map(([name, rules]) => [name, rules.flatMap((rule) => restore(name, rule))])),
     jumps: jumps.flatMap((jump) => restore(jump.chain, jump.rule).map((rule) => ({ ...jump, rule }))),
+  }));
+}
+
+/** Returns rendered tables as version 0.7.0 wrote them, which queued the refusals of routed connections too. */
+export function withAllRefusalsQueued(rendered: RuleTables): RuleTables {
+  return mapTables(rendered, ({ chains, jumps }) => ({
+    chains: new Map(
+      [...chains].map(([name, rules]) => [name, rules.filter((rule) => rule !== passRoutedRule)]),
+    ),
+    jumps,
   }));
 }

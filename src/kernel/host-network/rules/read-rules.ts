@@ -5,7 +5,7 @@ import { digestPattern, type Dispatch, type RuleTables } from './chain-parts.ts'
 import { directChain, readDirectTracking } from './direct-rules.ts';
 import { readDispatched } from './dispatch-tree.ts';
 import { untrackedTree } from './evasion-rules.ts';
-import { toFormerLayout } from './former-layout.ts';
+import { toFormerLayout, withAllRefusalsQueued } from './former-layout.ts';
 import { ftpTree } from './ftp-rules.ts';
 import { translateLegacyRules, withoutIdleHolds } from './legacy-rules.ts';
 import { markTree } from './mark-rules.ts';
@@ -77,7 +77,8 @@ export function readRuleTables(
       const there = withTrackedAdverts(observed[family]);
       const hasQueue = holdsAnswers ?? there.get('filter')?.chains.has(heldAnswersChain);
       const rendered = fitToHost(toPlainTables(render(rules, family, hasQueue)), there);
-      if (isSameRuleTables(rendered, there)) return true;
+      if (isSameRuleTables(rendered, there) || isSameRuleTables(withAllRefusalsQueued(rendered), there))
+        return true;
       const former = toFormerLayout(rendered);
       return isSameRuleTables(former, withoutIdleHolds(there, former)) || isEarlierLayout(there, former);
     });

@@ -36,13 +36,20 @@ export const refusalTree: Dispatch = {
 };
 
 /**
+ * Lets the refusals of connections pass that the host only routes, such as those from an L7 switch to a pod. Their
+ * clients would repeat the SYN to the same server, instead of trying another at once. No match tells them from the
+ * connections of NAT without SNAT. Those are INVALID while `net.ipv4.vs.conntrack` is 0.
+ */
+export const passRoutedRule = '-m conntrack ! --ctstate INVALID,SNAT -j RETURN';
+
+/**
  * A reset without ACK may be a client's. While the IPVS table is empty, responses of NAT real servers reach clients
  * with the server's address. The client knows no such connection, and its reset would terminate the real one.
  *
  * A reset with ACK may be a server's refusal. Both kinds share one jump, so other packets meet only one rule.
  */
 export function renderForwardedResets(rules: FamilyRules): RuleTable | undefined {
-  const { holdsAnswers, isTracking, has, enter } = rules;
+  const { holdsAnswers, isTracking, accepts, has, enter } = rules;
   if (!holdsAnswers || !has('TCP')) return enter(refusalTree, []);
   const { root } = refusalTree;
   const jump = (flags: string) => [
@@ -50,9 +57,11 @@ export function renderForwardedResets(rules: FamilyRules): RuleTable | undefined
   ];
   // Open connections and those of kube-proxy need not wait. These matches would turn conntrack on elsewhere.
   const others = ['-m conntrack --ctstatus ASSURED -j RETURN', '-m conntrack --ctstate DNAT -j RETURN'];
+  const hasPlainNat = has(accepts.PREROUTING ? 'plainNat' : 'tcpWithoutSourceNat');
   const preamble = [
     `-p tcp -m tcp --tcp-flags ACK NONE ${toQueue('answers')}`,
     ...(isTracking ? others : []),
+    ...(has('sourceNat') && !hasPlainNat ? [passRoutedRule] : []),
   ];
   return (
     enter(refusalTree, jump('RST RST'), preamble) ?? {

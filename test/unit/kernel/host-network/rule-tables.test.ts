@@ -194,6 +194,28 @@ test('rule tables: the rules of 0.6.0 are read, unless they are damaged', () => 
     assert.equal(read(text.replace(line, '')), undefined, line.source);
 });
 
+test('rule tables: routed refusals skip the queue unless a port may have NAT without SNAT', () => {
+  const [web, other] = [80, 443].map((port) => ({ ...example.claims[0], port, endPort: port }));
+  const refusals = [{ network: ip('198.51.100.0'), protocol: 'TCP', port: 80, endPort: 80 }] as const;
+  const rules = { ...emptyPacketRules, claims: [web], sourceNat: [web], tracked: [web], refusals };
+  const pass = '-m conntrack ! --ctstate INVALID,SNAT -j RETURN';
+  const skips = (more: Partial<PacketRules>) =>
+    print(renderRuleTables({ ...rules, ...more }, 'IPv4', true)).includes(`-A LVS-HOLD ${pass}`);
+  const onNode = { acceptIn: ['IPv4 PREROUTING'], uplinks: ['eth0'], claims: [web, other] } as const;
+  assert.ok(skips({}));
+  assert.ok(skips({ claims: [web, { ...other, protocol: 'UDP' }] }), 'UDP');
+  assert.ok(skips(onNode), 'a Local Service');
+  assert.ok(!skips({ ...onNode, tracked: [web, other] }), 'NAT');
+  assert.ok(!skips({ ...onNode, sharedVips: [web.vip] }), 'a shared address records no methods');
+  assert.ok(!skips({ claims: [web, other] }), 'nor does a host without foreign NAT');
+
+  const tables = new Map(renderRuleTables(rules, 'IPv4', true));
+  const { chains, jumps } = tables.get('mangle');
+  const former = chains.get('LVS-HOLD').filter((rule) => rule !== pass);
+  tables.set('mangle', { chains: new Map(chains).set('LVS-HOLD', former), jumps });
+  assert.deepEqual(readRuleTables({ IPv4: tables, IPv6: new Map() }), normalizePacketRules(rules), '0.7.0');
+});
+
 test('rule tables: packets for own pods end if no Service takes them', () => {
   const lines = (['IPv4', 'IPv6'] as const).flatMap((family) =>
     print(renderRuleTables({ ...example, hasNodePaths: true }, family)),
