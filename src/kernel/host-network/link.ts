@@ -100,6 +100,8 @@ export interface Link {
   answeredVips(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string>;
   /** Probes whether these neighbours are still reachable. An unreachable one leaves `answeredVips` after 3 seconds. */
   probeNeighbours(bindings: readonly VipBinding[]): void;
+  /** Deletes these addresses from the neighbour table, so that the next packet for one waits until a host replies. */
+  deleteNeighbours(bindings: readonly VipBinding[]): void;
   /** Probes for duplicates of addresses that this host has bound. `receiveClaims` has the replies a moment later. */
   probeDuplicates(bindings: readonly VipBinding[]): void;
   /**
@@ -291,6 +293,7 @@ function accessRoutes(routes: RouteClient) {
     askForVips: (bindings) => routes.resolveNeighbours(bindings),
     answeredVips: (bindings) => routes.listNeighbours(bindings),
     probeNeighbours: (bindings) => routes.probeNeighbours(bindings),
+    deleteNeighbours: (bindings) => routes.deleteNeighbours(bindings),
     keepVrrpRelayRoutes: (route) => routes.keepVrrpRelayRoutes(route),
     keepRingRoutes: (route) => routes.keepRingRoutes(route),
   } satisfies Partial<Link>;

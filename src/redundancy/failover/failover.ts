@@ -402,7 +402,19 @@ export class Failover {
     );
     const hasTurned = this.#election.observeGroups();
     const relayProblem = attempt(() => this.#relayConnections(hasTurned, nowMs));
-    return attempt(() => this.#synchronize()) ?? relayProblem;
+    const neighbourProblem = hasTurned ? attempt(() => this.#forgetFormerMasters()) : undefined;
+    return attempt(() => this.#synchronize()) ?? relayProblem ?? neighbourProblem;
+  }
+
+  /**
+   * The neighbour table still has the last master for VIPs that have moved here. In their next move, while no director
+   * has them, the two would forward packets to each other until the TTL expires, and clients would get "No route to
+   * host". Without an entry, the kernel keeps those packets until the next master announces itself.
+   */
+  #forgetFormerMasters(): undefined {
+    const { link } = this.#options;
+    const stale = [...link.answeredVips(this.#router.observeHeld()).keys()];
+    if (stale.length > 0) link.deleteNeighbours(stale);
   }
 
   #findProblem(): LvsError | undefined {

@@ -18,6 +18,7 @@ export const fakeLink = {
   askForVips: () => {},
   answeredVips: () => new Map(),
   probeNeighbours: () => undefined,
+  deleteNeighbours: () => undefined,
   keepLocalRoutes: () => undefined,
   keepVrrpRelayRoutes: () => undefined,
   keepRingRoutes: () => undefined,

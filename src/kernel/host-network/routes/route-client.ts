@@ -247,15 +247,27 @@ export class RouteClient {
 
   /** Makes the kernel resolve these addresses again, by ARP or neighbour solicitation. Does not wait for replies. */
   resolveNeighbours(bindings: readonly VipBinding[]): void {
-    const links = new Map(this.listLinks().map((link) => [link.name, link]));
-    const known = bindings.flatMap(({ vip, device }) => {
-      const link = links.get(device);
-      return link === undefined ? [] : [{ vip, link }];
-    });
+    const known = this.#withLinks(bindings);
     // Delete old entries, so that only a fresh reply counts. If a request fails, there is no reply, and the VIP is
     // bound as if it were free.
     this.#connection.batch(known.map(({ vip, link }) => deleteNeighbourRequest(vip, link)));
     this.#connection.batch(known.map(({ vip, link }) => resolveNeighbourRequest(vip, link)));
+  }
+
+  deleteNeighbours(bindings: readonly VipBinding[]): void {
+    this.#connection.batch(
+      this.#withLinks(bindings).map(({ vip, link }) => deleteNeighbourRequest(vip, link)),
+    );
+  }
+
+  #withLinks(
+    bindings: readonly VipBinding[],
+  ): readonly { readonly vip: IpAddress; readonly link: ObservedLink }[] {
+    const links = new Map(this.listLinks().map((link) => [link.name, link]));
+    return bindings.flatMap(({ vip, device }) => {
+      const link = links.get(device);
+      return link === undefined ? [] : [{ vip, link }];
+    });
   }
 
   /** Makes the kernel probe whether known neighbours are still reachable. Packets are still sent to them meanwhile. */
