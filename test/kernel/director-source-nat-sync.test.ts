@@ -86,6 +86,18 @@ suite('connections with SNAT', () => {
     assert.deepEqual(site.directors.map(syncWarning), [undefined, undefined]);
   });
 
+  test('go on after the pod of the master is replaced, although its director has never seen them', async () => {
+    const [master, backup] = await site.roles();
+    await master.stop();
+    const unseen = await site.open(vips[0], 10);
+    master.host.killAll('SIGTERM');
+    await until('the VIPs have moved', () => site.holds(backup) && !site.holds(master));
+    const lost = countLost(unseen);
+    await site.restart(master);
+    assert.deepEqual([await lost, site.echo.strays], [0, []]);
+    await sleep(15_000);
+  });
+
   test('are reset if their SNAT state is blocked, which the backup reports: the control', async () => {
     const [master, backup] = await site.roles();
     await iptables(backup.host, '-I INPUT -p udp --dport 8847 -j DROP');

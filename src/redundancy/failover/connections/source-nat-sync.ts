@@ -29,6 +29,11 @@ const batchEntries = 256;
 const entriesPerMs = 8;
 /** How often a new entry is sent if its VIP has moved away. The new master cannot repeat what it has missed. */
 const partingCopies = 3;
+/**
+ * How often the entries that a process finds at its start count as sent. The last process may have ended with its
+ * keepalived, before it had read the youngest ones. Their IPVS connections are left to the kernel's sync daemon.
+ */
+const copiesBeforeStart = 1;
 /** A replica outlives the IPVS timeout by this much. IPVS normally deletes it earlier, together with its connection. */
 const marginSeconds = 600;
 
@@ -130,7 +135,7 @@ export class SourceNatSync {
     for await (const entries of this.#table.list(held.size > 0)) {
       listed += entries.length;
       for (const entry of entries) {
-        const before = entry.isReplica ? partingCopies : (this.#reads?.get(entry) ?? partingCopies);
+        const before = entry.isReplica ? partingCopies : (this.#reads?.get(entry) ?? copiesBeforeStart);
         if (!entry.isReplica) reads.set(entry, Math.min(before + 1, partingCopies));
         const isHeld = held.has(entry.vip);
         const isDue = isHeld

@@ -53,6 +53,13 @@ describe('SNAT state', () => {
     for (let round = 0; round < 30; round++) assert.deepEqual(await collect(), nothing);
   });
 
+  it('is sent at the start if its VIP has moved away, because the last process may have missed it', async () => {
+    const { world, collect } = setUp();
+    world.table = [own, { ...own, sourcePort: 3002, isReplica: true }];
+    for (let round = 0; round < 2; round++) assert.deepEqual(await collect(), { young: [], others: [own] });
+    assert.deepEqual(await collect(), nothing);
+  });
+
   it('is new if another connection has got its source port, or if the port is used for another server', async () => {
     const { world, collect } = setUp();
     world.table = [own];
