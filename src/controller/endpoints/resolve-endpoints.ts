@@ -247,8 +247,8 @@ function gatherService(
     gathering.absence = target.absence;
     return;
   }
-  const listPresent = ({ endpoints }: EndpointSliceRecord): readonly EndpointRecord[] =>
-    endpoints.filter((endpoint) => !isOfExitedPod(endpoint, namespace, world));
+  const listPresent = (slice: EndpointSliceRecord): readonly EndpointRecord[] =>
+    slice.endpoints.filter((endpoint) => !isOfExitedPod(endpoint, slice, world));
   gathering.absence =
     slices.length === 0
       ? {
@@ -292,17 +292,17 @@ function gatherService(
 
 /**
  * A pod that exits leaves the store or loses its address a moment before Kubernetes removes its endpoint, which is no
- * fault. An endpoint without a uid is hand-written, so its pod may never have existed.
+ * fault. A ready endpoint that somebody else has written may name a pod that never existed, and is reported.
  */
 function isOfExitedPod(
   { target, address, isReady }: EndpointRecord,
-  namespace: string,
+  { namespace, followsService }: EndpointSliceRecord,
   world: EndpointWorld,
 ): boolean {
   if (target?.kind !== 'Pod' || target.namespace !== namespace) return false;
   const pod = world.pod(namespace, target.name);
   if (!isReady && pod?.ips.includes(address) !== true) return true;
-  return target.uid !== undefined && (pod?.uid !== target.uid || pod.ips.length === 0);
+  return followsService && (pod === undefined || pod.uid !== (target.uid ?? pod.uid) || pod.ips.length === 0);
 }
 
 function gatherEndpoint(

@@ -288,11 +288,7 @@ describe('endpoints from EndpointSlices', () => {
     },
     {
       name: 'it is hand-written, and its pod is not known',
-      ...service([
-        endpointSlice([
-          endpoint('10.0.0.1', { target: { kind: 'Pod', namespace: 'shop', name: 'b', uid: undefined } }),
-        ]),
-      ]),
+      ...service([endpointSlice([endpoint('10.0.0.1', { pod: 'b' })], { followsService: false })]),
       told: ['10.0.0.1 refused PodNotConfirmed', 'none: NoEndpoints'],
     },
     {
