@@ -1,5 +1,5 @@
 import type { DirectorConfiguration } from '#api';
-import { attempt, LvsError, type Clock, type IpAddress } from '#base';
+import { attempt, ipFamily, LvsError, type Clock, type IpAddress } from '#base';
 import {
   findAdoptable,
   relayedPorts,
@@ -410,10 +410,14 @@ export class Failover {
    * The neighbour table still has the last master for VIPs that have moved here. In their next move, while no director
    * has them, the two would forward packets to each other until the TTL expires, and clients would get "No route to
    * host". Without an entry, the kernel keeps those packets until the next master announces itself.
+   *
+   * IPv6 entries stay, because the next master can announce an address before it accepts its packets, and would fail
+   * clients that otherwise only repeat their SYN.
    */
   #forgetFormerMasters(): undefined {
     const { link } = this.#options;
-    const stale = [...link.answeredVips(this.#router.observeHeld()).keys()];
+    const held = this.#router.observeHeld().filter(({ vip }) => ipFamily(vip) === 'IPv4');
+    const stale = [...link.answeredVips(held).keys()];
     if (stale.length > 0) link.deleteNeighbours(stale);
   }
 
