@@ -228,6 +228,14 @@ export function mayYield(world: World, director: number): boolean {
   return Boolean(own.isCutOff) || world.services.some(isWorse);
 }
 
+/** Whether a director that knows only `stale` "loses all real servers of a service, and another director has one". */
+export const lagsBehind = (stale: World, world: World, director: number): boolean =>
+  [stale, world].every(({ directors }) => directors.length === 2) &&
+  stale.services.some((was) => {
+    const service = findService(world, was.name);
+    return service !== undefined && rate(stale, was, director) < rate(world, service, 3 - director);
+  });
+
 /** How long a director may act on objects that have been replaced. See docs/reference/edits.md. */
 export const staleSeconds = {
   /** "Source ranges, drains and a weight of 0 apply at once." */

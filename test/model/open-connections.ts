@@ -2,7 +2,7 @@
 import { close, send, type Connection, type Outcome, type Target } from './clients.ts';
 import { clock } from './clock.ts';
 import type { Breach } from './judge.ts';
-import { mayYield, safeSeconds, works } from './manual.ts';
+import { lagsBehind, mayYield, safeSeconds, works } from './manual.ts';
 import type { Site } from './site.ts';
 import { findOwner, ports, type Event, type Server, type Service, type World } from './world.ts';
 
@@ -30,6 +30,8 @@ export class OpenConnections {
   #recent: PastWorld[] = [];
   /** What a director may still believe of the machines, because it learns only from its next checks. */
   #beliefs: PastWorld[] = [];
+  /** What each director knew at its last restart. */
+  readonly #restarts = new Map<number, PastWorld>();
 
   constructor(site: Site, breach: Breach) {
     this.#site = site;
@@ -42,6 +44,7 @@ export class OpenConnections {
     const past = { world: this.#world, untilMs: settledMs };
     this.#world = world;
     this.#recent.push(past);
+    if ('restart' in event) this.#restarts.set(event.director, past);
     this.#beliefs = this.#beliefs.filter(({ untilMs }) => clock.nowMs < untilMs);
     if ('become' in event || 'set' in event) this.#beliefs.push(past);
     for (const open of this.#open) this.#limit(open, event);
@@ -151,6 +154,8 @@ export class OpenConnections {
       .findLast(({ directors }) => directors.length === 1)
       ?.services.every((service) => service.vip !== first.vip);
     if (isJoined && (host.has(vip, 'lo') || isDraining)) return true;
+    const restart = this.#restarts.get(host.number);
+    if (clock.nowMs <= restart?.untilMs && lagsBehind(restart.world, this.#world, host.number)) return true;
     return [this.#world, ...recent].some((world) => mayYield(world, host.number));
   }
 
