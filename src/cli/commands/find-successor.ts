@@ -8,7 +8,7 @@ export const noSuccessorWarning =
 
 /** It goes to stdout, because scripts take any text on stderr for a reason not to go on. */
 export const ownHostNote =
-  'It also refuses the connections of its own host to VIPs. "lvs-operator drain --help" has a way around that.\n';
+  'It also refuses the connections of its own host to VIPs.\n"lvs-operator drain --help" has a way around that.\n';
 
 const mostNamed = 5;
 

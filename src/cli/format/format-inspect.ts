@@ -12,7 +12,7 @@ import {
   type ExplainedState,
   type ListenerSetOverview,
   type Overview,
-  formatRole,
+  formatRank,
   type OverviewEvent,
   type ReportedProblem,
   type RouteOverview,
@@ -153,7 +153,7 @@ export function formatDirector(director: DirectorOverview, view: InspectView): s
         role &&
           (election ? `${role} for ${ageOf(election.lastTransitionTime, view)} (${election.reason})` : role),
       ],
-      ['Rank', director.rankReason && formatRole(director)],
+      ['Rank', formatRank(director)],
       [
         'Holds',
         held && (held.shown.join(', ') || 'no VIP') + (held.left > 0 ? ` and ${held.left} more` : ''),
@@ -290,17 +290,18 @@ function formatDirectors(service: ServiceOverview, view: InspectView): string {
   const reported = new Set([service.message, ...view.overview.problems.map(({ message }) => message)]);
   const rows = shown.map((one): Row => {
     const director = view.overview.directors.find(({ name }) => name === one.name);
+    const message = one.state === 'Ready' || reported.has(one.message) ? undefined : one.message;
     const held = one.addresses?.length;
     return {
       cells: [
         one.name,
         formatState(one),
-        director && formatRole(director),
+        director?.role,
         held === undefined ? undefined : held === 0 ? 'no' : held < service.addresses.length ? 'some' : 'yes',
         figure(one.traffic?.activeConnections),
         figure(one.traffic?.connectionsPerSecond),
       ],
-      note: one.state === 'Ready' || reported.has(one.message) ? undefined : one.message,
+      note: [director && formatRank(director), message].filter(Boolean).join('. '),
     };
   });
   return formatTable(['DIRECTOR', 'STATE', 'VRRP', 'HOLDS VIP', 'ACTIVE', 'CONN/S'], rows) + rest;

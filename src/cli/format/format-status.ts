@@ -2,7 +2,7 @@ import { formatObjectRef } from '#api';
 import { formatCount, formatNumber } from '#base';
 import {
   compareStates,
-  formatRole,
+  formatRank,
   isAttachedKind,
   isMeantToServe,
   type ExplainedState,
@@ -113,19 +113,22 @@ function formatGaps(gaps: readonly Gap[]): string {
 }
 
 function formatDirectors({ directors }: Overview): string {
-  return formatCells(
+  return formatTable(
     ['DIRECTOR', 'ADDRESS', 'STATE', 'VRRP', 'VERSION', 'ACTIVE', 'CONN/S', 'VIPS'],
-    directors.map((director) => [
-      director.name,
-      director.address,
-      // `Serving` is the reason of a director that is only degraded.
-      director.reason === 'Serving' ? director.state : stateOf(director),
-      formatRole(director),
-      director.version,
-      figure(director.traffic?.activeConnections),
-      figure(director.traffic?.connectionsPerSecond),
-      director.addresses && firstOf(director.addresses),
-    ]),
+    directors.map((director) => ({
+      cells: [
+        director.name,
+        director.address,
+        // `Serving` is the reason of a director that is only degraded.
+        director.reason === 'Serving' ? director.state : stateOf(director),
+        director.role,
+        director.version,
+        figure(director.traffic?.activeConnections),
+        figure(director.traffic?.connectionsPerSecond),
+        director.addresses && firstOf(director.addresses),
+      ],
+      note: formatRank(director),
+    })),
   );
 }
 

@@ -8,8 +8,8 @@ import type { VipFault } from '#plan';
 
 const remedies =
   'If clients cannot reach the VIP on that director, connect it to their network, or in a cluster select the other ' +
-  'directors with announce.l2.allowedNodes in the AddressPool. If they can, add the subnet to uplinks[].cidrs in its ' +
-  'configuration.';
+  'directors with announce.l2.allowedNodes in the AddressPool. If they can, list the subnet in uplinks[].cidrs of ' +
+  "its configuration, together with that interface's own subnets.";
 
 /** @param hasCluster in a cluster, the controller collects what each director says about itself */
 export function adviseOnMissingSubnets(

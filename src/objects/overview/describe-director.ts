@@ -1,9 +1,9 @@
 import type { DirectorOverview } from './overview.ts';
 
-/** Returns the VRRP role with the reason for its rank, such as "Backup: drained". */
-export function formatRole({
+/** Returns words such as "Backup: drained", or undefined if nothing is to be said about its rank. */
+export function formatRank({
   role,
   rankReason,
 }: Pick<DirectorOverview, 'role' | 'rankReason'>): string | undefined {
-  return role === undefined || rankReason === undefined ? role : `${role}: ${rankReason}`;
+  return role === undefined || rankReason === undefined ? undefined : `${role}: ${rankReason}`;
 }

@@ -46,7 +46,7 @@ export {
   type ListenerResponses,
 } from './responses.ts';
 export { compareStates, sumRealServers, sumTraffic, type SummedRealServer } from './sums.ts';
-export { formatRole } from './describe-director.ts';
+export { formatRank } from './describe-director.ts';
 export { describeForwarding, describeProof } from './describe-service.ts';
 export { ipOf, withStats } from './with-stats.ts';
 export {

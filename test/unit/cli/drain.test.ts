@@ -118,7 +118,7 @@ describe('lvs-operator drain', () => {
   const isDraining = async () =>
     ((await director())['spec'] as { maintenance?: { drain?: boolean } }).maintenance?.drain ?? false;
   const ownHost =
-    'It also refuses the connections of its own host to VIPs. "lvs-operator drain --help" has a way around that.';
+    'It also refuses the connections of its own host to VIPs.\n"lvs-operator drain --help" has a way around that.';
   const untilDraining = () => until('it drains', isDraining);
 
   it('drains a director with a reason, without one, and takes it back', async () => {
@@ -178,7 +178,7 @@ describe('lvs-operator drain', () => {
     assert.deepEqual([code, stderr], [0, '']);
     assert.deepEqual(stdout.trimEnd().split('\n'), [
       'Director edge-1 drains: it takes no new connections.',
-      ownHost,
+      ...ownHost.split('\n'),
       'Waiting for Director edge-1 to begin.',
       '2 connections are left (1 open, 1 closing).',
       'No connection is left.',

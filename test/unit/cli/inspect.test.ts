@@ -300,3 +300,13 @@ it('shows the BGP sessions of a director with their prefixes or their error', ()
     /^up +192\.0\.2\.254 +Established .* 150\n +203\.0\.113\.1\/32 and 149 more\ndown .*\n +Bad peer AS$/m,
   );
 });
+
+it('says why a director ranks where it does, on its own page and on that of a service', () => {
+  const director = directorOf('lb1', { role: 'Backup', rankReason: 'drained' });
+  const view = { overview: overviewOf({ directors: [director] }), isFull: false };
+  const service = serviceOf('Service', 'web', {
+    directors: [{ name: 'lb1', state: 'Ready', reason: 'Serving', message: '' }],
+  });
+  assert.match(formatDirector(director, view), /^Rank +Backup: drained$/m);
+  assert.match(formatService(service, view), /^lb1 +Ready +Backup\n {2}Backup: drained$/m);
+});

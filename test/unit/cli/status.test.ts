@@ -106,6 +106,25 @@ describe('status', () => {
     assert.match(stdout, /^WARNING PeerSilent\n {2}- Director lb-3: No message has come from 192\.0\.2\.3 /m);
   });
 
+  it('says below each director why it ranks where it does', async () => {
+    const message = 'This director has 192.0.2.10. Its rank: isolated, no link on eth0.20, lost 1 service.';
+    const owner = { type: 'Owner', status: 'True', reason: 'Elected', message, lastTransitionTime: instant };
+    const report = {
+      name: 'lb-2',
+      version: '1.2.3',
+      state: 'NotReady',
+      reason: 'Maintenance',
+      role: 'Backup',
+    };
+    const peers = [
+      { address: '192.0.2.2', isResponding: true, report: { ...report, rankReason: 'drained' } },
+    ];
+    const conditions = [...statusOf().conditions, owner];
+    const { stdout } = await show(statusOf({ conditions, address: '192.0.2.1', peers }));
+    assert.match(stdout, / Master .*\n {2}Master: isolated, no link on eth0\.20, lost 1 service$/m);
+    assert.match(stdout, /^lb-2 +192\.0\.2\.2 +Maintenance +Backup .*\n {2}Backup: drained$/m);
+  });
+
   it('succeeds when everything is served, and has internals only with -o wide', async () => {
     const counts = { ...statusOf().counts, virtualServices: 2, services: 4, realServers: 12 };
     const status = statusOf({ virtualServices: [web], counts, sharedConnections: 20 });

@@ -159,12 +159,12 @@ export const failoverReasons = [
       [
         ['HeldOutsideSubnet'],
         'The director that holds the VIP has no address in its subnet, although another one has.',
-        'Select the directors of that network with announce.l2.allowedNodes, or add the subnet to uplinks[].cidrs.',
+        'Select the directors of that network with announce.l2.allowedNodes, or list the subnet and the usual ones in uplinks[].cidrs.',
       ],
       [
         ['DirectorOutsideSubnet'],
         'A director that can take over the VIP has no address in its subnet, although another one has.',
-        'Select the directors of that network with announce.l2.allowedNodes, or add the subnet to uplinks[].cidrs.',
+        'Select the directors of that network with announce.l2.allowedNodes, or list the subnet and the usual ones in uplinks[].cidrs.',
       ],
       [
         ['AdvertRounded'],

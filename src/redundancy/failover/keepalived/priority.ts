@@ -63,6 +63,8 @@ const handicapWords = {
   StaleObjects: 'no current objects',
 } as const;
 
+const preferenceWords = { Home: 'preferred', Priority: 'highest available priority' } as const;
+
 /** Why a director that is not drained stops its heartbeat. */
 export type Handicap = keyof typeof handicapWords;
 
@@ -157,7 +159,7 @@ function explainRank(state: DirectorState): string | undefined {
     standing === 'Distant' && 'lacks a subnet',
     standing === 'Cordoned' && 'cordoned',
   ].filter(Boolean);
-  return faults.length > 0 ? faults.join(', ') : state.preference && 'preferred';
+  return faults.length > 0 ? faults.join(', ') : state.preference && preferenceWords[state.preference];
 }
 
 /** Returns the weight of each of so many links that an instance has besides its VRRP interface. */

@@ -84,7 +84,7 @@ describe('the ranking of directors', () => {
     [{ role: 'master' }, 100, undefined],
     [{ role: 'busy master' }, 101, undefined],
     [{ place: 'home' }, 102, 'preferred'],
-    [{ place: 'priority', role: 'busy master' }, 104, 'preferred'],
+    [{ place: 'priority', role: 'busy master' }, 104, 'highest available priority'],
     [{ place: 'cordoned', role: 'busy master' }, 97, 'cordoned'],
     [{ place: 'without a subnet', role: 'master' }, 96, 'lacks a subnet'],
     [{ servers: 1, role: 'master' }, 93, 'lost 1 service'],
