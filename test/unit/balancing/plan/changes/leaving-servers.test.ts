@@ -344,3 +344,13 @@ it('a new service under mh has the fallback if one of its servers has weight 0',
   };
   assert.deepEqual([flagsWith(1), flagsWith(0)], [0, serviceFlags.SCHED1]);
 });
+
+it('a server that old objects lack keeps its weight until the list is complete', () => {
+  const director = withServers(servingDirector(), serverA);
+  director.isComplete = false;
+  director.pass();
+  assert.equal(director.host.weights(webKey)['10.0.0.6:80'], 100);
+  director.isComplete = true;
+  director.pass();
+  assert.equal(director.host.weights(webKey)['10.0.0.6:80'], 0, 'the control');
+});

@@ -64,6 +64,12 @@ describe('a deleted service keeps its servers for a successor', () => {
   });
 });
 
+it('further edits do not extend the five seconds', () => {
+  const next = (scheduler: string) => [virtualService('next', { scheduler })];
+  assert.deepEqual(play(whole, next('rr'), 3, next('wrr'), 1), kept);
+  assert.deepEqual(play(whole, next('rr'), 3, next('wrr'), 2), gone);
+});
+
 describe('a service that takes over a port keeps the old servers', () => {
   const next = virtualService('next');
   const [nextPods, morePods] = ['b', 'c'].map((name) => podServer(name, 'next'));
