@@ -3,7 +3,7 @@ import { after, before, describe, it } from 'node:test';
 import { nodeType } from '#cluster';
 import { ClusterSite } from '../site/cluster-site.ts';
 import type { SiteDirector } from '../site/site.ts';
-import { countLost, echoPort } from '../site/streams.ts';
+import { countLost, echoPort, Stream } from '../site/streams.ts';
 import { addressPoolObject, realServerObject, virtualServiceObject } from '../support/objects.ts';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';
@@ -70,9 +70,10 @@ describe('a cordon of the master', () => {
     assert.equal(holders(), '2 2 1');
     assert.match(first.log, /this node is cordoned/);
     assert.equal(await countLost(streams), 0);
-    const { outcome } = await site.sockets.ask(first.host, vips[0], echoPort);
-    assert.equal(outcome, 'answered', 'unlike a drained director, it serves its own host');
-    assert.match((await first.status()).stdout, /cordoned/);
+    const ofOwnHost = new Stream('host', site.sockets.connect(first.host, vips[0], echoPort));
+    assert.equal(await countLost([ofOwnHost]), 0, 'unlike a drained director, it serves its own host');
+    ofOwnHost.socket.destroy();
+    assert.match((await first.status()).stdout, /Master: cordoned/);
   });
 
   it('yields to health', async () => {
