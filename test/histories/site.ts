@@ -52,6 +52,7 @@ COMMIT
 let sitesSoFar = 0;
 
 export class Site {
+  #nextPort = 25_000;
   readonly gatewayAddresses: readonly string[];
   readonly cluster: HistoryCluster | undefined;
   readonly #world: World;
@@ -158,7 +159,9 @@ export class Site {
     const from = through === undefined ? {} : { from: `192.0.2.${200 + through}` };
     // Leaves time for one repeated SYN.
     const question = { vip: this.vipOf(service), port, timeoutMs: 1500, ...from };
-    const answers = await this.#sockets.askMany(this.client, [question, question, question, question]);
+    // The VIPs share their servers, so IPVS would stall two connections from one source port (`ServerShared`).
+    const questions = Array.from({ length: 4 }, () => ({ ...question, fromPort: this.#nextPort++ }));
+    const answers = await this.#sockets.askMany(this.client, questions);
     return answers.map(({ outcome }) => outcome);
   }
 
