@@ -117,14 +117,13 @@ export class Ramp {
   /** @returns by how many the open connections have jumped, as when clients reconnect */
   #read(readings: ReadonlyMap<string, RampReading>, nowMs: number): number {
     const known = this.#servers;
-    let [change, rise, fall] = [0, 0, 0];
+    let [rise, fall] = [0, 0];
     this.#servers = new Map();
     for (const [name, reading] of readings) {
       const server = known.get(name) ?? new RampServer(reading, this.#written.has(name) ? -Infinity : nowMs);
       const { open, closed, total } = server.reading;
       if (reading.total > total || reading.open + reading.closed > open + closed)
         this.#traffic.noteConnection(nowMs);
-      change += reading.open - open;
       rise += reading.open - Math.max(open, server.mostOpen);
       fall = Math.max(fall, Math.min(open, server.leastOpen) - reading.open);
       server.read(reading);
@@ -132,7 +131,6 @@ export class Ramp {
     }
     this.#all = [...this.#servers.values()];
     this.#written = new Map([...readings].map(([name, { weight }]) => [name, weight]));
-    if (known.size > 0) this.#traffic.noteOpenChange(change);
     if (rise > harmless) this.#unsettledReadings = keptReadings;
     else this.#unsettledReadings = Math.max(this.#unsettledReadings - 1, Number(fall > harmless));
     this.#correctServers(nowMs);

@@ -24,21 +24,13 @@ describe('the traffic of a service', () => {
     );
   });
 
-  for (const [what, open, closedPerSecond, changes, expected] of [
-    ['is long-lived if connections last over two minutes', 1201, 10, [], true],
-    ['is not if they last less, and the count is steady', 1200, 10, [0, 0], false],
-    ['is if they last over five seconds, and the count fluctuates', 51, 10, [-3, 3, -3, 3], true],
-    ['is not if they last less than that', 50, 10, [-3, 3, -3, 3], false],
-    ['is not if the count only rises', 51, 10, [3, 3], false],
-    ['is not if many clients leave at once', 51, 10, [-14, 0], false],
-    ['is if a pool opens connections, and few close', 481, 1, [], true],
-    ['is not if a quarter of them close', 480, 1, [], false],
+  for (const [what, open, closedPerSecond, expected] of [
+    ['is long-lived if connections last over two minutes', 1201, 10, true],
+    ['is not if they last less', 1200, 10, false],
+    ['is if a pool opens connections, and few close', 481, 1, true],
+    ['is not if a quarter of them close', 480, 1, false],
   ])
-    it(what, () => {
-      const traffic = new RampTraffic(10, 0);
-      for (const change of changes) traffic.noteOpenChange(change);
-      assert.equal(traffic.isLongLived(open, closedPerSecond), expected);
-    });
+    it(what, () => assert.equal(new RampTraffic(10, 0).isLongLived(open, closedPerSecond), expected));
 });
 
 describe('a server in a ramp', () => {
