@@ -49,6 +49,21 @@ function findRival(rows: readonly Row[], { name, connections }: Row, contender: 
   );
 }
 
+/** Stricter limits for a new installation. Each returns a figure as a multiple of its limit. */
+const limits: Readonly<Record<string, (row: Row, random: Row) => number>> = {
+  '503-of-6': (row, random) => row.failed / (1.15 * random.failed),
+  'crash-400-idle': (row, random) => row.failed / random.failed,
+  'restart-4000-idle': (row, random) => row.failed / random.failed,
+  'rollout-2000-idle': (row, random) => row.p99Ms / (1.1 * random.p99Ms),
+  'dead-node': (row) => row.failed / 0.02,
+  'slow-pod': (row) => (row.failed > 0 ? Infinity : row.p99Ms / 600),
+  steady: (row, random) => row.p99Ms / (0.7 * random.p99Ms),
+};
+
+function hasLimit({ name, contender }: Row): boolean {
+  return ['Service', 'README'].includes(contender) || (contender === 'wlc' && name === 'crash-400-idle');
+}
+
 /** Returns each figure as a multiple of its limit, or 0 if the target does not apply. */
 export function compareWithTargets(
   row: Row,
@@ -58,7 +73,7 @@ export function compareWithTargets(
   const { name, contender, p99Ms, failed, peak, peakOfNew = 0, spread = 0, failedLate = 0, load } = row;
   const random = findRival(rows, row, 'random') ?? row;
   if (random === row) return {};
-  const [hasShort, isReadme] = [row.connections !== 'kept', contender !== 'defaults'];
+  const hasShort = row.connections !== 'kept';
   const earlierMs = (of: string): number => findRival(baseline, row, of)?.p99Ms ?? Infinity;
   return {
     p99: p99Ms / (1.2 * random.p99Ms),
@@ -66,7 +81,9 @@ export function compareWithTargets(
     peak: hasShort ? (load >= 0.5 ? peak : peakOfNew) / 1.5 : 0,
     spread: spread / 1.15,
     checks: failedLate / 0.01,
-    gain: name === 'slow-pod' && hasShort && isReadme ? (3 * p99Ms) / earlierMs('defaults') : 0,
+    gain:
+      name === 'slow-pod' && hasShort && contender.endsWith('weights') ? (3 * p99Ms) / earlierMs('wlc') : 0,
     baseline: p99Ms / (1.15 * earlierMs(contender)),
+    limit: hasShort && hasLimit(row) ? (limits[name]?.(row, random) ?? 0) : 0,
   };
 }

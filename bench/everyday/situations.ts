@@ -125,6 +125,7 @@ const events = {
   '503-of-6': { pods: equalPods(6), perSecond: 30, ioMs: 580, ...fault('Failing', {}) },
   '503-of-50': { ...fiftyPods, ...fault('Failing', {}) },
   hang: { ...tenPods, ...fault('Hung', { backAfter: 30 }) },
+  '503-of-3': { pods: equalPods(3), perSecond: 100, requestMs: 8, ioMs: 580, ...fault('Failing', {}) },
   'dead-node': { ...tenPods, ...fault('Silent', { unreadyAfter: 45 }) },
 } satisfies Record<string, Situation>;
 
@@ -159,10 +160,14 @@ export function resize(
 
 export const situations = {
   ...events,
-  // The worst finds of the search, under 0.5.0 and under this release.
+  // The situations in which searches have found `wlc` at its worst.
   'raised-400-idle': resize('weight-raised', { pods: 3, load: 0.65, requestMs: 20, idle: 400 }),
   'rollout-2000-idle': resize('rollout', { pods: 4, load: 0.5, requestMs: 50, idle: 2000 }),
   'crash-400-idle': resize('crash-loop', { pods: 3, load: 0.65, requestMs: 100, idle: 400 }),
+  'restart-4000-idle': {
+    ...resize('crash-loop', { pods: 3, load: 0.5, requestMs: 100, idle: 4000 }),
+    seconds: 50,
+  },
 } satisfies Record<string, Situation>;
 
 export type SituationName = keyof typeof situations;

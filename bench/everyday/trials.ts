@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { parse } from 'yaml';
 import type { VirtualServiceSpec } from '#api';
 import { readManifests } from '../../test/chart/deployment.ts';
 import { createRandom } from '../weights/random.ts';
@@ -23,10 +24,21 @@ export type Selection = { readonly [Label in keyof Labels]?: readonly string[] |
 /** The listener on port 80 reads no requests. */
 export const checkPort = 81;
 
+function readRecommendedScheduler(): VirtualServiceSpec['scheduler'] {
+  return parse(readFileSync('charts/lvs-operator/recommended.yaml', 'utf8')).crds.defaultScheduler;
+}
+
+/** The README's VirtualService, as the API server of a new installation stores it. */
 export function readReadmeSpec(): Trial['spec'] {
   const [service] = readManifests(readFileSync('examples/quick-start/web.yaml', 'utf8'));
   const spec = service?.['spec'] as Required<VirtualServiceSpec>;
-  return { ...spec, healthCheck: { ...spec.healthCheck, port: checkPort } };
+  const healthCheck = { ...spec.healthCheck, port: checkPort };
+  return { ...spec, scheduler: spec.scheduler ?? readRecommendedScheduler(), healthCheck };
+}
+
+/** The README's VirtualService with the weight policy that its comment offers. */
+export function readWeightedSpec(scheduler: VirtualServiceSpec['scheduler'] = 'wlc'): Trial['spec'] {
+  return { ...readReadmeSpec(), scheduler, weightPolicy: { type: 'CapacityEstimate' } };
 }
 
 export function listTrials(
@@ -34,11 +46,12 @@ export function listTrials(
   seed: number,
   selection: Selection = {},
 ): readonly (Trial & { readonly labels: Labels })[] {
-  const readme = readReadmeSpec();
   const specs = {
-    defaults: {},
-    'README, wlc': { ...readme, scheduler: 'wlc' },
-    'README, wrr': { ...readme, scheduler: 'wrr' },
+    Service: { scheduler: readRecommendedScheduler() },
+    README: readReadmeSpec(),
+    wlc: { scheduler: 'wlc' },
+    'wlc with weights': readWeightedSpec('wlc'),
+    'wrr with weights': readWeightedSpec('wrr'),
   } as const;
   const kinds = Object.entries<Clients>(clientKinds).filter(
     ([, { hasIdle }]) => situation.idle === undefined || hasIdle,

@@ -8,3 +8,8 @@ priorityClasses:
   # A kubelet that is short of disk space or memory evicts all pods but the critical ones, and the VIPs go with the last
   # director. If a ResourceQuota or a policy forbids this class in your cluster, use lvs-director.
   director: system-node-critical
+
+crds:
+  # Services, and VirtualServices that name no scheduler, get round robin. With wlc, a pod that fails requests at once
+  # attracts most of them. Name wlc for long-lived connections, such as those of databases, WebSockets and MQTT.
+  defaultScheduler: wrr

@@ -27,7 +27,8 @@ crds:
   enabled: true
   # Keep the CRDs, and with them all their objects, when the release is uninstalled.
   keep: true
-  # IPVS scheduler of Services and new VirtualServices that name none. Set wrr on Talos, whose kernel lacks wlc.
+  # IPVS scheduler of Services and new VirtualServices that name none. recommended.yaml sets wrr, which Talos needs. A
+  # change switches all such Services at once, so keep the value in upgrades (docs/reference/scheduling.md).
   defaultScheduler: wlc
 
 podSecurity:

@@ -16,10 +16,9 @@ export async function slowDown({ network, pods }: Stage, web: Web): Promise<void
   const [, , slow] = pods;
   chapter('A pod is slow, and its weight follows');
   say(`${slow.name} now needs ${slowMs} ms for a request, and the others ${serviceMs} ms. Clients send`);
-  say(`${perSecond} requests a second. For comparison, the weight policy is off at first.`);
+  say(`${perSecond} requests a second. At first the service has no weight policy.`);
   say(`Each row has the pods' weights, and what the clients measured in ${rowSeconds} s.\n`);
   slow.worker.setServiceMs(slowMs);
-  await web.setWeightPolicy('Static');
   await web.untilEqualWeights();
   const load = await LabLoad.start(network.client, { host: web.vip, port: 80, perSecond });
   const measure = async (policy: string): Promise<Row> => {

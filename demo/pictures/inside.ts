@@ -19,6 +19,7 @@ const [slowFromSeconds, endSeconds] = [30, 210];
 const stage = await setStage();
 const { cluster, machine, network, pods } = stage;
 const web = await Web.apply(stage, readFileSync('examples/quick-start/web.yaml', 'utf8'));
+await web.setWeightPolicy('CapacityEstimate');
 await LabWorker.start(machine, { port: 80, serviceMs });
 await cluster.objects.create(virtualServiceType, 'wiki', {
   spec: { ports: [{ port: 80 }], healthCheck: { tcp: {} } },

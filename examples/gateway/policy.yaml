@@ -1,10 +1,12 @@
-# A BalancingPolicy holds settings that Gateways and routes lack: here, health checks and a one-minute drain.
+# A BalancingPolicy holds settings that Gateways and routes lack: here, a scheduler for the long-lived connections of
+# Redis, health checks and a one-minute drain.
 apiVersion: networking.lvs-operator.io/v1alpha1
 kind: BalancingPolicy
 metadata:
   name: checked
   namespace: shop
 spec:
+  scheduler: wlc
   healthCheck: { tcp: {}, intervalSeconds: 2, timeoutSeconds: 1 }
   drain: { timeoutSeconds: 60 }
 ---

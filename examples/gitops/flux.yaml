@@ -36,6 +36,8 @@ spec:
     # These are the values of charts/lvs-operator/recommended.yaml, for a new installation.
     priorityClasses:
       director: system-node-critical
+    crds:
+      defaultScheduler: wrr
     # The rest depends on your cluster.
     image:
       repository: REPOSITORY/lvs-operator

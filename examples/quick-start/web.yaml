@@ -3,11 +3,12 @@ kind: VirtualService
 metadata: { name: web }
 spec:
   ports: [{ port: 80 }] # on a virtual IP (VIP) from the default pool
-  # The pod with the fewest connections gets the next. For round robin, add:
-  # scheduler: wrr
+  # With recommended.yaml, the pods take turns. For long-lived connections, add:
+  # scheduler: wlc
   forwarding: { method: NAT } # examples/forwarding has the other methods
   healthCheck: { http: { path: / } }
-  weightPolicy: { type: CapacityEstimate } # from metrics-server
+  # For weights that follow the pods' CPU usage in metrics-server, add:
+  # weightPolicy: { type: CapacityEstimate }
 ---
 apiVersion: networking.lvs-operator.io/v1alpha1
 kind: RealServer

@@ -10,6 +10,7 @@ spec:
     - ip: 192.0.2.23
   ports:
     - port: 6379
+  scheduler: wlc
   healthCheck:
     # After QUIT, a replica closes the connection, so that the probe need not wait for its timeout.
     tcp:

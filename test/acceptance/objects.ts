@@ -31,6 +31,7 @@ function readExample(file: string, name: string) {
 export function describeQuickStart(name: string, options: Options): readonly object[] {
   const [service, servers] = readExample('quick-start/web.yaml', name);
   service.spec.addresses = [{ pool: options.pool }];
+  service.spec.weightPolicy = { type: 'CapacityEstimate' };
   const data = { 'nginx.conf': configuration };
   return [
     { apiVersion: 'v1', kind: 'ConfigMap', metadata: metadataOf(name), data },

@@ -102,6 +102,19 @@ describe('the chart', () => {
     assert.deepEqual([classOf(recommended), classOf({})], ['system-node-critical', 'lvs-director']);
   });
 
+  it('gives wrr to Services and VirtualServices with recommended.yaml, and wlc without it', () => {
+    const defaultsIn = (objects: readonly KubeObject[]) => {
+      const text = JSON.stringify(objects);
+      return [
+        /--default-scheduler=(\w+)/.exec(text)?.[1],
+        ...(text.match(/(?<="default":")w(?:rr|lc)/g) ?? []),
+      ];
+    };
+    assert.deepEqual(defaultsIn(render(recommended)), ['wrr', 'wrr']);
+    for (const objects of [render({}), readDeployment()])
+      assert.deepEqual(defaultsIn(objects), ['wlc', 'wlc']);
+  });
+
   it('is installed with recommended.yaml on every page, and upgraded with the values that it has', () => {
     const commands = globSync(['*.md', 'docs/**/*.md', 'charts/**/*.md']).flatMap(
       (page) => readFileSync(page, 'utf8').match(/^helm (?:install|upgrade) (?:.*\\\n)*.*/gm) ?? [],
@@ -111,6 +124,7 @@ describe('the chart', () => {
       const isInstall = command.startsWith('helm install');
       assert.equal(/--values \S+\/recommended\.yaml/.test(command), isInstall, command);
       assert.equal(command.includes('--reset-then-reuse-values'), !isInstall, command);
+      assert.doesNotMatch(command, /defaultScheduler|--reset-values/);
     }
   });
 

@@ -160,7 +160,7 @@ withReader('the README', [], () => {
   it('leads from nothing to a VirtualService with three pods behind its address', async () => {
     await follow('README.md', 'Install in a cluster');
     // One pod is enough for the page's wait, and the others may make the director pending again.
-    const row = new RegExp(`^web +${address} +80/TCP +wlc +NAT +3/3 +True `, 'm');
+    const row = new RegExp(`^web +${address} +80/TCP +wrr +NAT +3/3 +True `, 'm');
     const seen = () => reader.run('kubectl get lvsvs web');
     await reader.whileDirectorReports(() =>
       until('all three pods serve', async () => row.test(await seen()), { seen }),

@@ -4,7 +4,7 @@ import { clientKinds } from '../../bench/everyday/application.ts';
 import { computeFigures } from '../../bench/everyday/figures.ts';
 import { runTrials } from '../../bench/everyday/site.ts';
 import { situations } from '../../bench/everyday/situations.ts';
-import { readReadmeSpec } from '../../bench/everyday/trials.ts';
+import { readWeightedSpec } from '../../bench/everyday/trials.ts';
 
 test('new, recovered and reweighted pods get their share of short connections, and failed ones none', async () => {
   const trial = (name: string, spec: object, clients = clientKinds.short) => ({
@@ -14,12 +14,12 @@ test('new, recovered and reweighted pods get their share of short connections, a
   });
   const applications = await runTrials([
     trial('fails-fast', { slowStart: { durationSeconds: 0 } }),
-    trial('most-fail', readReadmeSpec()),
+    trial('most-fail', readWeightedSpec()),
     trial('fails-fast', {}),
     trial('crash-loop', {}),
-    trial('rollout', readReadmeSpec()),
+    trial('rollout', readWeightedSpec()),
     trial('weight-raised', {}),
-    trial('scale-up', readReadmeSpec(), clientKinds.mixed),
+    trial('scale-up', readWeightedSpec(), clientKinds.mixed),
   ]);
   const [control, mostFail, ...ramped] = applications.map(computeFigures);
   assert.ok(control.peak > 3, `without the ramp: ${control.peak}`);

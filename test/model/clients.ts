@@ -48,6 +48,9 @@ const kernelServiceOf = ({ vip, port }: Target, mark: number | undefined): strin
       : { kind: 'mark', family: 'IPv4', mark },
   );
 
+export const findKernelService = (host: Machine, target: Target): string =>
+  kernelServiceOf(target, rulesOfVip(host.rules, target.vip).claims.find(covers(target))?.mark);
+
 /**
  * Lists the machines to which a director would send a new client, whether or not they work. A VIP without any rules
  * rejects nobody.

@@ -1,5 +1,6 @@
 /** Draws a history from a seed. An edit of what is drawn changes what the seeds stand for, and so the record. */
 import { Dice } from './dice.ts';
+import { withBacklog, withRoundRobin } from './draw-backlogs.ts';
 import { eventKinds } from './draw-events.ts';
 import { createService, lifecycleKinds } from './draw-lifecycle.ts';
 import { drawWorld } from './draw-world.ts';
@@ -7,14 +8,17 @@ import { applyEvent, type Event, type History, type Step, type World } from './w
 
 /** From this seed on, half of the events come from `draw-lifecycle.ts`. */
 export const firstLifecycleSeed = 1_000_001;
+/** From this seed on, a history has what `draw-backlogs.ts` adds instead. */
+export const firstBacklogSeed = 2_000_001;
 
 export function drawHistory(seed: number): History {
   const dice = new Dice(seed);
-  const first = drawWorld(dice);
+  const hasBacklog = seed >= firstBacklogSeed;
+  const first = hasBacklog ? withRoundRobin(dice, drawWorld(dice)) : drawWorld(dice);
   const steps: Step[] = [];
   let world = first;
   for (const count = dice.pick([2, 3, 3, 4]); steps.length < count;) {
-    for (const event of drawEvents(dice, world, seed >= firstLifecycleSeed)) {
+    for (const event of drawEvents(dice, world, seed >= firstLifecycleSeed && !hasBacklog)) {
       const isClaim = claimsAddress(event);
       world = applyEvent(world, event);
       const wait = dice.pick(['Settle', 'Settle', 'Settle', 'Settle', 'Settle', 'Long', 0, 1, 3] as const);
@@ -24,6 +28,7 @@ export function drawHistory(seed: number): History {
   }
   const last = steps.pop();
   steps.push({ ...last, wait: dice.is(30) ? 'Long' : 'Settle' });
+  if (hasBacklog) return { world: first, steps: withBacklog(dice, first, steps) };
   // The recorded seeds keep their pool, so that their tables still compare with those of 0.6.0.
   return { world: first, steps: seed > 200 && seed % 10 === 6 ? shrinkPool(steps) : steps };
 }

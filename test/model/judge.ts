@@ -1,5 +1,6 @@
-/** Plays new clients for the laws "Served" and "True", and calls the judges of the other two. */
-import { listScheduled, tryNewClient } from './clients.ts';
+/** Plays new clients for the laws "Served" and "True", and calls the judges of the others. */
+import { Backlogs } from './backlogs.ts';
+import { findKernelService, listScheduled, tryNewClient } from './clients.ts';
 import { clock } from './clock.ts';
 import { Exclusions } from './exclusions.ts';
 import {
@@ -18,6 +19,7 @@ import type { Site } from './site.ts';
 import {
   backupMachine,
   findOwner,
+  ports,
   probedCondition,
   vipAddress,
   type Event,
@@ -25,7 +27,7 @@ import {
   type World,
 } from './world.ts';
 
-type Law = 'Served' | 'Not cut' | 'Excluded' | 'True';
+type Law = 'Served' | 'Not cut' | 'Excluded' | 'True' | 'Damped';
 export type Breach = (law: Law, text: string) => void;
 
 export class Judge {
@@ -36,6 +38,7 @@ export class Judge {
   readonly #site: Site;
   readonly #connections: OpenConnections;
   readonly #exclusions: Exclusions;
+  readonly #backlogs: Backlogs;
   #world: World;
   /** The ports that were served flawlessly, and have met only harmless events since. */
   #steady = new Set<string>();
@@ -52,6 +55,7 @@ export class Judge {
     this.#world = site.world;
     this.#connections = new OpenConnections(site, this.#breach);
     this.#exclusions = new Exclusions(site, this.#breach);
+    this.#backlogs = new Backlogs(site, this.#breach);
   }
 
   /** @param world as it is after the event */
@@ -97,6 +101,7 @@ export class Judge {
   tick(isBusy: boolean): void {
     this.#connections.tick(isBusy);
     this.#exclusions.tick();
+    this.#backlogs.tick(this.#world, this.#listKernelServices());
     for (const { service, target, name } of this.#listPorts()) {
       const holders = this.#site.holdersOf(target.vip);
       const outcomes = holders.flatMap((host) => tryNewClient(this.#site, host, target));
@@ -212,6 +217,12 @@ export class Judge {
       failures.length > 1 &&
       clock.nowMs - failures.at(-1) < 1000 * dampingSeconds(service)
     );
+  }
+
+  *#listKernelServices() {
+    for (const { service, target } of this.#listPorts())
+      for (const host of ports[target.port].protocol === 'TCP' ? this.#site.holdersOf(target.vip) : [])
+        yield { service, host, name: findKernelService(host, target) };
   }
 
   *#listPorts() {

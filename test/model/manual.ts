@@ -323,3 +323,7 @@ export function safeSeconds(
   if (hasNoWeight && spec.scheduler === 'dh') limits.push(0);
   return Math.min(...limits);
 }
+
+/** "It is also off … beside any other `slowStart`, `persistence`, a weight policy" (docs/reference/scheduling.md). */
+export const allowsDamper = ({ spec }: Service): boolean =>
+  !spec.slowStart && !spec.persistence && !spec.weightPolicy;

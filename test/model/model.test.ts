@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { before, describe, it } from 'node:test';
-import { firstLifecycleSeed } from './draw.ts';
+import { firstBacklogSeed, firstLifecycleSeed } from './draw.ts';
 import { playSeeds } from './play-seeds.ts';
 import { readRecord, recordedSeeds } from './record.ts';
 
@@ -13,11 +13,15 @@ const foundSeeds = [
 ];
 const seedsWithKeptVips = [206, 216, 226, 236, 246];
 const lifecycleSeeds = Array.from({ length: 60 }, (_, index) => firstLifecycleSeed + index);
+const backlogSeeds = Array.from({ length: 40 }, (_, index) => firstBacklogSeed + index);
 
 describe('the model of a director', () => {
   let results: Awaited<ReturnType<typeof playSeeds>>;
   before(async () => {
-    results = await playSeeds([...recordedSeeds, ...foundSeeds, ...seedsWithKeptVips, ...lifecycleSeeds], 1);
+    results = await playSeeds(
+      [...recordedSeeds, ...foundSeeds, ...seedsWithKeptVips, ...lifecycleSeeds, ...backlogSeeds],
+      1,
+    );
   });
 
   it('keeps its laws', () => {

@@ -75,6 +75,8 @@ export interface World {
   readonly isVipTaken: boolean;
   /** Whether the pool has lost the VIPs. */
   readonly isPoolShrunk?: boolean;
+  /** The machine on which connections pile up, or 0 for none. If it is undefined, no short connections are sent. */
+  readonly backlog?: number;
   /** The first is on machine 1. */
   readonly directors: readonly Director[];
   readonly services: readonly Service[];
@@ -99,7 +101,7 @@ export type Event =
   | { readonly director: number; readonly restart: 'Quick' | 'WithoutApi' }
   /** Another program deletes all real servers, once or every second for a while. */
   | { readonly director: number; readonly meddle: 'Once' | 'Rival' }
-  | { readonly mishap: 'IptablesFails' | 'EmptyList' | 'PoolShrinks' | 'None' };
+  | { readonly mishap: 'IptablesFails' | 'EmptyList' | 'PoolShrinks' | 'None'; readonly backlog?: number };
 
 export interface Step {
   readonly event: Event;
@@ -179,6 +181,7 @@ export function applyEvent(world: World, event: Event, nowMs = 0): World {
     const remaining = origin.ports.filter((name) => name !== event.move);
     return applyEvent(added, { service: event.service, edit: { ports: remaining } });
   }
+  if ('backlog' in event) return { ...world, backlog: event.backlog };
   if (event.mishap === 'PoolShrinks') return { ...world, isPoolShrunk: true };
   if (!('set' in event)) return world;
   const directors = [...world.directors];

@@ -18,6 +18,13 @@ const [v050, v060, v070] = ['553a870', '6caaf15', 'd481414'] as const;
 /** `setUp` names a test in `outcomes`, and `was` is the part of its outcome that those releases had instead. */
 export const outcomeExceptions: readonly (Exception & { readonly setUp: string; readonly was: Outcome })[] = [
   {
+    setUp: 'a server that hangs under wrr',
+    releases: [v070],
+    was: { isAvoided: false },
+    ground: 'corrected result',
+    why: 'A server with a backlog kept its full share, and its clients timed out. slowStart restores the exact shares.',
+  },
+  {
     setUp: 'a drained backup beside a master whose checks are lost',
     releases: [v070],
     was: { isServed: false },

@@ -10,6 +10,7 @@ import { findProtection, refuseOpening } from './kept-out.ts';
 const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   // test/real-cluster/full-disk.test.ts covers it.
   'being evicted': [],
+  'scheduler `wrr`': ['a server that hangs under wrr', 'a server that hangs under wrr with slowStart 0'],
   '`routability`': ['a login on a listener, and an address for the cluster alone'],
   'accepts pairs': [
     'an allow-list of pairs in nft',

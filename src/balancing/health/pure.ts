@@ -24,6 +24,7 @@ export { dampCheckState, endHold, newFlapHistory, type FlapHistory } from './pol
 export { detectIsolation, type Isolation, type ServiceView } from './policy/isolation.ts';
 export { defaultQuorum, isPanicking, isQuorumMet, type QuorumPolicy } from './policy/quorum.ts';
 export { Ramp, type RampedWeights, type RampSettings, type Weights } from './policy/ramp.ts';
+export { Damper } from './policy/damper.ts';
 export { harmless, type RampReading } from './policy/ramp-server.ts';
 export { rampWeight } from './policy/slow-start.ts';
 export { isForbiddenTarget } from './probes/target-guard.ts';

@@ -371,6 +371,8 @@ export interface DesiredRealServer {
   readonly refusal?: Refusal;
   /** Set while the default ramp lowers the weight. */
   readonly isRamping?: true;
+  /** Set while the damper of `wrr` lowers the weight. */
+  readonly isDamped?: true;
   /** For a node, the number of endpoints that its weight represents. @default 1 */
   readonly members?: number;
   /** The health check. A server without one counts as up. */
@@ -399,6 +401,8 @@ export interface DesiredVirtualService {
   readonly owner: ObjectRef;
   readonly drain: DrainSettings;
   readonly policy: HealthPolicy;
+  /** Set if a server with a backlog gets fewer connections while all weights are equal (`allowsDamper`). */
+  readonly hasDamper?: true;
   readonly ignoredClientFaults?: readonly ClientFault[];
   /** The service only forwards probes to one real server (`addProbeServices`). */
   readonly isForProbes?: true;

@@ -35,6 +35,8 @@ export function formatManifests(service: FirstService): string {
     formatObject('What clients connect to.', 'VirtualService', name, [
       `addresses: [{ ip: ${quote(vip.ip)} }]`,
       `ports: [{ port: ${vip.port}, protocol: ${protocol} }]`,
+      '# The servers take turns. For long-lived connections, as of databases, WebSockets or MQTT, write: wlc',
+      'scheduler: wrr',
       ...forwardings[method],
       ...formatCheck(service),
     ]),

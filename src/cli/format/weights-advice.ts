@@ -8,5 +8,6 @@ Which scheduler and which weightPolicy for my service? The first yes decides.
    show: old CPUs, busy nodes, noisy neighbours?    (without metrics: InFlight)
 4. Do their CPU limits differ, and can the program  wlc,  CPULimit
    use several cores?
-5. All others                                       wlc,  Static
+5. Do most connections stay open for minutes?       wlc,  Static
+6. All others                                       wrr,  Static
 `;

@@ -1,5 +1,6 @@
 import { isSameMap, listEdits, withEdits } from '#base';
 import {
+  Damper,
   harmless,
   Ramp,
   type RampedWeights,
@@ -25,13 +26,13 @@ export interface RampStage {
 }
 
 interface Watched {
-  readonly ramp: Ramp;
+  readonly ramp: Ramp | Damper;
   readonly base: DesiredVirtualService;
   readonly ramped: DesiredVirtualService;
 }
 
 const stepMs = 1000;
-/** With more servers than this in running ramps, the steps take longer. */
+/** With more servers than this in running ramps, the steps take longer. With more in dampers, those skip steps. */
 const rampedPerStep = 2000;
 /** Services without a running ramp take turns, so that their number costs nothing. */
 const watchedPerStep = { services: 16, servers: 256 };
@@ -40,13 +41,13 @@ const stepsPerTurn = 10;
 /** IP_VS_TCP_S_TIME_WAIT, which has no setting. */
 const timeWaitSeconds = 120;
 
-/** Runs the default ramp (`health/policy/ramp.ts`), and decides for which services it reads the kernel's counts. */
+/** Runs the default ramp and the damper of `health/policy`, and decides when it reads a service's counts. */
 export class Ramps implements RampStage {
   hasOnlyStepped = false;
   readonly #host: RampHost;
   readonly #watched = new Map<string, Watched>();
-  /** The services that have the default ramp and several servers, in the order of their turns. */
-  readonly #queue = new Set<string>();
+  /** The services in the order of their turns. Dampers have their own queue, so that they never delay a ramp. */
+  readonly #queues = { ramps: new Set<string>(), dampers: new Set<string>() };
   #input: DesiredState['services'] | undefined;
   #output: DesiredState['services'] | undefined;
   #stepAtMs = 0;
@@ -85,13 +86,14 @@ export class Ramps implements RampStage {
 
   /** @returns whether the service needs a step now */
   #noteEdit(key: string, service: DesiredVirtualService | undefined): boolean {
-    if (service?.policy.hasDefaultRamp !== true || weightsOf(service).size < 2) {
-      this.#queue.delete(key);
-      this.#watched.delete(key);
-      return false;
-    }
-    this.#queue.add(key);
-    return this.#watched.has(key) || !isSameMap(this.#weightsBefore(key), weightsOf(service));
+    const kind = kindOf(service);
+    for (const [name, queue] of Object.entries(this.#queues))
+      if (name === kind) queue.add(key);
+      else if (queue.delete(key)) this.#watched.delete(key);
+    if (this.#watched.has(key)) return true;
+    // A damper begins out of turn only to go on where an earlier process has stopped.
+    const mayBegin = kind === 'ramps' || (kind === 'dampers' && this.#input?.has(key) !== true);
+    return mayBegin && !isSameMap(this.#weightsBefore(key), weightsOf(service));
   }
 
   /** After a restart, other weights in the kernel belong to an edit, or to a ramp that had not ended. */
@@ -101,21 +103,29 @@ export class Ramps implements RampStage {
 
   /** @returns the services with a running ramp, and those whose turn it is */
   #beginStep(services: DesiredState['services'], nowMs: number): readonly string[] {
-    const inTurn = new Set<string>();
-    let [watchedServers, rampedServers] = [0, 0];
-    for (const key of this.#queue) {
-      if (inTurn.size >= watchedPerStep.services || watchedServers >= watchedPerStep.servers) break;
-      inTurn.add(key);
-      watchedServers += services.get(key)?.realServers.size ?? 0;
-    }
-    if (++this.#steps % stepsPerTurn === 0)
-      for (const key of inTurn) if (this.#queue.delete(key)) this.#queue.add(key);
+    this.#steps++;
+    const inTurn = new Set(Object.values(this.#queues).flatMap((queue) => this.#takeTurn(queue, services)));
+    const running = { ramps: 0, dampers: 0 };
     for (const [key, { ramp, base }] of this.#watched) {
-      if (ramp.isRunning) rampedServers += base.realServers.size;
+      if (ramp.isRunning) running[base.hasDamper ? 'dampers' : 'ramps'] += base.realServers.size;
       else if (!inTurn.has(key)) this.#watched.delete(key);
     }
-    this.#stepAtMs = nowMs + stepMs * Math.max(1, rampedServers / rampedPerStep);
-    return [...inTurn, ...this.#watched.keys()];
+    this.#stepAtMs = nowMs + stepMs * Math.max(1, running.ramps / rampedPerStep);
+    const skipsDampers = this.#steps % Math.ceil(running.dampers / rampedPerStep) > 0;
+    const keys = [...inTurn, ...this.#watched.keys()];
+    return skipsDampers ? keys.filter((key) => !this.#queues.dampers.has(key)) : keys;
+  }
+
+  #takeTurn(queue: Set<string>, services: DesiredState['services']): readonly string[] {
+    const inTurn: string[] = [];
+    let watchedServers = 0;
+    for (const key of queue) {
+      if (inTurn.length >= watchedPerStep.services || watchedServers >= watchedPerStep.servers) break;
+      inTurn.push(key);
+      watchedServers += services.get(key)?.realServers.size ?? 0;
+    }
+    if (this.#steps % stepsPerTurn === 0) for (const key of inTurn) if (queue.delete(key)) queue.add(key);
+    return inTurn;
   }
 
   #step(key: string, { services, allocations }: DesiredState, nowMs: number): void {
@@ -123,7 +133,11 @@ export class Ramps implements RampStage {
     if (base === undefined || !this.#host.state.table.has(key)) return void this.#watched.delete(key);
     const observed = this.#host.traffic.observeRealServerStats(base.key);
     const last = this.#watched.get(key);
-    const ramp = last?.ramp ?? new Ramp(this.#weightsBefore(key), rateOf(observed), nowMs);
+    const ramp =
+      last?.ramp ??
+      (base.hasDamper
+        ? new Damper(this.#input?.has(key) === true ? undefined : this.#weightsBefore(key))
+        : new Ramp(this.#weightsBefore(key), rateOf(observed), nowMs));
     const settings: RampSettings = {
       countedMs:
         1000 *
@@ -143,7 +157,7 @@ export class Ramps implements RampStage {
 }
 
 /**
- * For `plan`, which cannot know the state of the director's ramps. In a busy service, a server keeps its weight in the
+ * For `plan`, which cannot know the state of ramps and dampers. In a busy service, a server keeps its weight in the
  * kernel unless its written weight has changed.
  *
  * @param servedWeightOf the written weight that the director has last accepted
@@ -154,7 +168,7 @@ export function keepRamps(
 ): RampStage {
   const keep = (key: string, service: DesiredVirtualService): DesiredVirtualService => {
     const weights = weightsOf(host.state.table.get(key));
-    if (service.policy.hasDefaultRamp !== true || isSameMap(weights, weightsOf(service))) return service;
+    if (kindOf(service) === undefined || isSameMap(weights, weightsOf(service))) return service;
     const observed = [...(host.state.table.get(key)?.realServers.values() ?? [])];
     if (observed.every(({ connections }) => connections.active + connections.inactive <= harmless))
       return service;
@@ -171,6 +185,13 @@ export function keepRamps(
       services: new Map([...desired.services].map(([key, service]) => [key, keep(key, service)])),
     }),
   };
+}
+
+/** Under `wrr`, unequal weights are shares that the user has chosen, so they stay exact. */
+function kindOf(service: DesiredVirtualService | undefined): 'ramps' | 'dampers' | undefined {
+  if (service?.policy.hasDefaultRamp) return weightsOf(service).size > 1 ? 'ramps' : undefined;
+  const weights = service?.hasDamper ? [...weightsOf(service).values()] : [];
+  return weights.length > 1 && new Set(weights).size === 1 ? 'dampers' : undefined;
 }
 
 function rateOf(observed: ReadonlyMap<string, ObservedRealServer>): number {
@@ -197,13 +218,14 @@ function withWeights(
 ): DesiredVirtualService {
   if (ramped === undefined) return service;
   const realServers = new Map(service.realServers);
+  const lowered = service.hasDamper ? ({ isDamped: true } as const) : ({ isRamping: true } as const);
   for (const [key, server] of realServers) {
     const weight = ramped.weights.get(key) ?? 0;
     if (weight === server.config.weight) continue;
     realServers.set(key, {
       ...server,
       config: { ...server.config, weight },
-      ...(weight < server.config.weight * ramped.scale && { isRamping: true }),
+      ...(weight < Math.round(server.config.weight * ramped.scale) && lowered),
     });
   }
   return { ...service, realServers };

@@ -37,13 +37,14 @@ export class RoundLog {
     logger.debug('reconcile round', { causes, changes: plan.changes.length, drains: plan.drains.length });
     for (const { key, is: service } of listEdits(before, desired.services)) {
       if (service === undefined) continue;
-      const servers = [...service.realServers].map(([name, { config, intent, isRamping, isSorry }]) => {
+      const servers = [...service.realServers].map(([name, { config, intent, isSorry, ...server }]) => {
         const isDown = health.memory.services.get(key)?.servers.get(name)?.isUp === false;
         const states = [
           isSorry && 'backup',
           isDown && 'down',
           intent !== 'Serving' && 'drained',
-          isRamping && 'in its ramp',
+          server.isRamping && 'in its ramp',
+          server.isDamped && 'has a backlog',
         ];
         return [`${name} weight ${config.weight}`, ...states.filter(Boolean)].join(', ');
       });

@@ -177,6 +177,7 @@ function explainWeight(
   if (desired.lastResort !== undefined)
     return serving('LastResort', 'it is used only while no other is left');
   const { upSinceMs = -Infinity } = health ?? {};
+  if (desired.isDamped) return serving('Backlog', 'its weight is lower because connections pile up on it');
   if (desired.isRamping) return serving('SlowStart', 'its weight is lower while it lacks connections');
   if (
     upSinceMs + (service?.base.policy.slowStartMs ?? -Infinity) >

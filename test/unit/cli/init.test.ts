@@ -45,6 +45,13 @@ describe('init', () => {
       assert.deepEqual(await validate(folder), []);
     });
 
+  it('writes the scheduler wrr, and says when to choose wlc', async () => {
+    using temporary = temporaryFolder();
+    await init(temporary.path, '192.0.2.10:80 198.51.100.11');
+    const text = readFileSync(path.join(temporary.path, 'manifests/web.yaml'), 'utf8');
+    assert.match(text, /^ {2}#.*long-lived.*wlc\n {2}scheduler: wrr$/m);
+  });
+
   it('checks port 443 with TLS', async () => {
     using temporary = temporaryFolder();
     await init(temporary.path, '192.0.2.10:443 198.51.100.11:8443 --check-path /healthz');

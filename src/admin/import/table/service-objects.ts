@@ -34,6 +34,8 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
     portGrouping: service.isGrouped === true ? 'Together' : undefined,
     scheduler: service.scheduler,
     schedulerFlags: unless(service.schedulerFlags, []),
+    // The source gives each server exactly its share, so the damper of wrr is turned off.
+    slowStart: service.scheduler === 'wrr' ? { durationSeconds: 0 } : undefined,
     forwarding: { ...forwarding, sourceNAT: service.sourceNat },
     persistence: persistence && {
       timeoutSeconds: persistence.timeoutSeconds,

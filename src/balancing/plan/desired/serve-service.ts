@@ -1,5 +1,6 @@
 import { ipFamily, type IpAddress } from '#base';
 import {
+  hasAdvisedWeights,
   isIntercepting,
   objectRefOf,
   warnOfAnnotations,
@@ -53,11 +54,12 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   // A group that `limitServerEntries` has cut has its slices already.
   const slices =
     hasSlices || input.slices.length > 0 ? input.slices : staticSlices(realServers, template.resource.spec);
+  const damper = allowsDamper(input) && { hasDamper: true as const };
   const draft = {
     ...template,
     services: template.services.map((part) => ({
       ...part,
-      service: { ...part.service, realServers: new Map(part.service.realServers) },
+      service: { ...part.service, ...damper, realServers: new Map(part.service.realServers) },
     })),
   };
   const refusals = new RejectionList();
@@ -107,6 +109,13 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
     packetRules,
     needs: computeForwardingNeeds(draft, { hasSourceNat, hasRelayedPorts }),
   };
+}
+
+/** The damper must not change shares that are promised: to groups, to rejected clients, and to a Gateway's backends. */
+function allowsDamper({ draft, realServers }: ServiceGroup): boolean {
+  const { spec } = draft.resource;
+  if (spec.scheduler !== 'wrr' || spec.slowStart || spec.persistence || hasAdvisedWeights(spec)) return false;
+  return !realServers.some((rs) => rs.spec.weightOf === 'Group' || rs.spec.refuse || isGenerated(rs));
 }
 
 /** Whether one IPVS service for all ports would send clients to the wrong port of a real server. */

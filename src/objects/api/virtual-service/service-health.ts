@@ -94,7 +94,8 @@ export const serviceHealthFields = {
     .optional()
     .describe(
       'Raises the weight of new and recovered real servers over a fixed time. It replaces the ramp that wlc, twos ' +
-        'and load-based weights have by default. Supported by the schedulers ' +
+        'and load-based weights have by default, and turns off the damper of wrr, which sends less to a server with a ' +
+        'backlog. Supported by the schedulers ' +
         `${listSchedulersWithout(slowStartObstacles)}.`,
     ),
 } as const;

@@ -19,6 +19,7 @@ describe('import ipvsadm', () => {
         addresses: [{ ip: '192.0.2.10' }],
         ports: [{ port: 80 }],
         scheduler: 'wrr',
+        slowStart: { durationSeconds: 0 },
         forwarding: { method: 'NAT' },
         persistence: { timeoutSeconds: 600, ipv4PrefixLength: 24 },
       },

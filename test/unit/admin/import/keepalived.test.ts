@@ -72,6 +72,8 @@ spec:
     - name: https
       port: 443
   scheduler: wrr
+  slowStart:
+    durationSeconds: 0
   forwarding:
     method: NAT
   healthCheck:

@@ -4,7 +4,7 @@ import { clientKinds } from '../../../../bench/everyday/application.ts';
 import { computeFigures } from '../../../../bench/everyday/figures.ts';
 import { runOnModel } from '../../../../bench/everyday/model.ts';
 import { resize, situations } from '../../../../bench/everyday/situations.ts';
-import { readReadmeSpec, runAtRandom } from '../../../../bench/everyday/trials.ts';
+import { readWeightedSpec, runAtRandom } from '../../../../bench/everyday/trials.ts';
 import { createRandom } from '../../../../bench/weights/random.ts';
 import { Feed } from './feed.ts';
 
@@ -20,7 +20,7 @@ describe('beside idle connections', () => {
   for (const [name, situation] of Object.entries(cases))
     for (const scheduler of ['wlc', 'wrr'])
       it(`equal pods keep equal weights, and clients wait less than by chance: ${name}, ${scheduler}`, async () => {
-        const trial = { situation, clients: clientKinds.mixed, spec: { ...readReadmeSpec(), scheduler } };
+        const trial = { situation, clients: clientKinds.mixed, spec: readWeightedSpec(scheduler) };
         const { spread, p99Ms } = computeFigures(await runOnModel(trial));
         // The weights of wrr move in steps of a tenth.
         assert.ok(spread <= (scheduler === 'wrr' ? 1.25 : 1.15), `${spread}`);
@@ -36,7 +36,7 @@ describe('beside idle connections', () => {
 describe('with little load, equal pods keep equal weights', () => {
   async function expectEqual(size, scheduler: string, seed: number) {
     const situation = { ...resize('steady', size), seconds: 10 };
-    const trial = { situation, clients: clientKinds.mixed, spec: { ...readReadmeSpec(), scheduler }, seed };
+    const trial = { situation, clients: clientKinds.mixed, spec: readWeightedSpec(scheduler), seed };
     const { spread } = computeFigures(await runOnModel(trial));
     assert.ok(spread <= (scheduler === 'wrr' ? 1.25 : 1.15), `${spread} for ${JSON.stringify(size)}`);
   }
@@ -73,7 +73,7 @@ describe('with slow requests beside many idle connections, equal pods keep equal
     it(`when ${name}`, async () => {
       const size = { pods: Array.from({ length: pods }, () => ({})), perSecond, requestMs, ioMs, idle };
       const situation = { ...size, seconds: 180 };
-      const trial = { situation, clients: clientKinds.mixed, spec: readReadmeSpec(), seed };
+      const trial = { situation, clients: clientKinds.mixed, spec: readWeightedSpec(), seed };
       const { spread } = computeFigures(await runOnModel(trial));
       assert.ok(spread <= 1.15, `${spread}`);
     });

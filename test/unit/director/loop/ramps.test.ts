@@ -157,12 +157,11 @@ describe('the default ramp', () => {
     assert.ok(site.servers[2].open >= 10, `${site.servers[2].open}`);
   });
 
-  for (const scheduler of ['wrr', 'sed'])
-    it(`leaves ${scheduler} alone`, async () => {
-      const site = await busy(equal(2), { spec: { scheduler }, seconds: 20 });
-      await site.run(equal(3), 1);
-      assert.deepEqual([site.kernel.weights, site.kernel.reads], [equal(3), 0]);
-    });
+  it('leaves sed alone', async () => {
+    const site = await busy(equal(2), { spec: { scheduler: 'sed' }, seconds: 20 });
+    await site.run(equal(3), 1);
+    assert.deepEqual([site.kernel.weights, site.kernel.reads], [equal(3), 0]);
+  });
 
   it('is no change for plan, which still shows an edit, and drift in an idle service', () => {
     const declare = (...weights) =>

@@ -1786,8 +1786,9 @@ spec:
                   format: int32
                 slowStart:
                   description: Raises the weight of new and recovered real servers over a fixed time. It replaces the ramp that
-                    wlc, twos and load-based weights have by default. Supported by the schedulers wrr, wlc,
-                    lblc, lblcr, sed, nq and twos.
+                    wlc, twos and load-based weights have by default, and turns off the damper of wrr, which
+                    sends less to a server with a backlog. Supported by the schedulers wrr, wlc, lblc, lblcr,
+                    sed, nq and twos.
                   type: object
                   properties:
                     durationSeconds:
