@@ -1,5 +1,5 @@
 /**
- * Latency at the client on the real cluster: the README's objects and weights from Prometheus, beside fixed weights from
+ * Latency at the client on the real cluster: weights from metrics.k8s.io and from Prometheus, beside fixed weights from
  * the true capacities, the defaults and kube-proxy. Each has pods of its own, and the same arrivals.
  */
 import path from 'node:path';

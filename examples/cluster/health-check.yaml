@@ -14,7 +14,7 @@ spec:
   ports:
     - name: https
       port: 443
-  scheduler: wlc
+  scheduler: wrr
   healthCheck:
     https:
       path: /healthz

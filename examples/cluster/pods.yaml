@@ -13,7 +13,7 @@ spec:
       port: 80
     - name: https
       port: 443
-  scheduler: wlc
+  scheduler: wrr
   # NAT is the default. Pods get SNAT so that their responses return through the director, and they see the director
   # as their client. If the director is the gateway of the pods, set sourceNAT: false.
   forwarding:

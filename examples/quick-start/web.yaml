@@ -6,8 +6,10 @@ spec:
   # With recommended.yaml, the pods take turns. For long-lived connections, add:
   # scheduler: wlc
   forwarding: { method: NAT } # examples/forwarding has the other methods
-  healthCheck: { http: { path: / } }
-  # For weights that follow the pods' CPU usage in metrics-server, add:
+  healthCheck:
+    http: { path: / }
+    flapDamping: false # a pod returns as soon as it passes
+  # Weights follow the pods' backlogs. To follow their CPU usage instead, add:
   # weightPolicy: { type: CapacityEstimate }
 ---
 apiVersion: networking.lvs-operator.io/v1alpha1

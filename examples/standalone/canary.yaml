@@ -13,6 +13,8 @@ spec:
       port: 443
   # With wrr, the split is exact. Least-connection schedulers would balance open connections instead.
   scheduler: wrr
+  # Keep it exact at equal weights too, where wrr would otherwise send less to a server with a backlog.
+  slowStart: { durationSeconds: 0 }
 ---
 apiVersion: networking.lvs-operator.io/v1alpha1
 kind: RealServer

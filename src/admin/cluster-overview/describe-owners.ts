@@ -171,7 +171,7 @@ function withoutClass(
     .map(({ name }) => name);
   const remedy =
     ours.length === 0
-      ? 'Run "helm upgrade": the chart creates its GatewayClass only if the CRDs of the Gateway API are installed. Without Helm, create the class.'
+      ? 'Run "helm upgrade --reset-then-reuse-values": the chart creates its GatewayClass only if the CRDs of the Gateway API are installed. Without Helm, create the class.'
       : `Set gatewayClassName to ${ours.join(' or ')}, or create the GatewayClass.`;
   return { service, problems: problems.map((problem) => ({ ...problem, remedy })) };
 }

@@ -170,7 +170,7 @@ async function askProcess(
     return { why: `the process at ${file} is not a controller or a standalone director of this version` };
   const { explanation } = answer;
   if (explanation === undefined && answer.isDirector === true) {
-    const why = `the director computes no weights for ${key}: it is not served, or has the weights of the manifests; see "lvs-operator status"`;
+    const why = `the director computes no weights for ${key}: it is not served, or has no weightPolicy; see "lvs-operator status"`;
     return { why, isFinal: true };
   }
   if (explanation === undefined)

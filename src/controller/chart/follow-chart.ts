@@ -168,6 +168,6 @@ function readChartObjects({ metadata, data }: KubeObject): ChartObjects {
     // The remedy is the same for any damage.
   }
   const subject = objectKey(metadata);
-  const message = `objects.json in ConfigMap ${subject} is damaged. Delete the ConfigMap, and run "helm upgrade".`;
+  const message = `objects.json in ConfigMap ${subject} is damaged. Delete the ConfigMap, and run "helm upgrade --reset-then-reuse-values".`;
   throw new LvsError('LVS_KUBE_MALFORMED', message, { subject });
 }

@@ -100,7 +100,7 @@ function describeService(name: BurnerService): object[] {
       apiVersion: 'networking.lvs-operator.io/v1alpha1',
       kind: 'BalancingPolicy',
       metadata,
-      spec: { weightPolicy: weightPolicyOf(name) },
+      spec: { scheduler: 'wlc', weightPolicy: weightPolicyOf(name) },
     },
     {
       apiVersion: 'v1',
@@ -124,7 +124,8 @@ function describeOwnObjects(name: BurnerService): object[] {
   const spec = {
     addresses: [{ ip: burnerServices[name] }],
     ports: [{ port: 80 }],
-    ...(name === 'readme' && readme?.toJS().spec),
+    ...(name === 'readme' && { ...readme?.toJS().spec, weightPolicy: { type: 'CapacityEstimate' } }),
+    scheduler: 'wlc',
   };
   const select = (suffix: string, more: object, weight?: number): object => ({
     apiVersion,

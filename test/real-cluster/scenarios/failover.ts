@@ -25,7 +25,7 @@ export async function openConnections(
   test: TestContext,
   ways: readonly Way[],
 ): Promise<Traffic[]> {
-  // With wlc, connections that stay open alternate between the pods.
+  // With wrr and wlc, connections that stay open alternate between the pods.
   const flows = ways.map((way) => startTraffic(cluster, test, way, { connections: 6 }));
   await Promise.all(flows.map((traffic) => traffic.flows(6)));
   for (const traffic of flows)

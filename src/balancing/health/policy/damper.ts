@@ -6,10 +6,12 @@ import type { RampedWeights, Weights } from './ramp.ts';
 const fullLevel = 10;
 /** A new server first fills up with its usual requests, and a few readings do not show how far a count swings. */
 const [keptReadings, skippedReadings, fewReadings] = [20, 2, 5];
-/** Neither so many connections nor this part of the idle ones, which come and go, is ever a backlog. */
-const [minTolerance, idleDrift] = [3.5, 0.03];
+/** So many connections are no backlog, nor is this part of the fullest server's idle ones, which may move to another. */
+const [minTolerance, idleDrift] = [3.5, 0.05];
 /** A server keeps at least this part of its weight once its backlog is gone, and regains so much in each step. */
 const [minFactor, recovery] = [0.2, 0.01];
+/** No server gets more than this multiple of its share, because counts cannot tell a quick one from a failing one. */
+const maxGain = 1.5;
 
 /**
  * The damper of a service under `wrr`, which takes a reading about once a second. Among servers of equal weight, one
@@ -48,9 +50,7 @@ export class Damper {
       const factor = isLongLived ? 1 : (this.#factors.get(name) ?? 1);
       return Math.min(1, Math.max(minFactor, factor * Math.sqrt(part) + recovery));
     });
-    const shares = mapValues(tolerable, (part, name) => part * (this.#factors.get(name) ?? 1));
-    const highest = Math.max(...shares.values());
-    const levels = mapValues(shares, (share) => Math.max(1, Math.round((fullLevel * share) / highest)));
+    const levels = toLevels(mapValues(tolerable, (part, name) => part * (this.#factors.get(name) ?? 1)));
     // Each change restarts the round of `wrr`, so the last servers would get nothing if changes came sooner.
     const hasHadRound = Math.abs(sum('total') - this.#totalAtChange) >= all.length;
     const mayChange = hasHadRound || hasNewServer || levels.size < this.#levels.size || !isLowered(levels);
@@ -75,13 +75,14 @@ export class Damper {
       [...servers.values()].map((server) => server[key]).sort((a, b) => a - b);
     const [backlogs, lower, upper] = [sort('backlog'), (servers.size - 1) >> 1, servers.size >> 1];
     const usualBacklog = ((backlogs[lower] ?? 0) + (backlogs[upper] ?? 0)) / 2;
-    const tolerance = Math.max(minTolerance, 1.25 * usualBacklog + (sort('fall')[lower] ?? 0) / 2);
-    const [lowestFloor = 0] = sort('floor');
+    const floors = sort('floor');
+    const [lowestFloor, drift] = [floors[0] ?? 0, idleDrift * (floors.at(-1) ?? 0)];
+    const tolerance = Math.max(minTolerance, drift, 1.25 * usualBacklog + (sort('fall')[lower] ?? 0) / 2);
     return mapValues(servers, ({ floor, fall, backlog }) => {
       // n requests in flight swing by about 3√n. The usual fall does not show that if most servers fail fast.
       const seenSwing = Math.min(fall, 3 * Math.sqrt(floor - lowestFloor));
       const swing = this.#readingsSinceJoin > fewReadings ? seenSwing : 3 * Math.sqrt(floor);
-      return Math.min(1, (tolerance + Math.max(swing, idleDrift * floor)) / (backlog + 1));
+      return Math.min(1, (tolerance + swing) / (backlog + 1));
     });
   }
 }
@@ -91,6 +92,15 @@ function deepestFall(counts: readonly number[]): number {
   let [peak, fall] = [0, 0];
   for (const count of counts) [peak, fall] = [Math.max(peak, count), Math.max(fall, peak - count)];
   return fall;
+}
+
+function toLevels(shares: ReadonlyMap<string, number>): Weights {
+  const highest = Math.max(...shares.values());
+  for (let lowest = 1; ; lowest++) {
+    const levels = mapValues(shares, (share) => Math.max(lowest, Math.round((fullLevel * share) / highest)));
+    const sum = [...levels.values()].reduce((sum, level) => sum + level, 0);
+    if (fullLevel * levels.size <= maxGain * sum) return levels;
+  }
 }
 
 function isLowered(levels: Weights): boolean {

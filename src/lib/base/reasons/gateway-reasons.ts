@@ -146,7 +146,7 @@ export const gatewayReasons = [
         ['ClassNotFound'],
         'The class does not exist.',
         'Correct gatewayClassName, or create the GatewayClass. If the Gateway API was installed after the ' +
-          'chart, run "helm upgrade".',
+          'chart, run "helm upgrade --reset-then-reuse-values".',
       ],
       [
         ['IngressClosed', 'PathClosed', 'HostClosed'],

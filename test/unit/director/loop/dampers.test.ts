@@ -45,6 +45,10 @@ describe('a server that hangs', () => {
       assert.deepEqual(await run(kernel, desired, 100, { hangs: false }), Array(3).fill(weight));
     });
 
+  it('leaves the other of two servers no more than 1.5 times its share, since that one may fail at once', async () => {
+    assert.deepEqual(await run(new ModelKernel('wrr'), declare({}, [{}, {}]), 15), [40, 100]);
+  });
+
   const group = { weightOf: 'Group' };
   const ofGateway = [1, 2, 3].map((at) => ({
     name: `a.gateway.p.${at}`,
@@ -145,6 +149,14 @@ describe('servers that fail at once get no more than their share', () => {
       const { failed } = computeFigures(await runOnModel({ situation, clients, spec: wrr }));
       assert.ok(failed <= (1.05 * failing) / pods, `${failed}`);
     });
+});
+
+it('an empty server that collects idle connections keeps its share', async () => {
+  for (const name of ['restart-4000-idle', 'rollout-2000-idle']) {
+    const trial = { situation: situations[name], clients: clientKinds.mixed, spec: wrr, seed: 2 };
+    const { peak } = computeFigures(await runOnModel(trial));
+    assert.ok(peak <= 1.15, `in ${name}, a server gets ${peak} times its share`);
+  }
 });
 
 describe('a new installation meets the targets of the benchmark', () => {
