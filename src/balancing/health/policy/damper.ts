@@ -99,7 +99,7 @@ function toLevels(shares: ReadonlyMap<string, number>): Weights {
   for (let lowest = 1; ; lowest++) {
     const levels = mapValues(shares, (share) => Math.max(lowest, Math.round((fullLevel * share) / highest)));
     const sum = [...levels.values()].reduce((sum, level) => sum + level, 0);
-    if (fullLevel * levels.size <= maxGain * sum) return levels;
+    if (lowest === fullLevel || fullLevel * levels.size <= maxGain * sum) return levels;
   }
 }
 

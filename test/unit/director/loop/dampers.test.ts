@@ -54,18 +54,18 @@ describe('a server that hangs', () => {
     name: `a.gateway.p.${at}`,
     virtualServiceRef: { name: 'a.gateway', port: 'p' },
   }));
-  for (const [what, desired] of [
-    ['unequal weights', declare({}, [{}, {}, { weight: 50 }])],
-    ['groups', declare({}, [group, group, group])],
-    ['a share of rejected clients', declare({}, [{}, {}, { addresses: undefined, refuse: {} }])],
-    ['persistence', declare({ persistence: {} })],
-    ['a weight policy', declare({ weightPolicy: { type: 'InFlight' } })],
-    ['slowStart 0', declare({ slowStart: { durationSeconds: 0 } })],
-    ['slowStart 30', declare({ slowStart: { durationSeconds: 30 } })],
-    ['rr', declare({ scheduler: 'rr' })],
-    ['a Gateway', declare({ ports: [{ name: 'p', port: 80 }] }, ofGateway, 'a.gateway')],
-  ])
-    it(`keeps its share, and is not even read, with ${String(what)}`, async () => {
+  for (const [what, desired] of Object.entries({
+    'unequal weights': declare({}, [{}, {}, { weight: 50 }]),
+    groups: declare({}, [group, group, group]),
+    'a share of rejected clients': declare({}, [{}, {}, { addresses: undefined, refuse: {} }]),
+    persistence: declare({ persistence: {} }),
+    'a weight policy': declare({ weightPolicy: { type: 'InFlight' } }),
+    'slowStart 0': declare({ slowStart: { durationSeconds: 0 } }),
+    'slowStart 30': declare({ slowStart: { durationSeconds: 30 } }),
+    rr: declare({ scheduler: 'rr' }),
+    'a Gateway': declare({ ports: [{ name: 'p', port: 80 }] }, ofGateway, 'a.gateway'),
+  }))
+    it(`keeps its share, and is not even read, with ${what}`, async () => {
       const kernel = new ModelKernel('wrr');
       const written = await run(kernel, desired, 1);
       assert.equal(written.length, 3);
