@@ -106,7 +106,7 @@ onRealServer(
         'frontend',
         '192.0.2.64,2001:db8:0:64::',
         '80,443/TCP',
-        'wlc',
+        'wrr',
         'NAT',
         '2/3',
         'True',
