@@ -13,8 +13,12 @@ test('a hung server gets fewer connections, also after a restart and a failover,
   const [sockets, ofHung, watch] = [new LabSockets(), new LabSockets(), new AddressWatch(network)];
   const eyes = new Map(network.directors.map((host) => [host, new Eyes(host)]));
   const [hung, ...sound] = network.realServers;
-  await hang(ofHung, hung);
-  for (const host of sound) await sockets.serve(host, 'TCP', 80);
+  // Each service has its own target port. Otherwise a source port that the client uses for two VIPs takes an extra turn.
+  const targetPorts = [80, 81, 82];
+  for (const port of targetPorts) {
+    await hang(ofHung, hung, port);
+    for (const host of sound) await sockets.serve(host, 'TCP', port);
+  }
   const specs = {
     damped: { scheduler: 'wrr' },
     off: { scheduler: 'wrr', slowStart: { durationSeconds: 0 } },
@@ -22,7 +26,10 @@ test('a hung server gets fewer connections, also after a restart and a failover,
   };
   const rips = network.realServers.map(({ rip4 }) => rip4);
   const objects = Object.entries(specs).flatMap(([name, spec], index) => [
-    virtualService(name, network.vip4(index), spec),
+    virtualService(name, network.vip4(index), {
+      ...spec,
+      ports: [{ name: 'http', port: 80, targetPort: targetPorts[index] }],
+    }),
     realServer(name, rips),
   ]);
   const pair = await startPair(network, { 'all.yaml': file(labPool, ...objects) });

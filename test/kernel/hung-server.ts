@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LabHost } from '../lab/host.ts';
 import type { LabSockets } from '../lab/sockets.ts';
 
-/** Accepts connections on port 80, and never responds. */
-export async function hang(sockets: LabSockets, host: LabHost): Promise<void> {
-  await sockets.serve(host, 'TCP', 80, { onConnection: (socket) => void socket.resume() });
+/** Accepts connections, and never responds. */
+export async function hang(sockets: LabSockets, host: LabHost, port = 80): Promise<void> {
+  await sockets.serve(host, 'TCP', port, { onConnection: (socket) => void socket.resume() });
 }
 
 /** Opens 15 connections a second, whose clients give up after four seconds. @returns the part that got no response */
