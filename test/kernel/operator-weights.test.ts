@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { realServerType } from '#cluster';
+import { realServerType, virtualServiceType } from '#cluster';
 import type { LabLoad, LoadCounts } from '../lab/load.ts';
 import { until } from '../support/until.ts';
 import { sleep } from './director-eyes.ts';
@@ -18,6 +18,8 @@ let load: LabLoad;
 before(async () => {
   rig = await WeightsRig.start([slowMs, fastMs, fastMs]);
   await rig.applyWeb('wrr');
+  // The control needs exact shares, so the damper is off.
+  await rig.cluster.objects.patch(virtualServiceType, 'web', { spec: { slowStart: { durationSeconds: 0 } } });
   load = await rig.startLoad(perSecond);
 });
 

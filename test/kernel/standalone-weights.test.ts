@@ -28,7 +28,7 @@ describe('weights follow the load on a standalone director', () => {
   let rips: string[];
   let withEqualWeights: LoadCounts;
 
-  const manifest = (weightPolicy: object, first: object = {}): string =>
+  const manifest = (weightPolicy, first: object = {}): string =>
     file(
       labPool,
       virtualService('web', vip, {
@@ -36,6 +36,8 @@ describe('weights follow the load on a standalone director', () => {
         forwarding: { method: 'DR' },
         healthCheck: { tcp: {} },
         weightPolicy,
+        // The control needs exact shares, so it has no damper.
+        ...(weightPolicy.type === 'Static' && { slowStart: { durationSeconds: 0 } }),
       }),
       realServer('web', rips.slice(0, 1), first),
       realServer('web', rips.slice(1)),
