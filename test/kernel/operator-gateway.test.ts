@@ -208,9 +208,12 @@ it('no connection is lost while backends and weights change', async () => {
   let isOver = false;
   const seen: Record<string, number> = {};
   const traffic = (async () => {
-    while (!isOver)
+    while (!isOver) {
       for (const [server, count] of Object.entries(await ask('changing', 10)))
         seen[server] = (seen[server] ?? 0) + count;
+      // Without a pause, a fast machine fills the lab's conntrack table, which holds 8,192 connections.
+      await sleep(50);
+    }
   })();
   await route('changing', [backend('two')]);
   await untilReached('changing', 'server2', 'server3');

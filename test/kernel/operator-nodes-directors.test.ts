@@ -62,11 +62,13 @@ it('open connections go on at a director that does not know them, with the sched
   await rig.annotate({ 'networking.lvs-operator.io/scheduler': 'mh' });
   await leadTo(first);
   await rig.untilScheduled('mh');
+  // The first director never sees a moved connection end, so its source port must not be used again.
+  let fromPort = 20_000;
   const moveAll = async () => {
     await leadTo(first);
     const held = await Promise.all(
       Array.from({ length: 60 }, (_, index) =>
-        rig.sockets.hold(client, index % 2 === 0 ? rig.vip : rig.vip6, 80),
+        rig.sockets.hold(client, index % 2 === 0 ? rig.vip : rig.vip6, 80, { fromPort: fromPort++ }),
       ),
     );
     assert.equal(new Set(held.map(({ server }) => server)).size, 3, 'all pods have some of them');
