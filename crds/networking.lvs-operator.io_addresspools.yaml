@@ -193,9 +193,9 @@ spec:
                   maximum: 2592000
                   format: int32
                 announce:
-                  description: "How the VIPs are announced to the network. Set one of l2, routed and none. If omitted, the first
-                    director in the subnet binds and announces them, and there is no failover. Related in
-                    MetalLB: ipAddressPools."
+                  description: "How the VIPs are announced to the network. Set one of l2, routed, node and none. If omitted, the
+                    first director in the subnet binds and announces them, and there is no failover. Related
+                    in MetalLB: ipAddressPools."
                   type: object
                   properties:
                     l2:
@@ -344,6 +344,29 @@ spec:
                             site with the same address gets the clients. A sorry server counts as working.
                             Default: false, so at least one director keeps the VIP."
                           type: boolean
+                    node:
+                      description: Serves on a director's own address, which must be in the status of its Node. Services share it by
+                        port, and there is no failover. The pool has at most one address of each family.
+                        Requires a cluster.
+                      type: object
+                      properties:
+                        ports:
+                          description: Ports that services may take on the address, with any protocol. Control ports, such as 22, are
+                            not allowed. From 1 to 64 entries.
+                          type: array
+                          minItems: 1
+                          maxItems: 64
+                          items:
+                            type: integer
+                            minimum: 1
+                            maximum: 65535
+                            format: int32
+                            x-kubernetes-validations:
+                              - rule: "!(self in [22, 2379, 2380, 6443, 9441, 10248, 10249, 10250, 10255, 10256, 10257, 10258, 10259])"
+                                message: is a control port of the host or cluster; remove it
+                          x-kubernetes-list-type: set
+                      required:
+                        - ports
                     none:
                       description: Another program, such as keepalived or the network configuration, assigns the addresses to the
                         directors. Directors do not add, announce or remove them, and do not filter their
@@ -351,8 +374,9 @@ spec:
                         these addresses.
                       type: object
                   x-kubernetes-validations:
-                    - rule: "(has(self.l2) ? 1 : 0) + (has(self.routed) ? 1 : 0) + (has(self.none) ? 1 : 0) <= 1"
-                      message: has more than one of l2, routed, none; keep one of them
+                    - rule: "(has(self.l2) ? 1 : 0) + (has(self.routed) ? 1 : 0) + (has(self.node) ? 1 : 0) + (has(self.none) ? 1 :
+                        0) <= 1"
+                      message: has more than one of l2, routed, node, none; keep one of them
                 realServerCIDRs:
                   description: CIDRs in which the allowed namespaces may have static RealServer addresses. If empty, static
                     addresses are rejected. At most 256 entries.
@@ -448,12 +472,19 @@ spec:
                     - networks
                     - ports
               x-kubernetes-validations:
-                - rule: "!has(self.floatingAddresses) || !has(self.announce) || !has(self.announce.none)"
-                  message: needs directors to hold the addresses, but announce.none is set; remove one of them
+                - rule: "!has(self.floatingAddresses) || !has(self.announce) || !has(self.announce.none) &&
+                    !has(self.announce.node)"
+                  message: needs directors to hold the addresses, but announce.none or node is set; remove one of them
                   fieldPath: .floatingAddresses
-                - rule: "!has(self.otherPorts) || self.otherPorts == 'Host' || !has(self.announce) || !has(self.announce.none)"
-                  message: cannot be Reject, because directors filter no ports with announce.none
+                - rule: "!has(self.otherPorts) || self.otherPorts == 'Host' || !has(self.announce) || !has(self.announce.none)
+                    && !has(self.announce.node)"
+                  message: cannot be Reject, because directors filter no ports with announce.none or node
                   fieldPath: .otherPorts
+                - rule: "!has(self.announce) || !has(self.announce.node) || self.addresses.all(a,
+                    a.matches('^([0-9.]+(/32)?|[^/-]*:[^/-]*(/128)?)$')) && (self.addresses.size() < 2 ||
+                    self.addresses.size() == 2 && self.addresses.exists_one(a, a.contains(':')))"
+                  message: must be single addresses with announce.node, and at most one of each IP family
+                  fieldPath: .addresses
                 - rule: "!has(self.allowedControlPorts) || (!has(self.namespaceSelector) && !('*' in self.namespaces))"
                   message: cannot be given to "*" or a namespaceSelector; use a pool that names the namespaces
                   fieldPath: .allowedControlPorts

@@ -1,12 +1,13 @@
 import {
   healthCheckTypeOf,
+  listNodeAddresses,
   virtualServiceKeyOf,
   type RealServerResource,
   type RealServerSliceResource,
   type VirtualServiceResource,
 } from '#api';
 import { memoizeWith, objectKey, type ObjectKey } from '#base';
-import type { RealServerSummary } from '#plan';
+import { findNodeOf, type RealServerSummary } from '#plan';
 import {
   addPoolWarnings,
   describePools,
@@ -29,6 +30,7 @@ import {
 import { compareVersions } from './directors/live-directors.ts';
 import {
   DirectorFleet,
+  fleetOfNodes,
   workingDirectors,
   type NeededVersions,
   type Programming,
@@ -75,6 +77,7 @@ export function decide(
   const routedPools = new Set(
     view.addressPools.flatMap(({ entry, specOnly }) => (specOnly.spec.announce?.routed ? entry.key : [])),
   );
+  const ofNodes = listNodeAddresses(view.addressPools.map(({ specOnly }) => specOnly));
   const inUse = reportsByAddress(
     workingDirectors(view.directors, absent),
     view.addressPools.map(({ specOnly }) => specOnly),
@@ -101,23 +104,30 @@ export function decide(
       const pool = allocations.addresses[one.ip]?.lastPool?.name;
       return pool === undefined ? one : { ...one, pool };
     });
-    const paths = findClientPaths(fleet.reporting, addresses ?? [], routedPools);
+    const vips = addresses?.filter(({ ip }) => !ofNodes.includes(ip)) ?? [];
+    const nodes =
+      addresses?.flatMap(
+        ({ ip }) => (ofNodes.includes(ip) && findNodeOf(ip, view.facts.cluster?.nodes)) || [],
+      ) ?? [];
+    const own = nodes.length === 0 ? fleet : fleetOfNodes(nodes, view.directors, absent);
+    // The directors of its nodes speak for all addresses of a service, since it is not Ready without them.
+    const paths = findClientPaths(own.reporting, own === fleet ? vips : [], routedPools);
     virtualServices.set(key, {
       uid,
       generation: object.metadata.generation,
       ...service,
       check: describeChecks(object, behind.get(key) ?? []),
       weightPolicy: object.spec.weightPolicy?.type ?? 'Static',
-      programming: fleet.ask({
+      programming: own.ask({
         object: `VirtualService ${key}`,
         needed,
         wasProgrammed,
         paths,
-        addresses,
+        addresses: vips,
         hasNetworks: assignment?.intercept !== undefined,
       }),
       addressesInUse: assignment?.addresses.flatMap(({ ip }) => inUse.get(ip) ?? []) ?? [],
-      ...sumUpReports(fleet.reporting, key, paths),
+      ...sumUpReports(own.reporting, key, paths),
     });
   }
   return {

@@ -2,6 +2,7 @@
 import {
   apiVersion,
   formatObjectRef,
+  listNodeAddresses,
   objectRefOf,
   parseResource,
   requestedAddresses,
@@ -25,6 +26,7 @@ import {
   type Severity,
 } from '#manifests';
 import {
+  compilePools,
   computeDesiredState,
   listChecksOfSeveralPorts,
   listMixedFamilies,
@@ -32,7 +34,7 @@ import {
   type ServicePods,
 } from '#plan';
 import { judgeIngresses, type IngressVerdict } from './gateways/ingress-verdicts.ts';
-import { isOurService, objectsOf } from './services/service-objects.ts';
+import { isOnNode, isOurService, objectsOf } from './services/service-objects.ts';
 import { strayAnnotations } from './services/annotations.ts';
 import { hintAtGroups } from './weights/group-hint.ts';
 
@@ -117,7 +119,8 @@ export function validateForCluster(
       uplinks: [],
       unavailableSchedulers: [],
       reservedCidrs: [],
-      cluster: noCluster,
+      // Only the cluster knows its nodes.
+      cluster: { ...noCluster, nodes: { '': { addresses: listNodeAddresses(resources.addressPools) } } },
     },
     allocations: { addresses: {}, marks: {} },
   });
@@ -159,6 +162,7 @@ export function validateForCluster(
 
 /** Adds the objects that the controller would make of the Services. */
 function addServices(reading: ManifestReading, all: Map<string, Written>, report: Report): void {
+  const pools = compilePools(groupResources(all.values(), []).addressPools.map(admitBySelector), undefined);
   for (const { value, position } of reading.services ?? []) {
     const written = parseService({ ...value, metadata: value['metadata'] ?? {} } as KubeObject);
     const service = withDefaults(written);
@@ -168,7 +172,8 @@ function addServices(reading: ManifestReading, all: Map<string, Written>, report
     const place = { source: { kind: 'Service', namespace, name }, locate: () => position };
     for (const warning of strayAnnotations(service, 'Service'))
       report(place, [], { ...warning, severity: 'warning' });
-    const translated = objectsOf(service);
+    const isLocalOnNode = service.externalTrafficPolicy === 'Local' && isOnNode(service, { pools });
+    const translated = objectsOf(service, undefined, undefined, isLocalOnNode);
     if (translated.kind === 'refused')
       for (const problem of translated.problems) report(place, [], { ...problem, severity: 'error' });
     for (const { type, written: spec } of translated.kind === 'served' ? translated.objects : []) {

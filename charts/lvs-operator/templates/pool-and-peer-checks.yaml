@@ -9,15 +9,24 @@ objects only after Helm has ended. test/chart/schemas.test.ts compares both. */ 
 {{- if eq $value "addressPools" }}
 {{- $ways := list }}
 {{- range $way, $settings := .announce | default dict }}{{ if kindIs "map" $settings }}{{ $ways = append $ways $way }}{{ end }}{{ end }}
+{{- $isOfHost := or (has "none" $ways) (has "node" $ways) }}
 {{- $isOpen := or (kindIs "map" .namespaceSelector) (has "*" (.namespaces | default list)) }}
 {{- $mistakes = dict
-  "announce has more than one of l2, routed and none; keep one of them" (gt (len $ways) 1)
+  "announce has more than one of l2, routed, node and none; keep one of them" (gt (len $ways) 1)
   "default is true, but addresses is empty; add addresses or remove it" (and .default (not .addresses))
-  "floatingAddresses cannot be held with announce.none; remove one of them" (and .floatingAddresses (has "none" $ways))
-  "otherPorts cannot be Reject with announce.none; remove one of them" (and (eq (toString .otherPorts) "Reject") (has "none" $ways))
+  "floatingAddresses cannot be held with announce.none or node; remove one of them" (and .floatingAddresses $isOfHost)
+  "otherPorts cannot be Reject with announce.none or node; remove one of them" (and (eq (toString .otherPorts) "Reject") $isOfHost)
   "allowedControlPorts cannot be given to * or a namespaceSelector; name the namespaces" (and .allowedControlPorts $isOpen)
   "intercept cannot be given to * or a namespaceSelector; name the namespaces" (and .intercept $isOpen)
   "intercept needs a pool without addresses; move it to a pool of its own" (and .intercept .addresses) }}
+{{- if has "node" $ways }}
+{{- $singles := dict }}
+{{- range .addresses }}{{ if regexMatch `^([\d.]+(/32)?|[^/-]*:[^/-]*(/128)?)$` . }}{{ $_ := set $singles (contains ":" . | toString) true }}{{ end }}{{ end }}
+{{- $_ := set $mistakes "addresses must be single addresses with announce.node, and at most one of each IP family" (lt (len $singles) (len (.addresses | default list))) }}
+{{- range .announce.node.ports }}
+{{- $_ := set $mistakes (printf "announce.node.ports has %d, which is a control port of the host or cluster; remove it" (int .)) (has (int .) (list 22 2379 2380 6443 9441 10248 10249 10250 10255 10256 10257 10258 10259)) }}
+{{- end }}
+{{- end }}
 {{- range $index, $one := (.intercept | default dict).ports }}
 {{- $_ := set $mistakes (printf "intercept.ports[%d].endPort must not be less than port" $index) (and .endPort (lt (int .endPort) (int .port))) }}
 {{- end }}

@@ -158,6 +158,8 @@ export {
   type VrrpRole,
 } from './types.ts';
 export { isGenerated } from './real-servers/generated-server.ts';
+export { wasOfNode } from './addresses/kept-addresses.ts';
+export { findNodeOf } from './addresses/node-addresses.ts';
 export { ownerKindAnnotation } from './host/desired-rules.ts';
 export { isServedAnywhere } from './services/scheduled-alike.ts';
 export { staticPorts } from './real-servers/static-slices.ts';

@@ -160,6 +160,8 @@ export interface DirectorFacts {
   readonly servedBefore?: readonly ServedBefore[] | undefined;
   /** The number of real server entries that our services had in that table. @default 0 */
   readonly entriesBefore?: number | undefined;
+  /** The name of this director's Node; undefined in the controller and without a cluster. */
+  readonly nodeName?: string | undefined;
   /** The addresses that the cluster itself uses; undefined without a cluster. */
   readonly cluster?: ClusterFacts | undefined;
 }
@@ -203,6 +205,8 @@ export interface ClusterFacts {
 export interface NodeFacts {
   /** The internal addresses, at which the rest of the cluster reaches the node. */
   readonly addresses: readonly IpAddress[];
+  /** All addresses in its status. @default `addresses` */
+  readonly allAddresses?: readonly IpAddress[] | undefined;
   /** The path to the node's pods, if the node is a director. */
   readonly path?: NodePath | undefined;
   /** Whether the node has the condition NetworkUnavailable. @default false */
@@ -403,6 +407,8 @@ export interface DesiredVirtualService {
   readonly policy: HealthPolicy;
   /** Set if a server with a backlog gets fewer connections while all weights are equal (`allowsDamper`). */
   readonly hasDamper?: true;
+  /** Set if its address is this director's own (`announce.node`), so that no other director can take its clients. */
+  readonly isOnNode?: true;
   readonly ignoredClientFaults?: readonly ClientFault[];
   /** The service only forwards probes to one real server (`addProbeServices`). */
   readonly isForProbes?: true;

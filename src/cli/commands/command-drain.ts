@@ -35,7 +35,7 @@ VirtualService expires. The command warns if a service has no server left. "lvs-
   director NAME    Sets spec.maintenance of the Director. Open connections have
                    no timeout. Shared VIPs fail over, and /readyz returns 503
                    for routers that check it. New clients that still arrive are
-                   rejected.
+                   rejected, except on the node's own address (announce.node).
   director         Does the same for the director on this host that runs from
                    files. It must be running, and stays drained after a reboot.
 

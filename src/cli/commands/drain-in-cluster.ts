@@ -18,7 +18,7 @@ import type { Subject } from '../flags/subject.ts';
 import type { ClusterTarget } from '../flags/view-flags.ts';
 import { awaitDrained, readDirectorDrain } from './await-drained.ts';
 import { describeResult, parseServerAddress, warnOfUnserved } from './drain-server.ts';
-import { ownHostNote, warnBeforeDrain } from './find-successor.ts';
+import { noteNodeAddresses, ownHostNote, warnBeforeDrain } from './find-successor.ts';
 
 interface ClusterDrain {
   readonly target: ClusterTarget;
@@ -70,7 +70,7 @@ async function drainDirector(
   io.out(
     `Director ${name} ${isDrain ? 'drains: it takes no new connections' : 'takes new connections again'}.\n`,
   );
-  if (isDrain) io.out(ownHostNote);
+  if (isDrain) io.out((await noteNodeAddresses(connection, name).catch(() => '')) + ownHostNote);
   if (signal === undefined) return 0;
   const asked = { connection, name, generation: Number(metadata['generation']), signal };
   return awaitDrained(() => readDirectorDrain(asked), { subject: `Director ${name}`, io, signal });

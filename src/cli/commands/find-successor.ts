@@ -1,6 +1,13 @@
-import { readDirectorStatus } from '#api';
+import { listNodeAddresses, readDirectorStatus } from '#api';
 import { lookUpReason } from '#base';
-import { directorType, type ClusterConnection } from '#cluster';
+import {
+  addressPoolType,
+  directorType,
+  nodeType,
+  parseNode,
+  parserOf,
+  type ClusterConnection,
+} from '#cluster';
 import { isKubeError, type KubeObject } from '#kube';
 
 export const noSuccessorWarning =
@@ -48,6 +55,15 @@ export async function warnBeforeDrain(
     lines.slice(0, mostNamed).join('') +
     (lines.length > mostNamed ? '"lvs-operator status" lists more.\n' : '')
   );
+}
+
+/** Says which addresses of its node a drained director goes on serving. @throws if the user may not read them */
+export async function noteNodeAddresses({ client }: ClusterConnection, name: string): Promise<string> {
+  const pools = (await client.listPage(addressPoolType, {}, {})).items as readonly KubeObject[];
+  const listed = listNodeAddresses(pools.map((pool) => parserOf('AddressPool')(pool)));
+  const { addresses } = parseNode(await client.get(nodeType, { name }, {}));
+  const own = addresses.filter((ip) => listed.includes(ip)).join(' and ');
+  return own && `It keeps serving its node's own address ${own}, which no other director can take.\n`;
 }
 
 /** The objects that a director rejects or has no working server for, with the reasons. */

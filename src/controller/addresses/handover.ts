@@ -1,5 +1,5 @@
-import type { AddressHolder, VirtualServiceResource } from '#api';
-import { formatTime, objectKey, type IpAddress, type ObjectKey } from '#base';
+import { requestedAddresses, type AddressHolder, type VirtualServiceResource } from '#api';
+import { formatTime, ipFamily, objectKey, type IpAddress, type ObjectKey } from '#base';
 import { AddressWishes, compareByAge, doPortsOverlap, type AddressRecords } from '#plan';
 import type { StoredObject } from '../stores/cluster-view.ts';
 import type { FirstAddressesInput } from './first-addresses.ts';
@@ -28,8 +28,8 @@ export function handOver(input: FirstAddressesInput): AddressRecords {
     ) ?? [];
   const successors = view.virtualServices
     .flatMap(({ specOnly: resource }) =>
-      (resource.spec.addresses ?? []).flatMap(({ ip }) =>
-        ip !== undefined && predecessors(resource, ip).length > 0 ? { resource, ip } : [],
+      listWanted(resource, input).flatMap((ip) =>
+        predecessors(resource, ip).length > 0 ? { resource, ip } : [],
       ),
     )
     .toSorted((a, b) => compareByAge(a.resource, b.resource));
@@ -48,6 +48,19 @@ export function handOver(input: FirstAddressesInput): AddressRecords {
     changed[ip] = { ...record, holders };
   }
   return Object.keys(changed).length === 0 ? records : { ...records, ...changed };
+}
+
+/** The address of a node counts as named for a VirtualService that has no other of its family. */
+function listWanted(
+  { metadata, spec }: VirtualServiceResource,
+  { pools, owners }: FirstAddressesInput,
+): readonly IpAddress[] {
+  return requestedAddresses(spec).flatMap((request) => {
+    if (request.kind === 'fixed') return request.ip;
+    const ip = pools.chooseNodeAddress(request.family, request.pool, metadata.namespace);
+    const isOther = (own: IpAddress): boolean => own !== ip && ipFamily(own) === request.family;
+    return ip === undefined || owners.grantedTo(objectKey(metadata)).some(isOther) ? [] : ip;
+  });
 }
 
 /**

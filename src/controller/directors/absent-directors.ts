@@ -1,4 +1,4 @@
-import { findObstacle, type DirectorResource } from '#api';
+import { findObstacle, listNodeAddresses, type AddressPoolResource, type DirectorResource } from '#api';
 import { compareText, isEqualJson, harmlessReasons } from '#base';
 import { isDirectorNode, type DirectorPodRecord, type NodeRecord } from '#cluster';
 import type { ReadableStore, StoreEntry } from '#kube';
@@ -24,6 +24,7 @@ export interface DirectorStores extends Readonly<
   Record<ProgrammedKind, Pick<ReadableStore<unknown>, 'changedVersion'>>
 > {
   readonly nodes: Pick<ReadableStore<NodeRecord>, 'values'>;
+  readonly addressPools: Pick<ReadableStore<AddressPoolResource>, 'changedVersion' | 'values'>;
   readonly directors: Pick<ReadableStore<DirectorResource>, 'entry'>;
   /** Undefined if directors do not run as pods. */
   readonly pods: Pick<ReadableStore<DirectorPodRecord>, 'values'> | undefined;
@@ -115,8 +116,10 @@ export class AbsentDirectors {
 
   #see(node: NodeRecord, seen: Seen): Watched | undefined {
     const { entry, nowMs } = seen;
-    // A director in maintenance takes no clients, and nothing waits for it.
-    if (entry !== undefined && isInMaintenance(entry.object)) return undefined;
+    // A director in maintenance takes no clients, and nothing waits for it, except on the address of its node.
+    const isNeeded = (): boolean =>
+      listNodeAddresses(this.#stores.addressPools.values()).some((ip) => node.addresses.includes(ip));
+    if (entry !== undefined && isInMaintenance(entry.object) && !isNeeded()) return undefined;
     const before = this.#watched.get(node.name);
     const isRunning = node.isReady && seen.pods.some((pod) => pod.isRunning);
     const runningSinceMs =

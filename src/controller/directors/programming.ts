@@ -172,6 +172,21 @@ export class DirectorFleet {
   }
 }
 
+/** Returns the fleet for the addresses of these nodes. Their directors serve those during maintenance too. */
+export function fleetOfNodes(
+  nodes: readonly string[],
+  all: readonly LiveDirector[],
+  absent: readonly AbsentDirector[],
+): DirectorFleet {
+  const directors = all.flatMap((one) =>
+    nodes.includes(one.name) ? { ...one, isInMaintenance: false } : [],
+  );
+  return new DirectorFleet(
+    directors,
+    absent.filter(({ node }) => nodes.includes(node)),
+  );
+}
+
 /** The kernel of an absent director goes stale, and keeps forwarding whatever reaches it. */
 function mayGetClients({ reason, isUnused }: AbsentDirector, { isHeld }: ClientPaths): boolean {
   return reason === 'Withdrawn' || !(isHeld || isUnused === true || reason === 'NodeNotReady');

@@ -18,6 +18,7 @@ import {
   splitList,
   unknownAnnotations,
 } from '../services/annotations.ts';
+import { toOwnPods } from '../services/node-address.ts';
 import type { DesiredObject } from '../services/owned-objects.ts';
 import { fieldOfPolicy, noPolicy, type AppliedPolicy } from '../services/policies.ts';
 import { nodeCheck } from '../services/node-check.ts';
@@ -47,18 +48,20 @@ export interface GatewayObjectsInput {
   readonly switches: SwitchServiceRef | undefined;
   /** The `healthCheckNodePort` on which nodes report whether they run an L7 switch, if it is known yet. */
   readonly nodeHealthPort?: number | undefined;
+  /** Whether it has or will get the address of a node. @default false */
+  readonly isOnNode?: boolean;
 }
 
 /** The VirtualService and the RealServers of a Gateway. The same Gateway, routes and Services give the same objects. */
 export function gatewayObjects(
   gateway: GatewayRecord,
-  { listeners, world, policy = noPolicy, switches, nodeHealthPort }: GatewayObjectsInput,
+  { listeners, world, policy = noPolicy, switches, nodeHealthPort, isOnNode = false }: GatewayObjectsInput,
 ): DesiredGatewayObjects {
   const served = listeners.filter(({ problem }) => problem === undefined);
   const problems: Problem[] = [
     ...unknownAnnotations(gateway, 'Gateway'),
     ...addressProblems(gateway),
-    ...forwardingProblems(gateway, served),
+    ...forwardingProblems(gateway, served, isOnNode),
     ...countingProblems(served, policy),
   ];
   const granted = new Map<string, string>();
@@ -80,6 +83,7 @@ export function gatewayObjects(
     ...addressFields(gateway, world.addressFamilies(gateway)),
     ports: portsFor(served),
     ...fieldsOfAnnotations(gateway, 'Gateway'),
+    ...(isOnNode && readAnnotations(gateway).forwarding === 'NAT' && toOwnPods),
     scheduler: schedulerOf(gateway, policy),
   });
   const switched = new Map(
@@ -142,18 +146,26 @@ function portsFor(listeners: readonly AttachedListener[]) {
 }
 
 /**
- * Whether client addresses are preserved up to the L7 switches. Packets are then delivered to nodes, as for a Service
- * with `externalTrafficPolicy: Local`.
+ * Whether packets are delivered to the nodes of the L7 switches, as for a Service with `externalTrafficPolicy: Local`.
+ * That preserves client addresses.
  */
 export function isToNodes(gateway: GatewayRecord): boolean {
-  return readAnnotations(gateway).forwarding !== undefined;
+  return (readAnnotations(gateway).forwarding ?? 'NAT') !== 'NAT';
 }
 
 export function sourceRangesOf(gateway: GatewayRecord): readonly string[] {
   return splitList(readAnnotations(gateway)['source-ranges']) ?? [];
 }
 
-function forwardingProblems(gateway: GatewayRecord, served: readonly AttachedListener[]): Problem[] {
+function forwardingProblems(
+  gateway: GatewayRecord,
+  served: readonly AttachedListener[],
+  isOnNode: boolean,
+): Problem[] {
+  if (isOnNode && isToNodes(gateway)) {
+    const message = `${describeAnnotation('forwarding')} must be NAT on the address of a node. That keeps client addresses too.`;
+    return [{ reason: 'NotOnNodeAddress', message }];
+  }
   const other = served.find(({ listener }) => !needsSwitch(listener));
   if (!isToNodes(gateway) || other === undefined) return [];
   const { name, protocol } = other.listener;

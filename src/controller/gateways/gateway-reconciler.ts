@@ -39,6 +39,7 @@ import {
   lacksPublicAddress,
   validateListeners,
   limitsOfSwitches,
+  methodOf,
   needsSwitch,
   withoutExcess,
   type AttachedListener,
@@ -70,13 +71,15 @@ import {
   OwnedObjects,
   type DesiredObject,
 } from '../services/owned-objects.ts';
+import { getsNodeAddress, isNodeAddress, readPools } from '../services/node-address.ts';
 import type { AppliedPolicy } from '../services/policies.ts';
 import { RepeatedWarnings } from '../services/repeated-warnings.ts';
 import { closedByMistake, type EnforcedRanges } from '../services/source-ranges.ts';
-import type { TrackedKinds } from '../stores/tracked-kinds.ts';
+import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { readinessOf } from './backend-readiness.ts';
 import { checkBackendServers } from './backend-servers.ts';
 import { classStatus } from './class-status.ts';
+import { availableFamilies, namedAddresses } from './gateway-addresses.ts';
 import {
   gatewayObjects,
   isToNodes,
@@ -272,7 +275,11 @@ export class GatewayReconciler {
     for (const route of this.#winners.update(key, listeners)) this.#options.enqueue(route);
     const policy = this.#policyOf(gateway);
     const switches = this.#switches?.refOf(key);
+    const [known, families] = [this.#grantedTo(gateway), availableFamilies(gateway, kinds)];
+    const world = { pools: readPools(gateway.namespace, kinds), kinds };
+    const isOnNode = getsNodeAddress(gateway, { named: namedAddresses(gateway), known, families }, world);
     const desired = gatewayObjects(gateway, {
+      isOnNode,
       listeners,
       world: gatewayWorld(kinds),
       policy,
@@ -296,6 +303,7 @@ export class GatewayReconciler {
     const { closed, waitMs } = this.#ports.evaluate(gateway, listeners, virtualService);
     const input: GatewayStatusInput = {
       gateway,
+      method: isOnNode ? 'NAT' : 'DR',
       listeners,
       problems,
       wanted: wanted?.spec as VirtualServiceSpec | undefined,
@@ -461,7 +469,7 @@ export class GatewayReconciler {
       const wish = {
         ports: switchedPorts,
         isToNodes: isToNodes(gateway),
-        addresses: this.#grantedTo(gateway),
+        addresses: this.#grantedTo(gateway).filter((ip) => !isNodeAddress(ip, this.#options.kinds)),
         gatewayClass,
       };
       const rejection = await catchRejection(async () =>
@@ -534,13 +542,15 @@ export class GatewayReconciler {
         .filter(({ listener }) => !needsSwitch(listener))
         .map(({ listener }) => ({ gateway, listener }));
       const checked = checkBackendServers(backends, usages, world);
+      const method = methodOf(gateway, kinds.addressPools.store.part(poolOutline).values());
       const winners = this.#winners.winnersOver(route, key);
       return [
         {
           parentRef,
           attachment,
           isGatewayRejected: isRejected(gateway),
-          isBehindNat: !keepsClientAddresses(gateway),
+          isBehindNat: !keepsClientAddresses(gateway, method),
+          method,
           winners,
           backends: checked,
           readiness: readinessOf(route, checked, world, (backend) => nameProblemOf(kinds, backend)),

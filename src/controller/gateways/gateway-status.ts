@@ -20,7 +20,7 @@ import type {
   ListenerStatus,
 } from '#cluster';
 import { isOfIngress, lacksPublicAddress, needsSwitch, type AttachedListener } from '#gateway';
-import { annotationKey } from '../services/annotations.ts';
+import { annotationKey, readAnnotations } from '../services/annotations.ts';
 import { addressNotKept } from '../addresses/assign-addresses.ts';
 import { uninstalled } from '../status/uninstalled.ts';
 import {
@@ -32,11 +32,12 @@ import {
   type CertificateWorld,
 } from './certificate-status.ts';
 import { routabilityProblems } from './gateway-addresses.ts';
-import { isToNodes } from './gateway-objects.ts';
 import { obstacleOf, type ClusterParts } from './listener-obstacles.ts';
 import { fails, holds, withConditions, type DesiredCondition } from './own-conditions.ts';
 
 export interface GatewayStatusInput {
+  /** The result of `methodOf`. @default DR */
+  readonly method?: string;
   readonly gateway: GatewayRecord;
   /** They include those of its ListenerSets, whose problems do not show in the Gateway's status. */
   readonly listeners: readonly AttachedListener[];
@@ -302,16 +303,17 @@ function addressesOf(
 /** Returns notes for the user about an L7 listener, such as that servers see a director's address, not the client's. */
 function remarksOf(
   listener: GatewayListener,
-  { gateway, limits }: Pick<GatewayStatusInput, 'gateway' | 'limits'>,
+  { gateway, limits, method = 'DR' }: Pick<GatewayStatusInput, 'gateway' | 'limits' | 'method'>,
 ): readonly string[] {
   if (!needsSwitch(listener)) return [];
   const annotation = annotationKey('forwarding');
-  const address = `X-Forwarded-For has an address of a director. With the annotation ${annotation}: DR it has the client's.`;
+  const address = `X-Forwarded-For has an address of a director. With the annotation ${annotation}: ${method} it has the client's.`;
+  const isKept = readAnnotations(gateway).forwarding !== undefined;
   const hasNoHeaders = listener.protocol === 'TLS';
   const { options = [] } = listener.tls ?? {};
   const unread =
     options.length === 0 ? [] : [`The L7 switch does not support tls.options ${options.join(', ')}.`];
-  return [...(isToNodes(gateway) || hasNoHeaders ? [] : [address]), ...unread, ...limits];
+  return [...(isKept || hasNoHeaders ? [] : [address]), ...unread, ...limits];
 }
 
 function basisOf(

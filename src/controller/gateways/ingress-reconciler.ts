@@ -15,6 +15,7 @@ import {
   findIngressClass,
   ingressController,
   keepsClientAddresses,
+  methodOf,
   listPasswordSecrets,
   reportIngresses,
   translateIngress,
@@ -23,7 +24,7 @@ import {
 } from '#gateway';
 import { apiVersionOf, type EventRecorder, type KubeClient, type WorkResult } from '#kube';
 import { RepeatedWarnings, type Warning } from '../services/repeated-warnings.ts';
-import type { TrackedKinds } from '../stores/tracked-kinds.ts';
+import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { readinessOf } from './backend-readiness.ts';
 import {
   attachedListeners,
@@ -131,7 +132,8 @@ export class IngressReconciler {
     const ofPasswords = listPasswordSecrets(routes)
       .flatMap((secret) => certificateReport(kinds).get(passwordsName(secret)) || [])
       .map(describeMissingPasswords);
-    const isBlind = !keepsClientAddresses(gateway) && routes.some(({ sourceRanges }) => sourceRanges);
+    const method = methodOf(gateway, kinds.addressPools.store.part(poolOutline).values());
+    const isBlind = !keepsClientAddresses(gateway, method) && routes.some(({ sourceRanges }) => sourceRanges);
     return {
       addresses: report.isServed ? gateway.addresses : [],
       warnings: [
@@ -140,7 +142,7 @@ export class IngressReconciler {
         ...this.#checkBackends(routes),
         ...ofSecrets,
         ...ofPasswords,
-        ...(isBlind ? [noClientAddresses] : []),
+        ...(isBlind ? [noClientAddresses(method)] : []),
       ],
     };
   }
@@ -179,15 +181,16 @@ export class IngressReconciler {
 }
 
 function addressOutline({ className, isDeleting, annotations, status }: GatewayRecord) {
-  return { className, isDeleting, annotations, addresses: status.addresses.map(({ value }) => value) };
+  const addresses = status.addresses.map(({ value }) => value);
+  return { className, isDeleting, annotations, addresses, status: { addresses: status.addresses } };
 }
 
-export const noClientAddresses: Problem = {
+export const noClientAddresses = (method: string): Problem => ({
   reason: 'NoClientAddresses',
   message:
     'Its source ranges refuse every client that no trusted proxy reports, because the Gateway sees only directors. ' +
-    `Give the Gateway the annotation ${apiGroup}/forwarding: DR.`,
-};
+    `Give the Gateway the annotation ${apiGroup}/forwarding: ${method}.`,
+});
 
 export function noGateway({ name, gateway }: IngressClassRecord): Problem {
   const message =

@@ -47,13 +47,17 @@ export function judgeIngresses(resources: GroupedResources, values: ChartValues)
     };
     return { gateway, own, routes, listeners: attachRoutes(gateway, routes, options) };
   });
+  const advice = noClientAddresses(
+    resources.addressPools.some(({ spec }) => spec.announce?.node) ? 'NAT' : 'DR',
+  );
   const excess = findExcess(gateways, cluster.quotas);
   return gateways.flatMap((at) => {
     const reports = reportIngresses(at.routes, at.listeners, excess.get(at));
     return at.own.map(({ resource, routes, problems }): IngressVerdict => {
       const report = reports.get(objectKey(resource.metadata));
-      const isBlind = !keepsClientAddresses(at.gateway) && routes.some(({ sourceRanges }) => sourceRanges);
-      const events = [...problems, ...(report?.problems ?? []), ...(isBlind ? [noClientAddresses] : [])];
+      const isKept = ['NAT', 'DR'].some((one) => keepsClientAddresses(at.gateway, one));
+      const isBlind = !isKept && routes.some(({ sourceRanges }) => sourceRanges);
+      const events = [...problems, ...(report?.problems ?? []), ...(isBlind ? [advice] : [])];
       const all = [
         ...events.map((problem) => judge(problem, routes)),
         ...routes.flatMap((route) => checkBackends(route, cluster)),

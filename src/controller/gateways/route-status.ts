@@ -19,6 +19,8 @@ export interface EvaluatedParent {
   readonly isGatewayRejected: boolean;
   /** Whether the L7 switches see directors instead of the Gateway's clients. */
   readonly isBehindNat: boolean;
+  /** The result of `methodOf`. @default DR */
+  readonly method?: string;
   /** The older route that has all its clients, by listener name. */
   readonly winners: ReadonlyMap<string, string>;
   readonly backends: readonly Backend[];
@@ -156,7 +158,7 @@ function acceptedCondition(parent: EvaluatedParent, { messages, isAll }: Rejecte
 function withRanges(
   accepted: DesiredCondition,
   { kind, sourceRanges }: ServedRoute,
-  { isBehindNat }: EvaluatedParent,
+  { isBehindNat, method = 'DR' }: EvaluatedParent,
 ): DesiredCondition {
   if (sourceRanges === undefined || accepted.status !== 'True') return accepted;
   const remark = (text: string) => ({ ...accepted, message: `${accepted.message} ${text}` });
@@ -169,7 +171,7 @@ function withRanges(
   return isBehindNat
     ? remark(
         'Its source ranges refuse every client that no trusted proxy reports, because the Gateway sees only ' +
-          `directors. Give the Gateway the annotation ${apiGroup}/forwarding: DR.`,
+          `directors. Give the Gateway the annotation ${apiGroup}/forwarding: ${method}.`,
       )
     : accepted;
 }

@@ -4,8 +4,9 @@ import {
   objectRefOf,
   readVirtualServiceStatus,
   type VirtualServiceResource,
+  listNodeAddresses,
 } from '#api';
-import { objectKey, type Clock, type ObjectKey, type Problem, type Reason } from '#base';
+import { objectKey, type Clock, type ObjectKey, type Problem, type Reason, type IpAddress } from '#base';
 import type { GatewayListener, GatewayRecord } from '#cluster';
 import { needsSwitch, type AttachedListener } from '#gateway';
 import {
@@ -13,10 +14,11 @@ import {
   hasProgrammed,
   liveDirectors,
   statusOfDirector,
+  type LiveDirector,
 } from '../directors/live-directors.ts';
 import { isToNodes } from './gateway-objects.ts';
 import { gatewayServiceKeyOf, switchServerNameOf } from './object-names.ts';
-import type { TrackedKinds } from '../stores/tracked-kinds.ts';
+import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 
 /** How long directors that lag or cannot reach the L7 switches may delay a listener that another director serves. */
 const stragglerMs = 15_000;
@@ -145,15 +147,19 @@ interface PortQuestion {
  * director that has programmed it and reports no failure.
  */
 function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQuestion): PortChecks {
-  const { realServerSlices, directors, nodes } = kinds;
+  const { realServerSlices, directors, nodes, addressPools } = kinds;
+  const { addresses, ports, counts, observedGeneration } = readVirtualServiceStatus(virtualService ?? {});
+  const ofNodes = listNodeAddresses(addressPools.store.part(poolOutline).values());
+  // Only its own director serves the address of a node, and it does so during maintenance too.
+  const serves = ({ name, isInMaintenance }: LiveDirector, ip: IpAddress): boolean =>
+    ofNodes.includes(ip) ? nodes.store.get(name)?.addresses.includes(ip) === true : !isInMaintenance;
   const live = liveDirectors(directors.store.values(), nodes.store).filter(
-    ({ isServing, isInMaintenance, through }) => isServing && !isInMaintenance && through !== undefined,
+    (one) => one.isServing && one.through !== undefined && addresses.some(({ ip }) => serves(one, ip)),
   );
   const unknown = { passing: [], failing: [], isEverywhere: false, directors: live.length };
   if (virtualService === undefined) return unknown;
   const slices = realServerSlices.store.byIndex('realServer', server);
   const serving = slices.flatMap(({ spec }) => spec.endpoints).filter(({ phase }) => phase === 'Serving');
-  const { addresses, ports, counts, observedGeneration } = readVirtualServiceStatus(virtualService);
   const vips = addresses.filter(({ ip }) =>
     serving.some(({ address }) => address.includes(':') === ip.includes(':')),
   );

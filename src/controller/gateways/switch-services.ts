@@ -32,7 +32,7 @@ export interface SwitchServiceWish {
   readonly ports: readonly number[];
   /** Whether packets are delivered to the nodes of the L7 switches, still addressed to the VIP. */
   readonly isToNodes: boolean;
-  /** The VIPs of the Gateway. */
+  /** The VIPs of the Gateway. Nodes must not get the address of a node, which it may be leaving. */
   readonly addresses: readonly string[];
   /** The Gateway's class. It owns the Service, so deleting the class deletes the Service too. */
   readonly gatewayClass: Pick<GatewayClassRecord, 'name' | 'uid'>;

@@ -1,3 +1,4 @@
+import { listNodeAddresses } from '#api';
 import { objectKey, type IpAddress, type ObjectKey } from '#base';
 import type { AddressRecords } from '#plan';
 import type { ClusterLookup, ClusterPart, ClusterView, ServiceObjects } from '../stores/cluster-view.ts';
@@ -44,6 +45,9 @@ export function findScope(
     ({ specOnly }) => specOnly.spec.maxAddressesPerNamespace !== undefined,
   );
   for (const part of parts) for (const ip of part.addresses) addAddress(ip);
+  // Any service may ask for the address of a node without naming it.
+  for (const ip of listNodeAddresses(cluster.context.addressPools.map(({ specOnly }) => specOnly)))
+    addAddress(ip);
   for (const key of keys) {
     const objects = cluster.objectsOf(key);
     const footprint = footprints.get(key);

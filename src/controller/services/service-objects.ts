@@ -20,6 +20,7 @@ import {
   unknownAnnotations,
   type Annotations,
 } from './annotations.ts';
+import { getsNodeAddress, toOwnPods } from './node-address.ts';
 import { nodeCheck } from './node-check.ts';
 import type { DesiredObject } from './owned-objects.ts';
 import { fieldOfPolicy, noPolicy, type AppliedPolicy } from './policies.ts';
@@ -54,6 +55,7 @@ export function objectsOf(
   service: ServiceRecord,
   policy: AppliedPolicy = noPolicy,
   defaultScheduler?: string,
+  isLocalOnNode = false,
 ): DesiredServiceObjects {
   const problems = [
     ...unknownAnnotations(service, 'Service'),
@@ -66,7 +68,7 @@ export function objectsOf(
   const fields = {
     ...(defaultScheduler === undefined ? {} : { scheduler: defaultScheduler }),
     ...policy.fields,
-    ...virtualServiceSpec(service),
+    ...virtualServiceSpec(service, isLocalOnNode),
   };
   const specs = [
     [virtualServiceType, { ...defaultFlags(service, fields), ...fields }],
@@ -88,7 +90,14 @@ export function objectsOf(
   return problems.length === 0 ? { kind: 'served', objects } : { kind: 'refused', problems };
 }
 
-function virtualServiceSpec(service: ServiceRecord): Readonly<Record<string, unknown>> {
+/** Whether a Service has or will get the address of a node. */
+export function isOnNode(service: ServiceRecord, world: Parameters<typeof getsNodeAddress>[2]): boolean {
+  const known = [...service.hints.assigned, ...service.ingress.flatMap(({ ip }) => ip ?? [])];
+  const wishes = { named: desiredAddresses(service), known, families: service.ipFamilies };
+  return getsNodeAddress(service, wishes, world);
+}
+
+function virtualServiceSpec(service: ServiceRecord, isOwn = false): Readonly<Record<string, unknown>> {
   const { ports, affinitySeconds, sourceRanges } = service;
   const annotations = readAnnotations(service);
   return {
@@ -103,7 +112,9 @@ function virtualServiceSpec(service: ServiceRecord): Readonly<Record<string, unk
     ...(sourceRanges.length === 0
       ? {}
       : { sourceRanges: canonicalRanges(sourceRanges, servedFamilies(service)) }),
-    ...deliveryFields(service, annotations),
+    ...(isOwn && (annotations.forwarding ?? 'NAT') === 'NAT'
+      ? toOwnPods
+      : deliveryFields(service, annotations)),
   };
 }
 

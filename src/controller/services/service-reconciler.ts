@@ -39,6 +39,7 @@ import { ignoredHints, lostAddresses } from './address-warnings.ts';
 import { readAnnotations, describeAnnotation, strayAnnotations } from './annotations.ts';
 import { takenByCilium } from './cilium.ts';
 import { capturedAddresses } from './external-ips.ts';
+import { isNodeAddress, readPools } from './node-address.ts';
 import {
   catchRejection,
   describeRejection,
@@ -49,6 +50,7 @@ import { joinPolicies, noPolicy } from './policies.ts';
 import { addressesOffNodes, hasPortRival, isHeldNoMore } from './port-rivals.ts';
 import { RepeatedWarnings } from './repeated-warnings.ts';
 import {
+  isOnNode,
   isOurService,
   objectsOf,
   warnOfMissingClass,
@@ -163,6 +165,7 @@ export class ServiceReconciler {
       virtualService,
       hasRangesOnNodes: needsRangesOnNodes(service) && !this.#hasOldDirector(),
       hasRival: (ip) => hasPortRival(service, ip, records),
+      isOfNode: (ip) => isNodeAddress(ip, kinds),
       isReleased: (ip) =>
         (isStranded && this.#served.get(key) === service.uid) ||
         // An address that another program has published is not ours to release.
@@ -225,7 +228,7 @@ export class ServiceReconciler {
     return [
       ...this.#rejectedEndpoints(key),
       ...closedAddresses(service),
-      ...takenByCilium(service, this.#options.kinds),
+      ...(this.#isLocalOnNode(service) ? [] : takenByCilium(service, this.#options.kinds)),
       ...addressesOffNodes(service, virtualAddresses.store),
       ...capturedAddresses(addresses, servicePorts.store, key),
     ];
@@ -266,12 +269,21 @@ export class ServiceReconciler {
     return message === undefined ? [] : [{ reason: 'PodsNotServed', message }];
   }
 
+  #isLocalOnNode(service: ServiceRecord): boolean {
+    const { kinds } = this.#options;
+    return (
+      service.externalTrafficPolicy === 'Local' &&
+      isOnNode(service, { pools: readPools(service.namespace, kinds), kinds })
+    );
+  }
+
   #desiredObjectsWithPolicy(service: ServiceRecord): DesiredServiceObjects {
     const key = policyKeyOf(service);
-    const { defaultScheduler } = this.#options;
-    if (key === undefined) return objectsOf(service, noPolicy, defaultScheduler);
-    const policy = this.#options.kinds.balancingPolicies.store.get(key);
-    if (policy !== undefined) return objectsOf(service, joinPolicies([policy]), defaultScheduler);
+    const { defaultScheduler, kinds } = this.#options;
+    const isLocal = this.#isLocalOnNode(service);
+    if (key === undefined) return objectsOf(service, noPolicy, defaultScheduler, isLocal);
+    const policy = kinds.balancingPolicies.store.get(key);
+    if (policy !== undefined) return objectsOf(service, joinPolicies([policy]), defaultScheduler, isLocal);
     const message = `${describeAnnotation('policy')} names BalancingPolicy ${key}, which does not exist.`;
     return { kind: 'refused', problems: [{ reason: 'PolicyNotFound', message }] };
   }
@@ -302,7 +314,8 @@ export class ServiceReconciler {
     if (service === undefined || service.object.isDeleting) return true;
     if (service.type === 'LoadBalancer' && this.#isOurs(service.object)) return true;
     if (conditionsOf(service.object).length > 0) {
-      const ingress = service.type === 'LoadBalancer' ? ingressToHandBack(service.object) : [];
+      const handed = service.type === 'LoadBalancer' ? ingressToHandBack(service.object) : [];
+      const ingress = handed.filter(({ ip = '' }) => !isNodeAddress(ip, this.#options.kinds));
       if (service.type === 'LoadBalancer' && !this.#isWithdrawn())
         this.#recordNotServed(service.object, ingress.length > 0);
       await this.#write(service, ingress.length > 0 ? { loadBalancer: { ingress } } : {}, [], signal);

@@ -26,6 +26,8 @@ interface ServiceFacts {
    * one's clients to this Service's pods, whatever directors reject.
    */
   readonly hasRival: (ip: string) => boolean;
+  /** Whether it is the address of a node. With `ipMode: VIP`, kube-proxy in `ipvs` mode would give it to all nodes. */
+  readonly isOfNode: (ip: string) => boolean;
   /** Whether the Service has lost this address, whatever its VirtualService says. */
   readonly isReleased: (ip: string) => boolean;
   /** RFC 3339, for a condition that changes. */
@@ -37,7 +39,7 @@ type ConditionState = Pick<Condition, 'status' | 'reason' | 'message'>;
 /** Computes our part of a Service's status. A VirtualService that has no status yet changes nothing in it. */
 export function serviceStatus(
   service: Pick<ServiceRecord, 'ingress' | 'accepted' | 'ready' | 'ipFamilies' | 'hints'>,
-  { problems, outages, virtualService, hasRangesOnNodes, hasRival, isReleased, now }: ServiceFacts,
+  { problems, outages, virtualService, hasRangesOnNodes, hasRival, isOfNode, isReleased, now }: ServiceFacts,
 ): ServiceStatus {
   const status = virtualService && storedStatus(virtualService).status;
   const accepted = status?.conditions.find(({ type }) => type === 'Accepted');
@@ -63,7 +65,9 @@ export function serviceStatus(
       ingress: addresses
         .filter(({ ip }) => ip === undefined || !isReleased(ip))
         .map((entry) =>
-          entry.ip !== undefined && hasRival(entry.ip) ? { ...entry, ipMode: 'Proxy' } : entry,
+          entry.ip !== undefined && entry.ipMode !== 'Proxy' && (hasRival(entry.ip) || isOfNode(entry.ip))
+            ? { ...entry, ipMode: 'Proxy' }
+            : entry,
         ),
     },
     conditions: [

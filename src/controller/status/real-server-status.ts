@@ -190,7 +190,7 @@ function acceptedCondition({ realServer, virtualService, refusals }: RealServerS
 
 function resolvedEndpointsCondition(
   { realServer, resolution, writeRejection }: RealServerStatusInput,
-  { refused }: Found,
+  { refused, serving }: Found,
 ): ConditionDraft {
   if (writeRejection !== undefined) {
     const message = `The API server does not store the endpoints, so directors do not know the new ones: ${writeRejection}`;
@@ -203,7 +203,8 @@ function resolvedEndpointsCondition(
       message: 'There are none: the directors refuse these clients.',
     };
   const { endpoints, absence } = resolution;
-  const [first] = refused;
+  // Pods on other nodes are a fault only if there is no other.
+  const first = refused.find(({ reason }) => reason !== 'PodOnOtherNode' || serving.length === 0);
   if (first !== undefined) {
     const others = refused.length === 1 ? '' : ` ${refused.length - 1} more are refused, too.`;
     return { holds: false, reason: endpointsRefused, message: `${first.message}${others}` };

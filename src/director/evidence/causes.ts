@@ -43,7 +43,7 @@ function findObservedCause({
   isHeldHere,
 }: Facts): string | undefined {
   if (reason === 'NoResponse' && isOnePacket)
-    return 'onePacket keeps IPVS from translating responses. Turn it off, or use DR or TUN.';
+    return 'onePacket keeps IPVS from translating responses. Turn it off.';
   if (isUnresolved)
     return `The server does not reply to ${family === 'IPv4' ? 'ARP' : 'neighbour discovery'}. Check its power, link and firewall.`;
   if (reason === 'ConnectionsRefused' && isFiltered)

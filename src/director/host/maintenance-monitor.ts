@@ -64,10 +64,11 @@ export class MaintenanceMonitor {
     const { sinceMs, reason } = maintenance;
     const isFresh = last !== undefined && nowMs - last.atMs < recheckMs - timerSlackMs;
     if (isFresh && last.progress.sinceMs === sinceMs && last.progress.reason === reason) return last.progress;
-    // Connections of the director's own probes never end, so they are not counted.
-    const keys = ledger.services.filter(
-      (key) => desired?.services.get(key)?.isForProbes !== true && !this.#isElsewhere(key, desired),
-    );
+    // Connections of the director's own probes and of its node's address never end, so they are not counted.
+    const keys = ledger.services.filter((key) => {
+      const { isForProbes, isOnNode } = desired?.services.get(key) ?? {};
+      return !isForProbes && !isOnNode && !this.#isElsewhere(key, desired);
+    });
     // This is checked before counting, so that the count includes every connection accepted until the weights reached
     // 0. The ledger lists all services by the end of the first round.
     const isQuiesced =

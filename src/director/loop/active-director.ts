@@ -41,6 +41,7 @@ import type { WeightLoopOptions } from '../weights/weight-loop.ts';
 import { FailoverFollower } from './failover-follower.ts';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
 import { followFailedActions } from './failed-actions.ts';
+import { HostListeners } from './host-listeners.ts';
 import { UntranslatedFlows } from './untranslated-flows.ts';
 
 /** Options of every director, with manifests and in a cluster. */
@@ -149,7 +150,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       peers,
       bgp,
       // Hooks need the state of the election.
-      followers: [bgp, failover, hooks, follower, ...repairs].filter((one) => one !== undefined),
+      followers: [bgp, failover, hooks, follower, ...repairs, new HostListeners()].filter((one) => !!one),
       statusReporter,
     });
     const current = () => ({ table: host.state.table, desired: agent.desired });

@@ -37,6 +37,8 @@ export interface DeclaredStateOptions {
   readonly lastGood: Pick<LastGoodStore, 'load'>;
   readonly configuration: DirectorConfiguration;
   readonly clock: Clock;
+  /** Undefined without a cluster. */
+  readonly nodeName?: string | undefined;
 }
 
 /** A resync reaches each VirtualService within this time. */
@@ -212,6 +214,7 @@ export class DeclaredState {
     if (!isEqualJson(role, this.#vrrpRole)) this.#vrrpRole = role;
     const more = {
       ...this.#inherited,
+      nodeName: this.#options.nodeName,
       uplinksAcceptingLocal: listAcceptingLocal(facts.uplinks),
       vrrpRole: this.#vrrpRole,
     };

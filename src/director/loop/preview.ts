@@ -99,7 +99,7 @@ export async function previewCluster(
     await source.whenComplete(clusterPatienceMs);
     const { isComplete, condition } = source.current();
     if (!isComplete) throw new LvsError('LVS_KUBE_UNREACHABLE', condition.message);
-    return await previewReconcile(source, lastGood, options);
+    return await previewReconcile(source, lastGood, { ...options, nodeName });
   } finally {
     source.close();
     await Promise.all(watched.map((kind) => kind.stop()));
@@ -111,7 +111,7 @@ export async function previewCluster(
 async function previewReconcile(
   source: DesiredSource,
   lastGood: LastGoodStore,
-  options: PreviewOptions,
+  options: PreviewOptions & { readonly nodeName?: string },
 ): Promise<Preview> {
   const host = openHost(options);
   try {

@@ -52,7 +52,7 @@ class DrainCounts {
 }
 
 export interface ReconcilePlannerOptions
-  extends DeclaredStateOptions, Pick<FitnessOptions, 'logger' | 'nodeName' | 'peers' | 'bgp'> {
+  extends DeclaredStateOptions, Pick<FitnessOptions, 'logger' | 'peers' | 'bgp'> {
   readonly source: Pick<DesiredSource, 'current' | 'ownDirector'>;
   /** Without it, every real server counts as up. */
   readonly health?: DirectorHealth | undefined;

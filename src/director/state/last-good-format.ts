@@ -41,6 +41,7 @@ export const lastGoodFormat: StoredFormat<StoredLastGood> = {
           map(
             object<NonNullable<ClusterFacts['nodes']>[string]>({
               addresses: list(ip),
+              allAddresses: optional(list(ip)),
               path: optional(object({ addresses: list(ip), hardwareAddress: text })),
               isNetworkUnavailable: optional(flag),
             }),

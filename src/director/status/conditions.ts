@@ -78,10 +78,12 @@ export const conditionRules: Readonly<Record<Exclude<DirectorConditionType, 'Led
 
 function describeReady(pass: ReconcileResult, answersForObjects: boolean): ConditionState {
   const { view, desired, failures, failover, maintenance } = pass;
+  const hasNodeServices = maintenance && [...desired.services.values()].some(({ isOnNode }) => isOnNode);
+  const except = hasNodeServices ? ", except on its node's own address" : '';
   if (maintenance !== undefined)
     return no(
       'Maintenance',
-      `${describeMaintenance(maintenance)} This director refuses new clients. Open connections continue. ` +
+      `${describeMaintenance(maintenance)} This director refuses new clients${except}. Open connections continue. ` +
         '"lvs-operator undrain director" ends it.',
     );
   const cut = findCutAddresses(pass);

@@ -225,7 +225,10 @@ function listAddressesInUse({
   host,
   view,
 }: ReconcileResult): DirectorReport['addressesInUse'] {
-  const pools = view.resources.addressPools.flatMap(({ spec }) => spec.addresses);
+  // A node is often the next hop to its pods.
+  const pools = view.resources.addressPools.flatMap(({ spec }) =>
+    spec.announce?.node ? [] : spec.addresses,
+  );
   const routers = host.nextHops.filter((ip) =>
     pools.some(({ first, last }) => compareIpAddresses(first, ip) <= 0 && compareIpAddresses(ip, last) <= 0),
   );

@@ -36,7 +36,8 @@ function warnOfService(
   last: readonly Rejection[] | undefined,
 ): readonly Rejection[] | undefined {
   const spans = services.flatMap(({ claims }) => claims);
-  const warnings = warnOfFirewall(survey, spans, resource.spec.sourceRanges.length > 0).map(
+  const allowsRanges = !services.some(({ service }) => service.isOnNode);
+  const warnings = warnOfFirewall(survey, spans, resource.spec.sourceRanges.length > 0, allowsRanges).map(
     ({ reason, message, remedy }): Rejection => ({
       object: owner,
       path: ['spec', 'ports'],

@@ -46,6 +46,7 @@ interface OwnedParts {
   readonly addresses: Set<IpAddress>;
   /** What it has instead of VIPs. */
   networks?: readonly string[];
+  isOnNode?: true;
   serving: number;
   /** The interface without a link of each serving real server that is behind one. */
   readonly deadLinks: string[];
@@ -86,6 +87,7 @@ function gatherOwnedParts(
     const vips =
       service.key.kind === 'address' ? [service.key.vip] : (vipsOfMark.get(service.key.mark) ?? []);
     for (const vip of vips) parts.addresses.add(vip);
+    if (service.isOnNode) parts.isOnNode = true;
     for (const realServer of service.realServers.values()) {
       if (realServer.isSorry || realServer.refuses) continue;
       if (realServer.config.weight > 0) parts.serving++;
@@ -166,6 +168,8 @@ const inMaintenance: Problem = {
   message: 'This director is in maintenance and refuses new clients.',
 };
 
+const onOtherNode: Problem = { reason: 'Serving', message: 'It is on the address of another director.' };
+
 function describeVirtualService(
   resource: VirtualServiceResource,
   byOwner: ReadonlyMap<string, OwnedParts>,
@@ -175,10 +179,15 @@ function describeVirtualService(
   const parts = byOwner.get(formatObjectRef(object));
   const serving = parts?.serving ?? 0;
   const isEmpty = serving === 0 || pass.emptyServices.has(formatObjectRef(object));
+  const isElsewhere =
+    parts?.addresses.size === 0 &&
+    parts.networks === undefined &&
+    pass.desired.acceptedServices.drafts.has(objectKey(object));
   const degraded = (text: string | undefined): Problem | undefined =>
     text === undefined ? undefined : { reason: 'Degraded', message: text };
   const { reason, message }: Problem = parts?.problem ??
-    (pass.maintenance && inMaintenance) ??
+    (isElsewhere ? onOtherNode : undefined) ??
+    (parts?.isOnNode ? undefined : pass.maintenance && inMaintenance) ??
     degraded(findDownPorts(pass).get(formatObjectRef(object))?.message) ??
     (isEmpty && canServe(parts?.trouble?.trouble ?? 'Degraded') ? noRealServers : undefined) ??
     describeTrouble(parts?.trouble) ??

@@ -69,18 +69,24 @@ interface Affected {
 /** A message must fit into the status of a Director. */
 const mostCommands = 6;
 
-/** Returns at most one warning of each reason and backend for the ports of one service. */
+/**
+ * Returns at most one warning of each reason and backend for the ports of one service.
+ * @param allowsRanges false on the address of a node
+ */
 export function warnOfFirewall(
   survey: FirewallSurvey,
   spans: readonly PortSpan[],
   hasSourceRanges: boolean,
+  allowsRanges = true,
 ): readonly FirewallWarning[] {
   const affected = spans
     .flatMap((span) => listAffected(survey, span))
     .filter(({ finding }) => !hasSourceRanges || denies(finding));
   const groups = Map.groupBy(affected, ({ finding }) => `${finding.reason} ${finding.otherBackend}`);
   return [...groups.values()].flatMap((all) =>
-    all[0] === undefined ? [] : describe(all[0], [...new Set(all.map(formatAccept))], hasSourceRanges),
+    all[0] === undefined
+      ? []
+      : describe(all[0], [...new Set(all.map(formatAccept))], { hasSourceRanges, allowsRanges }),
   );
 }
 
@@ -109,6 +115,8 @@ function listAffected(
   return [...own, ...among(findings[family].filter(({ isForAllVips }) => isForAllVips))];
 }
 
+const leaveFirewall = 'set "firewall: Report" in the director\'s configuration';
+
 const formatPorts = ({ port, endPort }: PortSpan): string =>
   port === endPort ? `${port}` : `${port}:${endPort}`;
 
@@ -121,7 +129,7 @@ function formatAccept({ finding, span }: Affected): string {
 function describe(
   { finding, span }: Affected,
   commands: readonly string[],
-  hasSourceRanges: boolean,
+  { hasSourceRanges, allowsRanges }: Readonly<Record<'hasSourceRanges' | 'allowsRanges', boolean>>,
 ): FirewallWarning {
   const { reason, device, denial, choice, otherBackend } = finding;
   const firewall = otherBackend === undefined ? 'The firewall' : `The iptables-${otherBackend} firewall`;
@@ -154,21 +162,23 @@ function describe(
           move,
         remedy: hasSourceRanges
           ? `${open} sourceRanges still applies then. If both limits are intended, name the port in the firewall's ACCEPT.`
-          : `${open} If the limit is intended, confirm it by setting sourceRanges.`,
+          : open + (allowsRanges ? ' If the limit is intended, confirm it by setting sourceRanges.' : ''),
       };
     case 'FirewallPassed':
       return {
         reason,
         message: `All clients of ${port} are served, because the director lets them pass the firewall's rule "${denial}".`,
         remedy:
-          'To keep some out, list the others in sourceRanges, or set "firewall: Report" in the director\'s ' +
-          'configuration. If all are welcome, open the port in the firewall too, which ends this advice.',
+          `To keep some out, ${allowsRanges ? 'list the others in sourceRanges, or ' : ''}${leaveFirewall}. ` +
+          'If all are welcome, open the port in the firewall too, which ends this advice.',
       };
     case 'FirewallBypassed':
       return {
         reason,
         message: `The firewall's rule "${choice}" admits only some clients to ${port}, but all are served, because the director lets them pass "${denial}".`,
-        remedy: 'List the clients to admit in sourceRanges.',
+        remedy: allowsRanges
+          ? 'List the clients to admit in sourceRanges.'
+          : `To apply that rule, ${leaveFirewall}.`,
       };
   }
 }

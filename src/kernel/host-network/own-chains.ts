@@ -175,6 +175,10 @@ export const iptablesChains = {
     purpose: 'Gives packets for NAT servers an address of the director.',
     feature: 'SNAT',
   }),
+  remoteClients: chain('nat', 'LVS-OWN', 'POSTROUTING', {
+    purpose: "Hides the host's own connections from their synchronized copies.",
+    feature: 'announce.node on another director',
+  }),
   directSource: chain('nat', 'LVS-JUDGE', 'POSTROUTING', {
     purpose: 'Keeps foreign SNAT away from tracked packets for DR and TUN servers.',
     feature: 'DR or TUN beside conntrack',

@@ -114,10 +114,14 @@ export interface PacketRules {
   readonly claims: readonly VipClaim[];
   /** NAT traffic of these ports leaves with an address of the director (full NAT through netfilter's ipvs match). */
   readonly sourceNat: readonly PortSpan[];
+  /** The same, but only for the clients in `sourceRanges`, which are pod networks. @default none */
+  readonly podSourceNat?: readonly VipClaim[];
+  /** The ports that another director serves on the address of its node. @default none */
+  readonly remotePorts?: readonly PortSpan[];
   readonly mssClamps: readonly MssClamp[];
   /**
-   * Ports of `sourceNat` that have DR or TUN real servers too. They are not relayed: conntrack sees no response of such
-   * a server, so its connections would count as unknown and be reset. @default none
+   * Ports of `sourceNat` that are not relayed. Some have DR or TUN real servers too: conntrack sees no response of such a
+   * server, so its connections would count as unknown and be reset. Others are on the node's own address. @default none
    */
   readonly mixed?: readonly PortSpan[];
   /** The VIPs that other programs of the host use too. Nothing is rejected on them. @default none */

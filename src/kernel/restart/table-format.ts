@@ -45,6 +45,7 @@ const protocol = oneOf('TCP', 'UDP', 'SCTP');
 const ports = { port: number, endPort: number };
 const span = { vip: ip, protocol, ...ports };
 const networks = list(object<Cidr>({ address: ip, prefixLength: number }));
+const claims = list(object<Rule<'claims'>>({ ...span, sourceRanges: networks, mark: optional(number) }));
 
 export const vipBindingSchema = object<VipBinding>({
   vip: ip,
@@ -56,13 +57,9 @@ export const vipBindingSchema = object<VipBinding>({
 /** The ring is never stored, because its sets do not outlive the kernel. */
 const packetRules = object<Omit<PacketRules, 'ring'>>({
   vips: list(ip),
-  claims: list(
-    object<Rule<'claims'>>({
-      ...span,
-      sourceRanges: networks,
-      mark: optional(number),
-    }),
-  ),
+  claims,
+  podSourceNat: optional(claims),
+  remotePorts: optional(list(object<Rule<'remotePorts'>>(span))),
   sourceNat: list(object<Rule<'sourceNat'>>(span)),
   mssClamps: list(object<Rule<'mssClamps'>>({ vip: ip, ...ports, mss: number })),
   sharedVips: optional(list(ip)),

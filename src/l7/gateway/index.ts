@@ -30,6 +30,7 @@ export {
   lacksPublicAddress,
   validateListeners,
   keepsClientAddresses,
+  methodOf,
   needsSwitch,
   portNameOf,
   type ValidatedListener,

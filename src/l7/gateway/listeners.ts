@@ -1,4 +1,4 @@
-import { apiGroup } from '#api';
+import { apiGroup, listNodeAddresses } from '#api';
 import type { Problem } from '#base';
 import {
   defaultQuotas,
@@ -48,9 +48,22 @@ export function needsSwitch({ protocol }: Pick<GatewayListener, 'protocol'>): bo
   return readByOthers.includes(protocol);
 }
 
+type Addressed = Pick<GatewayRecord, 'annotations'> & { status: Pick<GatewayRecord['status'], 'addresses'> };
+type Pools = Parameters<typeof listNodeAddresses>[0];
+
+/** Returns the `forwarding` that keeps client addresses. Another is rejected, and SNAT then stays in force. */
+export function methodOf({ status }: Addressed, pools: Pools = []): 'NAT' | 'DR' {
+  return listNodeAddresses(pools).some((ip) => status.addresses.some((one) => one.value === ip))
+    ? 'NAT'
+    : 'DR';
+}
+
 /** Whether the L7 switches of a cluster see the clients of a Gateway, instead of the directors. */
-export function keepsClientAddresses({ annotations }: Pick<GatewayRecord, 'annotations'>): boolean {
-  return ['DR', 'TUN'].includes(annotations[`${apiGroup}/forwarding`] ?? '');
+export function keepsClientAddresses(
+  { annotations }: Pick<Addressed, 'annotations'>,
+  method: string,
+): boolean {
+  return annotations[`${apiGroup}/forwarding`]?.replace(/^TUN$/, 'DR') === method;
 }
 
 /** Names a listener's virtual port, which HTTPS and TLS can share. A listener's own name may be invalid for a port. */

@@ -158,6 +158,7 @@ export {
   countPoolAddresses,
   defaultKeepReleasedSeconds,
   isNamespaceAdmitted,
+  listNodeAddresses,
   type AddressPoolResource,
 } from './address-pool/address-pool.ts';
 export {

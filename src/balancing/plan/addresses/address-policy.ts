@@ -34,6 +34,8 @@ export type RealServerOrigin = 'Static' | 'Pod' | 'ControlPlane';
  */
 export interface AddressPolicy {
   checkVip(ip: IpAddress): AddressRejection | undefined;
+  /** Checks the address of a pool with `announce.node`. It may be that of this host, a next hop or the API server. */
+  checkNodeAddress(ip: IpAddress): AddressRejection | undefined;
   /** Whether no director can serve the address, because another host of the network has it. */
   isUnservable(ip: IpAddress): boolean;
   /** Whether a pool may assign the address: no other host has it, and it may be a VIP. */
@@ -85,6 +87,7 @@ export function createAddressPolicy(
   return {
     spared,
     checkVip: (ip) => unlessSpared(checkVip(ip), ({ vip, rip }) => vip === ip && rip === undefined),
+    checkNodeAddress: (ip) => checkRealServer(ip, 'Pod'),
     isUnservable: (ip) => unservable.has(ip),
     isFree: (ip) =>
       !others.has(ip) && facts.directReturnAddresses?.includes(ip) !== true && checkVip(ip) === undefined,

@@ -5,7 +5,8 @@
 import { readLastPool, type AddressPoolResource, type VirtualAddressSpec } from '#api';
 import { cacheSlot, compareIpAddresses, isEqualJson, type Caches, type IpAddress } from '#base';
 import { findUplink } from '#host-network/pure';
-import type { AddressRecords, DirectorFacts, PlanInput } from '../types.ts';
+import type { VirtualServiceKey } from '#ipvs/pure';
+import type { AddressRecords, DesiredState, DirectorFacts, PlanInput } from '../types.ts';
 import { keyRecords } from './address-records.ts';
 import { compilePools, type Pools } from './pools.ts';
 
@@ -26,7 +27,7 @@ export function findLastPool(
   records: readonly (VirtualAddressSpec | undefined)[],
   { pools, uplinks }: Surroundings,
 ): LastPool {
-  const containing = pools.list.filter(({ addresses }) => addresses.has(ip));
+  const containing = pools.containing(ip);
   if (containing.length > 0) return containing.find(({ asLastPool }) => asLastPool !== undefined)?.asLastPool;
   const known = records.find((one) => one?.lastPool !== undefined)?.lastPool;
   if (known !== undefined) {
@@ -40,7 +41,19 @@ export function findLastPool(
   return fits === true ? origin?.asLastPool : undefined;
 }
 
-/** Returns `l2`, `routed` or `none`. */
+/** Whether the address of a record came from a pool with `announce.node`. Such an address is never kept. */
+export function wasOfNode(record: Pick<VirtualAddressSpec, 'lastPool'> | undefined): boolean {
+  return record?.lastPool !== undefined && kindOf(record.lastPool) === 'node';
+}
+
+/** Whether a service has a port of a node that no pool lists any more. A drain would refuse the host's own clients. */
+export function isReturnedToHost(key: VirtualServiceKey, { allocations, accepted }: DesiredState): boolean {
+  if (key.kind !== 'address' || !wasOfNode(allocations.addresses[key.vip])) return false;
+  const pools = compileForAll(accepted.addressPools).containing(key.vip);
+  return !pools.some(({ nodePorts }) => nodePorts?.includes(key.port));
+}
+
+/** Returns `l2`, `routed`, `node` or `none`. */
 const kindOf = ({ announce }: NonNullable<LastPool>): string | undefined => announce.split('"')[1];
 
 interface Kept extends NonNullable<LastPool> {
@@ -77,7 +90,7 @@ function findKept(
   { pools }: Pick<Surroundings, 'pools'>,
 ): Kept | undefined {
   const ip = key as IpAddress;
-  if (lastPool === undefined || pools.isFloating(ip)) return undefined;
+  if (lastPool === undefined || wasOfNode({ lastPool }) || pools.isFloating(ip)) return undefined;
   return pools.list.some(({ addresses }) => addresses.has(ip)) ? undefined : { ...lastPool, ip };
 }
 

@@ -10,10 +10,16 @@ import {
   type IpFamily,
   type IpRange,
 } from '#base';
-import { isNamespaceAdmitted, type AddressPoolResource, type VirtualAddressSpec } from '#api';
+import {
+  isNamespaceAdmitted,
+  listNodeAddresses,
+  type AddressPoolResource,
+  type VirtualAddressSpec,
+} from '#api';
 import { ipSet, rangeOfCidr, type IpSet } from './ip-set.ts';
 import type { NamespaceLabels } from '../types.ts';
 
+type PoolSource = Pick<AddressPoolResource, 'metadata' | 'spec'>;
 const placingFields = ['spread', 'preferredNodes', 'allowedNodes'] as const;
 
 /** An AddressPool, compiled for lookups. */
@@ -25,8 +31,10 @@ export interface Pool {
   readonly floating: ReadonlySet<IpAddress>;
   /** Whether the ports that no VirtualService uses are left to the host (`otherPorts: Host`). */
   readonly isOpen: boolean;
-  /** Whether another program binds the addresses on the host (`announce.none`). */
+  /** Whether another program binds the addresses on the host (`announce.none` or `node`). */
   readonly isManagedElsewhere: boolean;
+  /** The ports that services may take, if the addresses are those of a node (`announce.node`). */
+  readonly nodePorts: readonly number[] | undefined;
   /** Whether every director has the addresses, and routers choose among the directors (`announce.routed`). */
   readonly isRouted: boolean;
   /** Whether directors elect an owner for the addresses (`announce.l2`). */
@@ -45,13 +53,17 @@ export interface Pool {
    * Addresses of a family in ascending order, from the first range to the last; lazily, as pools may be huge.
    * @param without networks that are left out
    */
-  ascending(family: IpFamily, without: readonly Cidr[]): Iterable<IpAddress>;
+  ascending(family: IpFamily, without: readonly Cidr[]): Generator<IpAddress, undefined>;
 }
 
 export interface Pools {
   /** Sorted by name in code-unit order, so that a namespace gets the same default pool in every reconcile. */
   readonly list: readonly Pool[];
   get(name: string): Pool | undefined;
+  /** The addresses of the pools with `announce.node`. */
+  readonly nodeAddresses: readonly IpAddress[];
+  /** Returns the address of a node with which pools answer a request. Other default pools of its family come first. */
+  chooseNodeAddress: (family: IpFamily, pool: string | undefined, namespace: string) => IpAddress | undefined;
   /** Whether another program manages the address on the host. One pool that contains it and says so is enough. */
   isManagedElsewhere(ip: IpAddress): boolean;
   /**
@@ -62,6 +74,8 @@ export interface Pools {
   isFloating(ip: IpAddress): boolean;
   /** Whether the ports of the address that no VirtualService uses are left to the host. */
   isOpen(ip: IpAddress): boolean;
+  /** The pools that contain an address. For the address of a node, only those with `announce.node` count. */
+  containing(ip: IpAddress): readonly Pool[];
   /** The first pool that holds the address and admits the namespace. */
   holding(ip: IpAddress, namespace: string): Pool | undefined;
   /** The networks in which a namespace may have static real servers: those of all pools that admit it. */
@@ -70,14 +84,14 @@ export interface Pools {
   allowedControlPorts(namespace: string, ip: IpAddress): readonly number[];
 }
 
-export function compilePools(
-  resources: readonly AddressPoolResource[],
-  labels: NamespaceLabels | undefined,
-): Pools {
+export function compilePools(resources: readonly PoolSource[], labels: NamespaceLabels | undefined): Pools {
   const sorted = resources.toSorted((a, b) => compareText(a.metadata.name, b.metadata.name));
   const list = sorted.map((resource) => compilePool(resource, labels));
   const byName = new Map(list.map((pool) => [pool.name, pool]));
-  const has = (pool: Pool, ip: IpAddress): boolean => pool.addresses.has(ip) || pool.floating.has(ip);
+  const nodeAddresses = listNodeAddresses(sorted);
+  const contains = (pool: Pool, ip: IpAddress): boolean =>
+    pool.addresses.has(ip) && (pool.nodePorts !== undefined || !nodeAddresses.includes(ip));
+  const has = (pool: Pool, ip: IpAddress): boolean => contains(pool, ip) || pool.floating.has(ip);
   const realServerSets = new Map<string, IpSet>();
   const grants = sorted.flatMap(({ spec: { allowedControlPorts: ports, namespaces, realServerCIDRs } }) =>
     ports === undefined ? [] : { ports, namespaces, servers: ipSet(realServerCIDRs) },
@@ -85,13 +99,21 @@ export function compilePools(
   return {
     list,
     get: (name) => byName.get(name),
+    nodeAddresses,
+    chooseNodeAddress: (family, named, namespace) => {
+      const offered = (nodeAddresses.length === 0 ? [] : list)
+        .filter((pool) => (named ? pool.name === named : pool.isDefault) && pool.admits(namespace))
+        .flatMap((pool) => pool.ascending(family, []).next().value ?? []);
+      return offered.every((ip) => nodeAddresses.includes(ip)) ? offered[0] : undefined;
+    },
     isManagedElsewhere: (ip) =>
       list.some(({ isManagedElsewhere, addresses }) => isManagedElsewhere && addresses.has(ip)),
     isRouted: (ip) => list.some((pool) => pool.isRouted && has(pool, ip)),
     isAnnouncedByL2: (ip) => list.some((pool) => pool.isAnnouncedByL2 && has(pool, ip)),
     isFloating: (ip) => list.some(({ floating }) => floating.has(ip)),
     isOpen: (ip) => list.some((pool) => pool.floating.has(ip) || (pool.isOpen && pool.addresses.has(ip))),
-    holding: (ip, namespace) => list.find((pool) => pool.addresses.has(ip) && pool.admits(namespace)),
+    containing: (ip) => list.filter((pool) => contains(pool, ip)),
+    holding: (ip, namespace) => list.find((pool) => contains(pool, ip) && pool.admits(namespace)),
     allowedControlPorts: (namespace, ip) =>
       grants.flatMap(({ ports, namespaces, servers }) =>
         namespaces.includes(namespace) && servers.has(ip) ? ports : [],
@@ -109,14 +131,15 @@ export function compilePools(
   };
 }
 
-function compilePool({ metadata, spec }: AddressPoolResource, labels: NamespaceLabels | undefined): Pool {
+function compilePool({ metadata, spec }: PoolSource, labels: NamespaceLabels | undefined): Pool {
   return {
     name: metadata.name,
     isDefault: spec.default,
     addresses: ipSet([], spec.addresses),
     floating: new Set(spec.floatingAddresses),
     isOpen: spec.otherPorts === 'Host',
-    isManagedElsewhere: spec.announce?.none !== undefined,
+    isManagedElsewhere: (spec.announce?.none ?? spec.announce?.node) !== undefined,
+    nodePorts: spec.announce?.node?.ports,
     isRouted: spec.announce?.routed !== undefined,
     isAnnouncedByL2: spec.announce?.l2 !== undefined,
     asLastPool: spec.announce && { name: metadata.name, announce: JSON.stringify(spec.announce) },
@@ -125,7 +148,7 @@ function compilePool({ metadata, spec }: AddressPoolResource, labels: NamespaceL
     maxPerNamespace: spec.maxAddressesPerNamespace,
     intercept: spec.intercept,
     admits: (namespace) => isNamespaceAdmitted(spec, namespace, labels?.get(namespace)),
-    *ascending(family, without) {
+    *ascending(family, without): Generator<IpAddress, undefined> {
       const gaps = without
         .filter(({ address }) => ipFamily(address) === family)
         .map(rangeOfCidr)

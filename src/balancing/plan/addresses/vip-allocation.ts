@@ -8,6 +8,7 @@ import {
 } from '#api';
 import type { AddressPolicy } from './address-policy.ts';
 import { ownerName, type AssignedAddress } from './address-records.ts';
+import { wasOfNode } from './kept-addresses.ts';
 import { matchRequests, recordedByOwner, type RecordedAddress } from './match-requests.ts';
 import { NamespaceLimits } from './namespace-limits.ts';
 import type { Pool, Pools } from './pools.ts';
@@ -147,14 +148,16 @@ class VipAllocator {
   /** The recorded addresses that satisfy the requests, by index. */
   #recordedFor(resource: VirtualServiceResource): ReadonlyMap<number, IpAddress> {
     const requests = requestedAddresses(resource.spec);
-    const { pools, claims } = this.#input;
+    const { pools, claims, records } = this.#input;
     const owner = ownerName(resource);
-    // A released address needs a pool like a new one, unless its Service has never stopped having it.
-    const recorded = (this.#recorded.get(owner) ?? []).filter(
-      ({ ip, isReleased }) =>
-        !isReleased ||
-        pools.holding(ip, resource.metadata.namespace) !== undefined ||
-        claims?.published[owner]?.includes(ip) === true,
+    // A released address needs a pool like a new one, unless its Service has never stopped having it. That of a
+    // node always does.
+    const recorded = (this.#recorded.get(owner) ?? []).filter(({ ip, isReleased }) =>
+      wasOfNode(records[ip]) || pools.nodeAddresses.includes(ip)
+        ? pools.holding(ip, resource.metadata.namespace)?.nodePorts !== undefined
+        : !isReleased ||
+          pools.holding(ip, resource.metadata.namespace) !== undefined ||
+          claims?.published[owner]?.includes(ip) === true,
     );
     const kept = matchRequests(requests, recorded, pools);
     return new Map(
@@ -165,6 +168,7 @@ class VipAllocator {
   /** @returns undefined if a required address is missing */
   #assignAll(resource: VirtualServiceResource): readonly AssignedAddress[] | undefined {
     const recorded = this.#recordedFor(resource);
+    const [{ chooseNodeAddress }, { namespace }] = [this.#input.pools, resource.metadata];
     const assigned: AssignedAddress[] = [];
     const hasRoom: HasRoom = (pool, ip) =>
       pool.maxPerNamespace === undefined ||
@@ -174,8 +178,11 @@ class VipAllocator {
       });
     for (const [index, request] of requestedAddresses(resource.spec).entries()) {
       const own = recorded.get(index);
-      // The first member of a group gets an address from the pool. The others request that address as if they named it.
-      const shared = this.#shared.find(resource, request) ?? own;
+      const ofNode =
+        request.kind === 'pool' ? chooseNodeAddress(request.family, request.pool, namespace) : undefined;
+      // The first member of a group gets an address from the pool. The others request that address as if they named it,
+      // and so do all on the address of a node.
+      const shared = this.#shared.find(resource, request) ?? own ?? ofNode;
       const asked = shared === undefined ? request : ({ ...request, kind: 'fixed', ip: shared } as const);
       const address =
         own !== undefined && shared === own
@@ -239,9 +246,7 @@ class VipAllocator {
     if (this.#isForbidden(resource, index, ip)) return undefined;
     const { namespace } = resource.metadata;
     if (poolName !== undefined && !this.#hasPool(resource, index, poolName)) return undefined;
-    const holding = this.#input.pools.list.filter(
-      ({ name, addresses }) => (poolName === undefined || name === poolName) && addresses.has(ip),
-    );
+    const holding = this.#input.pools.containing(ip).filter(({ name }) => (poolName ?? name) === name);
     const admitting = holding.filter((pool) => pool.admits(namespace));
     const open = admitting.find((pool) => hasRoom(pool, ip));
     if (open !== undefined) return { ip, pool: open.name };
@@ -353,7 +358,8 @@ class VipAllocator {
   }
 
   #isForbidden(resource: VirtualServiceResource, index: number, ip: IpAddress): boolean {
-    const verdict = this.#input.policy.checkVip(ip);
+    const { policy, pools } = this.#input;
+    const verdict = pools.nodeAddresses.includes(ip) ? policy.checkNodeAddress(ip) : policy.checkVip(ip);
     if (verdict === undefined) return false;
     this.#reject(resource, index, verdict.reason, `${ip} ${verdict.why}; it cannot be a virtual address.`);
     return true;

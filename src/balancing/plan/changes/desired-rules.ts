@@ -92,8 +92,9 @@ function vipsOfPart({
   vips = [],
   claims = [],
   sourceVips = [],
+  remotePorts = [],
 }: Partial<AddressRules> = {}): readonly IpAddress[] {
-  return [...vips, ...sourceVips, ...claims.map(({ vip }) => vip)];
+  return [...vips, ...sourceVips, ...[...claims, ...remotePorts].map(({ vip }) => vip)];
 }
 
 function vipsOfLeftovers(leftovers: Leftovers | undefined): readonly IpAddress[] {

@@ -7,6 +7,7 @@ import {
   type ObservedVirtualService,
   type RealServerConfig,
 } from '#ipvs/pure';
+import { isReturnedToHost } from '../addresses/kept-addresses.ts';
 import { formatEntry } from '../format-entry.ts';
 import {
   defaultDrainSettings,
@@ -122,7 +123,7 @@ function findExit(
   const isUdp = !hasTcp && isUdpService(service.key, state.allocations.marks);
   const hasFlows = udpPorts > 0 && there.connections.inactive > 0;
   const why = intent === 'Serving' && !desired ? 'Moved' : intent;
-  const exit = exitOf(why, server?.fault, {
+  const exit = exitOf(isReturnedToHost(service.key, state) ? 'Expelled' : why, server?.fault, {
     config: (desired ?? heir?.service ?? service).config,
     drain,
     udpPorts,

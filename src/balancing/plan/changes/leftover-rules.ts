@@ -99,6 +99,7 @@ export function withLeftovers(
       tracked: hasLeavingNat ? (kind === 'Foreign' ? all : spans) : [],
       mixed: hasDirectReturn ? all : [],
       sourceNat: keepsSourceNat ? clipToSpans(inForce.sourceNat, spans) : [],
+      podSourceNat: keepsSourceNat ? clipToSpans(inForce.podSourceNat, spans) : [],
       routed: keepsSourceNat ? clipToSpans(inForce.routed, spans) : [],
       ...(kind === 'Foreign' && { claims: admitAll(spans, mark) }),
       ...(kind === 'Draining' && spans.length > 0 && copyRules(spans, mark, inForce)),

@@ -11,7 +11,8 @@ import type { Change, ChangeReason } from '../types.ts';
  *  4. realServers       servers are added and raised before others are lowered, so that one can always respond
  *  5. packetRules       a port is opened when its service is complete; a mark needs its service, too;
  *                       then conntrack is turned on, if DR or TUN ports need rules for it;
- *     otherMethods      and servers get a forwarding method that their service has not had
+ *     otherMethods      and servers get a forwarding method that their service has not had, or a node's address
+ *                       its new services
  *  6. bindVips          an address is bound when its iptables rules exist
  *  7. quiesced          servers get weight 0
  *  8. deletedServers    their drain has ended

@@ -28,11 +28,11 @@ export function addService(key: string, desired: DesiredVirtualService, context:
     desired.config,
     entering.some((server) => server.config.weight === 0),
   );
-  phases.newServices.push(
-    ipvsChange({ type: 'addVirtualService', service: desired.key, config }, reason, desired.owner),
-  );
+  // Clients reach the address of a node at once, so its service must follow its SNAT rules.
+  const phase = desired.isOnNode ? phases.otherMethods : phases.newServices;
+  phase.push(ipvsChange({ type: 'addVirtualService', service: desired.key, config }, reason, desired.owner));
   for (const server of entering) {
-    phases.newServices.push(
+    phase.push(
       ipvsChange(
         { type: 'addRealServer', service: desired.key, realServer: server.key, config: server.config },
         reason,

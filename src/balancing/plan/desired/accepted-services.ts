@@ -11,6 +11,7 @@ import { resolveClaims } from '../addresses/claims.ts';
 import { warnOfFailoverAddresses } from '../addresses/failover-addresses.ts';
 import { findLastPool } from '../addresses/kept-addresses.ts';
 import { MarkAllocator, type MarkCandidate } from '../addresses/mark-allocation.ts';
+import { rejectOnNode } from '../addresses/node-addresses.ts';
 import type { Pools } from '../addresses/pools.ts';
 import { allocateVips } from '../addresses/vip-allocation.ts';
 import { compareByAge } from '../age.ts';
@@ -73,7 +74,7 @@ export function accept(
   const poolNames = new Map<string, readonly (string | undefined)[]>();
   for (const { resource, addresses } of assigned) {
     const vips = addresses.map(({ ip }) => ip);
-    const draft = draftServices(resource, vips, marks, refusals);
+    const draft = draftServices(resource, vips, marks, refusals, pools.nodeAddresses);
     if (draft === undefined) continue;
     const name = ownerName(resource);
     const holder = vips
@@ -188,6 +189,7 @@ function claimantOf(
   if (addresses === undefined) return [];
   const vips = addresses.map(({ ip }) => ip);
   const rejection =
+    vips.map((ip) => rejectOnNode(resource, ip, rules)).find(Boolean) ??
     rejectSourceRanges(resource, vips) ??
     rejectManagedElsewhere(
       resource,

@@ -43,6 +43,8 @@ export function findAffected(
     return [...removed, ...added];
   };
   const mentions = new Set<Mention>([
+    // Their services depend on the nodes and the pod network, and are few.
+    ...is.pools.nodeAddresses,
     ...differing(({ facts }) => facts.ownAddresses),
     ...(isEqualJson(was.vrrpRole, is.vrrpRole) ? [] : is.facts.ownAddresses),
     ...differing(({ facts }) => facts.nextHops),

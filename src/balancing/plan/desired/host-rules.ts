@@ -7,7 +7,7 @@ import type { RealServerRules } from '../real-servers/server-maker.ts';
 import type { DirectorFacts, PlanInput } from '../types.ts';
 
 /** What follows from the facts and the pools alone. */
-export interface HostRules extends Omit<RealServerRules, 'vips' | 'caches'>, HostPools {
+export interface HostRules extends Omit<RealServerRules, 'vips' | 'nodePorts' | 'caches'>, HostPools {
   readonly facts: DirectorFacts;
   /** The result of `selectorAdmissions`. */
   readonly admissions: readonly string[];
@@ -69,7 +69,9 @@ function computeHostRules(
     otherDirectors: facts.otherDirectors && new Set<string>(facts.otherDirectors),
     failover: facts.failover,
     vrrpRole: facts.vrrpRole,
+    nodeName: facts.nodeName,
     nodes: facts.cluster?.nodes,
+    podCidrs: facts.cluster?.podCidrs ?? [],
     nodeAddresses: new Set<string>(facts.cluster?.nodeAddresses),
     nodePaths: computeNodePaths(facts),
     isNear: (ip) => isNear(ip, facts),

@@ -60,7 +60,8 @@ export function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredS
     excess,
     caches,
   );
-  const served = yield* serveChanged({ groups, rules, hasSlices, vips, floating, resync }, caches);
+  const nodePorts = caches.tally(nodePortsOf, drafts);
+  const served = yield* serveChanged({ groups, rules, hasSlices, vips, floating, nodePorts, resync }, caches);
 
   const nodePaths = caches.sum(isToNodes, drafts) > 0 ? rules.nodePaths : undefined;
   const needs = caches.tally(needsOf, served);
@@ -101,6 +102,7 @@ export function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredS
 interface ServeInput extends Pick<AcceptedServices, 'vips' | 'floating'>, Pick<RealServerGroups, 'groups'> {
   readonly rules: HostRules;
   readonly hasSlices: boolean;
+  readonly nodePorts: ReadonlyMap<string, string>;
   readonly resync: readonly string[];
 }
 
@@ -109,11 +111,12 @@ type Served = ReadonlyMap<string, ServedVirtualService>;
 const lastServed = cacheSlot<{ input: ServeInput; served: Served }>();
 
 function* serveChanged(input: ServeInput, caches: Caches): Sliced<Served> {
-  const { groups, hasSlices, vips, floating } = input;
+  const { groups, hasSlices, vips, floating, nodePorts } = input;
   const slot = caches.slot(lastServed);
   const { input: before, served = emptyMap } = slot.last ?? {};
   const has = (ip: IpAddress): boolean => vips.has(ip) || floating.has(ip);
-  const rules = { ...input.rules, vips: { has }, caches, hasSlices, uplinks: input.rules.facts.uplinks };
+  const { uplinks } = input.rules.facts;
+  const rules = { ...input.rules, vips: { has }, nodePorts, caches, hasSlices, uplinks };
   const edits = new Map<string, ServedVirtualService | undefined>();
   for (const name of before === undefined ? groups.keys() : listChanged(before, input, caches)) {
     const group = groups.get(name);
@@ -131,9 +134,10 @@ function listChanged(was: ServeInput, is: ServeInput, caches: Caches): ReadonlyS
   const affected = was.hasSlices === is.hasSlices ? findAffected(was.rules, is.rules, index) : undefined;
   // No server may have the address of a VIP.
   const vips = [...listEdits(was.vips, is.vips), ...listEdits(was.floating, is.floating)];
+  const ofNodes = was.nodePorts === is.nodePorts ? [] : is.rules.pools.nodeAddresses;
   return new Set([
     ...listEdits(was.groups, is.groups).map(({ key }) => key),
-    ...vips.flatMap(({ key }) => index().get(key) ?? []),
+    ...[...vips.map(({ key }) => key), ...ofNodes].flatMap((ip) => index().get(ip) ?? []),
     ...(affected ?? is.groups.keys()),
     ...is.resync,
   ]);
@@ -173,6 +177,8 @@ function keepEqualParts(
 }
 
 const isToNodes = ({ resource }: VirtualServiceDraft) => isDeliveredToNodes(resource.spec);
+const nodePortsOf = ({ services }: VirtualServiceDraft) =>
+  services.flatMap(({ key, service }) => (service.isOnNode ? key : []));
 const resourceOf = ({ resource }: VirtualServiceDraft) => resource;
 const servicesOf = ({ services }: ServedVirtualService) => services;
 const rulesOf = ({ packetRules }: ServedVirtualService) => packetRules;

@@ -7,8 +7,14 @@ import {
   type RealServerResource,
   type VirtualServiceResource,
 } from '#api';
+import { findNodeOf } from '../addresses/node-addresses.ts';
 import { warnOfCheck } from '../checks/server-check.ts';
-import { computePacketRulesPart, smallestTunnelMtu, type PacketRulesPart } from '../host/desired-rules.ts';
+import {
+  computePacketRulesPart,
+  isOfService,
+  smallestTunnelMtu,
+  type PacketRulesPart,
+} from '../host/desired-rules.ts';
 import { warnOfEmptyPorts } from '../real-servers/empty-ports.ts';
 import { enterRealServers } from '../real-servers/enter-real-servers.ts';
 import { isGenerated } from '../real-servers/generated-server.ts';
@@ -20,6 +26,7 @@ import { warnOfOwnNetwork } from '../host/own-network.ts';
 import { warnOfReturnPath } from '../host/return-path.ts';
 import type { RealServerRules } from '../real-servers/server-maker.ts';
 import { RejectionList } from '../rejections.ts';
+import { findLocalNode } from '../real-servers/servers-on-node.ts';
 import { shareWeights } from '../real-servers/share-weights.ts';
 import { enterSorryServers } from '../real-servers/sorry-server.ts';
 import { staticSlices, staticPorts } from '../real-servers/static-slices.ts';
@@ -70,7 +77,11 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
     const finding = warnOfCheck(objectRefOf(resource), ['spec', 'healthCheck'], resource.spec.healthCheck);
     if (finding !== undefined) refusals.warn(finding);
   }
-  const hasSourceNat = usesSourceNat(draft.resource, served);
+  const isLocal = findLocalNode(draft, rules) !== undefined && served.some(hasPods);
+  // A Service or Gateway turns SNAT off for the address of a node, but needs it while it still has its former VIP.
+  const isMoving =
+    !isLocal && rules.pools.nodeAddresses.length > 0 && (isOfService(draft) || served.some(isGenerated));
+  const hasSourceNat = usesSourceNat(draft.resource, served, isMoving);
   const warnings = new RejectionList();
   breakCircles(draft, rules, warnings);
   for (const { service } of draft.services) enterLastResorts(service.realServers);
@@ -91,23 +102,32 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   for (const one of hasSlices ? [] : [draft.resource, ...served])
     for (const warning of warnOfAnnotations(one.kind, one.metadata))
       warnings.warn({ object: objectRefOf(one), path: ['metadata', 'annotations'], ...warning });
-  if (!hasSourceNat) {
+  if (!hasSourceNat && !isLocal) {
     warnOfReturnPath(draft, rules, uplinks, warnings);
     warnOfOwnNetwork(draft, rules, uplinks, warnings);
   }
   warnOfSpared(draft, rules, warnings);
-  const packetRules = computePacketRulesPart(draft, {
+  // The controller describes all services, and a director leaves the addresses of other nodes alone.
+  const { nodeName, nodes } = rules;
+  const remote = draft.services.filter(
+    ({ vip, service }) => service.isOnNode && nodeName !== undefined && nodeName !== findNodeOf(vip, nodes),
+  );
+  const here = { ...draft, services: draft.services.filter((one) => !remote.includes(one)) };
+  const packetRules = computePacketRulesPart(here, {
     uplinks,
     hasSourceNat,
+    remotePorts: remote.flatMap(({ claims }) => claims),
+    podCidrs: isLocal ? rules.podCidrs : undefined,
     ownAddresses: rules.ownAddresses,
   });
+  const translates = (hasSourceNat || isLocal) && (remote.length === 0 || here.services.length > 0);
   const hasRelayedPorts = packetRules.routed.some(({ vip }) => rules.pools.isRouted(vip));
   return {
-    services: draft.services.map(({ key, service }) => [key, service]),
+    services: here.services.map(({ key, service }) => [key, service]),
     served,
     rejections: [...refusals.list, ...warnings.list],
     packetRules,
-    needs: computeForwardingNeeds(draft, { hasSourceNat, hasRelayedPorts }),
+    needs: computeForwardingNeeds(here, { hasSourceNat: translates, hasRelayedPorts }),
   };
 }
 
@@ -209,9 +229,10 @@ function warnOfTunnelMtu(
 function usesSourceNat(
   { spec: { forwarding } }: VirtualServiceResource,
   served: readonly RealServerResource[],
+  isMoving: boolean,
 ): boolean {
   if (forwarding.method !== 'NAT') return false;
-  return forwarding.sourceNAT ?? served.some(hasPods);
+  return (isMoving ? undefined : forwarding.sourceNAT) ?? served.some(hasPods);
 }
 
 function hasPods({ spec }: RealServerResource): boolean {

@@ -8,14 +8,15 @@ const lastQuiesced = cacheSlot<DesiredState>();
 /**
  * Returns the desired state of a director in maintenance: every real server has weight 0, so new clients have to use
  * another director. Services, addresses and iptables rules stay, and no real server is removed. Draining real servers
- * continue to drain, last resorts included. Probes still reach their servers.
+ * continue to drain, last resorts included. Probes still reach their servers, and so do the clients of the node's own
+ * address.
  */
 export function quiesceDirector(desired: DesiredState, caches = new Caches()): DesiredState {
   return caches.keep(lastQuiesced, { ...desired, services: caches.map(quiesceService, desired.services) });
 }
 
 function quiesceService(service: DesiredVirtualService): DesiredVirtualService {
-  if (service.isForProbes === true) return service;
+  if (service.isForProbes || service.isOnNode) return service;
   const realServers = new Map([...service.realServers].map(([key, server]) => [key, quiesceServer(server)]));
   return { ...service, realServers };
 }

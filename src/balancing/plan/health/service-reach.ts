@@ -49,7 +49,8 @@ function reachOf(
   { hasOwnObjects, deadLinkTo }: ReachRules,
   last: OwnReach | undefined,
 ): OwnReach | undefined {
-  if (service === undefined || service.isForProbes === true) return undefined;
+  // No election can move the address of a node.
+  if (service === undefined || service.isForProbes || service.isOnNode) return undefined;
   const weighted = [...service.realServers.values()].filter(
     ({ config, refuses }) => config.weight > 0 && !refuses,
   );

@@ -4,12 +4,14 @@ import {
   isEqualJson,
   isInCidr,
   keepIfEqual,
+  maskAddress,
   type Caches,
   type Cidr,
   type IpAddress,
 } from '#base';
 import {
   ringTunnel,
+  serverNetworkBits,
   withLazyLists,
   type AddressRules,
   type HostWideRules,
@@ -63,17 +65,21 @@ function usesDirectReturn(
 
 const spanOf = ({ vip, protocol, port, endPort }: PortSpan): PortSpan => ({ vip, protocol, port, endPort });
 
-interface PartInput {
+interface PartInput extends Pick<AddressRules, 'remotePorts'> {
   readonly uplinks: readonly Uplink[];
   readonly hasSourceNat: boolean;
+  /** Set if only clients from the pod network get SNAT. */
+  readonly podCidrs: readonly Cidr[] | undefined;
   readonly ownAddresses: ReadonlySet<string>;
 }
 
-export function computePacketRulesPart(
-  filled: VirtualServiceDraft,
-  { uplinks, hasSourceNat, ownAddresses }: PartInput,
-): PacketRulesPart {
-  const { vips, services } = filled;
+export const isOfService = ({ resource }: VirtualServiceDraft): boolean =>
+  resource.metadata.annotations?.[ownerKindAnnotation] === 'Service';
+
+export function computePacketRulesPart(filled: VirtualServiceDraft, input: PartInput): PacketRulesPart {
+  const { uplinks, hasSourceNat, remotePorts, ownAddresses } = input;
+  const { services } = filled;
+  const vips = filled.vips.filter((vip) => remotePorts.every((span) => span.vip !== vip));
   const claims: VipClaim[] = [];
   const sourceNat: PortSpan[] = [];
   const mixed: PortSpan[] = [];
@@ -86,7 +92,8 @@ export function computePacketRulesPart(
     claims.push(...draft.claims);
     const spans = draft.claims.map(spanOf);
     if (hasSourceNat) sourceNat.push(...spans);
-    if (hasSourceNat && usesDirectReturn(draft.service.realServers)) mixed.push(...spans);
+    if (hasSourceNat && (draft.service.isOnNode || usesDirectReturn(draft.service.realServers)))
+      mixed.push(...spans);
     if ([...draft.service.realServers.values()].some(({ key }) => ownAddresses.has(key.rip)))
       servedHere.push(...spans);
     (usesNat(filled, draft) ? tracked : direct).push(...spans);
@@ -100,16 +107,17 @@ export function computePacketRulesPart(
       if (protocol === 'TCP') mssClamps.push({ vip, port, endPort, mss });
     }
   }
-  const { metadata, spec } = filled.resource;
+  const { spec } = filled.resource;
   // A Service has DR or TUN only with `externalTrafficPolicy: Local`.
   const isFilteredByProxy =
-    metadata.annotations?.[ownerKindAnnotation] === 'Service' &&
-    (spec.sourceRanges.length > 0 || spec.forwarding.method !== 'NAT');
+    isOfService(filled) && (spec.sourceRanges.length > 0 || spec.forwarding.method !== 'NAT');
   // A list that has grown keeps room for 16 more items, and its copy does not.
   return {
     vips,
     claims: claims.slice(),
     sourceNat: sourceNat.slice(),
+    podSourceNat: services.flatMap((one) => listPodSourceNat(one, input)),
+    remotePorts,
     mixed,
     mssClamps,
     tracked: tracked.slice(),
@@ -121,6 +129,20 @@ export function computePacketRulesPart(
     hasOwnServer: servedHere.length > 0,
     acceptedFirst: isFilteredByProxy ? claims.map(spanOf) : [],
   };
+}
+
+/**
+ * A pod that gets its own connection, or one from its bridge, would respond past the director. Some pod networks ignore
+ * the `podCIDRs` of Nodes, so the networks of the pods count too.
+ */
+function listPodSourceNat({ claims, family, service }: ServiceDraft, input: PartInput): readonly VipClaim[] {
+  if (input.podCidrs === undefined) return [];
+  const prefixLength = serverNetworkBits[family];
+  const sourceRanges = input.podCidrs.filter(({ address }) => ipFamily(address) === family);
+  for (const { key, isPod } of service.realServers.values())
+    if (isPod && !input.ownAddresses.has(key.rip) && !sourceRanges.some((one) => isInCidr(key.rip, one)))
+      sourceRanges.push({ address: maskAddress(key.rip, prefixLength), prefixLength });
+  return sourceRanges.length === 0 ? [] : claims.map((claim) => ({ ...claim, sourceRanges }));
 }
 
 interface PacketRulesInput {

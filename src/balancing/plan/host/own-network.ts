@@ -38,7 +38,8 @@ export function warnOfOwnNetwork(
         reason: 'ClientsBesideServers',
         message:
           `${subject} ${formatCidr(clients)} includes neighbours of the real server ${key.rip}. With NAT, such ` +
-          'clients get no response, because it bypasses the director. To serve them, use sourceNAT: true, DR or TUN.',
+          'clients get no response, because it bypasses the director. To serve them, use sourceNAT: true' +
+          (service.isOnNode ? '.' : ', DR or TUN.'),
       });
       return;
     }

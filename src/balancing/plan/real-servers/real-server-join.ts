@@ -24,6 +24,7 @@ import {
   type RealServerRules,
 } from './server-maker.ts';
 import { describeServerRejection, rejectServer } from './server-policy.ts';
+import { findLocalNode, findLoop, rejectEndpointOnNode } from './servers-on-node.ts';
 import type { ObjectProblem, VirtualServiceDraft } from '../types.ts';
 import { rejectCacheAddress, rejectCacheSettings } from './intercept-servers.ts';
 import { staticPorts } from './static-slices.ts';
@@ -57,6 +58,7 @@ export function joinRealServer(
     virtualService,
     method: resource.spec.forwarding?.method ?? virtualService.resource.spec.forwarding.method,
     isToNodes: isDeliveredToNodes(virtualService.resource.spec),
+    localNode: findLocalNode(virtualService, rules),
     healthCheck: resource.spec.healthCheck ?? virtualService.resource.spec.healthCheck,
     rules,
   };
@@ -69,8 +71,11 @@ export function joinRealServer(
     (resource.spec.refuse === undefined
       ? (rejectOwnCheck(context) ?? rejectThroughNat(context))
       : rejectRejectingServer(context));
+  // Pods on other nodes are no fault of a director, so only the controller lists them.
   const isReported = ({ reason }: ObjectProblem): boolean =>
-    reason !== 'PortNotFound' || !isGenerated(resource);
+    reason === 'PodOnOtherNode'
+      ? rules.nodeName === undefined
+      : reason !== 'PortNotFound' || !isGenerated(resource);
   if (rejection !== undefined) return { entries: [], findings: [rejection].filter(isReported) };
   if (resource.spec.refuse !== undefined) return { entries: rejectingEntries(context), findings: [] };
   const findings: ObjectProblem[] = [];
@@ -140,6 +145,7 @@ function admitSlice(
     const { address } = endpoint;
     const destination =
       validateEndpoint(endpoint, context) ??
+      rejectEndpointOnNode(endpoint, context) ??
       rejectCacheAddress(virtualService.resource.spec, address, context.rules) ??
       (isToNodes ? findNode(endpoint, method, context.rules) : { rip: address, host: address });
     if ('rip' in destination) endpoints.push({ endpoint, ...destination });
@@ -167,7 +173,7 @@ function admitSlice(
   const allowed = endpoints.filter(({ endpoint: { address }, host }) => {
     const finding =
       // A node does not have the VIP, so its own programs get none of these packets.
-      (isToNodes ? undefined : validateControlPorts(host, ports, togetherPort, context)) ??
+      (isToNodes ? undefined : validateServerPorts(host, ports, togetherPort, context)) ??
       validateHealthCheckPort(host, context);
     if (finding !== undefined)
       findings.push({ object: owner, endpoint: address, reason: 'ControlPort', ...finding });
@@ -270,12 +276,13 @@ function isOnOwnVip(ip: IpAddress, { resource, virtualService, method, rules }: 
   return ports.length > 0 && ports.every(({ port }) => !isVirtual(port));
 }
 
-function validateControlPorts(
+function validateServerPorts(
   ip: IpAddress,
   ports: readonly JoinedPort[],
   togetherPort: number | undefined,
-  { resource, virtualService, rules: { policy, pools } }: JoinContext,
-): Pick<ObjectProblem, 'path' | 'message'> | undefined {
+  { resource, virtualService, method, rules }: JoinContext,
+): Pick<ObjectProblem, 'path' | 'reason' | 'message'> | undefined {
+  const { policy, pools } = rules;
   const allowed = pools.allowedControlPorts(resource.metadata.namespace, ip);
   for (const { virtual, port } of ports) {
     const first = togetherPort === undefined || togetherPort === 0 ? port : togetherPort;
@@ -283,8 +290,10 @@ function validateControlPorts(
     const verdict = policy.checkRealServerPort(ip, first, first + length, virtualService.vips, allowed);
     if (verdict !== undefined) {
       const message = `${ip} ${verdict.why}; it cannot be served through a virtual address, unless an AddressPool lists it in allowedControlPorts.`;
-      return { path: ['spec', 'ports'], message };
+      return { path: ['spec', 'ports'], reason: 'ControlPort', message };
     }
+    const loop = method === 'NAT' ? findLoop({ rip: ip, port: first }, virtual, rules) : undefined;
+    if (loop !== undefined) return { path: ['spec', 'ports'], reason: 'AddressIsVirtual', message: loop };
   }
   return undefined;
 }

@@ -9,7 +9,7 @@ import {
   type RealServerResource,
   type VirtualPort,
 } from '#api';
-import type { Caches, IpAddress } from '#base';
+import type { Caches, Cidr, IpAddress } from '#base';
 import type { ForwardingMethod, RealServerConfig } from '#ipvs/pure';
 import type { AddressPolicy } from '../addresses/address-policy.ts';
 import type { Pools } from '../addresses/pools.ts';
@@ -32,6 +32,8 @@ export interface RealServerRules {
   readonly policy: AddressPolicy;
   /** All VIPs. Packets to a real server with one of these addresses would never leave the director. */
   readonly vips: { has(ip: IpAddress): boolean };
+  /** The services on the addresses of nodes, by `formatVirtualServiceKey`. */
+  readonly nodePorts: { has(key: string): boolean };
   readonly caches: Caches;
   readonly hasCluster: boolean;
   readonly scripts?: DirectorFacts['scripts'];
@@ -41,7 +43,9 @@ export interface RealServerRules {
   readonly otherDirectors: ReadonlySet<string> | undefined;
   readonly failover: DirectorFacts['failover'];
   readonly vrrpRole?: DirectorFacts['vrrpRole'];
+  readonly nodeName: DirectorFacts['nodeName'];
   readonly nodes: ClusterFacts['nodes'];
+  readonly podCidrs: readonly Cidr[];
   readonly nodeAddresses: ReadonlySet<string>;
   readonly nodePaths: NodePaths | undefined;
   /** Whether an address is reachable without a router. */
@@ -56,6 +60,8 @@ export interface JoinContext {
   readonly method: ForwardingMethod;
   /** Whether the VirtualService has `deliverTo: Node`. */
   readonly isToNodes: boolean;
+  /** The result of `findLocalNode`. */
+  readonly localNode: string | undefined;
   /** The RealServer's own check, or else that of the VirtualService, if any. */
   readonly healthCheck: HealthCheckSpec | undefined;
   readonly rules: RealServerRules;

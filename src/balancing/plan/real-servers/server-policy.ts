@@ -72,7 +72,9 @@ export function rejectServer(
     isPod ? 'Pod' : allowed.length > 0 ? 'ControlPlane' : 'Static',
   );
   if (verdict !== undefined) return verdict;
-  if (vips?.has(address) === true) return { reason: 'AddressIsVirtual', why: 'is a virtual address' };
+  // The address of a node is a loop only on the ports of its services, which `findLoop` knows.
+  if (vips?.has(address) === true && !pools.nodeAddresses.includes(address))
+    return { reason: 'AddressIsVirtual', why: 'is a virtual address' };
   const refusals: readonly (ServerRejection | undefined)[] = [
     isPod || pools.realServerSet(namespace).has(address)
       ? undefined

@@ -12,6 +12,7 @@ import {
   type ServerCandidate,
   type ServerRules,
 } from './server-policy.ts';
+import { findLoop } from './servers-on-node.ts';
 import type { DesiredRealServer, ObjectProblem, ServiceDraft, VirtualServiceDraft } from '../types.ts';
 
 /** All sorry servers of a service get the same share. */
@@ -143,10 +144,14 @@ export function enterSorryServers(
     for (const ip of addressesFor(service, { ...sorryServer, addresses }, resource)) {
       const server = sorryServerOf(service, ip, { ...resource.spec, sorryServer }, rules);
       const key = formatRealServerKey(server.key);
-      if (service.service.realServers.has(key)) {
+      const path = ['spec', 'sorryServer', 'addresses', sorryServer.addresses.indexOf(ip)];
+      const [loop] = service.ports.flatMap((port) => findLoop(server.key, port, rules) ?? []);
+      if (loop !== undefined && server.config.forwarding === 'NAT')
+        refusals.warn({ object: owner, path, reason: 'AddressIsVirtual', message: loop });
+      else if (service.service.realServers.has(key)) {
         refusals.warn({
           object: owner,
-          path: ['spec', 'sorryServer', 'addresses', sorryServer.addresses.indexOf(ip)],
+          path,
           reason: 'SorryServerIsRealServer',
           message:
             `${key} is already a real server of ${service.key}, so it cannot be its sorry server too. To keep using ` +

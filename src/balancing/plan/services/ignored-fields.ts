@@ -38,7 +38,7 @@ interface Row {
   readonly path: FieldPath;
   applies(settings: Settings): boolean;
   /** What happens, and the remedy. */
-  describe(scheduler: string): string;
+  describe(scheduler: string, isOnNode: boolean): string;
 }
 
 export const ignoredFields = {
@@ -81,9 +81,9 @@ export const ignoredFields = {
       [...rivals.flat(), sorryServer].some(
         (one) => one !== undefined && (one.forwarding ?? forwarding).method === 'NAT',
       ),
-    describe: () =>
-      'With NAT and onePacket, replies reach clients from the address of the real server, ' +
-      'not from the virtual one, and most clients drop them. Use DR or TUN, unless clients expect no reply.',
+    describe: (_scheduler, isOnNode) =>
+      'With NAT and onePacket, replies reach clients from the address of the real server, not from the virtual one, ' +
+      `and most clients drop them. ${isOnNode ? 'Remove onePacket' : 'Use DR or TUN'}, unless clients expect no reply.`,
   },
   onePacketLimit: {
     path: ['onePacket'],
@@ -215,7 +215,10 @@ export function warnOfIgnoredFields(
       object: owner,
       path: ['spec', ...row.path],
       reason: row.reason ?? 'FieldIgnored',
-      message: row.describe(spec.scheduler),
+      message: row.describe(
+        spec.scheduler,
+        services.some(({ service }) => service.isOnNode),
+      ),
     }));
 }
 

@@ -33,13 +33,14 @@ export function draftServices(
   vips: readonly IpAddress[],
   marks: MarkAllocator,
   refusals: RejectionList,
+  nodeAddresses: readonly IpAddress[],
 ): VirtualServiceDraft | undefined {
   const { spec } = resource;
   const owner = objectRefOf(resource);
   const base = { resource, owner };
   const standIns = [...new Set(networksOf(spec).map(({ address }) => anyDestination[ipFamily(address)]))];
   const hasNetworks = standIns.length > 0;
-  if (spec.portGrouping === 'Separate' && !hasNetworks) return draftSeparately(resource, vips);
+  if (spec.portGrouping === 'Separate' && !hasNetworks) return draftSeparately(resource, vips, nodeAddresses);
   const services: ServiceDraft[] = [];
   const claims = listPortRanges(spec);
   for (const [family, group] of Map.groupBy(hasNetworks ? standIns : vips, ipFamily)) {
@@ -68,12 +69,16 @@ export function listPortRanges({ ports }: VirtualServiceResource['spec']): MarkC
 export function draftSeparately(
   resource: VirtualServiceResource,
   vips: readonly IpAddress[],
+  nodeAddresses: readonly IpAddress[] = [],
 ): VirtualServiceDraft {
   const base = { resource, owner: objectRefOf(resource) };
   const services = vips.flatMap((vip) =>
     resource.spec.ports.map((port) => {
       const key = { kind: 'address', protocol: port.protocol, vip, port: port.port } as const;
-      return draft({ ...base, key, vips: [vip], ports: [port] });
+      const one = draft({ ...base, key, vips: [vip], ports: [port] });
+      return nodeAddresses.includes(vip)
+        ? { ...one, service: { ...one.service, isOnNode: true as const } }
+        : one;
     }),
   );
   return { ...base, vips, services };

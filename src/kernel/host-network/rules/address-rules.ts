@@ -14,6 +14,8 @@ export const addressLists = [
   'vips',
   'claims',
   'sourceNat',
+  'podSourceNat',
+  'remotePorts',
   'mssClamps',
   'mixed',
   'sourceVips',
@@ -159,6 +161,8 @@ export function normalizeAddressRules(
     sharedVips,
     openVips,
     sourceNat,
+    podSourceNat: mergeClaims(vip, rules.podSourceNat),
+    remotePorts: spansOf(rules.remotePorts),
     tracked,
     direct: spansOf(subtractSpans(clipToSpans(claims, rules.direct), rules.tracked)),
     mssClamps: mergeIntervals(clamps, Math.min, String).map(({ port, endPort, value }) => ({

@@ -4,6 +4,7 @@ import { matchPorts, unlessEmpty, type Dispatch, type FamilyRules, type RuleTabl
 import { clipToSpans } from './port-spans.ts';
 import { iptablesChains } from '../own-chains.ts';
 
+const moveOwnPort = '-m addrtype --src-type LOCAL -j MASQUERADE --to-ports 61000-65535';
 const mark = formatMark(ownClientMark);
 
 /**
@@ -33,6 +34,17 @@ export function renderOwnClients({ enter }: FamilyRules): RuleTable | undefined 
     [`-m mark --mark ${mark} -j MARK --set-xmark 0x0/0xffffffff`],
   );
 }
+
+/**
+ * Another director synchronizes the connections to its node's address, also those of this host. IPVS here would take
+ * their packets, so they get a source port on the wire that no local socket has.
+ */
+export const remoteClientTree: Dispatch = {
+  table: 'nat',
+  root: iptablesChains.remoteClients.name,
+  by: 'destination',
+  leaf: ({ remotePorts }) => unlessEmpty(matchPorts(remotePorts).map((ports) => `${ports} ${moveOwnPort}`)),
+};
 
 /**
  * Applies source ranges to the host's own clients, which never pass LVS-GUARD.

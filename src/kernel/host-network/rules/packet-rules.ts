@@ -123,6 +123,7 @@ function enablesConntrack(
 ): boolean {
   return (
     traits.has(`${family} sourceNat`) ||
+    traits.has(`${family} podSourceNat`) ||
     traits.has(`${family} ftp`) ||
     interceptions.some((one) => one.family === family) ||
     acceptIn.some((chain) => chain.startsWith(family))

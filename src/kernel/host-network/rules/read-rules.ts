@@ -20,7 +20,7 @@ import {
   mssTree,
   strayChain,
 } from './rule-tables.ts';
-import { ownClientTree } from './own-client-rules.ts';
+import { ownClientTree, remoteClientTree } from './own-client-rules.ts';
 import { peersChain, syncSourcesChain } from './peer-rules.ts';
 import { readPortRule } from './port-tree.ts';
 import { proxyBypassTree } from './proxy-firewall.ts';
@@ -138,7 +138,9 @@ export function readAddresses(tables: Tables): AddressRules {
     routed: readSpans(leavesOf(ringTree), /--dports /),
     answers: readSpans(leavesOf(answerTree), / -j ACCEPT$/).map(toAnswer),
     refusals: readSpans(leavesOf(refusalTree), /--sports /).map(toAnswer),
-    sourceNat: readSpans(translated, / -j MASQUERADE /),
+    sourceNat: readSpans(translated, /^(?!-s ).* -j MASQUERADE /),
+    podSourceNat: readSpans(translated, /^-s .* -j MASQUERADE /).map(toClaim),
+    remotePorts: readSpans(leavesOf(remoteClientTree), / -j MASQUERADE /),
     mixed: readSpans(translated, / -j RETURN$/),
     sourceVips: listVips(translated, (rules) => rules.some((rule) => rule.includes(' -j SNAT '))),
     mssClamps: readSpans(leavesOf(mssTree), / --set-mss \d+$/).map((span) => ({

@@ -26,7 +26,7 @@ import {
 import { refusalTree, renderForwardedResets, toQueue } from './reset-rules.ts';
 import { renderRing, ringTree } from './ring-rules.ts';
 import { markTree, renderMarks } from './mark-rules.ts';
-import { ownClientTree, ownRangeTree, renderOwnClients } from './own-client-rules.ts';
+import { ownClientTree, ownRangeTree, remoteClientTree, renderOwnClients } from './own-client-rules.ts';
 import { renderSyncSources, renderPeers } from './peer-rules.ts';
 import { proxyBypassTree, renderProxyBypass } from './proxy-firewall.ts';
 import {
@@ -61,6 +61,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
   const intercepts = renderInterceptions(host.interceptions, family);
   const direct = renderDirectTracking(uses(guardTree) ? host.directTracking : undefined);
   const ring = renderRing(rules);
+  const remote = enter(remoteClientTree, [{ chain: 'POSTROUTING', rule: `-j ${remoteClientTree.root}` }]);
   return {
     filter: [
       renderGuard(rules),
@@ -85,7 +86,9 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       intercepts.mangle,
       ring.mangle,
     ].reduce(mergeTables),
-    nat: [renderSourceNat(rules), renderDnatBypass(rules), direct.nat, intercepts.nat].reduce(mergeTables),
+    nat: [remote, renderSourceNat(rules), renderDnatBypass(rules), direct.nat, intercepts.nat].reduce(
+      mergeTables,
+    ),
     raw: [
       renderUntracked(rules),
       direct.raw,
@@ -351,6 +354,7 @@ export const dispatches: readonly Dispatch[] = [
   vrrpRelayTree,
   ringTree,
   sourceNatTree,
+  remoteClientTree,
   dnatBypassTree,
   untrackedTree,
   absentVipTree,

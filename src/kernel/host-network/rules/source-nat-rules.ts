@@ -1,4 +1,4 @@
-import { ipFamily, type IpAddress } from '#base';
+import { formatCidr, ipFamily, type IpAddress } from '#base';
 import {
   matchPorts,
   mergeTables,
@@ -59,15 +59,15 @@ export const sourceNatTree: Dispatch = {
   table: 'nat',
   root: iptablesChains.sourceNat.name,
   by: 'originalDestination',
-  leaf: ({ claims, sourceNat, sourceVips, mixed }) =>
-    sourceNat.length === 0
+  leaf: ({ claims, sourceNat, podSourceNat, sourceVips, mixed }) =>
+    sourceNat.length + podSourceNat.length === 0
       ? undefined
       : [
           ...sourceVips.flatMap((vip) => renderVipSource(vip, sourceNat, unclaimedPorts(claims))),
-          ...sourceNat.map((span) => {
-            const protocol = span.port === span.endPort ? '' : `-p ${span.protocol.toLowerCase()} `;
-            return `${protocol}${matchService(span)} -j MASQUERADE --random-fully`;
-          }),
+          ...sourceNat.map(masquerade),
+          ...podSourceNat.flatMap((claim) =>
+            claim.sourceRanges.map((range) => `-s ${formatCidr(range)} ${masquerade(claim)}`),
+          ),
           // Only the relay rules depend on these ports, and those exist only once a peer is known. This record lets a
           // restarted director and `plan` find the kernel complete meanwhile. It ends the chain, and changes no packet.
           ...matchPorts(mixed).map((match) => `${match} -j RETURN`),
@@ -76,6 +76,11 @@ export const sourceNatTree: Dispatch = {
 
 export function renderSourceNat({ enter }: FamilyRules): RuleTable | undefined {
   return enter(sourceNatTree, [{ chain: 'POSTROUTING', rule: `-m ipvs --ipvs -j ${sourceNatTree.root}` }]);
+}
+
+function masquerade(span: PortSpan): string {
+  const protocol = span.port === span.endPort ? '' : `-p ${span.protocol.toLowerCase()} `;
+  return `${protocol}${matchService(span)} -j MASQUERADE --random-fully`;
 }
 
 /** The tree has matched the VIP. Without it here, VIPs with the same ports share their rules. */

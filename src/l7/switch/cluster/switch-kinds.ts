@@ -55,7 +55,7 @@ import {
   type TlsRoute,
   type WatchedKind,
 } from '#cluster';
-import { ingressIndexes, isEdited, listenerSetOutline } from '#gateway';
+import { ingressIndexes, isEdited, listenerSetOutline, methodOf } from '#gateway';
 import type { ResourceType } from '#kube';
 
 /** The kinds that an L7 switch watches. It writes none of them. */
@@ -211,8 +211,9 @@ export function followSwitchKinds(
     }),
     // The status of a Gateway counts its routes, so it changes with each new one. The quotas read only its age.
     follow(gateways, (before, after) => {
+      const pools = [...kinds.addressPools.store.values()];
       const [was, is] = [before, after].map(
-        (gateway) => gateway && { ...gateway, status: isEdited(gateway) },
+        (gateway) => gateway && { ...gateway, status: [isEdited(gateway), methodOf(gateway, pools)] },
       );
       if (!isEqualJson(was, is)) listener.onOther();
     }),

@@ -16,6 +16,8 @@ import {
   claimsHosts,
   validateListeners,
   needsSwitch,
+  keepsClientAddresses,
+  methodOf,
   remarksOnCertificate,
   type CertificateRights,
 } from '#gateway';
@@ -63,6 +65,7 @@ export function translateCluster(
     ...rightsOf(objects),
     ports: listPorts(objects, reachable),
     hasSourceNat: true,
+    keepsClients: (gateway) => keepsClientAddresses(gateway, methodOf(gateway, addressPools)),
     gateways: listCounted(objects),
     labelsOf: (namespace) => namespaceLabels.get(namespace),
     endpointsOf: ({ ref, port }, drainsOnCordon) => ({

@@ -8,7 +8,6 @@ import {
   findCertificateRefs,
   findClientCaRefs,
   findOwnCertificateRef,
-  keepsClientAddresses,
   validateListeners,
   validationOf,
   isOfIngress,
@@ -119,7 +118,7 @@ export function openPorts(
       return isClosed === true ? [{ ...opened, isClosed }] : withPassedHosts(opened, world);
     });
     const policies = listeners.map(({ policy }) => policy);
-    const isDirect = listeners.every(({ gateway }) => keepsClientAddresses(gateway));
+    const isDirect = listeners.every(({ gateway }) => world.keepsClients?.(gateway));
     const settings = { ...applyPolicies(port, policies), ...(isDirect && { isDirect }) };
     return { listeners, frontends: layOutPort(settings, listeners) };
   });

@@ -7,8 +7,10 @@ import type { ServerAddress, WrittenCheck } from './server-choice.ts';
 export interface SwitchWorld
   extends Pick<BackendWorld, 'backendKind' | 'service' | 'tlsPoliciesOf'>, CertificateRights {
   readonly ports: readonly BoundPort[];
-  /** Whether directors replace client addresses, unless a Gateway asks for DR or TUN. @default false */
+  /** Whether directors replace client addresses, unless a Gateway asks to keep them. @default false */
   readonly hasSourceNat?: boolean;
+  /** Whether a Gateway has asked for that, in the way that fits its address. @default none has */
+  readonly keepsClients?: (gateway: GatewayRecord) => boolean;
   /** The Gateways whose routes count towards the quotas even if they have no port. */
   readonly gateways?: readonly GatewayRecord[];
   /** @default defaultQuotas */

@@ -2,7 +2,6 @@ import { assert, compareText, isSameList, objectKey, type ListChanges } from '#b
 import { ruleOf, type GatewayRecord } from '#cluster';
 import {
   attachRoutes,
-  keepsClientAddresses,
   findExcess,
   isOfIngress,
   surelyFit,
@@ -297,7 +296,7 @@ export class Translation {
         policy,
         keepsTls: open.keepsTls,
         world: this.#world,
-        isBehindNat: this.#world.hasSourceNat === true && !keepsClientAddresses(open.gateway),
+        isBehindNat: this.#world.hasSourceNat === true && !this.#world.keepsClients?.(open.gateway),
         serversOf: (backend, isAuth = false) => {
           if (backend?.kind !== 'found') return 'The backend of this route does not exist.';
           const key = `${objectKey(backend.ref)}:${backend.port.port} ${isAuth} ${isSticky} ${backend.ref.needsTls}`;

@@ -52,8 +52,23 @@ export const addressReasons = [
       [
         ['AddressOfNode'],
         'A Node reports the address as its own.',
-        "Use another address. If the node has taken the VIP for its own, as Talos does, pin the node's address: see " +
-          'docs/reference/platforms.md.',
+        'Use another address, or allow this one in a pool with announce.node. If the node has taken the VIP for its ' +
+          "own, as Talos does, pin the node's address: see docs/reference/platforms.md.",
+      ],
+      [
+        ['AddressNotOfNode'],
+        'The address of a pool with announce.node is not that of a director.',
+        'Use an address that "kubectl get node -o wide" shows, and that an interface of that director has.',
+      ],
+      [
+        ['PortNotInPool'],
+        "The pool does not allow this port on the node's address.",
+        'Use another port, or add it to announce.node.ports of the pool.',
+      ],
+      [
+        ['NotOnNodeAddress'],
+        "The service has a setting that a node's address does not support.",
+        'Remove the setting that the message names, or use a VIP of another pool.',
       ],
       [
         ['AddressOfApiServer'],
@@ -145,6 +160,11 @@ export const addressReasons = [
         ['AnnounceMissing'],
         'A pool has no announce, and there are several directors.',
         'Write "announce: { l2: {} }" in the pool.',
+      ],
+      [
+        ['PortOfHost'],
+        "A program of the host listens on a port that a service has on the node's address, and gets no clients there.",
+        'Find the program with "ss -lnptu" on the node. Move it or the service to another port.',
       ],
       [['NoNamespaces'], 'A pool admits no namespace.', 'Set namespaces or namespaceSelector.'],
       [

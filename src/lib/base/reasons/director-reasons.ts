@@ -257,7 +257,7 @@ export const directorReasons = [
       [
         ['FirewallRestricts'],
         "A director's iptables firewall admits only some clients, by a rule for all ports or for another interface.",
-        "Add the ACCEPT that the message names to that director's firewall, or confirm the limit with sourceRanges.",
+        "Add the ACCEPT that the message names to that director's firewall, unless the limit is intended.",
       ],
       [
         ['RemovalHeld'],

@@ -61,6 +61,7 @@ export const manifestReasons = [
           'HeadersTooLong',
           'HealthCheckInvalid',
           'InterceptInvalid',
+          'NodePoolInvalid',
           'InterceptMismatch',
           'KeepaliveTooRare',
           'ListenerRepeated',

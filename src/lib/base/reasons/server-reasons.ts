@@ -169,6 +169,11 @@ export const serverReasons = [
         'Use another port, or list this one in allowedControlPorts of an AddressPool.',
       ],
       [
+        ['PodOnOtherNode'],
+        "The service keeps client addresses on a node's address, so only the pods of that node can serve.",
+        'Run the pods on that node. To use all pods with SNAT, set "externalTrafficPolicy: Cluster".',
+      ],
+      [
         ['NodeUnknown', 'NodeAddressMissing'],
         'The endpoint has no node with an address of this IP family.',
         'Use "deliverTo: Endpoint", or in a Service "externalTrafficPolicy: Cluster".',
@@ -286,7 +291,7 @@ export const serverReasons = [
       [
         ['ClientsBesideServers'],
         'Responses to clients in the subnet of NAT servers bypass the director.',
-        'Use SNAT, DR or TUN.',
+        'Use SNAT, or another method that the message names.',
       ],
       [
         ['DirectorIsRealServer'],

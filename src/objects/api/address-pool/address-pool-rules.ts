@@ -1,12 +1,18 @@
+import { ipFamily } from '#base';
 import type { AddressPoolSpec } from './address-pool.ts';
+import { controlPorts } from '../schema/control-ports.ts';
 import { duplicateViolations, twoSpellings } from '../schema/duplicates.ts';
 import { selectorCel, selectorPromise, selectorViolations } from '../schema/label-selector.ts';
 import type { ResourceRule } from '../schema/problem.ts';
 
-const announcements = ['l2', 'routed', 'none'] as const;
+const announcements = ['l2', 'routed', 'node', 'none'] as const;
 const oneAnnouncement = `has more than one of ${announcements.join(', ')}; keep one of them`;
-const notHeld = 'needs directors to hold the addresses, but announce.none is set; remove one of them';
-const notFiltered = 'cannot be Reject, because directors filter no ports with announce.none';
+const notHeld = 'needs directors to hold the addresses, but announce.none or node is set; remove one of them';
+const notFiltered = 'cannot be Reject, because directors filter no ports with announce.none or node';
+const isHeld = '!has(self.announce) || !has(self.announce.none) && !has(self.announce.node)';
+const oneOfEachFamily = 'must be single addresses with announce.node, and at most one of each IP family';
+const isControlPort = 'is a control port of the host or cluster; remove it';
+const nodePorts = ['spec', 'announce', 'node', 'ports'];
 const namedOnly = 'cannot be given to "*" or a namespaceSelector; use a pool that names the namespaces';
 const ownPool = 'needs a pool without addresses; move it to a pool of its own';
 const reversedRange = 'is before the first port of its range';
@@ -35,7 +41,7 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
   },
   {
     name: 'Announcement',
-    promise: 'announce sets at most one of l2, routed and none.',
+    promise: 'announce sets at most one of l2, routed, node and none.',
     violations: ({ announce }) =>
       announcements.filter((way) => announce?.[way] !== undefined).length > 1
         ? [{ path: ['spec', 'announce'], message: oneAnnouncement }]
@@ -50,9 +56,9 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
   },
   {
     name: 'NotAnnounced',
-    promise: 'A pool with announce.none has no floatingAddresses, and does not reject other ports.',
+    promise: 'A pool with announce.none or node has no floatingAddresses, and does not reject other ports.',
     violations: ({ announce, floatingAddresses, otherPorts }) =>
-      announce?.none === undefined
+      (announce?.none ?? announce?.node) === undefined
         ? []
         : [
             ...(floatingAddresses === undefined
@@ -63,16 +69,44 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
     cel: [
       {
         at: ['spec'],
-        rule: '!has(self.floatingAddresses) || !has(self.announce) || !has(self.announce.none)',
+        rule: `!has(self.floatingAddresses) || ${isHeld}`,
         message: notHeld,
         fieldPath: '.floatingAddresses',
       },
       {
         at: ['spec'],
-        rule: "!has(self.otherPorts) || self.otherPorts == 'Host' || !has(self.announce) || !has(self.announce.none)",
+        rule: `!has(self.otherPorts) || self.otherPorts == 'Host' || ${isHeld}`,
         message: notFiltered,
         fieldPath: '.otherPorts',
       },
+    ],
+  },
+  {
+    name: 'NodePoolInvalid',
+    promise: 'A pool with announce.node has at most one address of each family, and no control port.',
+    violations: ({ announce, addresses }) => {
+      const { ports = [] } = announce?.node ?? {};
+      const families = addresses.flatMap(({ first, last }) => (first === last ? ipFamily(first) : []));
+      const hasMore = ports.length > 0 && new Set(families).size < addresses.length;
+      return [
+        ...(hasMore ? [{ path: ['spec', 'addresses'], message: oneOfEachFamily }] : []),
+        ...duplicateViolations(ports, String, nodePorts),
+        ...ports.flatMap((port, index) =>
+          controlPorts.includes(port) ? { path: [...nodePorts, index], message: isControlPort } : [],
+        ),
+      ];
+    },
+    cel: [
+      {
+        at: ['spec'],
+        rule:
+          '!has(self.announce) || !has(self.announce.node) || ' +
+          "self.addresses.all(a, a.matches('^([0-9.]+(/32)?|[^/-]*:[^/-]*(/128)?)$')) && (self.addresses.size() < 2 || " +
+          "self.addresses.size() == 2 && self.addresses.exists_one(a, a.contains(':')))",
+        message: oneOfEachFamily,
+        fieldPath: '.addresses',
+      },
+      { at: [...nodePorts, '[]'], rule: `!(self in [${controlPorts.join(', ')}])`, message: isControlPort },
     ],
   },
   {

@@ -31,7 +31,7 @@ export function warnOfPool(
 }
 
 export function lacksAnnounce({ announce }: AddressPoolResource['spec']): boolean {
-  return (announce?.l2 ?? announce?.routed ?? announce?.none) === undefined;
+  return (announce?.l2 ?? announce?.routed ?? announce?.node ?? announce?.none) === undefined;
 }
 
 export function describeLeftPool(name: string, isDefault: boolean): string {

@@ -111,6 +111,16 @@ export const addressPoolSpecSchema = fields({
         'Every director holds the VIPs, and none announces them by ARP or NDP. Your routers choose the director ' +
           'for each packet. They learn the VIPs through BGPPeers, your own BGP speaker or static routes.',
       ),
+    node: fields({
+      ports: set(integer(1, 65535), 1, 64).describe(
+        'Ports that services may take on the address, with any protocol. Control ports, such as 22, are not allowed.',
+      ),
+    })
+      .optional()
+      .describe(
+        "Serves on a director's own address, which must be in the status of its Node. Services share it by port, " +
+          'and there is no failover. The pool has at most one address of each family. Requires a cluster.',
+      ),
     none: fields({})
       .optional()
       .describe(
@@ -121,8 +131,8 @@ export const addressPoolSpecSchema = fields({
   })
     .optional()
     .describe(
-      'How the VIPs are announced to the network. Set one of l2, routed and none. If omitted, the first director ' +
-        'in the subnet binds and announces them, and there is no failover.',
+      'How the VIPs are announced to the network. Set one of l2, routed, node and none. If omitted, the first ' +
+        'director in the subnet binds and announces them, and there is no failover.',
     ),
   realServerCIDRs: set(cidr(), 0, 256)
     .prefault([])
@@ -180,6 +190,13 @@ export function isNamespaceAdmitted(
 ): boolean {
   if (namespaces.includes('*') || namespaces.includes(namespace)) return true;
   return namespaceSelector !== undefined && labels !== undefined && matchesLabels(namespaceSelector, labels);
+}
+
+/** Returns the addresses of the pools with `announce.node`. */
+export function listNodeAddresses(pools: Iterable<Pick<AddressPoolResource, 'spec'>>): readonly IpAddress[] {
+  return [...pools].flatMap(({ spec }) =>
+    spec.announce?.node ? spec.addresses.map(({ first }) => first) : [],
+  );
 }
 
 /** Ranges may overlap: an address counts once. */

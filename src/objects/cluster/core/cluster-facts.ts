@@ -17,6 +17,7 @@ export interface ClusterFacts {
       string,
       {
         readonly addresses: readonly IpAddress[];
+        readonly allAddresses?: readonly IpAddress[];
         readonly path?: NodePathRecord;
         readonly isNetworkUnavailable?: boolean;
       }
@@ -52,12 +53,13 @@ export function computeClusterFacts(input: ClusterFactsInput): ClusterFacts {
     nodes: Object.fromEntries(
       nodes
         .toSorted((a, b) => compareText(a.name, b.name))
-        .map(({ name, internalAddresses, isNetworkUnavailable }) => {
+        .map(({ name, addresses, internalAddresses, isNetworkUnavailable }) => {
           const path = paths.get(name);
           return [
             name,
             {
               addresses: internalAddresses,
+              ...(addresses.length > internalAddresses.length && { allAddresses: addresses }),
               ...(path && { path }),
               ...(isNetworkUnavailable && { isNetworkUnavailable }),
             },

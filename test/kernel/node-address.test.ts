@@ -1,0 +1,237 @@
+import assert from 'node:assert/strict';
+import { after, before, suite, test } from 'node:test';
+import {
+  addressPoolType,
+  directorType,
+  nodeType,
+  realServerType,
+  serviceType,
+  virtualServiceType,
+} from '#cluster';
+import { until } from '../support/until.ts';
+import { echoes, NodeAddressRig, type RigNode } from './node-address-rig.ts';
+
+const poolAnnotation = 'networking.lvs-operator.io/address-pool';
+const local = { externalTrafficPolicy: 'Local', healthCheckNodePort: 32000 };
+
+suite("services on a director's own address, beside a second director and an ordinary VIP", () => {
+  let rig: NodeAddressRig;
+  let [own, other]: RigNode[] = [];
+  let client, vip;
+  before(async () => {
+    rig = await NodeAddressRig.start(2);
+    [own, other] = rig.nodes;
+    client = rig.network.client;
+    vip = rig.network.vip4(0);
+    for (const port of [22, 9100]) await rig.sockets.serve(own.host, 'TCP', port);
+    await rig.createNodePool(own, [53, 80, 81, 443]);
+    const spec = { addresses: [vip], namespaces: ['*'], announce: { l2: {} }, realServerCIDRs: [own.ip4] };
+    await rig.objects.create(addressPoolType, 'lan', { spec });
+    await rig.createService('vip', {
+      port: 80,
+      pods: [other.pods[0]],
+      annotations: { [poolAnnotation]: 'lan' },
+    });
+    await rig.createService('web', { port: 80, pods: [own.pods[0], other.pods[0]] });
+    await rig.createService('dns', { port: 53, protocol: 'UDP', pods: [other.pods[1]] });
+    await rig.createService('local', { port: 443, pods: [own.pods[0], other.pods[0]], spec: local });
+  });
+  after(() => rig?.close());
+
+  test('they share it by port, for clients, hosts and pods, and only its director has them', async () => {
+    for (const ip of [own.ip4, own.ip6])
+      for (const from of [client, own.host, other.host, own.pods[0], own.pods[1], other.pods[0]]) {
+        await rig.untilServedBy([own.pods[0], other.pods[0]], ip, 80, from);
+        await rig.untilServedBy([other.pods[1]], ip, 53, from, { protocol: 'UDP' });
+      }
+    await rig.untilServedBy([other.pods[0]], vip, 80);
+    for (const port of [22, 9100]) await rig.untilServedBy([own.host], own.ip4, port);
+    await rig.untilSays('web', /Ready=True Ready/);
+    assert.deepEqual(
+      await rig.ingress('web'),
+      [own.ip4, own.ip6].map((ip) => ({ ip, ipMode: 'Proxy' })),
+    );
+    assert.deepEqual((await other.host.check(['ipvsadm', '-Ln'])).match(/^(TCP|UDP) +\S+/gm), [
+      `TCP  ${vip}:80`,
+    ]);
+    await rig.assertAddressesUntouched(own);
+  });
+
+  test("with Local, the node's pods see clients, and pods reach their own service", async () => {
+    for (const family of ['ip4', 'ip6']) {
+      await rig.untilServedBy([own.pods[0]], own[family], 443);
+      assert.deepEqual(await rig.sample(client, own[family], 443), [`pod1 sees ${client[family]}`]);
+      for (const from of [own.host, other.host, ...own.pods, other.pods[0]])
+        await rig.untilServedBy([own.pods[0]], own[family], 443, from);
+    }
+    await rig.untilSays('local', /Ready=True/);
+    console.log(
+      await rig.conditions('local'),
+      '\n',
+      await rig.conditions('local', virtualServiceType),
+      '\n',
+      await rig.conditions('local', realServerType),
+    );
+    assert.deepEqual(
+      await rig.ingress('local'),
+      [own.ip4, own.ip6].map((ip) => ({ ip, ipMode: 'Proxy' })),
+    );
+  });
+
+  test("a connection from the other director's host outlasts its synchronization to that host", async () => {
+    const targets = [own.ip4, own.ip6].flatMap((ip) => [80, 443].map((port) => ({ ip, port })));
+    const held = await Promise.all(targets.map(({ ip, port }) => rig.sockets.hold(other.host, ip, port)));
+    const isSynchronized = async () => {
+      for (const { socket } of held)
+        assert.ok(await echoes(socket), `${socket.remoteAddress} ${socket.remotePort}`);
+      const entries = (await other.host.check(['cat', '/proc/net/ip_vs_conn_sync'])).match(
+        /ESTABLISHED +SYNC/g,
+      );
+      return (entries?.length ?? 0) >= held.length;
+    };
+    await until('the other director has copies of the connections', isSynchronized);
+    await isSynchronized();
+    for (const { socket } of held) socket.destroy();
+  });
+
+  test('a tenant gets no other port, and no DR or source ranges', async () => {
+    const pods = [own.pods[1]];
+    await rig.createService('exporter', { port: 9100, pods });
+    await rig.untilSays('exporter', /Accepted=False PortNotInPool: AddressPool own does not allow port 9100/);
+    const annotations = { 'networking.lvs-operator.io/forwarding': 'DR' };
+    await rig.createService('direct', { port: 81, pods, annotations, spec: local });
+    await rig.untilSays('direct', /Accepted=False NotOnNodeAddress: DR cannot/);
+    await rig.createService('ranges', {
+      port: 81,
+      pods,
+      spec: { loadBalancerSourceRanges: ['192.0.2.0/24'] },
+    });
+    await rig.untilSays('ranges', /Accepted=False NotOnNodeAddress: Source ranges cannot/);
+    await rig.untilServedBy([own.host], own.ip4, 9100);
+    assert.deepEqual(await rig.sample(client, own.ip4, 81), ['ECONNREFUSED']);
+    for (const name of ['exporter', 'direct', 'ranges']) {
+      assert.equal(await rig.ingress(name), undefined);
+      await rig.objects.remove(serviceType, name);
+    }
+  });
+
+  test('the address stays a real server, except on a port of its services', async () => {
+    const ports = [
+      { name: 'host', port: 90, targetPort: 9100 },
+      { name: 'loop', port: 91, targetPort: 80 },
+    ];
+    for (const { name, ...port } of ports) {
+      const forwarding = { sourceNAT: true };
+      await rig.objects.create(virtualServiceType, name, {
+        spec: { addresses: [{ ip: vip }], ports: [port], forwarding },
+      });
+      await rig.objects.create(realServerType, name, {
+        spec: { virtualServiceRef: { name }, addresses: [own.ip4] },
+      });
+    }
+    await rig.untilServedBy([own.host], vip, 90);
+    await rig.untilSays('loop', /TCP 192.0.2.1:80 is a virtual service/, realServerType);
+    assert.deepEqual(await rig.sample(client, vip, 91), ['ECONNREFUSED']);
+  });
+
+  test('a program of the host is named, and gets its port back as soon as the pool drops it', async () => {
+    await rig.sockets.serve(own.host, 'TCP', 81);
+    await rig.createService('second', { port: 81, pods: [own.pods[1]] });
+    await rig.untilServedBy([own.pods[1]], own.ip4, 81);
+    await rig.untilSays('second', /A program of the host listens on TCP port 81/);
+    const { socket } = await rig.sockets.hold(client, own.ip4, 81);
+    await rig.objects.patch(addressPoolType, 'own', {
+      spec: { announce: { node: { ports: [53, 80, 443] } } },
+    });
+    // A drain would last for five minutes, because this connection is open.
+    await rig.untilServedBy([own.host], own.ip4, 81);
+    await rig.untilSays('second', /Ready=False PortNotInPool/);
+    await rig.untilServedBy([own.pods[0], other.pods[0]], own.ip4, 80);
+    socket.destroy();
+  });
+
+  test('a drained director keeps serving it, and its drain ends', async () => {
+    const { socket } = await rig.sockets.hold(client, own.ip4, 80);
+    await rig.drain(own);
+    await rig.untilSays(own.name, /Drained=True/, directorType);
+    await rig.untilServedBy([own.pods[0], other.pods[0]], own.ip4, 80);
+    await rig.untilServedBy([other.pods[0]], vip, 80);
+    assert.ok(await echoes(socket));
+    assert.match(await rig.conditions('web'), /Ready=True Ready/);
+    await rig.drain(own, false);
+  });
+
+  test('the service is not Ready without its director, and keeps its address', async () => {
+    const setReady = (status) =>
+      rig.objects.patch(
+        nodeType,
+        own.name,
+        { status: { conditions: [{ type: 'Ready', status }] } },
+        'status',
+      );
+    await own.director.stop();
+    await setReady('Unknown');
+    await rig.untilSays('web', /Ready=False/);
+    console.log(await rig.conditions('web'));
+    assert.equal((await rig.ingress('web')).length, 2);
+    await setReady('True');
+    await own.director.start();
+    await rig.untilSays('web', /Ready=True Ready/);
+  });
+
+  test('its services end with the pool, and no director takes or removes the address', async () => {
+    await rig.objects.remove(addressPoolType, 'own');
+    await rig.untilSays('web', /Ready=False/);
+    await until(
+      'the services have left the kernel',
+      async () => !(await own.host.check(['ipvsadm', '-Ln'])).includes(`  ${own.ip4}:80`),
+    );
+    await rig.assertAddressesUntouched(own);
+    await rig.untilServedBy([own.host], own.ip4, 22);
+    console.log(await rig.conditions('web'), await rig.conditions('local'), await rig.ingress('local'));
+  });
+});
+
+suite('one node with a /32 address and a bridge for its pods', () => {
+  let rig: NodeAddressRig;
+  before(async () => {
+    rig = await NodeAddressRig.start(1, async (starting) => {
+      const [node] = starting.nodes;
+      const { ip4 } = starting.network.client;
+      await starting.bridgePods(node);
+      await node.host.ip([
+        `addr add ${node.ip4}/32 dev eth0`,
+        `addr del ${node.ip4}/24 dev eth0`,
+        `route replace ${ip4} dev eth0`,
+        `route replace default via ${ip4}`,
+      ]);
+    });
+  });
+  after(() => rig?.close());
+
+  test('clients keep their address, pods get SNAT, and cleanup leaves the address', async () => {
+    const [node] = rig.nodes;
+    const { client } = rig.network;
+    await rig.createNodePool(node, [80]);
+    await rig.createService('tcp', { port: 80, pods: [node.pods[0]], spec: local });
+    await rig.createService('udp', { port: 80, protocol: 'UDP', pods: [node.pods[0]], spec: local });
+    for (const protocol of ['TCP', 'UDP'])
+      for (const [family, bridge] of [
+        ['ip4', '10.244.1.1'],
+        ['ip6', 'fd00:10:244:1::1'],
+      ]) {
+        await rig.untilServedBy([node.pods[0]], node[family], 80, client, { protocol });
+        const see = (from) => rig.sample(from, node[family], 80, { protocol });
+        assert.deepEqual(await see(client), [`pod1 sees ${client[family]}`]);
+        for (const pod of node.pods) assert.deepEqual(await see(pod), [`pod1 sees ${bridge}`]);
+      }
+    await rig.untilSays('tcp', /Ready=True Ready/);
+    await node.director.stop();
+    assert.equal(
+      (await node.director.command(['cleanup', '--state-dir', node.director.stateDirectory])).code,
+      0,
+    );
+    assert.doesNotMatch(await node.host.check(['sh', '-c', 'ipvsadm -Ln; iptables-save']), /TCP|LVS-/);
+    await rig.assertAddressesUntouched(node);
+  });
+});
