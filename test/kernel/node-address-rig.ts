@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { addressPoolType, directorType, endpointSliceType, nodeType, podType, serviceType } from '#cluster';
 import type { ResourceType } from '#kube';
 import { LabCluster } from '../lab/cluster.ts';
@@ -259,10 +260,10 @@ function echo(name: string) {
 /** Whether an open connection still echoes. */
 export async function echoes(socket): Promise<boolean> {
   if (socket.destroyed) return false;
-  const isEchoed = new Promise<boolean>((resolve) => {
-    socket.once('data', () => resolve(true)).once('close', () => resolve(false));
-    setTimeout(resolve, 5000, false).unref();
-  });
+  const echoed = once(socket, 'data', { signal: AbortSignal.timeout(5000) });
   socket.write('x');
-  return isEchoed;
+  return echoed.then(
+    () => true,
+    () => false,
+  );
 }

@@ -4,6 +4,7 @@ import {
   addressPoolType,
   directorType,
   nodeType,
+  podType,
   realServerType,
   serviceType,
   virtualServiceType,
@@ -24,7 +25,7 @@ suite("services on a director's own address, beside a second director and an ord
     client = rig.network.client;
     vip = rig.network.vip4(0);
     for (const port of [22, 9100]) await rig.sockets.serve(own.host, 'TCP', port);
-    await rig.createNodePool(own, [53, 80, 81, 443]);
+    await rig.createNodePool(own, [53, 80, 81, 82, 443]);
     const spec = { addresses: [vip], namespaces: ['*'], announce: { l2: {} }, realServerCIDRs: [own.ip4] };
     await rig.objects.create(addressPoolType, 'lan', { spec });
     await rig.createService('vip', {
@@ -64,14 +65,7 @@ suite("services on a director's own address, beside a second director and an ord
       for (const from of [own.host, other.host, ...own.pods, other.pods[0]])
         await rig.untilServedBy([own.pods[0]], own[family], 443, from);
     }
-    await rig.untilSays('local', /Ready=True/);
-    console.log(
-      await rig.conditions('local'),
-      '\n',
-      await rig.conditions('local', virtualServiceType),
-      '\n',
-      await rig.conditions('local', realServerType),
-    );
+    await rig.untilSays('local', /Ready=True Ready/);
     assert.deepEqual(
       await rig.ingress('local'),
       [own.ip4, own.ip6].map((ip) => ({ ip, ipMode: 'Proxy' })),
@@ -81,17 +75,51 @@ suite("services on a director's own address, beside a second director and an ord
   test("a connection from the other director's host outlasts its synchronization to that host", async () => {
     const targets = [own.ip4, own.ip6].flatMap((ip) => [80, 443].map((port) => ({ ip, port })));
     const held = await Promise.all(targets.map(({ ip, port }) => rig.sockets.hold(other.host, ip, port)));
-    const isSynchronized = async () => {
-      for (const { socket } of held)
-        assert.ok(await echoes(socket), `${socket.remoteAddress} ${socket.remotePort}`);
-      const entries = (await other.host.check(['cat', '/proc/net/ip_vs_conn_sync'])).match(
-        /ESTABLISHED +SYNC/g,
-      );
-      return (entries?.length ?? 0) >= held.length;
+    const copyOf = ({ remoteFamily, remotePort }) => {
+      const vip = remoteFamily === 'IPv4' ? 'C0000201' : '[\\da-f:]+:0001';
+      return new RegExp(`^TCP \\S+ \\S+ +${vip} ${remotePort.toString(16).padStart(4, '0')} .* ESTABLISHED +SYNC`, 'im');
     };
-    await until('the other director has copies of the connections', isSynchronized);
-    await isSynchronized();
+    const hasCopy = async (socket) => copyOf(socket).test(await other.host.check(['cat', '/proc/net/ip_vs_conn_sync']));
+    for (const { socket } of held) {
+      await until('the other director has a copy of the connection', async () => !(await echoes(socket)) || hasCopy(socket));
+      for (let count = 0; count < 5; count++) assert.ok(await echoes(socket), `port ${socket.remotePort}`);
+    }
     for (const { socket } of held) socket.destroy();
+
+    // The control: an untracked connection keeps its source port, so its copy takes its packets.
+    const bypass = ['OUTPUT', '-d', own.ip4, '-p', 'tcp', '--dport', '443', '-j', 'CT', '--notrack'];
+    await other.host.check(['iptables', '-t', 'raw', '-I', ...bypass]);
+    const { socket } = await rig.sockets.hold(other.host, own.ip4, 443);
+    await until('the connection breaks', async () => !(await echoes(socket)));
+    await other.host.check(['iptables', '-t', 'raw', '-D', ...bypass]);
+    socket.destroy();
+  });
+
+  test('health checks and weights apply, and no client sees the refusal of one server', async () => {
+    const [first, second] = own.pods;
+    const setService = (spec: object) => rig.objects.patch(virtualServiceType, 'checked', { spec });
+    const setWeight = (weight: number) => rig.objects.patch(realServerType, first.name, { spec: { weight } });
+    await rig.sockets.serve(first, 'TCP', 7001);
+    await rig.objects.create(virtualServiceType, 'checked', { spec: { ports: [{ port: 82, targetPort: 7000 }] } });
+    for (const pod of own.pods) {
+      await rig.sockets.serve(pod, 'TCP', 7000);
+      await rig.objects.patch(podType, pod.name, { metadata: { labels: { pod: pod.name } } });
+      const spec = { virtualServiceRef: { name: 'checked' }, podSelector: { matchLabels: { pod: pod.name } } };
+      await rig.objects.create(realServerType, pod.name, { spec });
+    }
+    await rig.untilServedBy(own.pods, own.ip4, 82);
+    await setService({ healthCheck: { tcp: {}, port: 7001 } });
+    await rig.untilServedBy([first], own.ip4, 82);
+    await setService({ healthCheck: null });
+    await setWeight(0);
+    await rig.untilServedBy([second], own.ip4, 82);
+    await setWeight(100);
+    await rig.untilServedBy(own.pods, own.ip4, 82);
+
+    await second.check(['iptables', '-A', 'INPUT', '-p', 'tcp', '--dport', '7000', '-j', 'REJECT', '--reject-with', 'tcp-reset']);
+    const answers = await rig.sample(client, own.ip4, 82, { timeoutMs: 10_000 });
+    assert.deepEqual(answers.map((text) => text.split(' ')[0]), [first.name]);
+    await rig.objects.remove(virtualServiceType, 'checked');
   });
 
   test('a tenant gets no other port, and no DR or source ranges', async () => {
@@ -106,11 +134,11 @@ suite("services on a director's own address, beside a second director and an ord
       pods,
       spec: { loadBalancerSourceRanges: ['192.0.2.0/24'] },
     });
-    await rig.untilSays('ranges', /Accepted=False NotOnNodeAddress: Source ranges cannot/);
+    await rig.untilSays('ranges', /Accepted=False NotOnNodeAddress: A source range cannot/);
     await rig.untilServedBy([own.host], own.ip4, 9100);
     assert.deepEqual(await rig.sample(client, own.ip4, 81), ['ECONNREFUSED']);
     for (const name of ['exporter', 'direct', 'ranges']) {
-      assert.equal(await rig.ingress(name), undefined);
+      assert.deepEqual((await rig.ingress(name)) ?? [], []);
       await rig.objects.remove(serviceType, name);
     }
   });
@@ -172,7 +200,6 @@ suite("services on a director's own address, beside a second director and an ord
     await own.director.stop();
     await setReady('Unknown');
     await rig.untilSays('web', /Ready=False/);
-    console.log(await rig.conditions('web'));
     assert.equal((await rig.ingress('web')).length, 2);
     await setReady('True');
     await own.director.start();
@@ -188,7 +215,7 @@ suite("services on a director's own address, beside a second director and an ord
     );
     await rig.assertAddressesUntouched(own);
     await rig.untilServedBy([own.host], own.ip4, 22);
-    console.log(await rig.conditions('web'), await rig.conditions('local'), await rig.ingress('local'));
+    await until('the address has left the status', async () => !(await rig.ingress('local'))?.length);
   });
 });
 

@@ -21,8 +21,9 @@ export class RealKubeProxy {
   static async start(
     { name, host }: { readonly name: string; readonly host: LabHost },
     kubeconfig: string,
-    mode: 'iptables' | 'nftables' = 'iptables',
+    mode: 'iptables' | 'nftables' | 'ipvs' = 'iptables',
     program = realKubeProxyPath,
+    moreFlags: Readonly<Record<string, string>> = {},
   ): Promise<RealKubeProxy> {
     const flags = {
       kubeconfig,
@@ -36,6 +37,7 @@ export class RealKubeProxy {
       // The widest choice, where a NodePort answers on every address of the node.
       'nodeport-addresses': '0.0.0.0/0,::/0',
       v: '4',
+      ...moreFlags,
     };
     const argv = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
     // It is linked without the C library, which the lab's preloaded library needs.

@@ -13,6 +13,7 @@ import {
   compilePools,
   computeDesiredState,
   describeDesired,
+  wasOfNode,
   type Allocations,
   type DesiredState,
   type EndpointCounts,
@@ -106,6 +107,9 @@ export function assignAddresses(
       if (key === leaving && !wishes().keeps(specOnly, ip)) return false;
       const summary = virtualServices.get(key);
       if (summary?.resource !== undefined) return summary.vips.some((vip) => vip.ip === ip);
+      // The address of a node goes with its pool, but stays while its Node is missing.
+      const isNodeMissing = summary?.refusals.some(({ reason }) => reason === 'AddressNotOfNode');
+      if (wasOfNode(desired.allocations.addresses[ip]) && !isNodeMissing) return false;
       if (holder.releasedAt === undefined) return true;
       return wishes().keeps(specOnly, ip) ? undefined : false;
     },

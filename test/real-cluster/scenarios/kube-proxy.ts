@@ -1,6 +1,7 @@
 /** Where directors and kube-proxy both have a say: source ranges, and kube-proxy's `ipvs` mode. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
+import type { ClusterNode } from '../cluster-node.ts';
 import type { Cluster } from '../cluster.ts';
 import { listPodNames } from '../pods.ts';
 import { clientAddress } from '../topology.ts';
@@ -62,11 +63,11 @@ export async function applySourceRanges(cluster: Cluster, test: TestContext): Pr
   await untilServed(cluster, ['outside', 'node', 'pod']);
 }
 
-/** Restarts kube-proxy on every node with more flags. It first removes the rules of its old mode, and flushes IPVS. */
-async function restartProxies(cluster: Cluster, flags: string): Promise<void> {
+/** Restarts kube-proxy on these nodes with more flags. It first removes the rules of its old mode, and flushes IPVS. */
+export async function restartProxies(nodes: readonly ClusterNode[], flags: string): Promise<void> {
   const script = `echo '${flags}' >/run/kube-proxy.flags
     pid=$(busybox pidof kube-proxy) && kill -STOP $pid && { kube-proxy --cleanup; kill -KILL $pid; }`;
-  await Promise.all(cluster.nodes.map((node) => node.run(script)));
+  await Promise.all(nodes.map((node) => node.run(script)));
 }
 
 /** The addresses of the shop are in the first network, and the control's address is only in the pool. */
@@ -96,7 +97,7 @@ export async function serveBesideIpvsMode(cluster: Cluster, test: TestContext): 
     kubectl annotate service shop --overwrite networking.lvs-operator.io/ip-mode=Proxy`);
   // The master sees its own pods by their addresses, and the others by their node's.
   await changeShop(cluster, { loadBalancerSourceRanges: [lan, podNetwork] });
-  await restartProxies(cluster, `--proxy-mode=ipvs --ipvs-exclude-cidrs=${excluded} --ipvs-strict-arp`);
+  await restartProxies(cluster.nodes, `--proxy-mode=ipvs --ipvs-exclude-cidrs=${excluded} --ipvs-strict-arp`);
   const clusterIp = await cluster.run('kubectl get service shop --output=jsonpath={.spec.clusterIP}');
   const hasClusterIp = () =>
     Promise.all(cluster.nodes.map((node) => node.run(`ipvsadm -Ln -t ${clusterIp}:80`)));
@@ -125,7 +126,7 @@ export async function serveBesideIpvsMode(cluster: Cluster, test: TestContext): 
   await hasClusterIp();
 
   await cluster.run('kubectl delete --filename=-', { input: control });
-  await restartProxies(cluster, '');
+  await restartProxies(cluster.nodes, '');
   await changeShop(cluster, { loadBalancerSourceRanges: null });
   await cluster.run('kubectl annotate service shop networking.lvs-operator.io/ip-mode-');
   await deployShop(cluster, [...ways, 'local']);

@@ -16,5 +16,5 @@ function clusterLayer(name: string, files: readonly string[]): Layer {
 export const cluster = clusterLayer('cluster', ['test/real-cluster/scenarios.test.ts']);
 
 export const clusterLong = clusterLayer('cluster-long', [
-  'test/real-cluster/{scenarios,long,dockerfile,full-disk}.test.ts',
+  'test/real-cluster/{scenarios,long,dockerfile,full-disk,one-node}.test.ts',
 ]);

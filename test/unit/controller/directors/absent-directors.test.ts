@@ -32,7 +32,7 @@ class Node {
     virtualServices: { changedVersion: '100' },
     realServers: { changedVersion: '100' },
     realServerSlices: { changedVersion: '100' },
-    addressPools: { changedVersion: '100' },
+    addressPools: { changedVersion: '100', values: (): object[] => [] },
     isAbsenceReported: () => false,
   };
   absent = new AbsentDirectors(this.stores);

@@ -27,6 +27,7 @@ function listModes(
       problems: [],
       outages: [],
       hasRival: () => false,
+      isOfNode: () => false,
       isReleased: () => false,
       now,
       ...facts,
@@ -53,6 +54,7 @@ describe('the ipMode of a Service', () => {
     ['nor before it is accepted', 'Proxy', { ...local, generation: 2 }, 'Proxy'],
     ['is VIP if nodes apply its source ranges', 'Proxy', { ...ranges, hasRangesOnNodes: true }, 'VIP'],
     ['is Proxy if they do not', 'Proxy', ranges, 'Proxy'],
+    ['is Proxy on the address of a node', 'VIP', { ...local, isOfNode: () => true }, 'Proxy'],
     ['is Proxy while another service has its port', 'VIP', { ...local, hasRival: () => true }, 'Proxy'],
   ])
     it(what, () => assert.equal(listModes(published, facts), expected));

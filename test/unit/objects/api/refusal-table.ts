@@ -572,18 +572,31 @@ export const refusals: readonly RefusalRow[] = [
   [
     'two ways to announce',
     addressPool({ announce: { l2: {}, none: {} } }),
-    'Announcement: spec.announce has more than one of l2, routed, none; keep one of them',
+    'Announcement: spec.announce has more than one of l2, routed, node, none; keep one of them',
   ],
   [
     'a floating address that another program assigns',
     addressPool({ floatingAddresses: ['192.0.2.9'], announce: { none: {} } }),
-    'NotAnnounced: spec.floatingAddresses needs directors to hold the addresses, but announce.none is set; remove one ' +
-      'of them',
+    'NotAnnounced: spec.floatingAddresses needs directors to hold the addresses, but announce.none or node is set; ' +
+      'remove one of them',
   ],
   [
     'closed ports on addresses that another program assigns',
     addressPool({ otherPorts: 'Reject', announce: { none: {} } }),
-    'NotAnnounced: spec.otherPorts cannot be Reject, because directors filter no ports with announce.none',
+    'NotAnnounced: spec.otherPorts cannot be Reject, because directors filter no ports with announce.none or node',
+  ],
+  ...[['192.0.2.0/30'], ['192.0.2.1-192.0.2.2'], ['192.0.2.1', '192.0.2.2'], ['2001:db8::/64']].map(
+    (addresses) =>
+      [
+        `${addresses.join(' and ')} as the address of a node`,
+        addressPool({ addresses, announce: { node: { ports: [80] } } }),
+        'NodePoolInvalid: spec.addresses must be single addresses with announce.node, and at most one of each IP family',
+      ] as const,
+  ),
+  [
+    'a control port on the address of a node',
+    addressPool({ addresses: ['192.0.2.1'], announce: { node: { ports: [80, 22] } } }),
+    'NodePoolInvalid: spec.announce.node.ports[1] is a control port of the host or cluster; remove it',
   ],
   ...clusterRefusals,
   ...healthRefusals,

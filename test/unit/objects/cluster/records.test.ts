@@ -129,7 +129,7 @@ describe('other records', () => {
               hardwareAddress: '02:4c:ca:97:81:12',
             },
           },
-          b: { addresses: [] },
+          b: { addresses: [], allAddresses: ['192.0.2.2', '192.0.2.1'] },
         },
         podCidrs: ['10.0.0.0/24', '10.1.0.0/24'],
         serviceCidrs: ['10.96.0.0/12', 'fd00::/108'],
