@@ -25,7 +25,7 @@ const inLab =
 
 /** test/real-cluster follows these, and compares their output. */
 const onRealCluster =
-  /^(?:README\.md: (?:lvs-operator|What you get)|docs\/guides\/install\.md: (?:Check the result|Without Docker)|docs\/guides\/weights\.md: Use a protected Prometheus|docs\/tutorials\/cluster\.md: .*|docs\/guides\/(?:failover|bgp)\.md: Check the \w+|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
+  /^(?:README\.md: (?:lvs-operator|What you get)|docs\/guides\/install\.md: (?:Check the result|Without Docker)|docs\/guides\/weights\.md: Use a protected Prometheus|docs\/(?:tutorials\/cluster|guides\/one-node)\.md: .*|docs\/guides\/(?:failover|bgp)\.md: Check the \w+|docs\/guides\/migrate-from-metallb\.md: (?:Take over from|Go back to) MetalLB)$/;
 
 let reader: Reader;
 const followed = new Set<string>();
@@ -123,6 +123,12 @@ function followsTaskGuides(): void {
 
   it('serves both IP families', async () => {
     await follow(addressGuide, 'IPv6 and dual stack');
+  });
+
+  it("accepts a pool with a node's address", async () => {
+    await follow(addressGuide, "Use a node's own address");
+    await expectField('lvspool/node', '.spec.announce.node.ports[*]', '53 80 443');
+    await reader.run('kubectl delete lvspool/node');
   });
 
   it('serves an Ingress', async () => {

@@ -35,6 +35,7 @@ const reasons = {
   'iproute2 ethtool': 'network namespaces, links and addresses',
   ipvsadm: 'oracle: the standard IPVS tool reads what we wrote',
   iptables: 'the VIP guard, firewall marks and source NAT',
+  ipset: "kube-proxy's ipvs mode needs it",
   nftables: 'foreign rules that must stay untouched',
   keepalived: 'elects the owner of shared addresses; rival in benchmarks',
   bird2: 'announces addresses to a router by BGP',

@@ -89,8 +89,8 @@ async function untilEverythingWorks(cluster: Cluster, nodes = cluster.nodes.slic
     await cluster.run(`kubectl exec ${pod} -- sh -c '${ask.replace('busybox ', '')}'`);
     await cluster.run(`kubectl logs ${pod}`);
   }
-  // The host's own connection, here to the registry, and one to a port of the host.
-  await nodes[0].run('busybox wget -q -T 20 -O - http://192.0.2.1:5000/v2/');
+  // A connection that the host opens. The registry has no such page.
+  await nodes[0].run('busybox wget -q -T 20 -O - http://192.0.2.1:5000/ 2>&1 | grep 404');
   await cluster.wait('--for=condition=Ready nodes --all');
   await cluster.wait('--for=condition=Ready lvsvs --all --all-namespaces');
   const ingress = "kubectl get services cluster local --output=jsonpath='{..ingress[*].ip} {..ipMode}'";

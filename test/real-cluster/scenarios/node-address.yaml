@@ -6,6 +6,7 @@ spec:
   addresses: [192.0.2.11]
   announce: { node: { ports: [81, 82, 83] } }
   namespaces: [default]
+  shareAddressesWith: [lvs-system, default]
   default: true
 ---
 apiVersion: networking.lvs-operator.io/v1alpha1
