@@ -77,11 +77,18 @@ suite("services on a director's own address, beside a second director and an ord
     const held = await Promise.all(targets.map(({ ip, port }) => rig.sockets.hold(other.host, ip, port)));
     const copyOf = ({ remoteFamily, remotePort }) => {
       const vip = remoteFamily === 'IPv4' ? 'C0000201' : '[\\da-f:]+:0001';
-      return new RegExp(`^TCP \\S+ \\S+ +${vip} ${remotePort.toString(16).padStart(4, '0')} .* ESTABLISHED +SYNC`, 'im');
+      return new RegExp(
+        `^TCP \\S+ \\S+ +${vip} ${remotePort.toString(16).padStart(4, '0')} .* ESTABLISHED +SYNC`,
+        'im',
+      );
     };
-    const hasCopy = async (socket) => copyOf(socket).test(await other.host.check(['cat', '/proc/net/ip_vs_conn_sync']));
+    const hasCopy = async (socket) =>
+      copyOf(socket).test(await other.host.check(['cat', '/proc/net/ip_vs_conn_sync']));
     for (const { socket } of held) {
-      await until('the other director has a copy of the connection', async () => !(await echoes(socket)) || hasCopy(socket));
+      await until(
+        'the other director has a copy of the connection',
+        async () => !(await echoes(socket)) || hasCopy(socket),
+      );
       for (let count = 0; count < 5; count++) assert.ok(await echoes(socket), `port ${socket.remotePort}`);
     }
     for (const { socket } of held) socket.destroy();
@@ -100,11 +107,16 @@ suite("services on a director's own address, beside a second director and an ord
     const setService = (spec: object) => rig.objects.patch(virtualServiceType, 'checked', { spec });
     const setWeight = (weight: number) => rig.objects.patch(realServerType, first.name, { spec: { weight } });
     await rig.sockets.serve(first, 'TCP', 7001);
-    await rig.objects.create(virtualServiceType, 'checked', { spec: { ports: [{ port: 82, targetPort: 7000 }] } });
+    await rig.objects.create(virtualServiceType, 'checked', {
+      spec: { ports: [{ port: 82, targetPort: 7000 }] },
+    });
     for (const pod of own.pods) {
       await rig.sockets.serve(pod, 'TCP', 7000);
       await rig.objects.patch(podType, pod.name, { metadata: { labels: { pod: pod.name } } });
-      const spec = { virtualServiceRef: { name: 'checked' }, podSelector: { matchLabels: { pod: pod.name } } };
+      const spec = {
+        virtualServiceRef: { name: 'checked' },
+        podSelector: { matchLabels: { pod: pod.name } },
+      };
       await rig.objects.create(realServerType, pod.name, { spec });
     }
     await rig.untilServedBy(own.pods, own.ip4, 82);
@@ -116,9 +128,24 @@ suite("services on a director's own address, beside a second director and an ord
     await setWeight(100);
     await rig.untilServedBy(own.pods, own.ip4, 82);
 
-    await second.check(['iptables', '-A', 'INPUT', '-p', 'tcp', '--dport', '7000', '-j', 'REJECT', '--reject-with', 'tcp-reset']);
+    await second.check([
+      'iptables',
+      '-A',
+      'INPUT',
+      '-p',
+      'tcp',
+      '--dport',
+      '7000',
+      '-j',
+      'REJECT',
+      '--reject-with',
+      'tcp-reset',
+    ]);
     const answers = await rig.sample(client, own.ip4, 82, { timeoutMs: 10_000 });
-    assert.deepEqual(answers.map((text) => text.split(' ')[0]), [first.name]);
+    assert.deepEqual(
+      answers.map((text) => text.split(' ')[0]),
+      [first.name],
+    );
     await rig.objects.remove(virtualServiceType, 'checked');
   });
 
@@ -199,7 +226,7 @@ suite("services on a director's own address, beside a second director and an ord
       );
     await own.director.stop();
     await setReady('Unknown');
-    await rig.untilSays('web', /Ready=False/);
+    await rig.untilSays('web', /Ready=False .*\bn1\b/);
     assert.equal((await rig.ingress('web')).length, 2);
     await setReady('True');
     await own.director.start();

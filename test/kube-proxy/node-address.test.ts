@@ -34,10 +34,20 @@ suite("a node's address beside a real kube-proxy in ipvs mode", () => {
     await rig.sockets.serve(own.host, 'TCP', 10_250);
     await rig.sockets.serve(client, 'TCP', 80);
     await rig.createNodePool(own, [80, 443]);
-    await rig.objects.create(addressPoolType, 'lan', { spec: { addresses: [vip], namespaces: ['*'], announce: { l2: {} } } });
+    await rig.objects.create(addressPoolType, 'lan', {
+      spec: { addresses: [vip], namespaces: ['*'], announce: { l2: {} } },
+    });
     const { nodePort } = await rig.createService('web', { port: 80, pods });
-    await rig.createService('local', { port: 443, pods, spec: { externalTrafficPolicy: 'Local', healthCheckNodePort: 32_000 } });
-    await rig.createService('vip', { port: 80, pods, annotations: { 'networking.lvs-operator.io/address-pool': 'lan' } });
+    await rig.createService('local', {
+      port: 443,
+      pods,
+      spec: { externalTrafficPolicy: 'Local', healthCheckNodePort: 32_000 },
+    });
+    await rig.createService('vip', {
+      port: 80,
+      pods,
+      annotations: { 'networking.lvs-operator.io/address-pool': 'lan' },
+    });
     await untilProxied('10.96.1.3');
 
     for (const from of [client, own.host, other.host, ...pods]) {

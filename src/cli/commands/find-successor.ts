@@ -63,7 +63,7 @@ export async function noteNodeAddresses({ client }: ClusterConnection, name: str
   const listed = listNodeAddresses(pools.map((pool) => parserOf('AddressPool')(pool)));
   const { addresses } = parseNode(await client.get(nodeType, { name }, {}));
   const own = addresses.filter((ip) => listed.includes(ip)).join(' and ');
-  return own && `It keeps serving its node's own address ${own}, which no other director can take.\n`;
+  return own && `That applies to VIPs only: it keeps serving its node's own address ${own}.\n`;
 }
 
 /** The objects that a director rejects or has no working server for, with the reasons. */

@@ -1,4 +1,10 @@
-import { apiGroup, formatWeightRange, isIntercepting, type VirtualServiceResource } from '#api';
+import {
+  apiGroup,
+  formatWeightRange,
+  isIntercepting,
+  listNodeAddresses,
+  type VirtualServiceResource,
+} from '#api';
 import {
   isEqualJson,
   keepIfEqual,
@@ -108,7 +114,9 @@ export function assignAddresses(
       const summary = virtualServices.get(key);
       if (summary?.resource !== undefined) return summary.vips.some((vip) => vip.ip === ip);
       // The address of a node goes with its pool, but stays while its Node is missing.
-      const isNodeMissing = summary?.refusals.some(({ reason }) => reason === 'AddressNotOfNode');
+      const isNodeMissing =
+        summary?.refusals.some(({ reason }) => reason === 'AddressNotOfNode') &&
+        listNodeAddresses(formsOf(view.addressPools)).includes(ip);
       if (wasOfNode(desired.allocations.addresses[ip]) && !isNodeMissing) return false;
       if (holder.releasedAt === undefined) return true;
       return wishes().keeps(specOnly, ip) ? undefined : false;

@@ -21,7 +21,7 @@ export interface Programming {
 
 export type ProgrammingState =
   | { readonly kind: 'programmed' }
-  | { readonly kind: 'noDirectors' }
+  | { readonly kind: 'noDirectors'; readonly nodes?: readonly string[] }
   /** A node that may get its clients has no working director. */
   | { readonly kind: 'absent'; readonly directors: readonly AbsentDirector[] }
   /** All directors are in maintenance. @property directors by name */
@@ -70,8 +70,15 @@ export class DirectorFleet {
   readonly #unannounced: NonNullable<LiveDirector['unannouncedPools']>;
   /** The lowest version among the directors. */
   readonly #floors: Readonly<Record<ProgrammedKind, string | undefined>>;
+  readonly #nodes: readonly string[] | undefined;
 
-  constructor(directors: readonly LiveDirector[], absent: readonly AbsentDirector[] = []) {
+  /** @param nodes the only nodes that can serve, if not all can */
+  constructor(
+    directors: readonly LiveDirector[],
+    absent: readonly AbsentDirector[] = [],
+    nodes?: readonly string[],
+  ) {
+    this.#nodes = nodes;
     this.#absent = absent;
     const serving = workingDirectors(directors, absent).filter(({ isServing }) => isServing);
     this.#directors = serving.filter(({ isInMaintenance }) => !isInMaintenance);
@@ -160,7 +167,7 @@ export class DirectorFleet {
 
   #describeAbsence(): ProgrammingState {
     return this.#inMaintenance.length === 0
-      ? { kind: 'noDirectors' }
+      ? { kind: 'noDirectors', ...(this.#nodes && { nodes: this.#nodes }) }
       : { kind: 'inMaintenance', directors: this.#inMaintenance };
   }
 
@@ -181,10 +188,8 @@ export function fleetOfNodes(
   const directors = all.flatMap((one) =>
     nodes.includes(one.name) ? { ...one, isInMaintenance: false } : [],
   );
-  return new DirectorFleet(
-    directors,
-    absent.filter(({ node }) => nodes.includes(node)),
-  );
+  const missing = absent.filter(({ node }) => nodes.includes(node));
+  return new DirectorFleet(directors, missing, [...new Set(nodes)]);
 }
 
 /** The kernel of an absent director goes stale, and keeps forwarding whatever reaches it. */

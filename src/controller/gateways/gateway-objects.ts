@@ -83,7 +83,7 @@ export function gatewayObjects(
     ...addressFields(gateway, world.addressFamilies(gateway)),
     ports: portsFor(served),
     ...fieldsOfAnnotations(gateway, 'Gateway'),
-    ...(isOnNode && readAnnotations(gateway).forwarding === 'NAT' && toOwnPods),
+    ...(readAnnotations(gateway).forwarding === 'NAT' && toOwnPods),
     scheduler: schedulerOf(gateway, policy),
   });
   const switched = new Map(
@@ -165,6 +165,10 @@ function forwardingProblems(
   if (isOnNode && isToNodes(gateway)) {
     const message = `${describeAnnotation('forwarding')} must be NAT on the address of a node. That keeps client addresses too.`;
     return [{ reason: 'NotOnNodeAddress', message }];
+  }
+  if (!isOnNode && readAnnotations(gateway).forwarding === 'NAT') {
+    const message = `${describeAnnotation('forwarding')} is NAT, but no AddressPool with announce.node gives this Gateway in namespace ${gateway.namespace} its address. A VIP needs DR or TUN.`;
+    return [{ reason: 'DeliveryMismatch', message }];
   }
   const other = served.find(({ listener }) => !needsSwitch(listener));
   if (!isToNodes(gateway) || other === undefined) return [];

@@ -329,7 +329,7 @@ function listenerStatus(
   input: GatewayStatusInput,
   { generation, status }: GatewayRecord | ListenerSetRecord,
 ): ListenerStatus {
-  const { gateway, certificates, limits, cluster, now } = input;
+  const { gateway, certificates, cluster, now } = input;
   const { listener, supportedKinds, hasInvalidKinds, problem, routes } = attached;
   const obstacle = troubleOf(attached, input);
   // Its port cannot open before directors serve the Gateway, so their reason is the cause.
@@ -349,11 +349,7 @@ function listenerStatus(
   const isConflicted = problem?.reason === 'ProtocolConflict' || problem?.reason === 'HostnameConflict';
   const desired = [
     rejection === undefined
-      ? holds(
-          'Accepted',
-          'Accepted',
-          ['The listener is accepted.', ...remarksOf(listener, { gateway, limits })].join(' '),
-        )
+      ? holds('Accepted', 'Accepted', ['The listener is accepted.', ...remarksOf(listener, input)].join(' '))
       : fails('Accepted', rejection.reason, rejection.message),
     isConflicted
       ? holds('Conflicted', problem.reason, problem.message)

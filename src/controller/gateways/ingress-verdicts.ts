@@ -47,15 +47,19 @@ export function judgeIngresses(resources: GroupedResources, values: ChartValues)
     };
     return { gateway, own, routes, listeners: attachRoutes(gateway, routes, options) };
   });
-  const advice = noClientAddresses(
-    resources.addressPools.some(({ spec }) => spec.announce?.node) ? 'NAT' : 'DR',
-  );
+  const pools = [
+    ...resources.addressPools.map(({ spec }) => spec),
+    ...Object.values(values.addressPools ?? {}),
+  ];
+  const known = pools.flatMap((pool) => (pool ? (pool.announce?.node ? 'NAT' : 'DR') : []));
+  const methods = known.includes('NAT') ? known : ['DR'];
+  const advice = noClientAddresses(methods.includes('DR') ? 'DR' : 'NAT');
   const excess = findExcess(gateways, cluster.quotas);
   return gateways.flatMap((at) => {
     const reports = reportIngresses(at.routes, at.listeners, excess.get(at));
     return at.own.map(({ resource, routes, problems }): IngressVerdict => {
       const report = reports.get(objectKey(resource.metadata));
-      const isKept = ['NAT', 'DR'].some((one) => keepsClientAddresses(at.gateway, one));
+      const isKept = methods.some((one) => keepsClientAddresses(at.gateway, one));
       const isBlind = !isKept && routes.some(({ sourceRanges }) => sourceRanges);
       const events = [...problems, ...(report?.problems ?? []), ...(isBlind ? [advice] : [])];
       const all = [

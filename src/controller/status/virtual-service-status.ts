@@ -179,6 +179,7 @@ function describeProgramming(verdict: ProgrammingState): Omit<DesiredCondition, 
         status: 'False',
         reason: 'NoDirectors',
         message:
+          (verdict.nodes ? `Only node ${verdict.nodes.join(' and ')} has its address. ` : '') +
           `No director serves it. Directors run on nodes that have the label ${directorLabel} and are ready. If there is ` +
           'such a node, look at its pod in the namespace of the directors.',
       };

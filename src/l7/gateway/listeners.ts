@@ -53,9 +53,11 @@ type Pools = Parameters<typeof listNodeAddresses>[0];
 
 /** Returns the `forwarding` that keeps client addresses. Another is rejected, and SNAT then stays in force. */
 export function methodOf({ status }: Addressed, pools: Pools = []): 'NAT' | 'DR' {
-  return listNodeAddresses(pools).some((ip) => status.addresses.some((one) => one.value === ip))
-    ? 'NAT'
-    : 'DR';
+  const all = [...pools];
+  const defaults = status.addresses.length === 0 ? all.filter(({ spec }) => spec.default) : [];
+  const willGet = defaults.length > 0 && defaults.every(({ spec }) => spec.announce?.node);
+  const has = listNodeAddresses(all).some((ip) => status.addresses.some(({ value }) => value === ip));
+  return has || willGet ? 'NAT' : 'DR';
 }
 
 /** Whether the L7 switches of a cluster see the clients of a Gateway, instead of the directors. */

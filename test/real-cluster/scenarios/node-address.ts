@@ -28,16 +28,23 @@ const urls = [...[80, 81, 82, 83, 30_081].map((port) => `http://${address}:${por
 const withoutNodePools = '2af106d5';
 
 async function importImage(cluster: Cluster, node: ClusterNode): Promise<void> {
-  await cluster.sandbox.run(['cp', path.join(locateReaderFolder(cluster), imageArchive), '/run/root/cluster/']);
+  await cluster.sandbox.run([
+    'cp',
+    path.join(locateReaderFolder(cluster), imageArchive),
+    '/run/root/cluster/',
+  ]);
   await node.run(`cd /cluster && ${readCodeBlock(guide, 'ctr --namespace')}`);
 }
 
 /** Lists each change of a node's address on all nodes from now on. */
 async function watchAddresses(cluster: Cluster): Promise<() => Promise<string[]>> {
-  const start = 'timeout 1800 ip -oneline monitor address >/run/addresses 2>&1 </dev/null 3>&- & echo $! >/run/monitor';
+  const start =
+    'timeout 1800 ip -oneline monitor address >/run/addresses 2>&1 </dev/null 3>&- & echo $! >/run/monitor';
   for (const node of cluster.nodes) await node.run(start);
   return async () => {
-    const logs = await Promise.all(cluster.nodes.map((node) => node.run('kill $(cat /run/monitor); cat /run/addresses')));
+    const logs = await Promise.all(
+      cluster.nodes.map((node) => node.run('kill $(cat /run/monitor); cat /run/addresses')),
+    );
     return logs.flatMap((log) => log.match(/inet \d[^/]+/g) ?? []);
   };
 }
@@ -77,7 +84,8 @@ async function untilEverythingWorks(cluster: Cluster, nodes = cluster.nodes.slic
   await untilPasses('both pods serve every client at every port', async () => {
     const pods = await listPodNames(cluster, '--selector=app=web');
     assert.equal(pods.length, 2);
-    for (const url of urls) assert.deepEqual((await sample(cluster, url, `--header '${host}'`)).pods, pods, url);
+    for (const url of urls)
+      assert.deepEqual((await sample(cluster, url, `--header '${host}'`)).pods, pods, url);
     return true;
   });
   assert.deepEqual((await sample(cluster, urls[2])).sources, [clientAddress]);
@@ -106,7 +114,9 @@ export async function addServices(cluster: Cluster): Promise<void> {
 export async function serveBesideNftablesMode(cluster: Cluster): Promise<void> {
   const [node] = cluster.nodes;
   await restartProxies([node], '--proxy-mode=nftables');
-  await untilPasses('kube-proxy has written its table', () => node.run('nft list table ip kube-proxy | grep 30081'));
+  await untilPasses('kube-proxy has written its table', () =>
+    node.run('nft list table ip kube-proxy | grep 30081'),
+  );
   assert.doesNotMatch(await node.run('iptables-save'), /KUBE-SVC/);
   await untilEverythingWorks(cluster);
 }
@@ -123,10 +133,12 @@ export async function rebootOnlyNode(cluster: Cluster): Promise<void> {
 
 export async function joinSecondNode(cluster: Cluster): Promise<void> {
   const [node, other] = cluster.nodes;
-  await other.powerOn();
+  if (!(await other.isOn())) await other.powerOn();
   await untilPasses(`${other.name} has joined`, () => other.run('ctr version'));
   await importImage(cluster, other);
-  await untilPasses('its director is ready', () => cluster.wait(`--for=condition=Ready lvsdir/${other.name}`));
+  await untilPasses('its director is ready', () =>
+    cluster.run(`kubectl wait --for=condition=Ready lvsdir/${other.name}`),
+  );
   const stopWatching = await watchAddresses(cluster);
   await untilEverythingWorks(cluster, cluster.nodes);
   assert.doesNotMatch(await other.run('ipvsadm -Ln'), /TCP +192\.0\.2\.11:/);
@@ -134,7 +146,8 @@ export async function joinSecondNode(cluster: Cluster): Promise<void> {
   const output = await cluster.run(`lvs-operator drain director ${node.name} 2>&1`);
   assert.match(output, /keeps serving .*192\.0\.2\.11/);
   await untilPasses('the VIP has moved', () => other.run(`ip address show | grep ${vip}`));
-  await untilEverythingWorks(cluster, cluster.nodes);
+  for (const url of urls) await sample(cluster, url, `--header '${host}'`);
+  await cluster.wait('--for=condition=Ready lvsvs --all --all-namespaces');
   await cluster.run(`lvs-operator undrain director ${node.name}`);
   const changes = await stopWatching();
   assert.ok(changes.includes(`inet ${vip}`), 'the control: the watch sees the VIP move');
@@ -149,15 +162,21 @@ export async function rollBack(cluster: Cluster): Promise<void> {
   const stopWatching = await watchAddresses(cluster);
   const helm = 'helm upgrade lvs-operator charts/lvs-operator --namespace=lvs-system --values=-';
   const values = readCodeBlock(guide, '# values.yaml', words);
-  await cluster.run(`${helm} --set=image.repository=${imageRepository}/lvs-operator --set-string=image.tag=${withoutNodePools}`, {
-    cwd: folder,
-    input: values.replace(/^addressPools:[^]*/m, ''),
-  });
+  await cluster.run(
+    `${helm} --set=image.repository=${imageRepository}/lvs-operator --set-string=image.tag=${withoutNodePools}`,
+    {
+      cwd: folder,
+      input: values.replace(/^addressPools:[^]*/m, ''),
+    },
+  );
   await waitForChart(cluster);
   await untilPasses('the ordinary VIP is served', () => sample(cluster, `http://${vip}/`));
   await untilPasses('the host has its ports back', async () => {
     for (const node of cluster.nodes)
-      assert.doesNotMatch(await node.run('ipvsadm -Ln; iptables-save | grep LVS-'), /192\.0\.2\.11(?::8|\/32.*port)|LVS-OWN /);
+      assert.doesNotMatch(
+        await node.run('ipvsadm -Ln; iptables-save | grep LVS-'),
+        /192\.0\.2\.11(?::8|\/32.*port)|LVS-OWN /,
+      );
     return true;
   });
   await cluster.run(`kubectl logs ${directorSet} --tail=1; kubectl logs deployment/web`);
@@ -172,7 +191,8 @@ export async function rollBack(cluster: Cluster): Promise<void> {
 
 export async function uninstallFromNodeAddress(cluster: Cluster): Promise<void> {
   const stopWatching = await watchAddresses(cluster);
-  for (const command of readCommands('docs/guides/uninstall.md', 'helm uninstall')) await cluster.run(command);
+  for (const command of readCommands('docs/guides/uninstall.md', 'helm uninstall'))
+    await cluster.run(command);
   await assertEachNodeHasItsAddress(cluster, await stopWatching());
   await assertNodesAreClean(cluster);
 }

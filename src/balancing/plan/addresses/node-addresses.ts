@@ -30,7 +30,8 @@ export function rejectOnNode(
   const node = findNodeOf(ip, facts.cluster?.nodes);
   if (node === undefined || (node === facts.nodeName && !facts.ownAddresses.includes(ip))) {
     const lack = node === undefined ? 'in the status of no Node of a cluster' : `on no interface of ${node}`;
-    const message = `${pool} has announce.node, but ${ip} is ${lack}. An address behind NAT is not supported.`;
+    const remedy = facts.cluster ? 'An address behind NAT is not supported.' : 'Use announce.none instead.';
+    const message = `${pool} has announce.node, but ${ip} is ${lack}. ${remedy}`;
     return reject(['spec', 'addresses'], 'AddressNotOfNode', message);
   }
   const allowed = admitting.flatMap(({ nodePorts = [] }) => nodePorts);

@@ -6,7 +6,10 @@ import { fields, flag, integer, lenientFields, list, text, textMap, words } from
 const reference = text('NAMESPACE/NAME', /^(?:[a-z0-9-]+\/[a-z0-9.-]+)?$/, 317);
 const name = words('a name', 317);
 
+const pool = lenientFields({ announce: lenientFields({ node: lenientFields({}).nullish() }).nullish() });
+
 const schema = lenientFields({
+  addressPools: textMap(name, pool.nullish(), 10_000).nullish().catch(undefined),
   ingress: fields({
     enabled: flag().nullish(),
     className: name.nullish(),

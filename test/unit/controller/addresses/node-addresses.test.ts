@@ -18,8 +18,14 @@ onEveryServer(
       await rig.open({ hasSwitches: true });
       test.after(() => rig.close());
       const setNodeAddress = (address: string) =>
-        rig.client.mergePatch(nodeType, { name: environment.clusterName('a') }, { status: { addresses: [{ type: 'InternalIP', address }] } }, { subresource: 'status' });
-      const setPool = (address: string, ports = [80, 443]) => rig.pool('own', { addresses: [address], announce: { node: { ports } } });
+        rig.client.mergePatch(
+          nodeType,
+          { name: environment.clusterName('a') },
+          { status: { addresses: [{ type: 'InternalIP', address }] } },
+          { subresource: 'status' },
+        );
+      const setPool = (address: string, ports = [80, 443]) =>
+        rig.pool('own', { addresses: [address], announce: { node: { ports } } });
       await setNodeAddress(own);
       await setPool(own);
       const inPool = { [key('address-pool')]: environment.clusterName('own') };
@@ -27,7 +33,12 @@ onEveryServer(
         rig.make(
           serviceType,
           name,
-          { type: 'LoadBalancer', loadBalancerClass: key('lvs'), externalTrafficPolicy: 'Local', ports: [{ port: 443, protocol: 'TCP' }] },
+          {
+            type: 'LoadBalancer',
+            loadBalancerClass: key('lvs'),
+            externalTrafficPolicy: 'Local',
+            ports: [{ port: 443, protocol: 'TCP' }],
+          },
           { annotations },
         );
       const expect = async (what: string, read: () => Promise<unknown>, expected: unknown) => {
@@ -39,7 +50,10 @@ onEveryServer(
           })
           .catch(() => assert.deepEqual(seen, expected, what));
       };
-      const ingressOf = (name: string) => async () => (await rig.read(serviceType, name))['loadBalancer']?.ingress?.map(({ ip, ipMode }) => `${ip} ${ipMode}`) ?? [];
+      const ingressOf = (name: string) => async () =>
+        (await rig.read(serviceType, name))['loadBalancer']?.ingress?.map(
+          ({ ip, ipMode }) => `${ip} ${ipMode}`,
+        ) ?? [];
       const forwardingOf = (name: string) => async () => {
         const { method, sourceNAT } = (await rig.get(virtualServiceType, name))?.['spec'].forwarding ?? {};
         return { method, sourceNAT };
@@ -49,13 +63,24 @@ onEveryServer(
       await expect('Local has ipMode Proxy', ingressOf('first'), [`${own} Proxy`]);
       await expect('Local is NAT', forwardingOf('first'), toOwnPods);
 
-      const gateway = (method: string, annotations: object = inPool) =>
-        rig.gateway('site', [{ name: 'http', port: 80, protocol: 'HTTP' }], {}, { annotations: { ...annotations, [key('forwarding')]: method } });
+      const gateway = (method: string | undefined, annotations: object = inPool) =>
+        rig.gateway(
+          'site',
+          [{ name: 'http', port: 80, protocol: 'HTTP' }],
+          {},
+          { annotations: { ...annotations, [key('forwarding')]: method } },
+        );
+      const says = (pattern: RegExp) => async () =>
+        pattern.test(JSON.stringify(await rig.read(gatewayType, 'site')));
+      await gateway(undefined);
+      await expect('the advice is NAT', says(/forwarding: NAT it has the client/), true);
       await gateway('DR');
-      await expect('a Gateway cannot have DR', async () => /must be NAT/.test(JSON.stringify(await rig.read(gatewayType, 'site'))), true);
+      await expect('a Gateway cannot have DR', says(/must be NAT/), true);
       await gateway('NAT');
       await rig.waitForGateway('site', 'Programmed', 'True Programmed');
-      assert.deepEqual((await rig.read(gatewayType, 'site'))['addresses'], [{ type: 'IPAddress', value: own }]);
+      assert.deepEqual((await rig.read(gatewayType, 'site'))['addresses'], [
+        { type: 'IPAddress', value: own },
+      ]);
       await expect('the Gateway has NAT', forwardingOf('site.gateway'), toOwnPods);
 
       await service('second', inPool);
@@ -71,7 +96,11 @@ onEveryServer(
       await rig.waitFor('second', 'Accepted', 'False AddressNotOfNode');
       await rig.settled();
       assert.deepEqual(await ingressOf('second')(), ['192.0.2.2 Proxy']);
+      await setPool('192.0.2.7');
+      await expect('it ends although the next address is of no node', ingressOf('second'), []);
       await setNodeAddress('192.0.2.2');
+      await setPool('192.0.2.2');
+      await expect('it returns with its address', ingressOf('second'), ['192.0.2.2 Proxy']);
       await setPool('192.0.2.2', [80]);
       await expect('it ends with its port', ingressOf('second'), []);
       await rig.waitFor('second', 'Accepted', 'False PortNotInPool');
@@ -85,7 +114,11 @@ onEveryServer(
       await expect('Local on a VIP is DR', async () => (await forwardingOf('second')()).method, 'DR');
       await expect('and has ipMode VIP', ingressOf('second'), ['192.0.2.10 VIP']);
       await gateway('NAT', {});
-      await expect('a Gateway on a VIP cannot have NAT', async () => (await rig.conditionOf(gatewayType, 'site', 'Accepted'))?.split(' ')[0], 'False');
+      await expect(
+        'a Gateway on a VIP cannot have NAT',
+        says(/no AddressPool with announce.node gives/),
+        true,
+      );
     });
   },
   withGatewayApi,

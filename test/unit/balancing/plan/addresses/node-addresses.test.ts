@@ -80,13 +80,22 @@ describe("a node's own address", () => {
       const plans = [[nodePool(), lan], [lan], []].flatMap((addressPools) =>
         summarize(director.read(input({ facts: factsOf(node), addressPools })).pass()),
       );
-      assert.deepEqual(plans.filter((line) => /^(bind|release) 192\.0\.2\.1 /.test(line)), []);
-      assert.equal(plans.some((line) => line.startsWith(`add ${key}`)), node === 'a');
+      assert.deepEqual(
+        plans.filter((line) => /^(bind|release) 192\.0\.2\.1 /.test(line)),
+        [],
+      );
+      assert.equal(
+        plans.some((line) => line.startsWith(`add ${key}`)),
+        node === 'a',
+      );
     });
 
   it('is served by a drained director', () => {
     const { realServers } = quiesceDirector(desire(input())).services.get(key);
-    assert.deepEqual([...realServers.values()].map(({ config }) => config.weight), [100, 100]);
+    assert.deepEqual(
+      [...realServers.values()].map(({ config }) => config.weight),
+      [100, 100],
+    );
   });
 
   for (const [what, addressPools] of [
@@ -117,17 +126,45 @@ describe("a service on a node's address is rejected", () => {
   const named = { addresses: [{ ip: own }] };
   for (const [what, more, expected] of [
     ['on another port', web({}, 8080), /^PortNotInPool AddressPool own does not allow port 8080/],
-    ['on port 22, although an ordinary pool has the address', { ...web(named, 22), addressPools: [nodePool(), lan] }, /^PortNotInPool/],
-    ['on a port of a pool for others', { ...web({}, 81), addressPools: [nodePool(), nodePool({ namespaces: ['team'] }, [81], 'team')] }, /^PortNotInPool/],
-    ['in a namespace that only an ordinary pool admits', { ...web(named), addressPools: [nodePool({ namespaces: ['team'] }), lan] }, /^NamespaceNotAdmitted/],
+    [
+      'on port 22, although an ordinary pool has the address',
+      { ...web(named, 22), addressPools: [nodePool(), lan] },
+      /^PortNotInPool/,
+    ],
+    [
+      'on a port of a pool for others',
+      { ...web({}, 81), addressPools: [nodePool(), nodePool({ namespaces: ['team'] }, [81], 'team')] },
+      /^PortNotInPool/,
+    ],
+    [
+      'in a namespace that only an ordinary pool admits',
+      { ...web(named), addressPools: [nodePool({ namespaces: ['team'] }), lan] },
+      /^NamespaceNotAdmitted/,
+    ],
     ['without such a pool', { ...web(named), addressPools: [lan] }, /^AddressOf(Node|Host|Director)/],
-    ['with a range of ports', web({ portGrouping: 'Together', ports: [{ port: 80, endPort: 443 }] }), /^NotOnNodeAddress/],
+    [
+      'with a range of ports',
+      web({ portGrouping: 'Together', ports: [{ port: 80, endPort: 443 }] }),
+      /^NotOnNodeAddress/,
+    ],
     ['with DR', web({ forwarding: { method: 'DR' } }), /^NotOnNodeAddress DR cannot/],
     ['with TUN', web({ forwarding: { method: 'TUN' } }), /^NotOnNodeAddress TUN cannot/],
     ['with source ranges', web({ sourceRanges: ['198.51.100.0/24'] }), /^NotOnNodeAddress A source range/],
-    ['if no Node has the address', { addressPools: [nodePool({ addresses: ['192.0.2.9'] })] }, /^AddressNotOfNode .* no Node/],
-    ['behind NAT', { addressPools: [nodePool({ addresses: [behindNat] })] }, /^AddressNotOfNode .* no interface of a/],
-    ['without a cluster', { facts: { ...facts, ownAddresses: [own] }, realServers: [], realServerSlices: undefined }, /^AddressNotOfNode/],
+    [
+      'if no Node has the address',
+      { addressPools: [nodePool({ addresses: ['192.0.2.9'] })] },
+      /^AddressNotOfNode .* no Node/,
+    ],
+    [
+      'behind NAT',
+      { addressPools: [nodePool({ addresses: [behindNat] })] },
+      /^AddressNotOfNode .* no interface of a/,
+    ],
+    [
+      'without a cluster',
+      { facts: { ...facts, ownAddresses: [own] }, realServers: [], realServerSlices: undefined },
+      /^AddressNotOfNode/,
+    ],
   ] as const)
     it(what, () => {
       const { services, refusals } = desire(input(more));
@@ -143,13 +180,24 @@ describe("the servers of a service on a node's address", () => {
     const state = desire(input({ virtualServices }));
     assert.deepEqual([serversOf(state), state.refusals], [['10.244.1.5:80'], []]);
     const { sourceNat, podSourceNat } = state.packetRules;
-    assert.deepEqual([sourceNat, podSourceNat.flatMap(({ sourceRanges }) => sourceRanges.map(formatCidr))], [[], ['10.244.0.0/16']]);
+    assert.deepEqual(
+      [sourceNat, podSourceNat.flatMap(({ sourceRanges }) => sourceRanges.map(formatCidr))],
+      [[], ['10.244.0.0/16']],
+    );
   });
 
   it('cannot have a method of their own', () => {
     const direct = realServer('direct', 'web', ['10.0.0.5'], { forwarding: { method: 'DR' } });
-    const state = desire(input({ realServers: [direct], realServerSlices: [slice(direct, [{ address: '10.0.0.5', phase: 'Serving' }])] }));
-    assert.deepEqual([serversOf(state), state.refusals.map(({ reason }) => reason)[0]], [[], 'NotOnNodeAddress']);
+    const state = desire(
+      input({
+        realServers: [direct],
+        realServerSlices: [slice(direct, [{ address: '10.0.0.5', phase: 'Serving' }])],
+      }),
+    );
+    assert.deepEqual(
+      [serversOf(state), state.refusals.map(({ reason }) => reason)[0]],
+      [[], 'NotOnNodeAddress'],
+    );
   });
 });
 
@@ -164,8 +212,16 @@ describe("a hostNetwork pod on a node's address", () => {
         realServerSlices: [slice(app, pods), slice(host, [endpoint(own, { nodeName: 'a' })])],
       }),
     );
-  for (const [protocol, port, isServer] of [['TCP', 8080, true], ['TCP', 443, true], ['UDP', 80, true], ['TCP', 80, false]] as const)
+  for (const [protocol, port, isServer] of [
+    ['TCP', 8080, true],
+    ['TCP', 443, true],
+    ['UDP', 80, true],
+    ['TCP', 80, false],
+  ] as const)
     it(`is ${isServer ? 'a server' : 'a loop'} on ${protocol} port ${port}`, () => {
-      assert.deepEqual(serversOf(state(protocol, port), `${protocol} 192.0.2.10:${port}`), isServer ? [`${own}:${port}`] : []);
+      assert.deepEqual(
+        serversOf(state(protocol, port), `${protocol} 192.0.2.10:${port}`),
+        isServer ? [`${own}:${port}`] : [],
+      );
     });
 });
