@@ -205,6 +205,16 @@ suite("services on a director's own address, beside a second director and an ord
     socket.destroy();
   });
 
+  test('a port that the host may choose as a source port is named until it is reserved', async () => {
+    await rig.objects.patch(addressPoolType, 'own', {
+      spec: { announce: { node: { ports: [53, 80, 443, 51_820] } } },
+    });
+    await rig.createService('tunnel', { port: 51_820, protocol: 'UDP', pods: [own.pods[1]] });
+    await rig.untilSays('tunnel', /if they get 51820 as their source port/);
+    await own.host.sysctl({ 'net/ipv4/ip_local_reserved_ports': '8080,51810-51820' });
+    await rig.untilSays('tunnel', /^(?![^]*source port)/);
+  });
+
   test('a drained director keeps serving it, and its drain ends', async () => {
     const { socket } = await rig.sockets.hold(client, own.ip4, 80);
     await rig.drain(own);

@@ -5,7 +5,18 @@ import type { DesiredVirtualService } from '#plan';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
 
-/** Warns of programs of the host that listen on a port which a service has on the node's address. */
+const sources = [
+  ...['port_range', 'reserved_ports'].map((name) => `sys/net/ipv4/ip_local_${name}`),
+  ...['tcp', 'tcp6', 'udp', 'udp6'].map((name) => `net/${name}`),
+];
+
+/** @param list such as `32768 60999` or `8080,9000-9010` */
+const hasPort = (list: string, port: number): boolean =>
+  [...list.matchAll(/(\d+)(?:[-\s](\d+))?/g)].some(
+    ([, first, last = first]) => port >= Number(first) && port <= Number(last),
+  );
+
+/** Warns if the host listens on a port that a service has on the node's address, or may connect from it. */
 export class HostListeners implements Follower {
   #problems: readonly ProblemStatus[] = [];
 
@@ -17,8 +28,10 @@ export class HostListeners implements Follower {
 
   /** The kernel visits all its sockets for these files, so they are read on the thread pool. */
   async #search(services: readonly DesiredVirtualService[]): Promise<void> {
-    const read = (name: string) => readFile(`/proc/net/${name}`, 'utf8').catch(() => '');
-    const files = await Promise.all((services.length > 0 ? ['tcp', 'tcp6', 'udp', 'udp6'] : []).map(read));
+    const read = (name: string) => readFile(`/proc/${name}`, 'utf8').catch(() => '');
+    const [range = '', reserved = '', ...files] = await Promise.all(
+      (services.length > 0 ? sources : []).map(read),
+    );
     const problems = services.flatMap(({ key, owner }): readonly ProblemStatus[] => {
       if (key.kind !== 'address' || key.protocol === 'SCTP') return [];
       // Addresses are printed in little-endian words. A socket on :: usually accepts IPv4 too.
@@ -26,8 +39,11 @@ export class HostListeners implements Follower {
       const address = own.length === 8 ? `0+|(0{16}FFFF0000)?${own}` : `0{32}|${own}`;
       const [at, state] = key.protocol === 'TCP' ? [0, '0A'] : [2, '07'];
       const listener = new RegExp(`: (${address}):0*${key.port.toString(16)} \\S+ ${state} `, 'i');
-      if (!files.slice(at, at + 2).some((text) => listener.test(text))) return [];
-      const message = `A program of the host listens on ${key.protocol} port ${key.port}, but this service gets the clients of ${key.vip} there.`;
+      const isListening = files.slice(at, at + 2).some((text) => listener.test(text));
+      if (!isListening && (!hasPort(range, key.port) || hasPort(reserved, key.port))) return [];
+      const message = isListening
+        ? `A program of the host listens on ${key.protocol} port ${key.port}, but this service gets the clients of ${key.vip} there.`
+        : `Connections of the host fail if they get ${key.port} as their source port. Add it to the sysctl net.ipv4.ip_local_reserved_ports.`;
       const object = formatObjectRef(owner);
       return [{ where: object, object, severity: 'warning', reason: 'PortOfHost', message }];
     });

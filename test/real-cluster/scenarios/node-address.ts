@@ -133,7 +133,7 @@ export async function rebootOnlyNode(cluster: Cluster): Promise<void> {
 
 export async function joinSecondNode(cluster: Cluster): Promise<void> {
   const [node, other] = cluster.nodes;
-  if (!(await other.isOn())) await other.powerOn();
+  await other.powerOn();
   await untilPasses(`${other.name} has joined`, () => other.run('ctr version'));
   await importImage(cluster, other);
   await untilPasses('its director is ready', () =>
@@ -171,14 +171,15 @@ export async function rollBack(cluster: Cluster): Promise<void> {
   );
   await waitForChart(cluster);
   await untilPasses('the ordinary VIP is served', () => sample(cluster, `http://${vip}/`));
-  await untilPasses('the host has its ports back', async () => {
-    for (const node of cluster.nodes)
-      assert.doesNotMatch(
-        await node.run('ipvsadm -Ln; iptables-save | grep LVS-'),
-        /192\.0\.2\.11(?::8|\/32.*port)|LVS-OWN /,
-      );
+  await untilPasses('no director has a service or a rule for the address', async () => {
+    for (const node of cluster.nodes) {
+      const state = await node.run('ipvsadm -Ln; iptables-save | grep -v "LVS-PEERS\\|LVS-TELL"');
+      assert.doesNotMatch(state, /TCP +192\.0\.2\.11:|LVS-.*192\.0\.2\.11\b|LVS-OWN /);
+    }
     return true;
   });
+  // With VIP, kube-proxy in ipvs mode would give the address to node2.
+  assert.doesNotMatch(await cluster.run('kubectl get services --output=jsonpath={..ipMode}'), /VIP/);
   await cluster.run(`kubectl logs ${directorSet} --tail=1; kubectl logs deployment/web`);
   await sample(cluster, urls[4]);
   await assertEachNodeHasItsAddress(cluster, await stopWatching());

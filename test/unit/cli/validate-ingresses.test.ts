@@ -177,3 +177,18 @@ it('validate lists every Ingress of a large cluster', async () => {
   const { stdout } = await validate(items, {}, []);
   assert.equal(stdout.match(/no rate limits/g)?.length, 120);
 });
+
+it('accepts an allowlist only with the forwarding that fits the pools of the values', async () => {
+  const items = [ingress('office', { 'whitelist-source-range': '198.51.100.0/24' })];
+  const verdicts: string[] = [];
+  for (const announce of [{ node: { ports: [80, 443] } }, { l2: {} }])
+    for (const method of ['NAT', 'DR']) {
+      const gatewayAnnotations = { [`${ours}/forwarding`]: method };
+      const values = {
+        addressPools: { one: { announce } },
+        ingress: { enabled: true, className: 'nginx', gatewayAnnotations },
+      };
+      verdicts.push((await judge(items, values))[1]);
+    }
+  assert.deepEqual(verdicts, ['Served', 'Closed NoClientAddresses', 'Closed NoClientAddresses', 'Served']);
+});

@@ -11,7 +11,7 @@ import { resolveClaims } from '../addresses/claims.ts';
 import { warnOfFailoverAddresses } from '../addresses/failover-addresses.ts';
 import { findLastPool } from '../addresses/kept-addresses.ts';
 import { MarkAllocator, type MarkCandidate } from '../addresses/mark-allocation.ts';
-import { rejectOnNode } from '../addresses/node-addresses.ts';
+import { findMissingOnHost, rejectOnNode } from '../addresses/node-addresses.ts';
 import type { Pools } from '../addresses/pools.ts';
 import { allocateVips } from '../addresses/vip-allocation.ts';
 import { compareByAge } from '../age.ts';
@@ -188,8 +188,11 @@ function claimantOf(
 ): readonly AcceptedAddresses[] {
   if (addresses === undefined) return [];
   const vips = addresses.map(({ ip }) => ip);
+  const missing = findMissingOnHost(resource, vips, rules);
+  if (missing?.isAll === false) refusals.warn(missing.problem);
   const rejection =
     vips.map((ip) => rejectOnNode(resource, ip, rules)).find(Boolean) ??
+    (missing?.isAll ? missing.problem : undefined) ??
     rejectSourceRanges(resource, vips) ??
     rejectManagedElsewhere(
       resource,

@@ -163,8 +163,8 @@ export const addressReasons = [
       ],
       [
         ['PortOfHost'],
-        "A program of the host listens on a port that a service has on the node's address, and gets no clients there.",
-        'Find the program with "ss -lnptu" on the node. Move it or the service to another port.',
+        "A service has a port of the node's address on which the host listens, or which it may choose as a source port.",
+        'Move the service or the program to another port ("ss -lnptu" lists them), or reserve a source port.',
       ],
       [['NoNamespaces'], 'A pool admits no namespace.', 'Set namespaces or namespaceSelector.'],
       [

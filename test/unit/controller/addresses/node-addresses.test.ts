@@ -25,7 +25,7 @@ onEveryServer(
           { subresource: 'status' },
         );
       const setPool = (address: string, ports = [80, 443]) =>
-        rig.pool('own', { addresses: [address], announce: { node: { ports } } });
+        rig.pool('own', { keepReleasedSeconds: 300, addresses: [address], announce: { node: { ports } } });
       await setNodeAddress(own);
       await setPool(own);
       const inPool = { [key('address-pool')]: environment.clusterName('own') };

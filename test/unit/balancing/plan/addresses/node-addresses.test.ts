@@ -90,6 +90,19 @@ describe("a node's own address", () => {
       );
     });
 
+  it('keeps serving IPv4 while the IPv6 address is missing on the host', () => {
+    const both = [own, '2001:db8::1'];
+    const dual = { ...factsOf('a'), cluster: { ...cluster, nodes: { a: { addresses: both } } } };
+    const virtualServices = [unnamed('web', 80, { addresses: both.map((ip) => ({ ip })) })];
+    const state = desire(
+      input({ facts: dual, addressPools: [nodePool({ addresses: both })], virtualServices }),
+    );
+    assert.deepEqual([serversOf(state).length, errorsOf(state)], [2, []]);
+    assert.ok(
+      state.refusals.some(({ message }) => message.startsWith('2001:db8::1 is on no interface of a')),
+    );
+  });
+
   it('is served by a drained director', () => {
     const { realServers } = quiesceDirector(desire(input())).services.get(key);
     assert.deepEqual(
