@@ -162,13 +162,9 @@ export async function rollBack(cluster: Cluster): Promise<void> {
   const stopWatching = await watchAddresses(cluster);
   const helm = 'helm upgrade lvs-operator charts/lvs-operator --namespace=lvs-system --values=-';
   const values = readCodeBlock(guide, '# values.yaml', words);
-  await cluster.run(
-    `${helm} --set=image.repository=${imageRepository}/lvs-operator --set-string=image.tag=${withoutNodePools}`,
-    {
-      cwd: folder,
-      input: values.replace(/^addressPools:[^]*/m, ''),
-    },
-  );
+  const withoutPool = values.replace(/^addressPools:[^]*/m, '');
+  const image = `--set=image.repository=${imageRepository}/lvs-operator --set-string=image.tag=${withoutNodePools}`;
+  await cluster.run(`${helm} ${image}`, { cwd: folder, input: withoutPool });
   await waitForChart(cluster);
   await untilPasses('the ordinary VIP is served', () => sample(cluster, `http://${vip}/`));
   await untilPasses('no director has a service or a rule for the address', async () => {
@@ -184,8 +180,11 @@ export async function rollBack(cluster: Cluster): Promise<void> {
   await sample(cluster, urls[4]);
   await assertEachNodeHasItsAddress(cluster, await stopWatching());
 
-  await cluster.run(`${helm} --set-string=image.tag=${version}`, { input: values });
-  await waitForChart(cluster);
+  // Helm checks a pool against the CRD that is already installed.
+  for (const input of [withoutPool, values]) {
+    await cluster.run(`${helm} --set-string=image.tag=${version}`, { input });
+    await waitForChart(cluster);
+  }
   await cluster.apply(readFileSync(path.join(import.meta.dirname, 'node-address.yaml'), 'utf8'));
   await untilPasses('the Ingress is served again', () => sample(cluster, urls[0], `--header '${host}'`));
 }
