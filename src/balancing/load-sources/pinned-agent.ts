@@ -16,6 +16,7 @@ export function pinnedAgent(certificateSHA256: string): Agent {
 
 class PinnedAgent extends Agent {
   readonly #expected: string;
+  readonly #handshakes = new Set<Duplex>();
 
   constructor(expected: string) {
     // Session caching is off, because a resumed session presents no certificate.
@@ -23,12 +24,19 @@ class PinnedAgent extends Agent {
     this.#expected = expected;
   }
 
+  /** The base class learns of a socket only after its handshake. */
+  override destroy(): void {
+    super.destroy();
+    for (const socket of this.#handshakes) socket.destroy(new Error('the agent has been destroyed'));
+  }
+
   override createConnection(options: ConnectionOptions, callback?: Connected): null {
     const socket = connect({ ...options, rejectUnauthorized: false, ALPNProtocols: ['http/1.1'] });
     const fail = (error: Error): void => callback?.(error, socket);
-    socket.once('error', fail);
+    this.#handshakes.add(socket);
+    socket.once('error', fail).once('close', () => this.#handshakes.delete(socket));
     socket.once('secureConnect', () => {
-      socket.off('error', fail);
+      this.#handshakes.delete(socket.off('error', fail));
       const shown = socket.getPeerX509Certificate()?.fingerprint256.replaceAll(':', '').toLowerCase();
       if (shown === this.#expected) callback?.(null, socket);
       else {

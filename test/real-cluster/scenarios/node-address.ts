@@ -139,6 +139,8 @@ export async function joinSecondNode(cluster: Cluster): Promise<void> {
   await untilPasses('its director is ready', () =>
     cluster.run(`kubectl wait --for=condition=Ready lvsdir/${other.name}`),
   );
+  // The Gateway keeps client addresses, so its L7 switch must stay on the first node.
+  await cluster.run(`kubectl cordon ${other.name}`);
   const stopWatching = await watchAddresses(cluster);
   await untilEverythingWorks(cluster, cluster.nodes);
   assert.doesNotMatch(await other.run('ipvsadm -Ln'), /TCP +192\.0\.2\.11:/);
