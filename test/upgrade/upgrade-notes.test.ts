@@ -12,6 +12,8 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   'being evicted': [],
   'scheduler `wrr`': ['a server that hangs under wrr', 'a server that hangs under wrr with slowStart 0'],
   '`routability`': ['a login on a listener, and an address for the cluster alone'],
+  // test/real-cluster/one-node.test.ts upgrades in these two steps.
+  '`announce.node`': [],
   'accepts pairs': [
     'an allow-list of pairs in nft',
     'a ban of nft that iptables lists as a catch-all',
