@@ -184,7 +184,9 @@ export class Site {
 
   async open(vip: string, count: number, optionsOf?: (index: number) => AskOptions): Promise<Stream[]> {
     const streams = Array.from({ length: count }, (_, index) => {
-      const socket = this.sockets.connect(this.client, vip, echoPort, optionsOf?.(index));
+      // The kernel may choose one port for two VIPs, and IPVS confuses such connections to one server (`ServerShared`).
+      const options = optionsOf?.(index) ?? { fromPort: 10_000 + this.#opened };
+      const socket = this.sockets.connect(this.client, vip, echoPort, options);
       return new Stream(`client${this.#opened++}`, socket);
     });
     assert.equal(await countLost(streams), 0, `the connections to ${vip} open`);
