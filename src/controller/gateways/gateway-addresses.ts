@@ -50,7 +50,8 @@ export function routabilityProblems({ restrictedRoutability = [] }: GatewayRecor
     message:
       `${field} asks for an address that only some clients can reach, which lvs-operator cannot ensure, so it is ` +
       `not served, and neither are addresses without a value beside it. ` +
-      `Remove that field, and list the clients in the annotation ${annotationKey('source-ranges')}.`,
+      `Remove that field, and list the clients in the annotation ${annotationKey('source-ranges')}. ` +
+      'That needs a VIP, and does not work on the address of a node.',
   }));
 }
 

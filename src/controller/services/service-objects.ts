@@ -198,7 +198,7 @@ function denyListProblems({ denyListAnnotation: key, sourceRanges }: ServiceReco
   if (key === undefined || sourceRanges.length === 0) return [];
   const message =
     `The annotation ${key} makes the source ranges a deny list, which is not supported. ` +
-    'List the clients to admit, and remove the annotation.';
+    'List the clients to admit, and remove the annotation. That needs a VIP, and does not work on the address of a node.';
   return [{ reason: 'InvalidValue', message }];
 }
 
