@@ -250,7 +250,7 @@ export class NodeAddressRig {
   }
 }
 
-function echo(name: string) {
+export function echo(name: string) {
   return (socket) => {
     socket.write(`${name} sees ${socket.remoteAddress}\n`);
     socket.pipe(socket);

@@ -10,7 +10,7 @@ import {
   virtualServiceType,
 } from '#cluster';
 import { until } from '../support/until.ts';
-import { echoes, NodeAddressRig, type RigNode } from './node-address-rig.ts';
+import { echo, echoes, NodeAddressRig, type RigNode } from './node-address-rig.ts';
 
 const poolAnnotation = 'networking.lvs-operator.io/address-pool';
 const local = { externalTrafficPolicy: 'Local', healthCheckNodePort: 32000 };
@@ -25,7 +25,7 @@ suite("services on a director's own address, beside a second director and an ord
     client = rig.network.client;
     vip = rig.network.vip4(0);
     for (const port of [22, 9100]) await rig.sockets.serve(own.host, 'TCP', port);
-    await rig.createNodePool(own, [53, 80, 81, 82, 443]);
+    await rig.createNodePool(own, [53, 80, 81, 82, 83, 443]);
     const spec = { addresses: [vip], namespaces: ['*'], announce: { l2: {} }, realServerCIDRs: [own.ip4] };
     await rig.objects.create(addressPoolType, 'lan', { spec });
     await rig.createService('vip', {
@@ -147,6 +147,35 @@ suite("services on a director's own address, beside a second director and an ord
       [first.name],
     );
     await rig.objects.remove(virtualServiceType, 'checked');
+  });
+
+  test('a server that leaves keeps its connections until its drain ends', async () => {
+    const [first, second] = own.pods;
+    const addServer = ({ name }) =>
+      rig.objects.create(realServerType, `draining-${name}`, {
+        spec: { virtualServiceRef: { name: 'draining' }, podSelector: { matchLabels: { pod: name } } },
+      });
+    for (const pod of own.pods) {
+      await rig.sockets.serve(pod, 'TCP', 7002, { onConnection: echo(pod.name) });
+      await rig.objects.patch(podType, pod.name, { metadata: { labels: { pod: pod.name } } });
+    }
+    await rig.objects.create(virtualServiceType, 'draining', {
+      spec: { ports: [{ port: 83, targetPort: 7002 }] },
+    });
+    await addServer(first);
+    await rig.untilServedBy([first], own.ip4, 83);
+    const { socket } = await rig.sockets.hold(client, own.ip4, 83);
+    assert.ok(await echoes(socket));
+    await addServer(second);
+    await rig.objects.remove(realServerType, `draining-${first.name}`);
+    await rig.untilServedBy([second], own.ip4, 83);
+    assert.ok(await echoes(socket));
+
+    // The control: the connection ends with the drain.
+    await rig.objects.patch(virtualServiceType, 'draining', { spec: { drain: { timeoutSeconds: 1 } } });
+    await until('the connection breaks', async () => !(await echoes(socket)));
+    socket.destroy();
+    await rig.objects.remove(virtualServiceType, 'draining');
   });
 
   test('a tenant gets no other port, and no DR or source ranges', async () => {
