@@ -13,3 +13,9 @@ crds:
   # Services, and VirtualServices that name no scheduler, get round robin. With wlc, a pod that fails requests at once
   # attracts most of them. Name wlc for long-lived connections, such as those of databases, WebSockets and MQTT.
   defaultScheduler: wrr
+
+ingress:
+  # Ingresses get the body sizes, rate limits and canaries that their annotations ask for, as with ingress-nginx. Rate
+  # limits do nothing until the Gateway sees client addresses (docs/guides/keep-the-client-ip.md).
+  enforceLimits: true
+  serveCanaries: true

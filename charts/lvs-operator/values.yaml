@@ -87,6 +87,10 @@ ingress:
   allowUnverifiedBackends: false
   # Let Ingresses of several namespaces share a host. Each can then take paths from the others, even protected ones.
   allowSharedHosts: false
+  # Enforce the annotations proxy-body-size, limit-rps and limit-rpm. Rate limits also need a Gateway without SNAT.
+  enforceLimits: false
+  # Send requests to Ingresses with the annotation canary.
+  serveCanaries: false
 
 controller:
   namespace:

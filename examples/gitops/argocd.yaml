@@ -23,6 +23,9 @@ spec:
           director: system-node-critical
         crds:
           defaultScheduler: wrr
+        ingress:
+          enforceLimits: true
+          serveCanaries: true
         # The rest depends on your cluster.
         image:
           repository: REPOSITORY/lvs-operator

@@ -14,7 +14,7 @@ metadata:
   labels:
     {{- include "lvs-operator.labels" . | nindent 4 }}
   {{- $ingress := .Values.ingress }}
-  {{- if or $ingress.default $ingress.loginServices $ingress.allowUnverifiedBackends $ingress.allowSharedHosts }}
+  {{- if or $ingress.default $ingress.loginServices $ingress.allowUnverifiedBackends $ingress.allowSharedHosts $ingress.enforceLimits $ingress.serveCanaries }}
   annotations:
     {{- if .Values.ingress.default }}
     ingressclass.kubernetes.io/is-default-class: 'true'
@@ -27,6 +27,12 @@ metadata:
     {{- end }}
     {{- if .Values.ingress.allowSharedHosts }}
     networking.lvs-operator.io/allow-shared-hosts: 'true'
+    {{- end }}
+    {{- if .Values.ingress.enforceLimits }}
+    networking.lvs-operator.io/enforce-limits: 'true'
+    {{- end }}
+    {{- if .Values.ingress.serveCanaries }}
+    networking.lvs-operator.io/serve-canaries: 'true'
     {{- end }}
   {{- end }}
 spec:

@@ -11,8 +11,8 @@ export const routesCommand: Command = {
   examples: ['routes explain https://shop.example.com/cart'],
   description: `
 Prints the rule that the L7 switch (HAProxy) would choose for a request, why rules of higher precedence do not match,
-and the result of a rewrite or redirect. It sends no request. The port of the URL is that of the listener. The JSON is a
-list with one item for each listener.
+its limits and canary, and the result of a rewrite or redirect. It sends no request. The port of the URL is that of the
+listener. The JSON is a list with one item for each listener.
 
 It asks the L7 switch that runs with the state directory, or reads --manifests instead. In a cluster:
 
@@ -113,6 +113,9 @@ function formatExplanation({ listener, hostname, path, skipped, match, refusal }
       'matches',
       match && `${match.route} rule ${match.rule}${match.conditions && ` with ${match.conditions}`}`,
     ],
+    ['rate', match?.rateLimit],
+    ['body', match?.maxBodyBytes === undefined ? undefined : `at most ${match.maxBodyBytes} bytes`],
+    ['canary', match?.canary],
     ['rewrite', match?.rewrite],
     ['redirect', match?.redirect],
     ['result', match?.backends ?? refusal],

@@ -48,6 +48,8 @@ export class AssumedCluster {
         loginServices: loginServices ?? written?.permissions.loginServices ?? [],
         allowsUnverified: allowUnverifiedBackends ?? written?.permissions.allowsUnverified ?? false,
         sharesHosts: allowSharedHosts ?? written?.permissions.sharesHosts ?? false,
+        enforcesLimits: this.#values.enforceLimits ?? written?.permissions.enforcesLimits ?? false,
+        servesCanaries: this.#values.serveCanaries ?? written?.permissions.servesCanaries ?? false,
       },
     };
     const grants = resources.referenceGrants.map(asObject).map(parseReferenceGrant);

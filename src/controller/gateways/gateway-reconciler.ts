@@ -32,6 +32,7 @@ import {
 import {
   attach,
   findBackends,
+  findSnatRemedy,
   keepsClientAddresses,
   holdsPlace,
   isEdited,
@@ -93,7 +94,7 @@ import { gatewayStatus, withoutAddresses, type GatewayStatusInput } from './gate
 import { IngressReconciler } from './ingress-reconciler.ts';
 import { listenerSetStatuses, withoutParent } from './listener-set-status.ts';
 import { gatewayServiceKeyOf, virtualServiceNameOf } from './object-names.ts';
-import { policyOf, problemOfParameters } from './parameters.ts';
+import { policyOf, problemOfParameters, problemOfProxySenders } from './parameters.ts';
 import { quotasKind, RouteQuotas } from './route-quotas.ts';
 import { isRejected, routeParents } from './route-status.ts';
 import { RouteWinners } from './route-winners.ts';
@@ -286,7 +287,12 @@ export class GatewayReconciler {
       switches,
       nodeHealthPort: this.#switches?.healthPortOf(key),
     });
-    const problems = [...this.#problemsOf(gateway), ...desired.problems];
+    const method = isOnNode ? 'NAT' : 'DR';
+    const ofSenders =
+      desired.switchedPorts.length === 0
+        ? undefined
+        : problemOfProxySenders(policy, findSnatRemedy(gateway, method), kinds);
+    const problems = [...this.#problemsOf(gateway), ...desired.problems, ...(ofSenders ? [ofSenders] : [])];
     if (problems.length === 0)
       problems.push(...(await this.#problemsOfNames(gateway, desired.objects, signal)));
     if (problems.length === 0)
@@ -303,7 +309,7 @@ export class GatewayReconciler {
     const { closed, waitMs } = this.#ports.evaluate(gateway, listeners, virtualService);
     const input: GatewayStatusInput = {
       gateway,
-      method: isOnNode ? 'NAT' : 'DR',
+      method,
       listeners,
       problems,
       wanted: wanted?.spec as VirtualServiceSpec | undefined,

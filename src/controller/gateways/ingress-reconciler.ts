@@ -14,7 +14,7 @@ import {
   findBackends,
   findIngressClass,
   ingressController,
-  keepsClientAddresses,
+  findSnatRemedy,
   methodOf,
   listPasswordSecrets,
   reportIngresses,
@@ -27,6 +27,7 @@ import { RepeatedWarnings, type Warning } from '../services/repeated-warnings.ts
 import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { readinessOf } from './backend-readiness.ts';
 import {
+  addressOutline,
   attachedListeners,
   certificateReport,
   gatewayWorld,
@@ -121,7 +122,9 @@ export class IngressReconciler {
     const gateway = kinds.gateways.isAbsent ? undefined : kinds.gateways.store.part(addressOutline).get(key);
     if (gateway === undefined || !this.#isOurs(gateway))
       return { addresses: [], warnings: [noGateway(ingressClass)] };
-    const { routes, problems } = translateIngress(ingress, key, ingressClass.permissions);
+    const method = methodOf(gateway, kinds.addressPools.store.part(poolOutline).values());
+    const snatRemedy = findSnatRemedy(gateway, method);
+    const { routes, problems } = translateIngress(ingress, key, { ...ingressClass.permissions, snatRemedy });
     if (routes.length === 0) return { addresses: [], warnings: problems };
     const report = this.#reports.get(key)?.get(objectKey(ingress));
     if (report === undefined) return undefined;
@@ -132,14 +135,13 @@ export class IngressReconciler {
     const ofPasswords = listPasswordSecrets(routes)
       .flatMap((secret) => certificateReport(kinds).get(passwordsName(secret)) || [])
       .map(describeMissingPasswords);
-    const method = methodOf(gateway, kinds.addressPools.store.part(poolOutline).values());
-    const isBlind = !keepsClientAddresses(gateway, method) && routes.some(({ sourceRanges }) => sourceRanges);
+    const isBlind = snatRemedy !== undefined && routes.some(({ sourceRanges }) => sourceRanges);
     return {
       addresses: report.isServed ? gateway.addresses : [],
       warnings: [
         ...problems,
         ...report.problems,
-        ...this.#checkBackends(routes),
+        ...this.#checkBackends(report.canaries ?? routes),
         ...ofSecrets,
         ...ofPasswords,
         ...(isBlind ? [noClientAddresses(method)] : []),
@@ -178,11 +180,6 @@ export class IngressReconciler {
     const found = this.#options.kinds.gatewayClasses.store.get(className);
     return !isDeleting && (found ? found.controllerName === gatewayController : addresses.length > 0);
   }
-}
-
-function addressOutline({ className, isDeleting, annotations, status }: GatewayRecord) {
-  const addresses = status.addresses.map(({ value }) => value);
-  return { className, isDeleting, annotations, addresses, status: { addresses: status.addresses } };
 }
 
 export const noClientAddresses = (method: string): Problem => ({

@@ -6,6 +6,7 @@ import {
   attachRoutes,
   findBackends,
   findExcess,
+  findSnatRemedy,
   isServedDespite,
   joinIngresses,
   keepsClientAddresses,
@@ -34,7 +35,20 @@ export interface IngressVerdict extends Pick<Finding, 'verdict'> {
 
 export function judgeIngresses(resources: GroupedResources, values: ChartValues): readonly IngressVerdict[] {
   const cluster = new AssumedCluster(resources, values);
-  const translated = resources.ingresses.flatMap((resource) => translate(resource, cluster) ?? []);
+  const pools = [
+    ...resources.addressPools.map(({ spec }) => spec),
+    ...Object.values(values.addressPools ?? {}),
+  ];
+  const known = pools.flatMap((pool) => (pool ? (pool.announce?.node ? 'NAT' : 'DR') : []));
+  const methods = known.includes('NAT') ? known : ['DR'];
+  const advised = methods.includes('DR') ? 'DR' : 'NAT';
+  const snatRemedyOf = (key: string): string | undefined => {
+    const gateway = cluster.gateway(key);
+    return findSnatRemedy(gateway, methods.find((one) => keepsClientAddresses(gateway, one)) ?? advised);
+  };
+  const translated = resources.ingresses.flatMap(
+    (resource) => translate(resource, cluster, snatRemedyOf) ?? [],
+  );
   const gateways = [...Map.groupBy(translated, ({ key }) => key)].map(([key, own]) => {
     const gateway = cluster.gateway(key);
     const routes = joinIngresses(
@@ -47,24 +61,20 @@ export function judgeIngresses(resources: GroupedResources, values: ChartValues)
     };
     return { gateway, own, routes, listeners: attachRoutes(gateway, routes, options) };
   });
-  const pools = [
-    ...resources.addressPools.map(({ spec }) => spec),
-    ...Object.values(values.addressPools ?? {}),
-  ];
-  const known = pools.flatMap((pool) => (pool ? (pool.announce?.node ? 'NAT' : 'DR') : []));
-  const methods = known.includes('NAT') ? known : ['DR'];
-  const advice = noClientAddresses(methods.includes('DR') ? 'DR' : 'NAT');
   const excess = findExcess(gateways, cluster.quotas);
   return gateways.flatMap((at) => {
     const reports = reportIngresses(at.routes, at.listeners, excess.get(at));
-    return at.own.map(({ resource, routes, problems }): IngressVerdict => {
+    return at.own.map(({ resource, key, routes, problems }): IngressVerdict => {
       const report = reports.get(objectKey(resource.metadata));
-      const isKept = methods.some((one) => keepsClientAddresses(at.gateway, one));
-      const isBlind = !isKept && routes.some(({ sourceRanges }) => sourceRanges);
-      const events = [...problems, ...(report?.problems ?? []), ...(isBlind ? [advice] : [])];
+      const isBlind = snatRemedyOf(key) !== undefined && routes.some(({ sourceRanges }) => sourceRanges);
+      const events = [
+        ...problems,
+        ...(report?.problems ?? []),
+        ...(isBlind ? [noClientAddresses(advised)] : []),
+      ];
       const all = [
-        ...events.map((problem) => judge(problem, routes)),
-        ...routes.flatMap((route) => checkBackends(route, cluster)),
+        ...events.map((problem) => judge(problem, report?.canaries && !report.isServed ? [] : routes)),
+        ...(report?.canaries ?? routes).flatMap((route) => checkBackends(route, cluster)),
         ...checkSecrets(resource, [...(report?.secrets ?? []), ...listPasswordSecrets(routes)], values),
       ];
       const worst = (['Unprotected', 'Closed', 'Differs'] as const).find((one) =>
@@ -82,7 +92,11 @@ interface Translated extends ReturnType<typeof translateIngress> {
   readonly key: string;
 }
 
-function translate(resource: IngressResource, cluster: AssumedCluster): Translated | undefined {
+function translate(
+  resource: IngressResource,
+  cluster: AssumedCluster,
+  snatRemedyOf: (gateway: string) => string | undefined,
+): Translated | undefined {
   const { uid, creationTimestamp = 'never' } = resource.metadata;
   // An API server has accepted an object with a uid.
   const mistakes = uid === undefined ? validateIngress(resource).map(({ message }) => `${message}.`) : [];
@@ -91,7 +105,11 @@ function translate(resource: IngressResource, cluster: AssumedCluster): Translat
   if (ingressClass === undefined) return undefined;
   const { gateway: key, permissions } = ingressClass;
   if (key === undefined) return { resource, key: '', routes: [], problems: [noGateway(ingressClass)] };
-  return { resource, key, ...translateIngress(ingress, key, permissions) };
+  return {
+    resource,
+    key,
+    ...translateIngress(ingress, key, { ...permissions, snatRemedy: snatRemedyOf(key) }),
+  };
 }
 
 /** A host without a certificate is served, but its clients fail in the handshake. */

@@ -6,8 +6,10 @@ import {
   type GatewayRecord,
   type ParametersRef,
 } from '#cluster';
+import { rejectProxySenders } from '#gateway';
 import type { ReadableStore } from '#kube';
 import { joinPolicies, noPolicy, type AppliedPolicy } from '../services/policies.ts';
+import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 
 type Policies = Pick<ReadableStore<BalancingPolicyResource>, 'get'>;
 
@@ -37,6 +39,27 @@ export function problemOfParameters(referring: Referring, policies: Policies): P
   return key !== undefined && policies.get(key) !== undefined
     ? undefined
     : reject(`parametersRef names BalancingPolicy ${key}, which does not exist.`);
+}
+
+/** Returns why a Gateway must not accept the PROXY protocol from the senders in its policy. */
+export function problemOfProxySenders(
+  policy: AppliedPolicy,
+  snatRemedy: string | undefined,
+  { nodes }: Pick<TrackedKinds, 'nodes'>,
+): Problem | undefined {
+  const senders = policy.requests?.proxyProtocolFrom ?? [];
+  if (senders.length === 0) return undefined;
+  const all = [...nodes.store.values()];
+  const why = rejectProxySenders(senders, {
+    snatRemedy,
+    nodeAddresses: all.flatMap(({ addresses }) => addresses),
+    podCidrs: all.flatMap(({ podCidrs }) => podCidrs),
+  });
+  if (why === undefined) return undefined;
+  return {
+    reason: 'InvalidParameters',
+    message: `requests.proxyProtocolFrom of ${policy.sourceOf('requests')} ${why}.`,
+  };
 }
 
 /** Merges the policies of a Gateway and its class. The Gateway's takes precedence. */

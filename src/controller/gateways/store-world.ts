@@ -11,10 +11,12 @@ import {
 import { findTargetPort } from '../endpoints/join-slice-ports.ts';
 import { neededFamilies } from '../endpoints/virtual-service-needs.ts';
 import { rejectionOfAll } from '../status/rejection-of-all.ts';
-import { sliceOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
+import { poolOutline, sliceOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import {
   attachRoutes,
   findIngressClass,
+  findSnatRemedy,
+  methodOf,
   ingressController,
   isListenerSet,
   listenerSetOutline,
@@ -92,20 +94,31 @@ export function ingressRoutesOf(kinds: TrackedKinds, gateway: ObjectKey): readon
   return listIngressRoutes(gateway, {
     gateway: (key) => gateways.store.part(gatewayOutline).get(key),
     labelsOf: labelsIn(kinds),
+    snatRemedyOf: (key) => snatRemedyOf(kinds, key),
     classes: [...(ingressClasses?.store.values() ?? [])],
     ingressesOf: (className) => ingresses?.store.part(ingressOutline).byIndex('class', className) ?? [],
   });
 }
 
-function ingressRoutesTo(
-  { ingressClasses, ingresses }: TrackedKinds,
-  service: ObjectKey,
-): readonly ServedRoute[] {
+/** Returns undefined if the L7 switches see the clients of a Gateway. */
+export function snatRemedyOf({ gateways, addressPools }: TrackedKinds, key: ObjectKey): string | undefined {
+  const gateway = gateways.store.part(addressOutline).get(key);
+  return gateway && findSnatRemedy(gateway, methodOf(gateway, addressPools.store.part(poolOutline).values()));
+}
+
+export function addressOutline({ className, isDeleting, annotations, status }: GatewayRecord) {
+  const addresses = status.addresses.map(({ value }) => value);
+  return { className, isDeleting, annotations, addresses, status: { addresses: status.addresses } };
+}
+
+function ingressRoutesTo(kinds: TrackedKinds, service: ObjectKey): readonly ServedRoute[] {
+  const { ingressClasses, ingresses } = kinds;
   return (ingresses?.store.part(ingressOutline).byIndex('service', service) ?? []).flatMap((ingress) => {
     const { controller, gateway, permissions } =
       findIngressClass(ingress.className, [...(ingressClasses?.store.values() ?? [])]) ?? {};
     return controller === ingressController && gateway
-      ? translateIngress(ingress, gateway, permissions).routes
+      ? translateIngress(ingress, gateway, { ...permissions, snatRemedy: snatRemedyOf(kinds, gateway) })
+          .routes
       : [];
   });
 }

@@ -4,6 +4,8 @@ import { formatFieldPath, type BalancingPolicyResource, type FieldPath } from '#
 export interface AppliedPolicy {
   /** Fields of the VirtualService. */
   readonly fields: BalancingPolicyResource['spec'];
+  /** The settings of L7 switches, which no VirtualService has. */
+  readonly requests?: BalancingPolicyResource['spec']['requests'];
   /** Names the policy that a field comes from, for messages. */
   sourceOf(field: string): string | undefined;
 }
@@ -12,12 +14,13 @@ export const noPolicy: AppliedPolicy = { fields: {}, sourceOf: () => undefined }
 
 /** Merges policies field by field. @param nearest the policies, highest precedence first */
 export function joinPolicies(nearest: readonly BalancingPolicyResource[]): AppliedPolicy {
-  const { requests: _ofSwitches, ...fields } = Object.assign(
+  const { requests, ...fields } = Object.assign(
     {},
     ...nearest.toReversed().map(({ spec }) => spec),
   ) as BalancingPolicyResource['spec'];
   return {
     fields,
+    ...(requests && { requests }),
     sourceOf: (field) => {
       const source = nearest.find(({ spec }) => Object.hasOwn(spec, field));
       return source && `BalancingPolicy ${source.metadata.name}`;

@@ -7,6 +7,7 @@ import {
   type LabelsOf,
   type ServedRoute,
 } from './attachment.ts';
+import { isCanary } from './ingress-canaries.ts';
 import { admitIngresses, type IngressAdmission } from './ingress-hosts.ts';
 import { admitPassthrough } from './ingress-passthrough.ts';
 import type { ValidatedListener } from './listeners.ts';
@@ -55,7 +56,7 @@ export function attachRoutes(
 }
 
 function suits(route: ServedRoute, { listener: { protocol } }: ValidatedListener): boolean {
-  return !isOfIngress(route) || (route.ingress.protocol ?? protocol) === protocol;
+  return !isOfIngress(route) || (!isCanary(route) && (route.ingress.protocol ?? protocol) === protocol);
 }
 
 export function withoutExcess(

@@ -29,6 +29,7 @@ export {
   claimsHosts,
   lacksPublicAddress,
   validateListeners,
+  findSnatRemedy,
   keepsClientAddresses,
   methodOf,
   needsSwitch,
@@ -40,6 +41,7 @@ export { commonHostnames } from './hostnames.ts';
 export { findIngressClass, ingressController, ingressIndexes, listIngressRoutes } from './ingress-classes.ts';
 export { isServedDespite, reportIngresses, type IngressReport } from './ingress-reports.ts';
 export { translateIngress } from './ingress-routes.ts';
+export { rejectProxySenders, type Surroundings } from './proxy-protocol.ts';
 export { countingFields, limitsOfSwitches } from './request-policy.ts';
 export { backendsReady, shadowedAdvice, shadowedType } from './route-conditions.ts';
 export {

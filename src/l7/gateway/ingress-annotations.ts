@@ -1,42 +1,24 @@
 /** The annotations of ingress-nginx, as settings for the rules of an Ingress. */
-import {
-  parseSourceRanges,
-  routeRangesAnnotation,
-  type HttpRouteFilter,
-  type ResponseHeader,
-  type SourceRanges,
-} from '#api';
+import { routeRangesAnnotation, type HttpRouteFilter, type ResponseHeader } from '#api';
 import { formatCidr, type Problem } from '#base';
-import { readNetworks, type IngressOrigin } from '#cluster';
-import { readAuthUrl, type IngressAuth } from './ingress-auth.ts';
+import { readNetworks } from '#cluster';
+import { readAuthUrl } from './ingress-auth.ts';
+import { canaryReaders, isOfCanary } from './ingress-canary-annotations.ts';
+import { limitReaders } from './ingress-limits.ts';
+import {
+  isFalse,
+  isTrue,
+  listRule,
+  nginxPrefix,
+  readCidrs,
+  splitList,
+  type Effect,
+  type IngressContext,
+  type IngressSettings,
+  type Reader,
+} from './ingress-settings.ts';
 import { findGuardedStarts, readSnippet } from './ingress-snippets.ts';
 import { isUrl, type RedirectStatus } from './ingress-targets.ts';
-
-/** What the annotations of an Ingress ask for. */
-export interface IngressSettings {
-  /** Which hosts redirect HTTP to HTTPS. */
-  redirectsToHttps: 'Never' | 'WithTls' | 'Always';
-  usesRegex: boolean;
-  rewriteTarget?: string;
-  appRoot?: string;
-  /** It replaces the backends. */
-  redirect?: { readonly annotation: string; readonly url: string; readonly status: RedirectStatus };
-  timeoutSeconds?: number;
-  sourceRanges?: SourceRanges;
-  auth?: IngressAuth;
-  basicAuth?: { readonly namespace: string | undefined; readonly name: string; readonly realm: string };
-  isPassthrough?: boolean;
-  isSticky?: boolean;
-  isGrpc: boolean;
-  needsTls: boolean;
-  /** Whether TLS to its servers needs a BackendTLSPolicy, whatever its class allows. */
-  verifiesServers: boolean;
-  isCanary: boolean;
-  hostClosure?: IngressOrigin['hostClosure'];
-  aliases?: readonly string[];
-  readonly filters: HttpRouteFilter[];
-  readonly responseHeaders: ResponseHeader[];
-}
 
 export interface ReadAnnotations {
   readonly settings: Readonly<IngressSettings>;
@@ -45,17 +27,6 @@ export interface ReadAnnotations {
   readonly warnings: readonly Problem[];
 }
 
-/** Each text is the rest of a sentence about the annotation. */
-type Effect = { readonly closes: string } | { readonly warns: string } | undefined | void;
-
-/** @param other returns the value of another annotation */
-type Reader = (
-  value: string,
-  settings: IngressSettings,
-  other: (name: string) => string | undefined,
-) => Effect;
-
-export const nginxPrefix = 'nginx.ingress.kubernetes.io/';
 /** The L7 switch reserves this many bytes for added headers in each request and response. */
 const mostAddedBytes = 8000;
 
@@ -117,6 +88,7 @@ const readers: Readonly<Record<string, Reader>> = {
   'whitelist-source-range': (value, settings, other) =>
     other('allowlist-source-range') === undefined ? readSourceRanges(value, settings) : undefined,
   'allowlist-source-range': readSourceRanges,
+  'denylist-source-range': readDenylist,
   'auth-url': (value, settings, other) => {
     const auth = readAuthUrl(value, {
       signIn: other('auth-signin'),
@@ -131,10 +103,10 @@ const readers: Readonly<Record<string, Reader>> = {
   'auth-signin-redirect-param': companion,
   'auth-snippet': snippetReader('Login'),
   'configuration-snippet': snippetReader('Server'),
-  'server-snippet': (value, settings, other) => {
+  'server-snippet': (value, settings, other, context) => {
     const starts = findGuardedStarts(value);
     if (starts.length > 0) settings.hostClosure ??= { annotation: 'server-snippet', starts };
-    return snippetReader('Server')(value, settings, other);
+    return snippetReader('Server')(value, settings, other, context);
   },
   'auth-tls-secret': (_value, settings, other) => {
     const isOptional = /^(?:off|optional)/.test(other('auth-tls-verify-client') ?? 'on');
@@ -161,13 +133,8 @@ const readers: Readonly<Record<string, Reader>> = {
   },
   'enable-modsecurity': closesIfTrue('asks for a web application firewall, which the L7 switch lacks'),
   'enable-owasp-core-rules': closesIfTrue('asks for a web application firewall, which the L7 switch lacks'),
-  canary: (value, settings) => {
-    settings.isCanary = isTrue(value);
-    if (!settings.isCanary) return undefined;
-    return { warns: 'is not supported, so this Ingress gets no requests: use the weights of an HTTPRoute' };
-  },
-  'proxy-body-size': (value) =>
-    value === '0' ? undefined : { warns: 'has no effect: the L7 switch does not limit the size of a body' },
+  ...canaryReaders,
+  ...limitReaders,
   affinity: (value, settings, other) => {
     if (value !== 'cookie') return { warns: 'has no effect: it must be cookie' };
     if (isTrue(other('ssl-passthrough') ?? ''))
@@ -194,7 +161,7 @@ const families: readonly (readonly [RegExp, Reader])[] = [
       'the cookie of the L7 switch has its own name and attributes, and lasts until the browser is closed',
     ),
   ],
-  [/^limit-/, ignored('the L7 switch has no rate limits, so this protection is lost')],
+  [/^limit-/, ignored('the L7 switch has no such limit, so this protection is lost')],
   [
     /(?<!global-)\bauth\b|\b(?:oauth|jwt|waf|middlewares|policies)\b|source-range|(?:white|black|allow|deny)-?list/,
     () => ({ closes: 'is a protection that the L7 switch cannot give' }),
@@ -212,7 +179,10 @@ const families: readonly (readonly [RegExp, Reader])[] = [
   ],
 ];
 
-export function readAnnotations(annotations: Readonly<Record<string, string>>): ReadAnnotations {
+export function readAnnotations(
+  annotations: Readonly<Record<string, string>>,
+  context: IngressContext = {},
+): ReadAnnotations {
   const settings: IngressSettings = {
     redirectsToHttps: 'WithTls',
     usesRegex: false,
@@ -226,7 +196,10 @@ export function readAnnotations(annotations: Readonly<Record<string, string>>): 
   const closures: string[] = [];
   const warnings: Problem[] = [];
   const other = (name: string) => annotations[nginxPrefix + name]?.trim() || undefined;
+  // A canary has the settings of its main Ingress, and `joinCanaries` reports those that differ.
+  const isServedCanary = context.servesCanaries === true && isTrue(other('canary') ?? '');
   for (const key of Object.keys(annotations).toSorted()) {
+    if (isServedCanary && !isOfCanary(key)) continue;
     const value = annotations[key]?.trim() ?? '';
     // Charts often render an annotation without a value, and ingress-nginx skips it.
     if (value === '') continue;
@@ -235,7 +208,7 @@ export function readAnnotations(annotations: Readonly<Record<string, string>>): 
       (key === routeRangesAnnotation ? readSourceRanges : undefined) ??
       (key.startsWith(nginxPrefix) && Object.hasOwn(readers, name) ? readers[name] : undefined) ??
       families.find(([pattern]) => pattern.test(name))?.[1];
-    const effect = read ? read(value, settings, other) : { warns: 'has no effect' };
+    const effect = read ? read(value, settings, other, context) : { warns: 'has no effect' };
     if (!effect) continue;
     if ('closes' in effect) closures.push(`The annotation ${key} ${effect.closes}.`);
     else warnings.push({ reason: 'AnnotationIgnored', message: `The annotation ${key} ${effect.warns}.` });
@@ -249,19 +222,6 @@ function countAddedBytes({ filters, responseHeaders }: IngressSettings): number 
   const headers = [...filters.flatMap((one) => one.requestHeaderModifier?.set ?? []), ...responseHeaders];
   const lists = filters.flatMap(({ cors }) => (cors ? [...cors.allowHeaders, ...cors.exposeHeaders] : []));
   return Buffer.byteLength([...headers.map(({ name, value }) => `${name}: ${value}`), ...lists].join(', '));
-}
-
-/** The spellings that Go accepts. */
-function isTrue(value: string): boolean {
-  return /^(?:1|t|true)$/i.test(value);
-}
-
-function isFalse(value: string): boolean {
-  return /^(?:0|f|false)$/i.test(value);
-}
-
-function splitList(value: string): readonly string[] {
-  return value.split(',').flatMap((item) => item.trim() || []);
 }
 
 /** An empty value removes its header. */
@@ -380,14 +340,19 @@ function readCors(...[value, { filters }, other]: Parameters<Reader>): Effect {
 
 function readSourceRanges(value: string, settings: IngressSettings): Effect {
   if (settings.sourceRanges !== undefined) return { closes: 'is a second list of source ranges' };
-  // nginx accepts a network with host bits.
-  const items = splitList(value.replaceAll(/\s/g, ',')).map(
-    (item) => readNetworks([item]).map(formatCidr)[0] ?? item,
-  );
   // cert-manager admits everybody to its challenges in this way, which needs no client address.
-  if (items.includes('0.0.0.0/0') && items.includes('::/0')) return undefined;
-  const ranges = parseSourceRanges(items.join());
-  if (ranges.problem !== undefined) return { closes: 'must list up to 1000 networks, such as 192.0.2.0/24' };
-  settings.sourceRanges = ranges;
+  const listed = new Set(readNetworks(value.split(/[\s,]+/)).map(formatCidr));
+  if (listed.has('0.0.0.0/0') && listed.has('::/0')) return undefined;
+  const cidrs = readCidrs(value);
+  if (cidrs === undefined) return { closes: listRule };
+  settings.sourceRanges = { cidrs };
+  return undefined;
+}
+
+function readDenylist(...[value, settings, , { snatRemedy }]: Parameters<Reader>): Effect {
+  const cidrs = readCidrs(value);
+  if (cidrs === undefined) return { closes: listRule };
+  if (snatRemedy !== undefined) return { closes: `needs client addresses, which SNAT hides: ${snatRemedy}` };
+  settings.deniedRanges = cidrs;
   return undefined;
 }

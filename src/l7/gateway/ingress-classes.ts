@@ -12,6 +12,8 @@ export interface IngressWorld extends SharingWorld {
   readonly classes: readonly IngressClassRecord[];
   /** @param className empty for the Ingresses that name no class */
   ingressesOf(className: string): readonly Ingress[];
+  /** See `IngressContext`. @param gateway `namespace/name` */
+  snatRemedyOf(gateway: string): string | undefined;
 }
 
 export const ingressIndexes = {
@@ -41,9 +43,8 @@ export function listIngressRoutes(gateway: string, world: IngressWorld): readonl
   const routes = ['', ...classes.map(({ name }) => name)].flatMap((className) => {
     const found = findIngressClass(className, classes);
     if (found?.controller !== ingressController || found.gateway !== gateway) return [];
-    return world
-      .ingressesOf(className)
-      .flatMap((one) => translateIngress(one, gateway, found.permissions).routes);
+    const context = { ...found.permissions, snatRemedy: world.snatRemedyOf(gateway) };
+    return world.ingressesOf(className).flatMap((one) => translateIngress(one, gateway, context).routes);
   });
   return joinIngresses(routes, world);
 }

@@ -8,6 +8,7 @@ import type { IngressRoute } from './attachment.ts';
 import { closedRule } from './closed-routes.ts';
 import { compareAge } from './compare-age.ts';
 import { closeAliases } from './ingress-aliases.ts';
+import { isCanary, joinCanaries } from './ingress-canaries.ts';
 import { Locations } from './ingress-locations.ts';
 import { describeOverlaps } from './ingress-overlaps.ts';
 import { isAcmeChallenge, matchStart, toPattern, type PathMatch } from './ingress-paths.ts';
@@ -22,12 +23,13 @@ const nudge = 2 ** -20;
 
 /** Unchanged hosts must keep the identity of their routes, because quotas and translations are cached by it. */
 const joinOnce = memoizeWith(
-  (_oldest: IngressRoute, all: readonly IngressRoute[]) => joinHost(all),
+  (_oldest: IngressRoute, all: readonly IngressRoute[]) =>
+    joinCanaries(joinHost(all.filter((one) => !isCanary(one))), all.filter(isCanary)),
   isSameList,
 );
 
 export function joinIngresses(routes: readonly IngressRoute[], world: SharingWorld): readonly IngressRoute[] {
-  const named = new Set(routes.flatMap(({ hostnames }) => hostnames));
+  const named = new Set(routes.flatMap((route) => (isCanary(route) ? [] : route.hostnames)));
   return groupByHost(routes, world).flatMap((unordered) => {
     const before = unordered.toSorted(compareAge);
     const [first] = before;

@@ -2,6 +2,7 @@ import { objectKey, type Problem } from '#base';
 import type { HttpRoute } from '#cluster';
 import type { AttachedListener } from './attached-listeners.ts';
 import { isOfIngress, type IngressRoute, type ServedRoute } from './attachment.ts';
+import { ignoreCanary, isCanary } from './ingress-canaries.ts';
 import { matchesIngressHost } from './ingress-routes.ts';
 import type { Excess } from './route-limits.ts';
 
@@ -12,6 +13,8 @@ export interface IngressReport {
   /** The Secrets that listeners present for it, as `namespace/name`. */
   readonly secrets: readonly string[];
   readonly problems: readonly Problem[];
+  /** The routes of a canary, with the backends that depend on its main Ingress. */
+  readonly canaries?: readonly IngressRoute[];
 }
 
 const ofServed: ReadonlySet<string> = new Set([
@@ -68,8 +71,11 @@ export function reportIngresses(
       problems: rejection === undefined ? problems : [...problems, rejection],
     };
   };
+  const served = valid.flatMap((at) => at.routes).filter((route) => excess?.has(route) !== true);
+  const servedCanaries = new Set(served.filter(isOfIngress).flatMap(listCanaries));
   return new Map(
-    [...Map.groupBy(routes.filter(isOfIngress), objectKey)].map(([key, own]) => {
+    [...Map.groupBy(routes.filter(isOfIngress), objectKey)].map(([key, own]): [string, IngressReport] => {
+      if (own.some(isCanary)) return [key, reportCanary(own, servedCanaries.has(key))];
       const all = own.filter(({ ingress }) => ingress.isAlias !== true).map(check);
       const problems = new Map(all.flatMap((one) => one.problems).map((one) => [one.message, one]));
       const secrets = [...new Set(all.flatMap((one) => one.secrets))];
@@ -79,6 +85,20 @@ export function reportIngresses(
       ];
     }),
   );
+}
+
+function listCanaries({ rules }: IngressRoute): readonly string[] {
+  return rules.flatMap((record) => (record.kind === 'supported' && record.canary?.ingress) || []);
+}
+
+function reportCanary(canaries: readonly IngressRoute[], isServed: boolean): IngressReport {
+  const all = canaries.flatMap(({ ingress }) => ingress.problems ?? []);
+  const problems = [...new Map(all.map((one) => [one.message, one])).values()];
+  if (!isServed && problems.length === 0)
+    problems.push(
+      ignoreCanary('gets no requests, because its main Ingress is not served or has the same backends'),
+    );
+  return { isServed, secrets: [], problems, canaries };
 }
 
 function lacksCertificate(

@@ -1,6 +1,6 @@
 /** Translates an Ingress into the internal rules of the L7 switch. `joinIngresses` then ranks those of each host. */
 import type { HttpRouteFilter, HttpRouteMatch, HttpRouteRule } from '#api';
-import { isEqualJson, memoizeWith, parseObjectKey, type Problem, type Reason } from '#base';
+import { isEqualJson, memoizeWith, objectKey, parseObjectKey, type Problem, type Reason } from '#base';
 import {
   gatewayType,
   listRefs,
@@ -10,13 +10,13 @@ import {
   type IngressBackend,
   type IngressOrigin,
   type IngressPath,
-  type IngressPermissions,
   type IngressRule,
   type WrittenPath,
 } from '#cluster';
 import type { IngressRoute } from './attachment.ts';
-import { nginxPrefix, readAnnotations, type IngressSettings } from './ingress-annotations.ts';
+import { readAnnotations } from './ingress-annotations.ts';
 import { isAcmeChallenge, matchStart, startOfPattern, translatePath } from './ingress-paths.ts';
+import { nginxPrefix, type IngressContext, type IngressSettings } from './ingress-settings.ts';
 import { translateRedirect, translateRewrite, type Target } from './ingress-targets.ts';
 
 export interface TranslatedIngress {
@@ -34,25 +34,23 @@ type Treatment = Partial<
   Pick<Rule, 'backendRefs' | 'authRefs'> & Pick<HttpRouteRule, 'filters' | 'timeouts' | 'actions'>
 >;
 type Path = Omit<IngressPath, 'backend'> & { readonly backend?: IngressBackend | undefined };
+type Part = readonly [host: string | undefined, paths: readonly Path[], place: IngressOrigin];
 type Headers = HttpRouteMatch['headers'];
 
 /** Unchanged routes must keep their identity, because quotas and translations are cached by it. */
 const translateOnce = memoizeWith(
-  (ingress: Ingress, [gateway, permissions]: readonly [string, IngressPermissions]) =>
-    new IngressTranslator(ingress, gateway, permissions).translate(),
+  (ingress: Ingress, [gateway, context]: readonly [string, IngressContext]) =>
+    new IngressTranslator(ingress, gateway, context).translate(),
   isEqualJson,
 );
 
-/**
- * @param gateway `namespace/name`
- * @param permissions those of its IngressClass
- */
+/** @param gateway `namespace/name` */
 export function translateIngress(
   ingress: Ingress,
   gateway: string,
-  permissions: IngressPermissions = {},
+  context: IngressContext = {},
 ): TranslatedIngress {
-  return translateOnce(ingress, [gateway, permissions]);
+  return translateOnce(ingress, [gateway, context]);
 }
 
 /** An Ingress's `*.example.org` matches one label, unlike that of a route. */
@@ -74,7 +72,7 @@ export function differs(message: string): Problem {
 class IngressTranslator {
   readonly #ingress: Ingress;
   readonly #gateway: string;
-  readonly #permissions: IngressPermissions;
+  readonly #context: IngressContext;
   readonly #settings: Readonly<IngressSettings>;
   readonly #isClosed: boolean;
   readonly #protections: readonly string[];
@@ -82,19 +80,19 @@ class IngressTranslator {
   readonly #problems = new Map<string, Problem>();
   readonly #ofAnnotations = new Set<Problem>();
 
-  constructor(ingress: Ingress, gateway: string, permissions: IngressPermissions) {
-    const { settings, closures, warnings } = readAnnotations(ingress.annotations);
+  constructor(ingress: Ingress, gateway: string, context: IngressContext) {
+    const { settings, closures, warnings } = readAnnotations(ingress.annotations, context);
     const causes = [...(ingress.mistakes ?? []), ...closures];
     if ((settings.basicAuth?.namespace ?? ingress.namespace) !== ingress.namespace)
       causes.push(`The annotation ${nginxPrefix}auth-secret must name a Secret of this namespace.`);
     this.#ingress = ingress;
     this.#gateway = gateway;
-    this.#permissions = permissions;
+    this.#context = context;
     this.#settings = settings;
     this.#isClosed = causes.length > 0;
     this.#protections = Object.entries({
       login: settings.auth ?? settings.basicAuth,
-      'source ranges': settings.sourceRanges,
+      'source ranges': settings.sourceRanges ?? settings.deniedRanges,
       'TLS passthrough': settings.isPassthrough,
       'unsupported settings': causes[0],
     }).flatMap(([name, setting]) => (setting === undefined ? [] : name));
@@ -114,10 +112,14 @@ class IngressTranslator {
     const redirected = rules.filter(({ paths }) => paths.length === 0 && this.#settings.redirect);
     const hosts = backend && rules.length === 0 ? [undefined] : hostsOf(backend ? rules : redirected);
     const fallback = [{ path: '/', pathType: 'Default', backend }];
-    const routes = [
-      ...rules.flatMap(({ host, paths }, rule) => this.#routesOf(host, paths, { rule })),
-      ...hosts.flatMap((host) => this.#routesOf(host, fallback, { rule: rules.length, isFallback: true })),
+    const parts: readonly Part[] = [
+      ...rules.map(({ host, paths }, rule): Part => [host, paths, { rule }]),
+      ...hosts.map((host): Part => [host, fallback, { rule: rules.length, isFallback: true }]),
     ];
+    const { canary, isCanary } = this.#settings;
+    if (canary)
+      return this.#result(this.#isClosed ? [] : parts.map((part) => this.#canaryRoute(part, canary)));
+    const routes = parts.flatMap((part) => this.#routesOf(...part));
     if (this.#settings.redirect && !backend) this.#reportPartialRedirects();
     for (const { secretName } of tls)
       if (secretName !== undefined && !routes.some(({ ingress }) => ingress.secretName === secretName))
@@ -125,11 +127,23 @@ class IngressTranslator {
           'CertificateUnused',
           `Secret ${secretName} is not used, because no rule has one of its hosts.`,
         );
-    return {
-      routes: this.#settings.isCanary ? [] : routes,
-      problems: [...this.#problems.values()],
-      ofAnnotations: this.#ofAnnotations,
-    };
+    return this.#result(isCanary ? [] : routes);
+  }
+
+  #result(routes: readonly IngressRoute[]): TranslatedIngress {
+    return { routes, problems: [...this.#problems.values()], ofAnnotations: this.#ofAnnotations };
+  }
+
+  #canaryRoute([host, written, place]: Part, canary: NonNullable<IngressSettings['canary']>): IngressRoute {
+    // An idle canary usually has no pods, which is no problem.
+    const weight = Number(canary.weight > 0 || canary.tests.length > 0);
+    const paths = written.flatMap(({ backend, ...path }) =>
+      backend ? [{ ...path, backend: { ...this.#refTo(backend), weight } }] : [],
+    );
+    return this.#route(host, [], {
+      ...place,
+      canary: { ...canary, ingress: objectKey(this.#ingress), paths },
+    });
   }
 
   #report(reason: Reason, message: string, source: 'spec' | 'annotations' = 'spec'): void {
@@ -274,7 +288,7 @@ class IngressTranslator {
       // The authorization server must see the path that the client has asked for.
       filters: [...(auth ? [auth.filter] : []), ...filters, ...(target.filters ?? [])],
       ...(timeoutSeconds !== undefined && { timeouts: { backendRequest: `${timeoutSeconds}s` } }),
-      actions: { ...actions, ...this.#basicAuth(), ...(isSticky && { isSticky }) },
+      actions: { ...actions, ...this.#basicAuth(), ...this.#limits(), ...(isSticky && { isSticky }) },
       backendRefs,
       authRefs: this.#authRefs(),
     };
@@ -301,7 +315,7 @@ class IngressTranslator {
       weight: 1,
       ...(typeof port === 'string' ? { port: undefined, portName: port } : { port }),
       ...(needsTls && { needsTls }),
-      ...(needsTls && !verifiesServers && { mayBeUnverified: this.#permissions.allowsUnverified === true }),
+      ...(needsTls && !verifiesServers && { mayBeUnverified: this.#context.allowsUnverified === true }),
     };
   }
 
@@ -314,17 +328,25 @@ class IngressTranslator {
     );
   }
 
+  #limits(): HttpRouteRule['actions'] {
+    const { maxBodyBytes, rateLimit } = this.#settings;
+    return {
+      ...(maxBodyBytes !== undefined && { maxBodyBytes }),
+      ...(rateLimit && { rateLimit: { ...rateLimit, ingress: objectKey(this.#ingress) } }),
+    };
+  }
+
   #authRefs(): readonly BackendRef[] {
     const { auth } = this.#settings;
     if (auth === undefined) return [];
     const { namespace = this.#ingress.namespace, name } = auth.server;
-    const isShared = this.#permissions.loginServices?.includes(`${namespace}/${name}`) === true;
+    const isShared = this.#context.loginServices?.includes(`${namespace}/${name}`) === true;
     return [{ ...auth.server, group: '', kind: 'Service', namespace, weight: 1, isShared }];
   }
 
   #route(host: string | undefined, rules: readonly Rule[], ingress: IngressOrigin): IngressRoute {
-    const { namespace, name, uid, generation, createdAt } = this.#ingress;
-    const { isGrpc, sourceRanges } = this.#settings;
+    const { namespace, name, uid, generation, createdAt, annotations } = this.#ingress;
+    const { isGrpc, sourceRanges, deniedRanges } = this.#settings;
     const { group, kind } = gatewayType;
     const key = parseObjectKey(this.#gateway);
     const parent = { namespace: key.namespace ?? namespace, name: key.name };
@@ -341,7 +363,13 @@ class IngressTranslator {
       ...(sourceRanges && { sourceRanges }),
       rules,
       backendRefs: ingress.passthrough ? [ingress.passthrough] : rules.flatMap(listRefs),
-      ingress: { ...ingress, sharesHosts: this.#permissions.sharesHosts, protections: this.#protections },
+      ingress: {
+        ...ingress,
+        sharesHosts: this.#context.sharesHosts,
+        protections: this.#protections,
+        deniedRanges,
+        annotations,
+      },
     };
   }
 }

@@ -68,6 +68,13 @@ export function keepsClientAddresses(
   return annotations[`${apiGroup}/forwarding`]?.replace(/^TUN$/, 'DR') === method;
 }
 
+/** Returns undefined if a Gateway of a cluster sees its clients, and otherwise the end of a sentence on how it can. */
+export function findSnatRemedy(gateway: Pick<Addressed, 'annotations'>, method: string): string | undefined {
+  return keepsClientAddresses(gateway, method)
+    ? undefined
+    : `give the Gateway the annotation ${apiGroup}/forwarding: ${method}`;
+}
+
 /** Names a listener's virtual port, which HTTPS and TLS can share. A listener's own name may be invalid for a port. */
 export function portNameOf({ protocol, port }: Pick<GatewayListener, 'protocol' | 'port'>): string {
   return `${protocol === 'HTTPS' ? 'tls' : protocol.toLowerCase()}-${port}`;

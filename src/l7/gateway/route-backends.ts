@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { mostPasswordBytes, type HttpRouteFilter, type HttpRouteRule, type IngressActions } from '#api';
-import { formatCidr, memoize, objectKey } from '#base';
+import { formatCidr, memoize, objectKey, type Cidr } from '#base';
 import type { BackendRef, HttpRoute, TlsRoute } from '#cluster';
 import { countSegments, prefixOf } from './paths.ts';
 
@@ -43,10 +43,14 @@ function computeBackends(route: HttpRoute | TlsRoute): RouteBackends {
   return { ...own, sections: [...own.sections, ...authRefs.map((ref) => sectionOf('auth', ref, []))] };
 }
 
-/** Each section has its own copy of the route's allow-list. */
-function withRanges({ sourceRanges }: HttpRoute | TlsRoute, plain: RouteBackends): RouteBackends {
-  if (sourceRanges === undefined) return plain;
-  const { cidrs } = sourceRanges;
+function withRanges(route: HttpRoute | TlsRoute, plain: RouteBackends): RouteBackends {
+  const denied = route.kind === 'TLSRoute' ? undefined : route.ingress?.deniedRanges;
+  return withList(denied, withList(route.sourceRanges?.cidrs, plain));
+}
+
+/** Each section has its own copy of a list of clients. */
+function withList(cidrs: readonly Cidr[] | undefined, plain: RouteBackends): RouteBackends {
+  if (cidrs === undefined) return plain;
   const text = cidrs.map(formatCidr).join();
   const [ranges, more] = [hash('sha256', text, 'base64'), 8 + Math.ceil(cidrs.length / 2)];
   return {
@@ -83,6 +87,8 @@ function measureActions({
   redirect,
   basicAuth,
   responseHeaders = [],
+  maxBodyBytes,
+  rateLimit,
 }: IngressActions = {}): Record<'cost' | 'bytes', number> {
   const template = redirect?.location ?? rewrite ?? '';
   const groups = template.match(/\$\d/g)?.length ?? 0;
@@ -90,9 +96,11 @@ function measureActions({
     template,
     pattern?.repeat(groups),
     ...responseHeaders.map(({ name, value }) => name + value),
+    ...(rateLimit?.exempt.map(formatCidr) ?? []),
   ];
+  const ofLimits = (maxBodyBytes ? 5 : 0) + (rateLimit ? 20 + Math.ceil(rateLimit.exempt.length / 2) : 0);
   return {
-    cost: responseHeaders.length + 10 * groups + (template === '' ? 0 : 5),
+    cost: responseHeaders.length + 10 * groups + (template === '' ? 0 : 5) + ofLimits,
     bytes: texts.join('').length + (basicAuth ? mostPasswordBytes : 0),
   };
 }

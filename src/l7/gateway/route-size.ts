@@ -1,5 +1,5 @@
 import { compilePattern, type HttpRouteMatch } from '#api';
-import type { GatewayListener, HttpRoute, TlsRoute } from '#cluster';
+import { ruleOf, type GatewayListener, type HttpRoute, type TlsRoute } from '#cluster';
 import type { ServedRoute } from './attachment.ts';
 import { commonHostnames, hostsAbove } from './hostnames.ts';
 import { normalizePath, prefixOf, prefixesOf } from './paths.ts';
@@ -222,7 +222,15 @@ const anyConnection: HttpRouteMatch = {
 
 function matchesOf(route: HttpRoute | TlsRoute): readonly HttpRouteMatch[] {
   if (route.kind === 'TLSRoute') return [anyConnection];
-  return route.rules.flatMap((rule) => (rule.kind === 'supported' ? rule.rule : rule.closed)?.matches ?? []);
+  return route.rules.flatMap((record) => {
+    const matches = ruleOf(record)?.matches ?? [];
+    const tests = (record.kind === 'supported' && record.canary?.tests) || [];
+    // Each test of a canary is one more condition of the match.
+    const tested = tests.flatMap(({ header }) =>
+      matches.map((one) => ({ ...one, headers: [...one.headers, header] })),
+    );
+    return [...tested, ...matches];
+  });
 }
 
 function keyOf(match: HttpRouteMatch): string {

@@ -22,6 +22,7 @@ import {
   findClientCas,
   findPasswordSecrets,
   findSecrets,
+  snatRemedyOf,
   type ClusterObjects,
 } from './cluster/translate-cluster.ts';
 import { SessionSecrets } from './cluster/session-secrets.ts';
@@ -216,6 +217,10 @@ export class ClusterStateSource implements DesiredStateSource {
         setsBy('gateway', objectKey(gateway)),
         (name) => namespaces.store.get(name)?.labels,
       );
+    const forwarding = {
+      switchServices: [...switchServices.store.values()],
+      addressPools: [...addressPools.store.values()],
+    };
     return {
       quotas: this.#options.quotas,
       cluster: computeClusterFacts({
@@ -224,8 +229,7 @@ export class ClusterStateSource implements DesiredStateSource {
         apiServerSlices: kinds.apiServerSlices.store.values(),
         apiServerAddresses: this.#apiServerAddresses,
       }),
-      switchServices: [...switchServices.store.values()],
-      addressPools: [...addressPools.store.values()],
+      ...forwarding,
       namespaceLabels: new Map([...namespaces.store.values()].map(({ name, labels }) => [name, labels])),
       gateways: [...kinds.gateways.store.values()].map(join),
       gateway: (key) => {
@@ -248,6 +252,10 @@ export class ClusterStateSource implements DesiredStateSource {
         ...listIngressRoutes(gateway, {
           gateway: (key) => kinds.gateways.store.get(key),
           labelsOf: (name) => namespaces.store.get(name)?.labels,
+          snatRemedyOf: (key) => {
+            const found = kinds.gateways.store.get(key);
+            return found && snatRemedyOf(found, forwarding);
+          },
           classes: [...(kinds.ingressClasses?.store.values() ?? [])],
           ingressesOf: (className) => kinds.ingresses?.store.byIndex('class', className) ?? [],
         }),

@@ -49,6 +49,9 @@ export function createSwitchMetrics(
   metrics.provide('lvs_switch_backend_real_servers', () =>
     backends().map(({ name: backend, realServers }) => [{ backend }, realServers]),
   );
+  metrics.provide('lvs_switch_limited_requests_total', () =>
+    (report?.limited ?? []).map(({ route, limit, requests }) => [{ route, limit }, requests]),
+  );
   metrics.provide('lvs_switch_changes_total', () =>
     Object.entries(report?.changes ?? {}).map(([change, count]) => [{ change }, count]),
   );

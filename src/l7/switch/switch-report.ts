@@ -15,6 +15,7 @@ import {
   type BackendCounters,
   type Counters,
   type ListenerCounters,
+  type readRefusals,
 } from './haproxy/counters.ts';
 import { folderOf } from './haproxy/files.ts';
 import { readProcessState } from './haproxy/processes.ts';
@@ -37,6 +38,8 @@ export interface SwitchReport {
     /** The weights by server, if they differ. A server with 0 is terminating and keeps only its sessions. */
     readonly weights?: Readonly<Record<string, number>> | undefined;
   } & BackendCounters)[];
+  /** The requests that limits have refused since the last reload. It is absent if no route has limits. */
+  readonly limited?: readonly LimitedRequests[] | undefined;
   /** The number of changes of each kind since the process started. */
   readonly changes: Readonly<Record<'Live' | 'Reload' | 'Start', number>>;
   readonly oldWorkers: number;
@@ -48,6 +51,14 @@ export interface SwitchReport {
   readonly problems: readonly string[];
   /** The same problems in their parts. Release 0.3.0 lacks them. */
   readonly causes?: readonly SwitchProblem[] | undefined;
+}
+
+export interface LimitedRequests {
+  /** Such as `Ingress shop/web`. */
+  readonly route: string;
+  /** `rate` or `bodySize` */
+  readonly limit: string;
+  readonly requests: number;
 }
 
 export interface SwitchProblem {
@@ -92,6 +103,21 @@ export function nameCounters(
   };
 }
 
+/** Sums up the refusals of rules by their routes. */
+export function nameRefusals(
+  { rules }: Pick<DesiredSwitchState, 'rules'>,
+  refusals: Awaited<ReturnType<typeof readRefusals>>,
+): readonly LimitedRequests[] {
+  const sums = new Map<string, LimitedRequests>();
+  for (const { tag, limit, requests } of refusals) {
+    const route = rules.get(tag)?.route;
+    const key = `${route} ${limit}`;
+    if (route !== undefined)
+      sums.set(key, { route, limit, requests: requests + (sums.get(key)?.requests ?? 0) });
+  }
+  return [...sums.values()];
+}
+
 /**
  * Returns a message for each listener at which a connection limit has rejected connections since the last report.
  * @param before the last report
@@ -134,6 +160,7 @@ export const reportFormat: StoredFormat<SwitchReport> = {
         ...storedBackendCounters,
       }),
     ),
+    limited: optional(list(object<LimitedRequests>({ route: text, limit: text, requests: number }))),
     changes: object({ Live: number, Reload: number, Start: number }),
     oldWorkers: number,
     certificates: list(object({ secret: text, startsAt: text, expiresAt: text })),

@@ -2,8 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { isEqualJson, isLvsError, formatErrorForPeople, type Clock, type Logger } from '#base';
 import type { Responses } from '#overview';
 import { warnUnusable, retrySaving } from '#runtime';
+import { hasLimits } from './configuration/request-limits.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
-import { findReachedLimit } from './haproxy/counters.ts';
+import { findReachedLimit, readRefusals } from './haproxy/counters.ts';
 import { isLarge, type HaproxyReconciler, type SwitchChange } from './haproxy/haproxy-reconciler.ts';
 import type { Watchdog } from './haproxy/watchdog.ts';
 import { RecentResponses } from './recent-responses.ts';
@@ -11,6 +12,7 @@ import {
   findFullLimits,
   formatSwitchProblem,
   nameCounters,
+  nameRefusals,
   readReport,
   writeReport,
   type SwitchProblem,
@@ -93,6 +95,9 @@ export class SwitchReporter {
     const ask = <Value>(read: () => Promise<Value>) =>
       watchdog.isResponding ? unlessSilent(read) : undefined;
     const counters = await ask(() => reconciler.readCounters());
+    const refusals = hasLimits(desired.allocations)
+      ? await ask(() => readRefusals(reconciler.process.socket))
+      : undefined;
     const oldWorkers = (await ask(() => reconciler.countOldWorkers())) ?? 0;
     return {
       pid: process.pid,
@@ -100,6 +105,7 @@ export class SwitchReporter {
       isServing: this.isServing,
       haproxyPid: reconciler.process.pid,
       ...(counters === undefined ? { listeners: [], backends: [] } : nameCounters(desired, counters)),
+      ...(refusals && { limited: nameRefusals(desired, refusals) }),
       changes: { ...this.#changes },
       oldWorkers,
       certificates: [...desired.certificates].map(([secret, pem]) => {

@@ -38,6 +38,11 @@ export const switchMetrics = {
     help: 'Failed connections to real servers, and aborted responses.',
     labels: ['backend'],
   },
+  lvs_switch_limited_requests_total: {
+    type: 'counter',
+    help: 'Requests that a limit of an Ingress has refused. The limit is rate or bodySize.',
+    labels: ['route', 'limit'],
+  },
   lvs_switch_backend_response_seconds: {
     type: 'gauge',
     help:

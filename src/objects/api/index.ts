@@ -127,6 +127,11 @@ export {
 } from './http-route/http-route.ts';
 export {
   parseTemplate,
+  type Canary,
+  type CanaryTest,
+  type HeaderTest,
+  type RateLimit,
+  type RequestRate,
   type IngressActions,
   type ResponseHeader,
   type TemplateVariable,

@@ -85,6 +85,7 @@ export {
   ruleOf,
   type HttpRoute,
   type HttpRouteRuleRecord,
+  type CanaryPath,
   type IngressOrigin,
   type WrittenPath,
 } from './gateway-api/http-route.ts';

@@ -175,7 +175,7 @@ it('validate rejects wrong values', async () => {
 it('validate lists every Ingress of a large cluster', async () => {
   const items = Array.from({ length: 120 }, (_, index) => ingress(`app-${index}`, { 'limit-rps': '5' }));
   const { stdout } = await validate(items, {}, []);
-  assert.equal(stdout.match(/no rate limits/g)?.length, 120);
+  assert.equal(stdout.match(/this protection is lost/g)?.length, 120);
 });
 
 it('accepts an allowlist only with the forwarding that fits the pools of the values', async () => {
@@ -191,4 +191,29 @@ it('accepts an allowlist only with the forwarding that fits the pools of the val
       verdicts.push((await judge(items, values))[1]);
     }
   assert.deepEqual(verdicts, ['Served', 'Closed NoClientAddresses', 'Closed NoClientAddresses', 'Served']);
+});
+
+it('judges limits, denylists and canaries by the permissions and the forwarding in the values', async () => {
+  const next = { service: { name: 'next', port: { name: 'http' } } };
+  const rulesOf = (host: string) => [
+    { host, http: { paths: [{ path: '/', pathType: 'Prefix', backend: next }] } },
+  ];
+  const canary = { canary: 'true', 'canary-weight': '5' };
+  const items = [
+    ingress('a-size', { 'proxy-body-size': '8m' }),
+    ingress('b-rate', { 'limit-rps': '5' }),
+    ingress('c-denied', { 'denylist-source-range': '192.0.2.7' }),
+    ingress('d-canary', canary, { rules: rulesOf('a-size.example.org') }),
+    ingress('e-orphan', canary, { rules: rulesOf('nobody.example.org') }),
+  ];
+  const permitted = { enforceLimits: true, serveCanaries: true };
+  const verdicts = async (values: object) =>
+    (await judge(items, { ingress: values }))
+      .slice(1)
+      .map((one) => one.split(' ')[0])
+      .join(' ');
+  assert.equal(await verdicts({}), 'Differs Differs Closed Closed Closed');
+  assert.equal(await verdicts(permitted), 'Served Differs Closed Served Closed');
+  const gatewayAnnotations = { [`${ours}/forwarding`]: 'DR' };
+  assert.equal(await verdicts({ ...permitted, gatewayAnnotations }), 'Served Served Served Served Closed');
 });

@@ -1,5 +1,6 @@
 import type { LogLine } from '../configuration/log-format.ts';
 import { fullMark } from '../configuration/open-requests.ts';
+import { rateMark } from '../configuration/request-limits.ts';
 
 /** Why the L7 switch has responded itself, or a request has not ended well. docs/http/access-log.md lists them. */
 export type Reason =
@@ -9,6 +10,8 @@ export type Reason =
   | 'InvalidRequest'
   | 'InvalidBackend'
   | 'ClientNotAllowed'
+  | 'RateLimited'
+  | 'BodyTooLarge'
   | 'AuthorizationFailed'
   | 'NoReadyServer'
   | 'TooManyOpenRequests'
@@ -56,6 +59,7 @@ export function findCause(
   const { termination = '--', slot, serverError = '', clientError = 'Success' } = line;
   const status = Number(line.status ?? 0);
   if (termination === '--') return status >= 500 ? { reason: 'ServerError' } : undefined;
+  if (status === 413 && /^[LP]/.test(termination)) return { reason: 'BodyTooLarge' };
   if (termination.startsWith('L')) {
     if (status < 500) return { reason: 'Filter' };
     if (hasAuth) return { reason: 'AuthorizationFailed' };
@@ -89,6 +93,7 @@ function describeTlsError(ofHaproxy: string, ofOpenSsl: string | undefined): str
 function findRejection({ status, target, host, method }: LogLine): Reason {
   if (status === '403') return 'ClientNotAllowed';
   if (status === '404') return 'NoRoute';
+  if (target?.endsWith(rateMark) === true) return 'RateLimited';
   if (status === '503' || target?.endsWith(fullMark) === true) return 'TooManyOpenRequests';
   if (status === '421') return 'MisdirectedRequest';
   if (status !== undefined || method !== undefined || host === undefined) return 'InvalidRequest';

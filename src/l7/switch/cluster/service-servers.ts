@@ -36,7 +36,11 @@ export function findServers(
     .toSorted();
   const servers = ranked
     .filter(({ ip }) => ipFamily(ip) === family)
-    .map(({ rank, ...server }) => ({ ...server, isLeaving: rank > best }));
+    .map(({ rank, ...server }) => ({
+      ...server,
+      isLeaving: rank > best,
+      ...(best > 0 && { isLastResort: true }),
+    }));
   // Two slices may list the same pod for a moment.
   return [...new Map(servers.map((server) => [`${server.ip} ${server.port}`, server])).values()];
 }

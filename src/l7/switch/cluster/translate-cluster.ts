@@ -10,6 +10,7 @@ import {
 } from '#cluster';
 import {
   findOwnCertificateRef,
+  findSnatRemedy,
   isOfIngress,
   listPasswordSecrets,
   mostPasswordSecrets,
@@ -22,6 +23,7 @@ import {
   type CertificateRights,
 } from '#gateway';
 import { createServerPolicy, defaultDrainSettings, type ClusterFacts, type NamespaceLabels } from '#plan';
+import { findProxySenders, requestPolicyOf } from '../desired/gateway-policy.ts';
 import { formatSocket } from '../desired/server-choice.ts';
 import type { BoundPort, SwitchWorld } from '../desired/switch-world.ts';
 import { clientCasOf, ingressSecretsOf, secretsOf } from '../desired/open-ports.ts';
@@ -32,7 +34,10 @@ import { findServers, type EndpointWorld } from './service-servers.ts';
 export interface ClusterObjects
   extends
     EndpointWorld,
-    Omit<SwitchWorld, 'ports' | 'gateways' | 'labelsOf' | 'gatewaysOf' | 'endpointsOf' | 'mayServe'> {
+    Omit<
+      SwitchWorld,
+      'ports' | 'gateways' | 'labelsOf' | 'gatewaysOf' | 'endpointsOf' | 'mayServe' | 'proxySendersOf'
+    > {
   readonly switchServices: readonly SwitchServiceRecord[];
   readonly cluster: ClusterFacts;
   readonly addressPools: readonly AddressPoolResource[];
@@ -66,6 +71,13 @@ export function translateCluster(
     ports: listPorts(objects, reachable),
     hasSourceNat: true,
     keepsClients: (gateway) => keepsClientAddresses(gateway, methodOf(gateway, addressPools)),
+    proxySendersOf: (gateway) =>
+      findProxySenders(
+        requestPolicyOf(gateway, objects.gatewayClass(gateway.className), (key) =>
+          objects.balancingPolicy(key),
+        ),
+        { ...cluster, snatRemedy: snatRemedyOf(gateway, objects) },
+      ),
     gateways: listCounted(objects),
     labelsOf: (namespace) => namespaceLabels.get(namespace),
     endpointsOf: ({ ref, port }, drainsOnCordon) => ({
@@ -78,6 +90,17 @@ export function translateCluster(
       undefined,
   };
   return new Translation(world, facts);
+}
+
+/** Returns undefined if the L7 switches see the clients of a Gateway. A rejected Gateway keeps SNAT in spite of its annotation. */
+export function snatRemedyOf(
+  gateway: GatewayRecord,
+  { addressPools, switchServices }: Pick<ClusterObjects, 'addressPools' | 'switchServices'>,
+): string | undefined {
+  const method = methodOf(gateway, addressPools);
+  const key = objectKey(gateway);
+  const isApplied = method === 'NAT' || switchServices.some((one) => one.isToNodes && one.gateway === key);
+  return findSnatRemedy(isApplied ? gateway : { annotations: {} }, method);
 }
 
 /** The Secrets with certificates that Gateways may present, as `namespace/name`. */

@@ -6,9 +6,11 @@ export interface AllowList {
   readonly isBehindNat: boolean;
 }
 
+const deny = 'http-request deny status 403 content-type text/plain string';
+const forbid = String.raw`${deny} "This client address is not allowed.\n"`;
+
 /** Returns the backend directives that refuse the requests of other clients. A trusted proxy may report the client. */
 export function formatAllowedRequests({ cidrs, isBehindNat }: AllowList): readonly string[] {
-  const deny = 'http-request deny status 403 content-type text/plain string';
   return [
     'http-request set-var(txn.client,ifnotset) src',
     ...(isBehindNat
@@ -17,7 +19,7 @@ export function formatAllowedRequests({ cidrs, isBehindNat }: AllowList): readon
           String.raw`${deny} "This Gateway does not see client addresses.\n" if { var(txn.client),strcmp(txn.peer) 0 }`,
         ]
       : []),
-    ...refuseOthers(String.raw`${deny} "This client address is not allowed.\n"`, 'var(txn.client)', cidrs),
+    ...refuseOthers(forbid, 'var(txn.client)', cidrs),
   ];
 }
 
@@ -26,14 +28,62 @@ export function formatAllowedConnections({ cidrs, isBehindNat }: AllowList): rea
   return refuseOthers('tcp-request content reject', 'src', isBehindNat ? [] : cidrs);
 }
 
-/** Each family has its own ACL, because HAProxy would match `::/0` to IPv4, and 10.0.0.0/8 to 2002:a00::/24. */
+/** Returns the backend directives that refuse the requests of these clients. */
+export function formatDeniedRequests(cidrs: readonly Cidr[]): readonly string[] {
+  const { acls, condition } = matchNetworks('denied', 'var(txn.client)', cidrs);
+  return [...noteClient, ...acls, `${forbid} if ${condition}`];
+}
+
+/** The same for connections. */
+export function formatDeniedConnections(cidrs: readonly Cidr[]): readonly string[] {
+  const { acls, condition } = matchNetworks('denied', 'src', cidrs);
+  return [...acls, `tcp-request content reject if ${condition}`];
+}
+
+/** Proxies with a dual-stack socket report an IPv4 client as `::ffff:192.0.2.1`. */
+export function unmapAddress(sample: string): string {
+  return `${sample},field(-1,:) if { ${sample},lower -m beg ::ffff: }`;
+}
+
+/** Sets `txn.client` unless a trusted proxy has reported the client. */
+export const noteClient = [
+  'http-request set-var(txn.client,ifnotset) src',
+  `http-request set-var(txn.client) ${unmapAddress('var(txn.client)')}`,
+];
+
+/** Returns the ACLs for a list that is not empty, and the condition that an address is in it. */
+export function matchNetworks(
+  name: string,
+  address: string,
+  cidrs: readonly Cidr[],
+): { readonly acls: readonly string[]; readonly condition: string } {
+  const listed = splitFamilies(name, address, cidrs).filter(({ acls }) => acls.length > 0);
+  return {
+    acls: listed.flatMap(({ acls }) => acls),
+    condition: listed.map(({ isOfFamily, acl }) => `${isOfFamily} ${acl}`).join(' || '),
+  };
+}
+
 function refuseOthers(action: string, client: string, cidrs: readonly Cidr[]): readonly string[] {
-  return (['IPv4', 'IPv6'] as const).flatMap((family) => {
-    const own = cidrs.filter(({ address }) => ipFamily(address) === family).map(formatCidr);
-    const isOfFamily = `${family === 'IPv4' ? '!' : ''}{ ${client},lower -m sub : }`;
-    return [
-      ...inParts(own, 50).map((part) => `acl allowed_${family} ${client} -m ip ${part.join(' ')}`),
-      `${action} if ${isOfFamily}${own.length === 0 ? '' : ` !allowed_${family}`}`,
-    ];
+  return splitFamilies('allowed', client, cidrs).flatMap(({ acls, acl, isOfFamily }) => [
+    ...acls,
+    `${action} if ${isOfFamily}${acls.length === 0 ? '' : ` !${acl}`}`,
+  ]);
+}
+
+/** Each family has its own ACL, because HAProxy would match `::/0` to IPv4, and 10.0.0.0/8 to 2002:a00::/24. */
+function splitFamilies(
+  name: string,
+  address: string,
+  cidrs: readonly Cidr[],
+): readonly { readonly acl: string; readonly acls: readonly string[]; readonly isOfFamily: string }[] {
+  return (['IPv4', 'IPv6'] as const).map((family) => {
+    const own = cidrs.filter((cidr) => ipFamily(cidr.address) === family).map(formatCidr);
+    const acl = `${name}_${family}`;
+    return {
+      acl,
+      acls: inParts(own, 50).map((part) => `acl ${acl} ${address} -m ip ${part.join(' ')}`),
+      isOfFamily: `${family === 'IPv4' ? '!' : ''}{ ${address},lower -m sub : }`,
+    };
   });
 }

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { passwordScript } from './basic-auth.ts';
+import { bodySizeScript } from './request-limits.ts';
 
 /** The Lua actions of `external-auth.ts`. They set `txn.authorized` only if the server has allowed the request. */
 export const authScript = String.raw`-- lvs-operator writes this file.
@@ -214,7 +215,7 @@ core.register_action('add_cookies', { 'http-res' }, function(txn)
   for cookie in txn:get_var('txn.cookies'):gmatch('[^\n]+') do txn.http:res_add_header('set-cookie', cookie) end
   txn:unset_var('txn.cookies')
 end)
-${passwordScript}`;
+${passwordScript}${bodySizeScript}`;
 
 /** The script's file is named like the configuration, with this ending. A new script thus reloads HAProxy. */
 export const authScriptEnding = `.${hash('sha256', authScript).slice(0, 8)}.lua`;

@@ -1,12 +1,13 @@
 import { compilePattern } from '#api';
 import type { Condition, ValueMatch } from '../routes/route-match.ts';
+import { shareParts } from '../routes/share.ts';
 import { toBase64 } from './quote.ts';
 
 /**
  * Converts a condition to HAProxy ACLs, which must all match. Header and parameter names contain only safe characters.
  */
 export function formatCondition(condition: Condition): readonly string[] {
-  const { isGrpc, path, grpcService, grpcMethod, method, headers, queryParams, cookie } = condition;
+  const { isGrpc, path, grpcService, grpcMethod, method, headers, queryParams, cookie, isDrawn } = condition;
   return [
     ...(isGrpc === true ? ['{ req.fhdr(content-type),lower -m beg application/grpc }'] : []),
     ...(method === undefined ? [] : [`{ method ${method} }`]),
@@ -20,8 +21,18 @@ export function formatCondition(condition: Condition): readonly string[] {
       ...testValue(`${firstValueOf(parameter.name)},url_dec(1)`, parameter),
     ]),
     ...(cookie === undefined ? [] : [`{ req.cook(${cookie}) -m found }`]),
+    ...(isDrawn ? drawn : []),
   ];
 }
+
+/**
+ * A request keeps its number, because its conditions may run again for another reading of the path. The first test
+ * only sets it, and also holds if it is set already.
+ */
+const drawn = [
+  `!{ rand(${shareParts}),set-var(txn.drawn,ifnotset) -m int lt 0 }`,
+  '{ var(txn.drawn) -m int eq 0 }',
+];
 
 /** Returns the same ACLs for another reading of the path, or undefined if none of them reads the path. */
 export function withPath(
@@ -34,7 +45,8 @@ export function withPath(
     : undefined;
 }
 
-function testValue(sample: string, { type, value }: ValueMatch): readonly string[] {
+function testValue(sample: string, { type, value, isOpenEnded }: ValueMatch): readonly string[] {
+  if (isOpenEnded) return [`{ ${sample} -m reg '${compilePattern(value).openSource}' }`];
   return type === 'Exact' ? [`{ ${sample},base64 -m str ${toBase64(value)} }`] : testPattern(sample, value);
 }
 

@@ -3,6 +3,7 @@ import { listUserlists } from './basic-auth.ts';
 import { formatFrontend } from './frontends.ts';
 import { socketFolderVariable, type Listener, type ProcessSettings } from './listener.ts';
 import { formatSharing, limitOpenRequests, type BackendClass } from './open-requests.ts';
+import { formatLimitSettings, hasLimits, limitTables } from './request-limits.ts';
 import type { ConditionList } from './route-map.ts';
 import { connectionSettings, headerBytes, serverOptions, withConnectionRules } from './server-connections.ts';
 import { forStreams, untimedTable } from './timeouts.ts';
@@ -85,6 +86,7 @@ export function formatConfiguration(
       'tune.memory.hot-size 2097152',
       '.endif',
       ...connectionSettings,
+      ...formatLimitSettings(backends),
       ...(hasAuth ? formatAuthSettings(settings) : []),
       'ssl-default-bind-options ssl-min-ver TLSv1.2',
       'ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20',
@@ -144,6 +146,7 @@ export function formatConfiguration(
       untimedTable,
       'http-request deny status 404 content-type text/plain string "No route matches.\\n"',
     ]),
+    ...(hasLimits(backends) ? limitTables.map(([title, table]) => section(title, [table])) : []),
     ...Object.entries(limitOpenRequests(expectedConnections)).map(([name, rules]) =>
       section(`defaults ${name} from common`, rules),
     ),

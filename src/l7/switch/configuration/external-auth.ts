@@ -10,6 +10,7 @@ import type { AuthSubrequest, HttpFilterSettings } from '#api';
 import { authScriptEnding } from './auth-script.ts';
 import { checksPasswordsInLua } from './basic-auth.ts';
 import { socketFolderVariable, type ProcessSettings } from './listener.ts';
+import { limitsBodyInLua } from './request-limits.ts';
 import { relaxParser } from './request-rules.ts';
 import { alwaysReuse } from './server-connections.ts';
 
@@ -73,9 +74,11 @@ function formatSignIn({ signIn, returnParameter = 'rd' }: AuthSubrequest): strin
 
 type Sections = readonly { readonly lines: readonly string[] }[];
 
-/** Whether the configuration needs the script and its frontend. Without the filter, HAProxy runs no Lua. */
+/** Whether the configuration needs the script and its frontend. Otherwise HAProxy runs no Lua. */
 export function needsAuthorization(backends: Sections): boolean {
-  return backends.some(({ lines }) => hasExternalAuth(lines) || checksPasswordsInLua(lines));
+  return backends.some(
+    ({ lines }) => hasExternalAuth(lines) || checksPasswordsInLua(lines) || limitsBodyInLua(lines),
+  );
 }
 
 /** The directives for the section `global`. Each thread has its own interpreter, so none waits for another. */

@@ -1,3 +1,5 @@
+import type { Cidr } from '#base';
+import { matchNetworks, unmapAddress } from './allow-list.ts';
 import { certificateListFile } from './certificate-list.ts';
 import type { Listener, ListenerTls, ProcessSettings } from './listener.ts';
 import { formatLogging } from './log-format.ts';
@@ -96,18 +98,32 @@ function inOrderOfUse(rules: readonly string[]): readonly string[] {
 }
 
 function limits(
-  { maxConnections, trustedProxies, isDirect }: Listener,
+  { maxConnections, trustedProxies, isDirect, proxySenders }: Listener,
   { maxConnectionsOfClient, maxConnectionsOfDirector = maxConnectionsOfClient }: ProcessSettings,
 ): readonly string[] {
   const ofAddress = isDirect ? maxConnectionsOfClient : maxConnectionsOfDirector;
+  const ofClient = (when: string) => [
+    `tcp-request ${when} track-sc0 src,ipmask(32,64)`,
+    // A trusted proxy is exempt, because it carries the connections of many clients.
+    `tcp-request ${when} reject if { sc0_conn_cur gt ${ofAddress} }${trustedProxies.length === 0 ? '' : ' !trusted'}`,
+  ];
+  const ofListener =
+    maxConnections === undefined ? [] : [`tcp-request connection reject if { fe_conn gt ${maxConnections} }`];
   return [
     'stick-table type ipv6 size 100k expire 1m store conn_cur',
-    'tcp-request connection track-sc0 src,ipmask(32,64)',
-    // A trusted proxy is exempt, because it carries the connections of many clients.
-    `tcp-request connection reject if { sc0_conn_cur gt ${ofAddress} }${trustedProxies.length === 0 ? '' : ' !trusted'}`,
-    ...(maxConnections === undefined
-      ? []
-      : [`tcp-request connection reject if { fe_conn gt ${maxConnections} }`]),
+    // The client behind a proxy is known only in the session, which begins after the TLS handshake.
+    ...(proxySenders === undefined
+      ? [...ofClient('connection'), ...ofListener]
+      : [...ofListener, ...expectProxyProtocol(proxySenders), ...ofClient('session')]),
+  ];
+}
+
+function expectProxyProtocol(senders: readonly Cidr[]): readonly string[] {
+  const { acls, condition } = matchNetworks('proxy', 'src', senders);
+  return [
+    ...acls,
+    `tcp-request connection expect-proxy layer4 if ${condition}`,
+    `tcp-request session set-src ${unmapAddress('src')}`,
   ];
 }
 

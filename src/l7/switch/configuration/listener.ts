@@ -1,3 +1,4 @@
+import type { Cidr } from '#base';
 import type { ServedCertificate } from './certificate-list.ts';
 
 /** A port of a VirtualService, as the L7 switch serves it. */
@@ -24,6 +25,8 @@ export interface Listener {
   readonly isDirect?: true;
   /** The CIDRs of proxies that are trusted to report the client, such as `192.0.2.0/24`. */
   readonly trustedProxies: readonly string[];
+  /** The proxies that must send the PROXY protocol. @default none */
+  readonly proxySenders?: readonly Cidr[];
   /** The tenants with a GRPCRoute here. Their clients may be idle in the middle of a request. */
   readonly streamTenants: readonly string[];
 }

@@ -1,9 +1,20 @@
 import { hash } from 'node:crypto';
-import { formatObjectRef, listExternalAuth, type HttpRouteRule, type ObjectRef, type Passwords } from '#api';
+import {
+  formatObjectRef,
+  listExternalAuth,
+  type Canary,
+  type HttpRouteRule,
+  type IngressActions,
+  type ObjectRef,
+  type Passwords,
+} from '#api';
+import type { Cidr } from '#base';
 import { drainedTag } from '../configuration/log-format.ts';
 import {
   formatAllowedConnections,
   formatAllowedRequests,
+  formatDeniedConnections,
+  formatDeniedRequests,
   type AllowList,
 } from '../configuration/allow-list.ts';
 import {
@@ -16,6 +27,7 @@ import { forConnections, type BackendSection } from '../configuration/configurat
 import { formatAuthorizer } from '../configuration/external-auth.ts';
 import { formatFilters, type FilterContext } from '../configuration/filters.ts';
 import { formatActions, formatIngressHeaders } from '../configuration/ingress-actions.ts';
+import { formatLimits } from '../configuration/request-limits.ts';
 import { guardMark } from '../configuration/route-map.ts';
 import { forHttp1WebSockets, forHttp2 } from '../configuration/server-connections.ts';
 import { forStreams, formatRetries, formatTimeouts } from '../configuration/timeouts.ts';
@@ -55,6 +67,10 @@ export interface WeighedBackend {
   readonly rule?: RuleName | undefined;
   /** Whether the rule lifts the timeouts of its clients. */
   readonly isUntimed?: boolean;
+  /** What `routes explain` says about the rule. */
+  readonly details?: Pick<IngressActions, 'maxBodyBytes' | 'rateLimit'> & {
+    readonly canary?: Canary | undefined;
+  };
 }
 
 /** A share without the servers of its backend, whose weights change between translations. */
@@ -99,6 +115,7 @@ export interface RuleContext extends FilterContext {
   readonly isGrpc: boolean;
   readonly policy: RequestPolicy | undefined;
   readonly allowList?: AllowList | undefined;
+  readonly denyList?: readonly Cidr[] | undefined;
   /** The users of its basic authentication, or undefined if their Secret cannot be used. */
   readonly passwords?: Passwords | undefined;
   /** The servers of the rule's ExternalAuth filters, in the order of `listExternalAuth`. @default none */
@@ -116,6 +133,8 @@ export interface FoundServers {
   readonly weights?: BackendSection['weights'];
   /** Whether only clients with a cookie reach these servers. */
   readonly isDrained: boolean;
+  /** Whether a server is ready and healthy, and not merely the best that is left. */
+  readonly isReady: boolean;
   /** The draining servers, including those that are no longer in `servers`. */
   readonly leaving: readonly string[];
   /** Whether the servers use HTTP/2 with prior knowledge. */
@@ -177,7 +196,7 @@ export function isRedirect({ filters, actions }: HttpRouteRule): boolean {
 /** Returns the directives that all backends of a rule share. */
 function formatRule(rule: HttpRouteRule, context: RuleContext): readonly string[] {
   const { filters, actions } = rule;
-  const { allowList, policy, passwords = new Map() } = context;
+  const { allowList, denyList, policy, passwords = new Map() } = context;
   const { cors = [], others = [] } = Object.groupBy(filters, ({ type }) =>
     type === 'CORS' ? 'cors' : 'others',
   );
@@ -185,8 +204,10 @@ function formatRule(rule: HttpRouteRule, context: RuleContext): readonly string[
   return [
     ...(actions && !isRedirect(rule) ? formatIngressHeaders(trustsProxies) : []),
     ...(allowList ? formatAllowedRequests(allowList) : []),
-    // A preflight request has no password.
+    ...(denyList ? formatDeniedRequests(denyList) : []),
+    // A preflight request has no password, and nginx does not count it.
     ...formatFilters(cors, context),
+    ...(actions ? formatLimits(actions) : []),
     ...(actions?.basicAuth ? formatBasicAuth(actions.basicAuth.realm, passwords) : []),
     ...formatFilters(others, context),
     ...(actions ? formatActions(actions) : []),
@@ -274,7 +295,7 @@ function shareRequests(
  */
 export function weighConnections(
   backendRefs: readonly { readonly weight: number }[],
-  { policy, allowList }: Pick<RuleContext, 'policy' | 'allowList'>,
+  { policy, allowList, denyList }: Pick<RuleContext, 'policy' | 'allowList' | 'denyList'>,
   serversOf: (index: number) => FoundServers | UnusableBackend,
 ): readonly WeighedBackend[] {
   const found = backendRefs.flatMap((ref, index) => {
@@ -284,6 +305,7 @@ export function weighConnections(
     const lines = [
       forConnections,
       ...(allowList ? formatAllowedConnections(allowList) : []),
+      ...(denyList ? formatDeniedConnections(denyList) : []),
       ...formatConnectionBalancing(policy),
       ...(servers.tls === undefined ? [] : [servers.tls]),
     ];

@@ -1,5 +1,5 @@
 import { guardMark, listTables } from '../configuration/route-map.ts';
-import { divideParts } from '../routes/share.ts';
+import { divideParts, shareParts } from '../routes/share.ts';
 import type { Condition } from '../routes/route-match.ts';
 import { describePathKey, type Decision, type HostTable } from '../routes/route-table.ts';
 import type { NamedShare } from './backends.ts';
@@ -57,15 +57,18 @@ function isInside(shares: readonly NamedShare[]): boolean {
 }
 
 export function describeCondition(condition: Condition): string {
-  const { isGrpc, path, grpcService, grpcMethod, method, headers, queryParams, cookie } = condition;
+  const { isGrpc, path, grpcService, grpcMethod, method, headers, queryParams, cookie, isDrawn } = condition;
   const patterns = Object.entries({ path, service: grpcService, method: grpcMethod });
   return [
     ...(isGrpc === true ? ['gRPC'] : []),
     ...patterns.flatMap(([name, pattern]) => (pattern === undefined ? [] : [`${name} ~ ${pattern}`])),
     ...(method === undefined ? [] : [method]),
-    ...headers.map(({ type, name, value }) => `${name}${type === 'Exact' ? ':' : ' ~'} ${value}`),
+    ...headers.map(
+      ({ type, name, value, label }) => label ?? `${name}${type === 'Exact' ? ':' : ' ~'} ${value}`,
+    ),
     ...queryParams.map(({ type, name, value }) => `?${name}${type === 'Exact' ? '=' : ' ~ '}${value}`),
     ...(cookie === undefined ? [] : [`cookie ${cookie}`]),
+    ...(isDrawn ? [`a chance of 1 in ${shareParts}`] : []),
   ].join(', ');
 }
 

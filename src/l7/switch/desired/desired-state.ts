@@ -64,6 +64,7 @@ export function describeListener(
     socket,
     formerSocket,
     isDirect,
+    proxySenders,
   }: RoutedPort,
   needs: Pick<Listener, 'wildcardLabels' | 'streamTenants'>,
 ): Listener {
@@ -77,6 +78,7 @@ export function describeListener(
     ...(certificates && { formerSocket }),
     maxConnections,
     ...(isDirect && { isDirect }),
+    ...(proxySenders && { proxySenders }),
     trustedProxies: trustedProxies.map(formatCidr),
     ...needs,
   };

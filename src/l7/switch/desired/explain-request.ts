@@ -14,6 +14,7 @@ import { listOutcomes, type HostTable } from '../routes/route-table.ts';
 import type { NamedShare } from './backends.ts';
 import { describeCondition, describeShares, isGuard } from './describe-routes.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
+import { explainDetails, type ExplainedDetails } from './explain-details.ts';
 import { explainTarget, type ExplainedTarget } from './explain-filters.ts';
 
 export interface RouteQuestion extends SampleRequest {
@@ -31,7 +32,7 @@ export interface RouteExplanation {
   /** The rules that come first, each with the conditions that the request fails. */
   readonly skipped: readonly ExplainedRule[];
   /** The rule that gets the request, with the conditions that it meets. */
-  readonly match?: ExplainedRule & ExplainedTarget & { readonly backends: string };
+  readonly match?: ExplainedRule & ExplainedTarget & ExplainedDetails & { readonly backends: string };
   /** What happens instead. */
   readonly refusal?: string;
 }
@@ -168,7 +169,11 @@ function describeMatch(
   outcome: readonly NamedShare[],
   condition?: Condition,
 ): NonNullable<RuleExplanation['match']> {
-  return { ...describeRule(outcome, condition), backends: describeShares(outcome) };
+  return {
+    ...describeRule(outcome, condition),
+    backends: describeShares(outcome),
+    ...explainDetails(outcome),
+  };
 }
 
 /** If the backends of a rule have filters of their own, each result is named with its backend. */

@@ -1,6 +1,7 @@
 import { apiGroup, defaultCookieName, objectRefOf, type BalancingPolicyResource } from '#api';
-import { objectKey } from '#base';
+import { objectKey, type Cidr } from '#base';
 import type { GatewayClassRecord, GatewayRecord } from '#cluster';
+import { rejectProxySenders, type Surroundings } from '#gateway';
 import { requestFields } from '#gateway/pure';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 
@@ -27,6 +28,17 @@ export function requestPolicyOf(
     cookieKey: uid.replaceAll('.', '_'),
     spec: Object.fromEntries(fields),
   };
+}
+
+/** Returns the senders of the PROXY protocol in a policy, or undefined if it has none or they are rejected. */
+export function findProxySenders(
+  policy: RequestPolicy | undefined,
+  surroundings: Surroundings,
+): readonly Cidr[] | undefined {
+  const senders = policy?.spec.requests?.proxyProtocolFrom ?? [];
+  return senders.length === 0 || rejectProxySenders(senders, surroundings) !== undefined
+    ? undefined
+    : senders;
 }
 
 /**

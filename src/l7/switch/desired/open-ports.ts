@@ -119,7 +119,13 @@ export function openPorts(
     });
     const policies = listeners.map(({ policy }) => policy);
     const isDirect = listeners.every(({ gateway }) => world.keepsClients?.(gateway));
-    const settings = { ...applyPolicies(port, policies), ...(isDirect && { isDirect }) };
+    // The Gateways of a port have equal lists.
+    const proxySenders = listeners[0] && world.proxySendersOf(listeners[0].gateway);
+    const settings = {
+      ...applyPolicies(port, policies),
+      ...(isDirect && { isDirect }),
+      ...(proxySenders && { proxySenders }),
+    };
     return { listeners, frontends: layOutPort(settings, listeners) };
   });
   return {

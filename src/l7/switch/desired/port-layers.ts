@@ -12,7 +12,10 @@ export type Matches = readonly RouteMatch<readonly WeighedBackend[]>[];
 export type ListenerMode = 'HTTP' | 'HTTPS' | 'Terminate' | 'Passthrough';
 
 /** An HAProxy frontend for the requests or connections of a port. */
-export interface RoutedPort extends Pick<Listener, 'by' | 'socket' | 'formerSocket' | 'isDirect'> {
+export interface RoutedPort extends Pick<
+  Listener,
+  'by' | 'socket' | 'formerSocket' | 'isDirect' | 'proxySenders'
+> {
   /** The display name. */
   readonly name: string;
   readonly port: number;
@@ -49,7 +52,7 @@ export interface PortListener {
 
 type OpenPort = Pick<
   RoutedPort,
-  'name' | 'port' | 'binds' | 'isDirect' | 'maxConnections' | 'trustedProxies' | 'drainMs'
+  'name' | 'port' | 'binds' | 'isDirect' | 'proxySenders' | 'maxConnections' | 'trustedProxies' | 'drainMs'
 >;
 
 /**

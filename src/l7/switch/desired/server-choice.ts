@@ -44,6 +44,9 @@ export class ServerChoice {
   readonly #caches = new Caches();
   readonly #checks = new Map<string, BackendCheck>();
 
+  /** The real servers that passed their check in the last `choose`. */
+  healthy: readonly string[] = [];
+
   constructor(options: ServerChoiceOptions) {
     this.#options = options;
   }
@@ -61,6 +64,7 @@ export class ServerChoice {
   ): readonly string[] {
     const all = socketsOf(group);
     const up = this.#healthy(group);
+    this.healthy = up;
     if (sorry !== undefined) {
       const standby = this.#healthy(sorry);
       const isUsed = (socket: string) => this.#options.isServed(socket);

@@ -165,6 +165,9 @@ class ServerFinder {
           ? weights
           : { ...weights, ...Object.fromEntries(kept.map((server) => [server, 0])) },
       isDrained: endpoints.state !== undefined,
+      isReady: this.#choice.healthy.some(
+        (one) => chosen.includes(one) && bySocket.get(one)?.isLastResort !== true,
+      ),
       leaving,
       isHttp2,
       needsHttp1WebSockets: isHttp2 && !this.#hasHttp2WebSockets(endpoints.name),

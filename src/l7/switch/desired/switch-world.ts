@@ -1,4 +1,5 @@
 import type { BalancingPolicyResource, Certificate, ObjectRef, Passwords } from '#api';
+import type { Cidr } from '#base';
 import type { GatewayClassRecord, GatewayRecord, HttpRoute, PodResources, Quotas, TlsRoute } from '#cluster';
 import type { Backend, BackendWorld, CertificateRights, ProblemOfCaCertificates } from '#gateway';
 import type { ServerAddress, WrittenCheck } from './server-choice.ts';
@@ -11,6 +12,8 @@ export interface SwitchWorld
   readonly hasSourceNat?: boolean;
   /** Whether a Gateway has asked for that, in the way that fits its address. @default none has */
   readonly keepsClients?: (gateway: GatewayRecord) => boolean;
+  /** The result of `findProxySenders`. */
+  proxySendersOf(gateway: GatewayRecord): readonly Cidr[] | undefined;
   /** The Gateways whose routes count towards the quotas even if they have no port. */
   readonly gateways?: readonly GatewayRecord[];
   /** @default defaultQuotas */
@@ -69,4 +72,6 @@ export interface Endpoint extends ServerAddress {
   readonly resources?: PodResources | undefined;
   /** It is draining while others serve, so only clients with its cookie reach it. */
   readonly isLeaving?: boolean;
+  /** It is terminating or drained, and serves only if no other does. */
+  readonly isLastResort?: boolean;
 }

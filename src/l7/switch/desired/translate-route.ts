@@ -1,3 +1,4 @@
+import type { Canary, HttpRouteRule } from '#api';
 import { compareText } from '#base';
 import type { GatewayListener } from '#cluster';
 import {
@@ -22,6 +23,7 @@ import {
   type UnusableBackend,
   type WeighedBackend,
 } from './backends.ts';
+import { splitForCanary } from './canary-split.ts';
 import { anyConnection, type Matches } from './port-layers.ts';
 import type { SwitchWorld } from './switch-world.ts';
 
@@ -42,10 +44,6 @@ const maxMatches = 64;
 
 /** Returns the matches of a route at one listener. */
 export function translateRoute(route: ServedRoute, context: RouteContext): Matches {
-  return listMatches(route, context).flatMap(keepSessions);
-}
-
-function listMatches(route: ServedRoute, context: RouteContext): Matches {
   if (!('hostnames' in route)) return [];
   const { listener, policy, world, isBehindNat, serversOf } = context;
   const allowList = route.sourceRanges && { cidrs: route.sourceRanges.cidrs, isBehindNat };
@@ -53,13 +51,14 @@ function listMatches(route: ServedRoute, context: RouteContext): Matches {
   const hosts = commonHostnames(listener.hostname, route.hostnames);
   const { kind, namespace, name, createdAt } = route;
   const ingress = isOfIngress(route) ? route.ingress : undefined;
+  const denyList = ingress?.deniedRanges;
   // This sorts after every time, and so a default backend after every rule.
   const creationTimestamp = ingress?.isFallback === true ? `ultimately ${createdAt}` : createdAt;
   const origin = { metadata: { namespace, name, creationTimestamp } };
   const object = { kind: writtenKindOf(route), namespace, name };
   if (route.kind === 'TLSRoute' || context.keepsTls) {
     const backends = findBackends(route, world);
-    const shares = weighConnections(route.backendRefs, { policy, allowList }, (index) =>
+    const shares = weighConnections(route.backendRefs, { policy, allowList, denyList }, (index) =>
       serversOf(backends[index]),
     );
     const outcome = withRule(shares, object, 0);
@@ -77,7 +76,10 @@ function listMatches(route: ServedRoute, context: RouteContext): Matches {
       rule,
       backendRefs,
       authRefs = [],
-    } = record.kind === 'supported' ? record : { rule: record.closed, backendRefs: [], authRefs: [] };
+      canary,
+    } = record.kind === 'supported'
+      ? record
+      : { rule: record.closed, backendRefs: [], authRefs: [], canary: undefined };
     if (rule === undefined) return [];
     const backends = findBackends({ kind, namespace, backendRefs }, world);
     const authServers = findBackends({ kind, namespace, backendRefs: authRefs }, world).map((backend) =>
@@ -87,31 +89,69 @@ function listMatches(route: ServedRoute, context: RouteContext): Matches {
     const passwords = typeof users === 'string' ? undefined : users;
     const { isProtected } = record;
     const isGuard = isProtected === true || (backendRefs.length === 0 && !isRedirect(rule));
+    const marks = marksOf(rule, canary);
     return rule.matches.flatMap((match, matchIndex) => {
       // The further matches of an Ingress's rule are other spellings of the first.
       const [written = match] = ingress ? rule.matches : [];
       const prefix = written.path.type === 'PathPrefix' ? prefixOf(written) : '';
       const isGrpc = kind === 'GRPCRoute';
-      const ofRule = { prefix, port, scheme, policy, isGrpc, allowList, authServers, passwords } as const;
-      const shares = weighBackends(rule, ofRule, (index) => serversOf(backends[index]));
-      const named = withRule(shares, object, ingress?.rule ?? ruleIndex, isGuard);
-      const outcome = isUntimed(rule.timeouts)
-        ? named.map((share) => ({ ...share, isUntimed: true }))
-        : named;
+      const ofRule = {
+        prefix,
+        port,
+        scheme,
+        policy,
+        isGrpc,
+        allowList,
+        denyList,
+        authServers,
+        passwords,
+      } as const;
+      const weigh = (weights = rule.backendRefs): readonly WeighedBackend[] => {
+        const shares = weighBackends({ ...rule, backendRefs: weights }, ofRule, (index) =>
+          serversOf(backends[index]),
+        );
+        const named = withRule(shares, object, ingress?.rule ?? ruleIndex, isGuard);
+        return marks ? named.map((share) => ({ ...share, ...marks })) : named;
+      };
+      const variants = canary
+        ? splitForCanary(canary, isReady(serversOf(backends[1])), weigh)
+        : [{ outcome: weigh() }];
       const order = ruleIndex * maxMatches + matchIndex;
       // An Ingress has all requests for its paths, whatever the protocol of its servers.
       const own = ingress ? {} : { isGrpc };
-      return hosts.map((host) => ({ ...ofRoute, ...own, host, match, order, outcome, isProtected }));
+      return hosts.flatMap((host) =>
+        keepSessions(
+          variants.map((one) => ({ ...ofRoute, ...own, ...one, host, match, order, isProtected })),
+        ),
+      );
     });
   });
 }
 
+/** Returns what all shares of a rule have beside their backends, if anything. */
+function marksOf(
+  { timeouts, actions }: HttpRouteRule,
+  canary: Canary | undefined,
+): Pick<WeighedBackend, 'isUntimed' | 'details'> | undefined {
+  if (isUntimed(timeouts)) return { isUntimed: true };
+  return (canary ?? actions?.rateLimit ?? actions?.maxBodyBytes)
+    ? { details: { ...actions, canary } }
+    : undefined;
+}
+
+function isReady(servers: FoundServers | UnusableBackend): boolean {
+  return typeof servers === 'object' && servers.isReady && !servers.isDrained;
+}
+
 /**
- * If a match has several backends, a client with the cookie of one stays there. The cookie matches come first, because
- * they are more specific.
+ * If a match has several backends, a client with the cookie of one stays there. The cookie matches come first, as in
+ * ingress-nginx also before the tests of a canary.
+ * @param variants those of one match, which is the last
  */
-function keepSessions(match: Matches[number]): Matches {
-  if (match.outcome.filter(({ backend }) => backend.authorizer === undefined).length < 2) return [match];
+function keepSessions(variants: Matches): Matches {
+  const match = variants.at(-1);
+  if (!match || match.outcome.filter(({ backend }) => backend.authorizer === undefined).length < 2)
+    return variants;
   const sessions = match.outcome.flatMap((share) =>
     share.backend.cookie === undefined
       ? []
@@ -124,7 +164,7 @@ function keepSessions(match: Matches[number]): Matches {
         ],
   );
   // The order must not depend on weights, because a change of the conditions needs a reload.
-  return [...sessions.toSorted((a, b) => compareText(a.cookie, b.cookie)), match];
+  return [...sessions.toSorted((a, b) => compareText(a.cookie, b.cookie)), ...variants];
 }
 
 /**

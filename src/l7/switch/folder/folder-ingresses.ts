@@ -19,11 +19,10 @@ export interface FolderIngress {
 }
 
 /** Leaves out the Ingresses of other controllers. */
-export function listIngresses({
-  ingresses,
-  ingressClasses,
-  gateways,
-}: GroupedResources): readonly FolderIngress[] {
+export function listIngresses(
+  { ingresses, ingressClasses, gateways }: GroupedResources,
+  snatRemedyOf: (gateway: string) => string | undefined,
+): readonly FolderIngress[] {
   const classes = ingressClasses.map((one) => parseIngressClass({ ...one, metadata: { ...one.metadata } }));
   const keys = new Set(gateways.map(({ metadata }) => objectKey(metadata)));
   return ingresses.flatMap((resource) => {
@@ -42,7 +41,8 @@ export function listIngresses({
         'error',
         `The parameters of IngressClass ${found.name} name no Gateway of this folder; give them the apiGroup, kind, namespace and name of one.`,
       );
-    const { routes, problems, ofAnnotations } = translateIngress(ingress, found.gateway, found.permissions);
+    const context = { ...found.permissions, snatRemedy: snatRemedyOf(found.gateway) };
+    const { routes, problems, ofAnnotations } = translateIngress(ingress, found.gateway, context);
     return {
       resource,
       routes,

@@ -30,8 +30,12 @@ export function findIngressProblems(
     }),
   );
   return ingresses.flatMap(({ resource, routes, problems }) => {
-    const { problems: ofGateway = [], secrets = [] } = reports.get(objectKey(resource.metadata)) ?? {};
-    const ofBackends = routes
+    const {
+      problems: ofGateway = [],
+      secrets = [],
+      canaries,
+    } = reports.get(objectKey(resource.metadata)) ?? {};
+    const ofBackends = (canaries ?? routes)
       .flatMap((route) => findBackends(route, world))
       .flatMap((backend) =>
         checkBackend(backend, world).map((problem) => ({

@@ -56,6 +56,7 @@ export class FolderRecords {
   readonly ingressBackends: ReadonlyMap<string, readonly BackendRef[]>;
   /** By the key of their implicit Gateway. */
   readonly #virtualServices: ReadonlyMap<string, VirtualServiceResource>;
+  readonly #byNamespace: ReadonlyMap<string, readonly VirtualServiceResource[]>;
   readonly #implicitGateways = new Map<string, GatewayRecord>();
   readonly #realServers: Map<string, RealServerResource>;
   readonly #externalServices: ReadonlyMap<string, ServicePortsRecord>;
@@ -97,9 +98,10 @@ export class FolderRecords {
         one,
       ]),
     );
+    this.#byNamespace = Map.groupBy(resources.virtualServices, ({ metadata }) => metadata.namespace);
     this.#realServers = new Map(resources.realServers.map((one) => [objectKey(one.metadata), one]));
     this.#externalServices = byKey(resources.externalServices.map(asObject).map(parseServicePorts));
-    this.ingresses = listIngresses(resources);
+    this.ingresses = listIngresses(resources, (key) => this.snatRemedyOf(key));
     this.ingressBackends = Map.groupBy(
       this.listIngressRoutes().flatMap(({ backendRefs }) => backendRefs),
       objectKey,
@@ -134,6 +136,27 @@ export class FolderRecords {
     const gateway = this.#implicitGateways.get(key) ?? implicitGateway(virtualService);
     this.#implicitGateways.set(key, gateway);
     return gateway;
+  }
+
+  /** Finds the VirtualServices with an address of the Gateway or, if it lists none, the one with the Gateway's name. */
+  virtualServicesOf(gateway: GatewayRecord): readonly VirtualServiceResource[] {
+    const all = this.#byNamespace.get(gateway.namespace) ?? [];
+    const desired = new Set<string | undefined>(gateway.addresses.map(({ value }) => value));
+    if (desired.size > 0) return all.filter(({ spec }) => spec.addresses?.some(({ ip }) => desired.has(ip)));
+    const name = virtualServiceOf(gateway) ?? gateway.name;
+    return all.filter(({ metadata }) => metadata.name === name);
+  }
+
+  /** Returns undefined if the L7 switch sees the clients of a Gateway, and otherwise how it can. */
+  snatRemedyOf(key: string): string | undefined {
+    const gateway = this.parent(key);
+    if (gateway === undefined) return undefined;
+    const hiding = this.virtualServicesOf(gateway).find(
+      (one) =>
+        one.spec.forwarding.sourceNAT === true &&
+        listSwitchablePorts(one).some(({ port }) => gateway.listeners.some((own) => own.port === port)),
+    );
+    return hiding && `use DR, TUN or NAT without sourceNAT in VirtualService ${objectKey(hiding.metadata)}`;
   }
 
   service(key: string): ServicePortsRecord | undefined {

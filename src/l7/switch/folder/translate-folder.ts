@@ -11,6 +11,7 @@ import { findGatewayProblems, openListeners } from './gateway-problems.ts';
 import type { FolderWorld } from './folder-world.ts';
 import { findIngressProblems } from './ingress-problems.ts';
 import { findPolicyProblems } from './policy-problems.ts';
+import { checkProxySenders } from './proxy-senders.ts';
 import { byName, FolderRecords, type Route } from './records.ts';
 import {
   findBackendProblems,
@@ -53,6 +54,7 @@ export class FolderTranslation {
   readonly #translation: Translation;
   /** The problems of the ports of Gateways that are bound by address, and of those that are bound by name. */
   readonly #portProblems: Readonly<Record<'byAddress' | 'byName', readonly Rejection[]>>;
+  readonly #rejectedSenders: readonly Rejection[];
   /** Only routes that have some. */
   readonly #routeProblems = new Map<Route, RouteProblems>();
   #input: FolderInput;
@@ -61,7 +63,12 @@ export class FolderTranslation {
   constructor(input: FolderInput) {
     const records = new FolderRecords(input);
     const { labelsOf } = records;
-    const ports = new VirtualPorts(input, input);
+    const sendersOf = checkProxySenders(input, records);
+    const proxySendersOf: SwitchWorld['proxySendersOf'] = (gateway) => sendersOf(gateway).accepted;
+    const ports = new VirtualPorts(input, input, {
+      proxySendersOf,
+      virtualServicesOf: (gateway) => records.virtualServicesOf(gateway),
+    });
     const gateways = [...records.gateways.values()];
     const routes = records.listRoutes();
     this.#input = input;
@@ -73,9 +80,11 @@ export class FolderTranslation {
     const ofParents = new Map(routes.map((route) => [route, this.#parents.count(route, 1)]));
     this.#parents.commit();
     this.#portProblems = { byAddress, byName: openListeners(gateways.filter(isBoundByName), ports) };
+    this.#rejectedSenders = gateways.flatMap((gateway) => sendersOf(gateway).rejections ?? []);
     this.#world = makeWorld(input, records, {
       ports: ports.list(),
       labelsOf,
+      proxySendersOf,
       routes: [...routes, ...records.listIngressRoutes()],
     });
     this.#translation = new Translation(this.#world, factsOf(input));
@@ -96,6 +105,7 @@ export class FolderTranslation {
       ...ofRoutes.flatMap(({ filters }) => filters),
       ...findIngressProblems(world, factsOf(input)),
       ...findPolicyProblems(world),
+      ...this.#rejectedSenders,
       ...desired.refusals,
     ];
     // A route or a policy with several listeners has the same problem at each.
@@ -192,8 +202,9 @@ function makeWorld(
   {
     ports,
     labelsOf,
+    proxySendersOf,
     routes: all,
-  }: Pick<SwitchWorld, 'ports' | 'labelsOf'> & { readonly routes: readonly Route[] },
+  }: Pick<SwitchWorld, 'ports' | 'labelsOf' | 'proxySendersOf'> & { readonly routes: readonly Route[] },
 ): FolderWorld {
   const byKey = <Resource extends { readonly metadata: Parameters<typeof objectKey>[0] }>(
     list: readonly Resource[],
@@ -220,6 +231,7 @@ function makeWorld(
     records,
     ports,
     labelsOf,
+    proxySendersOf,
     refusalOf,
     // The limits protect the tenants of a cluster from each other, and a folder has one owner.
     isUnlimited: true,

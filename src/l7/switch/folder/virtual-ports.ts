@@ -4,15 +4,15 @@ import {
   type VirtualPort,
   type VirtualServiceResource,
 } from '#api';
-import { compareText, isEqualJson, objectKey, type IpAddress } from '#base';
+import { compareText, formatCidr, isEqualJson, objectKey, type IpAddress } from '#base';
 import type { GatewayListener, GatewayRecord } from '#cluster';
 import { validationOf } from '#gateway';
 import type { GroupedResources } from '#manifests';
 import { joinPorts, staticPorts } from '#plan';
 import { formatSocket } from '../desired/server-choice.ts';
-import type { BoundPort } from '../desired/switch-world.ts';
+import type { BoundPort, SwitchWorld } from '../desired/switch-world.ts';
 import type { RouteObjectProblem } from './folder-world.ts';
-import { listSwitchablePorts, virtualServiceOf } from './records.ts';
+import { listSwitchablePorts, virtualServiceOf, type FolderRecords } from './records.ts';
 
 export interface HostPorts {
   /** Undefined if the host is unknown, in which case any RealServer may be on it. */
@@ -20,6 +20,8 @@ export interface HostPorts {
   /** Where other programs of this host listen, as `198.51.100.1:8080`. @default nowhere */
   readonly takenPorts?: ReadonlySet<string> | undefined;
 }
+
+type GatewayFacts = Pick<FolderRecords, 'virtualServicesOf'> & Pick<SwitchWorld, 'proxySendersOf'>;
 
 interface OpenPort extends BoundPort {
   readonly listeners: (GatewayListener & { readonly gateway: GatewayRecord })[];
@@ -31,16 +33,15 @@ interface OpenPort extends BoundPort {
  */
 export class VirtualPorts {
   readonly #host: HostPorts;
-  /** By namespace. */
-  readonly #virtualServices: ReadonlyMap<string, readonly VirtualServiceResource[]>;
+  readonly #gateways: GatewayFacts;
   readonly #realServers: ReadonlyMap<string | undefined, readonly RealServerResource[]>;
   readonly #ports = new Map<string, OpenPort>();
   /** The key of the port that holds each socket. */
   readonly #holders = new Map<string, string>();
 
-  constructor({ virtualServices, realServers }: GroupedResources, host: HostPorts) {
+  constructor({ realServers }: GroupedResources, host: HostPorts, gateways: GatewayFacts) {
     this.#host = host;
-    this.#virtualServices = Map.groupBy(virtualServices, ({ metadata }) => metadata.namespace);
+    this.#gateways = gateways;
     this.#realServers = Map.groupBy(realServers, virtualServiceKeyOf);
   }
 
@@ -51,35 +52,34 @@ export class VirtualPorts {
 
   /** The first listener of a port decides whether the port uses TLS, and the first to claim a hostname keeps it. */
   add(gateway: GatewayRecord, listener: GatewayListener): readonly RouteObjectProblem[] {
-    const found = this.#findVirtualServices(gateway, listener.port);
+    const found = this.#gateways.virtualServicesOf(gateway).flatMap((one) =>
+      listSwitchablePorts(one)
+        .filter(({ port }) => port === listener.port)
+        .map((own) => [one, own] as const),
+    );
     if (found.length === 0) return [noVirtualService(gateway, listener.port)];
     return found.flatMap(([virtualService, virtualPort]) => {
       const port = this.#open(virtualService, virtualPort);
       if ('reason' in port) return port;
       if (port.listeners.some((one) => one.gateway === gateway && one.name === listener.name)) return [];
-      const conflict = findConflict(port, gateway, listener);
+      const conflict = findConflict(port, gateway, listener) ?? this.#compareSenders(port, gateway);
       if (conflict === undefined) port.listeners.push({ ...listener, gateway });
       return conflict ?? [];
     });
   }
 
-  /** Finds the VirtualServices with an address of the Gateway or, if it lists none, the one with the Gateway's name. */
-  #findVirtualServices(
+  /** The PROXY header comes before anything that tells the Gateways of a port apart. */
+  #compareSenders(
+    { port, listeners: [first] }: OpenPort,
     gateway: GatewayRecord,
-    port: number,
-  ): readonly (readonly [VirtualServiceResource, VirtualPort])[] {
-    const all = this.#virtualServices.get(gateway.namespace) ?? [];
-    const withPort = (list: readonly VirtualServiceResource[]) =>
-      list.flatMap((one) =>
-        listSwitchablePorts(one)
-          .filter((own) => own.port === port)
-          .map((own) => [one, own] as const),
-      );
-    const desired = new Set<string | undefined>(gateway.addresses.map(({ value }) => value));
-    if (desired.size > 0)
-      return withPort(all.filter(({ spec }) => spec.addresses?.some(({ ip }) => desired.has(ip))));
-    const name = virtualServiceOf(gateway) ?? gateway.name;
-    return withPort(all.filter(({ metadata }) => metadata.name === name));
+  ): RouteObjectProblem | undefined {
+    if (first === undefined) return undefined;
+    const [theirs, own] = [first.gateway, gateway].map((one) =>
+      this.#gateways.proxySendersOf(one)?.map(formatCidr).toSorted(),
+    );
+    if (isEqualJson(theirs, own)) return undefined;
+    const message = `Gateway ${objectKey(first.gateway)} has port ${port} with other senders of the PROXY protocol; give both the same requests.proxyProtocolFrom, or use another port.`;
+    return { reason: 'ProtocolConflict', path: ['port'], message };
   }
 
   #open(virtualService: VirtualServiceResource, virtualPort: VirtualPort): OpenPort | RouteObjectProblem {

@@ -1,5 +1,6 @@
 import { inParts, tryParseNumber } from '#base';
 import { stored } from '#runtime';
+import { refusalTable } from '../configuration/request-limits.ts';
 import { sendCommand } from './command-socket.ts';
 
 /** What HAProxy has counted since its last reload. */
@@ -97,6 +98,24 @@ const read: ReadonlySet<string> = new Set(['pxname', 'svname', ...numbers]);
 export async function readCounters(socket: string): Promise<Counters> {
   // Servers are omitted, because thousands of backends would yield hundreds of thousands of numbers.
   return parseCounters(await sendCommand(socket, 'show stat -1 3 -1'));
+}
+
+/**
+ * Reads how many requests the limits of each rule have refused.
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE
+ */
+export async function readRefusals(
+  socket: string,
+): Promise<readonly { readonly tag: string; readonly limit: string; readonly requests: number }[]> {
+  const table = await sendCommand(socket, `show table ${refusalTable}`);
+  return Array.from(
+    table.matchAll(/ key=(\S+)\/(\w+) .* gpc0=(\d+)/g),
+    ([, tag = '', limit = '', count]) => ({
+      tag,
+      limit,
+      requests: Number(count),
+    }),
+  );
 }
 
 /**

@@ -75,14 +75,15 @@ export function findUnmet(condition: Condition, request: SampleRequest): Require
       (test) => !isMatch(test, firstValueOf(test.name, request.query)),
     ),
     cookie: cookies.includes(condition.cookie) ? undefined : condition.cookie,
+    isDrawn: condition.isDrawn,
   };
 }
 
-function isMatch({ type, value }: Omit<ValueMatch, 'name'>, text: string | undefined): boolean {
+function isMatch({ type, value, isOpenEnded }: Omit<ValueMatch, 'name'>, text: string | undefined): boolean {
   if (text === undefined) return false;
   return type === 'Exact'
     ? Buffer.from(value).toString('latin1') === text
-    : new RegExp(compilePattern(value).source).test(text);
+    : new RegExp(compilePattern(value)[isOpenEnded ? 'openSource' : 'source']).test(text);
 }
 
 /** Returns undefined if the parameter is absent, or its value cannot be decoded. */

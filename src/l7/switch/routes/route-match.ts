@@ -1,4 +1,4 @@
-import type { HttpRouteMatch, HttpRouteResource } from '#api';
+import type { HeaderTest, HttpRouteMatch, HttpRouteResource } from '#api';
 import { compareText } from '#base';
 import type { ServedRoute } from '#gateway';
 import { prefixOf } from '#gateway/pure';
@@ -13,6 +13,8 @@ export interface RouteMatch<Outcome> {
   readonly source?: ServedRoute;
   /** Only requests with this cookie match. */
   readonly cookie?: string | undefined;
+  /** A further condition that, like the cookie, does not change the precedence of the match. */
+  readonly variant?: Pick<Condition, 'headers' | 'isDrawn'>;
   /** Whether the match belongs to a GRPCRoute. */
   readonly isGrpc?: boolean;
   /** Whether its route leaves no request for this hostname to a wider one. */
@@ -39,13 +41,11 @@ export interface Condition {
   readonly cookie?: string | undefined;
   /** Whether the request must have the content type of gRPC. */
   readonly isGrpc?: boolean;
+  /** Set if only one in `shareParts` requests matches, at random. */
+  readonly isDrawn?: true | undefined;
 }
 
-export interface ValueMatch {
-  readonly type: 'Exact' | 'RegularExpression';
-  readonly name: string;
-  readonly value: string;
-}
+export type ValueMatch = HeaderTest;
 
 /** If a match lists a name twice, the Gateway API counts only the first. */
 export function conditionOf({ path, call, method, headers, queryParams }: HttpRouteMatch): Condition {

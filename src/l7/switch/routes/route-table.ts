@@ -171,8 +171,9 @@ function decideInOrder<Outcome>(ordered: readonly RouteMatch<Outcome>[]): Decisi
   const conditional: { condition: Condition; outcome: Outcome }[] = [];
   // Where both kinds of route match, a GRPCRoute leaves all but gRPC calls to the HTTPRoutes.
   const hasHttp = ordered.some(({ isGrpc }) => isGrpc !== true);
-  for (const [index, { match, cookie, isGrpc = false, outcome }] of ordered.entries()) {
-    const condition = { ...conditionOf(match), cookie, isGrpc: isGrpc && hasHttp };
+  for (const [index, { match, cookie, variant, isGrpc = false, outcome }] of ordered.entries()) {
+    const own = { ...conditionOf(match), cookie, isGrpc: isGrpc && hasHttp };
+    const condition = variant ? { ...own, ...variant, headers: [...own.headers, ...variant.headers] } : own;
     if (isAlwaysTrue(condition))
       return { conditional, otherwise: outcome, ...caseOf(ordered.slice(0, index + 1)) };
     conditional.push({ condition, outcome });

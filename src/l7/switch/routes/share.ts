@@ -22,3 +22,18 @@ export function divideParts(weights: readonly number[]): readonly number[] {
   }
   return parts;
 }
+
+/**
+ * Divides a fraction that is too fine for one split. The split `drawn` is for one in 100 requests, and `usual` for the
+ * others, which together give steps of 1 in 10,000. Only 0 and 1 become none and all.
+ * @returns the parts of each split that the fraction gets
+ */
+export function divideFinely(fraction: number): Readonly<Record<'drawn' | 'usual', number>> {
+  const all = shareParts ** 2;
+  const steps = Math.min(
+    Math.max(Math.round(fraction * all), Math.ceil(fraction)),
+    all - Math.ceil(1 - fraction),
+  );
+  const usual = Math.min(Math.floor(steps / (shareParts - 1)), shareParts);
+  return { drawn: steps - usual * (shareParts - 1), usual };
+}

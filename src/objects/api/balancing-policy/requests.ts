@@ -64,6 +64,13 @@ export const requestsSchema = fields({
         'X-Forwarded-* and X-Real-IP headers, and discards those of all other clients. Redirects keep the scheme ' +
         'and port that they report. Default: none.',
     ),
+  proxyProtocolFrom: set(cidr(), 0, 64)
+    .optional()
+    .describe(
+      'CIDRs of TCP proxies in front of the Gateway that report their clients by the PROXY protocol, version 1 or ' +
+        '2. They must send it, and nobody else may. It needs a Gateway without SNAT, and must not cover a director, ' +
+        'a node or the pod network. Default: none.',
+    ),
 });
 
 export type RequestsSpec = Immutable<ReturnType<typeof requestsSchema.parse>>;

@@ -1,4 +1,5 @@
 /** What the internal rules of the L7 switch can say beyond an HTTPRoute. No user writes these fields. */
+import type { Cidr } from '#base';
 
 export interface MatchPlacement {
   /** The matches of the Ingresses of one host are tried by descending rank, whatever their types. */
@@ -25,6 +26,49 @@ export interface IngressActions {
   readonly responseHeaders?: readonly ResponseHeader[];
   /** Whether its backend has the session cookie, even if the Gateway's policy asks for none. */
   readonly isSticky?: boolean;
+  readonly maxBodyBytes?: number;
+  readonly rateLimit?: RateLimit;
+}
+
+/** Each client has one leaky bucket for each rate, and a request must fit into all of them. */
+export interface RateLimit {
+  /** The Ingress whose rules share the buckets, as `namespace/name`. */
+  readonly ingress: string;
+  readonly rates: readonly RequestRate[];
+  readonly exempt: readonly Cidr[];
+}
+
+export interface RequestRate {
+  readonly requests: number;
+  readonly per: 'second' | 'minute';
+  /** By how many requests a client may be ahead of the rate. */
+  readonly burst: number;
+}
+
+/** Which requests of a rule go to its second backend. */
+export interface Canary {
+  /** The canary Ingress, as `namespace/name`. */
+  readonly ingress: string;
+  /** The first one that a request passes decides. */
+  readonly tests: readonly CanaryTest[];
+  /** The canary gets `weight` of `total` other requests. */
+  readonly weight: number;
+  readonly total: number;
+}
+
+export interface CanaryTest {
+  readonly header: HeaderTest;
+  readonly isForCanary: boolean;
+}
+
+export interface HeaderTest {
+  readonly type: 'Exact' | 'RegularExpression';
+  readonly name: string;
+  readonly value: string;
+  /** Whether the regular expression needs to match only the beginning of the header. */
+  readonly isOpenEnded?: boolean;
+  /** What users read instead of a generated expression. */
+  readonly label?: string;
 }
 
 export interface ResponseHeader {

@@ -5,6 +5,8 @@ import { anyByte, parsePattern, PatternError, type ByteSet, type PatternNode } f
 export interface RoutePattern {
   /** The pattern for PCRE2 and JavaScript. It is generated, and has no quotes, spaces or other text of a user. */
   readonly source: string;
+  /** The same for a match of only the beginning of a value. */
+  readonly openSource: string;
   /** The most steps that one byte of a value can cost. */
   readonly cost: number;
   /** The whole path segments with which every match begins, without a trailing slash. */
@@ -48,7 +50,8 @@ function tryCompile(pattern: string): RoutePattern | PatternError {
   let result: RoutePattern | PatternError;
   try {
     const node = parsePattern(pattern);
-    result = { cost: measurePattern(node), source: `^${format(node)}${end}`, pathPrefix: pathPrefixOf(node) };
+    const [cost, openSource] = [measurePattern(node), `^${format(node)}`];
+    result = { cost, source: openSource + end, openSource, pathPrefix: pathPrefixOf(node) };
   } catch (error) {
     if (!(error instanceof PatternError)) throw error;
     result = error;

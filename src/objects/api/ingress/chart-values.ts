@@ -20,6 +20,8 @@ const schema = lenientFields({
     loginServices: list(reference, 0, 10_000).nullish(),
     allowSharedHosts: flag().nullish(),
     allowUnverifiedBackends: flag().nullish(),
+    enforceLimits: flag().nullish(),
+    serveCanaries: flag().nullish(),
   }).nullish(),
   switch: lenientFields({
     certificateNamespaces: list(name, 0, 10_000).nullish(),

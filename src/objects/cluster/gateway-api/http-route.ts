@@ -3,10 +3,11 @@ import {
   listClosedMatches,
   listExternalAuth,
   parseRouteRule,
+  type Canary,
   type HttpRouteMatch,
   type HttpRouteRule,
 } from '#api';
-import type { Problem } from '#base';
+import type { Cidr, Problem } from '#base';
 import type { KubeObject } from '#kube';
 import { parseBackendRef, parseGatewayRoute, type BackendRef, type GatewayRoute } from './gateway-route.ts';
 import { fieldsOf, listOf, textsOf, type Fields } from '../read-fields.ts';
@@ -50,6 +51,16 @@ export interface IngressOrigin {
   readonly passthrough?: BackendRef | undefined;
   /** Those that depend on the other Ingresses of its host. */
   readonly problems?: readonly Problem[];
+  /** The clients that get 403. */
+  readonly deniedRanges?: readonly Cidr[] | undefined;
+  /** Those of its Ingress, to which a canary's are compared. */
+  readonly annotations?: Readonly<Record<string, string>>;
+  /** Set for a canary Ingress. Its route has no rules and no listeners, and only adds backends to other rules. */
+  readonly canary?: Canary & { readonly paths: readonly CanaryPath[] };
+}
+
+export interface CanaryPath extends Pick<WrittenPath, 'path' | 'pathType'> {
+  readonly backend: BackendRef;
 }
 
 /** A path of an Ingress. Its rules for HTTP and HTTPS share this object. */
@@ -78,6 +89,7 @@ export type HttpRouteRuleRecord = {
       readonly backendRefs: readonly BackendRef[];
       /** The servers of its ExternalAuth filters, in the order of `listExternalAuth`. @default none */
       readonly authRefs?: readonly BackendRef[];
+      readonly canary?: Canary;
     }
   | {
       readonly kind: 'unsupported';

@@ -23,6 +23,9 @@ export interface IngressPermissions {
   readonly allowsUnverified?: boolean;
   /** Whether they may add paths to the hosts of other namespaces. */
   readonly sharesHosts?: boolean;
+  /** Whether their rate limits and body sizes apply. */
+  readonly enforcesLimits?: boolean;
+  readonly servesCanaries?: boolean;
 }
 
 export interface Ingress extends GatewayObject {
@@ -77,6 +80,8 @@ export function parseIngressClass(object: KubeObject): IngressClassRecord {
       loginServices: annotations[`${ownGroup}/login-services`]?.split(/[\s,]+/) ?? [],
       allowsUnverified: annotations[`${ownGroup}/allow-unverified-backends`] === 'true',
       sharesHosts: annotations[`${ownGroup}/allow-shared-hosts`] === 'true',
+      enforcesLimits: annotations[`${ownGroup}/enforce-limits`] === 'true',
+      servesCanaries: annotations[`${ownGroup}/serve-canaries`] === 'true',
     },
   };
 }

@@ -33,6 +33,7 @@ function ask(routes: readonly HttpRoute[], ...paths: readonly string[]): readonl
     routesOf: () => routes,
     grantsOf: () => [],
     gatewayClass: () => undefined,
+    proxySendersOf: () => undefined,
     service: () => undefined,
   };
   const { desired } = new Translation(world, { allocations: [], rejectedCertificates: new Map() });

@@ -62,3 +62,39 @@ export function ingress(
     spec: { ingressClassName: 'lvs', ...spec },
   };
 }
+
+/** The class `lvs` with permissions, such as `enforce-limits`. */
+export const permittedClass = (...permissions: readonly string[]) => ({
+  ...ingressBasics[0],
+  metadata: {
+    name: 'lvs',
+    annotations: Object.fromEntries(
+      permissions.map((name) => [`networking.lvs-operator.io/${name}`, 'true']),
+    ),
+  },
+});
+
+/** The Gateway `web`, and its BalancingPolicy with these settings for requests. */
+export const gatewayWith = (
+  requests: object,
+  listeners: readonly object[] = ingressListeners,
+  name = 'web',
+) => [
+  {
+    apiVersion: 'networking.lvs-operator.io/v1alpha1',
+    kind: 'BalancingPolicy',
+    metadata: { name },
+    spec: { requests },
+  },
+  {
+    ...ingressBasics[1],
+    metadata: { name },
+    spec: {
+      addresses: [{ value: '192.0.2.10' }],
+      infrastructure: {
+        parametersRef: { group: 'networking.lvs-operator.io', kind: 'BalancingPolicy', name },
+      },
+      listeners,
+    },
+  },
+];

@@ -281,7 +281,7 @@ describe('annotations beside an open Ingress of the same host', () => {
     { 'auth-url': 'http://auth/', 'auth-snippet': 'x' },
     { 'whitelist-source-range': '192.0.2.0/33' },
     { 'auth-tls-secret': 'default/ca', 'auth-tls-verify-client': 'optional' },
-    { 'denylist-source-range': '203.0.113.0/24' },
+    { 'denylist-source-range': '203.0.113.0/24, office' },
     { 'configuration-snippet': 'deny all;' },
     { 'server-snippet': 'ssl_verify_client off; if ($host = a) { return 301 https://b; }' },
     { 'ssl-passthrough': 'true', 'auth-url': 'http://app/' },
@@ -547,22 +547,6 @@ it('an Ingress of a class that the folder lacks gets only a warning, whatever it
     refusals.map(({ severity }) => severity),
     ['warning'],
   );
-});
-
-it('serves the canary of the migration guide beside its main Ingress', () => {
-  const [canary] = blocksOf('docs/http/migrate-from-ingress-nginx.md').slice(-1).flatMap(objectsOf);
-  const parentRefs = [{ ...canary.spec.parentRefs[0], namespace: 'default', name: 'web' }];
-  const { desired, ask, problems } = translate(
-    ingress('main', { defaultBackend: backendOf('shop'), rules: [{ host: shop }], tls }, older),
-    { ...canary, metadata: { namespace: 'a', name: 'shop' }, spec: { ...canary.spec, parentRefs } },
-    ...['shop', 'shop-next'].map((name) => own('RealServer', name, { addresses: ['198.51.100.3'] }, 'a')),
-  );
-  const question = { scheme: 'https', port: 443, host: shop, path: '/', method: 'GET', query: '' };
-  const backendsFor = (value: string) =>
-    explainRequest(desired, { ...question, headers: [['x-canary', value]] })[0].match.backends;
-  assert.equal(backendsFor('always'), 'RealServer a/shop-next:80');
-  assert.match(backendsFor('other'), /^90 % .*, 10 % .*shop-next/);
-  assert.deepEqual([ask(shop), problems], ['Ingress a/main: a redirect', []]);
 });
 
 it('serves the example of the manual', () => {

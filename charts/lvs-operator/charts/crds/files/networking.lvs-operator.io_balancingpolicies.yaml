@@ -2136,6 +2136,20 @@ spec:
                           - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
                             message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
                       x-kubernetes-list-type: set
+                    proxyProtocolFrom:
+                      description: "CIDRs of TCP proxies in front of the Gateway that report their clients by the PROXY protocol,
+                        version 1 or 2. They must send it, and nobody else may. It needs a Gateway without
+                        SNAT, and must not cover a director, a node or the pod network. Default: none. At most
+                        64 entries."
+                      type: array
+                      maxItems: 64
+                      items:
+                        type: string
+                        maxLength: 100
+                        x-kubernetes-validations:
+                          - rule: isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())
+                            message: must be a network such as 192.0.2.0/24 or 2001:db8::/32
+                      x-kubernetes-list-type: set
           required:
             - spec
       additionalPrinterColumns:

@@ -1,0 +1,130 @@
+/**
+ * Adds the backends of canary Ingresses to the rules of their main Ingresses. A canary has no rule of its own, so each
+ * of its requests passes the protections and limits of the main one.
+ */
+import { objectKey, type Problem } from '#base';
+import {
+  listRefs,
+  type BackendRef,
+  type CanaryPath,
+  type HttpRouteRuleRecord,
+  type WrittenPath,
+} from '#cluster';
+import type { IngressRoute } from './attachment.ts';
+import { isOfCanary } from './ingress-canary-annotations.ts';
+import { nginxPrefix } from './ingress-settings.ts';
+
+type Rule = Extract<HttpRouteRuleRecord, { kind: 'supported' }>;
+type Addition = Required<Pick<Rule, 'canary'>> & { readonly backend: BackendRef };
+
+export function isCanary({ ingress }: IngressRoute): boolean {
+  return ingress.canary !== undefined;
+}
+
+/**
+ * Both lists are of one host, and begin with the oldest route.
+ * @returns the main routes, and then the canaries with their problems and the backends that they have added
+ */
+export function joinCanaries(
+  routes: readonly IngressRoute[],
+  canaries: readonly IngressRoute[],
+): readonly IngressRoute[] {
+  if (canaries.length === 0) return routes;
+  const additions = new Map<WrittenPath, Addition>();
+  const joined = canaries.map((route) => addCanary(route, routes, additions));
+  const mains = routes.map((route) => {
+    const rules = route.rules.map((record) =>
+      withCanary(record, record.written && additions.get(record.written)),
+    );
+    const isSame = rules.every((record, index) => record === route.rules[index]);
+    return isSame ? route : { ...route, rules, backendRefs: rules.flatMap(listRefs) };
+  });
+  return [...mains, ...joined];
+}
+
+function addCanary(
+  route: IngressRoute,
+  mains: readonly IngressRoute[],
+  additions: Map<WrittenPath, Addition>,
+): IngressRoute {
+  if (route.ingress.canary === undefined) return route;
+  const { paths, ...canary } = route.ingress.canary;
+  const problems: Problem[] = [];
+  const backendRefs: BackendRef[] = [];
+  for (const path of paths) {
+    const found = findMain(path, mains);
+    const skip = (why: string) =>
+      problems.push(
+        ignoreCanary(`gets no requests for ${route.hostnames.join()}${path.path}, because ${why}`),
+      );
+    if (found === undefined) {
+      skip(
+        `no other Ingress of its namespace has a backend for that host and path, with pathType ${path.pathType}`,
+      );
+      continue;
+    }
+    const { port: _port, portName: _portName, ...inherited } = found.backend;
+    const backend = { ...inherited, ...path.backend };
+    // Flagger and Argo Rollouts also copy the paths of other Services.
+    if (nameOf(backend) === nameOf(found.backend)) continue;
+    const rival = additions.get(found.written)?.canary.ingress;
+    if (rival !== undefined) {
+      skip(`the older canary ${rival} has them`);
+      continue;
+    }
+    additions.set(found.written, { canary, backend });
+    backendRefs.push(backend);
+    problems.push(...compareAnnotations(route, found.route));
+  }
+  return { ...route, backendRefs, ingress: { ...route.ingress, problems } };
+}
+
+/** Of several rules with one path, only the oldest gets requests. */
+function findMain(
+  { path, pathType, backend: { namespace } }: CanaryPath,
+  routes: readonly IngressRoute[],
+): { readonly route: IngressRoute; readonly written: WrittenPath; readonly backend: BackendRef } | undefined {
+  for (const route of routes) {
+    const record = route.rules.find(({ written }) => written?.path === path && written.pathType === pathType);
+    if (record?.kind !== 'supported' || record.written === undefined) continue;
+    const [backend] = record.backendRefs;
+    return backend?.namespace === namespace ? { route, written: record.written, backend } : undefined;
+  }
+  return undefined;
+}
+
+function nameOf({ kind, name, port, portName }: BackendRef): string {
+  return `${kind} ${name}:${port ?? portName}`;
+}
+
+/** The rule for HTTP may be a redirect, which has no backend. */
+function withCanary(record: HttpRouteRuleRecord, addition: Addition | undefined): HttpRouteRuleRecord {
+  if (addition === undefined || record.kind !== 'supported' || record.backendRefs.length === 0) return record;
+  const { rule, backendRefs } = record;
+  return {
+    ...record,
+    rule: { ...rule, backendRefs: [...rule.backendRefs, { weight: 0, filters: [] }] },
+    backendRefs: [...backendRefs, addition.backend],
+    canary: addition.canary,
+  };
+}
+
+/** Flagger copies all annotations to the canary, which needs no warning. */
+function compareAnnotations({ ingress }: IngressRoute, main: IngressRoute): readonly Problem[] {
+  return Object.entries(ingress.annotations ?? {})
+    .filter(
+      ([key, value]) => !isOfCanary(key) && value.trim() !== '' && value !== main.ingress.annotations?.[key],
+    )
+    .map(([key]) => ({
+      reason: 'AnnotationIgnored',
+      message: `The annotation ${key} has no effect: a canary has the settings of its main Ingress ${objectKey(main)}.`,
+    }));
+}
+
+/** @param effect the rest of a sentence about the Ingress */
+export function ignoreCanary(effect: string): Problem {
+  return {
+    reason: 'AnnotationIgnored',
+    message: `With the annotation ${nginxPrefix}canary, this Ingress ${effect}.`,
+  };
+}

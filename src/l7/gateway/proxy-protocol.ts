@@ -1,0 +1,33 @@
+import { formatCidr, networkOfHost, overlapsNetworks, type Cidr, type IpAddress } from '#base';
+
+/** Where the connections to a Gateway can come from without passing a proxy. */
+export interface Surroundings {
+  /** See `IngressContext`. */
+  readonly snatRemedy: string | undefined;
+  /** The addresses of directors and nodes. */
+  readonly nodeAddresses: readonly IpAddress[];
+  readonly podCidrs: readonly Cidr[];
+}
+
+/**
+ * A sender of the PROXY protocol can claim any client address, so only proxies may be listed.
+ * @returns the rest of a sentence about `requests.proxyProtocolFrom` if it is rejected
+ */
+export function rejectProxySenders(
+  senders: readonly Cidr[],
+  { snatRemedy, nodeAddresses, podCidrs }: Surroundings,
+): string | undefined {
+  if (senders.length === 0) return undefined;
+  if (snatRemedy !== undefined) return `needs the address of the proxy, which SNAT hides; ${snatRemedy}`;
+  for (const sender of senders) {
+    const node = nodeAddresses.find((ip) => overlapsNetworks(sender, [networkOfHost(ip)]));
+    const covered = [
+      sender.prefixLength === 0 && 'all addresses',
+      node !== undefined && `the director or node ${node}`,
+      overlapsNetworks(sender, podCidrs) && 'the pod network',
+    ].find((text) => text !== false);
+    if (covered !== undefined)
+      return `has ${formatCidr(sender)}, which covers ${covered}, so anybody there could claim any client address; list only the proxies`;
+  }
+  return undefined;
+}

@@ -1,0 +1,161 @@
+/**
+ * The rate limits and body sizes of Ingresses. They use stick counter 1, which is otherwise only for rules without
+ * timeouts, and no Ingress has those. Counters beyond the third would need HAProxy 2.8.
+ */
+import { hash } from 'node:crypto';
+import type { IngressActions, RateLimit, RequestRate } from '#api';
+import { matchNetworks, noteClient } from './allow-list.ts';
+
+export type LimitKind = 'rate' | 'bodySize';
+
+/** Counts the refused requests in `gpc0`, by `TAG/KIND`. The tag is that of the rule. */
+export const refusalTable = 'refusals';
+const bucketTable = 'buckets';
+const bodyFilter = 'filter lua.limit_body';
+
+/** Ends `txn.to` of a request that is over its rate, because its status does not tell the log why. */
+export const rateMark = '@rate';
+
+type Sections = readonly { readonly lines: readonly string[] }[];
+
+/** Returns the directives of a backend. As in nginx, a request that is too large does not count against a rate. */
+export function formatLimits({ maxBodyBytes, rateLimit }: IngressActions): readonly string[] {
+  return [
+    ...(maxBodyBytes === undefined ? [] : formatBodySize(maxBodyBytes)),
+    ...(rateLimit === undefined ? [] : formatRateLimit(rateLimit)),
+  ];
+}
+
+export function hasLimits(backends: Sections): boolean {
+  return backends.some(({ lines }) => lines.some((line) => line.includes(` table ${refusalTable} `)));
+}
+
+export function limitsBodyInLua(lines: readonly string[]): boolean {
+  return lines.includes(bodyFilter);
+}
+
+/** Returns the directives for the section `global`. */
+export function formatLimitSettings(backends: Sections): readonly string[] {
+  const isNeeded = backends.some(({ lines }) => limitsBodyInLua(lines));
+  return isNeeded ? ['.if version_atleast(3.0)', 'tune.stick-counters 4', '.endif'] : [];
+}
+
+/** The title and the directive of each table's section. A full table forgets the client that was admitted longest ago. */
+export const limitTables = [
+  [`backend ${bucketTable}`, 'stick-table type string len 40 size 100k expire 1h store gpt(2),gpc0'],
+  [`backend ${refusalTable}`, 'stick-table type string len 20 size 100k store gpc0'],
+] as const;
+
+function trackRefusals(counter: number, kind: LimitKind, condition: string): string {
+  return `http-request track-sc${counter} var(txn.to),field(2,@),concat(/${kind}) table ${refusalTable} if ${condition}`;
+}
+
+/** @param acl the requests to count and deny */
+function refuse(kind: LimitKind, acl: string, status: number, text: string): readonly string[] {
+  return [
+    trackRefusals(1, kind, acl),
+    `http-request sc-inc-gpc0(1) if ${acl}`,
+    String.raw`http-request deny status ${status} content-type text/plain string "${text}\n" if ${acl}`,
+  ];
+}
+
+/** HAProxy 2.6 may show an aborted body to the server as a complete one, so it checks only a declared length. */
+function formatBodySize(bytes: number): readonly string[] {
+  return [
+    // `req.hdr_val` would wrap around at 4 GiB.
+    `acl too_large req.fhdr(content-length) -m int gt ${bytes}`,
+    ...refuse('bodySize', 'too_large', 413, 'The body of this request is too large.'),
+    '.if version_atleast(3.0)',
+    '.if feature(LUA)',
+    bodyFilter,
+    `http-request set-var(txn.most_bytes) int(${bytes}) if { req.fhdr(transfer-encoding) -m found } || { fc_http_major eq 2 } !{ req.fhdr(content-length) -m found } !{ var(txn.websocket) -m found }`,
+    trackRefusals(3, 'bodySize', '{ var(txn.most_bytes) -m found }'),
+    '.endif',
+    '.endif',
+  ];
+}
+
+/** A part of `authScript`. It counts a body without a declared length while that passes, and holds none of it. */
+export const bodySizeScript = `
+local LimitBody = { id = 'limit body', flags = filter.FLT_CFG_FL_HTX }
+LimitBody.__index = LimitBody
+
+function LimitBody:new() return setmetatable({}, LimitBody) end
+
+function LimitBody:http_headers(txn, message)
+  if message:is_resp() then
+    self.has_response = true
+  else
+    self.left = txn:get_var('txn.most_bytes')
+    if self.left then filter.register_data_filter(self, message.channel) end
+  end
+end
+
+function LimitBody:http_payload(txn, message)
+  if self.left < 0 then return 0 end
+  self.left = self.left - #(message:body() or '')
+  if self.left >= 0 then return end
+  txn.f:sc_inc_gpc0(3)
+  if self.has_response then txn:done() else txn:done({ status = 413 }) end
+end
+
+core.register_filter('limit_body', LimitBody, function(class) return class end)
+`;
+
+/** Stick tables store 32 bits, so all times are modulo this plus one. */
+const wrap = `and(${2 ** 32 - 1})`;
+/** No L7 switch serves a client this many requests in a millisecond. */
+const shortestIntervalMs = 0.001;
+/** Each thread has its own copy of the time, which may be behind that of another. */
+const clockSlackMs = 10_000;
+
+/**
+ * A leaky bucket, as nginx has. HAProxy's `http_req_rate` also counts refused requests, and knows no burst.
+ *
+ * A client's entry has the number of admitted requests and, for each rate, a start time. The bucket is empty at the
+ * start time plus one interval for each request. Threads share an entry without losing requests, because only the
+ * number changes, atomically, while the bucket has content.
+ */
+function formatRateLimit({ ingress, rates, exempt }: RateLimit): readonly string[] {
+  const id = hash('sha256', JSON.stringify([ingress, rates])).slice(0, 16);
+  const listed = matchNetworks('exempt', 'var(txn.client)', exempt);
+  const buckets = rates.map(formatBucket);
+  return [
+    ...noteClient,
+    `http-request set-var-fmt(txn.bucket) ${id}%[var(txn.client),ipmask(32,64)]`,
+    ...(exempt.length === 0
+      ? []
+      : [...listed.acls, `http-request unset-var(txn.bucket) if ${listed.condition}`]),
+    `http-request set-var(txn.admitted) var(txn.bucket),table_gpc0(${bucketTable})`,
+    ...buckets.flatMap(({ check }) => check),
+    `http-request set-var(txn.to) var(txn.to),concat(${rateMark}) if too_fast`,
+    ...refuse('rate', 'too_fast', 503, 'This client has sent too many requests.'),
+    `http-request track-sc1 var(txn.bucket) table ${bucketTable}`,
+    ...buckets.map(({ restart }) => restart),
+    'http-request sc-inc-gpc0(1)',
+  ];
+}
+
+function formatBucket(
+  { requests, per, burst }: RequestRate,
+  index: number,
+): { readonly check: readonly string[]; readonly restart: string } {
+  const intervalMs = Math.max((per === 'second' ? 1000 : 60_000) / requests, shortestIntervalMs);
+  // An interval has at least 100 ticks, so rounding changes the rate by less than 1 %.
+  const ticksPerMs = Math.ceil(100 / intervalMs);
+  const interval = Math.round(intervalMs * ticksPerMs);
+  const capacity = Math.min(burst * interval, 2 ** 30);
+  // A level above this has wrapped around from below zero.
+  const highest = capacity + interval + clockSlackMs * ticksPerMs;
+  // `start` is the start time with which the bucket would be empty now.
+  const [start, level] = [`txn.start${index}`, `txn.level${index}`];
+  return {
+    check: [
+      `http-request set-var(${start}) var(txn.admitted),mul(-${interval})`,
+      `http-request set-var(${start}) date(0,ms),mul(${ticksPerMs}),add(${start}),${wrap}`,
+      `http-request set-var(${level}) var(txn.bucket),table_gpt(${index},${bucketTable}),sub(${start}),${wrap} if { var(txn.admitted) -m int gt 0 }`,
+      `acl too_fast var(${level}) -m int ${capacity + 1}:${highest}`,
+    ],
+    restart: `http-request sc-set-gpt(${index},1) var(${start}) if !{ var(${level}) -m int le ${highest} }`,
+  };
+}

@@ -1,0 +1,33 @@
+import type { Canary, HttpRouteRule } from '#api';
+import type { RouteMatch } from '../routes/route-match.ts';
+import { divideFinely, shareParts } from '../routes/share.ts';
+import type { WeighedBackend } from './backends.ts';
+
+type Outcome = readonly WeighedBackend[];
+export type Variant = Pick<RouteMatch<Outcome>, 'variant' | 'outcome'>;
+
+/**
+ * Divides the requests of a rule between its main backend and its canary. Weights and pods change only the outcomes,
+ * because other conditions would need a reload.
+ * @param weigh returns the outcome of the rule with other weights
+ * @returns the variants in their order. The last has no condition.
+ */
+export function splitForCanary(
+  { tests, weight, total }: Canary,
+  isReady: boolean,
+  weigh: (backendRefs: HttpRouteRule['backendRefs']) => Outcome,
+): readonly Variant[] {
+  const giveCanary = (parts: number): Outcome =>
+    weigh((isReady ? [shareParts - parts, parts] : [1, 0]).map((share) => ({ weight: share, filters: [] })));
+  const tested = tests.map(({ header, isForCanary }) => ({
+    variant: { headers: [header] },
+    outcome: giveCanary(isForCanary ? shareParts : 0),
+  }));
+  if (total === shareParts) return [...tested, { outcome: giveCanary(weight) }];
+  const { drawn, usual } = divideFinely(weight / total);
+  return [
+    ...tested,
+    { variant: { headers: [], isDrawn: true }, outcome: giveCanary(drawn) },
+    { outcome: giveCanary(usual) },
+  ];
+}

@@ -1,0 +1,56 @@
+/** Decides from whom the Gateways of a folder accept the PROXY protocol. */
+import { virtualServiceKeyOf } from '#api';
+import { memoize, objectKey, type Cidr, type IpAddress } from '#base';
+import { gatewayController, type GatewayRecord } from '#cluster';
+import { rejectProxySenders } from '#gateway';
+import type { GroupedResources } from '#manifests';
+import type { Rejection } from '#plan';
+import { findPolicies } from '../desired/gateway-policy.ts';
+import { locate } from './folder-world.ts';
+import type { FolderRecords } from './records.ts';
+
+/** It is empty for a Gateway whose policy lists no senders. */
+export interface ProxySenders {
+  readonly accepted?: readonly Cidr[];
+  readonly rejections?: readonly Rejection[];
+}
+
+/** A folder does not name the directors. They are known where they run an L7 switch, and by their VIPs. */
+export function checkProxySenders(
+  {
+    balancingPolicies,
+    realServers,
+    ownAddresses = [],
+  }: GroupedResources & { readonly ownAddresses: readonly string[] | undefined },
+  records: FolderRecords,
+): (gateway: GatewayRecord) => ProxySenders {
+  const policyBy = (key: string) => balancingPolicies.find(({ metadata }) => objectKey(metadata) === key);
+  return memoize((gateway: GatewayRecord): ProxySenders => {
+    const found = records.gatewayClasses.get(gateway.className);
+    const owners = [gateway, found?.controllerName === gatewayController ? found : undefined];
+    const policy = findPolicies(owners, policyBy).find(({ spec }) => spec.requests !== undefined);
+    const senders = policy?.spec.requests?.proxyProtocolFrom ?? [];
+    if (policy === undefined || senders.length === 0) return {};
+    const nodeAddresses = records
+      .virtualServicesOf(gateway)
+      .flatMap(({ metadata, spec }) => [
+        ...(spec.addresses ?? []).flatMap(({ ip }) => ip ?? []),
+        ...realServers.flatMap((one) =>
+          virtualServiceKeyOf(one) === objectKey(metadata) ? (one.spec.addresses ?? []) : [],
+        ),
+      ]);
+    const why = rejectProxySenders(senders, {
+      snatRemedy: records.snatRemedyOf(objectKey(gateway)),
+      nodeAddresses: [...nodeAddresses, ...(ownAddresses as readonly IpAddress[])],
+      podCidrs: [],
+    });
+    if (why === undefined) return { accepted: senders };
+    const message = `For Gateway ${objectKey(gateway)}, spec.requests.proxyProtocolFrom ${why}.`;
+    const path = ['requests', 'proxyProtocolFrom'];
+    return {
+      rejections: locate('BalancingPolicy', policy.metadata, path, [
+        { reason: 'InvalidParameters', message },
+      ]),
+    };
+  });
+}
