@@ -232,6 +232,8 @@ onRealServer(
           loginServices: ['default/login'],
           allowUnverifiedBackends: true,
           allowSharedHosts: true,
+          enforceLimits: true,
+          serveCanaries: true,
         },
         gateways: { className: rig.className },
       };
@@ -285,6 +287,20 @@ onRealServer(
       });
       await untilDescribed('it shares its host', /shop\.example\.org\/guest\/…: status 500$/m);
 
+      await rig.make(
+        ingressType,
+        'shop-canary',
+        {
+          ingressClassName: 'lvs',
+          rules: [ruleFor('shop.example.org', pathTo('/', 'missing'))],
+        },
+        { annotations: ofNginx({ canary: 'true', 'canary-by-header': 'x-next' }) },
+      );
+      await untilDescribed(
+        'it has a canary',
+        /port 443 shop\.example\.org\/… with x-next: always: Service .*\/one:8080$/m,
+      );
+
       const annotate = (notes: object) =>
         rig.client.mergePatch(
           ingressType,
@@ -296,6 +312,10 @@ onRealServer(
           `it has ${reason}`,
           async () => compute() && (await rig.events('shop', 'Ingress')).includes(reason),
         );
+      await annotate({ 'proxy-body-size': '1k' });
+      await until('it has a limit', async () =>
+        compute()?.allocations.some(({ lines }) => lines.join().includes('gt 1024')),
+      );
       await annotate({ 'auth-type': 'basic', 'auth-secret': 'users' });
       await untilEvent('InvalidAuthSecret');
       await untilDescribed('it is closed', /port 443 shop\.example\.org\/…: status 500$/m);

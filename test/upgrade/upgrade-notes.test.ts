@@ -14,6 +14,9 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   '`routability`': ['a login on a listener, and an address for the cluster alone'],
   // test/real-cluster/one-node.test.ts upgrades in these two steps.
   '`announce.node`': [],
+  // test/kernel/switch-limits.test.ts has the clients that are not listed.
+  '`denylist-source-range`': ['limits, a canary and a denylist without permissions'],
+  'limits and canaries': ['limits, a canary and a denylist without permissions'],
   'accepts pairs': [
     'an allow-list of pairs in nft',
     'a ban of nft that iptables lists as a catch-all',

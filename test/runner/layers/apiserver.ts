@@ -15,6 +15,7 @@ const whereServersDiffer = [
     'directors/withdraw-directors',
     'gateways/gateways',
     'gateways/ingress',
+    'gateways/ingress-limits',
     'real-server-reconciler',
     'refused-writes',
     'services/service-edits',

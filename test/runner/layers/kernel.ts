@@ -32,6 +32,7 @@ const onLoopback = [
   'switch-abandoned',
   'switch-access-log',
   'switch-backend-tls',
+  'switch-canaries',
   'switch-client-certificates',
   'switch-conformance',
   'switch-cors',
@@ -43,11 +44,13 @@ const onLoopback = [
   'switch-http',
   'switch-hung',
   'switch-ingress',
+  'switch-limits',
   'switch-logins',
   'switch-nginx',
   'switch-nginx-seeds',
   'switch-overlaps',
   'switch-patterns',
+  'switch-proxy-protocol',
   'switch-reference',
   'switch-reloads',
   'switch-security',
@@ -67,7 +70,7 @@ function partsOf(names: readonly string[]): Part[] {
 }
 
 async function prepare({ files, progress }: Preparation): Promise<void> {
-  if (files.some((file) => /\/switch-(http|nginx|nginx-seeds|reference|upgrades)\./.test(file)))
+  if (files.some((file) => /\/switch-(http|limits|nginx|nginx-seeds|reference|upgrades)\./.test(file)))
     await provideImagePrograms(progress);
   const roots = [
     ...(files.some((file) =>
@@ -126,14 +129,17 @@ export const haproxy: Layer = {
   parts: partsOf([
     'switch-access-log',
     'switch-backend-tls',
+    'switch-canaries',
     'switch-client-certificates',
     'switch-guards',
     'switch-http',
     'switch-hung',
     'switch-ingress',
+    'switch-limits',
     'switch-logins',
     'switch-overlaps',
     'switch-patterns',
+    'switch-proxy-protocol',
     'switch-quiet',
     'switch-reference',
     'switch-targets',

@@ -98,3 +98,30 @@ compareOutcomes('Ingresses of ingress-nginx', {
     return { processes, observe };
   },
 });
+
+compareOutcomes('limits, a canary and a denylist without permissions', {
+  releases: releasesSince('084eba8'),
+  right: { ofTen: 10, withBody: 200, besideCanary: 200, servesListed: false },
+  setUp: async (program, context) => {
+    const { processes, ask } = await startSwitch(program, context, [
+      objects[0],
+      ingress('limited', 'limited.org', '/', { 'limit-rpm': '1', 'proxy-body-size': '1' }),
+      ingress('next', 'limited.org', '/', { canary: 'true', 'canary-weight': '100' })
+        .replace('"app"', '"login"')
+        .replace('8000', '8001'),
+      ingress('listed', 'listed.org', '/', { 'denylist-source-range': '0.0.0.0/0' }),
+    ]);
+    const observe = async () => {
+      const statuses = [];
+      for (let count = 0; count < 10; count++) statuses.push((await ask('limited.org', '/')).status);
+      return {
+        ofTen: statuses.filter((status) => status === 200).length,
+        // The blank line makes the rest a body.
+        withBody: (await ask('limited.org', '/', ['Content-Length: 6', '', 'ab'])).status,
+        besideCanary: statuses[0],
+        servesListed: (await ask('listed.org', '/')).status === 200,
+      };
+    };
+    return { processes, observe };
+  },
+});

@@ -187,6 +187,7 @@ const ingressClass = fc.record({
     {},
     { annotations: { 'ingressclass.kubernetes.io/is-default-class': 'true' } },
     { annotations: { [`${ours}/allow-shared-hosts`]: 'true' } },
+    { annotations: { [`${ours}/serve-canaries`]: 'true', [`${ours}/enforce-limits`]: 'true' } },
   ),
   spec: pick('shop', 'shop', 'team').map((namespace) => ({
     controller: `${ours}/ingress`,
@@ -201,7 +202,13 @@ const ingressClass = fc.record({
 });
 const toWeb = { service: { name: 'web', port: { name: 'main' } } };
 const ingress = fc.record({
-  metadata: pick({}, {}, { annotations: { 'nginx.ingress.kubernetes.io/auth-type': 'basic' } }),
+  metadata: pick(
+    {},
+    {},
+    { annotations: { 'nginx.ingress.kubernetes.io/auth-type': 'basic' } },
+    { annotations: { 'nginx.ingress.kubernetes.io/canary': 'true' } },
+    { annotations: { 'nginx.ingress.kubernetes.io/denylist-source-range': '192.0.2.7' } },
+  ),
   spec: fc
     .tuple(
       pick('lvs', 'lvs', 'lvs', undefined, 'other'),
