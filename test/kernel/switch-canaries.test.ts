@@ -199,12 +199,14 @@ describe('a canary', () => {
   it('gets nothing while its servers fail their check', async () => {
     const checked = [
       realServerObject('checked', { addresses: ['198.51.100.2'], healthCheck: { tcp: {} } }),
-      ...pair('checked', all, {}, 'checked'),
+      ...pair('checked', all, { affinity: 'cookie' }, 'checked'),
     ];
     await apply(checked);
     await assertShare('checked', 1, 20);
+    const [cookie] = (await rig.ask({ host: 'checked', path: '/' })).headers['set-cookie'][0].split(';');
     assert.equal(await apply(checked, { isUp: () => false }), 'Live');
     await assertShare('checked', 0, 20);
+    await assertShare('checked', 0, 20, { cookie });
   });
 
   it('gets nothing without the permission of the class', async () => {

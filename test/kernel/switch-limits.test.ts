@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import http from 'node:http';
 import http2 from 'node:http2';
 import net from 'node:net';
+import { availableParallelism } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,6 +19,7 @@ import { gatewayWith, ingress, pathTo, permittedClass, ruleFor } from '../unit/l
 import { runNginx } from './reference-proxy.ts';
 import { findPort, SwitchRig } from './switch-rig.ts';
 
+const threads = availableParallelism();
 const cdn = '127.0.9.1';
 const exempt = '127.0.8.0/24';
 /** The annotations of each host, and what ingress-nginx makes of them. */
@@ -67,12 +69,13 @@ function formatNginx(port: number, server: number): string {
 
 /** The sizes of the bodies that have reached a server as complete ones, by the path. */
 const completed = new Map<string, number>();
+const aborted = new Set<string>();
 const makeServer = () =>
   http
     .createServer((request, response) => {
       let size = 0;
       if (request.url === '/early') response.write('early');
-      request.on('error', () => {}).on('data', (chunk) => (size += chunk.length));
+      request.on('error', () => aborted.add(request.url)).on('data', (chunk) => (size += chunk.length));
       request.on('end', () => {
         completed.set(request.url, size);
         response.end(String(size));
@@ -133,6 +136,12 @@ async function countPassed(count: number, ask: (nth: number) => Promise<number>)
   return statuses.filter((status) => status === 200).length;
 }
 
+/** Requests that meet in several threads may all take the last place, so exact counts need them in turn. */
+function countInTurn(count: number, ask: (nth: number) => Promise<number>): Promise<number> {
+  let last = Promise.resolve(0);
+  return countPassed(count, (nth) => (last = last.then(() => ask(nth))));
+}
+
 /** Both proxies get each request at the same moment, so a busy machine changes their results alike. */
 async function compare(host: string, count: number, perSecond = Infinity): Promise<readonly number[]> {
   const localAddress = newClient();
@@ -158,7 +167,10 @@ const countRefusals = async (route: string, limit: string) =>
 describe('a rate limit', () => {
   it('passes what nginx passes of a burst', async () => {
     assert.deepEqual(await compare('rps', 40), [40, 40]);
-    assert.deepEqual(await compare('rpm', 40), [11, 11]);
+    for (const port of [nginx.port, rig.port]) {
+      const localAddress = newClient();
+      assert.equal(await countInTurn(40, () => send(port, 'rpm', { localAddress })), 11);
+    }
   });
 
   it('passes what nginx passes of a steady excess, and all of a load below the limit', async (test) => {
@@ -179,14 +191,21 @@ describe('a rate limit', () => {
     const passed = await countPassed(1000, () => send(rig.port, 'large', { agent, localAddress }));
     agent.destroy();
     const leaked = Math.ceil((performance.now() - startMs) / 10_000);
-    assert.ok(passed >= 601 && passed <= 605 + leaked, `${passed} have passed`);
+    assert.ok(passed >= 601 && passed <= 601 + 2 * threads + leaked, `${passed} have passed`);
+  });
+
+  it('stays full if threads have taken its last place together', async () => {
+    await countInTurn(11, () => send(rig.port, 'twin', { localAddress: '127.0.2.1' }));
+    const [, key] = /key=(\w+127\.0\.2\.1) /.exec(await sendCommand(rig.socket, 'show table buckets'));
+    await sendCommand(rig.socket, `set table buckets key ${key} data.gpc0 14`);
+    assert.equal(await send(rig.port, 'twin', { localAddress: '127.0.2.1' }), 503);
   });
 
   it('has one bucket for all paths of an Ingress, and none in common with another Ingress or client', async () => {
     const [localAddress, before] = [newClient(), await countRefusals('Ingress default/rpm', 'rate')];
     const ask = (host: string, options: object) => send(rig.port, host, { localAddress, ...options });
-    assert.equal(await countPassed(20, (nth) => ask('rpm', { path: nth % 2 ? '/' : '/other' })), 11);
-    assert.equal(await countPassed(20, () => ask('twin', {})), 11);
+    assert.equal(await countInTurn(20, (nth) => ask('rpm', { path: nth % 2 ? '/' : '/other' })), 11);
+    assert.equal(await countInTurn(20, () => ask('twin', {})), 11);
     assert.deepEqual([await ask('open', {}), await ask('rpm', { localAddress: newClient() })], [200, 200]);
     assert.equal((await countRefusals('Ingress default/rpm', 'rate')) - before, 9);
     await until('it is logged', () =>
@@ -198,7 +217,7 @@ describe('a rate limit', () => {
   });
 
   it('counts the client that a trusted proxy reports, and a /64 as one client', async () => {
-    const pass = (optionsOf) => countPassed(20, (nth) => send(rig.port, 'rpm', optionsOf(nth)));
+    const pass = (optionsOf) => countInTurn(20, (nth) => send(rig.port, 'rpm', optionsOf(nth)));
     const localAddress = newClient();
     assert.equal(await pass((nth) => asClient(`192.0.2.${nth}`)), 20);
     assert.equal(await pass((nth) => asClient(`::ffff:203.0.113.${nth}`)), 20);
@@ -222,7 +241,7 @@ describe('a rate limit', () => {
       await sendCommand(rig.socket, commands.join(';'));
     }
     const localAddress = newClient();
-    assert.equal(await countPassed(20, () => send(rig.port, 'twin', { localAddress })), 11);
+    assert.equal(await countInTurn(20, () => send(rig.port, 'twin', { localAddress })), 11);
   });
 });
 
@@ -252,6 +271,8 @@ describe('proxy-body-size', () => {
   it('counts a chunked body as nginx does, from HAProxy 3.0', async () => {
     const before = await countRefusals('Ingress default/mega', 'bodySize');
     for (const [host, size] of edges) {
+      // A small body is complete before it is passed on.
+      const refusal = host === 'bytes' ? 413 : isCounted;
       const post = (port: number, length: number) =>
         send(port, host, {
           path: `/${port}-${length}`,
@@ -259,9 +280,9 @@ describe('proxy-body-size', () => {
           body: Buffer.alloc(length),
         });
       assert.deepEqual([await post(nginx.port, size), await post(nginx.port, size + 1)], [200, 413]);
-      assert.deepEqual([await post(rig.port, size), await post(rig.port, size + 1)], [200, isCounted], host);
+      assert.deepEqual([await post(rig.port, size), await post(rig.port, size + 1)], [200, refusal], host);
       assert.equal(completed.get(`/${rig.port}-${size}`), size);
-      assert.equal(completed.has(`/${rig.port}-${size + 1}`), isCounted === 200);
+      assert.equal(completed.has(`/${rig.port}-${size + 1}`), refusal === 200);
     }
     assert.equal(
       (await countRefusals('Ingress default/mega', 'bodySize')) - before,
@@ -301,6 +322,8 @@ describe('proxy-body-size', () => {
     await until('the response begins', () => got.includes('early'));
     socket.write(`${chunk}0\r\n\r\n`);
     await closed;
+    if (isCounted === 413)
+      await until('the server is released', () => aborted.has('/early'), { timeoutMs: 30_000 });
     assert.equal(got.match(/HTTP\/1.1/g).length, 1);
     assert.deepEqual(
       [completed.has('/early'), got.endsWith('0\r\n\r\n')],

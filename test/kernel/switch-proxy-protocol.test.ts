@@ -118,6 +118,9 @@ it('shows servers and the log the client, in both versions and with TLS', async 
 
 it('requires the header of a listed sender, and takes it from nobody else', async () => {
   assert.equal(await ask(rig.port, 'open', { from: proxy }), 'closed');
+  await until('the log says why', () =>
+    entries.some(({ reason, detail }) => reason === 'InvalidRequest' && detail?.includes('PROXY')),
+  );
   assert.equal(await ask(rig.port, 'open', { from: stranger }), served(stranger));
   assert.equal(await ask(rig.port, 'allowed', { from: stranger, header: claim(client) }), '400');
   assert.equal(await ask(rig.tlsPort, 'secure', { from: proxy, isTls: true }), 'closed');
@@ -169,6 +172,8 @@ it('limits the connections of each client, and not those of the proxy', async ()
 it('keeps the client on a port that also passes TLS through', async () => {
   await apply(requests, passed);
   const port = front['send-proxy-v2 https'];
+  const mapped = { isTls: true, from: proxy, header: claim('::ffff:192.0.2.7') };
+  assert.equal(await ask(rig.tlsPort, 'secure', mapped), served('192.0.2.7'));
   assert.equal(await ask(port, 'secure', { isTls: true }), served(client));
   assert.deepEqual(
     [await ask(port, 'passed', { isTls: true }), await ask(port, 'passed', { isTls: true, from: stranger })],

@@ -117,7 +117,7 @@ function compareAnnotations({ ingress }: IngressRoute, main: IngressRoute): read
     )
     .map(([key]) => ({
       reason: 'AnnotationIgnored',
-      message: `The annotation ${key} has no effect: a canary has the settings of its main Ingress ${objectKey(main)}.`,
+      message: `The annotation ${key} has no effect: a canary has only the protections and settings of its main Ingress ${objectKey(main)}.`,
     }));
 }
 

@@ -17,7 +17,7 @@ export const limitReaders: Readonly<Record<string, Reader>> = {
   'proxy-body-size': (...input) => {
     const [value, settings] = input;
     const [, count, unit = ''] = /^(\d+)([kmg]?)$/.exec(value.toLowerCase()) ?? [];
-    if (count === undefined) return { warns: 'has no effect: it must be a size such as 8m, 512k or 0' };
+    if (count === undefined) return lost('it must be a size such as 8m, 512k or 0');
     if (Number(count) === 0) return undefined;
     const obstacle = findObstacle(...input);
     const bytes = Number(count) * 1024 ** ['', 'k', 'm', 'g'].indexOf(unit);

@@ -94,10 +94,11 @@ function listCanaries({ rules }: IngressRoute): readonly string[] {
 function reportCanary(canaries: readonly IngressRoute[], isServed: boolean): IngressReport {
   const all = canaries.flatMap(({ ingress }) => ingress.problems ?? []);
   const problems = [...new Map(all.map((one) => [one.message, one])).values()];
+  const why = canaries.some(({ backendRefs }) => backendRefs.length > 0)
+    ? 'is not served'
+    : 'has the same backends';
   if (!isServed && problems.length === 0)
-    problems.push(
-      ignoreCanary('gets no requests, because its main Ingress is not served or has the same backends'),
-    );
+    problems.push(ignoreCanary(`gets no requests, because its main Ingress ${why}`));
   return { isServed, secrets: [], problems, canaries };
 }
 

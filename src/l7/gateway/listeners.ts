@@ -72,7 +72,7 @@ export function keepsClientAddresses(
 export function findSnatRemedy(gateway: Pick<Addressed, 'annotations'>, method: string): string | undefined {
   return keepsClientAddresses(gateway, method)
     ? undefined
-    : `give the Gateway the annotation ${apiGroup}/forwarding: ${method}`;
+    : `give the Gateway the annotation ${apiGroup}/forwarding: ${method} (for the chart's Gateway, in ingress.gatewayAnnotations)`;
 }
 
 /** Names a listener's virtual port, which HTTPS and TLS can share. A listener's own name may be invalid for a port. */

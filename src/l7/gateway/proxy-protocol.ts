@@ -23,7 +23,7 @@ export function rejectProxySenders(
     const node = nodeAddresses.find((ip) => overlapsNetworks(sender, [networkOfHost(ip)]));
     const covered = [
       sender.prefixLength === 0 && 'all addresses',
-      node !== undefined && `the director or node ${node}`,
+      node !== undefined && `the address ${node} of a director or node`,
       overlapsNetworks(sender, podCidrs) && 'the pod network',
     ].find((text) => text !== false);
     if (covered !== undefined)

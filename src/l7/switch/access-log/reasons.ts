@@ -1,6 +1,6 @@
 import type { LogLine } from '../configuration/log-format.ts';
 import { fullMark } from '../configuration/open-requests.ts';
-import { rateMark } from '../configuration/request-limits.ts';
+import { limitMarks } from '../configuration/request-limits.ts';
 
 /** Why the L7 switch has responded itself, or a request has not ended well. docs/http/access-log.md lists them. */
 export type Reason =
@@ -59,7 +59,8 @@ export function findCause(
   const { termination = '--', slot, serverError = '', clientError = 'Success' } = line;
   const status = Number(line.status ?? 0);
   if (termination === '--') return status >= 500 ? { reason: 'ServerError' } : undefined;
-  if (status === 413 && /^[LP]/.test(termination)) return { reason: 'BodyTooLarge' };
+  if (line.target?.endsWith(limitMarks.bodySize) === true) return { reason: 'BodyTooLarge' };
+  if (line.target?.endsWith(limitMarks.rate) === true) return { reason: 'RateLimited' };
   if (termination.startsWith('L')) {
     if (status < 500) return { reason: 'Filter' };
     if (hasAuth) return { reason: 'AuthorizationFailed' };
@@ -69,6 +70,8 @@ export function findCause(
     };
   }
   if (line.target === undefined && status <= 0 && clientError !== 'Success') {
+    // A sender of the PROXY protocol may connect without a header to check the port.
+    if (/^(?!Connection ).*PROXY/.test(clientError)) return { reason: 'InvalidRequest', detail: clientError };
     const detail = describeTlsError(clientError, line.clientTlsError);
     // OpenSSL has no complaint about a client that leaves before the handshake, as a health check does.
     const hasLeft =
@@ -93,7 +96,6 @@ function describeTlsError(ofHaproxy: string, ofOpenSsl: string | undefined): str
 function findRejection({ status, target, host, method }: LogLine): Reason {
   if (status === '403') return 'ClientNotAllowed';
   if (status === '404') return 'NoRoute';
-  if (target?.endsWith(rateMark) === true) return 'RateLimited';
   if (status === '503' || target?.endsWith(fullMark) === true) return 'TooManyOpenRequests';
   if (status === '421') return 'MisdirectedRequest';
   if (status !== undefined || method !== undefined || host === undefined) return 'InvalidRequest';

@@ -28,6 +28,8 @@ const withoutHttp = ['mode tcp', 'no option http-ignore-probes', 'no option idle
 /** Without it, HAProxy tells the kernel that more will follow, and each piece of a streamed response waits 200 ms. */
 const noDelay = 'option http-no-delay';
 
+const unmapSource = `tcp-request session set-src ${unmapAddress('src')}`;
+
 /** Returns the frontend section of a listener. */
 export function formatFrontend(
   listener: Listener,
@@ -55,6 +57,8 @@ export function formatFrontend(
     ...trustedProxies.map((network) => `acl trusted src ${network}`),
     ...(socket === undefined ? limits(listener, settings) : []),
     ...acceptHandOvers(listener, own, settings),
+    // A handover maps the client again if the proxy has named an IPv6 destination.
+    ...(socket !== undefined && listener.proxySenders ? [unmapSource] : []),
     ...(by === 'Name'
       ? connectionRules({ listener: number, wildcardLabels, endsTls: tls !== undefined })
       : inOrderOfUse([
@@ -114,16 +118,22 @@ function limits(
     // The client behind a proxy is known only in the session, which begins after the TLS handshake.
     ...(proxySenders === undefined
       ? [...ofClient('connection'), ...ofListener]
-      : [...ofListener, ...expectProxyProtocol(proxySenders), ...ofClient('session')]),
+      : [
+          ...ofListener,
+          ...expectProxyProtocol(proxySenders),
+          ...ofClient('connection'),
+          unmapSource,
+          ...ofClient('session'),
+        ]),
   ];
 }
 
+/** The senders skip the further rules for connections. */
 function expectProxyProtocol(senders: readonly Cidr[]): readonly string[] {
   const { acls, condition } = matchNetworks('proxy', 'src', senders);
   return [
     ...acls,
-    `tcp-request connection expect-proxy layer4 if ${condition}`,
-    `tcp-request session set-src ${unmapAddress('src')}`,
+    ...['expect-proxy layer4', 'accept'].map((action) => `tcp-request connection ${action} if ${condition}`),
   ];
 }
 

@@ -6,15 +6,19 @@ import { hash } from 'node:crypto';
 import type { IngressActions, RateLimit, RequestRate } from '#api';
 import { matchNetworks, noteClient } from './allow-list.ts';
 
-export type LimitKind = 'rate' | 'bodySize';
+type LimitKind = 'rate' | 'bodySize';
 
 /** Counts the refused requests in `gpc0`, by `TAG/KIND`. The tag is that of the rule. */
 export const refusalTable = 'refusals';
 const bucketTable = 'buckets';
 const bodyFilter = 'filter lua.limit_body';
 
-/** Ends `txn.to` of a request that is over its rate, because its status does not tell the log why. */
-export const rateMark = '@rate';
+/** These end `txn.to` of a refused request, because its status does not always tell the log why. */
+export const limitMarks = { rate: '@rate', bodySize: '@size' } as const;
+const refusals = {
+  rate: 'This client has sent too many requests.',
+  bodySize: 'The body of this request is too large.',
+} as const;
 
 type Sections = readonly { readonly lines: readonly string[] }[];
 
@@ -51,20 +55,22 @@ function trackRefusals(counter: number, kind: LimitKind, condition: string): str
 }
 
 /** @param acl the requests to count and deny */
-function refuse(kind: LimitKind, acl: string, status: number, text: string): readonly string[] {
+function refuse(kind: LimitKind, acl: string, status: number): readonly string[] {
   return [
+    `http-request set-var(txn.to) var(txn.to),concat(${limitMarks[kind]}) if ${acl}`,
     trackRefusals(1, kind, acl),
     `http-request sc-inc-gpc0(1) if ${acl}`,
-    String.raw`http-request deny status ${status} content-type text/plain string "${text}\n" if ${acl}`,
+    String.raw`http-request deny status ${status} content-type text/plain string "${refusals[kind]}\n" if ${acl}`,
   ];
 }
 
-/** HAProxy 2.6 may show an aborted body to the server as a complete one, so it checks only a declared length. */
+/** HAProxy 2.6 may show an aborted body to the server as a complete one, so it checks only a declared length and its buffer. */
 function formatBodySize(bytes: number): readonly string[] {
   return [
     // `req.hdr_val` would wrap around at 4 GiB.
     `acl too_large req.fhdr(content-length) -m int gt ${bytes}`,
-    ...refuse('bodySize', 'too_large', 413, 'The body of this request is too large.'),
+    `acl too_large req.body_len gt ${bytes}`,
+    ...refuse('bodySize', 'too_large', 413),
     '.if version_atleast(3.0)',
     '.if feature(LUA)',
     bodyFilter,
@@ -92,11 +98,16 @@ function LimitBody:http_headers(txn, message)
 end
 
 function LimitBody:http_payload(txn, message)
-  if self.left < 0 then return 0 end
+  local was_over = self.left < 0
   self.left = self.left - #(message:body() or '')
   if self.left >= 0 then return end
+  -- HAProxy would otherwise wait for ever to forward what txn:done discards, and keep the server waiting too.
+  message:remove()
+  if was_over then return end
   txn.f:sc_inc_gpc0(3)
-  if self.has_response then txn:done() else txn:done({ status = 413 }) end
+  txn:set_var('txn.to', txn:get_var('txn.to') .. '${limitMarks.bodySize}')
+  if self.has_response then txn:done() end
+  txn:done({ status = 413, headers = { ['content-type'] = { 'text/plain' } }, body = '${refusals.bodySize}\\n' })
 end
 
 core.register_filter('limit_body', LimitBody, function(class) return class end)
@@ -108,6 +119,8 @@ const wrap = `and(${2 ** 32 - 1})`;
 const shortestIntervalMs = 0.001;
 /** Each thread has its own copy of the time, which may be behind that of another. */
 const clockSlackMs = 10_000;
+/** Each of them may admit a request to a bucket that another is just filling. */
+const mostThreads = 4096;
 
 /**
  * A leaky bucket, as nginx has. HAProxy's `http_req_rate` also counts refused requests, and knows no burst.
@@ -128,8 +141,7 @@ function formatRateLimit({ ingress, rates, exempt }: RateLimit): readonly string
       : [...listed.acls, `http-request unset-var(txn.bucket) if ${listed.condition}`]),
     `http-request set-var(txn.admitted) var(txn.bucket),table_gpc0(${bucketTable})`,
     ...buckets.flatMap(({ check }) => check),
-    `http-request set-var(txn.to) var(txn.to),concat(${rateMark}) if too_fast`,
-    ...refuse('rate', 'too_fast', 503, 'This client has sent too many requests.'),
+    ...refuse('rate', 'too_fast', 503),
     `http-request track-sc1 var(txn.bucket) table ${bucketTable}`,
     ...buckets.map(({ restart }) => restart),
     'http-request sc-inc-gpc0(1)',
@@ -146,7 +158,7 @@ function formatBucket(
   const interval = Math.round(intervalMs * ticksPerMs);
   const capacity = Math.min(burst * interval, 2 ** 30);
   // A level above this has wrapped around from below zero.
-  const highest = capacity + interval + clockSlackMs * ticksPerMs;
+  const highest = capacity + mostThreads * interval + clockSlackMs * ticksPerMs;
   // `start` is the start time with which the bucket would be empty now.
   const [start, level] = [`txn.start${index}`, `txn.level${index}`];
   return {

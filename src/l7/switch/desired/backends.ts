@@ -67,6 +67,8 @@ export interface WeighedBackend {
   readonly rule?: RuleName | undefined;
   /** Whether the rule lifts the timeouts of its clients. */
   readonly isUntimed?: boolean;
+  /** Whether even the clients with its cookie go to the other backends. */
+  readonly losesSessions?: boolean;
   /** What `routes explain` says about the rule. */
   readonly details?: Pick<IngressActions, 'maxBodyBytes' | 'rateLimit'> & {
     readonly canary?: Canary | undefined;

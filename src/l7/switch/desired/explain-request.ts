@@ -116,7 +116,8 @@ function explainDecision(
       };
     if (request.path !== sent.path && isAlwaysTrue(findUnmet(condition, sent)))
       return { path, skipped, refusal: '400: a rule matches this path only with its "." segments' };
-    skipped.push(describeRule(outcome, unmet));
+    // The description of its canary has the weight that a draw refines.
+    if (!unmet.isDrawn) skipped.push(describeRule(outcome, unmet));
   }
   return decision.otherwise === undefined
     ? { path, skipped, refusal: '404: the request fails the conditions of every rule' }

@@ -114,7 +114,7 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
         return marks ? named.map((share) => ({ ...share, ...marks })) : named;
       };
       const variants = canary
-        ? splitForCanary(canary, isReady(serversOf(backends[1])), weigh)
+        ? splitForCanary(canary, serversOf(backends[1]), weigh)
         : [{ outcome: weigh() }];
       const order = ruleIndex * maxMatches + matchIndex;
       // An Ingress has all requests for its paths, whatever the protocol of its servers.
@@ -139,10 +139,6 @@ function marksOf(
     : undefined;
 }
 
-function isReady(servers: FoundServers | UnusableBackend): boolean {
-  return typeof servers === 'object' && servers.isReady && !servers.isDrained;
-}
-
 /**
  * If a match has several backends, a client with the cookie of one stays there. The cookie matches come first, as in
  * ingress-nginx also before the tests of a canary.
@@ -159,7 +155,7 @@ function keepSessions(variants: Matches): Matches {
           {
             ...match,
             cookie: share.backend.cookie,
-            outcome: hasGone(share.backend) ? match.outcome : [{ ...share, weight: 1 }],
+            outcome: hasGone(share) ? match.outcome : [{ ...share, weight: 1 }],
           },
         ],
   );
@@ -170,6 +166,6 @@ function keepSessions(variants: Matches): Matches {
 /**
  * The sessions of a backend without servers go to the others. Its condition stays, because removing it needs a reload.
  */
-function hasGone({ servers }: WeighedBackend['backend']): boolean {
-  return servers.length === 0;
+function hasGone({ backend, losesSessions = false }: WeighedBackend): boolean {
+  return losesSessions || backend.servers.length === 0;
 }

@@ -303,9 +303,9 @@ describe('requests.proxyProtocolFrom', () => {
   for (const [list, sourceNAT, why] of [
     [['203.0.113.7/32'], true, /SNAT hides; use DR/],
     [['203.0.113.7/32', '::/0'], false, /::\/0, which covers all addresses/],
-    [['203.0.113.0/24'], false, /node 203.0.113.1,/],
-    [['198.51.100.8/29'], false, /node 198.51.100.9,/],
-    [['192.0.2.0/24'], false, /node 192.0.2.10,/],
+    [['203.0.113.0/24'], false, /address 203.0.113.1 of a director/],
+    [['198.51.100.8/29'], false, /address 198.51.100.9 of a director/],
+    [['192.0.2.0/24'], false, /address 192.0.2.10 of a director/],
   ] as const)
     it(`is rejected: ${why.source}`, () => {
       const result = translate([site('main', {})], { gateways: from(list), sourceNAT });
