@@ -1,9 +1,9 @@
 /** An Ingress has no conditions, so its state comes from its spec, its address and its recent events. */
 import { formatObjectRef, type ObjectRef } from '#api';
 import { compareText, type Problem } from '#base';
-import type { BackendRef, Ingress, IngressClassRecord } from '#cluster';
+import { ruleOf, type BackendRef, type Ingress, type IngressClassRecord } from '#cluster';
 import { findLastingWarnings } from '#controller';
-import { findIngressClass, ingressController, translateIngress } from '#gateway';
+import { findIngressClass, ingressController, translateIngress, type IngressRoute } from '#gateway';
 import type { ExplainedState, OverviewEvent, ReportedProblem } from '#overview';
 import { parentRefTo } from './describe-routes.ts';
 import { problemOf, stateOf } from './findings.ts';
@@ -18,7 +18,7 @@ export interface IngressSurroundings {
 
 type StateAndProblems = NonNullable<RouteRecord['derived']>;
 
-/** The reasons that the spec alone gives, and that need no event. */
+/** The reasons that the spec alone gives, and that need no event unless they depend on SNAT or a main Ingress. */
 const ofSpec: ReadonlySet<string> = new Set(['IngressClosed', 'PathClosed', 'AnnotationIgnored']);
 
 /** The reasons for which an Ingress may have no address. */
@@ -31,6 +31,7 @@ const ofAdmission: ReadonlySet<string> = new Set([
 
 /** The usual remedies of these reasons are about fields that an Ingress lacks. */
 const remedies: Readonly<Record<string, string>> = {
+  AnnotationIgnored: 'Follow the message, or look the annotation up in docs/http/ingress-reference.md.',
   BackendNotFound: 'Create the Service, or correct its name and port in the Ingress.',
   ClassNotFound: 'Set ingressClassName to a class that "kubectl get ingressclasses" lists.',
   NoMatchingParent: 'Create the Gateway, or correct the parameters of the IngressClass.',
@@ -57,7 +58,7 @@ export function routesOfIngresses(
     const isOurs = found?.controller === ingressController;
     const parentRefs = isOurs && found.gateway !== undefined ? [parentRefTo(found.gateway)] : [];
     const derived = isOurs
-      ? examine(object, ingress, found.gateway ?? '', warnings)
+      ? examine(object, ingress, found, warnings)
       : classes === undefined
         ? byEventsAlone(object, warnings)
         : ofOtherClass(object, ingress, found);
@@ -83,21 +84,31 @@ function backendRefsOf({ namespace, rules, defaultBackend }: Ingress): readonly 
     }));
 }
 
+function needsClientAddresses({ ingress, rules }: IngressRoute): boolean {
+  return ingress.deniedRanges !== undefined || rules.some((rule) => ruleOf(rule)?.actions?.rateLimit);
+}
+
 function examine(
   object: ObjectRef,
   ingress: Ingress,
-  gateway: string,
+  { gateway = '', permissions }: IngressClassRecord,
   warnings: readonly Problem[],
 ): StateAndProblems {
-  const { routes, problems: own } = translateIngress(ingress, gateway);
+  const { routes, problems: own } = translateIngress(ingress, gateway, permissions);
+  const isCanary = routes.some((route) => route.ingress.canary);
+  const isKnown = !isCanary && !routes.some(needsClientAddresses);
   const recorded = warnings.filter(
-    ({ reason, message }) => !ofSpec.has(reason) && !own.some((one) => one.message === message),
+    ({ reason, message }) => !(isKnown && ofSpec.has(reason)) && !own.some((one) => one.message === message),
   );
   const isOut = ingress.addresses.length === 0;
   const problems = [...recorded, ...own]
     .filter(isFault)
     .map((one) =>
-      report(object, one, one.reason === 'IngressClosed' || (isOut && ofAdmission.has(one.reason))),
+      report(
+        object,
+        one,
+        one.reason === 'IngressClosed' || (isOut && (isCanary || ofAdmission.has(one.reason))),
+      ),
     );
   const explained = stateOf(problems, { reason: 'Accepted', message: '' });
   if (!isOut || explained.state === 'NotReady') return { explained, problems };

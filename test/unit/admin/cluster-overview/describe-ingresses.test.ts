@@ -2,11 +2,15 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { routesOfIngresses } from '../../../../src/admin/cluster-overview/describe-ingresses.ts';
 import { parseIngress, parseIngressClass } from '#cluster';
-import { classSpec, ingress, pathTo, ruleFor } from '../../l7/switch/ingress-objects.ts';
+import { classSpec, ingress, pathTo, permittedClass, ruleFor } from '../../l7/switch/ingress-objects.ts';
 
 const now = '2026-03-01T12:00:00Z';
 const ours = [
   parseIngressClass({ metadata: { name: 'lvs' }, spec: classSpec('infra', 'web') }),
+  parseIngressClass({
+    metadata: { ...permittedClass('enforce-limits', 'serve-canaries').metadata, name: 'permitted' },
+    spec: classSpec('infra', 'web'),
+  }),
   parseIngressClass({ metadata: { name: 'nginx' }, spec: { controller: 'k8s.io/ingress-nginx' } }),
 ];
 
@@ -31,11 +35,32 @@ function describeIngress({
   return [derived.explained.state, ...parentRefs.map(({ name }) => `at ${name}`), ...problems].join(', ');
 }
 
+const permitted = (nginx: object) => ({ nginx, spec: { ingressClassName: 'permitted' } });
+const [rate, denylist] = [{ 'limit-rps': '1' }, { 'denylist-source-range': '192.0.2.7' }].map(permitted);
+const canary = permitted({ canary: 'true' });
+
 for (const [scenario, input, expected] of [
   ['is served', {}, 'Ready, at web'],
   ['has a snippet', { nginx: { 'server-snippet': 'x' } }, 'NotReady, at web, error IngressClosed'],
   ['has lost its snippet', { event: 'IngressClosed' }, 'Ready, at web'],
   ['has a rate limit', { nginx: { 'limit-rps': '1' } }, 'Degraded, at web, warning AnnotationIgnored'],
+  ['has a permitted rate limit', rate, 'Ready, at web'],
+  [
+    'has a rate limit behind SNAT',
+    { ...rate, event: 'AnnotationIgnored' },
+    'Degraded, at web, warning AnnotationIgnored',
+  ],
+  [
+    'has a denylist behind SNAT',
+    { ...denylist, event: 'IngressClosed' },
+    'NotReady, at web, error IngressClosed',
+  ],
+  ['is a canary', canary, 'Ready, at web'],
+  [
+    'is a canary without a main one',
+    { ...canary, event: 'AnnotationIgnored', hasAddress: false },
+    'NotReady, at web, error AnnotationIgnored',
+  ],
   ['has lost one of its hosts', { event: 'HostTaken' }, 'Degraded, at web, warning HostTaken'],
   ['has lost all hosts', { event: 'HostTaken', hasAddress: false }, 'NotReady, at web, error HostTaken'],
   ['had a predecessor', { event: 'HostTaken', at: '2026-03-01T11:49:00Z' }, 'Ready, at web'],
