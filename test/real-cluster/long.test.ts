@@ -4,6 +4,7 @@ import { useCluster } from './scenario.ts';
 import { runAcceptance } from './scenarios/acceptance.ts';
 import { announceByBgp } from './scenarios/bgp.ts';
 import { applySourceRanges, serveBesideIpvsMode } from './scenarios/kube-proxy.ts';
+import { limitIngresses } from './scenarios/ingress.ts';
 import { followTutorial } from './scenarios/quick-start.ts';
 import { installShop } from './scenarios/shop.ts';
 import { keepSourceNat } from './scenarios/source-nat.ts';
@@ -28,6 +29,7 @@ for (const method of ['nat', 'dr', 'tun'] as const)
   scenario(`examples/forwarding/${method}.yaml serves pods on and off the master`, (cluster) =>
     forwardToPods(cluster, method),
   );
+scenario('limits, denylists and the PROXY protocol begin when SNAT ends', limitIngresses);
 scenario('source ranges judge pods and nodes by their own addresses', applySourceRanges);
 scenario("VIPs in excludeCIDRs are served beside kube-proxy's ipvs mode", serveBesideIpvsMode);
 scenario('BGP with ECMP survives a restart, a drain, a rollout and a power cut', announceByBgp);

@@ -116,6 +116,7 @@ import {
   wholeGateway,
   mayEncryptBackends,
 } from './store-world.ts';
+import { SnatEnds } from './snat-ends.ts';
 import { SupersededServers } from './superseded-servers.ts';
 import { SwitchPorts } from './switch-ports.ts';
 import { SwitchServices } from './switch-services.ts';
@@ -155,6 +156,7 @@ export class GatewayReconciler {
   readonly #objects: OwnedObjects;
   readonly #superseded: SupersededServers;
   readonly #ports: SwitchPorts;
+  readonly #snatEnds: SnatEnds;
   readonly #winners = new RouteWinners();
   readonly #quotas: RouteQuotas;
   readonly #ingresses: IngressReconciler;
@@ -170,6 +172,7 @@ export class GatewayReconciler {
     this.#warnings = new RepeatedWarnings(options.recorder, options.clock);
     this.#superseded = new SupersededServers(options.kinds, options.clock);
     this.#ports = new SwitchPorts(options.kinds, options.clock);
+    this.#snatEnds = new SnatEnds(options.clock);
     const { switchServices: services } = options.kinds;
     this.#switches = services && new SwitchServices({ ...options, services });
   }
@@ -241,6 +244,7 @@ export class GatewayReconciler {
       this.#ingresses.forget(key);
       this.#warnings.forget(key);
       this.#ports.forget(key);
+      this.#snatEnds.forget(key);
       this.#superseded.forget(key);
       grants.remove(key, kinds.realServers.store.values());
       await this.#switches?.remove(key);
@@ -279,13 +283,14 @@ export class GatewayReconciler {
     const [known, families] = [this.#grantedTo(gateway), availableFamilies(gateway, kinds)];
     const world = { pools: readPools(gateway.namespace, kinds), kinds };
     const isOnNode = getsNodeAddress(gateway, { named: namedAddresses(gateway), known, families }, world);
+    const switchService = this.#switches?.find(key);
     const desired = gatewayObjects(gateway, {
       isOnNode,
       listeners,
       world: gatewayWorld(kinds),
       policy,
       switches,
-      nodeHealthPort: this.#switches?.healthPortOf(key),
+      nodeHealthPort: switchService?.healthCheckNodePort,
     });
     const method = isOnNode ? 'NAT' : 'DR';
     const ofSenders =
@@ -297,14 +302,20 @@ export class GatewayReconciler {
       problems.push(...(await this.#problemsOfNames(gateway, desired.objects, signal)));
     if (problems.length === 0)
       problems.push(...(this.#switches?.problemsOfPorts(key, desired.switchedPorts.length) ?? []));
+    const wanted = desired.objects.find(({ type }) => type === virtualServiceType);
+    const { keepsClients, waitMs: snatMs = Infinity } = this.#snatEnds.evaluate(key, {
+      isAsked: keepsClientAddresses(gateway, method),
+      isPublished: switchService?.keepsClients === true,
+      virtualService: this.#virtualServiceOf(gateway),
+      wanted: wanted?.spec,
+    });
     let result = done;
     const rejection = await catchRejection(async () => {
       // Without a public address nothing is desired, and no other mistake may keep the previous objects serving.
       if (problems.length === 0 || lacksPublicAddress(gateway))
-        result = await this.#serve(gateway, desired, signal);
+        result = await this.#serve(gateway, { ...desired, keepsClients }, signal);
       else if ((await this.#restrict(gateway, signal))?.isClosed === true) problems.push(closedByMistake);
     });
-    const wanted = desired.objects.find(({ type }) => type === virtualServiceType);
     const virtualService = this.#virtualServiceOf(gateway);
     const { closed, waitMs } = this.#ports.evaluate(gateway, listeners, virtualService);
     const input: GatewayStatusInput = {
@@ -341,7 +352,7 @@ export class GatewayReconciler {
     const waits = [result, this.#warn(gateway, status), againAtDeadline(status.conditions, input.now)].map(
       (one) => (one.kind === 'again' ? one.afterMs : Infinity),
     );
-    const afterMs = Math.min(...waits, waitMs ?? Infinity);
+    const afterMs = Math.min(...waits, snatMs, waitMs ?? Infinity);
     return afterMs === Infinity ? done : { kind: 'again', afterMs };
   }
 
@@ -456,7 +467,12 @@ export class GatewayReconciler {
   /** Writes the desired objects, and deletes obsolete ones as soon as their successors can take the clients. */
   async #serve(
     gateway: GatewayRecord,
-    { objects, granted, switchedPorts }: DesiredGatewayObjects,
+    {
+      objects,
+      granted,
+      switchedPorts,
+      keepsClients,
+    }: DesiredGatewayObjects & { readonly keepsClients: boolean },
     signal: AbortSignal,
   ): Promise<WorkResult> {
     const { namespace, uid } = gateway;
@@ -475,6 +491,7 @@ export class GatewayReconciler {
       const wish = {
         ports: switchedPorts,
         isToNodes: isToNodes(gateway),
+        keepsClients,
         addresses: this.#grantedTo(gateway).filter((ip) => !isNodeAddress(ip, this.#options.kinds)),
         gatewayClass,
       };

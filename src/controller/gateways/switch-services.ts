@@ -3,6 +3,7 @@ import { isEqualJson, objectKey, parseObjectKey, type ObjectKey, type Problem } 
 import { apiGroup } from '#api';
 import {
   gatewayAnnotation,
+  keepsClientsAnnotation,
   gatewayClassType,
   portsOfSwitches,
   serviceType,
@@ -32,6 +33,8 @@ export interface SwitchServiceWish {
   readonly ports: readonly number[];
   /** Whether packets are delivered to the nodes of the L7 switches, still addressed to the VIP. */
   readonly isToNodes: boolean;
+  /** The result of `SnatEnds`. */
+  readonly keepsClients: boolean;
   /** The VIPs of the Gateway. Nodes must not get the address of a node, which it may be leaving. */
   readonly addresses: readonly string[];
   /** The Gateway's class. It owns the Service, so deleting the class deletes the Service too. */
@@ -76,10 +79,8 @@ export class SwitchServices {
     return { namespace: this.#options.namespace, name: `gateway-${hash}` };
   }
 
-  /** Returns the port on which nodes report whether they run an L7 switch for a Gateway, if it is allocated yet. */
-  healthPortOf(gateway: ObjectKey): number | undefined {
-    const { namespace, name } = this.refOf(gateway);
-    return this.#options.services.store.get(objectKey({ namespace, name }))?.healthCheckNodePort;
+  find(gateway: ObjectKey): SwitchServiceRecord | undefined {
+    return this.#options.services.store.get(objectKey(this.refOf(gateway)));
   }
 
   /** Returns why a Gateway cannot have this many ports. It may always keep as many as it has. */
@@ -109,7 +110,7 @@ export class SwitchServices {
   }
 
   async ensure(gateway: ObjectKey, wish: SwitchServiceWish, signal: AbortSignal): Promise<void> {
-    const { ports, isToNodes, gatewayClass } = wish;
+    const { ports, isToNodes, keepsClients, gatewayClass } = wish;
     if (ports.length === 0) return this.remove(gateway);
     const { services, client, fieldManager } = this.#options;
     const { namespace, name } = this.refOf(gateway);
@@ -132,7 +133,8 @@ export class SwitchServices {
       found.classUid === gatewayClass.uid &&
       isEqualJson(found.ports, chosen) &&
       isEqualJson(found.selector, switchPodLabels) &&
-      isToNodes === found.isToNodes
+      isToNodes === found.isToNodes &&
+      keepsClients === found.keepsClients
     )
       return this.#publishAddresses(found, wish, signal);
     const service = {
@@ -142,7 +144,10 @@ export class SwitchServices {
         namespace,
         name,
         labels: switchServiceLabels,
-        annotations: { [gatewayAnnotation]: gateway },
+        annotations: {
+          [gatewayAnnotation]: gateway,
+          ...(keepsClients && { [keepsClientsAnnotation]: 'true' }),
+        },
         // The class is the owner, since an uninstall deletes it and the Gateway is in another namespace.
         ownerReferences: [
           {

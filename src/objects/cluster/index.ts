@@ -167,6 +167,7 @@ export { assignedAnnotation, isRestored, type AddressHint } from './core/address
 export { parseServicePorts, type ServicePortsRecord } from './core/service-ports.ts';
 export {
   gatewayAnnotation,
+  keepsClientsAnnotation,
   isSwitchServer,
   parseSwitchService,
   portsOfSwitches,

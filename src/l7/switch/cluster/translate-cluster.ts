@@ -71,12 +71,13 @@ export function translateCluster(
     ports: listPorts(objects, reachable),
     hasSourceNat: true,
     keepsClients: (gateway) => keepsClientAddresses(gateway, methodOf(gateway, addressPools)),
+    hasEndedSnat: (gateway) => snatRemedyOf(gateway, objects) === undefined,
     proxySendersOf: (gateway) =>
       findProxySenders(
         requestPolicyOf(gateway, objects.gatewayClass(gateway.className), (key) =>
           objects.balancingPolicy(key),
         ),
-        { ...cluster, snatRemedy: snatRemedyOf(gateway, objects) },
+        { ...cluster, snatRemedy: findSnatRemedy(gateway, methodOf(gateway, addressPools)) },
       ),
     gateways: listCounted(objects),
     labelsOf: (namespace) => namespaceLabels.get(namespace),
@@ -92,15 +93,14 @@ export function translateCluster(
   return new Translation(world, facts);
 }
 
-/** Returns undefined if the L7 switches see the clients of a Gateway. A rejected Gateway keeps SNAT in spite of its annotation. */
+/** Returns undefined once the L7 switches see the clients of a Gateway, which is some time after it has asked for that. */
 export function snatRemedyOf(
   gateway: GatewayRecord,
   { addressPools, switchServices }: Pick<ClusterObjects, 'addressPools' | 'switchServices'>,
 ): string | undefined {
-  const method = methodOf(gateway, addressPools);
   const key = objectKey(gateway);
-  const isApplied = method === 'NAT' || switchServices.some((one) => one.isToNodes && one.gateway === key);
-  return findSnatRemedy(isApplied ? gateway : { annotations: {} }, method);
+  const hasEnded = switchServices.some((one) => one.keepsClients && one.gateway === key);
+  return findSnatRemedy(hasEnded ? gateway : { annotations: {} }, methodOf(gateway, addressPools));
 }
 
 /** The Secrets with certificates that Gateways may present, as `namespace/name`. */

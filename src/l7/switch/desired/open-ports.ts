@@ -118,7 +118,8 @@ export function openPorts(
       return isClosed === true ? [{ ...opened, isClosed }] : withPassedHosts(opened, world);
     });
     const policies = listeners.map(({ policy }) => policy);
-    const isDirect = listeners.every(({ gateway }) => world.keepsClients?.(gateway));
+    // Its change reloads HAProxy, so the connections that still have SNAT never meet a denylist.
+    const isDirect = listeners.every(({ gateway }) => world.hasEndedSnat?.(gateway));
     // The Gateways of a port have equal lists.
     const proxySenders = listeners[0] && world.proxySendersOf(listeners[0].gateway);
     const settings = {

@@ -12,6 +12,8 @@ export interface SwitchWorld
   readonly hasSourceNat?: boolean;
   /** Whether a Gateway has asked for that, in the way that fits its address. @default none has */
   readonly keepsClients?: (gateway: GatewayRecord) => boolean;
+  /** Whether the directors have followed that wish. @default they have not */
+  readonly hasEndedSnat?: (gateway: GatewayRecord) => boolean;
   /** The result of `findProxySenders`. */
   proxySendersOf(gateway: GatewayRecord): readonly Cidr[] | undefined;
   /** The Gateways whose routes count towards the quotas even if they have no port. */

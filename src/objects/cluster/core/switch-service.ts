@@ -20,6 +20,8 @@ export interface SwitchServiceRecord {
   readonly selector: Readonly<Record<string, string>>;
   /** Whether packets are delivered to nodes, which preserves client addresses. */
   readonly isToNodes: boolean;
+  /** Whether all new connections have the client's address, because the directors have ended SNAT. */
+  readonly keepsClients: boolean;
   /** The port on which each node reports whether it runs an L7 switch. */
   readonly healthCheckNodePort: number | undefined;
   /** The published VIPs, by which nodes recognize packets for the L7 switches. */
@@ -35,6 +37,9 @@ export interface SwitchPort {
 
 /** Says which Gateway a Service is for. */
 export const gatewayAnnotation = `${apiGroup}/gateway`;
+
+/** It is `true` if the record has `keepsClients`. */
+export const keepsClientsAnnotation = `${apiGroup}/keeps-clients`;
 
 export const switchServiceLabels = {
   'app.kubernetes.io/name': 'lvs-operator',
@@ -73,6 +78,7 @@ export function parseSwitchService(object: KubeObject): SwitchServiceRecord {
     }),
     selector: textMapOf(selector),
     isToNodes: externalTrafficPolicy === 'Local',
+    keepsClients: fieldsOf(metadata.annotations)[keepsClientsAnnotation] === 'true',
     healthCheckNodePort: Number(healthCheckNodePort) || undefined,
     ingress: listOf(fieldsOf(fieldsOf(status).loadBalancer).ingress).flatMap(
       (entry) => textOf(fieldsOf(entry).ip) ?? [],

@@ -93,7 +93,8 @@ const scenario = (title: string, run: (opened: Awaited<ReturnType<typeof open>>)
 
 scenario(
   'rate limits and denylists begin when SNAT really ends',
-  async ({ rig, addIngress, untilExplained, untilEvent }) => {
+  async ({ rig, compute, addIngress, untilExplained, untilEvent }) => {
+    const hasDenylist = () => compute().allocations.some(({ lines }) => lines.join().includes('203.0.113.7'));
     await rig.gateway('site', listeners);
     await addIngress('limited', 'limited.org', 'web', { 'limit-rps': '5' });
     await addIngress('denied', 'denied.org', 'web', { 'denylist-source-range': '203.0.113.7' });
@@ -109,7 +110,10 @@ scenario(
     await rig.settled(500);
     await untilExplained('denied.org', /status 500/);
 
+    // The directors have yet to report.
     await rig.gateway('site', listeners, {}, direct);
+    await rig.settled(8000);
+    assert.ok(!hasDenylist());
     await untilExplained('limited.org', /5 per second/);
     await untilExplained('denied.org', /web:8080/);
     for (const name of ['limited', 'denied']) await untilEvent(name, 'Resolved');
@@ -177,7 +181,7 @@ scenario(
     await expect('203.0.113.7/32', /SNAT hides; give the Gateway the annotation \S+forwarding: DR/);
     await rig.gateway('site', listeners, { infrastructure }, direct);
     for (const [sender, why] of [
-      ['198.18.0.0/15', /node 198.18.0.5/],
+      ['198.18.0.0/15', /address 198.18.0.5 of a director/],
       ['10.77.1.128/25', /pod network/],
       ['::/0', /all addresses/],
     ] as const) {

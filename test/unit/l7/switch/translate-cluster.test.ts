@@ -467,7 +467,10 @@ it('the limit for one client applies where the address is not that of a director
     const site = parseGateway(
       object('site', { listeners }, { metadata: { name: 'site', ...common, annotations } }),
     );
-    const { configuration } = computeWith({ gateway: () => site });
+    const { configuration } = computeWith({
+      gateway: () => site,
+      switchServices: [{ ...switchService('site', 12_345), keepsClients: true }],
+    });
     const settings = { maxConnectionsOfClient: 2000, maxConnectionsOfDirector };
     const options = { number: 1, conditionLists: [], settings };
     return /sc0_conn_cur gt (\d+)/.exec(String(formatFrontend(configuration.listeners[0], options)))?.[1];
