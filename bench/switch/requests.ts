@@ -9,6 +9,7 @@ import { objectText } from '../../test/kernel/director-objects.ts';
 import { backend, backendRef, gatewayRoute, gatewayText, secret } from '../../test/kernel/switch-objects.ts';
 import { findImageProgram } from '../../test/lab/image-programs.ts';
 import { until } from '../../test/support/until.ts';
+import { ingress, pathTo, permittedClass, ruleFor } from '../../test/unit/l7/switch/ingress-objects.ts';
 import type { Comparison, PartResult } from '../report.ts';
 import {
   addressOf,
@@ -60,6 +61,17 @@ const workloads: readonly Workload[] = [
   { name: '1 MB', host: hosts.large },
   { name: '1 MB in chunks of 1 kB', host: hosts.large, path: '/chunks' },
 ];
+/** The annotations of each Ingress. No client reaches these limits. */
+const annotations = {
+  nothing: {},
+  'limit-rps': { 'limit-rps': '1000000' },
+  'proxy-body-size': { 'proxy-body-size': '8m' },
+};
+const ofIngresses: readonly Workload[] = Object.keys(annotations).map((host) => ({
+  name: `Ingress with ${host}`,
+  host,
+}));
+const beside = 'L7 switch with limited Ingresses';
 const browser = [
   'user-agent: Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0',
   'accept: text/html,application/xhtml+xml,*/*;q=0.8',
@@ -76,6 +88,7 @@ const promises = {
 export async function measureRequests(folder: string, options: SwitchBenchmarkOptions): Promise<PartResult> {
   const { routes, requests, rounds } = options;
   const configuration = await writeFiles(folder, options);
+  const withIngresses = await writeFiles(join(folder, 'ingresses'), options, listIngresses());
   const program = findImageProgram('haproxy');
   const contenders: Contender[] = [];
   const add = (name: string, start: (port: number) => ChildProcess): void => {
@@ -85,13 +98,16 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
   const version = `HAProxy ${/\d+\.\d+/.exec(execFileSync(program, ['-v'], { encoding: 'utf8' }))?.[0]}`;
   const [ours, plain, alike] = ['L7 switch', `plain ${version}`, 'plain with our buffers and retries'];
   const corked = 'L7 switch without http-no-delay';
-  const startOurs = (port: number, leftOut = ''): ChildProcess => {
-    const moved = readFileSync(configuration, 'utf8').replaceAll(
+  const startOurs = (port: number, leftOut = '', file = configuration): ChildProcess => {
+    const moved = readFileSync(file, 'utf8').replaceAll(
       /:808([012])\b/g,
       (_, nth: string) => `:${port + Number(nth)}`,
     );
-    return startHaproxy(program, `${configuration}.${port}`, [
-      moved.replace(/stats socket .*/, '').replaceAll(leftOut, ''),
+    return startHaproxy(program, `${file}.${port}`, [
+      moved
+        .replace(/stats socket .*/, '')
+        .replace('${.FILE}', file)
+        .replaceAll(leftOut, ''),
     ]);
   };
   add(ours, startOurs);
@@ -101,6 +117,7 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
     startHaproxy(program, join(folder, `${port}.cfg`), formatPlain(folder, port, promises)),
   );
   add('nginx', (port) => startNginx(folder, port));
+  add(beside, (port) => startOurs(port, '', withIngresses));
   const usualHost = hostOf(routes / 2);
   const tlsServer = startHaproxy(
     program,
@@ -108,20 +125,25 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
     formatServer(`443 ssl crt ${folder}/site.pem`),
   );
   const largeServer = startLargeServer();
-  for (const { port } of contenders)
-    for (const host of [usualHost, hosts.tls]) await untilServed(port, host, addressOf(0));
+  for (const { name, port } of contenders)
+    for (const host of [usualHost, name === beside ? 'nothing' : hosts.tls])
+      await untilServed(port, host, addressOf(0));
   writeFileSync(join(folder, 'body'), 'x'.repeat(200));
-  const runs = workloads.flatMap((workload) =>
-    contenders.map(({ name, port, child }) => ({
-      id: `${workload.name}: ${name}`,
-      load: formatLoad({ host: usualHost, ...workload }, port, folder),
-      // A connection for each request takes long.
-      count: Math.ceil(
-        requests / (workload.host === hosts.large ? 50 : workload.isPost && !workload.reuses ? 10 : 1),
-      ),
-      child,
-      samples: [] as number[],
-    })),
+  const takesPart = (workload: Workload, name: string): boolean =>
+    workload === workloads[0] || ofIngresses.includes(workload) === (name === beside);
+  const runs = [...workloads, ...ofIngresses].flatMap((workload) =>
+    contenders
+      .filter(({ name }) => takesPart(workload, name))
+      .map(({ name, port, child }) => ({
+        id: `${workload.name}: ${name}`,
+        load: formatLoad({ host: usualHost, ...workload }, port, folder),
+        // A connection for each request takes long.
+        count: Math.ceil(
+          requests / (workload.host === hosts.large ? 50 : workload.isPost && !workload.reuses ? 10 : 1),
+        ),
+        child,
+        samples: [] as number[],
+      })),
   );
   for (let round = 0; round < rounds; round++)
     for (const { id, load, count, child, samples } of runs) {
@@ -138,6 +160,19 @@ export async function measureRequests(folder: string, options: SwitchBenchmarkOp
     })),
     { title: `${name}: with / without http-no-delay`, of: `${name}: ${ours}`, to: `${name}: ${corked}` },
   ]);
+  const [{ name: usual }, [{ name: bare }, ...annotated]] = [workloads[0], ofIngresses];
+  comparisons.push(
+    {
+      title: `${usual}: beside / without limited Ingresses`,
+      of: `${usual}: ${beside}`,
+      to: `${usual}: ${ours}`,
+    },
+    ...annotated.map(({ name }) => ({
+      title: `${name} / without`,
+      of: `${name}: ${beside}`,
+      to: `${bare}: ${beside}`,
+    })),
+  );
   largeServer.close();
   tlsServer.kill();
   for (const { child } of contenders) child.kill();
@@ -219,8 +254,19 @@ function listObjects({ cert, key }: { readonly cert: string; readonly key: strin
   ];
 }
 
+function listIngresses(): readonly string[] {
+  const ingresses = Object.entries(annotations).map(([host, nginx]) =>
+    ingress(host, { rules: [ruleFor(host, pathTo('/', 'server'))] }, { nginx }),
+  );
+  return [permittedClass('enforce-limits'), ...ingresses].map((object) => `${JSON.stringify(object)}\n`);
+}
+
 /** @returns the configuration file that the product has written */
-async function writeFiles(folder: string, { product, routes }: SwitchBenchmarkOptions): Promise<string> {
+async function writeFiles(
+  folder: string,
+  { product, routes }: SwitchBenchmarkOptions,
+  more: readonly string[] = [],
+): Promise<string> {
   const rules = [{ backendRefs: [backendRef('server')] }];
   const manifests = new Manifests(folder, routes, (index) => [
     gatewayRoute(`r${index}`, 'web', rules, [hostOf(index)]),
@@ -228,6 +274,7 @@ async function writeFiles(folder: string, { product, routes }: SwitchBenchmarkOp
   const { cert, key } = makeCertificate('*.example.org', Date.now(), Buffer.alloc(8, 1));
   manifests.write('gateway', [
     ...listObjects({ cert, key }),
+    ...more,
     gatewayRoute('reuse', 'reuse', rules, [hostOf(routes / 2)]),
   ]);
   writeFileSync(join(folder, 'site.pem'), `${cert}\n${key}`);
