@@ -115,8 +115,8 @@ core.register_filter('limit_body', LimitBody, function(class) return class end)
 
 /** Stick tables store 32 bits, so all times are modulo this plus one. */
 const wrap = `and(${2 ** 32 - 1})`;
-/** No L7 switch serves a client this many requests in a millisecond. */
-const shortestIntervalMs = 0.001;
+/** With these, a time takes longer to wrap around into a full bucket than an idle client stays in the table. */
+const [mostTicksPerMs, mostCapacity] = [1000, 2 ** 29];
 /** Each thread has its own copy of the time, which may be behind that of another. */
 const clockSlackMs = 10_000;
 /** Each of them may admit a request to a bucket that another is just filling. */
@@ -152,11 +152,11 @@ function formatBucket(
   { requests, per, burst }: RequestRate,
   index: number,
 ): { readonly check: readonly string[]; readonly restart: string } {
-  const intervalMs = Math.max((per === 'second' ? 1000 : 60_000) / requests, shortestIntervalMs);
-  // An interval has at least 100 ticks, so rounding changes the rate by less than 1 %.
-  const ticksPerMs = Math.ceil(100 / intervalMs);
-  const interval = Math.round(intervalMs * ticksPerMs);
-  const capacity = Math.min(burst * interval, 2 ** 30);
+  const intervalMs = (per === 'second' ? 1000 : 60_000) / requests;
+  // Up to 10,000 requests a second, an interval has at least 100 ticks, so rounding changes the rate by less than 1 %.
+  const ticksPerMs = Math.min(Math.ceil(100 / intervalMs), mostTicksPerMs);
+  const interval = Math.max(Math.round(intervalMs * ticksPerMs), 1);
+  const capacity = Math.min(burst * interval, mostCapacity);
   // A level above this has wrapped around from below zero.
   const highest = capacity + mostThreads * interval + clockSlackMs * ticksPerMs;
   // `start` is the start time with which the bucket would be empty now.
