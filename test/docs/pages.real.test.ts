@@ -141,6 +141,15 @@ function followsTaskGuides(): void {
     await follow('docs/http/migrate-from-ingress-nginx.md');
   });
 
+  it('adds a canary to the Ingress', async () => {
+    await reader.run('kubectl annotate ingressclass lvs networking.lvs-operator.io/serve-canaries=true');
+    await follow('docs/http/ingress-reference.md', 'Canaries');
+    const field = '.status.loadBalancer.ingress[0].ip';
+    const ofMain = await reader.run(`kubectl -n shop get ingress/shop -o jsonpath='{${field}}'`);
+    assert.match(ofMain, /^192\.0\.2\./);
+    await expectField('-n shop ingress/shop-canary', field, ofMain);
+  });
+
   it('changes a VIP', async () => {
     for (const [kind, name, spec] of [
       ['AddressPool', 'old', { addresses: ['192.0.2.240'], namespaces: ['default'] }],
