@@ -345,7 +345,7 @@ export type Intent =
   | 'Unready'
   | 'Failed'
   /** It leaves at once with its connections, as under `onFailure: Remove`. */
-  | 'Expelled';
+  | 'ForceRemoved';
 
 /** How a server fails its check: its port is closed, no packet comes from it, or its response is wrong. */
 export type ServerFault = 'Refusing' | 'Silent' | 'Broken';

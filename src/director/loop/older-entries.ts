@@ -68,7 +68,9 @@ export class OlderEntries {
         ([name, server]) =>
           [
             name,
-            entries.includes(formatEntry(key, name)) ? { ...server, intent: 'Expelled' as const } : server,
+            entries.includes(formatEntry(key, name))
+              ? { ...server, intent: 'ForceRemoved' as const }
+              : server,
           ] as const,
       );
       return [key, service && { ...service, realServers: new Map(servers) }] as const;

@@ -4,8 +4,8 @@ import { keepIfEqual, type Caches } from '#base';
 import type { IpvsTable, ObservedVirtualService } from '#ipvs/pure';
 import type { DesiredState, DesiredVirtualService } from '#plan';
 
-/** `Bare` means that the plan has no server either, as for a workload that is scaled to zero. */
-export type Emptiness = 'Bare' | 'Unused';
+/** `NoServers` means that the plan has no server either, as for a workload that is scaled to zero. */
+export type Emptiness = 'NoServers' | 'Unused';
 
 interface Filling {
   readonly owner: string;
@@ -32,7 +32,11 @@ function fillingOf(
     ([key, { isSorry, refuses }]) =>
       !isSorry && !refuses && (there?.realServers.get(key)?.config.weight ?? 0) > 0,
   );
-  const state = isServed ? 'Served' : service.realServers.size > 0 || service.omitsPeers ? 'Unused' : 'Bare';
+  const state = isServed
+    ? 'Served'
+    : service.realServers.size > 0 || service.omitsPeers
+      ? 'Unused'
+      : 'NoServers';
   return keepIfEqual<Filling>(last, { owner: formatObjectRef(service.owner), state });
 }
 
@@ -40,5 +44,5 @@ const ownerOf = ({ owner }: Filling) => owner;
 
 function unlessServed(ports: readonly Filling[]): Emptiness | undefined {
   const states = new Set(ports.map(({ state }) => state));
-  return states.has('Served') ? undefined : states.has('Unused') ? 'Unused' : 'Bare';
+  return states.has('Served') ? undefined : states.has('Unused') ? 'Unused' : 'NoServers';
 }

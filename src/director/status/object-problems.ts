@@ -30,7 +30,7 @@ export function sortProblems(pass: ReconcileResult, ofPeers: readonly ProblemSta
   const errors = [...named('error'), ...listUnbound(pass), ...ofServers.filter(({ isClosed }) => isClosed)];
   const known = new Set(errors.map(({ object }) => object));
   const withoutLink = [...listCutOff(pass), ...listBehindDeadLinks(pass)];
-  const { Unused: unused = [], Bare: bare = [] } = listEmpty(pass);
+  const { Unused: unused = [], NoServers: withoutServers = [] } = listEmpty(pass);
   return {
     refused: shareRoom([...errors, ...withoutLink.filter(({ object }) => !known.has(object))]),
     // The controller knows by itself of the services without endpoints, so they get only the room that is left.
@@ -39,7 +39,7 @@ export function sortProblems(pass: ReconcileResult, ofPeers: readonly ProblemSta
       ...unused,
       ...ofServers.filter(({ isClosed }) => !isClosed),
       ...named('warning'),
-    ]).concat(bare),
+    ]).concat(withoutServers),
     own: problems.flatMap(({ object, where, reason, message }) =>
       object === undefined ? { reason, message: `${message} (${where})` } : [],
     ),
@@ -96,7 +96,7 @@ function listEmpty(pass: ReconcileResult): Partial<Record<Emptiness, readonly Di
     failing.has(object) ? [] : { ...noRealServers, object },
   );
   return Object.groupBy(empty, ({ object }) =>
-    rejecting.has(object) ? 'Unused' : (pass.emptyServices.get(object) ?? 'Bare'),
+    rejecting.has(object) ? 'Unused' : (pass.emptyServices.get(object) ?? 'NoServers'),
   );
 }
 

@@ -51,7 +51,7 @@ export function exitOf(why: Departure, fault: ServerFault | undefined, context: 
     (why === 'Unready' && drain.timeoutMs === defaultDrainSettings.timeoutMs);
   // A silent server with UDP flows is deleted without waiting for its TCP connections, because only that moves flows.
   const isClosed = losesFlows && context.hasFlows && fault === 'Silent';
-  const isCut = why === 'Expelled' || (refusesAtZero(config) && why !== 'Moved');
+  const isCut = why === 'ForceRemoved' || (refusesAtZero(config) && why !== 'Moved');
   return {
     tcp: isCut ? 'Cut' : isClosed ? 'Close' : isKept ? 'Keep' : 'Drain',
     // A moved server stays in its old service while it has flows, because a VRRP backup can bind them only to that.
@@ -60,7 +60,7 @@ export function exitOf(why: Departure, fault: ServerFault | undefined, context: 
     // Under `mh` it leaves, because that table depends on the last weight above 0, which not every director has seen.
     keepsPlace: mayReturn && config.scheduler === 'sh',
     stickyClients: stickyClients[why],
-    isLost: hasFailed || ['Removed', 'Inherited', 'Terminating', 'Expelled'].includes(why),
+    isLost: hasFailed || ['Removed', 'Inherited', 'Terminating', 'ForceRemoved'].includes(why),
     endsMixedFlows: hasFailed || why === 'Removed',
   };
 }
@@ -72,7 +72,7 @@ const stickyClients: Partial<Record<Departure, Exit['stickyClients']>> = {
   Terminating: 'Move',
   Unready: 'Move',
   Failed: 'Move',
-  Expelled: 'Move',
+  ForceRemoved: 'Move',
 };
 
 /** dh rejects each client that it hashes to a server of weight 0 (ip_vs_dh_schedule), so it cannot quiesce one. */

@@ -123,7 +123,7 @@ function findExit(
   const isUdp = !hasTcp && isUdpService(service.key, state.allocations.marks);
   const hasFlows = udpPorts > 0 && there.connections.inactive > 0;
   const why = intent === 'Serving' && !desired ? 'Moved' : intent;
-  const exit = exitOf(isReturnedToHost(service.key, state) ? 'Expelled' : why, server?.fault, {
+  const exit = exitOf(isReturnedToHost(service.key, state) ? 'ForceRemoved' : why, server?.fault, {
     config: (desired ?? heir?.service ?? service).config,
     drain,
     udpPorts,

@@ -30,6 +30,6 @@ export function holdBackOwnPods(
     config: { ...server.config, weight: 0 },
   });
   for (const [key, there] of serving.length > 1 ? [] : leaving)
-    realServers.set(key, { ...server, key: there.key, config: there.config, intent: 'Expelled' });
+    realServers.set(key, { ...server, key: there.key, config: there.config, intent: 'ForceRemoved' });
   return { ...service, realServers };
 }

@@ -298,7 +298,7 @@ function effectiveServerOf(input: EffectiveServerInput): {
   if (server.isSorry)
     return quiesce(
       removes && intent !== 'Unready'
-        ? 'Expelled'
+        ? 'ForceRemoved'
         : intent === 'Serving' || intent === 'Drained'
           ? 'Standby'
           : intent,
@@ -307,7 +307,7 @@ function effectiveServerOf(input: EffectiveServerInput): {
     // A server that returns during its drain, or awaits its start, may have connections but has not failed.
     const isUnknown = health?.checkState?.isProven === false;
     if (isUnknown && input.isBehindSorry) return quiesce(intent);
-    if (removes && health?.isUp === false && !isUnknown) return quiesce('Expelled');
+    if (removes && health?.isUp === false && !isUnknown) return quiesce('ForceRemoved');
     return quiesce(intent === 'Drained' ? 'Standby' : server.lastResort ? 'LastResort' : 'Failed');
   }
   if (!isUp && intent === 'Unready' && health?.isUp === false) return quiesce(removes ? 'Standby' : 'Failed');

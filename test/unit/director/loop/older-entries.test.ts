@@ -42,7 +42,7 @@ class Rig {
     const { realServers } = this.entries
       .apply({ services: this.#services }, isDriftCheck)
       .services.get('web');
-    return [...realServers].flatMap(([name, { intent }]) => (intent === 'Expelled' ? name : [])).join();
+    return [...realServers].flatMap(([name, { intent }]) => (intent === 'ForceRemoved' ? name : [])).join();
   }
 }
 

@@ -36,7 +36,7 @@ describe('a VirtualService counts as served only if the kernel gives clients to 
     ['only probes are served', [{ weight: 0 }, { weight: 1, isForProbes: true }], 'Unused'],
     ['its only servers are other directors', [{ servers: {}, omitsPeers: true }], 'Unused'],
     ['one port has no servers, and the other is unused', [{ servers: {} }, { weight: 0 }], 'Unused'],
-    ['it has no servers', [{ servers: {} }], 'Bare'],
+    ['it has no servers', [{ servers: {} }], 'NoServers'],
   ])
     it(what, () => assert.equal(classify(ports), expected));
 });

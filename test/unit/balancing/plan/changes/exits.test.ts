@@ -37,14 +37,14 @@ describe('the TCP connections and UDP flows', () => {
     ['also under dh', ['Moved', undefined, under('dh')], 'Keep Keep'],
     ['but its flows drain if it fails', ['Moved', 'Refusing', { udpPorts: 2 }], 'Keep Drain'],
     ['that a new master has inherited: the flows move', ['Inherited'], 'Drain Cut'],
-    ['are cut with onFailure Remove', ['Expelled'], 'Cut Cut'],
+    ['are cut with onFailure Remove', ['ForceRemoved'], 'Cut Cut'],
     ['are cut under dh', ['Drained', undefined, under('dh')], 'Cut Cut'],
   ] as const)
     it(what, () => assert.equal(`${exit(...args).tcp} ${exit(...args).udp}`, expected));
 });
 
 const departures =
-  'Serving Drained Standby Terminating Unready Failed Expelled Moved Removed Inherited'.split(' ');
+  'Serving Drained Standby Terminating Unready Failed ForceRemoved Moved Removed Inherited'.split(' ');
 const select = (test: (result) => boolean, more = {}) =>
   departures.filter((why) => test(exit(why, undefined, more))).join(' ');
 
@@ -57,13 +57,13 @@ it('under sh alone, a server that may return keeps its place', () =>
 it('only a drained server keeps its sticky clients', () =>
   assert.deepEqual(
     ['Stay', 'Move'].map((place) => select(({ stickyClients }) => stickyClients === place)),
-    ['Drained', 'Serving Standby Terminating Unready Failed Expelled'],
+    ['Drained', 'Serving Standby Terminating Unready Failed ForceRemoved'],
   ));
 
 it('a client that keeps its port leaves a server that has failed, is unready or is gone', () => {
   assert.equal(
     select(({ isLost }) => isLost),
-    'Terminating Unready Failed Expelled Removed Inherited',
+    'Terminating Unready Failed ForceRemoved Removed Inherited',
   );
   assert.equal(
     select(({ endsMixedFlows }) => endsMixedFlows),

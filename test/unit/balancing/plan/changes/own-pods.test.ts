@@ -28,7 +28,12 @@ describe('after a change to Local, the pods on a director', () => {
       'own 0, node 1, pod 1',
       'Servers',
     ],
-    ['end the drain if no other node serves', { own: 1, node: 0 }, { pod: 0 }, 'own 0, node 0, pod Expelled'],
+    [
+      'end the drain if no other node serves',
+      { own: 1, node: 0 },
+      { pod: 0 },
+      'own 0, node 0, pod ForceRemoved',
+    ],
     ['end no drain if they do not serve themselves', { own: 0, node: 1 }, { pod: 0 }, 'own 0, node 1'],
   ])
     it(what, () => {

@@ -36,11 +36,11 @@ describe('a server', () => {
 
   for (const [what, state, more, expected] of [
     ['that fails drains', dead, {}, 'Failed 0'],
-    ['that fails is cut with onFailure Remove', dead, remove, 'Expelled 0'],
+    ['that fails is cut with onFailure Remove', dead, remove, 'ForceRemoved 0'],
     ['is not cut before its first probe', unprobed, remove, 'Failed 0'],
     ['that is drained keeps its sticky clients', up, drained, 'Drained 0'],
     ['that is drained loses them when it fails', dead, drained, 'Standby 0'],
-    ['that is drained is cut when it fails, with Remove', dead, { ...drained, ...remove }, 'Expelled 0'],
+    ['that is drained is cut when it fails, with Remove', dead, { ...drained, ...remove }, 'ForceRemoved 0'],
     ['that is not ready keeps its connections', up, unready, 'Unready 0'],
     ['that is not ready drains when it fails', dead, unready, 'Failed 0'],
     ['that terminates gets no clients beside another', up, terminating, 'Terminating 0'],
@@ -50,7 +50,7 @@ describe('a server', () => {
     ['that is a backup serves when the other fails', up, { ...backup, other: dead }, 'Serving 100'],
     ['that is a backup does not serve if it fails too', dead, { ...backup, other: dead }, 'Standby 0'],
     ['that is not ready is not cut when it fails, with Remove', dead, { ...unready, ...remove }, 'Standby 0'],
-    ['that is a backup is cut with Remove', up, { ...backup, ...remove }, 'Expelled 0'],
+    ['that is a backup is cut with Remove', up, { ...backup, ...remove }, 'ForceRemoved 0'],
     [
       'that is a backup does not serve while it is drained',
       up,
