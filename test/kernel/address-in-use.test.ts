@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { parseIpAddress } from '#base';
-import type { Link, VipBinding } from '#host-network';
+import type { HostNetwork, VipBinding } from '#host-network';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import type { LabHost } from '../lab/host.ts';
 import { LabDirector } from '../lab/director-process.ts';
@@ -15,7 +15,7 @@ import { openLinkOn } from './link-hosts.ts';
 /** A director asks before it takes an address, and hears when another host claims one that it holds. */
 
 let network: LabNetwork;
-let link: Link;
+let link: HostNetwork;
 
 const bindingOf = (vip: string): VipBinding => ({ vip: parseIpAddress(vip), device: 'eth0', announce: true });
 
@@ -42,9 +42,9 @@ suite('the kernel asks for the director who has an address', () => {
   test('a live host answers with its hardware address, for IPv4 and IPv6; a free address has no answer', async () => {
     const taken = [network.client.ip4, network.client.ip6].map(bindingOf);
     const free = [network.vip4(7), network.vip6(7)].map(bindingOf);
-    link.askForVips([...taken, ...free]);
-    await until('the client has answered', () => link.answeredVips(taken).size === 2);
-    const answers = link.answeredVips([...taken, ...free]);
+    link.probeForVips([...taken, ...free]);
+    await until('the client has answered', () => link.listProbeReplies(taken).size === 2);
+    const answers = link.listProbeReplies([...taken, ...free]);
     const client = await hardwareAddressOf(network.client);
     assert.deepEqual([...answers.values()], [client, client]);
     assert.deepEqual([...answers.keys()], taken);
@@ -53,11 +53,11 @@ suite('the kernel asks for the director who has an address', () => {
   test('an old answer of a host that is gone does not count', async () => {
     const vip = network.vip4(8);
     await network.client.ip([`address add ${vip}/24 dev eth0`]);
-    link.askForVips([bindingOf(vip)]);
-    await until('the client has answered', () => link.answeredVips([bindingOf(vip)]).size === 1);
+    link.probeForVips([bindingOf(vip)]);
+    await until('the client has answered', () => link.listProbeReplies([bindingOf(vip)]).size === 1);
     await network.client.ip([`address del ${vip}/24 dev eth0`]);
-    link.askForVips([bindingOf(vip)]);
-    assert.equal(link.answeredVips([bindingOf(vip)]).size, 0);
+    link.probeForVips([bindingOf(vip)]);
+    assert.equal(link.listProbeReplies([bindingOf(vip)]).size, 0);
   });
 
   test('next hops of routes are known, those of several paths too', async () => {
@@ -77,13 +77,13 @@ suite('a host that claims an address which the director holds', () => {
     const vips = [network.vip4(9), network.vip6(9)];
     const isOurs = (ip: string): boolean => vips.includes(ip);
     link.bindVips(vips.map(bindingOf));
-    assert.equal(link.receiveClaims(isOurs).size, 0);
+    assert.equal(link.receiveAddressClaims(isOurs).size, 0);
     const rival = openLinkOn(network.client);
     try {
       rival.bindVips(vips.map(bindingOf));
       const heard = new Map<string, string>();
       await until('both claims are heard', () => {
-        for (const [ip, hardwareAddress] of link.receiveClaims(isOurs)) heard.set(ip, hardwareAddress);
+        for (const [ip, hardwareAddress] of link.receiveAddressClaims(isOurs)) heard.set(ip, hardwareAddress);
         return heard.size === 2;
       });
       const client = await hardwareAddressOf(network.client);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DirectorStatus } from '#director';
 import { IpvsClient, type IpvsTable } from '#ipvs';
-import type { Link } from '#host-network';
+import type { HostNetwork } from '#host-network';
 import { loadLibc } from '#netlink';
 import type { LabDirector } from '../lab/director-process.ts';
 import type { LabHost } from '../lab/host.ts';
@@ -11,7 +11,7 @@ import { openLinkOn } from './link-hosts.ts';
 
 /** What a test sees of a host without starting a program, so that it may look twenty times a second. */
 export class Eyes {
-  readonly link: Link;
+  readonly link: HostNetwork;
   readonly #client: IpvsClient;
 
   constructor(host: LabHost) {

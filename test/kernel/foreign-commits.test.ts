@@ -84,7 +84,7 @@ for (const count of [200, 1000]) {
       netfilter = new Netfilter({
         backend,
         nftables,
-        holdsAnswers: false,
+        queuesResets: false,
         probe: openRuleChangeProbe({ libc, nftables }),
         run: (...command) => {
           cost.blocking++;

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { parseIpAddress } from '#base';
 import { NodePathReconciler } from '../../src/director/host/node-path-reconciler.ts';
-import { openLink } from '#host-network';
+import { openHostNetwork } from '#host-network';
 import { inNetns, loadLibc } from '#netlink';
 import { RecordingLogger } from '../unit/lib/kube/objects.ts';
 import { LabDirector } from '../lab/director-process.ts';
@@ -198,7 +198,7 @@ test('a master that keeps losing a VIP backs off, and lets the other have it', a
 
 test('local routes and the paths to local pods are restored, until they are no longer wanted', async (t) => {
   const [host, hardwareAddress] = [network.client, '02:4c:56:00:00:01'];
-  const link = inNetns(loadLibc(), host.netnsPath, () => openLink());
+  const link = inNetns(loadLibc(), host.netnsPath, () => openHostNetwork());
   t.after(() => link.close());
   const restore = () => inNetns(loadLibc(), host.netnsPath, () => link.guard.restore());
   const paths = new NodePathReconciler(link, new RecordingLogger());

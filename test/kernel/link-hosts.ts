@@ -1,7 +1,7 @@
 import net, { type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
 import { isRecord } from '#base';
-import { openLink, type Link } from '#host-network';
+import { openHostNetwork, type HostNetwork } from '#host-network';
 import { inNetns, loadLibc } from '#netlink';
 import type { LabHost } from '../lab/host.ts';
 
@@ -21,10 +21,10 @@ const SO_REUSEADDR = 2;
 const libc = loadLibc();
 
 /** Our link room on a host: every call runs in the host's namespace, commands included. Close it. */
-export function openLinkOn(host: LabHost): Link {
+export function openLinkOn(host: LabHost): HostNetwork {
   return runningOn(
     host,
-    inNetns(libc, host.netnsPath, () => openLink()),
+    inNetns(libc, host.netnsPath, () => openHostNetwork()),
   );
 }
 

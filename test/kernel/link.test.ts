@@ -13,7 +13,7 @@ import {
   expireNodestConnPath,
   findUplink,
   normalizePacketRules,
-  type Link,
+  type HostNetwork,
   type PacketRules,
   type VipBinding,
   type VipClaim,
@@ -52,7 +52,7 @@ async function ipvsadm(lines: string): Promise<void> {
 }
 
 /** A clean director with an open link room; the VIPs it binds are released after the test. */
-function director(context: TestContext): Link {
+function director(context: TestContext): HostNetwork {
   const link = openLinkOn(network.director);
   context.after(async () => {
     const ours = link.observeAddresses().filter((address) => address.protocol === 0x4c);

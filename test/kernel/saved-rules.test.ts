@@ -1,7 +1,7 @@
 /** A host without rules stands for the next boot. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { normalizePacketRules, openLink } from '#host-network';
+import { normalizePacketRules, openHostNetwork } from '#host-network';
 import { inNetns, loadLibc } from '#netlink';
 import { layOutHosts } from '../upgrade/outcomes/hosts.ts';
 import { everyRule } from './every-rule.ts';
@@ -20,7 +20,7 @@ for (const record of ['Nftables', 'Both'] as const)
     } = (await layOutHosts(t)).network;
     const withLink = (host, act) =>
       inNetns(loadLibc(), host.netnsPath, () => {
-        const link = openLink({ holdsAnswers: true });
+        const link = openHostNetwork({ queuesResets: true });
         act(link);
         link.close();
       });

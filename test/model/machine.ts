@@ -92,7 +92,7 @@ export class Machine {
         return fakeLink.releaseVips(bindings);
       },
       removeAddresses: (addresses) => addresses.forEach(({ ip, device }) => this.remove(ip, device)),
-      limitVips: ignore,
+      setVipLifetime: ignore,
       announceVips: () => new Map(),
     };
   }
@@ -104,13 +104,13 @@ export class Machine {
         return holder === undefined ? [] : [[one, holder]];
       });
     return {
-      askForVips: (bindings) => {
+      probeForVips: (bindings) => {
         for (const { vip } of bindings) if (neighbours.resolve(vip, this) === undefined) this.lookFor(vip);
       },
-      answeredVips: (bindings) => new Map(answer(bindings)),
+      listProbeReplies: (bindings) => new Map(answer(bindings)),
       probeDuplicates: (bindings) =>
         answer(bindings).forEach(([{ vip }, holder]) => this.#claims.set(vip, holder)),
-      receiveClaims: (isOurs) => {
+      receiveAddressClaims: (isOurs) => {
         const claims = new Map([...this.#claims].filter(([ip]) => isOurs(ip)));
         this.#claims.clear();
         return claims;

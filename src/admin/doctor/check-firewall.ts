@@ -1,6 +1,6 @@
 import { formatObjectRef } from '#api';
 import { extendHistory, noHistory, planWithoutHost, readLedgerOnly } from '#director';
-import { surveyFirewalls, warnOfFirewall, type inspectIptables } from '#host-network';
+import { inspectFirewalls, warnOfFirewall, type inspectIptables } from '#host-network';
 import { observeNetwork } from './check-network.ts';
 import { warning, type Outcome } from './finding.ts';
 import type { Subject } from './subject.ts';
@@ -20,7 +20,7 @@ export function checkFirewall(
     resources && planWithoutHost(resources, configuration, readLedgerOnly(stateDirectory).ledger.allocations);
   const drafts = [...(planned?.acceptedServices.drafts.values() ?? [])];
   const interfaces = extendHistory(noHistory, observeNetwork(), configuration);
-  const survey = surveyFirewalls(firewalls, {
+  const survey = inspectFirewalls(firewalls, {
     ...interfaces,
     other,
     isOpening: configuration.firewall === 'Manage',

@@ -1,5 +1,5 @@
 import { backendOf, otherFirewall } from '#director';
-import { inspectIptables, warnOfUnreadable, type NetfilterBackend } from '#host-network';
+import { inspectIptables, warnOfUnreadableTable, type NetfilterBackend } from '#host-network';
 import { checkFirewall } from './check-firewall.ts';
 import { unseenModules } from './check-kernel.ts';
 import { error, ok, skipped, warning, type Outcome } from './finding.ts';
@@ -55,7 +55,7 @@ export function checkIptables(subject: Subject): readonly Outcome[] {
       ),
     );
   const ofTables = unreadableTables
-    .map(warnOfUnreadable)
+    .map(warnOfUnreadableTable)
     .map(({ message, remedy }) => warning(message, remedy));
   return [...outcomes, ...ofTables, ...checkFirewall(subject, inspection)];
 }

@@ -2,7 +2,7 @@ import { formatCidr } from '#base';
 import { computeUplinks, findSettingProblems, requireDirectors } from '#director';
 import { findVrrpInterface, rejectStrangers } from '#failover';
 import {
-  openLink,
+  openHostNetwork,
   vipAddressProtocol,
   type DefaultRoute,
   type ObservedAddress,
@@ -22,7 +22,7 @@ export interface Network {
 
 /** Needs no privileges. @throws LvsError LVS_LIBC_UNAVAILABLE, LVS_NETLINK_SOCKET */
 export function observeNetwork(): Network {
-  const link = openLink();
+  const link = openHostNetwork();
   try {
     const addresses = link.observeAddresses().filter(({ protocol }) => protocol !== vipAddressProtocol);
     return { links: link.observeLinks(), addresses, defaultRoutes: link.routes.listRoutes().defaultRoutes };

@@ -4,7 +4,7 @@ import { isInCidr, type IpAddress, type Timers } from '#base';
 import { computeUplinks } from '#director';
 import { probeOnce } from '#health';
 import { failureReasons, probeSpecOf, voidReasons, type Target } from '#health/pure';
-import { openLink } from '#host-network';
+import { openHostNetwork } from '#host-network';
 import type { TrialOptions } from './try-start.ts';
 
 const answerMs = 500;
@@ -29,14 +29,14 @@ export async function findHolder(
   { configuration, timers }: TrialOptions,
 ): Promise<string | undefined> {
   if (configuration.addressCheck === 'Off') return undefined;
-  const link = openLink();
+  const link = openHostNetwork();
   try {
     const bindings = computeUplinks(link.observeLinks(), link.observeAddresses(), configuration)
       .filter(({ subnets }) => subnets.some((subnet) => isInCidr(vip, subnet)))
       .map(({ name }) => ({ vip, device: name, announce: true }));
-    link.askForVips(bindings);
+    link.probeForVips(bindings);
     await new Promise<void>((resolve) => void timers.after(answerMs, resolve));
-    return [...link.answeredVips(bindings).values()][0];
+    return [...link.listProbeReplies(bindings).values()][0];
   } finally {
     link.close();
   }

@@ -22,7 +22,7 @@ import type {
 import type { Probe, QuorumPolicy, Thresholds } from '#health/pure';
 import type {
   HostChain,
-  StateRule,
+  FirewallStateRule,
   Interception,
   NodePath,
   NodePaths,
@@ -141,7 +141,7 @@ export interface DirectorFacts {
   readonly hasOtherFirewall?: boolean | undefined;
   /** Whether the owner of the iptables firewall admits our traffic there. @default false */
   readonly leavesFirewall?: boolean | undefined;
-  readonly stateRules?: readonly StateRule[] | undefined;
+  readonly stateRules?: readonly FirewallStateRule[] | undefined;
   /** Addresses of the other directors; undefined if unknown. */
   readonly otherDirectors?: readonly IpAddress[] | undefined;
   /** Undefined if this director has no others, or does not know them. */

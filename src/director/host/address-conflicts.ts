@@ -1,6 +1,6 @@
 import { isSameMap, type IpAddress } from '#base';
 import type { SharingChange } from '#failover';
-import type { Link, VipBinding } from '#host-network';
+import type { HostNetwork, VipBinding } from '#host-network';
 import { listForeignAddresses, type Change, type ContestedVip } from '#plan';
 import { answerMs, repeatMs } from '#restart';
 
@@ -38,9 +38,12 @@ interface Holder {
  * that a repair is immediate. All times are monotonic, in milliseconds.
  */
 export class AddressConflicts {
-  readonly #link: Pick<Link, 'askForVips' | 'answeredVips' | 'probeDuplicates' | 'receiveClaims'>;
+  readonly #link: Pick<
+    HostNetwork,
+    'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'
+  >;
   readonly #isAsking: boolean;
-  readonly #observeNeighbours: Link['routes']['listAllNeighbours'];
+  readonly #observeNeighbours: HostNetwork['routes']['listAllNeighbours'];
   readonly #inquiries = new Map<string, Inquiry>();
   readonly #bound = new Map<IpAddress, VipBinding>();
   /** Addresses that another host held, and that a new probe found free. */
@@ -56,9 +59,9 @@ export class AddressConflicts {
 
   /** @param isAsking if false, VIPs are bound without a probe, and are probed only after another host claims them */
   constructor(
-    link: Pick<Link, 'askForVips' | 'answeredVips' | 'probeDuplicates' | 'receiveClaims'>,
+    link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'>,
     isAsking = true,
-    observeNeighbours: Link['routes']['listAllNeighbours'] = () => [],
+    observeNeighbours: HostNetwork['routes']['listAllNeighbours'] = () => [],
   ) {
     this.#observeNeighbours = observeNeighbours;
     this.#link = link;
@@ -165,7 +168,7 @@ export class AddressConflicts {
 
   /** Collects the claims of other hosts, and probes again for addresses that were in use. Call it once a second. */
   check(nowMs: number): void {
-    const heard = this.#link.receiveClaims((ip) => this.#bound.get(ip)?.announce === true);
+    const heard = this.#link.receiveAddressClaims((ip) => this.#bound.get(ip)?.announce === true);
     const claims = new Map(
       [...this.#claims].filter(([ip, { heardMs }]) => this.#bound.has(ip) && nowMs - heardMs < claimMs),
     );
@@ -218,7 +221,7 @@ export class AddressConflicts {
   ): ReadonlySet<IpAddress> {
     if (bindings.length === 0) return new Set();
     const open = bindings.filter(({ vip }) => this.#inquiries.has(vip));
-    const answers = open.length === 0 ? new Map<VipBinding, string>() : this.#link.answeredVips(open);
+    const answers = open.length === 0 ? new Map<VipBinding, string>() : this.#link.listProbeReplies(open);
     const free = new Set<IpAddress>();
     const ask: VipBinding[] = [];
     for (const binding of bindings) {
@@ -239,7 +242,7 @@ export class AddressConflicts {
         this.#inquiries.set(binding.vip, { ...inquiry, isRepeated: true });
       }
     }
-    if (ask.length > 0) this.#link.askForVips(ask);
+    if (ask.length > 0) this.#link.probeForVips(ask);
     return free;
   }
 

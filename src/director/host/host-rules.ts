@@ -1,5 +1,5 @@
 import { isLvsError, isSameInputs, keepIfEqual } from '#base';
-import { conntrackPath, emptyPacketRules, hasTrait, type Link, type PacketRules } from '#host-network';
+import { conntrackPath, emptyPacketRules, hasTrait, type HostNetwork, type PacketRules } from '#host-network';
 import type { HostOptions, HostState } from './host-state.ts';
 
 type RulesState = Pick<
@@ -18,8 +18,8 @@ type RulesState = Pick<
 
 /** Reads and writes the director's iptables rules, and notices the firewalls of other programs. */
 export class HostRules {
-  readonly #link: Link;
-  readonly #rules: Pick<Link, 'observePacketRules' | 'writePacketRules'>;
+  readonly #link: HostNetwork;
+  readonly #rules: Pick<HostNetwork, 'observePacketRules' | 'writePacketRules'>;
   readonly #isOff: boolean;
   #state: RulesState = { packetRules: undefined, denyingChains: [], firewalls: [], needsTrackedPeers: false };
   /** The error of the last background read. The next `observe` throws it. */
@@ -52,7 +52,7 @@ export class HostRules {
     const natTables = keepIfEqual(last.natTables, this.#keepTable());
     const needsTrackedPeers = this.#link.netfilter.needsTrackedPeers;
     const stateRules = keepIfEqual(last.stateRules, this.#link.listStateRules());
-    const refusedChains = keepIfEqual(last.refusedChains, this.#link.listRefusedChains());
+    const refusedChains = keepIfEqual(last.refusedChains, this.#link.listRejectedChains());
     this.#state = {
       packetRules,
       denyingChains,

@@ -6,10 +6,10 @@ import type {
   HostChain,
   InputFirewalls,
   OtherFirewalls,
-  Link,
+  HostNetwork,
   ObservedAddress,
   ObservedLink,
-  StateRule,
+  FirewallStateRule,
 } from '#host-network';
 import type { NetlinkCounters } from '#netlink';
 import type { ObservedState } from '#plan';
@@ -39,7 +39,7 @@ export interface HostState extends ObservedState {
   /** Whether other programs' iptables rules would reject VRRP or sync without conntrack. */
   readonly needsTrackedPeers?: boolean | undefined;
   /** The list keeps its identity while unchanged. */
-  readonly stateRules?: readonly StateRule[] | undefined;
+  readonly stateRules?: readonly FirewallStateRule[] | undefined;
   /** The nftables tables with DNAT that the director could not bypass. */
   readonly natTables?: readonly string[] | undefined;
   /** The chains of our nftables table that the kernel has refused. */
@@ -73,7 +73,7 @@ export interface HostOptions {
   /** @default none, so that only the plan repairs */
   readonly repairs?: Repairs;
   readonly client: IpvsClient;
-  readonly link: Link;
+  readonly link: HostNetwork;
   readonly configuration: DirectorConfiguration;
   readonly logger: Logger;
   /** @default false */

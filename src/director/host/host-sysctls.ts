@@ -1,11 +1,11 @@
 import type { DirectorConfiguration } from '#api';
 import { isSameMap, LvsError } from '#base';
 import type { OperationOutcome } from '#ipvs';
-import { expireNodestConnPath, type Link, type ObservedLink, type SysctlProfile } from '#host-network';
+import { expireNodestConnPath, type HostNetwork, type ObservedLink, type SysctlProfile } from '#host-network';
 
 /** Reads and writes the sysctls that a director needs, and remembers their original values. */
 export class HostSysctls {
-  readonly #link: Link;
+  readonly #link: HostNetwork;
   readonly #mode: DirectorConfiguration['sysctls'];
   #values: SysctlProfile = new Map();
   #desired: SysctlProfile | undefined;
@@ -13,7 +13,7 @@ export class HostSysctls {
   /** The interface index for which each `accept_ra` was last checked. */
   readonly #checkedIndexes = new Map<string, number>();
 
-  constructor(link: Link, mode: DirectorConfiguration['sysctls']) {
+  constructor(link: HostNetwork, mode: DirectorConfiguration['sysctls']) {
     this.#link = link;
     this.#mode = mode;
   }

@@ -6,7 +6,7 @@ import {
   type TrafficStats,
   type VirtualServiceKey,
 } from '#ipvs';
-import { relayedPorts, type Link, type PacketRules } from '#host-network';
+import { relayedPorts, type HostNetwork, type PacketRules } from '#host-network';
 import type { HostOptions } from './host-state.ts';
 import type { KernelTable } from './kernel-table.ts';
 import { PassedConnections, type MovedPort } from './passed-connections.ts';
@@ -37,7 +37,7 @@ export class HostTraffic {
     return this.#options.client.observeRealServers(service, { stats: true });
   }
 
-  observeNeighbours(): ReturnType<Link['routes']['listAllNeighbours']> {
+  observeNeighbours(): ReturnType<HostNetwork['routes']['listAllNeighbours']> {
     return this.#options.link.routes.listAllNeighbours();
   }
 

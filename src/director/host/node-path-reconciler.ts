@@ -21,7 +21,7 @@ export class NodePathReconciler {
     const paths = this.#made?.paths;
     if (paths === undefined) return false;
     if (!this.isPossible) return (this.isPossible = !isLvsError(attempt(() => this.#make(paths))));
-    this.#link.showNodePath(paths);
+    this.#link.announceNodePath(paths);
     return false;
   }
 
@@ -49,6 +49,6 @@ export class NodePathReconciler {
 
   #make(paths: NodePaths): void {
     this.#link.makeNodePaths(paths);
-    this.#link.showNodePath(paths);
+    this.#link.announceNodePath(paths);
   }
 }

@@ -2,7 +2,7 @@ import type { DirectorConfiguration } from '#api';
 import type { Clock, Logger } from '#base';
 import { Failover } from '#failover';
 import { IpvsClient, readProcConnections } from '#ipvs';
-import { openLink } from '#host-network';
+import { openHostNetwork } from '#host-network';
 import { loadLibc, type Libc } from '#netlink';
 import type { Peers } from '#peers';
 import { openConnectionFiles } from './connection-files.ts';
@@ -15,7 +15,7 @@ export interface OpenHostOptions {
   readonly clock: Clock;
   readonly configuration: DirectorConfiguration;
   readonly logger: Logger;
-  /** Set only for the director that serves; see `LinkOptions`. @default false */
+  /** Set only for the director that serves; see `HostNetworkOptions`. @default false */
   readonly holdsAnswers?: boolean | undefined;
   /** @default false */
   readonly isInCluster?: boolean | undefined;
@@ -36,11 +36,11 @@ export function openHost(options: OpenHostOptions): Host {
   const libc = options.libc ?? loadLibc();
   const client = IpvsClient.open({ libc, ...(netlinkDebug === undefined ? {} : { debug: netlinkDebug }) });
   try {
-    const link = openLink({
+    const link = openHostNetwork({
       libc,
       sysctlRoot: configuration.sysctlRoot,
       netfilterBackend: backendOf(configuration),
-      holdsAnswers: options.holdsAnswers === true && configuration.netfilter !== 'Off',
+      queuesResets: options.holdsAnswers === true && configuration.netfilter !== 'Off',
       ...(netlinkDebug === undefined ? {} : { debug: { sink: netlinkDebug } }),
     });
     const { failover: shared } = configuration;

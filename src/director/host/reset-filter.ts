@@ -1,6 +1,6 @@
 import type { Failover } from '#failover';
 import type { Target } from '#health/pure';
-import type { Link } from '#host-network';
+import type { HostNetwork } from '#host-network';
 import type { KernelTable } from './kernel-table.ts';
 
 /** Replies are dropped for this long after a loss, which is longer than a packet waits for its verdict. */
@@ -17,7 +17,7 @@ const longestRepairMs = 30_000;
  * its connection.
  */
 export class ResetFilter {
-  readonly #link: Pick<Link, 'issueVerdicts'>;
+  readonly #link: Pick<HostNetwork, 'issueVerdicts'>;
   readonly #table: KernelTable;
   readonly #failover: Pick<Failover, 'judgeAnswers'> | undefined;
   #lossesSeen = 0;
@@ -25,7 +25,7 @@ export class ResetFilter {
   #dropsUntilMs = 0;
 
   constructor(
-    link: Pick<Link, 'issueVerdicts'>,
+    link: Pick<HostNetwork, 'issueVerdicts'>,
     table: KernelTable,
     failover?: Pick<Failover, 'judgeAnswers'>,
   ) {
@@ -45,13 +45,13 @@ export class ResetFilter {
     if (isRepairing || nowMs === this.#lostMs) this.#dropsUntilMs = nowMs + heldAfterLossMs;
     let isMissing = false;
     this.#link.issueVerdicts({
-      isRight: (family) => {
+      isCorrect: (family) => {
         const isServing = this.#table.isServing(family);
         isMissing ||= !isServing;
         if (!isServing || nowMs < this.#dropsUntilMs) return false;
         return this.#failover?.judgeAnswers() ?? true;
       },
-      mayHide: ({ source, sourcePort }) => mayHide({ ip: source, port: sourcePort }),
+      mayDrop: ({ source, sourcePort }) => mayHide({ ip: source, port: sourcePort }),
     });
     return isMissing;
   }

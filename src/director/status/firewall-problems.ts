@@ -1,11 +1,16 @@
 import type { DirectorConfiguration } from '#api';
 import { cacheSlot, isEqualJson, keepIfEqual, type Caches } from '#base';
-import { surveyFirewalls, warnOfFirewall, warnOfUnreadable, type FirewallSurvey } from '#host-network/pure';
+import {
+  inspectFirewalls,
+  warnOfFirewall,
+  warnOfUnreadableTable,
+  type FirewallReport,
+} from '#host-network/pure';
 import type { DesiredState, Rejection, VirtualServiceDraft } from '#plan';
 import type { HostState } from '../host/host-state.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 
-const lastSurvey = cacheSlot<FirewallSurvey>(isEqualJson);
+const lastSurvey = cacheSlot<FirewallReport>(isEqualJson);
 
 /** Warns of the VirtualServices that the host's iptables firewall closes, limits or fails to limit. */
 export function findFirewallProblems(
@@ -18,7 +23,7 @@ export function findFirewallProblems(
   const isOpening = configuration.firewall === 'Manage';
   const survey = caches.keep(
     lastSurvey,
-    caches.memo(surveyFirewalls, host.inputFirewalls, {
+    caches.memo(inspectFirewalls, host.inputFirewalls, {
       uplinks,
       defaultDevices,
       isOpening,
@@ -32,7 +37,7 @@ export function findFirewallProblems(
 function warnOfService(
   { owner, resource, services }: VirtualServiceDraft,
   _key: string,
-  survey: FirewallSurvey,
+  survey: FirewallReport,
   last: readonly Rejection[] | undefined,
 ): readonly Rejection[] | undefined {
   const spans = services.flatMap(({ claims }) => claims);
@@ -50,7 +55,7 @@ function warnOfService(
 }
 
 export function listUnreadableTables({ unreadableTables = [] }: HostState): readonly ProblemStatus[] {
-  return unreadableTables.map(warnOfUnreadable).map(({ reason, message, remedy }) => ({
+  return unreadableTables.map(warnOfUnreadableTable).map(({ reason, message, remedy }) => ({
     where: 'iptables',
     object: undefined,
     severity: 'warning',

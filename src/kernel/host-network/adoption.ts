@@ -7,9 +7,10 @@ interface AdoptionSettings {
 }
 
 /**
- * Returns the addresses of `failover.adoptAddresses` that this host has and can do without. An IPv4 primary is left
- * alone, because its secondaries would go with it. So is the host's only way into a subnet, unless
- * `failover.interfaces` says that the address needs none.
+ * Returns the addresses of `failover.adoptAddresses` that this host has and can do without, so that the director can
+ * take them over as VIPs from the program that added them. An IPv4 primary address is left alone, because its
+ * secondaries would go with it. So is the host's only address in a subnet, unless `failover.interfaces` lists it, and
+ * so says on which interface it belongs.
  * @param addresses the addresses of the host, in the kernel's order
  */
 export function findAdoptable(
@@ -17,25 +18,25 @@ export function findAdoptable(
   { adoptAddresses = [], interfaces = [] }: AdoptionSettings = {},
 ): ReadonlySet<ObservedAddress> {
   if (adoptAddresses.length === 0) return new Set();
-  const isWanted = new Set(adoptAddresses);
-  const staying = [...addresses.entries()].filter(
+  const wantedIps = new Set(adoptAddresses);
+  const stayingEntries = [...addresses.entries()].filter(
     ([, { ip, prefixLength, family, device }]) =>
-      !isWanted.has(ip) && isAnnouncedOn(device) && prefixLength < ipBits(family),
+      !wantedIps.has(ip) && isAnnouncedOn(device) && prefixLength < ipBits(family),
   );
   return new Set(
     addresses.filter(({ ip, prefixLength, family, device }, index) => {
-      if (!isWanted.has(ip) || !isAnnouncedOn(device)) return false;
+      if (!wantedIps.has(ip) || !isAnnouncedOn(device)) return false;
       if (prefixLength === ipBits(family)) return true;
-      const neighbours = staying.filter(([, other]) =>
+      const sameSubnet = stayingEntries.filter(([, other]) =>
         isInCidr(ip, {
           address: maskAddress(other.ip, other.prefixLength),
           prefixLength: other.prefixLength,
         }),
       );
-      if (neighbours.length === 0) return interfaces.some((one) => one.addresses.includes(ip));
-      const [first] =
-        neighbours.find(([, other]) => other.device === device && other.prefixLength === prefixLength) ?? [];
-      return family === 'IPv6' || first === undefined || first < index;
+      if (sameSubnet.length === 0) return interfaces.some((configured) => configured.addresses.includes(ip));
+      const [firstIndex] =
+        sameSubnet.find(([, other]) => other.device === device && other.prefixLength === prefixLength) ?? [];
+      return family === 'IPv6' || firstIndex === undefined || firstIndex < index;
     }),
   );
 }

@@ -12,25 +12,30 @@ interface Interfaces {
   readonly defaultDevices: Readonly<Record<IpFamily, readonly string[]>>;
 }
 
-interface Located extends Finding {
+interface LocatedFinding extends Finding {
   /** Set if the firewall is in the backend that the director does not use. */
   readonly otherBackend?: OtherFirewalls['backend'];
 }
 
-export interface FirewallSurvey extends Interfaces {
-  readonly findings: Readonly<Record<IpFamily, readonly Located[]>>;
+export interface FirewallReport extends Interfaces {
+  readonly findings: Readonly<Record<IpFamily, readonly LocatedFinding[]>>;
 }
 
-interface Surroundings extends Interfaces {
+interface FirewallContext extends Interfaces {
+  /**
+   * Whether the director lets clients pass the firewall's catch-alls: its rules that deny whatever earlier rules have
+   * left.
+   */
   readonly isOpening: boolean;
+  /** The firewalls in the iptables backend (legacy or nft) that the director does not use. */
   readonly other?: OtherFirewalls | undefined;
 }
 
-export function surveyFirewalls(
+export function inspectFirewalls(
   firewalls: InputFirewalls,
-  { uplinks, defaultDevices, isOpening, other }: Surroundings,
-): FirewallSurvey {
-  const list = (family: IpFamily): readonly Located[] => {
+  { uplinks, defaultDevices, isOpening, other }: FirewallContext,
+): FirewallReport {
+  const list = (family: IpFamily): readonly LocatedFinding[] => {
     const devices = [...new Set([...defaultDevices[family], ...uplinks.map(({ name }) => name)])];
     const walk = (firewall: InputFirewalls[IpFamily], opens: boolean): readonly Finding[] =>
       firewall === undefined
@@ -40,7 +45,10 @@ export function surveyFirewalls(
       ...walk(firewalls[family], isOpening),
       ...(other === undefined
         ? []
-        : walk(other.firewalls[family], false).map((one) => ({ ...one, otherBackend: other.backend }))),
+        : walk(other.firewalls[family], false).map((finding) => ({
+            ...finding,
+            otherBackend: other.backend,
+          }))),
     ];
   };
   return { uplinks, defaultDevices, findings: { IPv4: list('IPv4'), IPv6: list('IPv6') } };
@@ -51,7 +59,7 @@ export interface FirewallWarning extends Problem {
 }
 
 /** @param table as nft names it */
-export function warnOfUnreadable(table: string): FirewallWarning {
+export function warnOfUnreadableTable(table: string): FirewallWarning {
   return {
     reason: 'TableUnreadable',
     message:
@@ -61,32 +69,32 @@ export function warnOfUnreadable(table: string): FirewallWarning {
   };
 }
 
-interface Affected {
-  readonly finding: Located;
+interface AffectedPorts {
+  readonly finding: LocatedFinding;
   readonly span: PortSpan;
 }
 
-/** A message must fit into the status of a Director. */
-const mostCommands = 6;
+/** The most iptables commands that a warning suggests, because its message must fit into the status of a Director. */
+const maxCommands = 6;
 
 /**
  * Returns at most one warning of each reason and backend for the ports of one service.
- * @param allowsRanges false on the address of a node
+ * @param allowsRanges whether the service may have source ranges, which it may not on the address of a node
  */
 export function warnOfFirewall(
-  survey: FirewallSurvey,
+  report: FirewallReport,
   spans: readonly PortSpan[],
   hasSourceRanges: boolean,
   allowsRanges = true,
 ): readonly FirewallWarning[] {
   const affected = spans
-    .flatMap((span) => listAffected(survey, span))
+    .flatMap((span) => listAffected(report, span))
     .filter(({ finding }) => !hasSourceRanges || denies(finding));
   const groups = Map.groupBy(affected, ({ finding }) => `${finding.reason} ${finding.otherBackend}`);
-  return [...groups.values()].flatMap((all) =>
-    all[0] === undefined
+  return [...groups.values()].flatMap((group) =>
+    group[0] === undefined
       ? []
-      : describe(all[0], [...new Set(all.map(formatAccept))], { hasSourceRanges, allowsRanges }),
+      : describeWarning(group[0], [...new Set(group.map(formatAccept))], { hasSourceRanges, allowsRanges }),
   );
 }
 
@@ -94,25 +102,25 @@ const denies = ({ reason }: Finding): boolean =>
   reason === 'FirewallClosed' || reason === 'FirewallRestricts';
 
 function listAffected(
-  { findings, uplinks, defaultDevices }: FirewallSurvey,
+  { findings, uplinks, defaultDevices }: FirewallReport,
   span: PortSpan,
-): readonly Affected[] {
+): readonly AffectedPorts[] {
   const family = ipFamily(span.vip);
   if (findings[family].length === 0) return [];
   const uplink = findUplink(span.vip, uplinks);
   const devices = uplink === undefined ? defaultDevices[family] : [uplink.name];
   const isOnPath = ({ device }: Finding): boolean => devices.length === 0 || devices.includes(device);
   const destinations = destinationsOf(span);
-  const among = (some: readonly Located[]): readonly Affected[] =>
-    some.flatMap((finding) =>
+  const findAffected = (candidates: readonly LocatedFinding[]): readonly AffectedPorts[] =>
+    candidates.flatMap((finding) =>
       intersect(destinations, finding.destinations).map(({ ports: [port, endPort] }) => ({
         finding,
         span: { ...span, port, endPort },
       })),
     );
-  const own = among(findings[family].filter(isOnPath));
-  if (own.some(({ finding }) => finding.reason !== 'FirewallPassed')) return own;
-  return [...own, ...among(findings[family].filter(({ isForAllVips }) => isForAllVips))];
+  const onPath = findAffected(findings[family].filter(isOnPath));
+  if (onPath.some(({ finding }) => finding.reason !== 'FirewallPassed')) return onPath;
+  return [...onPath, ...findAffected(findings[family].filter(({ isForAllVips }) => isForAllVips))];
 }
 
 const leaveFirewall = 'set "firewall: Report" in the director\'s configuration';
@@ -120,14 +128,14 @@ const leaveFirewall = 'set "firewall: Report" in the director\'s configuration';
 const formatPorts = ({ port, endPort }: PortSpan): string =>
   port === endPort ? `${port}` : `${port}:${endPort}`;
 
-function formatAccept({ finding, span }: Affected): string {
+function formatAccept({ finding, span }: AffectedPorts): string {
   const command = ipFamily(span.vip) === 'IPv4' ? 'iptables' : 'ip6tables';
   const suffix = finding.otherBackend === undefined ? '' : `-${finding.otherBackend}`;
   return `${command}${suffix} ${finding.insertion} -d ${span.vip} -p ${span.protocol.toLowerCase()} --dport ${formatPorts(span)} -j ACCEPT`;
 }
 
-function describe(
-  { finding, span }: Affected,
+function describeWarning(
+  { finding, span }: AffectedPorts,
   commands: readonly string[],
   { hasSourceRanges, allowsRanges }: Readonly<Record<'hasSourceRanges' | 'allowsRanges', boolean>>,
 ): FirewallWarning {
@@ -138,9 +146,9 @@ function describe(
       ? ''
       : ` The director has its rules in the other backend. To move them here, set "netfilter: ${otherBackend === 'nft' ? 'Nft' : 'Legacy'}" in its configuration, and restart it.`;
   const port = `${span.protocol} port ${formatPorts(span)} of ${span.vip}${commands.length > 1 ? ' and other ports' : ''}`;
-  const more = commands.length > mostCommands ? ', do the same for the other ports' : '';
+  const more = commands.length > maxCommands ? ', do the same for the other ports' : '';
   const open =
-    `To admit all clients, run "${commands.slice(0, mostCommands).join('" and "')}"${more}, and save the firewall.` +
+    `To admit all clients, run "${commands.slice(0, maxCommands).join('" and "')}"${more}, and save the firewall.` +
     (/-A ufw6?-(?:reject|after)-/.test(denial) ? ' With ufw, use "ufw allow" instead.' : '') +
     (finding.becomesCatchAll
       ? ' That also opens the other services, because they pass a catch-all behind an ACCEPT.'

@@ -1,8 +1,8 @@
 import { isLvsError, type IpAddress, type LvsError } from '#base';
 import { loadLibc, type Libc, type NetlinkDebug } from '#netlink';
 import { Announcer, type StartTimer } from './announcement/announcer.ts';
-import { AnswerQueue, type AnswerJudge } from './netfilter/answer-queue.ts';
-import { ClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
+import { ResetQueue, type ResetPolicy } from './netfilter/reset-queue.ts';
+import { AddressClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
 import { RingSets } from './netfilter/ring-sets.ts';
 import { BfdPorts } from './own-tables/bfd-ports.ts';
 import { RingTable } from './own-tables/ring-table.ts';
@@ -21,7 +21,7 @@ import { runCommand, startCommand, type RunCommand } from './netfilter/run-comma
 import { ConntrackTable } from './netfilter/conntrack-table.ts';
 import { SysctlFolder } from './sysctl.ts';
 import type {
-  StateRule,
+  FirewallStateRule,
   NodePaths,
   ObservedAddress,
   ObservedLink,
@@ -34,7 +34,7 @@ import type {
 import type { RoutingGuard } from './routes/routing-guard.ts';
 import { InterceptRoutes } from './routes/intercept-routes.ts';
 
-export interface LinkOptions {
+export interface HostNetworkOptions {
   /** @default the C library of this process */
   readonly libc?: Libc;
   readonly debug?: NetlinkDebug;
@@ -43,10 +43,11 @@ export interface LinkOptions {
   /** @default auto */
   readonly netfilterBackend?: NetfilterBackend | 'auto';
   /**
-   * Queues the host's own resets and ICMP errors for VIPs until `issueVerdicts`. Set by the serving director.
+   * Sends the host's own TCP resets and ICMP errors for VIPs to NFQUEUE, where they wait for `issueVerdicts`. Only the
+   * director that serves the host sets it, and not a command that merely reads.
    * @default false
    */
-  readonly holdsAnswers?: boolean;
+  readonly queuesResets?: boolean;
   /** @default runs the host's commands */
   readonly runCommand?: RunCommand;
   readonly startTimer?: StartTimer;
@@ -56,12 +57,15 @@ export interface LinkOptions {
  * The director's interface to its host: addresses, announcements, iptables rules and sysctls. Calls are synchronous and
  * act in the network namespace of the calling thread. Announcements continue on timers until `close`.
  */
-export interface Link {
+export interface HostNetwork {
   readonly routes: Pick<
     RouteClient,
     'hasRoute' | 'listAllNeighbours' | 'listNodePaths' | 'listRoutes' | 'listUnresolved'
   >;
-  /** Our own rules are read and written by the methods below, because routing and nftables must follow them. */
+  /**
+   * What the rules of other programs do. Our own rules are read and written by the methods below, because routing and
+   * nftables must follow them.
+   */
   readonly netfilter: Pick<
     Netfilter,
     | 'denyingChains'
@@ -83,7 +87,7 @@ export interface Link {
   /** Removes addresses that another program has added. Idempotent. @throws LvsError LVS_KERNEL_REFUSED */
   removeAddresses(addresses: readonly ObservedAddress[]): void;
   /** Sets the lifetime of bound VIPs: the kernel removes them unless it is renewed. Undefined means forever. */
-  limitVips(bindings: readonly VipBinding[], seconds: number | undefined): void;
+  setVipLifetime(bindings: readonly VipBinding[], seconds: number | undefined): void;
   /**
    * Keeps local routes for exactly these VIPs, so that the host accepts their packets even after the kernel has removed
    * the addresses. Idempotent.
@@ -94,21 +98,21 @@ export interface Link {
    * @returns the error of each announcement that failed
    */
   announceVips(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, LvsError>;
-  /** Starts probing for other hosts that have these addresses. `answeredVips` has the replies a moment later. */
-  askForVips(bindings: readonly VipBinding[]): void;
+  /** Starts probing for other hosts that have these addresses. `listProbeReplies` has the replies a moment later. */
+  probeForVips(bindings: readonly VipBinding[]): void;
   /** @returns the hardware address of the host that replied, by binding */
-  answeredVips(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string>;
-  /** Probes whether these neighbours are still reachable. An unreachable one leaves `answeredVips` after 3 seconds. */
+  listProbeReplies(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string>;
+  /** Probes whether these neighbours are still reachable. An unreachable one leaves `listProbeReplies` after 3 seconds. */
   probeNeighbours(bindings: readonly VipBinding[]): void;
   /** Deletes these addresses from the neighbour table, so that the next packet for one waits until a host replies. */
   deleteNeighbours(bindings: readonly VipBinding[]): void;
-  /** Probes for duplicates of addresses that this host has bound. `receiveClaims` has the replies a moment later. */
+  /** Probes for duplicates of addresses that this host has bound. `receiveAddressClaims` has the replies a moment later. */
   probeDuplicates(bindings: readonly VipBinding[]): void;
   /**
-   * Returns the addresses that other hosts have claimed since the last call, each with the host's hardware address. The
-   * first call starts listening.
+   * Returns the addresses that other hosts have shown as theirs since the last call, by ARP or neighbour advertisement,
+   * each with that host's hardware address. The first call starts listening.
    */
-  receiveClaims(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string>;
+  receiveAddressClaims(isOwnIp: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string>;
   /**
    * Returns the rules in our chains, or undefined if no set of rules would render these chains. Cheap while nothing
    * changes.
@@ -116,50 +120,62 @@ export interface Link {
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   observePacketRules(options?: { readonly isFull: boolean }): PacketRules | undefined;
-  /** What the relay rules named at the last `observePacketRules`, even if that returned undefined. */
+  /**
+   * The other directors and interfaces that our VRRP relay rules named at the last `observePacketRules`, even if that
+   * returned undefined.
+   */
   observeVrrpRelay(): PacketRules['passing'];
-  /** What those rules and other nftables tables do with the states of conntrack, in a fixed order. */
-  listStateRules(): readonly StateRule[];
+  /**
+   * What the iptables rules and nftables tables of other programs do with the states of conntrack, in a fixed order.
+   */
+  listStateRules(): readonly FirewallStateRule[];
   /** Lists default-deny firewalls that have their own nftables tables. Returns the same array while nothing changes. */
   listFirewalls(): readonly string[];
   /**
-   * Makes our table in nftables fit these rules; see service-table.ts.
-   * Cheap while nothing changes. Does nothing unless this is the director that serves (`holdsAnswers`).
+   * Makes our nftables table `lvs-operator` fit these rules; see service-table.ts. Cheap while nothing changes. Does
+   * nothing unless this is the director that serves (`queuesResets`).
    * @param hasEnabledConntrack whether it was the director that turned `net.ipv4.vs.conntrack` on
-   * @returns the tables that can still translate packets for VIPs
+   * @returns the tables of other programs that can still translate packets for VIPs
    */
   keepServiceTable(rules: PacketRules, hasEnabledConntrack: boolean): readonly string[];
-  /** The chains of that table which the kernel has refused. */
-  listRefusedChains(): readonly string[];
+  /** The chains of our nftables table that the kernel has rejected. */
+  listRejectedChains(): readonly string[];
   /** Writes the rules, in the background if that can take long. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
   writePacketRules(rules: PacketRules): Promise<void>;
-  /** Like `writePacketRules`, but blocks, and also writes that table. Used before the director runs. */
+  /** Like `writePacketRules`, but blocks, and also writes our nftables table. Used before the director runs. */
   applyPacketRules(rules: PacketRules): void;
-  /** Creates the missing node paths. @throws LvsError LVS_KERNEL_REFUSED and other netlink errors */
+  /**
+   * Creates what is missing of the paths on which directors reach each other's pods past IPVS (`lvs-in` and `lvs-out`).
+   * @throws LvsError LVS_KERNEL_REFUSED and other netlink errors
+   */
   makeNodePaths(paths: NodePaths): void;
   /**
-   * Sends a frame from the interface of the host's own node path. That interface sends nothing else, so Ethernet
-   * switches would forget its port.
+   * Sends a frame from this host's `lvs-in`. That interface sends nothing else, so Ethernet switches would forget its
+   * port.
    */
-  showNodePath(paths: NodePaths): void;
+  announceNodePath(paths: NodePaths): void;
   /**
-   * Sets up policy routing for the packets that `PacketRules.passing` marks. Undefined removes it. Idempotent.
+   * Sets up policy routing for the packets that the VRRP relay marks for the next director. Undefined removes it.
+   * Idempotent.
    * @throws LvsError LVS_KERNEL_REFUSED
    */
   keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined): void;
-  /** Notices what the host loses, and restores the routing that was set up here. */
+  /**
+   * Notices when another program deletes addresses, routes or policy rules, and restores the routing that was set up
+   * here.
+   */
   readonly guard: Pick<RoutingGuard, 'keep' | 'poll' | 'restore'>;
   /** The conntrack entries of SNAT and of VRRP. */
   readonly conntrack: ConntrackTable;
-  /** Like `keepVrrpRelayRoutes`, for `PacketRules.ring`. */
+  /** Like `keepVrrpRelayRoutes`, for the ring of directors that relays the packets of routed VIPs. */
   keepRingRoutes(route: RingRoute | undefined): void;
-  /** The two places for the record of `PacketRules.ring`. */
+  /** The two places in which a member of that ring can record its TCP connections: sets of nftables, or ipsets. */
   readonly ringTable: Pick<RingTable, 'isAvailable' | 'keep' | 'add' | 'count' | 'remove'>;
   readonly ringSets: Pick<RingSets, 'create' | 'count' | 'remove'>;
   /** Removes our chains and the jumps to them, our other devices, and `lvs0` once it is empty. Used by `cleanup`. */
   removeEverything(): void;
   /** Accepts or drops the queued packets: the host's own resets and ICMP errors for VIPs, and forwarded resets. */
-  issueVerdicts(judge: AnswerJudge): void;
+  issueVerdicts(policy: ResetPolicy): void;
   /** Whether addresses or links may have changed since the last call; true at first. Costs a few system calls. */
   pollAddressesChanged(): boolean;
   /** Idempotent. Leaves the host as it is. */
@@ -167,7 +183,7 @@ export interface Link {
 }
 
 /** @throws LvsError LVS_LIBC_UNAVAILABLE, LVS_NETLINK_SOCKET */
-export function openLink(options: LinkOptions = {}): Link {
+export function openHostNetwork(options: HostNetworkOptions = {}): HostNetwork {
   const libc = options.libc ?? loadLibc();
   const socket = { libc, ...(options.debug === undefined ? {} : { debug: options.debug }) };
   const routes = RouteClient.open(socket);
@@ -176,10 +192,10 @@ export function openLink(options: LinkOptions = {}): Link {
   const table = new ServiceTable(nftables);
   const ringTable = new RingTable(nftables);
   const intercepts = new InterceptRoutes(libc, routes.guard);
-  let answers = options.holdsAnswers === true ? AnswerQueue.open(libc) : undefined;
-  const netfilter = openNetfilter(options, { probe, nftables }, answers !== undefined);
+  let resetQueue = options.queuesResets === true ? ResetQueue.open(libc) : undefined;
+  const netfilter = openNetfilter(options, { probe, nftables }, resetQueue !== undefined);
   const announcer = new Announcer({ libc, ...(options.startTimer && { startTimer: options.startTimer }) });
-  const claims = new ClaimListener(libc);
+  const claims = new AddressClaimListener(libc);
   const sysctls = new SysctlFolder(options.sysctlRoot);
   const conntrack = new ConntrackTable(socket);
   const ringSets = new RingSets(socket);
@@ -205,23 +221,23 @@ export function openLink(options: LinkOptions = {}): Link {
       announcer.forget(bindings);
       return routes.releaseVips(bindings);
     },
-    ...accessRoutes(routes),
+    ...makeRouteMethods(routes),
     announceVips: (bindings) => announceVips(bindings, true),
     ringSets,
     ringTable,
-    probeDuplicates: (bindings) => announcer.ask(bindings, routes.listLinks()),
-    receiveClaims: (isOurs) => {
-      const heard = claims.read(isOurs);
-      return heard.size === 0 ? heard : claimsOfOthers(heard, routes.listLinks());
+    probeDuplicates: (bindings) => announcer.probe(bindings, routes.listLinks()),
+    receiveAddressClaims: (isOwnIp) => {
+      const addressClaims = claims.read(isOwnIp);
+      return addressClaims.size === 0 ? addressClaims : claimsOfOthers(addressClaims, routes.listLinks());
     },
     routes,
     netfilter,
     sysctls,
     bfdPorts: new BfdPorts(nftables),
     listFirewalls: () => probe.listFirewalls(),
-    ...accessPacketRules({ netfilter, nftables, table, intercepts, conntrack, sysctls }, options),
+    ...makePacketRuleMethods({ netfilter, nftables, table, intercepts, conntrack, sysctls }, options),
     makeNodePaths: (paths) => routes.makeNodePaths(paths, (profile) => sysctls.apply(profile)),
-    showNodePath: (paths) => announcer.show(...ownNodePath(paths, routes.listLinks())),
+    announceNodePath: (paths) => announcer.announceOnce(...ownNodePath(paths, routes.listLinks())),
     conntrack,
     guard: routes.guard,
     removeEverything: () => {
@@ -235,14 +251,14 @@ export function openLink(options: LinkOptions = {}): Link {
       routes.removeRoutedDevice();
       routes.removeNodePaths();
     },
-    issueVerdicts: (judge) => {
+    issueVerdicts: (policy) => {
       try {
-        answers?.issueVerdicts(judge);
+        resetQueue?.issueVerdicts(policy);
       } catch (error) {
         if (!isLvsError(error)) throw error;
         // Once the queue is closed, packets bypass it.
-        answers?.close();
-        answers = undefined;
+        resetQueue?.close();
+        resetQueue = undefined;
       }
     },
     pollAddressesChanged: () => {
@@ -251,7 +267,7 @@ export function openLink(options: LinkOptions = {}): Link {
       return routes.pollChanged() || isFirst;
     },
     close: () => {
-      answers?.close();
+      resetQueue?.close();
       announcer.close();
       claims.close();
       routes.close();
@@ -261,7 +277,7 @@ export function openLink(options: LinkOptions = {}): Link {
   };
 }
 
-interface RuleKeepers {
+interface RuleWriters {
   readonly netfilter: Netfilter;
   readonly nftables: NftablesClient;
   readonly table: ServiceTable;
@@ -270,11 +286,14 @@ interface RuleKeepers {
   readonly sysctls: SysctlFolder;
 }
 
-/** What a firewall's rules mean depends on whether conntrack picks connections up in the middle. */
-function fitToKernel(
-  found: readonly StateRule[],
-  { conntrack, sysctls }: Pick<RuleKeepers, 'conntrack' | 'sysctls'>,
-): readonly StateRule[] {
+/**
+ * Corrects what was read from a firewall's rules, because their effect depends on whether conntrack picks connections
+ * up in the middle (`nf_conntrack_tcp_loose`).
+ */
+function adjustStateRules(
+  found: readonly FirewallStateRule[],
+  { conntrack, sysctls }: Pick<RuleWriters, 'conntrack' | 'sysctls'>,
+): readonly FirewallStateRule[] {
   if (found.length === 0) return found;
   const path = 'net/netfilter/nf_conntrack_tcp_loose';
   const loose = sysctls.read([path]).get(path);
@@ -285,23 +304,23 @@ function fitToKernel(
   return [...rules].toSorted();
 }
 
-function accessRoutes(routes: RouteClient) {
+function makeRouteMethods(routes: RouteClient) {
   return {
     removeAddresses: (addresses) => routes.removeAddresses(addresses),
-    limitVips: (bindings, seconds) => routes.limitVips(bindings, seconds),
+    setVipLifetime: (bindings, seconds) => routes.setVipLifetime(bindings, seconds),
     keepLocalRoutes: (vips) => routes.keepLocalRoutes(vips),
-    askForVips: (bindings) => routes.resolveNeighbours(bindings),
-    answeredVips: (bindings) => routes.listNeighbours(bindings),
+    probeForVips: (bindings) => routes.resolveNeighbours(bindings),
+    listProbeReplies: (bindings) => routes.listNeighbours(bindings),
     probeNeighbours: (bindings) => routes.probeNeighbours(bindings),
     deleteNeighbours: (bindings) => routes.deleteNeighbours(bindings),
     keepVrrpRelayRoutes: (route) => routes.keepVrrpRelayRoutes(route),
     keepRingRoutes: (route) => routes.keepRingRoutes(route),
-  } satisfies Partial<Link>;
+  } satisfies Partial<HostNetwork>;
 }
 
-function accessPacketRules(
-  { netfilter, nftables, table, intercepts, ...kernel }: RuleKeepers,
-  { holdsAnswers }: LinkOptions,
+function makePacketRuleMethods(
+  { netfilter, nftables, table, intercepts, ...kernel }: RuleWriters,
+  { queuesResets }: HostNetworkOptions,
 ) {
   const native = new NativeFirewalls(nftables);
   const keepTable = (rules: PacketRules, hasEnabledConntrack = false): readonly string[] => {
@@ -313,14 +332,14 @@ function accessPacketRules(
       isBehindPodNetwork: netfilter.isBehindPodNetwork,
       leadingNatChains: netfilter.leadingNatChains,
       acceptsInMangle: netfilter.acceptsInMangle,
-      passing: netfilter.passing,
+      vrrpRelay: netfilter.vrrpRelay,
     });
   };
   const beginWrite = (rules: PacketRules) => {
     const failure = intercepts.add(rules);
     return {
-      // VIPs need their rules even if the kernel cannot intercept.
-      possible: failure === undefined ? rules : { ...rules, interceptions: [] },
+      // VIPs need their rules even if the kernel cannot route intercepted packets to transparent caches.
+      writableRules: failure === undefined ? rules : { ...rules, interceptions: [] },
       finish: () => {
         intercepts.prune(rules);
         if (failure !== undefined) throw failure;
@@ -328,36 +347,37 @@ function accessPacketRules(
     };
   };
   return {
-    observeVrrpRelay: () => netfilter.passing,
+    observeVrrpRelay: () => netfilter.vrrpRelay,
     observePacketRules: (scope) => {
       const rules = netfilter.observe(scope?.isFull);
-      // This adopts the routing of an earlier process, and restores the XFRM policy, which the guard does not watch.
-      if (holdsAnswers === true) intercepts.add(rules);
+      // This adopts the routing for transparent caches that an earlier process has set up. It also restores their XFRM
+      // policy, which `RoutingGuard` does not watch.
+      if (queuesResets === true) intercepts.add(rules);
       return rules;
     },
-    listStateRules: () => fitToKernel([...netfilter.stateRules, ...native.listStateRules()], kernel),
+    listStateRules: () => adjustStateRules([...netfilter.stateRules, ...native.listStateRules()], kernel),
     writePacketRules: (rules) => {
-      const { possible, finish } = beginWrite(rules);
-      return netfilter.write(possible).then(finish);
+      const { writableRules, finish } = beginWrite(rules);
+      return netfilter.write(writableRules).then(finish);
     },
     applyPacketRules: (rules) => {
-      const { possible, finish } = beginWrite(rules);
-      netfilter.apply(possible);
+      const { writableRules, finish } = beginWrite(rules);
+      netfilter.apply(writableRules);
       keepTable(rules);
       finish();
     },
-    listRefusedChains: () => table.refusedChains,
-    keepServiceTable: holdsAnswers === true ? keepTable : () => [],
-  } satisfies Partial<Link>;
+    listRejectedChains: () => table.rejectedChains,
+    keepServiceTable: queuesResets === true ? keepTable : () => [],
+  } satisfies Partial<HostNetwork>;
 }
 
 function openNetfilter(
-  { holdsAnswers, runCommand: run, netfilterBackend = 'auto' }: LinkOptions,
+  { queuesResets, runCommand: run, netfilterBackend = 'auto' }: HostNetworkOptions,
   kernel: { readonly probe: RuleChangeProbe; readonly nftables: NftablesClient },
-  canHoldAnswers: boolean,
+  canQueueResets: boolean,
 ): Netfilter {
   return new Netfilter({
-    holdsAnswers: holdsAnswers === true ? canHoldAnswers : undefined,
+    queuesResets: queuesResets === true ? canQueueResets : undefined,
     run: run ?? runCommand,
     ...(run === undefined ? { start: startCommand } : {}),
     ...kernel,
@@ -365,7 +385,7 @@ function openNetfilter(
   });
 }
 
-/** Runs in a timer, so it leaves an error to the next reconcile. */
+/** Lists the host's addresses. It runs in a timer, so it ignores a netlink error, which the next reconcile reports. */
 function listBound(routes: RouteClient): readonly Pick<VipBinding, 'vip' | 'device'>[] {
   try {
     return routes.listAddresses().map(({ ip, device }) => ({ vip: ip, device }));

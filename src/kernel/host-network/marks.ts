@@ -15,7 +15,7 @@
  * 256 on) or beside kube-proxy in IPVS mode.
  */
 
-/** Where Calico and kube-router note the verdicts of network policies. */
+/** The bits in which Calico and kube-router note the results of network policies. */
 export const policyBits = 0x1f0000;
 
 export const serviceMarkBase = 0x40000000;
@@ -42,7 +42,9 @@ export const vrrpRelayMarks = {
   lost: 0x60000003,
 } as const;
 
-/** Connection marks of the conntrack entries that are translated to a VIP. They differ only in the lowest bit. */
+/**
+ * Connection marks of the conntrack entries whose source is translated to a VIP. They differ only in the lowest bit.
+ */
 export const sourceNatMarks = {
   /** This host chose the source port. */
   own: 0x60000004,
@@ -53,20 +55,23 @@ export const sourceNatMarks = {
 /** Routes a packet of this host's own program to its IPVS, although the host does not have the VIP. */
 export const ownClientMark = 0x60000006;
 
-/** Makes this host reject a routed packet that no cache takes. */
+/** Makes this host reject a routed packet that is meant for transparent caches, while none of them is up. */
 export const refusedMark = 0x60000007;
 
-/** Marks for packets of routed VIPs; see `ring-rules.ts`. */
+/** Marks for the packets of routed VIPs, which directors relay around a ring; see `ring-rules.ts`. */
 export const ringMarks = {
   /** Routes the packet to the next director. */
   onward: 0x60000008,
-  /** The packet has left the tunnel, and is not yet known to be for a relayed port. */
+  /** The packet has arrived through the tunnel between directors, and is not yet known to be for a relayed port. */
   unwrapped: 0x60000009,
   /** Hands the packet from iptables to the chains of `ring-chains.ts`. */
   unclassified: 0x6000000a,
 } as const;
 
-/** The marks of services for destination networks, which `intercept-routes.ts` delivers to IPVS. */
+/**
+ * The marks of services that intercept routed traffic for transparent caches. `intercept-routes.ts` delivers their
+ * packets to IPVS.
+ */
 export const interceptMarks = { first: 0x60000080, count: 128, mask: 0xffffff80 } as const;
 
 export function isInterceptMark(mark: number): boolean {

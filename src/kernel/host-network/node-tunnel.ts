@@ -5,7 +5,7 @@ import { RouteClient } from './routes/route-client.ts';
 import { openRuleChangeProbe } from './netfilter/rule-change-probe.ts';
 import { runCommand, startCommand } from './netfilter/run-command.ts';
 import { SysctlFolder } from './sysctl.ts';
-import { isFilterLoose } from './routes/tunnel-ends.ts';
+import { isRpFilterLoose } from './routes/tunnel-ends.ts';
 import { TunnelRules } from './tunnel-rules.ts';
 import { computeUplinks } from './routes/uplinks.ts';
 
@@ -44,20 +44,22 @@ export function openNodeTunnel({ mtu, directors = [], debug, ...options }: NodeT
   const rules = new TunnelRules(new IptablesCommands({ run: runCommand, start: startCommand, probe }), probe);
   const sysctls = new SysctlFolder();
   const readSysctls = (paths: Iterable<string>) => sysctls.read(paths);
-  let seenMtu = ethernetMtu;
+  let observedMtu = ethernetMtu;
   let isFirst = true;
 
   return {
     keep: () => {
       const missing: string[] = [];
-      if (routes.pollChanged() || isFirst || !isFilterLoose({ readSysctls })) {
+      // The tunnel device needs a loose reverse path filter (`rp_filter`), which another program may have made strict
+      // again.
+      if (routes.pollChanged() || isFirst || !isRpFilterLoose({ readSysctls })) {
         missing.push(...routes.keepTunnelEnds(readSysctls));
         const links = routes.listLinks();
         const uplinks = computeUplinks(links, routes.listAddresses(links));
-        seenMtu = Math.min(ethernetMtu, ...uplinks.map((uplink) => uplink.mtu));
+        observedMtu = Math.min(ethernetMtu, ...uplinks.map((uplink) => uplink.mtu));
       }
       isFirst = false;
-      if (rules.keep({ mtu: mtu ?? seenMtu, directors })) missing.push('iptables rules');
+      if (rules.keep({ mtu: mtu ?? observedMtu, directors })) missing.push('iptables rules');
       return missing;
     },
     remove: () => {

@@ -1,9 +1,10 @@
 /**
- * Our chains, in the order in which a request and then its response meet them. The rules take their names from here,
- * and docs/reference/packet-path.md is generated from it.
+ * Our chains, in the order in which a request and then its reply meet them. The rules take their names from here, and
+ * docs/reference/packet-path.md is generated from it. *Foreign* rules and tables are those of other programs.
  *
- * A rollback removes only the chains that the earlier release recognizes. For 0.6.0, a new iptables chain must reuse one
- * of these names, in another table or with a number. So the keys say what a chain does, and its name may not.
+ * A rollback removes only the chains that the earlier release recognises. For a rollback to 0.6.0, a new iptables chain
+ * must reuse one of these names, in another table or with a number. So the keys say what a chain does, and its name may
+ * not.
  */
 
 export interface OwnChain {
@@ -30,7 +31,7 @@ export const iptablesChains = {
     purpose: 'Hides packets from conntrack while this host lacks their VIP, except on relayed ports.',
     feature: 'SNAT with VRRP failover',
   }),
-  evasion: chain('raw', 'LVS-EVADE', 'PREROUTING', {
+  conntrackBypass: chain('raw', 'LVS-EVADE', 'PREROUTING', {
     purpose:
       'Hides packets for VIPs from conntrack, and so from foreign DNAT, unless NAT needs them tracked.',
     feature: 'DR, TUN, or foreign NAT rules, such as those of kube-proxy',
@@ -99,11 +100,11 @@ export const iptablesChains = {
     purpose: 'Marks routed packets for the caches. Each service has further chains of this name.',
     feature: 'transparent caches',
   }),
-  kept: chain('nat', 'LVS-KEEP', 'PREROUTING', {
+  dnatBypass: chain('nat', 'LVS-KEEP', 'PREROUTING', {
     purpose: 'Accepts tracked packets for VIPs before foreign DNAT.',
     feature: 'foreign NAT rules, such as those of kube-proxy',
   }),
-  interceptKept: chain('nat', 'LVS-ENTER-0', 'PREROUTING, POSTROUTING', {
+  interceptNatBypass: chain('nat', 'LVS-ENTER-0', 'PREROUTING, POSTROUTING', {
     purpose: 'Keeps foreign NAT away from intercepted packets.',
     feature: 'transparent caches',
   }),
@@ -135,7 +136,7 @@ export const iptablesChains = {
     purpose: "Admits only directors to the relay's tunnel.",
     feature: 'routed VIPs with failover',
   }),
-  strays: chain('filter', 'LVS-STRAY', 'INPUT, FORWARD', {
+  untranslated: chain('filter', 'LVS-STRAY', 'INPUT, FORWARD', {
     purpose: 'Drops packets for local pods that no Service has translated.',
     feature: '`Local` with pods on a director',
   }),
@@ -167,7 +168,7 @@ export const iptablesChains = {
     purpose: 'Accepts VRRP and connection sync to the other directors.',
     feature: 'failover beside foreign filter rules',
   }),
-  heldAnswers: chain('filter', 'LVS-HOLD', 'OUTPUT', {
+  resetQueue: chain('filter', 'LVS-HOLD', 'OUTPUT', {
     purpose: "Queues the host's own resets for a VIP, so that a cleared IPVS table breaks no connection.",
     feature: 'every service',
   }),
@@ -183,7 +184,7 @@ export const iptablesChains = {
     purpose: 'Keeps foreign SNAT away from tracked packets for DR and TUN servers.',
     feature: 'DR or TUN beside conntrack',
   }),
-  strayResets: chain('mangle', 'LVS-HOLD', 'FORWARD', {
+  forwardedResets: chain('mangle', 'LVS-HOLD', 'FORWARD', {
     purpose:
       'Queues the refusals of NAT servers, and the resets that clients send to them while the IPVS table is cleared.',
     feature: 'every TCP service',
@@ -204,13 +205,13 @@ export const iptablesChains = {
     purpose: 'Accepts packets on their way to the next director.',
     feature: 'routed VIPs with failover',
   }),
-  interceptRefusal: chain('filter', 'LVS-ENTER-1', 'FORWARD', {
+  interceptReject: chain('filter', 'LVS-ENTER-1', 'FORWARD', {
     purpose: 'Rejects intercepted clients while no cache is up.',
     feature: '`whenUnavailable: Refuse`',
   }),
 };
 
-/** Only those at a hook. */
+/** Our chains in nftables. Only the base chains, which are attached to a hook, are listed. */
 export const nftablesChains = {
   ringMarked: chain('lvs-operator-relay', 'marked', 'prerouting', {
     purpose:
@@ -221,7 +222,7 @@ export const nftablesChains = {
     purpose: 'Keeps foreign DNAT away from VIPs.',
     feature: 'NAT in a foreign nftables table',
   }),
-  earlyKept: chain('lvs-operator', 'early-keep', 'prerouting', {
+  earlyDnatBypass: chain('lvs-operator', 'early-keep', 'prerouting', {
     purpose: 'Does the work of LVS-KEEP for TCP with SNAT, by one lookup in a set.',
     feature: 'SNAT beside foreign NAT rules, unless one can precede LVS-KEEP',
   }),
@@ -273,7 +274,7 @@ export const nftablesChains = {
     purpose: 'Stands in for LVS-SNAT while a firewall reloads iptables.',
     feature: 'SNAT',
   }),
-  spentMarks: chain('lvs-operator', 'spent-marks', 'postrouting', {
+  clearMarks: chain('lvs-operator', 'spent-marks', 'postrouting', {
     purpose: 'Clears our marks, so that an overlay does not copy them to its outer packet.',
     feature: 'any service but plain SNAT',
   }),

@@ -8,7 +8,7 @@
 export {
   emptyPacketRules,
   isSamePacketRules,
-  isTracking,
+  isConntrackInUse,
   normalizePacketRules,
   editPacketRules,
   hasSourceRanges,
@@ -57,10 +57,10 @@ export {
   type DefaultRoute,
   type DirectTracking,
   type HostChain,
-  type StateRule,
+  type FirewallStateRule,
   type Interception,
   type MssClamp,
-  type NatAnswer,
+  type NatReplyPorts,
   type NodePath,
   type NodePaths,
   type ObservedAddress,
@@ -81,10 +81,10 @@ export {
 export { computeUplinks, findUplink } from './routes/uplinks.ts';
 export type { InputFirewalls, OtherFirewalls } from './firewall/catch-alls.ts';
 export {
-  surveyFirewalls,
+  inspectFirewalls,
   warnOfFirewall,
-  warnOfUnreadable,
-  type FirewallSurvey,
+  warnOfUnreadableTable,
+  type FirewallReport,
 } from './firewall-warnings.ts';
 export { withoutAdoptable } from './adoption.ts';
 export { iptablesChains, nftablesChains } from './own-chains.ts';

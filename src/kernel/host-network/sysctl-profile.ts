@@ -23,7 +23,7 @@ export interface SysctlNeeds {
   readonly hasSctpPaths: boolean;
   /** Whether this director synchronizes its connections to other directors. */
   readonly synchronizesConnections: boolean;
-  /** Routers spread clients over directors that choose real servers by the same hash. */
+  /** Whether routers spread clients over directors that choose real servers by the same hash. */
   readonly hasRoutedHash: boolean;
   /** Whether all directors relay packets of routed VIPs to each other. @default false */
   readonly hasRoutedRelay?: boolean;
@@ -40,7 +40,10 @@ export interface SysctlNeeds {
 /** With 1, conntrack keeps the new connections of all services. */
 export const conntrackPath = 'net/ipv4/vs/conntrack';
 
-/** 1 while real servers are deleted on purpose, or lost ones have entries; see `computeSysctlProfile`. */
+/**
+ * It is 1 while real servers are deleted on purpose, or while a server that has gone still has connection entries; see
+ * `computeSysctlProfile`.
+ */
 export const expireNodestConnPath = 'net/ipv4/vs/expire_nodest_conn';
 
 /** 0: off, 1: on when memory is short, 2: the same, and the kernel has switched it on, 3: always on. */
@@ -64,7 +67,12 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   const profile = new Map<string, string>();
   if (!needs.hasServices) return profile;
 
-  // IPVS in general.
+  // First the sysctls of IPVS. This one decides what happens to a connection after its real server is deleted. With 0,
+  // packets are dropped, and the connection continues if the server returns within the timeout, so clients do not
+  // notice a server that was deleted by hand and repaired. With 1, the connection expires and the client's next packet
+  // gets a reset, which is right when we delete a server on purpose. With 1, a SYN also leaves the entry of a server
+  // with weight 0, which a client that reconnects from the same port needs. So `computeChanges` sets 1 only in these
+  // two cases.
 
   // This decides what happens to a connection after its real server is deleted. With 0, packets are dropped, and the
   // connection continues if the server returns within the timeout, so clients do not notice a server that was deleted
@@ -99,10 +107,11 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   // Routers move open connections to another director when one joins or leaves. That director does not know them, but
   // finds the real server by the hash if any packet may start a connection.
   if (needs.hasRoutedHash) profile.set('net/ipv4/vs/sloppy_tcp', '1');
-  // The nat table only sees tracked packets. It is never turned off, because the site's own SNAT rules may need it.
+  // The nat table only sees tracked packets. This sysctl is never set back to 0, because the site's own SNAT rules may
+  // need it.
   const isTracked = needs.hasSourceNat || needs.isConntrackDemanded === true;
   if (isTracked) profile.set(conntrackPath, '1');
-  // A stateful firewall forwards the responses of a cache only if conntrack has kept the request.
+  // A stateful firewall forwards the replies of a transparent cache only if conntrack has kept the request.
   if (needs.hasInterception === true && needs.filtersForwarding === true) profile.set(conntrackPath, '1');
   // When a VIP returns, conntrack still has its old entries, and would drop packets that acknowledge data which another
   // director forwarded meanwhile (tcp_in_window). IPVS translates an untracked packet into a second entry, which
@@ -112,9 +121,10 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   // NAT responses are routed after their source is rewritten to the VIP, not before (ip_vs_out).
   if (needs.hasIpv4Nat || needs.hasIpv6Nat) profile.set('net/ipv4/vs/snat_reroute', '1');
   if (needs.hasTunnel || needs.hasDirectRouting) {
-    // ICMP errors for a server, such as "fragmentation needed" for its responses, arrive here because the VIP is the
-    // source of the responses. They must reach the server even if another director scheduled the connection.
-    // The relay does that for every scheduler, unless IPVS takes them on their way (ip_vs_forward_icmp).
+    // ICMP errors for a server, such as "fragmentation needed" for its replies, arrive here because the VIP is the
+    // source of the replies. They must reach the server even if another director scheduled the connection. If directors
+    // relay the packets of routed VIPs, the relay delivers these errors with every scheduler. The sysctl is then 0, or
+    // IPVS would take them on their way (ip_vs_forward_icmp).
     profile.set('net/ipv4/vs/schedule_icmp', needs.hasRoutedRelay === true ? '0' : '1');
   }
   if (needs.hasSctpPaths) {
@@ -129,7 +139,7 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
     profile.set('net/ipv4/vs/pmtu_disc', needs.hasInterceptionTunnel === true ? '0' : '1');
   }
 
-  // The host.
+  // The remaining sysctls belong to the host's IP stack.
 
   if (needs.hasIpv4Nat) profile.set('net/ipv4/ip_forward', '1');
   if (needs.hasIpv4Nat || needs.hasInterception === true) {

@@ -11,7 +11,7 @@ export interface SysctlOutcome {
   readonly error: LvsError | undefined;
 }
 
-const automaticPaths = new Set<string>(defencePaths);
+const kernelSwitchedPaths = new Set<string>(defencePaths);
 const ipv6Forwarding = 'net/ipv6/conf/all/forwarding';
 
 /** Reads and writes sysctls below a folder: `/proc/sys`, or the host's as mounted in a container. */
@@ -38,16 +38,16 @@ export class SysctlFolder {
     const failures: string[] = [];
     let cause: unknown;
     for (const [path, value] of this.#withPrecautions(profile)) {
-      const was = this.#read(path);
-      if (was === value) continue;
+      const oldValue = this.#read(path);
+      if (oldValue === value) continue;
       try {
-        // The flag r+ never creates a file, so that a wrong root gets no stray files.
+        // The flag r+ never creates a file, so that a wrong root folder is not littered with files.
         writeFileSync(join(this.#root, path), `${value}\n`, { flag: 'r+' });
-        if (was !== undefined) previous.set(path, was);
+        if (oldValue !== undefined) previous.set(path, oldValue);
       } catch (error) {
         cause ??= error;
         failures.push(
-          `${path.replaceAll('/', '.')} = ${value}${was === undefined ? ' (missing)' : ` (is ${was})`}`,
+          `${path.replaceAll('/', '.')} = ${value}${oldValue === undefined ? ' (missing)' : ` (is ${oldValue})`}`,
         );
       }
     }
@@ -85,8 +85,8 @@ export class SysctlFolder {
 
   #read(path: string): string | undefined {
     const value = this.#readText(path);
-    // The kernel itself changes 1 to 2 and back.
-    return value === '2' && automaticPaths.has(path) ? '1' : value;
+    // The kernel itself changes a defence setting from 1 to 2 while the strategy is active, and back. That is no drift.
+    return value === '2' && kernelSwitchedPaths.has(path) ? '1' : value;
   }
 
   #readText(path: string): string | undefined {

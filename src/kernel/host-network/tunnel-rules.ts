@@ -6,7 +6,10 @@ import { toPortableTable } from './rules/older-iptables.ts';
 import { isSameRuleTables } from './rules/saved-rules.ts';
 import { tunnelDevices } from './routes/tunnel-ends.ts';
 
-/** A director can be on the same host. Its chains have other names, and it leaves these alone. */
+/**
+ * The iptables chains of a node that receives tunnelled (TUN) packets from directors. A director can be on the same
+ * host. Its chains have other names, and it leaves these alone.
+ */
 const chainNames = /^LVS-TUNNEL-(?:FROM|IN|MSS)$/;
 
 /**
@@ -27,7 +30,8 @@ export interface TunnelSettings {
 
 /**
  * Clamps the MSS in the SYN-ACK, because the tunnel adds a header to each packet, and firewalls often drop the ICMP
- * errors that report this to clients. The SYN-ACK bypasses the director, so `LVS-MSS` cannot clamp it there.
+ * errors that report this to clients. The SYN-ACK bypasses the director, so the director's own clamp (`LVS-MSS`) never
+ * sees it.
  */
 export function renderTunnelRules({ mtu, directors }: TunnelSettings, family: IpFamily): RuleTables {
   const chains = new Map([
@@ -48,8 +52,11 @@ export function renderTunnelRules({ mtu, directors }: TunnelSettings, family: Ip
     },
   ];
   if (directors.length > 0) {
-    const own = directors.filter(({ address }) => ipFamily(address) === family);
-    chains.set('LVS-TUNNEL-FROM', [...own.map((cidr) => `-s ${formatCidr(cidr)} -j RETURN`), '-j DROP']);
+    const familyNetworks = directors.filter(({ address }) => ipFamily(address) === family);
+    chains.set('LVS-TUNNEL-FROM', [
+      ...familyNetworks.map((cidr) => `-s ${formatCidr(cidr)} -j RETURN`),
+      '-j DROP',
+    ]);
     // IPv4 and IPv6 in IP.
     for (const protocol of [4, 41])
       jumps.push({ chain: 'PREROUTING', rule: `-p ${protocol} -j LVS-TUNNEL-FROM` });

@@ -8,7 +8,7 @@ import type { Cidr, IpAddress, IpFamily, LvsError } from '#base';
 /** A default route of the main table. */
 export interface DefaultRoute {
   readonly family: IpFamily;
-  /** Several with ECMP. */
+  /** The interfaces of the route. With ECMP there are several. */
   readonly devices: readonly string[];
 }
 
@@ -59,7 +59,7 @@ export interface MssClamp {
 }
 
 /** Ports from which real servers respond through this host (NAT). */
-export interface NatAnswer {
+export interface NatReplyPorts {
   /** The /24 or /64 of the real servers. With a rule per server, every endpoint change would change the rules. */
   readonly network: IpAddress;
   readonly protocol: 'TCP' | 'UDP' | 'SCTP';
@@ -67,7 +67,10 @@ export interface NatAnswer {
   readonly endPort: number;
 }
 
-/** Routed traffic that goes to the IPVS service of a mark. All lists are sorted, and of one family. */
+/**
+ * Routed traffic that is diverted to transparent caches, through the IPVS service of a firewall mark. All lists are
+ * sorted, and of one family.
+ */
 export interface Interception {
   readonly family: IpFamily;
   readonly mark: number;
@@ -96,25 +99,30 @@ export type HostChain = `${IpFamily} ${HostChainName}`;
  *
  * - `TestsNew`: a rule treats a new connection otherwise than an untracked packet.
  * - `DropsInvalid`: iptables drops INVALID packets before our rules can accept them.
- * - `NativeDropsInvalid`: another nftables table drops them.
- * - `DropsUnknown`: in addition to one of those two, every connection that began on another host is INVALID.
- * - `AdmitsOnlyNew`: another nftables table admits new connections and no untracked packets, and the kernel allows
- *   `Requests`.
+ * - `NativeDropsInvalid`: an nftables table of another program drops them.
+ * - `DropsUnknown`: INVALID packets are dropped, and every connection that began on another host is INVALID, because
+ *   `nf_conntrack_tcp_loose` is 0.
+ * - `AdmitsOnlyNew`: an nftables table of another program admits new connections and no untracked packets, and the
+ *   kernel has what the `DirectTracking` mode `Requests` needs.
  */
-export type StateRule = 'TestsNew' | 'DropsInvalid' | 'NativeDropsInvalid' | 'DropsUnknown' | 'AdmitsOnlyNew';
+export type FirewallStateRule =
+  'TestsNew' | 'DropsInvalid' | 'NativeDropsInvalid' | 'DropsUnknown' | 'AdmitsOnlyNew';
 
 /** Which packets for DR and TUN servers have the state NEW: none, those that open a connection, or all. */
 export const directTrackings = ['None', 'Openings', 'Requests'] as const;
 export type DirectTracking = (typeof directTrackings)[number];
 
-/** All our iptables rules, for both families. Order does not matter. */
+/**
+ * All our iptables rules, for both families. Order does not matter. The field names are fixed, because `table.json`
+ * stores them. *Foreign* rules are those of other programs.
+ */
 export interface PacketRules {
-  /** Every VIP that the default reject rule protects, claimed or not. */
+  /** Every VIP on which we reject the ports that no service claims, whether it has a claim or not. */
   readonly vips: readonly IpAddress[];
   readonly claims: readonly VipClaim[];
   /** NAT traffic of these ports leaves with an address of the director (full NAT through netfilter's ipvs match). */
   readonly sourceNat: readonly PortSpan[];
-  /** The same, but only for the clients in `sourceRanges`, which are pod networks. @default none */
+  /** Like `sourceNat`, but only for the clients in `sourceRanges`, which are pod networks. @default none */
   readonly podSourceNat?: readonly VipClaim[];
   /** The ports that another director serves on the address of its node. @default none */
   readonly remotePorts?: readonly PortSpan[];
@@ -126,19 +134,27 @@ export interface PacketRules {
   readonly mixed?: readonly PortSpan[];
   /** The VIPs that other programs of the host use too. Nothing is rejected on them. @default none */
   readonly sharedVips?: readonly IpAddress[];
-  /** Those of `vips` that leave their unclaimed ports to the host. Their claimed ports are guarded like any others. */
+  /** The `vips` that leave their unclaimed ports to the host. Source ranges still apply to their claimed ports. */
   readonly openVips?: readonly IpAddress[];
   /** Ports whose clients bypass kube-proxy's firewall, and no other rule; see proxy-firewall.ts. @default none */
   readonly acceptedFirst?: readonly PortSpan[];
   /** Ports with SNAT for which this host is a real server too, and may be a backup director. @default none */
   readonly servedHere?: readonly PortSpan[];
-  /** The NAT responses to accept. Needed only if `acceptIn` has a FORWARD chain. @default none */
-  readonly answers?: readonly NatAnswer[];
-  /** The TCP ports of NAT servers whose refusals are queued for the director. @default none */
-  readonly refusals?: readonly NatAnswer[];
+  /**
+   * The replies of NAT servers that FORWARD must accept. Needed only if `acceptIn` has a FORWARD chain. @default none
+   */
+  readonly answers?: readonly NatReplyPorts[];
+  /**
+   * The TCP ports of NAT servers whose resets for a SYN (refusals) are sent to NFQUEUE. The director may drop such a
+   * reset, so that the client retries and gets another server. @default none
+   */
+  readonly refusals?: readonly NatReplyPorts[];
   /** Built-in chains in which foreign rules deny or redirect packets, and our traffic must pass. @default none */
   readonly acceptIn?: readonly HostChain[];
-  /** Whether the firewall's owner admits our traffic in those chains of `filter`, and we do not. @default false */
+  /**
+   * Whether we leave the foreign rules of INPUT and OUTPUT closed, because their owner admits our traffic. @default
+   * false
+   */
   readonly leavesFirewall?: boolean;
   /** Interfaces on which clients arrive. Needed only for `direct`, or if `acceptIn` has PREROUTING. @default none */
   readonly uplinks?: readonly string[];
@@ -148,18 +164,21 @@ export interface PacketRules {
   readonly tracked?: readonly PortSpan[];
   /** Ports with only DR and TUN real servers, to which `directTracking` applies. @default none */
   readonly direct?: readonly PortSpan[];
-  /** With any value, DR packets are also exempt from foreign SNAT. @default None if there are such ports */
+  /**
+   * How far conntrack tracks the `direct` ports. With any value, DR packets are also exempt from foreign SNAT. @default
+   * None if there are such ports
+   */
   readonly directTracking?: DirectTracking | undefined;
   /** Whether packets for local pods arrive on a path that bypasses IPVS (`NodePaths`). @default false */
   readonly hasNodePaths?: boolean;
-  /** The directors to which this one relays packets of unknown connections. Saved tables fix its name. @default none */
+  /** The VRRP relay: the directors to which this one passes packets of unknown connections. @default none */
   readonly passing?: VrrpRelayPath | undefined;
   /**
    * The TCP ports of routed VIPs whose connections only one director can serve. A VIP has port 0 if only its ICMP
    * errors are relayed. @default none
    */
   readonly routed?: readonly PortSpan[];
-  /** The directors to which this one relays packets for those ports. @default none */
+  /** The directors to which this one relays packets for the `routed` ports. @default none */
   readonly ring?: Ring | undefined;
   /** The other directors, whose VRRP and sync traffic has to pass a firewall on this host. @default none */
   readonly peers?: readonly IpAddress[];
@@ -171,7 +190,7 @@ export interface PacketRules {
   readonly sourceVips?: readonly IpAddress[];
   /** The control ports of `ip_vs_ftp`. Their VIPs admit its data connections. @default none */
   readonly ftp?: readonly PortSpan[];
-  /** The first that takes a packet has it. @default none */
+  /** In order of precedence: a packet goes to the first that matches it. @default none */
   readonly interceptions?: readonly Interception[];
   /** Only in rules that were read: they have the marks of version 0.1.0, and are to be replaced. @default false */
   readonly hasLegacyMarks?: boolean;
@@ -195,7 +214,7 @@ export interface SourceNatEntry {
   readonly sourcePort: number;
 }
 
-/** The directors with which this one shares addresses. */
+/** The other directors of the VRRP relay, and the interfaces on which its packets arrive. */
 export interface VrrpRelayPath {
   /** The interface that leads to them. */
   readonly device: string;
@@ -218,7 +237,7 @@ export interface VrrpRelayRoute {
   readonly keepsNext?: boolean;
   /** Whether the iptables rules may still set the marks of version 0.1.0. @default false */
   readonly hasLegacyMarks?: boolean;
-  /** Whether they mark the host's own packets for `PacketRules.servedHere`. @default false */
+  /** Whether the iptables rules mark the host's own packets for `PacketRules.servedHere`. @default false */
   readonly hasOwnClients?: boolean;
 }
 
@@ -230,14 +249,18 @@ export interface Ring {
   readonly members: readonly IpAddress[];
   /** The IPVS timeout of TCP connections. */
   readonly idleSeconds: number;
-  /** That of connections that the client has closed. */
+  /** The IPVS timeout of TCP connections that the client has closed. */
   readonly finSeconds: number;
   /** Whether some members may be unknown yet. Packets of unknown connections are dropped meanwhile. */
   readonly isJoining: boolean;
+  /** Whether relayed packets go through `ringTunnel`, because the directors are in several subnets. */
   readonly hasTunnel: boolean;
   /** Where connections are recorded. With `Both`, the ipsets decide, while the sets of nftables are being filled. */
   readonly record: 'Ipsets' | 'Both' | 'Nftables';
-  /** The families that this host does not forward. It sends copies instead, so that it need not become a router. */
+  /**
+   * The families that this host does not forward. It relays copies of their packets (TEE) instead, so that it need not
+   * become a router.
+   */
   readonly copies: readonly IpFamily[];
 }
 
@@ -256,7 +279,7 @@ export interface RingRoute extends Pick<Ring, 'devices' | 'copies'> {
   readonly device: string;
   /** This director's address, if the way leads through the tunnel. */
   readonly tunnelSource: IpAddress | undefined;
-  /** Undefined keeps the current one. */
+  /** The next director. Undefined keeps the current one. */
   readonly next: RingHop | undefined;
 }
 

@@ -8,10 +8,10 @@ import {
   hasTrait,
   isOwnAddress,
   makeJoiningRing,
-  openLink,
+  openHostNetwork,
   routedVipDevice,
   withHostWide,
-  type Link,
+  type HostNetwork,
   type ObservedAddress,
   type PacketRules,
   type Ring,
@@ -125,7 +125,7 @@ function programTable(
     };
     const { sysctlRoot, netfilterBackend, packetRules } = saved;
     const holdsAnswers = packetRules !== undefined;
-    const link = openLink({ libc, sysctlRoot, netfilterBackend, holdsAnswers });
+    const link = openHostNetwork({ libc, sysctlRoot, netfilterBackend, queuesResets: holdsAnswers });
     try {
       const taken = findAddressOfHost(saved.vips, link.observeAddresses());
       if (taken !== undefined) {
@@ -141,7 +141,7 @@ function programTable(
             return await finish();
           } finally {
             // The services exist now, so the host's replies that were queued in the meantime can be accepted.
-            link.issueVerdicts({ isRight: () => true, mayHide: () => Promise.resolve(false) });
+            link.issueVerdicts({ isCorrect: () => true, mayDrop: () => Promise.resolve(false) });
             link.close();
             await lock.release();
           }
@@ -183,7 +183,7 @@ function programHost(
     link,
     clock,
     client,
-  }: Pick<RestoreOptions, 'clock'> & { readonly link: Link; readonly client: IpvsClient },
+  }: Pick<RestoreOptions, 'clock'> & { readonly link: HostNetwork; readonly client: IpvsClient },
 ): () => Promise<readonly VipBinding[]> {
   const uplinks = computeUplinks(link.observeLinks(), link.observeAddresses());
   // VIPs in a network that is not up yet are left to the first reconcile.
@@ -202,7 +202,7 @@ function programHost(
 }
 
 /** Without the ring, this host would reset the connections that routers move here as soon as it has its VIPs. */
-function applyRules(rules: PacketRules, makeRing: (record: Ring['record']) => Ring, link: Link): void {
+function applyRules(rules: PacketRules, makeRing: (record: Ring['record']) => Ring, link: HostNetwork): void {
   const families = (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
   try {
     if (families.length > 0) {

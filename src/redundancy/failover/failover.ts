@@ -4,7 +4,7 @@ import {
   findAdoptable,
   relayedPorts,
   vipAddressProtocol,
-  type Link,
+  type HostNetwork,
   type Tuple,
   type VipBinding,
 } from '#host-network';
@@ -84,7 +84,7 @@ export interface FailoverOptions {
   /** With `Off`, a router may reply to every probe (proxy ARP). @default Ask */
   readonly addressCheck?: DirectorConfiguration['addressCheck'];
   readonly stateDirectory: string;
-  readonly link: Link;
+  readonly link: HostNetwork;
   readonly syncDaemons: SyncDaemons;
   /** Undefined in a process that does not serve, which sends nothing to other directors. */
   readonly peers?: Peers | undefined;
@@ -417,7 +417,7 @@ export class Failover {
   #forgetFormerMasters(): undefined {
     const { link } = this.#options;
     const held = this.#router.observeHeld().filter(({ vip }) => ipFamily(vip) === 'IPv4');
-    const stale = [...link.answeredVips(held).keys()];
+    const stale = [...link.listProbeReplies(held).keys()];
     if (stale.length > 0) link.deleteNeighbours(stale);
   }
 
@@ -511,7 +511,7 @@ export class Failover {
     const countHeard = () => peers?.heard('connectionSync').size ?? 0;
     this.#takeover.follow(
       { held: list(true), elsewhere: isDecided || countHeard() > 0 ? list(false) : [] },
-      () => link.answeredVips(this.#router.neighbours).size > countHeard(),
+      () => link.listProbeReplies(this.#router.neighbours).size > countHeard(),
       nowMs,
     );
   }

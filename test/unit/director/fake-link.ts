@@ -1,4 +1,4 @@
-import type { Link, ObservedAddress, VipBinding } from '#host-network';
+import type { HostNetwork, ObservedAddress, VipBinding } from '#host-network';
 
 const noFirewalls: readonly string[] = [];
 
@@ -15,8 +15,8 @@ export const fakeLink = {
       warning: undefined,
     })),
   releaseVips: (bindings: readonly unknown[]) => bindings.map((binding) => ({ binding, error: undefined })),
-  askForVips: () => {},
-  answeredVips: () => new Map(),
+  probeForVips: () => {},
+  listProbeReplies: () => new Map(),
   probeNeighbours: () => undefined,
   deleteNeighbours: () => undefined,
   keepLocalRoutes: () => undefined,
@@ -26,7 +26,7 @@ export const fakeLink = {
   ringSets: { create: () => false, count: () => 0, remove: () => {} },
   observeVrrpRelay: () => undefined,
   probeDuplicates: () => undefined,
-  receiveClaims: () => new Map(),
+  receiveAddressClaims: () => new Map(),
   routes: {
     listAllNeighbours: () => [],
     listUnresolved: () => [],
@@ -41,7 +41,7 @@ export const fakeLink = {
   netfilter: { denyingChains: [], needsTrackedPeers: false },
   listStateRules: () => [],
   listFirewalls: () => noFirewalls,
-  listRefusedChains: () => [],
+  listRejectedChains: () => [],
   keepServiceTable: () => noFirewalls,
   sysctls: {
     isDefending: () => false,
@@ -49,10 +49,10 @@ export const fakeLink = {
     apply: () => ({ previous: new Map(), error: undefined }),
   },
   pollAddressesChanged: () => false,
-} as unknown as Link;
+} as unknown as HostNetwork;
 
 /** The same with a memory, so that passes come to an end. */
-export function rememberingLink(): Link {
+export function rememberingLink(): HostNetwork {
   const addresses: ObservedAddress[] = [];
   const sysctls = new Map<string, string>();
   let isChanged = false;
@@ -78,5 +78,5 @@ export function rememberingLink(): Link {
         return { previous: new Map(), error: undefined };
       },
     },
-  } as unknown as Link;
+  } as unknown as HostNetwork;
 }

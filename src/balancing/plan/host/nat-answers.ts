@@ -1,5 +1,5 @@
 import { ipFamily, maskAddress, type Caches, type IpAddress } from '#base';
-import { serverNetworkBits, type NatAnswer } from '#host-network/pure';
+import { serverNetworkBits, type NatReplyPorts } from '#host-network/pure';
 import { avoidsRefusals } from '../checks/refusal-policy.ts';
 import { hasOwnerFlag } from '../types.ts';
 import { spansOf, type ServicePair } from './service-pairs.ts';
@@ -8,7 +8,7 @@ import { spansOf, type ServicePair } from './service-pairs.ts';
 export function collectNatAnswers(
   pairs: ReadonlyMap<string, ServicePair>,
   caches: Caches,
-): ReadonlyMap<string, readonly NatAnswer[]> {
+): ReadonlyMap<string, readonly NatReplyPorts[]> {
   return caches.group(networkOf, caches.map(parseAnswer, caches.tally(listAnswers, pairs)));
 }
 
@@ -16,7 +16,7 @@ export function collectNatAnswers(
 export function collectRefusalPorts(
   pairs: ReadonlyMap<string, ServicePair>,
   caches: Caches,
-): ReadonlyMap<string, readonly NatAnswer[]> {
+): ReadonlyMap<string, readonly NatReplyPorts[]> {
   return caches.group(networkOfRefusal, caches.map(parseRefusal, caches.tally(listRefusalPorts, pairs)));
 }
 
@@ -43,17 +43,17 @@ function listAnswers(pair: ServicePair): ReadonlySet<string> {
   return answers;
 }
 
-function parseAnswer(key: string): NatAnswer {
+function parseAnswer(key: string): NatReplyPorts {
   const [network, protocol, port, endPort] = key.split(' ') as [
     IpAddress,
-    NatAnswer['protocol'],
+    NatReplyPorts['protocol'],
     string,
     string,
   ];
   return { network, protocol, port: Number(port), endPort: Number(endPort) };
 }
 
-const networkOf = ({ network }: NatAnswer): string => network;
+const networkOf = ({ network }: NatReplyPorts): string => network;
 // `Caches` keeps a result by its function, so each use needs its own.
-const networkOfRefusal = (port: NatAnswer): string => networkOf(port);
-const parseRefusal = (key: string): NatAnswer => parseAnswer(key);
+const networkOfRefusal = (port: NatReplyPorts): string => networkOf(port);
+const parseRefusal = (key: string): NatReplyPorts => parseAnswer(key);

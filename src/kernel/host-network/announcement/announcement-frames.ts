@@ -53,7 +53,7 @@ export function encodeAnnouncement(vip: IpAddress, hardwareAddress: Uint8Array):
  * Encodes a probe of RFC 5227 (ARP) or RFC 4862 (neighbour solicitation). It has no sender address, so no neighbour
  * learns anything from it, and a host that has the address replies.
  */
-export function encodeQuestion(vip: IpAddress, hardwareAddress: Uint8Array): AnnouncementFrame {
+export function encodeProbe(vip: IpAddress, hardwareAddress: Uint8Array): AnnouncementFrame {
   return ipFamily(vip) === 'IPv4'
     ? { etherType: ETH_P_ARP, bytes: encodeArpProbe(ipToBytes(vip), hardwareAddress) }
     : { etherType: ETH_P_IPV6, bytes: encodeNeighbourSolicitation(ipToBytes(vip), hardwareAddress) };

@@ -8,7 +8,7 @@ import {
   isLittleEndianHost,
   type Libc,
 } from '#netlink';
-import { encodeAnnouncement, encodeQuestion, type AnnouncementFrame } from './announcement-frames.ts';
+import { encodeAnnouncement, encodeProbe, type AnnouncementFrame } from './announcement-frames.ts';
 import type { ObservedLink, VipBinding } from '../types.ts';
 
 /**
@@ -30,7 +30,7 @@ export interface AnnouncerOptions {
 }
 
 /** Lists the host's addresses. */
-export type ListBound = () => readonly Pick<VipBinding, 'vip' | 'device'>[];
+export type ListBoundVips = () => readonly Pick<VipBinding, 'vip' | 'device'>[];
 
 interface Announcement {
   readonly frame: AnnouncementFrame;
@@ -41,7 +41,10 @@ interface Announcement {
 export class Announcer {
   readonly #libc: Libc;
   readonly #startTimer: StartTimer;
-  /** Running bursts by VIP and device. A released VIP is removed, because it must not be announced again. */
+  /**
+   * The announcements that are still being repeated, by VIP and device. A released VIP is removed, because it must not
+   * be announced again.
+   */
   readonly #bursts = new Map<string, Announcement>();
   readonly #cancels = new Set<() => void>();
   /** Opened at the first announcement and kept, as later copies must leave from the same network namespace. */
@@ -54,14 +57,14 @@ export class Announcer {
 
   /**
    * Sends the first copy now and the others later. Links without ARP are skipped.
-   * @param listBound asked before each later copy, because an address that has moved must not be announced
+   * @param listBound called before each later copy, because an address that has moved must not be announced
    * @returns the error of each binding that failed. It is only a warning, because neighbours that query the VIP still
    * get a reply.
    */
   announce(
     bindings: readonly VipBinding[],
     links: readonly ObservedLink[],
-    listBound?: ListBound,
+    listBound?: ListBoundVips,
   ): Map<VipBinding, LvsError> {
     const failures = new Map<VipBinding, LvsError>();
     const byName = new Map(links.map((link) => [link.name, link]));
@@ -86,21 +89,21 @@ export class Announcer {
   }
 
   /** Sends one frame from this link, so that Ethernet switches learn the port of its hardware address. */
-  show(ip: IpAddress | undefined, link: ObservedLink | undefined): void {
+  announceOnce(ip: IpAddress | undefined, link: ObservedLink | undefined): void {
     if (ip === undefined || link === undefined) return;
     const { index, hardwareAddress } = link;
     this.#send([{ frame: encodeAnnouncement(ip, hardwareAddress), linkIndex: index }]);
   }
 
-  /** Probes for other hosts that have this host's addresses. Replies arrive as claims (`ClaimListener`). */
-  ask(bindings: readonly VipBinding[], links: readonly ObservedLink[]): void {
-    const questions = bindings.flatMap(({ vip, device }) => {
+  /** Probes for other hosts that have this host's addresses. `AddressClaimListener` receives their replies. */
+  probe(bindings: readonly VipBinding[], links: readonly ObservedLink[]): void {
+    const probes = bindings.flatMap(({ vip, device }) => {
       const link = links.find(({ name }) => name === device);
       return link?.hasArp === true && link.hardwareAddress.length === 6
-        ? [{ frame: encodeQuestion(vip, link.hardwareAddress), linkIndex: link.index }]
+        ? [{ frame: encodeProbe(vip, link.hardwareAddress), linkIndex: link.index }]
         : [];
     });
-    this.#send(questions);
+    this.#send(probes);
   }
 
   /** Stops the bursts of these VIPs. */
@@ -120,7 +123,7 @@ export class Announcer {
   #sendLater(
     keys: readonly (readonly [string, Announcement])[],
     delayMs: number,
-    listBound: ListBound | undefined,
+    listBound: ListBoundVips | undefined,
   ): void {
     const isLast = delayMs === announcementTimesMs.at(-1);
     const cancel = this.#startTimer(() => {

@@ -23,16 +23,19 @@ const ND_OPT_TARGET_LL_ADDR = 2;
  * The limit of frames per socket and read, which bounds the cost of an ARP flood. The kernel drops what does not fit
  * its queue.
  */
-const framesMax = 4096;
+const maxFramesPerRead = 4096;
 
 /**
  * Listens for hosts that claim addresses: the senders of ARP packets, and the targets of neighbour advertisements. This
  * detects most duplicates, because a host announces an address when it binds it (RFC 5227, section 2.4).
  */
-export class ClaimListener {
+export class AddressClaimListener {
   readonly #libc: Libc;
   readonly #buffer = new Uint8Array(256);
-  #sockets: readonly { readonly fd: number; readonly read: (frame: Uint8Array) => Claim | undefined }[] = [];
+  #sockets: readonly {
+    readonly fd: number;
+    readonly read: (frame: Uint8Array) => AddressClaim | undefined;
+  }[] = [];
 
   constructor(libc: Libc) {
     this.#libc = libc;
@@ -49,7 +52,7 @@ export class ClaimListener {
     if (this.#sockets.length === 0) this.#open();
     const claims = new Map<IpAddress, string>();
     for (const { fd, read } of this.#sockets) {
-      for (let frames = 0; frames < framesMax; frames++) {
+      for (let frames = 0; frames < maxFramesPerRead; frames++) {
         const length = this.#libc.recv(fd, this.#buffer, this.#buffer.length, 0);
         if (length <= 0) break;
         const claim = read(this.#buffer.subarray(0, length));
@@ -90,11 +93,13 @@ export function claimsOfOthers(
   claims: ReadonlyMap<IpAddress, string>,
   links: readonly Pick<ObservedLink, 'hardwareAddress'>[],
 ): ReadonlyMap<IpAddress, string> {
-  const own = new Set(links.map(({ hardwareAddress }) => formatHardwareAddress(hardwareAddress)));
-  return new Map([...claims].filter(([, hardwareAddress]) => !own.has(hardwareAddress)));
+  const ownHardwareAddresses = new Set(
+    links.map(({ hardwareAddress }) => formatHardwareAddress(hardwareAddress)),
+  );
+  return new Map([...claims].filter(([, hardwareAddress]) => !ownHardwareAddresses.has(hardwareAddress)));
 }
 
-export interface Claim {
+export interface AddressClaim {
   readonly ip: IpAddress;
   readonly hardwareAddress: string;
 }
@@ -104,7 +109,7 @@ export interface Claim {
  * nothing.
  * @param packet without the Ethernet header
  */
-export function readArpClaim(packet: Uint8Array): Claim | undefined {
+export function readArpClaim(packet: Uint8Array): AddressClaim | undefined {
   if (packet.length < 28 || packet[4] !== 6 || packet[5] !== 4) return undefined;
   const ip = ipFromBytes(packet.subarray(14, 18));
   return ip === '0.0.0.0'
@@ -113,7 +118,7 @@ export function readArpClaim(packet: Uint8Array): Claim | undefined {
 }
 
 /** The target of a neighbour advertisement (RFC 4861, section 4.4). @param message begins with the ICMPv6 type */
-export function readAdvertisedClaim(message: Uint8Array): Claim | undefined {
+export function readAdvertisedClaim(message: Uint8Array): AddressClaim | undefined {
   if (message.length < 24 || message[0] !== ND_NEIGHBOR_ADVERT) return undefined;
   const ip = ipFromBytes(message.subarray(8, 24));
   const hasAddress = message.length >= 32 && message[24] === ND_OPT_TARGET_LL_ADDR && message[25] === 1;

@@ -1,9 +1,10 @@
 /**
- * Decides which denials of a firewall our traffic passes, from the firewall's own rules. docs/guides/firewalls.md
- * states the rule.
+ * Decides which denials of a host's firewall our traffic passes, from the firewall's own rules.
+ * docs/guides/firewalls.md describes this for users.
  *
- * A catch-all denies whatever earlier rules have left. It may name an interface, TCP or UDP, the state NEW, the flag SYN
- * or a rate. Any other denial is a ban, and holds.
+ * A *catch-all* denies whatever earlier rules have left. It may name an interface, TCP or UDP, the state NEW, the flag
+ * SYN or a rate. Our traffic passes it, by a jump to our accepting chain before it. Any other denial is a *ban*, and
+ * also holds for our traffic. A `Clause` is a rule together with the jumps that lead to it.
  */
 import type { IpFamily } from '#base';
 import {
@@ -12,20 +13,27 @@ import {
   listClauses,
   listInterfaces,
   namesPort,
-  selects,
+  selectsClients,
   shareInterface,
   sharePath,
   type Clause,
   type RootChain,
-  type Step,
+  type RuleStep,
 } from './clauses.ts';
-import { allDestinations, intersect, narrow, subtract, unite, type Destinations } from './destinations.ts';
 import {
-  isBareDenial,
+  allDestinations,
+  intersect,
+  narrowDestinations,
+  subtract,
+  unite,
+  type Destinations,
+} from './destinations.ts';
+import {
+  isUnconditionalDenial,
   isGate,
   isOpeningJump,
   parseForeignRule,
-  unreadableOld,
+  oldUnreadableModule,
   type Condition,
 } from './foreign-rule.ts';
 import { rulesOf, type ForeignTable } from './foreign-tables.ts';
@@ -34,28 +42,28 @@ import { rulesOf, type ForeignTable } from './foreign-tables.ts';
 interface Opening {
   readonly catchAll: Clause;
   /** The rule before which our jumps stand. */
-  readonly place: Step;
+  readonly place: RuleStep;
   /** The catch-all's matches of interface and protocol, each with a space at its end. */
   readonly scope: string;
-  /** The destinations whose new clients are left to the firewall. */
+  /** The destinations that we do not accept here, because the firewall chooses their clients. */
   readonly withheld: Destinations;
 }
 
 export interface Firewall {
   readonly clauses: readonly Clause[];
   /** The DROP or REJECT without matches in the built-in chain, which all our traffic passes. */
-  readonly end: Clause | undefined;
-  /** The clauses before that end. */
+  readonly finalDeny: Clause | undefined;
+  /** The clauses before that final denial. */
   readonly reachable: readonly Clause[];
   readonly dropsByPolicy: boolean;
-  /** Those of the other catch-alls. */
+  /** The places where our traffic passes the catch-alls other than the final denial. */
   readonly openings: readonly Opening[];
 }
 
 /** The foreign rules of INPUT, in the families that have any that deny clients. */
 export type InputFirewalls = Readonly<Partial<Record<IpFamily, Firewall | undefined>>>;
 
-/** Those of the iptables backend that we do not use, and so cannot open. */
+/** The firewalls in the iptables backend that we do not use, and so cannot open. */
 export interface OtherFirewalls {
   readonly backend: 'legacy' | 'nft';
   readonly firewalls: InputFirewalls;
@@ -63,87 +71,109 @@ export interface OtherFirewalls {
 
 export function readFirewall(table: ForeignTable, root: RootChain): Firewall {
   const { clauses, hasAccept } = listClauses(table, root);
-  // Without any ACCEPT, only its side of our first rule tells an inserted block from an appended catch-all.
-  const guard = rulesOf(table, root).findIndex(({ text }) => text === '-j LVS-GUARD');
-  const isFirst = ({ isBehindAccept, path }: Clause): boolean =>
-    hasAccept ? !isBehindAccept : (path[0]?.index ?? 0) < guard;
-  const end = clauses.find(
-    (one) => one.path.every(({ rule }) => isBareDenial(rule)) && (root === 'OUTPUT' || !isFirst(one)),
+  // A denial before every ACCEPT is a ban. If the firewall has no ACCEPT at all, its position decides: before our first
+  // rule (LVS-GUARD) it is a ban that someone has inserted, and after it an appended catch-all.
+  const guardIndex = rulesOf(table, root).findIndex(({ text }) => text === '-j LVS-GUARD');
+  const isLeadingBan = ({ isBehindAccept, path }: Clause): boolean =>
+    hasAccept ? !isBehindAccept : (path[0]?.index ?? 0) < guardIndex;
+  const finalDeny = clauses.find(
+    (clause) =>
+      clause.path.every(({ rule }) => isUnconditionalDenial(rule)) &&
+      (root === 'OUTPUT' || !isLeadingBan(clause)),
   );
-  const reachable = end === undefined ? clauses : clauses.slice(0, clauses.indexOf(end));
-  const hasOld = clauses.some(isOld);
+  const reachable = finalDeny === undefined ? clauses : clauses.slice(0, clauses.indexOf(finalDeny));
+  const hasOldUnreadable = clauses.some(isOldUnreadable);
   const catchAlls = new Map<Clause, Destinations>();
-  for (const one of reachable.filter((each) => each.verdict === 'Deny' && !isFirst(each))) {
+  for (const clause of reachable.filter(
+    (candidate) => candidate.verdict === 'Deny' && !isLeadingBan(candidate),
+  )) {
     const withheld =
-      (hasOld ? recallWithheld(one, clauses, table) : undefined) ??
-      (isCatchAll(one) ? findWithheld(one, clauses) : undefined);
-    if (withheld !== undefined) catchAlls.set(one, withheld);
+      (hasOldUnreadable ? recallWithheld(clause, clauses, table) : undefined) ??
+      (isCatchAll(clause) ? findWithheld(clause, clauses) : undefined);
+    if (withheld !== undefined) catchAlls.set(clause, withheld);
   }
-  const openings = [...catchAlls.keys()].flatMap((one) => findOpening(one, reachable, catchAlls) ?? []);
-  return { clauses, end, reachable, dropsByPolicy: table.dropping.has(root), openings };
+  const openings = [...catchAlls.keys()].flatMap((clause) => findOpening(clause, reachable, catchAlls) ?? []);
+  return { clauses, finalDeny, reachable, dropsByPolicy: table.dropPolicyChains.has(root), openings };
 }
 
-/** A chain that returns some packets and denies the rest is a filter, and so a ban. */
+/**
+ * A denial behind a RETURN is no catch-all: a chain that returns some packets and denies the rest is a filter, and so a
+ * ban.
+ */
 export function isCatchAll({ verdict, conditions, isBehindReturn }: Clause): boolean {
-  const isBroad = (one: Condition): boolean => {
-    if (one.on === '-p') return one.isNegated || one.value === 'tcp' || one.value === 'udp';
-    return one.on === 'clients' ? one.value === 'Rate' : one.on !== 'ports' && one.on !== 'destination';
+  const isBroad = (condition: Condition): boolean => {
+    if (condition.on === '-p')
+      return condition.isNegated || condition.value === 'tcp' || condition.value === 'udp';
+    return condition.on === 'clients'
+      ? condition.value === 'Rate'
+      : condition.on !== 'ports' && condition.on !== 'destination';
   };
   return verdict === 'Deny' && !isBehindReturn && conditions.every(isBroad);
 }
 
 /** Lists the ACCEPTs and RETURNs that take clients out of a denial's way. A RETURN skips only the rest of its chain. */
-export function listSparing(denial: Clause, earlier: readonly Clause[]): readonly Clause[] {
+export function listExemptions(denial: Clause, earlier: readonly Clause[]): readonly Clause[] {
   return earlier.filter(
-    (one) =>
-      one.verdict === 'Accept' || (one.verdict === 'Return' && sharePath(one, denial, one.path.length - 1)),
+    (clause) =>
+      clause.verdict === 'Accept' ||
+      (clause.verdict === 'Return' && sharePath(clause, denial, clause.path.length - 1)),
   );
 }
 
-/** The destinations for which a clause takes all clients of a denial. */
-function findSparedWholly(sparing: Clause, denial: Clause): Destinations {
-  return isSelective(sparing) || !coversInterfaces(sparing, denial)
+/** Returns the destinations for which an ACCEPT or RETURN exempts all clients from a denial. */
+function findFullyExempt(exemption: Clause, denial: Clause): Destinations {
+  return isSelective(exemption) || !coversInterfaces(exemption, denial)
     ? []
-    : subtract(sparing.destinations, sparing.partlyReturned);
+    : subtract(exemption.destinations, exemption.partlyReturned);
 }
-
-/** Whether a clause takes all clients of some unknown ports. It chooses no clients, and so is no allow-list. */
-function sparesUnknownPorts(sparing: Clause, denial: Clause): boolean {
-  return (
-    selects(sparing, 'SomePorts') &&
-    !selects(sparing, 'Sources', 'OtherSources', 'Rate', 'Unknown') &&
-    coversInterfaces(sparing, denial) &&
-    sparing.partlyReturned.length === 0
-  );
-}
-
-export const opensPort = (one: Clause): boolean => one.verdict === 'Accept' && namesPort(one);
 
 /**
- * The destinations for which the firewall chooses its clients, or opens a port only behind the catch-all. Those that it
- * opens to everybody are not among them, because an ACCEPT for the state NEW misses our untracked packets.
+ * Whether an ACCEPT or RETURN exempts all clients of some ports that cannot be read. It chooses no clients, and so is
+ * no allow-list.
+ */
+function exemptsUnknownPorts(exemption: Clause, denial: Clause): boolean {
+  return (
+    selectsClients(exemption, 'SomePorts') &&
+    !selectsClients(exemption, 'Sources', 'OtherSources', 'Rate', 'Unknown') &&
+    coversInterfaces(exemption, denial) &&
+    exemption.partlyReturned.length === 0
+  );
+}
+
+export const opensPort = (clause: Clause): boolean => clause.verdict === 'Accept' && namesPort(clause);
+
+/**
+ * Returns the destinations that we leave to a catch-all: those for which the firewall chooses its clients, or opens a
+ * port only behind the catch-all. Destinations that it opens to everybody are not among them, because an ACCEPT for the
+ * state NEW misses our untracked packets.
  */
 function findWithheld(catchAll: Clause, clauses: readonly Clause[]): Destinations {
   const index = clauses.indexOf(catchAll);
-  const sparing = listSparing(catchAll, clauses.slice(0, index)).filter(
-    (one) => !sparesUnknownPorts(one, catchAll),
+  const exemptions = listExemptions(catchAll, clauses.slice(0, index)).filter(
+    (clause) => !exemptsUnknownPorts(clause, catchAll),
   );
-  const choosing = listInterfaces(catchAll).some(({ isNegated }) => isNegated)
+  const choosingClauses = listInterfaces(catchAll).some(({ isNegated }) => isNegated)
     ? [catchAll]
-    : [...sparing, ...clauses.slice(index).filter(opensPort)];
+    : [...exemptions, ...clauses.slice(index).filter(opensPort)];
   return subtract(
-    intersect(unite(choosing.map(({ destinations }) => destinations)), catchAll.destinations),
-    sparing.flatMap((one) => findSparedWholly(one, catchAll)),
+    intersect(unite(choosingClauses.map(({ destinations }) => destinations)), catchAll.destinations),
+    exemptions.flatMap((clause) => findFullyExempt(clause, catchAll)),
   );
 }
 
-const isOldStep = ({ rule }: Step): boolean => rule.modules.includes(unreadableOld);
-const isOld = ({ path }: Clause): boolean => path.some(isOldStep);
+/**
+ * Whether a rule has matches that cannot be read now, but that iptables may still have shown when our jumps were
+ * placed.
+ */
+const isOldUnreadableStep = ({ rule }: RuleStep): boolean => rule.modules.includes(oldUnreadableModule);
+const isOldUnreadable = ({ path }: Clause): boolean => path.some(isOldUnreadableStep);
 
 /**
- * Our jumps before a denial record what was decided while iptables still showed all matches: that it is a catch-all,
- * and in their gates what it withholds. That stands in for the old rules, and the others can only withhold more.
- * @returns undefined unless it is a catch-all with such jumps
+ * Recovers the withheld destinations of a catch-all after some rules have become unreadable. Our jumps before the
+ * denial record what was decided while iptables still showed all matches: that it is a catch-all, and which
+ * destinations it withholds. The latter are in their gates, the chains that return those destinations to the firewall.
+ * That record stands in for the unreadable rules, and the other rules can only withhold more.
+ * @returns undefined unless the denial is a catch-all with such jumps
  */
 function recallWithheld(
   denial: Clause,
@@ -157,37 +187,39 @@ function recallWithheld(
     return rules.slice(start, index).filter(isOpeningJump);
   });
   const conditions = denial.path.flatMap((step) =>
-    step.rule.conditions.filter(({ on }) => on !== 'clients' || !isOldStep(step)),
+    step.rule.conditions.filter(({ on }) => on !== 'clients' || !isOldUnreadableStep(step)),
   );
   if (jumps.length === 0 || !isCatchAll({ ...denial, conditions })) return undefined;
   const gated = jumps
     .flatMap(({ target }) => (isGate(target) ? (table.ownChains.get(target) ?? []) : []))
     .filter((text) => text.endsWith(' -j RETURN'))
-    .map((text) => parseForeignRule(text).conditions.reduce(narrow, allDestinations));
+    .map((text) => parseForeignRule(text).conditions.reduce(narrowDestinations, allDestinations));
   return unite([
     ...gated,
     findWithheld(
       denial,
-      clauses.filter((one) => one === denial || !isOld(one)),
+      clauses.filter((clause) => clause === denial || !isOldUnreadable(clause)),
     ),
   ]);
 }
 
 /**
- * Finds the depth in its path at which a denial can be passed. That is the built-in chain, unless the chains on the way
- * have rules that clients must meet first.
+ * Finds how deep in the chains that lead to a denial our accepting jump must stand. That is the built-in chain (depth
+ * 0), unless the chains on the way have rules that clients must meet first.
  */
-export function findDepth(
+export function findOpeningDepth(
   denial: Clause,
   earlier: readonly Clause[],
   isPassed: (other: Clause) => boolean,
 ): number {
   return denial.path.findIndex((_, depth) =>
-    earlier.every((one) => !sharePath(one, denial, depth + 1) || one.verdict === 'Accept' || isPassed(one)),
+    earlier.every(
+      (clause) => !sharePath(clause, denial, depth + 1) || clause.verdict === 'Accept' || isPassed(clause),
+    ),
   );
 }
 
-/** @param catchAlls with what each withholds */
+/** @param catchAlls each catch-all, with the destinations that it withholds */
 function findOpening(
   catchAll: Clause,
   clauses: readonly Clause[],
@@ -195,12 +227,21 @@ function findOpening(
 ): Opening | undefined {
   const index = clauses.indexOf(catchAll);
   const openOver = (isNoise: (ban: Clause) => boolean): Opening | undefined => {
-    const isPassed = (one: Clause): boolean =>
-      one.verdict === 'Deny' && (catchAlls.has(one) || isNoise(one)) && coversInterfaces(one, catchAll);
-    return openAt(findDepth(catchAll, clauses.slice(0, index), isPassed), catchAll, clauses, catchAlls);
+    const isPassed = (clause: Clause): boolean =>
+      clause.verdict === 'Deny' &&
+      (catchAlls.has(clause) || isNoise(clause)) &&
+      coversInterfaces(clause, catchAll);
+    return openAt(
+      findOpeningDepth(catchAll, clauses.slice(0, index), isPassed),
+      catchAll,
+      clauses,
+      catchAlls,
+    );
   };
-  // Before they log, closing chains often drop noise, such as NetBIOS. Withholding those ports has the same effect. If a
-  // ban leads to the chain too, no jump can stand in it, so even the ports that it denies to some clients are withheld.
+  // The last chains of a firewall often drop noise, such as NetBIOS, before they log and deny. Our jump may precede
+  // such a rule if it withholds those ports, which has the same effect. If a ban leads to the same chain, no jump of
+  // ours can stand in that chain. The second attempt then also withholds the ports that the chain denies only to some
+  // clients.
   return openOver((ban) => namesPort(ban) && !isSelective(ban)) ?? openOver(namesPort);
 }
 
@@ -214,14 +255,14 @@ function openAt(
   const [place, scope] = [catchAll.path[depth], formatScope(catchAll.conditions)];
   if (place === undefined || scope === undefined) return undefined;
   // An accepted packet skips all later rules, also if it has entered the chain by another way.
-  const skipped = clauses.filter((one, at) => {
-    if (one.verdict !== 'Deny' || !shareInterface(one, catchAll)) return false;
-    if (at >= index && catchAlls.has(one)) return true;
-    const isThere = one.path.some(({ rule }) => rule === place.rule);
-    return isThere && (at < index || !sharePath(one, catchAll, depth + 1));
+  const skipped = clauses.filter((clause, otherIndex) => {
+    if (clause.verdict !== 'Deny' || !shareInterface(clause, catchAll)) return false;
+    if (otherIndex >= index && catchAlls.has(clause)) return true;
+    const isViaPlace = clause.path.some(({ rule }) => rule === place.rule);
+    return isViaPlace && (otherIndex < index || !sharePath(clause, catchAll, depth + 1));
   });
-  if (skipped.some((one) => !catchAlls.has(one) && !namesPort(one))) return undefined;
-  const withheld = unite(skipped.map((one) => catchAlls.get(one) ?? one.destinations));
+  if (skipped.some((clause) => !catchAlls.has(clause) && !namesPort(clause))) return undefined;
+  const withheld = unite(skipped.map((clause) => catchAlls.get(clause) ?? clause.destinations));
   return { catchAll, place, scope, withheld: intersect(withheld, catchAll.destinations) };
 }
 
@@ -229,8 +270,8 @@ function openAt(
 function formatScope(conditions: readonly Condition[]): string | undefined {
   const matches = (['-i', '-o', '-p'] as const).map((option) => [
     ...new Set(
-      conditions.flatMap((one) =>
-        one.on === option ? `${one.isNegated ? '! ' : ''}${option} ${one.value} ` : [],
+      conditions.flatMap((condition) =>
+        condition.on === option ? `${condition.isNegated ? '! ' : ''}${option} ${condition.value} ` : [],
       ),
     ),
   ]);

@@ -1,6 +1,6 @@
 /** Flattens a built-in chain of the table `filter`, with the chains behind it, into what it does with new clients. */
 import { isEqualJson, memoize } from '#base';
-import { allDestinations, narrow, subtract, type Destinations } from './destinations.ts';
+import { allDestinations, narrowDestinations, subtract, type Destinations } from './destinations.ts';
 import {
   isAccept,
   isDenial,
@@ -9,20 +9,21 @@ import {
   type Condition,
   type ForeignRule,
   type Match,
-  type Selection,
+  type ClientSelection,
 } from './foreign-rule.ts';
 import {
-  follow,
-  isOfCalico,
-  isOfCluster,
-  isProxyJump,
+  listReachableRules,
+  isCalicoRule,
+  isClusterRule,
+  isKubeProxyJump,
   rulesOf,
   type ForeignTable,
 } from './foreign-tables.ts';
 
 export type RootChain = 'INPUT' | 'OUTPUT';
 
-export interface Step {
+/** A rule, with its place in its chain. */
+export interface RuleStep {
   readonly chain: string;
   readonly index: number;
   readonly rule: ForeignRule;
@@ -31,17 +32,20 @@ export interface Step {
 /** The packets that get to a place in the firewall. */
 interface Reach {
   /** The jumps that lead there from the built-in chain. */
-  readonly path: readonly Step[];
-  /** Those of all rules on the path. */
+  readonly path: readonly RuleStep[];
+  /** The conditions of all rules on the path. */
   readonly conditions: readonly Condition[];
   readonly destinations: Destinations;
-  /** The destinations of which a RETURN has taken some clients away. */
+  /** The destinations for which an earlier RETURN has taken some of the clients away. */
   readonly partlyReturned: Destinations;
   /** Whether a RETURN precedes it in a chain other than the built-in one, or leads to the policy. */
   readonly isBehindReturn: boolean;
 }
 
-/** A rule that decides about new clients. It is the last step of its path, and has one clause for each way to it. */
+/**
+ * A rule that decides about new clients, with the packets that reach it. The rule is the last step of the path. A rule
+ * that several paths lead to has one clause for each.
+ */
 export interface Clause extends Reach {
   /** With `Unknown`, the target may do anything with the packet. */
   readonly verdict: 'Accept' | 'Deny' | 'Return' | 'Unknown';
@@ -65,10 +69,10 @@ export function listClauses(
   const apply = (rule: ForeignRule, reach: Reach): boolean => {
     const { target } = rule;
     if (target === 'RETURN') return true;
-    if (isOfCluster(rule)) {
-      if (follow([rule], table).some(isDenial)) add('Unknown', reach);
+    if (isClusterRule(rule)) {
+      if (listReachableRules([rule], table).some(isDenial)) add('Unknown', reach);
     } else if (table.chains.has(target)) {
-      // The kernel refuses loops, but a copy that is read chain by chain can have one for a moment.
+      // The kernel rejects loops, but a copy that is read chain by chain can have one for a moment.
       if (reach.path.every(({ chain }) => chain !== target)) walk(target, reach);
       return rule.isGoto && canReturn(rulesOf(table, target), table);
     } else if (isDenial(rule)) add('Deny', reach);
@@ -85,13 +89,14 @@ export function listClauses(
       if (table.isOwn(rule.target) || isMovable(rule) || continuesList(rule, rules[index + 1])) continue;
       const reach = enter(rest, { chain, index, rule });
       if (isForClients(rule, root) && reach.destinations.length > 0 && apply(rule, reach)) {
-        // These packets go straight to the policy, past our last jumps.
-        if (table.dropping.has(chain)) add('Deny', { ...reach, isBehindReturn: true });
+        // A RETURN in a built-in chain sends these packets straight to its DROP policy, past our accepting jumps at the
+        // end.
+        if (table.dropPolicyChains.has(chain)) add('Deny', { ...reach, isBehindReturn: true });
         add('Return', reach);
         rest = leave(rest, reach.destinations, rule);
       }
       if (rule.target === 'RETURN' && chain !== root) rest = { ...rest, isBehindReturn: true };
-      hasAccept ||= !isOfCluster(rule) && follow([rule], table).some(isAccept);
+      hasAccept ||= !isClusterRule(rule) && listReachableRules([rule], table).some(isAccept);
     }
   };
 
@@ -105,35 +110,38 @@ export function listClauses(
   return { clauses, hasAccept };
 }
 
-/** We move kube-proxy's jumps behind ours. Calico can be set to keep its rules last, and would undo each move of ours. */
-export const isMovable = (rule: ForeignRule): boolean => isProxyJump(rule) || isOfCalico(rule);
+/**
+ * Whether a rule is ignored when our jumps are placed. We move kube-proxy's jumps behind ours. Calico can be set to
+ * keep its rules last, and would undo each move of ours.
+ */
+export const isMovable = (rule: ForeignRule): boolean => isKubeProxyJump(rule) || isCalicoRule(rule);
 
 /** Of a list of rules that differ only in their sources, such as those of fail2ban, the last stands for all. */
 function continuesList(rule: ForeignRule, next: ForeignRule | undefined): boolean {
   return (
-    selects(rule, 'Sources') &&
+    selectsClients(rule, 'Sources') &&
     rule.target === next?.target &&
     rule.isGoto === next.isGoto &&
-    !isOfCluster(next) &&
+    !isClusterRule(next) &&
     isEqualJson(rule.conditions, next.conditions)
   );
 }
 
 function isForClients(rule: ForeignRule, root: RootChain): boolean {
-  const absent = root === 'INPUT' ? '-o' : '-i';
+  const missingOption = root === 'INPUT' ? '-o' : '-i';
   const isElsewhere = listInterfaces(rule).some(
-    ({ on, value, isNegated }) => !isNegated && (value === 'lo' || on === absent),
+    ({ on, value, isNegated }) => !isNegated && (value === 'lo' || on === missingOption),
   );
-  return matchesState(rule, 'NEW') && !selects(rule, 'Nobody') && !isElsewhere;
+  return matchesState(rule, 'NEW') && !selectsClients(rule, 'Nobody') && !isElsewhere;
 }
 
-function enter(reach: Reach, step: Step): Reach {
+function enter(reach: Reach, step: RuleStep): Reach {
   const { conditions } = step.rule;
   return {
     ...reach,
     path: [...reach.path, step],
     conditions: [...reach.conditions, ...conditions],
-    destinations: conditions.reduce(narrow, reach.destinations),
+    destinations: conditions.reduce(narrowDestinations, reach.destinations),
   };
 }
 
@@ -156,51 +164,59 @@ function canReturn(rules: readonly ForeignRule[], table: ForeignTable, depth = 0
   return true;
 }
 
-type Conditional = Pick<Clause, 'conditions'>;
+type HasConditions = Pick<Clause, 'conditions'>;
 
-export function selects({ conditions }: Conditional, ...selections: readonly Selection[]): boolean {
-  return conditions.some((one) => one.on === 'clients' && selections.includes(one.value));
+export function selectsClients(
+  { conditions }: HasConditions,
+  ...selections: readonly ClientSelection[]
+): boolean {
+  return conditions.some((condition) => condition.on === 'clients' && selections.includes(condition.value));
 }
 
-export const isSelective = (one: Conditional): boolean =>
-  selects(one, 'Sources', 'OtherSources', 'Rate', 'SomePorts', 'Unknown');
+/** Whether a rule applies only to some clients, or may do so. */
+export const isSelective = (clause: HasConditions): boolean =>
+  selectsClients(clause, 'Sources', 'OtherSources', 'Rate', 'SomePorts', 'Unknown');
 
-export const namesPort = ({ conditions }: Conditional): boolean =>
-  conditions.some((one) => one.on === 'ports' && !one.isNegated);
+export const namesPort = ({ conditions }: HasConditions): boolean =>
+  conditions.some((condition) => condition.on === 'ports' && !condition.isNegated);
 
 /** Leaves out `! -i lo`, which holds for all clients. */
 export const listInterfaces = memoize(
-  ({ conditions }: Conditional): readonly (Match<string> & Pick<Condition, 'on'>)[] =>
-    conditions.flatMap((one) =>
-      (one.on === '-i' || one.on === '-o') && !(one.isNegated && one.value === 'lo') ? one : [],
+  ({ conditions }: HasConditions): readonly (Match<string> & Pick<Condition, 'on'>)[] =>
+    conditions.flatMap((condition) =>
+      (condition.on === '-i' || condition.on === '-o') && !(condition.isNegated && condition.value === 'lo')
+        ? condition
+        : [],
     ),
 );
 
-export function matchesInterface(one: Conditional, name: string): boolean {
-  return listInterfaces(one).every(
+export function matchesInterface(clause: HasConditions, name: string): boolean {
+  return listInterfaces(clause).every(
     ({ value, isNegated }) =>
       (value.endsWith('+') ? name.startsWith(value.slice(0, -1)) : name === value) !== isNegated,
   );
 }
 
 /** Whether a clause applies on all interfaces on which the other does. In doubt, it does not. */
-export function coversInterfaces(one: Conditional, other: Conditional): boolean {
+export function coversInterfaces(clause: HasConditions, other: HasConditions): boolean {
   const name = findInterface(other);
-  if (name !== undefined) return matchesInterface(one, name);
-  return listInterfaces(one).every((own) => listInterfaces(other).some((match) => isEqualJson(match, own)));
+  if (name !== undefined) return matchesInterface(clause, name);
+  return listInterfaces(clause).every((clauseMatch) =>
+    listInterfaces(other).some((match) => isEqualJson(match, clauseMatch)),
+  );
 }
 
 /** Whether two clauses can apply on the same interface. In doubt, they can. */
-export function shareInterface(a: Conditional, b: Conditional): boolean {
+export function shareInterface(a: HasConditions, b: HasConditions): boolean {
   const name = findInterface(a) ?? findInterface(b);
   return name === undefined || (matchesInterface(a, name) && matchesInterface(b, name));
 }
 
-function findInterface(one: Conditional): string | undefined {
-  return listInterfaces(one).find(({ value, isNegated }) => !isNegated && !value.endsWith('+'))?.value;
+function findInterface(clause: HasConditions): string | undefined {
+  return listInterfaces(clause).find(({ value, isNegated }) => !isNegated && !value.endsWith('+'))?.value;
 }
 
-/** Whether both are reached by the same first steps. Each way to a rule has a `Step` of its own. */
+/** Whether both are reached by the same first steps. Each way to a rule has a `RuleStep` of its own. */
 export function sharePath(a: Clause, b: Clause, steps: number): boolean {
   return steps === 0 || a.path[steps - 1] === b.path[steps - 1];
 }

@@ -1,4 +1,7 @@
-/** Sets of destinations, each of which is an address, a protocol and a port. */
+/**
+ * Arithmetic on sets of destinations, each of which is an address, a protocol and a port. A block has a range of
+ * addresses and a range of ports.
+ */
 import {
   ipBits,
   ipFamily,
@@ -18,12 +21,12 @@ interface Block {
   readonly ports: Interval<number>;
 }
 
-/** Its blocks may overlap. */
+/** A set of destinations. Its blocks may overlap. */
 export type Destinations = readonly Block[];
 
 const protocolNames = { TCP: ['tcp', '6'], UDP: ['udp', '17'], SCTP: ['sctp', '132'] };
-const ofFamily = { IPv4: [0n, 2n ** 32n - 1n], IPv6: [2n ** 128n, 2n ** 129n - 1n] } as const;
-const allAddresses = [ofFamily.IPv4[0], ofFamily.IPv6[1]] as const;
+const familyRanges = { IPv4: [0n, 2n ** 32n - 1n], IPv6: [2n ** 128n, 2n ** 129n - 1n] } as const;
+const allAddresses = [familyRanges.IPv4[0], familyRanges.IPv6[1]] as const;
 
 export const allDestinations: Destinations = (['TCP', 'UDP', 'SCTP'] as const).map((protocol) => ({
   protocol,
@@ -31,25 +34,25 @@ export const allDestinations: Destinations = (['TCP', 'UDP', 'SCTP'] as const).m
   ports: [0, 65535],
 }));
 
-const toPoint = (ip: IpAddress): bigint => ipToBigInt(ip) + ofFamily[ipFamily(ip)][0];
+const toPoint = (ip: IpAddress): bigint => ipToBigInt(ip) + familyRanges[ipFamily(ip)][0];
 
 export function destinationsOf({ vip, protocol, port, endPort }: PortSpan): Destinations {
   return [{ protocol, addresses: [toPoint(vip), toPoint(vip)], ports: [port, endPort] }];
 }
 
-/** Returns those that meet the condition of a rule. */
-export function narrow(some: Destinations, condition: Condition): Destinations {
+/** Returns the destinations that meet the condition of a rule. */
+export function narrowDestinations(destinations: Destinations, condition: Condition): Destinations {
   const apply = (named: Destinations, isNegated: boolean): Destinations =>
-    isNegated ? subtract(some, named) : intersect(some, named);
+    isNegated ? subtract(destinations, named) : intersect(destinations, named);
   if (condition.on === '-p')
-    return some.filter(
+    return destinations.filter(
       ({ protocol }) => protocolNames[protocol].includes(condition.value) !== condition.isNegated,
     );
   if (condition.on === 'ports') {
     const named = condition.value.flatMap((ports) => allDestinations.map((block) => ({ ...block, ports })));
     return apply(named, condition.isNegated);
   }
-  if (condition.on !== 'destination') return some;
+  if (condition.on !== 'destination') return destinations;
   const addresses = parseAddresses(condition.value);
   return apply(
     allDestinations.map((block) => ({ ...block, addresses })),
@@ -67,21 +70,25 @@ function parseAddresses(text: string): Interval<bigint> {
   return [toPoint(first) & ~hostMask, toPoint(last) | hostMask];
 }
 
-/** @returns undefined for all addresses. Any other interval has an end that a rule has named, which tells its family */
+/**
+ * Splits an interval of addresses into networks. Unless it has all addresses, one of its ends was named by a rule, and
+ * tells the family.
+ * @returns undefined for all addresses
+ */
 export function listNetworks(addresses: Interval<bigint>): readonly Cidr[] | undefined {
   const ends = [addresses[0] - 1n, addresses[1] + 1n].filter((end) => overlap([end, end], allAddresses));
   if (ends.length === 0) return undefined;
   const family = ends.some((end) => end > 2n ** 64n) ? 'IPv6' : 'IPv4';
-  const [first, last] = clip(addresses, ofFamily[family]);
+  const [first, last] = clip(addresses, familyRanges[family]);
   const split = (start: bigint, prefixLength: number): readonly Cidr[] => {
     const size = 2n ** BigInt(ipBits(family) - prefixLength);
     if (start > last || start + size <= first) return [];
     // iptables would not print a prefix of length 0.
     if (first <= start && start + size - 1n <= last && prefixLength > 0)
-      return [{ address: ipFromBigInt(start - ofFamily[family][0], family), prefixLength }];
+      return [{ address: ipFromBigInt(start - familyRanges[family][0], family), prefixLength }];
     return [...split(start, prefixLength + 1), ...split(start + size / 2n, prefixLength + 1)];
   };
-  return split(ofFamily[family][0], 0);
+  return split(familyRanges[family][0], 0);
 }
 
 function clip<Point>(a: Interval<Point>, b: Interval<Point>): Interval<Point> {
@@ -90,35 +97,35 @@ function clip<Point>(a: Interval<Point>, b: Interval<Point>): Interval<Point> {
 
 export const overlap = <Point>(a: Interval<Point>, b: Interval<Point>): boolean =>
   a[0] <= b[1] && b[0] <= a[1];
-const meet = (a: Block, b: Block): boolean =>
+const blocksOverlap = (a: Block, b: Block): boolean =>
   a.protocol === b.protocol && overlap(a.ports, b.ports) && overlap(a.addresses, b.addresses);
-const isFilled = ({ addresses, ports }: Block): boolean =>
+const isNonEmpty = ({ addresses, ports }: Block): boolean =>
   addresses[0] <= addresses[1] && ports[0] <= ports[1];
 
 export function intersect(a: Destinations, b: Destinations): Destinations {
-  const common = (one: Block, other: Block): Block => ({
-    protocol: one.protocol,
-    addresses: clip(one.addresses, other.addresses),
-    ports: clip(one.ports, other.ports),
+  const common = (block: Block, other: Block): Block => ({
+    protocol: block.protocol,
+    addresses: clip(block.addresses, other.addresses),
+    ports: clip(block.ports, other.ports),
   });
   return a
-    .flatMap((one) => b.filter((other) => meet(one, other)).map((other) => common(one, other)))
-    .filter(isFilled);
+    .flatMap((block) => b.filter((other) => blocksOverlap(block, other)).map((other) => common(block, other)))
+    .filter(isNonEmpty);
 }
 
 export function intersects(a: Destinations, b: Destinations): boolean {
-  return a.some((one) => b.some((other) => meet(one, other)));
+  return a.some((block) => b.some((other) => blocksOverlap(block, other)));
 }
 
 export function subtract(from: Destinations, taken: Destinations): Destinations {
-  const left: Block[] = [];
+  const remaining: Block[] = [];
   const work = from.map((block) => ({ block, near: taken })).toReversed();
   for (let next = work.pop(); next !== undefined; next = work.pop()) {
     const { block } = next;
-    const near = next.near.filter((hole) => meet(block, hole));
-    // Lists of rules are often sorted, and their middle then halves the work.
+    const near = next.near.filter((hole) => blocksOverlap(block, hole));
+    // Lists of rules are often sorted, so cutting out the middle hole first halves the work.
     const middle = near[near.length >> 1];
-    if (middle === undefined) left.push(block);
+    if (middle === undefined) remaining.push(block);
     else
       work.push(
         ...cutOut(block, middle)
@@ -126,7 +133,7 @@ export function subtract(from: Destinations, taken: Destinations): Destinations 
           .toReversed(),
       );
   }
-  return left;
+  return remaining;
 }
 
 function cutOut(block: Block, hole: Block): Destinations {
@@ -137,7 +144,7 @@ function cutOut(block: Block, hole: Block): Destinations {
     { ...block, ports, addresses: [block.addresses[0], hole.addresses[0] - 1n] },
     { ...block, ports, addresses: [hole.addresses[1] + 1n, block.addresses[1]] },
   ];
-  return around.filter(isFilled);
+  return around.filter(isNonEmpty);
 }
 
 /** Joins sets, without repeating a block. */

@@ -1,6 +1,16 @@
-/** Finds the destinations whose clients a firewall treats otherwise than its owner probably expects. */
-import { findDepth, isCatchAll, listSparing, opensPort, type Firewall } from './catch-alls.ts';
-import { isSelective, listInterfaces, matchesInterface, namesPort, selects, type Clause } from './clauses.ts';
+/**
+ * Finds the destinations whose clients a firewall treats otherwise than its owner probably expects. A *catch-all* is a
+ * rule that denies whatever earlier rules have left, and the director may let clients pass it. Any other denial is a *ban*.
+ */
+import { findOpeningDepth, isCatchAll, listExemptions, opensPort, type Firewall } from './catch-alls.ts';
+import {
+  isSelective,
+  listInterfaces,
+  matchesInterface,
+  namesPort,
+  selectsClients,
+  type Clause,
+} from './clauses.ts';
 import {
   allDestinations,
   intersect,
@@ -11,6 +21,11 @@ import {
 } from './destinations.ts';
 
 export interface Finding {
+  /**
+   * `FirewallClosed`: all clients are denied. `FirewallRestricts`: only some are admitted. `FirewallBypassed`: the
+   * firewall admits only some, but the director lets all pass. `FirewallPassed`: the firewall admits none, but the
+   * director lets all pass.
+   */
   readonly reason: 'FirewallClosed' | 'FirewallRestricts' | 'FirewallBypassed' | 'FirewallPassed';
   readonly destinations: Destinations;
   /** The interface on which the clients arrive. */
@@ -19,7 +34,7 @@ export interface Finding {
   readonly isForAllVips: boolean;
   /** The rule or policy that denies, as `iptables -S` prints it. */
   readonly denial: string;
-  /** The rule that spares some clients. */
+  /** The rule that exempts some clients from the denial. */
   readonly choice?: string;
   /** The arguments of iptables that put a rule before the denial, and behind the bans. */
   readonly insertion: string;
@@ -27,13 +42,14 @@ export interface Finding {
   readonly becomesCatchAll: boolean;
 }
 
-interface Arrival {
+interface ArrivalContext {
   readonly firewall: Firewall;
   readonly device: string;
   /** Whether the director lets clients pass catch-alls. */
   readonly isOpening: boolean;
 }
 
+/** Stands for the policy DROP of INPUT. */
 const policy: Clause = {
   verdict: 'Deny',
   path: [],
@@ -45,32 +61,34 @@ const policy: Clause = {
 };
 
 const destinationsOfAll = (clauses: readonly Clause[]): Destinations =>
-  unite(clauses.map((one) => one.destinations));
+  unite(clauses.map((rule) => rule.destinations));
 
 /** Follows the clients of one interface through INPUT. */
-export function listFindings(arrival: Arrival): readonly Finding[] {
+export function listFindings(arrival: ArrivalContext): readonly Finding[] {
   const { firewall, device, isOpening } = arrival;
-  const last = firewall.end ?? (firewall.dropsByPolicy ? policy : undefined);
+  const last = firewall.finalDeny ?? (firewall.dropsByPolicy ? policy : undefined);
   const findings: Finding[] = [];
   const decided: Destinations[number][] = [];
   for (const [index, clause] of [...firewall.reachable, ...(last === undefined ? [] : [last])].entries()) {
-    if (clause.verdict === 'Accept') decided.push(...findTaken(clause, device));
+    if (clause.verdict === 'Accept') decided.push(...findFullyMatched(clause, device));
     if (
       clause.verdict !== 'Deny' ||
       !matchesInterface(clause, device) ||
-      selects(clause, 'Sources', 'Rate', 'SomePorts', 'Unknown')
+      selectsClients(clause, 'Sources', 'Rate', 'SomePorts', 'Unknown')
     )
       continue;
-    const sparing = listSparing(clause, firewall.reachable.slice(0, index));
-    const returning = clause === policy ? [] : sparing.filter(({ verdict }) => verdict === 'Return');
-    const hit = subtract(
+    const exemptions = listExemptions(clause, firewall.reachable.slice(0, index));
+    const returning = clause === policy ? [] : exemptions.filter(({ verdict }) => verdict === 'Return');
+    const reaching = subtract(
       subtract(clause.destinations, decided),
-      returning.flatMap((one) => findTaken(one, device)),
+      returning.flatMap((rule) => findFullyMatched(rule, device)),
     );
-    if (hit.length === 0) continue;
-    const accepting = sparing.filter((one) => one.verdict === 'Accept' && intersects(one.destinations, hit));
-    const filtering = selects(clause, 'OtherSources') ? [...returning, clause] : returning;
-    const reached = { denial: clause, index, hit, accepting, filtering };
+    if (reaching.length === 0) continue;
+    const accepting = exemptions.filter(
+      (rule) => rule.verdict === 'Accept' && intersects(rule.destinations, reaching),
+    );
+    const filtering = selectsClients(clause, 'OtherSources') ? [...returning, clause] : returning;
+    const reached = { denial: clause, index, reaching, accepting, filtering };
     const described = { device, isForAllVips: false, ...describeDenial(reached, arrival) };
     for (const found of clause === last && isOpening
       ? listBypassed(reached, device)
@@ -81,8 +99,8 @@ export function listFindings(arrival: Arrival): readonly Finding[] {
   return findings;
 }
 
-/** The destinations for which a clause takes all clients of an interface. */
-function findTaken(clause: Clause, device: string): Destinations {
+/** Returns the destinations for which a clause matches all clients of an interface. */
+function findFullyMatched(clause: Clause, device: string): Destinations {
   return isSelective(clause) || !matchesInterface(clause, device)
     ? []
     : subtract(clause.destinations, clause.partlyReturned);
@@ -92,81 +110,96 @@ function findTaken(clause: Clause, device: string): Destinations {
 interface ReachedDenial {
   readonly denial: Clause;
   readonly index: number;
-  readonly hit: Destinations;
+  /** The destinations for which some clients get as far as the denial. */
+  readonly reaching: Destinations;
   /** The ACCEPTs before it. */
   readonly accepting: readonly Clause[];
-  /** What lets some clients go on to later rules. */
+  /**
+   * The RETURNs before it, and the denial itself if it exempts some sources. They let some clients go on to later
+   * rules.
+   */
   readonly filtering: readonly Clause[];
 }
 
-type Found = Pick<Finding, 'reason' | 'destinations' | 'choice'> & Partial<Finding>;
+type PartialFinding = Pick<Finding, 'reason' | 'destinations' | 'choice'> & Partial<Finding>;
 
-function listBypassed({ hit, accepting }: ReachedDenial, device: string): readonly Found[] {
-  return accepting.filter(namesPort).map((one) => {
-    const isBySource = selects(one, 'Sources', 'OtherSources') || !matchesInterface(one, device);
-    const limited = isBySource ? one.destinations : intersect(one.destinations, unite([one.partlyReturned]));
-    return { reason: 'FirewallBypassed', destinations: intersect(hit, limited), choice: quote(one) };
+function listBypassed({ reaching, accepting }: ReachedDenial, device: string): readonly PartialFinding[] {
+  return accepting.filter(namesPort).map((rule) => {
+    const isBySource = selectsClients(rule, 'Sources', 'OtherSources') || !matchesInterface(rule, device);
+    const limited = isBySource
+      ? rule.destinations
+      : intersect(rule.destinations, unite([rule.partlyReturned]));
+    return {
+      reason: 'FirewallBypassed',
+      destinations: intersect(reaching, limited),
+      choice: quoteRule(rule),
+    };
   });
 }
 
-/** Such a filter keeps no client out for good. */
+/** Whether a rule limits a rate. Such a filter keeps no client out for good. */
 const limitsFloods = ({ path }: Clause): boolean =>
   path.some(({ rule }) => rule.modules.some((name) => name.endsWith('limit')));
 
 function listDenied(
-  { denial, index, hit, accepting, filtering }: ReachedDenial,
-  { firewall, device, isOpening }: Arrival,
-): readonly Found[] {
+  { denial, index, reaching, accepting, filtering }: ReachedDenial,
+  { firewall, device, isOpening }: ArrivalContext,
+): readonly PartialFinding[] {
   const opening = isOpening ? firewall.openings.find(({ catchAll }) => catchAll === denial) : undefined;
-  const denied = opening === undefined ? hit : intersect(hit, opening.withheld);
+  const denied = opening === undefined ? reaching : intersect(reaching, opening.withheld);
   const byInterface = listInterfaces(denial).some(({ isNegated }) => isNegated) ? [denial] : [];
   const choosing = [...accepting, ...byInterface, ...filtering];
-  const found: Found[] = [
+  const found: PartialFinding[] = [
     { reason: 'FirewallClosed', destinations: subtract(denied, destinationsOfAll(choosing)) },
-    { reason: 'FirewallPassed', destinations: subtract(hit, denied) },
+    { reason: 'FirewallPassed', destinations: subtract(reaching, denied) },
   ];
   if (denial.conditions.some(({ on }) => on === 'destination') || namesPort(denial)) return found;
   const openedLater = destinationsOfAll(firewall.clauses.slice(index).filter(opensPort));
   const forPorts = choosing.filter(namesPort);
   const intended = [
-    ...forPorts.filter((one) => matchesInterface(one, device)),
+    ...forPorts.filter((rule) => matchesInterface(rule, device)),
     ...filtering.filter(limitsFloods),
   ];
   let unexplained = subtract(denied, destinationsOfAll(intended));
-  // libvirt opens port 53 for its own bridge, which leaves nobody on this interface.
-  const elsewhere = forPorts.filter((one) => !matchesInterface(one, device));
-  for (const one of [...elsewhere, ...choosing.filter((each) => !namesPort(each))]) {
-    const chosen = intersect(unexplained, one.destinations);
-    const isFilter = filtering.includes(one);
+  // An ACCEPT for a port on another interface admits nobody on this one. libvirt, for example, opens port 53 for its
+  // own bridge.
+  const elsewhere = forPorts.filter((rule) => !matchesInterface(rule, device));
+  for (const rule of [...elsewhere, ...choosing.filter((each) => !namesPort(each))]) {
+    const chosen = intersect(unexplained, rule.destinations);
+    const isFilter = filtering.includes(rule);
     if (chosen.length === 0) continue;
-    const restricts = { reason: 'FirewallRestricts', choice: quote(one) } as const;
-    const isForAllVips = !isFilter && !namesPort(one);
+    const restricts = { reason: 'FirewallRestricts', choice: quoteRule(rule) } as const;
+    const isForAllVips = !isFilter && !namesPort(rule);
     found.push({ ...restricts, destinations: subtract(chosen, openedLater), isForAllVips });
-    // A filter is meant to precede the ACCEPT for a port.
+    // A filter, such as a chain that returns trusted clients, is meant to precede the ACCEPT for a port, so that is not
+    // reported.
     if (!isFilter) found.push({ ...restricts, destinations: intersect(chosen, openedLater) });
-    unexplained = subtract(unexplained, one.destinations);
+    unexplained = subtract(unexplained, rule.destinations);
   }
   return found;
 }
 
 function describeDenial(
-  { denial, hit, filtering }: ReachedDenial,
-  { firewall, isOpening }: Arrival,
+  { denial, reaching, filtering }: ReachedDenial,
+  { firewall, isOpening }: ArrivalContext,
 ): Pick<Finding, 'denial' | 'insertion' | 'becomesCatchAll'> {
-  // Behind a RETURN, the ACCEPT would take only some clients, and so close the port for the others.
-  const first = filtering.find(({ destinations }) => intersects(destinations, hit)) ?? denial;
+  // The suggested ACCEPT goes before any RETURN. Behind it, the ACCEPT would take only some clients, and so close the
+  // port for the others.
+  const first = filtering.find(({ destinations }) => intersects(destinations, reaching)) ?? denial;
   const earlier = firewall.clauses.slice(0, firewall.clauses.indexOf(first));
-  const place = first.path.at(findDepth(first, earlier, (one) => !isSelective(one) && namesPort(one)));
+  const place = first.path.at(
+    findOpeningDepth(first, earlier, (rule) => !isSelective(rule) && namesPort(rule)),
+  );
   return {
-    denial: quote(denial),
+    denial: quoteRule(denial),
     insertion: place === undefined ? '-A INPUT' : `-I ${place.chain} ${place.index + 1}`,
     becomesCatchAll: isOpening && isCatchAll(denial) && !denial.isBehindAccept,
   };
 }
 
 /** A last rule without matches says little, so the jump that leads to it is printed too. */
-function quote({ path }: Clause): string {
-  const telling = path.findLast(({ rule }) => rule.conditions.length > 0) ?? path.at(-2);
-  const steps = path.filter((step) => step === telling || step === path.at(-1));
+function quoteRule({ path }: Clause): string {
+  const informativeStep = path.findLast(({ rule }) => rule.conditions.length > 0) ?? path.at(-2);
+  const steps = path.filter((step) => step === informativeStep || step === path.at(-1));
   return steps.map(({ chain, rule }) => `-A ${chain} ${rule.text}`).join('; ') || '-P INPUT DROP';
 }

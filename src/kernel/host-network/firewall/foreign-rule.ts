@@ -18,14 +18,14 @@ export type Interval<Point> = readonly [first: Point, last: Point];
  * - `SomePorts`: all clients, but the parser cannot tell of which ports.
  * - `Unknown`: the parser cannot tell.
  */
-export type Selection =
+export type ClientSelection =
   'Nobody' | 'Everybody' | 'Sources' | 'OtherSources' | 'Rate' | 'SomePorts' | 'Unknown';
 
 export type Condition =
   | ({ readonly on: '-i' | '-o' | '-p' | 'destination' } & Match<string>)
   | ({ readonly on: 'ports' } & Match<readonly Interval<number>[]>)
   | ({ readonly on: 'states' } & Match<readonly string[]>)
-  | { readonly on: 'clients'; readonly value: Selection };
+  | { readonly on: 'clients'; readonly value: ClientSelection };
 
 export interface ForeignRule {
   /** Without `-A CHAIN`. */
@@ -39,28 +39,38 @@ export interface ForeignRule {
   readonly isGoto: boolean;
 }
 
-/** The target of a native rule that looks its verdict up in a map. */
+/** The placeholder target of a native rule (one that was written with nft) that looks its verdict up in a map. */
 export const unreadableVerdict = 'UNREADABLE';
 
-/** The module that stands for unreadable matches which iptables may have shown when our jumps were placed. */
-export const unreadableOld = 'unreadable-old';
+/**
+ * A placeholder module. It stands for matches that cannot be read now, but that iptables may have shown when our jumps
+ * were placed.
+ */
+export const oldUnreadableModule = 'unreadable-old';
 
-/** The module that stands for an unreadable match of nothing but the protocol and the destination port. */
-export const unreadablePorts = 'unreadable-ports';
+/** A placeholder module. It stands for an unreadable match of nothing but the protocol and the destination port. */
+export const unreadablePortsModule = 'unreadable-ports';
 
-/** Whether it is a jump of ours past the catch-all behind it. Only those have a comment. */
+/**
+ * Whether it is a jump of ours that accepts traffic just before a foreign catch-all (a rule that denies all the rest).
+ * Of our jumps, only those have a comment.
+ */
 export const isOpeningJump = ({ modules, target }: ForeignRule): boolean =>
   modules.includes('comment') && /^LVS-(?:OPEN|TELL)/.test(target);
-/** See extra-jumps.ts. */
+/**
+ * Whether it is a *gate*: a chain of ours that returns some ports to the firewall, and accepts the rest. See
+ * extra-jumps.ts.
+ */
 export const isGate = (chain: string): boolean => /^LVS-OPEN-\d{12}$/.test(chain);
 
 export const isAccept = ({ target }: ForeignRule): boolean => target === 'ACCEPT';
 export const isDenial = ({ target }: ForeignRule): boolean => target === 'DROP' || target === 'REJECT';
-export const isBareDenial = (rule: ForeignRule): boolean => rule.text.startsWith('-j ') && isDenial(rule);
+export const isUnconditionalDenial = (rule: ForeignRule): boolean =>
+  rule.text.startsWith('-j ') && isDenial(rule);
 export const isTranslation = ({ target }: ForeignRule): boolean => /^(?:DNAT|REDIRECT|NETMAP)$/.test(target);
 
 export function matchesState({ conditions, modules }: ForeignRule, state: 'NEW' | 'UNTRACKED'): boolean {
-  const tests = conditions.filter((one) => one.on === 'states');
+  const tests = conditions.filter((condition) => condition.on === 'states');
   // Other properties of a connection, such as its mark, match no untracked packet.
   if (tests.length === 0) return state === 'NEW' || !modules.some((name) => name.startsWith('conn'));
   return tests.every(({ value, isNegated }) => value.includes(state) !== isNegated);
@@ -101,10 +111,10 @@ const sourceOptions: ReadonlySet<string> = new Set(
 const specialAddresses =
   /^(?:(?:127|22[4-9]|23\d)\.|255\.255\.255\.255|ff[\da-f]{2}:|::[\da-f:.]*\/(?:96|1\d\d)$)/;
 
-function parseOption(option: string, match: Match<string>): Condition | Selection | undefined {
+function parseOption(option: string, match: Match<string>): Condition | ClientSelection | undefined {
   const { value, isNegated } = match;
-  const allIf = (holds: boolean): Selection => (holds === isNegated ? 'Nobody' : 'Everybody');
-  if ((option === '-s' || option === '-d') && specialAddresses.test(value)) return allIf(false);
+  const everybodyIf = (holds: boolean): ClientSelection => (holds === isNegated ? 'Nobody' : 'Everybody');
+  if ((option === '-s' || option === '-d') && specialAddresses.test(value)) return everybodyIf(false);
   if (sourceOptions.has(option) || (option === '--match-set' && /[ ,]src\b/.test(value)))
     return isNegated ? 'OtherSources' : 'Sources';
   switch (option) {
@@ -113,7 +123,7 @@ function parseOption(option: string, match: Match<string>): Condition | Selectio
     case '-p':
       return { on: option, ...match };
     case '-m':
-      if (value === unreadablePorts) return 'SomePorts';
+      if (value === unreadablePortsModule) return 'SomePorts';
       return knownModules.has(value) ? undefined : 'Unknown';
     case '-d':
     case '--dst-range':
@@ -133,14 +143,14 @@ function parseOption(option: string, match: Match<string>): Condition | Selectio
     case '--limit':
       return 'Rate';
     case '--dst-type':
-      return value.includes('UNICAST') ? 'Unknown' : allIf(value.includes('LOCAL'));
+      return value.includes('UNICAST') ? 'Unknown' : everybodyIf(value.includes('LOCAL'));
     case '--src-type':
     case '--pkt-type':
-      return allIf(/unicast/i.test(value));
+      return everybodyIf(/unicast/i.test(value));
     case '--ctdir':
-      return allIf(value === 'ORIGINAL');
+      return everybodyIf(value === 'ORIGINAL');
     case '-f':
-      return allIf(false);
+      return everybodyIf(false);
     default:
       return neutralOptions.has(option) ? undefined : 'Unknown';
   }
@@ -151,7 +161,7 @@ function parsePorts(range: string): Interval<number> {
   return [first, last];
 }
 
-function parseTcpFlags({ value, isNegated }: Match<string>): Selection | undefined {
+function parseTcpFlags({ value, isNegated }: Match<string>): ClientSelection | undefined {
   const [mask = '', set = ''] = value.split(' ');
   const matchesSyn = (set === (mask.includes('SYN') ? 'SYN' : 'NONE')) !== isNegated;
   if (matchesSyn) return /^(?:FIN,)?SYN(?:,RST)?(?:,ACK)? SYN$/.test(value) ? undefined : 'Everybody';

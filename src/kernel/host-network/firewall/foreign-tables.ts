@@ -4,7 +4,7 @@ import { parseForeignRule, type ForeignRule } from './foreign-rule.ts';
 export interface ForeignTable {
   readonly chains: ReadonlyMap<string, readonly ForeignRule[]>;
   /** The chains with the policy DROP. */
-  readonly dropping: ReadonlySet<string>;
+  readonly dropPolicyChains: ReadonlySet<string>;
   /** Our chains, whose rules are not parsed. */
   readonly ownChains: ReadonlyMap<string, readonly string[]>;
   readonly isOwn: (chain: string) => boolean;
@@ -19,15 +19,15 @@ export function parseForeignTables(text: string, isOwn: ForeignTable['isOwn']): 
     const lines = start < 0 ? '' : text.slice(start, text.indexOf('\nCOMMIT', start));
     const chains = new Map<string, ForeignRule[]>();
     const ownChains = new Map<string, string[]>();
-    const dropping = new Set<string>();
+    const dropPolicyChains = new Set<string>();
     for (const [, verb, chain = '', rest = ''] of lines.matchAll(/^(?:\[\d+:\d+\] )?(:|-A )(\S+) ?(.*)/gm)) {
       if (!chains.has(chain) && !ownChains.has(chain)) (isOwn(chain) ? ownChains : chains).set(chain, []);
-      if (verb === ':' && rest.startsWith('DROP')) dropping.add(chain);
+      if (verb === ':' && rest.startsWith('DROP')) dropPolicyChains.add(chain);
       if (verb === ':') continue;
       ownChains.get(chain)?.push(rest.trimEnd());
       chains.get(chain)?.push(parseForeignRule(rest.trimEnd()));
     }
-    return { chains, dropping, ownChains, isOwn };
+    return { chains, dropPolicyChains, ownChains, isOwn };
   };
   return { filter: parse('filter'), mangle: parse('mangle'), nat: parse('nat'), raw: parse('raw') };
 }
@@ -36,13 +36,16 @@ export const rulesOf = ({ chains }: ForeignTable, chain: string): readonly Forei
   chains.get(chain) ?? [];
 
 /** Returns these rules, and those of all chains that they lead to. */
-export function follow(rules: readonly ForeignRule[], table: ForeignTable): readonly ForeignRule[] {
+export function listReachableRules(
+  rules: readonly ForeignRule[],
+  table: ForeignTable,
+): readonly ForeignRule[] {
   const names = new Set(rules.map(({ target }) => target));
   for (const name of names) for (const { target } of rulesOf(table, name)) names.add(target);
   return [...rules, ...[...names].flatMap((name) => rulesOf(table, name))];
 }
 
-export const isOfCalico = ({ text, target }: ForeignRule): boolean =>
+export const isCalicoRule = ({ text, target }: ForeignRule): boolean =>
   text.includes('"cali:') || /^cali-(?:INPUT|OUTPUT|FORWARD)$/.test(target);
 
 /** The chains of kube-proxy, the kubelet and pod networks in `filter`. A user's chain may begin like one of them. */
@@ -62,14 +65,17 @@ const clusterChains = new RegExp(
 );
 
 /** Whether kube-proxy or a pod network has written the rule. kube-router and Kube-OVN also accept in INPUT itself. */
-export const isOfCluster = (rule: ForeignRule): boolean =>
-  isOfCalico(rule) ||
+export const isClusterRule = (rule: ForeignRule): boolean =>
+  isCalicoRule(rule) ||
   clusterChains.test(rule.target) ||
   /--mark 0x20000\/0x20000 |--match-set ovn[46]0/.test(rule.text);
 
-export const proxyCalls = ['-j KUBE-PROXY-FIREWALL', '-j KUBE-EXTERNAL-SERVICES'];
+export const kubeProxyCalls = ['-j KUBE-PROXY-FIREWALL', '-j KUBE-EXTERNAL-SERVICES'];
 
-/** Whether it leads to kube-proxy's firewall. In `ipvs` mode, that jump has no state, and lets admitted clients pass. */
-export function isProxyJump({ text }: ForeignRule): boolean {
-  return text.startsWith('-m conntrack --ctstate NEW ') && proxyCalls.some((call) => text.endsWith(call));
+/**
+ * Whether the rule jumps to kube-proxy's firewall. In `ipvs` mode, kube-proxy's jump tests no state and does not count,
+ * because that firewall lets admitted clients pass.
+ */
+export function isKubeProxyJump({ text }: ForeignRule): boolean {
+  return text.startsWith('-m conntrack --ctstate NEW ') && kubeProxyCalls.some((call) => text.endsWith(call));
 }

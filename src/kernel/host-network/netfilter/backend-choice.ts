@@ -6,9 +6,12 @@ import { findOwnRules } from '../rules/saved-rules.ts';
 import { ipFamilies, type IptablesCommands } from './iptables-commands.ts';
 import type { NetfilterBackend } from './rule-change-probe.ts';
 
-/** What a backend holds. Empty tables say nothing, because listing a legacy table creates it. */
+/**
+ * What an iptables backend (legacy or nft) holds. Empty tables say nothing, because listing a legacy table creates it.
+ */
 export interface BackendUse {
   readonly hasRules: boolean;
+  /** Whether it has chains or jumps of a director. */
   readonly hasOurs: boolean;
   /** The kubelet creates this chain to tell containers which backend the node uses. */
   readonly hasHint: boolean;
@@ -24,22 +27,22 @@ export function readBackendUse(commands: IptablesCommands, backend: NetfilterBac
   const texts = saveOrNothing(commands, backend);
   const has = (pattern: RegExp): boolean => texts.some((text) => pattern.test(text));
   const tables = texts.map((text) => parseForeignTables(text, (chain) => ownChainPattern.test(chain)));
-  const ours = tables.map(findOwnRules);
+  const ownTables = tables.map(findOwnRules);
   const isClosing =
     has(/^:(?:INPUT|FORWARD) DROP/m) ||
-    ours.some((own) => {
-      const { end, openings = [] } = own.get('filter')?.firewall ?? {};
-      return end !== undefined || openings.length > 0;
+    ownTables.some((tables) => {
+      const { finalDeny, openings = [] } = tables.get('filter')?.firewall ?? {};
+      return finalDeny !== undefined || openings.length > 0;
     });
   return {
     hasRules: isClosing || has(/^-A /m),
-    hasOurs: ours.some((own) =>
-      [...own.values()].some(({ chains, jumps }) => chains.size + jumps.length > 0),
+    hasOurs: ownTables.some((tables) =>
+      [...tables.values()].some(({ chains, jumps }) => chains.size + jumps.length > 0),
     ),
     hasHint: has(/^:KUBE-IPTABLES-HINT /m),
     isClosing,
     closesTransit: has(/^(?::OUTPUT DROP|-A (?:FORWARD|OUTPUT) (?:-[io] \S+ )*-j (?:DROP|REJECT))\b/m),
-    hasDnat: tables.some((one) => findDenyingChains(one).includes('PREROUTING')),
+    hasDnat: tables.some((familyTables) => findDenyingChains(familyTables).includes('PREROUTING')),
   };
 }
 
@@ -56,7 +59,7 @@ function saveOrNothing(commands: IptablesCommands, backend: NetfilterBackend): r
 
 /**
  * Chooses the backend in which the rules of other programs could harm our clients, because only there can we open a
- * firewall or precede a DNAT rule. docs/reference/kube-proxy.md lists the signs in their order.
+ * firewall or precede a DNAT rule. docs/reference/kube-proxy.md lists the criteria in their order.
  * @param host the backend of plain `iptables`
  */
 export function chooseBackend(
@@ -66,8 +69,8 @@ export function chooseBackend(
   const legacy = read('legacy');
   if (host === 'nft' && !Object.values(legacy).includes(true)) return host;
   const nft = read('nft');
-  const onlyWith = (sign: keyof BackendUse): NetfilterBackend | undefined =>
-    legacy[sign] === nft[sign] ? undefined : nft[sign] ? 'nft' : 'legacy';
+  const onlyWith = (indicator: keyof BackendUse): NetfilterBackend | undefined =>
+    legacy[indicator] === nft[indicator] ? undefined : nft[indicator] ? 'nft' : 'legacy';
   if (legacy.hasOurs || nft.hasOurs) return onlyWith('hasOurs') ?? host;
   if (onlyWith('isClosing') === 'legacy') return 'legacy';
   return (

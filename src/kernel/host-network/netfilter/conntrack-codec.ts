@@ -10,7 +10,9 @@ import {
 import { sourceNatMarks } from '../marks.ts';
 import type { SourceNatEntry } from '../types.ts';
 
-// include/uapi/linux/netfilter/nfnetlink_conntrack.h, nf_conntrack_common.h and nf_conntrack_tcp.h
+// Netlink messages for conntrack (ctnetlink). They copy the SNAT entries of another director to this host, keep the
+// entries of VRRP alive, and find entries to count or delete. See include/uapi/linux/netfilter/nfnetlink_conntrack.h,
+// nf_conntrack_common.h and nf_conntrack_tcp.h.
 const NFNL_SUBSYS_CTNETLINK = 1;
 const messageTypes = { IPCTNL_MSG_CT_NEW: 0, IPCTNL_MSG_CT_GET: 1, IPCTNL_MSG_CT_DELETE: 2 } as const;
 const NFGENMSG_LENGTH = 4;
@@ -60,7 +62,7 @@ export interface Tuple {
   readonly destinationPort: number;
 }
 
-/** A conntrack entry that is translated to a VIP. */
+/** A conntrack entry whose source address is translated to a VIP. */
 export interface ObservedSourceNat extends SourceNatEntry {
   /** Whether another director chose the source port. */
   readonly isReplica: boolean;
@@ -76,7 +78,10 @@ export function responseTuple({ rip, serverPort, vip, sourcePort }: SourceNatEnt
   return { source: rip, sourcePort: serverPort, destination: vip, destinationPort: sourcePort };
 }
 
-/** Lists our entries of both families. The kernel filters them by their mark. */
+/**
+ * Lists our SNAT entries of both families. The kernel filters them by their mark.
+ * @param withReplicas whether to include the copies of other directors' entries
+ */
 export function listRequest(withReplicas: boolean): NetlinkRequest {
   return markRequest('IPCTNL_MSG_CT_GET', sourceNatMarks.own, withReplicas ? 0xfffffffe : undefined);
 }
@@ -101,7 +106,10 @@ export function tupleRequest(
   return request(operation, tuple.source, (writer) => writeTuple(writer, CTA.TUPLE_ORIG, tuple));
 }
 
-/** Lacks a tuple, but a kernel without zones objects to the zone first (ctnetlink_get_conntrack). */
+/**
+ * Tests whether the kernel has conntrack zones. The request lacks a tuple and so fails with EINVAL, but a kernel
+ * without zones objects to the zone first (ctnetlink_get_conntrack).
+ */
 export function zoneRequest(): NetlinkRequest {
   return request('IPCTNL_MSG_CT_GET', undefined, (writer) => writer.attributeU16be(CTA.ZONE, 1));
 }
@@ -135,12 +143,15 @@ export function createRequest(entry: SourceNatEntry, seconds: number): NetlinkRe
   return { ...create, flags: NLM_F_CREATE | NLM_F_EXCL };
 }
 
-/** If an advert in either direction has already created the entry, the kernel changes that one. */
-export function assureAdvertsRequest(own: IpAddress, peer: IpAddress): NetlinkRequest {
-  const assure = request('IPCTNL_MSG_CT_NEW', own, (writer) => {
+/**
+ * Makes the entry for the VRRP adverts between two hosts ASSURED, so that a full table does not evict it. If an advert
+ * in either direction has already created the entry, the kernel changes that one.
+ */
+export function assureAdvertsRequest(localAddress: IpAddress, peer: IpAddress): NetlinkRequest {
+  const assure = request('IPCTNL_MSG_CT_NEW', localAddress, (writer) => {
     for (const [type, source, destination] of [
-      [CTA.TUPLE_ORIG, own, peer],
-      [CTA.TUPLE_REPLY, peer, own],
+      [CTA.TUPLE_ORIG, localAddress, peer],
+      [CTA.TUPLE_REPLY, peer, localAddress],
     ] as const)
       nest(writer, type, () => {
         writeAddresses(writer, source, destination);
@@ -173,7 +184,10 @@ export const listUntranslatedRequest = request('IPCTNL_MSG_CT_GET', undefined, (
   writer.attributeU32be(CTA.STATUS_MASK, servedStatus);
 });
 
-/** @returns the client's packets, or undefined if the entry has a response or NAT, or is relayed to another director */
+/**
+ * @returns the tuple of the client's packets, or undefined if the entry has a reply or NAT, or is relayed to another
+ * director
+ */
 export function decodeUntranslated(message: MessageReader): Tuple | undefined {
   const { original, status, mark } = readEntry(message);
   return (status & servedStatus) === 0 && mark === 0 && original?.destinationPort !== 0

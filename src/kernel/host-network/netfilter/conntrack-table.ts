@@ -58,19 +58,19 @@ export class ConntrackTable {
   }
 
   /**
-   * Creates or renews the replica of another director's entry. Entries that block it are deleted, such as those of
-   * packets that arrived before it. The kernel allows each tuple once, so two clients never share a source port.
-   * @param isInUse whether this host has the VIP. Its translations then win, because they may be newer.
+   * Creates or renews the local copy of another director's SNAT entry. Entries that block it are deleted, such as those
+   * of packets that arrived before it. The kernel allows each tuple once, so two clients never share a source port.
+   * @param hasVip whether this host has the VIP. Its own translations then win, because they may be newer.
    * @throws LvsError
    */
-  replicate(entry: SourceNatEntry, seconds: number, isInUse: boolean): void {
+  replicate(entry: SourceNatEntry, seconds: number, hasVip: boolean): void {
     const request = this.#find(requestTuple(entry));
     if (typeof request === 'object' && isSameTranslation(request, entry)) {
-      if (!isInUse) this.#send(renewRequest(entry, seconds));
+      if (!hasVip) this.#send(renewRequest(entry, seconds));
       return;
     }
     const response = this.#find(responseTuple(entry));
-    if (isInUse && (typeof request === 'object' || typeof response === 'object')) return;
+    if (hasVip && (typeof request === 'object' || typeof response === 'object')) return;
     if (request !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', requestTuple(entry)));
     if (response !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', responseTuple(entry)));
     this.#send(createRequest(entry, seconds));
@@ -78,12 +78,13 @@ export class ConntrackTable {
 
   /** Deletes the entry that has this tuple in either direction, unless it has another mark. @throws LvsError */
   deleteIfMarked(tuple: Tuple, mark: number): void {
-    if (this.#ask(tupleRequest('IPCTNL_MSG_CT_GET', tuple), decodeMark)[0] === mark)
+    if (this.#query(tupleRequest('IPCTNL_MSG_CT_GET', tuple), decodeMark)[0] === mark)
       this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', tuple));
   }
 
   /**
-   * The deletion blocks while the kernel searches, so it first looks in the background.
+   * Deletes all entries with this mark. A deletion blocks while the kernel searches, so a dump in the background first
+   * checks that there are any.
    * @returns whether there were any
    * @throws LvsError
    */
@@ -105,16 +106,17 @@ export class ConntrackTable {
     for await (const found of dumpInBackground(this.#options, listUntranslatedRequest, decodeUntranslated))
       for (const tuple of found.filter(isStale)) {
         // A working entry may have replaced it since the dump.
-        if (this.#ask(tupleRequest('IPCTNL_MSG_CT_GET', tuple), decodeUntranslated)[0] !== undefined)
+        if (this.#query(tupleRequest('IPCTNL_MSG_CT_GET', tuple), decodeUntranslated)[0] !== undefined)
           this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', tuple));
       }
   }
 
   /** Creates or renews an established entry for the VRRP adverts between two hosts. @throws LvsError */
-  assureAdverts(own: IpAddress, peer: IpAddress): void {
-    this.#send(assureAdvertsRequest(own, peer));
+  assureAdverts(localAddress: IpAddress, peer: IpAddress): void {
+    this.#send(assureAdvertsRequest(localAddress, peer));
   }
 
+  /** Whether the kernel has conntrack zones. The test request always fails, and does so with EINVAL only if it has. */
   get hasZones(): boolean {
     try {
       if (this.#hasZones === undefined) this.#send(zoneRequest());
@@ -134,10 +136,10 @@ export class ConntrackTable {
   }
 
   #send(request: NetlinkRequest): readonly (ObservedSourceNat | 'Foreign')[] {
-    return this.#ask(request, (message) => decodeSourceNat(message) ?? 'Foreign');
+    return this.#query(request, (message) => decodeSourceNat(message) ?? 'Foreign');
   }
 
-  #ask<Result>(request: NetlinkRequest, decode: (message: MessageReader) => Result): readonly Result[] {
+  #query<Result>(request: NetlinkRequest, decode: (message: MessageReader) => Result): readonly Result[] {
     try {
       return this.#connect().request(request, decode);
     } catch (error) {

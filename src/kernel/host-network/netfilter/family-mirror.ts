@@ -15,11 +15,11 @@ import {
   type RuleTables,
   type TableName,
 } from '../rules/chain-parts.ts';
-import { findOwnRules, movesJumps, respell } from '../rules/saved-rules.ts';
-import type { HostChainName, NatChainName, StateRule } from '../types.ts';
+import { findOwnRules, movesJumps, normalizeSpelling } from '../rules/saved-rules.ts';
+import type { HostChainName, NatChainName, FirewallStateRule } from '../types.ts';
 import type { Steps } from './run-command.ts';
 import {
-  detach,
+  copySubstring,
   formatChains,
   listLines,
   traceTranslations,
@@ -28,7 +28,7 @@ import {
 } from './saved-chains.ts';
 import { ownChainPattern } from '../own-chains.ts';
 
-/** Returns those of the chains that exist. */
+/** Reads those of the named chains that exist. */
 export type ReadChains = (table: TableName, names: readonly string[]) => Steps<SavedChains>;
 
 const isOwn = (chain: string): boolean => ownChainPattern.test(chain);
@@ -37,21 +37,29 @@ const chainsPerStep = 1000;
 
 const byTable = <Value>(make: () => Value) => ({ filter: make(), mangle: make(), nat: make(), raw: make() });
 
-/** The copy of one family's iptables rules: our chains, and the foreign ones that can concern us. */
+/**
+ * The in-memory copy of one IP family's iptables rules: our chains, and those of other programs (foreign chains) that
+ * can concern us. Methods that return `Steps` yield the commands that they need run, or nothing to give the event loop
+ * a turn.
+ */
 export class FamilyMirror {
   /** The chains in which foreign rules deny packets. */
   denyingChains: readonly HostChainName[] = [];
-  /** It keeps its identity while unchanged. */
+  /** The foreign rules of INPUT, if they deny clients. The object keeps its identity while unchanged. */
   firewall: RuleTable['firewall'];
+  // This and the next three fields are the results of the functions in host-firewall.ts.
   needsTrackedPeers = false;
   acceptsInMangle = false;
   leadingNatChains: readonly NatChainName[] = [];
-  stateRules: readonly StateRule[] = [];
+  stateRules: readonly FirewallStateRule[] = [];
   readonly #own = byTable(() => new Map<string, readonly string[]>());
   readonly #foreign = byTable((): SavedChains => new Map());
-  /** Our chains that were written during a read, whose result is then older. */
+  /** Our chains that were written while a read was under way. What that read returns for them is outdated. */
   #overwritten = byTable(() => new Set<string>());
-  /** The result of `traceTranslations`, and its PREROUTING. */
+  /**
+   * The foreign chains of `nat` that decide whether PREROUTING leads to DNAT, and the PREROUTING from which they were
+   * traced.
+   */
   #traced: SavedChains = new Map();
   #tracedFrom: SavedChain | undefined;
   /** Our jumps, and their places among the foreign rules. */
@@ -59,12 +67,12 @@ export class FamilyMirror {
   #isAnalysed = false;
   readonly #onEdit: (table: TableName, chain: string) => void;
 
-  /** @param onEdit told of each chain of ours that a read finds changed */
+  /** @param onEdit called for each chain of ours that a read finds changed */
   constructor(onEdit: (table: TableName, chain: string) => void) {
     this.#onEdit = onEdit;
   }
 
-  /** The chains are live, and follow later reads and writes. */
+  /** The maps of chains are not copies, so they follow later reads and writes. */
   get tables(): RuleTables {
     return new Map(
       tableNames.map((name) => [name, { ...(this.#jumps.get(name) ?? emptyTable), chains: this.#own[name] }]),
@@ -86,7 +94,8 @@ export class FamilyMirror {
   watches(table: TableName, chain: string): boolean {
     if (table !== 'nat' || isOwn(chain) || isBuiltIn(chain) || this.#foreign.nat.has(chain)) return true;
     const traced = this.#traced.get(chain);
-    // kube-proxy rewrites its list of all Services at each sync. If it drops the traced one, it deletes its chain too.
+    // kube-proxy rewrites KUBE-SERVICES at each sync, so it is not watched once a path through it to a DNAT is known.
+    // If the Service on that path goes, its own chain is deleted too, and that one is watched.
     return traced !== undefined && (chain !== 'KUBE-SERVICES' || traced.text === '');
   }
 
@@ -98,7 +107,7 @@ export class FamilyMirror {
     }
     if (!movesJumps(want, have)) return;
     this.#jumps = new Map(
-      [...want].map(([name, table]) => [name, { ...have.get(name), extraPlaces: undefined, ...table }]),
+      [...want].map(([name, table]) => [name, { ...have.get(name), extraJumpPlaces: undefined, ...table }]),
     );
     this.#isAnalysed = false;
   }
@@ -159,8 +168,9 @@ export class FamilyMirror {
   *#store(table: TableName, names: readonly string[], chains: SavedChains): Steps<void> {
     for (const [index, name] of names.entries()) {
       if (index % chainsPerStep === chainsPerStep - 1) yield [];
-      // A gate follows from the foreign rules, and is checked with them.
-      if (isOwn(name) && !isGate(name)) this.#storeOwn(table, detach(name), chains.get(name));
+      // A gate, our chain that returns some ports to a firewall, depends on the foreign rules, and so is stored and
+      // checked with them.
+      if (isOwn(name) && !isGate(name)) this.#storeOwn(table, copySubstring(name), chains.get(name));
       else this.#storeForeign(table, name, chains.get(name));
     }
   }
@@ -169,16 +179,20 @@ export class FamilyMirror {
     if (this.#overwritten[table].has(name)) return;
     const rules =
       chain &&
-      listLines(detachChain(chain)).map((line) => respell(line.slice(`-A ${name} `.length).trimEnd()));
+      listLines(detachChain(chain)).map((line) =>
+        normalizeSpelling(line.slice(`-A ${name} `.length).trimEnd()),
+      );
     if (this.#setOwn(table, name, rules)) this.#onEdit(table, name);
   }
 
   #storeForeign(table: TableName, name: string, chain: SavedChain | undefined): void {
+    // Of `nat`, which can have thousands of kube-proxy's chains, only the built-in chains and those that jump to ours
+    // are kept.
     const kept =
       table !== 'nat' || isBuiltIn(name) || chain?.text.includes(' LVS') === true ? chain : undefined;
     if (isEqualJson(kept, this.#foreign[table].get(name))) return;
     if (kept === undefined) this.#foreign[table].delete(name);
-    else this.#foreign[table].set(detach(name), detachChain(kept));
+    else this.#foreign[table].set(copySubstring(name), detachChain(kept));
     this.#isAnalysed = false;
   }
 
@@ -196,10 +210,10 @@ export class FamilyMirror {
     });
     this.#tracedFrom = this.#foreign.nat.get('PREROUTING');
     this.#isAnalysed &&= isEqualJson([...traced], [...this.#traced]);
-    this.#traced = new Map([...traced].map(([name, chain]) => [detach(name), detachChain(chain)]));
+    this.#traced = new Map([...traced].map(([name, chain]) => [copySubstring(name), detachChain(chain)]));
   }
 }
 
 function detachChain({ policy, text }: SavedChain): SavedChain {
-  return { policy, text: detach(text) };
+  return { policy, text: copySubstring(text) };
 }

@@ -23,6 +23,7 @@ export interface IptablesInspection {
   readonly inputFirewalls: InputFirewalls;
   /** Undefined if the other backend has no rule. Without CAP_NET_ADMIN, none is seen. */
   readonly otherFirewalls: OtherFirewalls | undefined;
+  /** The tables with a rule that was written with nft, and that iptables cannot show. */
   readonly unreadableTables: readonly string[];
   /** The ports that a director of any release has written into its rules. */
   readonly claims: readonly VipClaim[];
@@ -33,18 +34,20 @@ export interface IptablesInspection {
  * @param hasNftables whether the kernel may have nf_tables. If not, it has no rules, and reading them would load it.
  */
 export function inspectIptables(wanted: NetfilterBackend | 'auto', hasNftables: boolean): IptablesInspection {
-  const opened = openRuleChangeProbe({ libc: loadLibc() });
-  const probe = hasNftables ? opened : { ...opened, listKubeProxyTables: () => [], listFirewalls: () => [] };
+  const fullProbe = openRuleChangeProbe({ libc: loadLibc() });
+  const probe = hasNftables
+    ? fullProbe
+    : { ...fullProbe, listKubeProxyTables: () => [], listFirewalls: () => [] };
   try {
     const run = hasNftables ? runCommand : runWithoutNftables;
     const commands = new IptablesCommands({ run, start: startCommand, probe });
     const { backend } = new Netfilter({ run, probe, backend: wanted });
     commands.backendInUse = backend;
     const backendsWithRules = (['legacy', 'nft'] as const).filter(
-      (each) => readBackendUse(commands, each).hasRules,
+      (candidate) => readBackendUse(commands, candidate).hasRules,
     );
     const tables = backendsWithRules.includes(backend) ? commands.read(backend) : noTables;
-    const other = backendsWithRules.find((each) => each !== backend);
+    const other = backendsWithRules.find((candidate) => candidate !== backend);
     return {
       backend,
       isInstalled:
@@ -63,7 +66,10 @@ export function inspectIptables(wanted: NetfilterBackend | 'auto', hasNftables: 
   }
 }
 
-/** Answers for the commands of the nft backend, which load a kernel module even to print their version. */
+/**
+ * Runs commands, but fakes the result for those of the nft backend, which load a kernel module even to print their
+ * version.
+ */
 const runWithoutNftables: RunCommand = (command, args) => {
   const program = findDaemonProgram(command);
   if (program === undefined || !realpathSync(program).endsWith('xtables-nft-multi'))

@@ -3,9 +3,9 @@ import { inParts, isLvsError, LvsError, type IpFamily } from '#base';
 import { errno } from '#netlink';
 import type { CommandResult, RunCommand, StartCommand, Steps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
-import { ListingCompleter, type Output } from './listing-completer.ts';
+import { ListingCompleter, type CommandOutput } from './listing-completer.ts';
 import { nftFamilies } from './nftables-events.ts';
-import { cutTable, type SavedChains } from './saved-chains.ts';
+import { splitTableText, type SavedChains } from './saved-chains.ts';
 import type { RuleTables, TableName } from '../rules/chain-parts.ts';
 import { formatRestore, formatStagedRestores, parseSavedRules } from '../rules/saved-rules.ts';
 
@@ -42,7 +42,10 @@ export class IptablesCommands {
     this.#completer = probe.nftables && new ListingCompleter(probe.nftables, this);
   }
 
-  /** The tables of the nft backend with a chain that iptables could not list, such as `ip filter`. */
+  /**
+   * The tables of the nft backend with a chain that iptables could not list, because of a rule that was written with
+   * nft. An example is `ip filter`.
+   */
   get unreadableTables(): readonly string[] {
     return this.#completer?.unreadable.tables ?? [];
   }
@@ -72,7 +75,10 @@ export class IptablesCommands {
     return { IPv4: parseSavedRules(IPv4, names), IPv6: parseSavedRules(IPv6, names) };
   }
 
-  /** Runs `iptables-save`, and completes what it cannot show. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
+  /**
+   * Runs `iptables-save`, and adds the chains that it cannot show, which are read by netlink. @throws LvsError
+   * LVS_NETFILTER_UNAVAILABLE
+   */
   *save(
     backend: NetfilterBackend,
     wanted: readonly IpFamily[] = ipFamilies,
@@ -104,12 +110,13 @@ export class IptablesCommands {
     const [result] = yield [[command, ['--noflush'], input]];
     const output = toOutput(command, result);
     const chains = yield* (
-      this.#completer?.completeList(family, table, names, output) ?? cutTable(table, output.read())
+      this.#completer?.completeList(family, table, names, output) ?? splitTableText(table, output.read())
     );
     if (chains.size === names.length) return chains;
     throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `${command} did not list the chains of ${table}.`);
   }
 
+  /** Runs all commands that the steps yield, and blocks meanwhile. */
   runNow<Result>(steps: Steps<Result>): Result {
     let step = steps.next();
     while (step.done !== true) step = steps.next(step.value.map((command) => this.#run(...command)));
@@ -168,7 +175,9 @@ export class IptablesCommands {
 
   /** The legacy `iptables-save` prints only tables that are in use, so without any it need not run. */
   #hasTables(backend: NetfilterBackend, family: IpFamily, table?: TableName): boolean {
-    return backend !== 'legacy' || this.#probe.listLegacyTables(family).some((one) => one === (table ?? one));
+    return (
+      backend !== 'legacy' || this.#probe.listLegacyTables(family).some((name) => name === (table ?? name))
+    );
   }
 
   /** Hosts with both backends have `iptables-legacy-save`. A host with only one has just `iptables-save`. */
@@ -178,7 +187,7 @@ export class IptablesCommands {
   }
 }
 
-function toOutput(command: string, result: CommandResult | undefined): Output {
+function toOutput(command: string, result: CommandResult | undefined): CommandOutput {
   const read = (): string => {
     // A command that does not exist cannot have written any rules.
     if (result?.status === undefined) return '';
@@ -195,11 +204,15 @@ function netfilterError(command: string, result: CommandResult): LvsError {
       hint: 'Install the package iptables; it is needed for the default reject rule, firewall marks and SNAT.',
     });
   }
-  const said = result.stderr.trim().split('\n').slice(0, 3).join('; ').slice(0, 400);
+  const stderrText = result.stderr.trim().split('\n').slice(0, 3).join('; ').slice(0, 400);
   return new LvsError(
     'LVS_NETFILTER_UNAVAILABLE',
-    `${command} failed with status ${result.status}${said === '' ? '' : `: ${said}`}.`,
-    { operation: command, hint: adviseOn(said), ...(contention.test(said) && { errno: errno.EBUSY }) },
+    `${command} failed with status ${result.status}${stderrText === '' ? '' : `: ${stderrText}`}.`,
+    {
+      operation: command,
+      hint: hintFor(stderrText),
+      ...(contention.test(stderrText) && { errno: errno.EBUSY }),
+    },
   );
 }
 
@@ -210,9 +223,9 @@ export function isContention(error: unknown): boolean {
   return isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE') && error.errno === errno.EBUSY;
 }
 
-function adviseOn(said: string): string {
-  if (/permission denied|not permitted/i.test(said)) return 'Run as root or with CAP_NET_ADMIN.';
-  if (contention.test(said))
+function hintFor(stderrText: string): string {
+  if (/permission denied|not permitted/i.test(stderrText)) return 'Run as root or with CAP_NET_ADMIN.';
+  if (contention.test(stderrText))
     return 'It took too long. Give the director more CPU, and check that no other program holds the xtables lock.';
   return 'Check that the kernel has the netfilter modules that the message names (nft_compat, xt_multiport, xt_ipvs, xt_conntrack, xt_TCPMSS, xt_MASQUERADE, xt_CT, xt_addrtype, xt_owner), or choose the other iptables backend in the director configuration. On RHEL 10, the modules are in the package kernel-modules-extra.';
 }

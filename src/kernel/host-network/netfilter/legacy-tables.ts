@@ -39,7 +39,9 @@ export class LegacyTables {
   ruleCount = 0;
   readonly #libc: Libc;
   readonly #sockets = new Map<IpFamily, number>();
-  /** Kept, because mapping megabytes anew costs more than hashing them. Undefined while it is in use. */
+  /**
+   * The buffer is reused, because mapping megabytes anew costs more than hashing them. Undefined while it is in use.
+   */
   #buffer: Buffer | undefined;
 
   constructor(libc: Libc) {
@@ -88,7 +90,7 @@ export class LegacyTables {
   /** Returns undefined if the table no longer has this size, which the next poll detects anyway. */
   *#hashRules(family: IpFamily, table: TableName, size: number): Hashing {
     const needed = IPT_GET_ENTRIES_LENGTH + size;
-    // Every new Service enlarges the table. Pages of the reserve take no memory until then.
+    // The buffer gets twice the size, because every new Service enlarges the table. Its unused pages take no memory.
     const buffer =
       this.#buffer !== undefined && this.#buffer.length >= needed ? this.#buffer : Buffer.alloc(2 * needed);
     this.#buffer = undefined;

@@ -1,21 +1,24 @@
-/** Finds the chains that iptables-nft refuses to list or lists wrongly, and takes them from `UnreadableChains`. */
+/**
+ * Completes the output of iptables-nft, which fails to list some chains with native rules (written with nft), and lists
+ * others wrongly. Such chains are found here, and read by netlink through `UnreadableChains`.
+ */
 import { LvsError, type IpFamily } from '#base';
 import { errno } from '#netlink';
 import { tableNames, type TableName } from '../rules/chain-parts.ts';
-import { isNative } from './nftables-client.ts';
+import { isNativeChain } from './nftables-client.ts';
 import { formatChainName, nftFamilies } from './nftables-events.ts';
 import type { NetfilterBackend } from './rule-change-probe.ts';
 import type { CommandResult, Steps } from './run-command.ts';
-import { cutTable, formatChains, type SavedChains } from './saved-chains.ts';
+import { splitTableText, formatChains, type SavedChains } from './saved-chains.ts';
 import { UnreadableChains, type NativeAccess } from './unreadable-chains.ts';
 
-export interface Output {
+export interface CommandOutput {
   readonly result: CommandResult | undefined;
   /** @throws LvsError LVS_NETFILTER_UNAVAILABLE if the command has failed */
   readonly read: () => string;
 }
 
-/** The commands that read a smaller part. Their output comes back here. */
+/** The commands that read one table or some chains. They pass their output through this class again. */
 interface Commands {
   readonly backendInUse: NetfilterBackend | undefined;
   save(backend: 'nft', families: readonly IpFamily[], table: TableName): Steps<Record<IpFamily, string>>;
@@ -34,17 +37,22 @@ export class ListingCompleter {
   }
 
   /** @param output of `iptables-save`, for one table or all */
-  *completeSave(family: IpFamily, table: TableName | undefined, { result, read }: Output): Steps<string> {
+  *completeSave(
+    family: IpFamily,
+    table: TableName | undefined,
+    { result, read }: CommandOutput,
+  ): Steps<string> {
     const hasSets = (name: TableName): boolean =>
       result?.stdout.includes(`*${name}\n`) === true && this.unreadable.hasSets(nftFamilies[family], name);
-    const isRight =
-      !meetsNativeRule(result) &&
+    const isListedCorrectly =
+      !failedOnNativeRule(result) &&
       !(table === undefined ? tableNames : [table]).some(hasSets) &&
       !(yield* this.#misprintsFilter(family, read()));
-    if (isRight) {
+    if (isListedCorrectly) {
       const text = read();
       this.unreadable.forget(
-        (one) => one.family === nftFamilies[family] && one.table === (table ?? one.table),
+        (chainName) =>
+          chainName.family === nftFamilies[family] && chainName.table === (table ?? chainName.table),
       );
       return text;
     }
@@ -59,22 +67,23 @@ export class ListingCompleter {
     family: IpFamily,
     table: TableName,
     names: readonly string[],
-    { result, read }: Output,
+    { result, read }: CommandOutput,
   ): Steps<SavedChains> {
-    if (meetsNativeRule(result)) return yield* this.#listAround(family, table, names);
-    const chains = yield* cutTable(table, read());
+    if (failedOnNativeRule(result)) return yield* this.#listByBisection(family, table, names);
+    const chains = yield* splitTableText(table, read());
     const place = { family: nftFamilies[family], table };
     const misprinted = this.unreadable.listMisprinted(place.family, table, chains);
     this.unreadable.forget(
-      (one) =>
-        one.family === place.family &&
-        one.table === table &&
-        names.includes(one.name) &&
-        !misprinted.includes(one.name),
+      (chainName) =>
+        chainName.family === place.family &&
+        chainName.table === table &&
+        names.includes(chainName.name) &&
+        !misprinted.includes(chainName.name),
     );
     for (const name of misprinted) {
-      // Earlier releases have opened such a firewall, so it stays open.
-      const chain = this.unreadable.show({ ...place, name }, false, chains.get(name));
+      // A firewall that iptables only misprints is not treated as one of nft, which we would leave closed. Earlier
+      // releases have opened it, so it stays open.
+      const chain = this.unreadable.printChain({ ...place, name }, false, chains.get(name));
       if (chain === undefined) chains.delete(name);
       else chains.set(name, chain);
     }
@@ -84,7 +93,7 @@ export class ListingCompleter {
   *#misprintsFilter(family: IpFamily, saved: string): Steps<boolean> {
     const start = saved.indexOf('*filter\n');
     if (start < 0) return false;
-    const chains = yield* cutTable('filter', saved.slice(start, saved.indexOf('\nCOMMIT', start) + 1));
+    const chains = yield* splitTableText('filter', saved.slice(start, saved.indexOf('\nCOMMIT', start) + 1));
     return this.unreadable.listMisprinted(nftFamilies[family], 'filter', chains).length > 0;
   }
 
@@ -94,22 +103,24 @@ export class ListingCompleter {
       throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `The table ${table} changed while it was read.`, {
         errno: errno.EBUSY,
       });
-    const hidden = new Set(this.#nftables.listBaseChains().filter(isNative).map(formatChainName));
+    const hidden = new Set(this.#nftables.listBaseChains().filter(isNativeChain).map(formatChainName));
     const names = all
       .filter(
-        (one) =>
-          one.family === nftFamilies[family] && one.table === table && !hidden.has(formatChainName(one)),
+        (chainName) =>
+          chainName.family === nftFamilies[family] &&
+          chainName.table === table &&
+          !hidden.has(formatChainName(chainName)),
       )
       .map(({ name }) => name);
     return yield* this.#commands.list(family, table, names);
   }
 
   /** iptables does not always name the chain that it cannot list, so the list is halved until that one is found. */
-  *#listAround(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
+  *#listByBisection(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
     const [name = '', second] = names;
     if (second === undefined) {
       const hidesNative = this.#commands.backendInUse === 'nft';
-      const chain = this.unreadable.show({ family: nftFamilies[family], table, name }, hidesNative);
+      const chain = this.unreadable.printChain({ family: nftFamilies[family], table, name }, hidesNative);
       return new Map(chain && [[name, chain]]);
     }
     const half = names.length >> 1;
@@ -120,7 +131,7 @@ export class ListingCompleter {
   }
 }
 
-function meetsNativeRule(result: CommandResult | undefined): boolean {
+function failedOnNativeRule(result: CommandResult | undefined): boolean {
   if (result === undefined) return false;
   return result.status === 0
     ? /^# Table `\w+' is incompatible/m.test(result.stdout)

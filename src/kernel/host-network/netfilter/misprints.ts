@@ -1,7 +1,7 @@
 /**
- * iptables-nft lists some native rules wrongly, and reports no error. Every version leaves out a set, 1.8.9 also
- * `th dport != 80-443`, and 1.8.7 any port, so that a ban looks like a catch-all. A range of destinations becomes one
- * address, so that an allow-list seems to concern another VIP.
+ * iptables-nft lists some native rules (written with nft) wrongly, and reports no error. Every version leaves out a
+ * set, 1.8.9 also `th dport != 80-443`, and 1.8.7 any port. A rule that denies some clients then looks like one that
+ * denies all. A range of destinations becomes one address, so that an allow-list seems to concern another VIP.
  */
 import type { MessageReader } from '#netlink';
 import { listExpressions, type Expression } from './native-rules.ts';
@@ -10,7 +10,10 @@ import { listExpressions, type Expression } from './native-rules.ts';
 const NFTA_PAYLOAD = { BASE: 2, OFFSET: 3, LEN: 4 } as const;
 const [NFTA_CMP_OP, NFT_CMP_NEQ] = [2, 1];
 
-/** By base, offset and length. A range of sources is printed wrongly too, but still as a choice of clients. */
+/**
+ * The header fields by "base,offset,length": the two ports, and the IPv4 and IPv6 source address. A range of sources is
+ * printed wrongly too, but that is harmless, because the rule still shows that it selects some clients.
+ */
 const payloads: Readonly<Record<string, 'Port' | 'Source'>> = {
   '2,0,2': 'Port',
   '2,2,2': 'Port',
@@ -24,8 +27,12 @@ export function countConditions(message: MessageReader): number {
   let loaded: ReturnType<typeof readPayload>;
   for (const expression of listExpressions(message)) {
     const { name, data } = expression;
-    const isOrder = name === 'cmp' && (data(NFTA_CMP_OP)?.u32be('operator') ?? 0) > NFT_CMP_NEQ;
-    if (name === 'lookup' || (isOrder && loaded === undefined) || (name === 'bitwise' && loaded === 'Port'))
+    const isLessOrGreater = name === 'cmp' && (data(NFTA_CMP_OP)?.u32be('operator') ?? 0) > NFT_CMP_NEQ;
+    if (
+      name === 'lookup' ||
+      (isLessOrGreater && loaded === undefined) ||
+      (name === 'bitwise' && loaded === 'Port')
+    )
       return Infinity;
     const isComparison = name === 'cmp' || name === 'range';
     // Two comparisons in a row are the ends of a range.
@@ -45,7 +52,10 @@ function readPayload({ name, data }: Expression): 'Port' | 'Source' | undefined 
   ];
 }
 
-/** @param line as iptables prints the rule; undefined if the chain has changed since */
+/**
+ * Whether iptables has printed fewer options than the rule has conditions.
+ * @param line as iptables prints the rule; undefined if the chain has changed since
+ */
 export function isMisprinted(conditions: number, line: string | undefined): boolean {
   if (conditions === 0 || line === undefined) return conditions === Infinity;
   const [matches = ''] = line.replaceAll(/ --comment (?:"(?:[^"\\]|\\.)*"|\S+)/g, '').split(/ -[jg] /);

@@ -1,15 +1,15 @@
-import type { StateRule } from '../types.ts';
+import type { FirewallStateRule } from '../types.ts';
 import {
   decodeNativeRule,
   decodeStateElements,
   dropsAllInvalid,
-  judgeNativeRules,
+  findNativeStateRules,
   resolveSet,
   type NativeRule,
 } from './native-rules.ts';
 import {
   firewalldTable,
-  isNative,
+  isNativeChain,
   isOwnTable,
   kubeProxyTable,
   tableRequest,
@@ -38,19 +38,19 @@ export class NativeFirewalls {
   }
 
   /** The first call reads the tables. After that, a changed one is read in the background for a later call. */
-  listStateRules(): readonly StateRule[] {
+  listStateRules(): readonly FirewallStateRule[] {
     const chains = this.#nftables
       .listBaseChains()
-      .filter((chain) => isNative(chain) && !isOwnTable(chain) && chain.table !== kubeProxyTable);
+      .filter((chain) => isNativeChain(chain) && !isOwnTable(chain) && chain.table !== kubeProxyTable);
     const tables = new Map<string, TableCopy>();
     const found = [...Map.groupBy(chains, ({ family, table }) => `${family} ${table}`)].flatMap(
-      ([name, own]) => {
+      ([name, tableChains]) => {
         const copy = this.#tables?.get(name) ?? { edits: undefined, isReading: false, rules: [] };
         tables.set(name, copy);
-        if (own[0] !== undefined) void this.#update(copy, own[0]);
-        return judgeNativeRules(
+        if (tableChains[0] !== undefined) void this.#update(copy, tableChains[0]);
+        return findNativeStateRules(
           copy.rules,
-          own.some(({ isDenying }) => isDenying),
+          tableChains.some(({ isDenying }) => isDenying),
         );
       },
     );
@@ -58,7 +58,10 @@ export class NativeFirewalls {
     return found;
   }
 
-  /** Whether a table surely drops the responses of NAT servers unless they are tracked, as of `listStateRules`. */
+  /**
+   * Whether a table surely drops the replies of NAT servers unless they are tracked, by the rules that `listStateRules`
+   * has last read.
+   */
   get needsTrackedResponses(): boolean {
     return this.#nftables.listBaseChains().some(({ family, table, name, isForward, isDenying }) => {
       const rules = isForward ? this.#tables?.get(`${family} ${table}`)?.rules : undefined;

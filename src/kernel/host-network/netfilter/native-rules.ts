@@ -1,5 +1,5 @@
 import type { AttributeReader, MessageReader } from '#netlink';
-import type { StateRule } from '../types.ts';
+import type { FirewallStateRule } from '../types.ts';
 import { NFGENMSG_LENGTH } from './nftables-events.ts';
 
 // include/uapi/linux/netfilter/nf_tables.h and nf_conntrack_common.h
@@ -23,7 +23,7 @@ const NFT_CT_MARK = 3;
 const NF_DROP = 0;
 const [INVALID, NEW, UNTRACKED] = [1, 8, 64];
 
-/** What a rule of an nftables table does with the states of conntrack. */
+/** What a native rule, which another program has written with nft, does with the states of conntrack. */
 export interface NativeRule {
   /** The bits of the states that it names. */
   readonly states: number;
@@ -34,22 +34,22 @@ export interface NativeRule {
 }
 
 /** Returns the attribute at the end of a path of nested ones. */
-export function descend(
+export function findAttribute(
   reader: AttributeReader | undefined,
   ...[type, ...rest]: readonly number[]
 ): AttributeReader | undefined {
   while (reader?.next() === true)
     if (reader.type === type)
-      return rest.length === 0 ? reader : descend(reader.nested('nf_tables'), ...rest);
+      return rest.length === 0 ? reader : findAttribute(reader.nested('nf_tables'), ...rest);
   return undefined;
 }
 
 type Lookup = (...path: readonly number[]) => AttributeReader | undefined;
 
-/** Each item can be read until the next one is taken. */
+/** Iterates over a list attribute. An item can be read only until the next one is taken. */
 export function* listItems(message: MessageReader, type: number): Generator<Lookup> {
-  const list = descend(message.attributes(NFGENMSG_LENGTH, 'nf_tables'), type)?.nested('list');
-  while (list?.next() === true) yield (...path) => descend(list.nested('item'), ...path);
+  const list = findAttribute(message.attributes(NFGENMSG_LENGTH, 'nf_tables'), type)?.nested('list');
+  while (list?.next() === true) yield (...path) => findAttribute(list.nested('item'), ...path);
 }
 
 /** A part of a rule. It can be read until the next one is taken. */
@@ -86,6 +86,7 @@ export function decodeNativeRule(message: MessageReader): NativeRule | undefined
     }
     const key = name === 'ct' ? data(NFTA_CT_KEY)?.u32be('key') : undefined;
     isStateLoaded = key === NFT_CT_STATE;
+    // A rule that uses the connection's mark or counts connections needs tracked packets, like one that tests for NEW.
     if (key === NFT_CT_MARK || name === 'connlimit') return { states: NEW, verdict: undefined };
     isSelective ||= name === 'cmp' || name === 'lookup' || name === 'range';
     if (name === 'reject') verdict = 'Deny';
@@ -93,7 +94,9 @@ export function decodeNativeRule(message: MessageReader): NativeRule | undefined
   }
   const deniesAll = verdict === 'Deny' && !isSelective;
   if (states === 0 && set === undefined && !deniesAll && verdict !== 'Pass') return undefined;
-  const chain = descend(message.attributes(NFGENMSG_LENGTH, 'nf_tables'), NFTA_RULE_CHAIN)?.string('chain');
+  const chain = findAttribute(message.attributes(NFGENMSG_LENGTH, 'nf_tables'), NFTA_RULE_CHAIN)?.string(
+    'chain',
+  );
   return { states, set, verdict, chain };
 }
 
@@ -111,10 +114,10 @@ export const mayAdmitNew = ({ states, verdict }: NativeRule): boolean =>
 
 /** Replaces a lookup by one rule for each verdict. */
 export function resolveSet(rule: NativeRule, elements: readonly NativeRule[]): readonly NativeRule[] {
-  return [...Map.groupBy(elements, ({ verdict }) => verdict ?? rule.verdict)].map(([verdict, alike]) => ({
+  return [...Map.groupBy(elements, ({ verdict }) => verdict ?? rule.verdict)].map(([verdict, group]) => ({
     verdict,
     chain: rule.chain,
-    states: alike.reduce((all, { states }) => all | states, 0),
+    states: group.reduce((all, { states }) => all | states, 0),
   }));
 }
 
@@ -126,13 +129,19 @@ export function dropsAllInvalid(rules: readonly NativeRule[], hasDropPolicy: boo
   return deciding === undefined ? hasDropPolicy : deciding.verdict === 'Deny';
 }
 
-/** @param hasDropPolicy whether a chain of their table has */
-export function judgeNativeRules(rules: readonly NativeRule[], hasDropPolicy: boolean): readonly StateRule[] {
+/**
+ * Sums up what the rules of one table do with the states of conntrack.
+ * @param hasDropPolicy whether a chain of the table has the policy `drop`
+ */
+export function findNativeStateRules(
+  rules: readonly NativeRule[],
+  hasDropPolicy: boolean,
+): readonly FirewallStateRule[] {
   const onlyFor = (state: number) => rules.filter(({ states }) => (states & (NEW | UNTRACKED)) === state);
   const has = (state: number, wanted: NativeRule['verdict']) =>
     onlyFor(state).some(({ verdict }) => verdict === wanted);
   const deniesRest = hasDropPolicy || rules.some(({ states, verdict }) => states === 0 && verdict === 'Deny');
-  const found: StateRule[] = [];
+  const found: FirewallStateRule[] = [];
   if (onlyFor(NEW).length + onlyFor(UNTRACKED).length > 0) found.push('TestsNew');
   if (rules.some(({ states }) => (deniesRest ? states : states & INVALID) !== 0))
     found.push('NativeDropsInvalid');

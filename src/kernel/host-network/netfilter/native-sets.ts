@@ -1,8 +1,11 @@
-/** Completes the text of a native rule with the elements of the sets that it names. */
+/**
+ * Completes the iptables-like text of a native rule (one that was written with nft) with the elements of the sets that
+ * it names.
+ */
 import type { MessageReader } from '#netlink';
-import { unreadablePorts, unreadableVerdict } from '../firewall/foreign-rule.ts';
-import { decodeStateElements, descend, listItems, mayAdmitNew } from './native-rules.ts';
-import { unreadable, type PrintedRule } from './native-text.ts';
+import { unreadablePortsModule, unreadableVerdict } from '../firewall/foreign-rule.ts';
+import { decodeStateElements, findAttribute, listItems, mayAdmitNew } from './native-rules.ts';
+import { unreadableMatch, type PrintedRule } from './native-text.ts';
 import { tableRequest, type NftablesClient } from './nftables-client.ts';
 import { NFGENMSG_LENGTH, type ChainName } from './nftables-events.ts';
 
@@ -19,7 +22,7 @@ type Nftables = Pick<NftablesClient, 'dump'>;
 interface PortElement {
   /** Undefined for the element `*`. */
   readonly port: number | undefined;
-  /** A range is its first port, and an element that marks the port behind it. */
+  /** The kernel stores a range as two elements: its first port, and the port after its last, which has this flag. */
   readonly isEnd: boolean;
   /** Whether it has a condition of its own, such as a rate. */
   readonly isConditional: boolean;
@@ -31,7 +34,8 @@ export function resolveSets({ text, stateMap }: PrintedRule, chain: ChainName, n
   );
   if (stateMap === undefined) return resolved;
   const elements = nftables.dump(elementsRequest(chain, stateMap), decodeStateElements)?.flat();
-  // For new clients, the usual `{ established : accept, invalid : drop }` is at most a ban.
+  // A map that admits no new connection, such as the usual `{ established : accept, invalid : drop }`, can at most drop
+  // new clients, and so is printed as a DROP.
   return elements === undefined || elements.some(mayAdmitNew)
     ? resolved
     : resolved.replace(`-j ${unreadableVerdict}`, '-j DROP');
@@ -45,15 +49,17 @@ function printPortSet(option: string, name: string, chain: ChainName, nftables: 
   const elements = nftables.dump(elementsRequest(chain, name), decodePorts)?.flat();
   const [hasRanges] =
     nftables.dump(tableRequest('NFT_MSG_GETSET', NFT_MSG_GETSET, chain), (message) => {
-      const attribute = (type: number) => descend(message.attributes(NFGENMSG_LENGTH, 'set'), type);
+      const attribute = (type: number) => findAttribute(message.attributes(NFGENMSG_LENGTH, 'set'), type);
       if (attribute(NFTA_SET.NAME)?.string('name') !== name) return undefined;
       return ((attribute(NFTA_SET.FLAGS)?.u32be('flags') ?? 0) & NFT_SET_INTERVAL) !== 0;
     }) ?? [];
-  if (elements === undefined || hasRanges === undefined) return unreadable;
+  if (elements === undefined || hasRanges === undefined) return unreadableMatch;
   const isConditional = elements.some((element) => element.isConditional);
   const ports = printPorts(elements, hasRanges);
-  if (!isConditional) return ports === undefined ? `-m ${unreadablePorts}` : `${option} ${ports}`;
-  return ports === undefined || option.startsWith('!') ? unreadable : `${option} ${ports} ${unreadable}`;
+  if (!isConditional) return ports === undefined ? `-m ${unreadablePortsModule}` : `${option} ${ports}`;
+  return ports === undefined || option.startsWith('!')
+    ? unreadableMatch
+    : `${option} ${ports} ${unreadableMatch}`;
 }
 
 function decodePorts(message: MessageReader): readonly PortElement[] {

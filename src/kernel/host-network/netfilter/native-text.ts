@@ -3,9 +3,9 @@
  * who passes a firewall. A condition that it cannot print exactly becomes `-m unreadable`, which may select any clients.
  */
 import type { MessageReader } from '#netlink';
-import { unreadablePorts, unreadableVerdict } from '../firewall/foreign-rule.ts';
+import { unreadablePortsModule, unreadableVerdict } from '../firewall/foreign-rule.ts';
 import { countConditions } from './misprints.ts';
-import { descend, listExpressions, type Expression } from './native-rules.ts';
+import { findAttribute, listExpressions, type Expression } from './native-rules.ts';
 import { NFGENMSG_LENGTH } from './nftables-events.ts';
 
 export interface PrintedRule {
@@ -17,12 +17,15 @@ export interface PrintedRule {
   readonly stateMap?: string | undefined;
   /** Whether iptables has written it, to accept by the state of conntrack. Nearly every firewall has such a rule. */
   readonly isIptablesFirewall: boolean;
-  /** See `countConditions`. */
+  /** The number of options that iptables must print for the rule; see `countConditions`. */
   readonly conditions: number;
 }
 
-export const unreadable = '-m unreadable';
-/** Stands for any comment. Only its presence matters, because a DROP with one is not the end of a firewall. */
+export const unreadableMatch = '-m unreadable';
+/**
+ * Stands for any comment. Only its presence matters, because a DROP with a comment does not count as the final rule of
+ * a firewall.
+ */
 const comment = '-m comment --comment ...';
 const syn = '--tcp-flags FIN,SYN,RST,ACK SYN';
 
@@ -73,18 +76,18 @@ const statements: Readonly<Record<string, string>> = {
   redir: 'REDIRECT',
   reject: 'REJECT',
 };
-/** These test nothing. The first six only load a value or set one. */
-const passing: ReadonlySet<string> = new Set(
+/** These expressions test nothing. The first six only load a value or set one. */
+const nonTestingExpressions: ReadonlySet<string> = new Set(
   'bitwise byteorder ct immediate meta payload counter log notrack'.split(' '),
 );
 
 export function printNativeRule(message: MessageReader): PrintedRule {
-  const attribute = (type: number) => descend(message.attributes(NFGENMSG_LENGTH, 'rule'), type);
+  const attribute = (type: number) => findAttribute(message.attributes(NFGENMSG_LENGTH, 'rule'), type);
   const { matches, verdict, hasIptablesState } = readExpressions(message);
   if (attribute(NFTA_RULE_USERDATA) !== undefined) matches.push(comment);
   const target = verdict?.target;
   const words = [
-    ...new Set(matches.map((match) => match ?? unreadable)),
+    ...new Set(matches.map((match) => match ?? unreadableMatch)),
     target && `${verdict.option} ${target}`,
   ];
   return {
@@ -103,18 +106,19 @@ function readExpressions(message: MessageReader) {
   let loads: readonly Load[] = [];
   let verdict: Verdict | undefined;
   let [hasIptablesState, hasVerdictMap, isRewritten] = [false, false, false];
-  // Whether a part is unreadable, but known to name no client. It adds nothing to a match of unreadable ports.
-  let hasHarmlessRest = false;
+  // Whether the rule has an unreadable part that is known to select no clients. It is printed as unreadable only if the
+  // rule has no match of unreadable ports already.
+  let hasHarmlessUnreadable = false;
   for (const expression of listExpressions(message)) {
     const { name, data } = expression;
     const number = (type: number) => data(type)?.u32be(name);
-    const own = readVerdict(expression);
+    const expressionVerdict = readVerdict(expression);
     if (name === 'cmp' || name === 'range' || name === 'lookup') {
       const printed = printTest(expression, loads, matches.includes('-p tcp'));
-      if (printed === undefined && testsOnlyPorts(expression, loads)) hasHarmlessRest = true;
+      if (printed === undefined && testsOnlyPorts(expression, loads)) hasHarmlessUnreadable = true;
       else matches.push(printed);
     } else if (name === 'objref' && number(NFTA_OBJREF_IMM_TYPE) === NFT_OBJECT_COUNTER)
-      hasHarmlessRest = true;
+      hasHarmlessUnreadable = true;
     else if (name === 'match') {
       const printed = printMatch(
         data(NFTA_COMPAT.NAME)?.string('match') ?? '',
@@ -122,22 +126,26 @@ function readExpressions(message: MessageReader) {
       );
       hasIptablesState ||= printed?.includes('--state') === true;
       matches.push(printed);
-    } else if (own === undefined && !passing.has(name)) matches.push(undefined);
+    } else if (expressionVerdict === undefined && !nonTestingExpressions.has(name)) matches.push(undefined);
     // What follows a map of verdicts applies only to the packets for which that says `continue`.
-    if (!hasVerdictMap) verdict = own ?? readMap(expression, loads) ?? verdict;
+    if (!hasVerdictMap) verdict = expressionVerdict ?? readMap(expression, loads) ?? verdict;
     hasVerdictMap ||= name === 'lookup' && number(NFTA_LOOKUP.DREG) === NFT_REG_VERDICT;
     // After `tcp dport set 80`, a header no longer is what the client has sent.
     isRewritten ||= name === 'payload' && number(NFTA_LOAD_DREG) === undefined;
     const field = isRewritten && name === 'payload' ? undefined : readField(expression, message.u8(0));
     loads = nextLoads(loads, expression, field);
   }
-  if (hasHarmlessRest && !matches.includes(`-m ${unreadablePorts}`)) matches.push(undefined);
+  if (hasHarmlessUnreadable && !matches.includes(`-m ${unreadablePortsModule}`)) matches.push(undefined);
   return { matches, verdict, hasIptablesState };
 }
 
-const toBuffer = (reader: ReturnType<typeof descend>): Buffer => Buffer.from(reader?.bytes('data') ?? []);
+const toBuffer = (reader: ReturnType<typeof findAttribute>): Buffer =>
+  Buffer.from(reader?.bytes('data') ?? []);
 
-/** Any expression but a load or arithmetic has used the loads before it, or may have overwritten them. */
+/**
+ * Returns the loads that the next expression can test. Any expression but a load or arithmetic has used the loads
+ * before it, or may have overwritten them.
+ */
 function nextLoads(
   loads: readonly Load[],
   { name, data }: Expression,
@@ -208,7 +216,7 @@ function printLookup(expression: Expression, loads: readonly Load[]): string | u
     const not = data(NFTA_LOOKUP.FLAGS)?.u32be('flags') === 1 ? '! ' : '';
     return `${not}--dports @${encodeURIComponent(data(NFTA_LOOKUP.SET)?.string('set') ?? '')}`;
   }
-  return testsOnlyPorts(expression, loads) ? `-m ${unreadablePorts}` : undefined;
+  return testsOnlyPorts(expression, loads) ? `-m ${unreadablePortsModule}` : undefined;
 }
 
 /** @param isTcp whether the rule has tested for TCP, without which the byte of its flags could be anything */
@@ -246,8 +254,9 @@ function printStateTest(value: Buffer, mask: Buffer | undefined, isNegated: bool
 }
 
 /**
- * Prints `--state` and not `--ctstate`, so that no rule is taken for a jump of kube-proxy, which we would write anew.
- * @param others the bits in which nf_tables and the match of iptables differ
+ * Prints `--state` and not `--ctstate`, so that no rule is taken for a jump of kube-proxy, which we would move, and so
+ * write anew.
+ * @param others the state bits in which nf_tables and the match of iptables differ
  */
 function printStates(bits: number, others: Record<string, number>, isNegated: boolean): string | undefined {
   const states = Object.entries({ INVALID: 1, ESTABLISHED: 2, RELATED: 4, NEW: 8, ...others });
@@ -287,7 +296,7 @@ function printMatch(name: string, info: Buffer): string | undefined {
   }
 }
 
-/** A map may admit some clients and ban others. */
+/** Reads a lookup in a verdict map. Its verdict is unreadable, because a map may admit some clients and ban others. */
 function readMap(expression: Expression, loads: readonly Load[]): Verdict | undefined {
   const { name, data } = expression;
   if (name !== 'lookup' || data(NFTA_LOOKUP.DREG) === undefined) return undefined;

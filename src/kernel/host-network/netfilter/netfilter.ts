@@ -13,18 +13,21 @@ import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { RuleMirror, type RuleMirrorOptions } from './rule-mirror.ts';
 import { ChainLayout } from '../rules/chain-layout.ts';
 import type { RuleTables } from '../rules/chain-parts.ts';
-import { forgiveInputJumps, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
-import type { HostChain, NatChainName, PacketRules, StateRule } from '../types.ts';
+import { ignoreMisplacedInputJumps, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
+import type { HostChain, NatChainName, PacketRules, FirewallStateRule } from '../types.ts';
 import { chooseBackend, readBackendUse } from './backend-choice.ts';
 import { OtherBackend } from './other-backend.ts';
 import { WriteQueue } from './write-queue.ts';
 
-/** About a thousand rules. */
+/**
+ * The longest input of iptables-restore, in characters, that runs without going to the background: about a thousand
+ * rules.
+ */
 const quickInputMax = 64 * 1024;
 /** A chain that is created and deleted within one commit, to test a backend. */
 const probeChain = 'LVS-PROBE';
 
-/** The rendered and the observed tables, without the branches that are equal. */
+/** The rendered and the observed tables, without the per-address chains that are equal in both. */
 interface Difference {
   readonly want: FamilyTables;
   readonly have: FamilyTables;
@@ -36,8 +39,11 @@ export interface NetfilterOptions {
   readonly start?: StartCommand;
   readonly probe: RuleChangeProbe;
   readonly nftables?: RuleMirrorOptions['nftables'];
-  /** Whether an `AnswerQueue` issues verdicts; undefined if rules are only read. @default undefined */
-  readonly holdsAnswers?: boolean | undefined;
+  /**
+   * Whether the rules send resets to the NFQUEUE of a `ResetQueue`; undefined if rules are only read. @default
+   * undefined
+   */
+  readonly queuesResets?: boolean | undefined;
   /** @default auto, for which see `chooseBackend` */
   readonly backend?: NetfilterBackend | 'auto';
 }
@@ -52,32 +58,38 @@ export interface NetfilterOptions {
 export class Netfilter {
   readonly #commands: IptablesCommands;
   readonly #probe: RuleChangeProbe;
-  readonly #wanted: NetfilterBackend | 'auto';
+  readonly #configuredBackend: NetfilterBackend | 'auto';
   #backend: NetfilterBackend | undefined;
-  #openOther: OtherBackend | undefined;
+  #cachedOtherRules: OtherBackend | undefined;
   readonly #nftables: RuleMirrorOptions['nftables'];
-  #openMirror: RuleMirror | undefined;
+  /** The in-memory copy of the kernel's rules. It is created at first use. */
+  #cachedMirror: RuleMirror | undefined;
+  /** The desired chains of each family. */
   #layouts = emptyLayouts();
-  /** What the layouts have rendered, if it was once in the kernel. */
+  /** The rules that `#layouts` holds, if they were once in the kernel. */
   #rendered: PacketRules | undefined;
-  /** The rules in the kernel, as of this many reads. */
-  #seen: { readonly reads: number; readonly rules: PacketRules | undefined } | undefined;
-  /** Whether the kernel has these rules, but perhaps in an earlier layout or on the wrong side of a foreign rule. */
+  /** The rules in the kernel, and the mirror's count of reads at which they were found. */
+  #observed: { readonly reads: number; readonly rules: PacketRules | undefined } | undefined;
+  /**
+   * Whether the kernel has the observed rules, but perhaps in an earlier release's layout or on the wrong side of a
+   * foreign rule.
+   */
   #isOutdated = false;
   readonly #writes = new WriteQueue();
   #isWriting = false;
   /**
-   * Another version of iptables may print a rule differently than we do. So the first commit is read back, and a
-   * different spelling is stored here. A known spelling is given up only if two repairs in a row read back differently,
-   * because another program may have edited a rule just after the first.
+   * Another version of iptables may print a rule differently than we do. So the first commit is read back (`awaited`),
+   * and either has our spelling (`ours`), or the tables that were read are stored here. A known spelling is given up
+   * only if two repairs in a row read back differently, because another program may have edited a rule just after the
+   * first. `doubted` is the state between the two.
    */
   #spelling: 'unknown' | 'awaited' | 'ours' | 'doubted' | FamilyTables = 'unknown';
   /** Whether the chosen backend has been tested, with either result. */
-  #isProven = false;
+  #isBackendTested = false;
   /** Starts with the value of the option, and becomes false if the kernel rejects the NFQUEUE rules. */
-  #holdsAnswers: boolean | undefined;
+  #queuesResets: boolean | undefined;
   /** Whether the kernel has accepted an NFQUEUE rule. */
-  #isQueueProven = false;
+  #isQueueAccepted = false;
 
   constructor(options: NetfilterOptions) {
     const { run, probe } = options;
@@ -85,58 +97,60 @@ export class Netfilter {
     this.#commands = new IptablesCommands({ run, start, probe });
     this.#probe = probe;
     this.#nftables = options.nftables;
-    this.#wanted = options.backend ?? 'auto';
-    this.#holdsAnswers = options.holdsAnswers;
+    this.#configuredBackend = options.backend ?? 'auto';
+    this.#queuesResets = options.queuesResets;
   }
 
   /** The chains in which foreign rules denied packets at the last read, in the backend that we use. */
   get denyingChains(): readonly HostChain[] {
-    if (this.#openMirror === undefined) return [];
-    const proxied = this.#probe.listKubeProxyTables().map((family) => `${family} PREROUTING` as const);
-    return [...new Set([...this.#openMirror.denyingChains, ...proxied])];
+    if (this.#cachedMirror === undefined) return [];
+    const kubeProxyChains = this.#probe
+      .listKubeProxyTables()
+      .map((family) => `${family} PREROUTING` as const);
+    return [...new Set([...this.#cachedMirror.denyingChains, ...kubeProxyChains])];
   }
 
   get inputFirewalls(): InputFirewalls {
-    return this.#openMirror?.inputFirewalls ?? {};
+    return this.#cachedMirror?.inputFirewalls ?? {};
   }
 
   get otherFirewalls(): OtherFirewalls | undefined {
-    return this.#openOther?.firewalls;
+    return this.#cachedOtherRules?.firewalls;
   }
 
-  /** The tables with a native rule that iptables cannot show, at the last read. */
+  /** The tables with a native rule (written with nft) that iptables cannot show, at the last read. */
   get unreadableTables(): readonly string[] {
     return this.#backend === 'nft' ? this.#commands.unreadableTables : [];
   }
 
   /** Whether foreign rules might have rejected connection sync without conntrack at the last read. */
   get needsTrackedPeers(): boolean {
-    return this.#openMirror?.needsTrackedPeers === true;
+    return this.#cachedMirror?.needsTrackedPeers === true;
   }
 
   get acceptsInMangle(): boolean {
-    return this.#openMirror?.acceptsInMangle === true;
+    return this.#cachedMirror?.acceptsInMangle === true;
   }
 
   /** The chains of `nat` in which no foreign rule can precede ours. The order of the two backends is not known. */
   get leadingNatChains(): readonly NatChainName[] {
     const hasLegacyNat = (family: IpFamily): boolean => this.#probe.listLegacyTables(family).includes('nat');
     if (this.#backend === 'nft' && ipFamilies.some(hasLegacyNat)) return [];
-    return this.#openMirror?.leadingNatChains ?? [];
+    return this.#cachedMirror?.leadingNatChains ?? [];
   }
 
   get isBehindPodNetwork(): boolean {
-    const tables = this.#openMirror?.tables;
+    const tables = this.#cachedMirror?.tables;
     return ipFamilies.some((family) => tables?.[family].get('filter')?.isBehindPodNetwork === true);
   }
 
-  get stateRules(): readonly StateRule[] {
-    return this.#openMirror?.stateRules ?? [];
+  get stateRules(): readonly FirewallStateRule[] {
+    return this.#cachedMirror?.stateRules ?? [];
   }
 
-  /** What the relay rules named at the last read. */
-  get passing(): PacketRules['passing'] {
-    return this.#openMirror && readVrrpRelay(this.#openMirror.tables);
+  /** The other directors and interfaces that our VRRP relay rules named at the last read. */
+  get vrrpRelay(): PacketRules['passing'] {
+    return this.#cachedMirror && readVrrpRelay(this.#cachedMirror.tables);
   }
 
   /** The backend that is in use, or that is tried first. */
@@ -153,7 +167,7 @@ export class Netfilter {
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   observe(isFull = false): PacketRules | undefined {
-    if (this.#isWriting) return this.#seen?.rules;
+    if (this.#isWriting) return this.#observed?.rules;
     if (isFull) this.#commands.runNow(this.#mirror.refresh(true));
     else this.#mirror.poll();
     const rules = this.#readMirror();
@@ -163,12 +177,12 @@ export class Netfilter {
   }
 
   #readMirror(): PacketRules | undefined {
-    if (this.#other.hasOurs()) return undefined;
-    if (this.#seen?.reads !== this.#mirror.reads) {
+    if (this.#otherRules.hasOwnRules()) return undefined;
+    if (this.#observed?.reads !== this.#mirror.reads) {
       const rules = this.#interpret();
-      this.#seen = { reads: this.#mirror.reads, rules };
+      this.#observed = { reads: this.#mirror.reads, rules };
     }
-    return this.#seen.rules;
+    return this.#observed.rules;
   }
 
   /**
@@ -177,7 +191,7 @@ export class Netfilter {
    */
   async reread(): Promise<void> {
     await this.#mirror.checkFully();
-    await this.#commands.runInBackground(this.#other.follow());
+    await this.#commands.runInBackground(this.#otherRules.refresh());
   }
 
   /**
@@ -205,7 +219,7 @@ export class Netfilter {
   }
 
   *#apply(rules: PacketRules): Steps<void> {
-    // The caller may pass rules that were read with legacy marks, but only current marks are written.
+    // The caller may pass rules that were read with the marks of version 0.1.0, but only current marks are written.
     const normal = withHostWide(rules, { hasLegacyMarks: false });
     this.#mirror.poll();
     const inForce = this.#readMirror();
@@ -213,30 +227,33 @@ export class Netfilter {
       yield* this.#write(normal, inForce === undefined || this.#spelling !== 'ours');
     else this.#adopt(normal);
     // The old backend is cleaned last, so that no packet passes while neither has our rules.
-    if (this.#other.hasOurs()) yield* this.#other.removeOurs();
+    if (this.#otherRules.hasOwnRules()) yield* this.#otherRules.removeOwnRules();
   }
 
   get #mirror(): RuleMirror {
     const backend = this.#chooseBackend();
-    return (this.#openMirror ??= new RuleMirror({
+    return (this.#cachedMirror ??= new RuleMirror({
       backend,
       commands: this.#commands,
       probe: this.#probe,
       nftables: backend === 'nft' ? this.#nftables : undefined,
-      onEdit: (family, table, chain) => this.#layouts[family].doubt(table, chain),
+      onEdit: (family, table, chain) => this.#layouts[family].markDirty(table, chain),
     }));
   }
 
-  /** Notes that the kernel has these rules. The caller's object is kept, because its next one will share most with it. */
+  /**
+   * Notes that the kernel has these rules. The caller's object is kept, because its next rules will share most nodes
+   * with it, which makes the comparison cheap.
+   */
   #adopt(rules: PacketRules): void {
     this.#render(rules);
     this.#rendered = rules;
-    this.#seen = { reads: this.#mirror.reads, rules };
+    this.#observed = { reads: this.#mirror.reads, rules };
   }
 
   #render(rules: PacketRules): void {
     this.#rendered = undefined;
-    for (const family of ipFamilies) this.#layouts[family].update(rules, this.#holdsAnswers === true);
+    for (const family of ipFamilies) this.#layouts[family].update(rules, this.#queuesResets === true);
   }
 
   #compare(): Difference {
@@ -246,32 +263,39 @@ export class Netfilter {
   }
 
   /**
-   * A director that serves follows a new ban or ACCEPT at once, replaces the layout of an earlier release, and adds the
-   * matches that an older iptables has lost. That is no repair, because repeated repairs raise an alert.
+   * Returns the rules that the kernel's chains stand for, or undefined if the chains are damaged. A serving director
+   * tolerates three differences, and only sets `#isOutdated`, so that they are rewritten at once: a jump on the wrong
+   * side of a new foreign rule, the layout of an earlier release, and matches that an older iptables has lost. They
+   * must not count as damage, because repeated repairs raise an alert.
    */
   #interpret(): PacketRules | undefined {
-    const isServing = this.#holdsAnswers !== undefined;
-    const forgive = (tables: FamilyTables): FamilyTables =>
-      isServing ? byFamily((family) => forgiveInputJumps(tables[family]) ?? tables[family]) : tables;
+    const isServing = this.#queuesResets !== undefined;
+    const ignoreJumpPlaces = (tables: FamilyTables): FamilyTables =>
+      isServing ? byFamily((family) => ignoreMisplacedInputJumps(tables[family]) ?? tables[family]) : tables;
     let rules = this.#rendered;
     this.#isOutdated = false;
     if (rules !== undefined) {
       const { want, have } = this.#compare();
-      if (this.#isSpellingOf({ want, have })) return rules;
-      const lasting = (tables: FamilyTables): FamilyTables =>
+      if (this.#matchesWithSpelling({ want, have })) return rules;
+      const ignoreFragileMatches = (tables: FamilyTables): FamilyTables =>
         isServing ? byFamily((family) => withoutFragileMatches(tables[family])) : tables;
-      if (!isSameFamilyTables(lasting(want), lasting(forgive(have)))) rules = undefined;
+      if (!isSameFamilyTables(ignoreFragileMatches(want), ignoreFragileMatches(ignoreJumpPlaces(have))))
+        rules = undefined;
       // Parsing all chains would block, only to find that they need a repair.
       if (rules === undefined && this.#mirror.isLarge && isServing) return undefined;
     }
-    rules ??= this.#parse(forgive(this.#mirror.tables));
+    rules ??= this.#parse(ignoreJumpPlaces(this.#mirror.tables));
     if (rules === undefined || rules.hasLegacyMarks === true) return rules;
     this.#isOutdated = isServing;
     this.#rendered = rules;
     return rules;
   }
 
-  #isSpellingOf({ want, have }: Difference): boolean {
+  /**
+   * Whether the kernel has the wanted rules, in our spelling or that of the host's iptables. It also advances
+   * `#spelling`.
+   */
+  #matchesWithSpelling({ want, have }: Difference): boolean {
     const isSame = isSameFamilyTables(want, have);
     if (this.#spelling === 'doubted' && isSame) this.#spelling = 'ours';
     if (this.#spelling === 'awaited') this.#spelling = !isSame && hasSameShape(want, have) ? have : 'ours';
@@ -280,8 +304,8 @@ export class Netfilter {
 
   #parse(tables: FamilyTables): PacketRules | undefined {
     this.#rendered = undefined;
-    const rules = readRuleTables(tables, this.#holdsAnswers, (read, family, holdsAnswers = false) => {
-      this.#layouts[family].update(read, holdsAnswers);
+    const rules = readRuleTables(tables, this.#queuesResets, (read, family, queuesResets = false) => {
+      this.#layouts[family].update(read, queuesResets);
       return this.#layouts[family].tables;
     });
     if (rules !== undefined && hasTrait(rules, 'claims')) this.#spelling = 'ours';
@@ -292,56 +316,62 @@ export class Netfilter {
     const before = this.#rendered;
     this.#isWriting = true;
     try {
-      this.#seen = { reads: yield* this.#commit(rules, isReadBack), rules };
+      this.#observed = { reads: yield* this.#commit(rules, isReadBack), rules };
       this.#rendered = rules;
       this.#isOutdated = false;
     } catch (error) {
       // The kernel probably has the earlier rules, and comparing with them is cheaper than parsing all chains.
       if (before !== undefined) this.#adopt(before);
-      this.#seen = undefined;
+      this.#observed = undefined;
       throw error;
     } finally {
       this.#isWriting = false;
     }
   }
 
-  /** @returns the number of reads that it has accounted for. One that ends during the command may show more damage. */
+  /**
+   * @returns the mirror's count of reads that the commit has taken into account. A read that ends during the command
+   * may show more damage.
+   */
   *#commit(rules: PacketRules, isReadBack: boolean): Steps<number> {
     let retriesLeft = 3;
     /** The error of the host's own backend. It is the one to report, because that of the fallback would mislead. */
-    let first: { readonly backend: NetfilterBackend; readonly error: unknown } | undefined;
+    let firstFailure: { readonly backend: NetfilterBackend; readonly error: unknown } | undefined;
     for (;;) {
       const { want, have } = yield* this.#prepare(rules);
       const { reads } = this.#mirror;
       if (isSameFamilyTables(want, have)) return reads;
-      if (yield* this.#mayBeRejected()) continue;
+      if (yield* this.#switchIfNftFails()) continue;
       try {
         yield* this.#mirror.write(want, have, isReadBack);
-        this.#isQueueProven ||= this.#holdsAnswers === true && hasTrait(rules, 'claims');
+        this.#isQueueAccepted ||= this.#queuesResets === true && hasTrait(rules, 'claims');
         if (isReadBack) this.#spelling = this.#spelling === 'ours' ? 'doubted' : 'awaited';
         return isReadBack ? this.#mirror.reads : reads;
       } catch (error) {
-        if (first !== undefined && first.backend !== this.#backend) {
-          this.#use(first.backend);
-          throw first.error;
+        if (firstFailure !== undefined && firstFailure.backend !== this.#backend) {
+          this.#use(firstFailure.backend);
+          throw firstFailure.error;
         }
         if (retriesLeft-- === 0 || isContention(error)) throw error;
         // The whole commit fails if another program changes the tables between our read and our write, so read again
         // and retry.
         yield* this.#mirror.refresh(true);
         if (!isSameFamilyTables(have, this.#compare().have)) continue;
-        if (this.#holdsAnswers === true && !this.#isQueueProven) {
+        if (this.#queuesResets === true && !this.#isQueueAccepted) {
           // The kernel may lack only xt_NFQUEUE. Retry without the queue, because the other rules matter more.
-          this.#holdsAnswers = false;
+          this.#queuesResets = false;
         } else {
-          first = { backend: this.#chooseBackend(), error };
+          firstFailure = { backend: this.#chooseBackend(), error };
           if (!this.#switchBackend()) throw error;
         }
       }
     }
   }
 
-  /** A chain of ours is written as a whole, so a stale copy does no harm. The place of a jump needs a current one. */
+  /**
+   * Returns what to write. A chain of ours is written as a whole, so a stale copy of the kernel's rules does no harm.
+   * To place a jump, they are read again first.
+   */
   *#prepare(rules: PacketRules): Steps<Difference> {
     this.#render(rules);
     const difference = this.#compare();
@@ -358,9 +388,10 @@ export class Netfilter {
    * empty chain in one commit fails at once.
    * @returns true if the test failed and the other backend was chosen
    */
-  *#mayBeRejected(): Steps<boolean> {
-    if (this.#wanted !== 'auto' || this.#isProven || this.#chooseBackend() !== 'nft') return false;
-    this.#isProven = true;
+  *#switchIfNftFails(): Steps<boolean> {
+    if (this.#configuredBackend !== 'auto' || this.#isBackendTested || this.#chooseBackend() !== 'nft')
+      return false;
+    this.#isBackendTested = true;
     const input = `*filter\n:${probeChain} - [0:0]\n-X ${probeChain}\nCOMMIT\n`;
     const [result] = yield [this.#commands.restore('nft', 'IPv4', input)];
     return (result?.status ?? 0) > 0 && this.#switchBackend();
@@ -371,8 +402,8 @@ export class Netfilter {
     this.apply(emptyPacketRules);
   }
 
-  get #other(): OtherBackend {
-    return (this.#openOther ??= new OtherBackend(this.#otherBackend(), this.#commands, this.#probe));
+  get #otherRules(): OtherBackend {
+    return (this.#cachedOtherRules ??= new OtherBackend(this.#otherBackend(), this.#commands, this.#probe));
   }
 
   #otherBackend(): NetfilterBackend {
@@ -381,25 +412,25 @@ export class Netfilter {
 
   #chooseBackend(): NetfilterBackend {
     this.#backend ??=
-      this.#wanted === 'auto'
-        ? chooseBackend(this.#commands.hostBackend, (one) => readBackendUse(this.#commands, one))
-        : this.#wanted;
+      this.#configuredBackend === 'auto'
+        ? chooseBackend(this.#commands.hostBackend, (backend) => readBackendUse(this.#commands, backend))
+        : this.#configuredBackend;
     return (this.#commands.backendInUse = this.#backend);
   }
 
   /** Falls back to the other backend, because the kernel may lack what the chosen one needs. */
   #switchBackend(): boolean {
     const other = this.#otherBackend();
-    if (this.#wanted !== 'auto' || !this.#commands.has(other)) return false;
+    if (this.#configuredBackend !== 'auto' || !this.#commands.has(other)) return false;
     this.#use(other);
     return true;
   }
 
   #use(backend: NetfilterBackend): void {
     this.#backend = this.#commands.backendInUse = backend;
-    this.#openMirror = undefined;
+    this.#cachedMirror = undefined;
     this.#layouts = emptyLayouts();
-    this.#openOther = undefined;
+    this.#cachedOtherRules = undefined;
   }
 }
 

@@ -78,7 +78,7 @@ export interface BaseChain extends ChainName {
   readonly isDenying: boolean;
   /** Whether its type and hook allow DNAT. */
   readonly canTranslate: boolean;
-  /** The same for SNAT. */
+  /** Whether its type and hook allow SNAT. */
   readonly canMasquerade: boolean;
   readonly isForward: boolean;
 }
@@ -102,10 +102,14 @@ export class NftablesClient {
   readonly #log = new ChangeLog();
   /** Undefined until the first dump. Notifications then keep it current, because a dump has every chain of kube-proxy. */
   #baseChains: Map<string, BaseChain> | undefined;
+  /** The base chains that must be queried again, because a notification has named them. */
   readonly #staleChains = new Map<string, ChainName>();
-  /** Has only the counts that were asked for. */
+  /** The counts of `countSetEdits` and `countRuleEdits`. Only the tables that callers have named are counted. */
   readonly #edits = new Map<string, number>();
   #isOverrun = false;
+  /**
+   * How often the base chains were searched for after lost notifications. Each loss counts as an edit of every table.
+   */
   #searches = 0;
   #chains: readonly BaseChain[] = [];
   #firewalls: readonly string[] = [];
@@ -117,13 +121,13 @@ export class NftablesClient {
   /** Returns the generation, which every commit of any program increments, or undefined if the kernel has none. */
   readGeneration(): string | undefined {
     const request = nftablesRequest('NFT_MSG_GETGEN', NFT_MSG_GETGEN);
-    return this.#ask((connection) => connection.request(request, decodeGeneration))?.[0]?.toString();
+    return this.#query((connection) => connection.request(request, decodeGeneration))?.[0]?.toString();
   }
 
   /** Families in which kube-proxy has tables of its own. */
   listKubeProxyTables(): IpFamily[] {
     const request = nftablesRequest('NFT_MSG_GETTABLE', NFT_MSG_GETTABLE);
-    return this.#ask((connection) => connection.dump(request, decodeKubeProxyTable))?.toSorted() ?? [];
+    return this.#query((connection) => connection.dump(request, decodeKubeProxyTable))?.toSorted() ?? [];
   }
 
   /** Returns the same array while nothing changes, and if the kernel cannot be asked. */
@@ -150,7 +154,7 @@ export class NftablesClient {
     return this.#countEdits(`sets ${family} ${table}`);
   }
 
-  /** The same for chains and rules. */
+  /** Like `countSetEdits`, for chains and rules. */
   countRuleEdits(family: string, table: string): number {
     return this.#countEdits(`rules ${family} ${table}`);
   }
@@ -165,7 +169,7 @@ export class NftablesClient {
     request: NetlinkRequest,
     decode: (message: MessageReader) => Item | undefined,
   ): readonly Item[] | undefined {
-    return this.#ask((connection) => connection.dump(request, decode));
+    return this.#query((connection) => connection.dump(request, decode));
   }
 
   /** Also returns undefined if the client is closed meanwhile. */
@@ -222,7 +226,7 @@ export class NftablesClient {
 
   /** Executes all requests or none. @returns whether the kernel has accepted them */
   commit(requests: readonly NetlinkRequest[]): boolean {
-    // Without nf_tables, this spares the kernel a call of modprobe.
+    // Without nf_tables, this saves the kernel a call of modprobe.
     if (this.readGeneration() === undefined) return false;
     const mark = (type: number): NetlinkRequest => ({
       operation: 'NFNL_MSG_BATCH',
@@ -230,7 +234,7 @@ export class NftablesClient {
       encode: (writer) => writer.raw(Uint8Array.of(0, 0, 0, NFNL_SUBSYS_NFTABLES)),
     });
     const batch = [mark(NFNL_MSG_BATCH_BEGIN), ...requests, mark(NFNL_MSG_BATCH_END)];
-    const isAccepted = this.#ask((connection) => connection.transaction(batch)) === true;
+    const isAccepted = this.#query((connection) => connection.transaction(batch)) === true;
     this.#readEvents(Number.POSITIVE_INFINITY);
     return isAccepted;
   }
@@ -252,7 +256,7 @@ export class NftablesClient {
   /** @returns whether the kernel sends notifications */
   #readEvents(datagramsMax = datagramsPerTurn): boolean {
     if (this.#monitor === undefined && this.readGeneration() !== undefined)
-      this.#monitor = this.#ask(() =>
+      this.#monitor = this.#query(() =>
         NetlinkMonitor.open({
           ...this.socketOptions,
           groups: [NFNLGRP_NFTABLES],
@@ -272,13 +276,13 @@ export class NftablesClient {
       if (chain !== undefined && (chain.hasHook || this.#baseChains?.has(chain.key) === true))
         this.#staleChains.set(chain.key, chain);
     };
-    const isComplete = this.#ask(() => monitor.drainEvents(note, datagramsMax)) === true;
+    const isComplete = this.#query(() => monitor.drainEvents(note, datagramsMax)) === true;
     const hasMore = events >= datagramsMax - 1;
     clearImmediate(this.#nextTurn);
     if (hasMore) this.#nextTurn = setImmediate(() => this.#readEvents());
     // After an overrun, the kernel drops all events until the queue is empty.
     this.#isOverrun ||= !isComplete;
-    if (this.#isOverrun) this.#log.lose();
+    if (this.#isOverrun) this.#log.markLost();
     if (this.#isOverrun && !hasMore) {
       this.#isOverrun = false;
       void this.#searchBaseChains();
@@ -287,7 +291,7 @@ export class NftablesClient {
   }
 
   #dumpBaseChains(): Map<string, BaseChain> | undefined {
-    const chains = this.#ask((connection) => connection.dump(chainsRequest, decodeBaseChain));
+    const chains = this.#query((connection) => connection.dump(chainsRequest, decodeBaseChain));
     return chains && byName(chains);
   }
 
@@ -308,10 +312,10 @@ export class NftablesClient {
   /** Returns no entry for a chain without a hook, and undefined if there is no such chain. */
   #getChain(chain: ChainName): readonly BaseChain[] | undefined {
     const request = tableRequest('NFT_MSG_GETCHAIN', NFT_MSG_GETCHAIN, chain, [NFTA_CHAIN_NAME, chain.name]);
-    return this.#ask((connection) => connection.request(request, decodeBaseChain));
+    return this.#query((connection) => connection.request(request, decodeBaseChain));
   }
 
-  #ask<Result>(query: (connection: NetlinkConnection) => Result): Result | undefined {
+  #query<Result>(query: (connection: NetlinkConnection) => Result): Result | undefined {
     if (this.#queriesToSkip-- > 0) return undefined;
     try {
       this.#connection ??= NetlinkConnection.open(this.socketOptions);
@@ -345,7 +349,7 @@ export function tableRequest(
   { family, table }: ChainName,
   name?: readonly [attribute: number, text: string],
 ): NetlinkRequest {
-  const [protocol] = Object.entries(familyNames).find(([, each]) => each === family) ?? [];
+  const [protocol] = Object.entries(familyNames).find(([, familyName]) => familyName === family) ?? [];
   return {
     ...nftablesRequest(operation, message),
     encode: (writer) => {
@@ -362,7 +366,7 @@ export function listTables(chains: readonly ChainName[]): readonly string[] {
 }
 
 /** Whether a chain is none of the built-in ones of iptables-nft. */
-export function isNative({ family, table, name }: BaseChain): boolean {
+export function isNativeChain({ family, table, name }: BaseChain): boolean {
   return !/^ip6? (?:filter|mangle|nat|raw|security) (?:PREROUTING|INPUT|FORWARD|OUTPUT|POSTROUTING)$/.test(
     formatChainName({ family, table, name }),
   );
@@ -370,7 +374,7 @@ export function isNative({ family, table, name }: BaseChain): boolean {
 
 /** Whether a chain denies by default, and iptables does not show it. */
 export function isFirewall(chain: BaseChain): boolean {
-  return isNative(chain) && (chain.isDenying || chain.table === firewalldTable);
+  return isNativeChain(chain) && (chain.isDenying || chain.table === firewalldTable);
 }
 
 function decodeKubeProxyTable(message: MessageReader): IpFamily | undefined {

@@ -33,6 +33,7 @@ export const formatChainName = ({ family, table, name }: ChainName): string => `
 export interface ChainChange extends ChainName {
   /** The number of commits that have changed it. */
   commits: number;
+  // The number of the last commit that has changed it, by the log's own count.
   lastCommit: number;
   /** Negative if it has shrunk. */
   addedRules: number;
@@ -48,7 +49,10 @@ export function decodeSetEdit(message: MessageReader): string | undefined {
   return undefined;
 }
 
-/** More changed chains than this count as lost, which also limits the memory of a log that nobody takes. */
+/**
+ * With more changed chains than this, the log only reports that changes were lost. That also limits its memory if
+ * nobody calls `take`.
+ */
 const chainsMax = 10_000;
 
 /** Sums up the notifications of nf_tables by chain. */
@@ -72,7 +76,7 @@ export class ChangeLog {
       chain.hasHook ||= !isRule && attributes.type === NFTA_CHAIN_HOOK;
     }
     chain.key = formatChainName(chain);
-    if (this.#changes.size >= chainsMax) this.lose();
+    if (this.#changes.size >= chainsMax) this.markLost();
     if (this.#isLost) return chain;
     const change = this.#changes.get(chain.key) ?? {
       ...chain,
@@ -89,7 +93,7 @@ export class ChangeLog {
     return chain;
   }
 
-  lose(): void {
+  markLost(): void {
     this.#isLost = true;
     this.#changes.clear();
   }

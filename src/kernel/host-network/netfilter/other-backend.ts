@@ -5,12 +5,15 @@ import { ipFamilies, noTables, type FamilyTables, type IptablesCommands } from '
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import type { Steps } from './run-command.ts';
 
-/** The iptables backend that a director does not use. */
+/**
+ * The iptables backend (legacy or nft) that a director does not use. It is watched for a firewall that we cannot open,
+ * and cleared of the rules that an earlier director has left there.
+ */
 export class OtherBackend {
   readonly #backend: NetfilterBackend;
   readonly #commands: IptablesCommands;
   readonly #probe: RuleChangeProbe;
-  #hasOurs: boolean | undefined;
+  #hasOwnRules: boolean | undefined;
   #firewalls: OtherFirewalls | undefined;
   #fingerprint: string | undefined;
 
@@ -20,7 +23,7 @@ export class OtherBackend {
     this.#probe = probe;
   }
 
-  /** Undefined if none denies any client. It keeps its identity while unchanged. */
+  /** Its firewalls, or undefined if none denies any client. The object keeps its identity while unchanged. */
   get firewalls(): OtherFirewalls | undefined {
     return this.#firewalls;
   }
@@ -30,25 +33,25 @@ export class OtherBackend {
    * host's iptables or its other rules changed. Those rules would keep rejecting and marking packets, and no cleanup
    * would find them.
    */
-  hasOurs(): boolean {
-    if (this.#hasOurs === undefined) {
+  hasOwnRules(): boolean {
+    if (this.#hasOwnRules === undefined) {
       this.#fingerprint = this.#probe.fingerprint(this.#backend);
       const tables = this.#read();
       this.#noteFirewalls(tables);
-      this.#hasOurs = ipFamilies.some((family) => !isSameRuleTables(tables[family], noTables[family]));
+      this.#hasOwnRules = ipFamilies.some((family) => !isSameRuleTables(tables[family], noTables[family]));
     }
-    return this.#hasOurs;
+    return this.#hasOwnRules;
   }
 
-  *removeOurs(): Steps<void> {
+  *removeOwnRules(): Steps<void> {
     // Read again, because the whole removal fails if another program has changed the rules since.
     yield* this.#commands.write(this.#backend, noTables, this.#read());
-    this.#hasOurs = false;
+    this.#hasOwnRules = false;
     this.#noteFirewalls(this.#read());
   }
 
   /** Reads the firewall again if any rule may have changed. */
-  *follow(): Steps<void> {
+  *refresh(): Steps<void> {
     const fingerprint = this.#probe.fingerprint(this.#backend);
     if (fingerprint === this.#fingerprint) return;
     try {

@@ -33,7 +33,10 @@ const IPSET_ATTR = {
 } as const;
 const IPSET_DATA = { TIMEOUT: 6, HASHSIZE: 18, MAXELEM: 19, ELEMENTS: 24 } as const;
 
-/** A rule cannot grow a set, and a bucket holds 12 entries. That bounds the memory. */
+/**
+ * The hash size of each set; ring-transitions.ts explains the states. A rule cannot grow a set, and a bucket holds 12
+ * entries, so this bounds the memory.
+ */
 const buckets: Readonly<Record<RingSet, number>> = {
   open: 2 ** 18,
   new: 2 ** 16,
@@ -42,12 +45,17 @@ const buckets: Readonly<Record<RingSet, number>> = {
   stray: 2 ** 16,
   moved: 2 ** 12,
 };
-/** At its limit, a set would search for expired entries with every packet (mtype_add). */
+/**
+ * A maximum that no set reaches. At its limit, a set would search for expired entries with every packet (mtype_add).
+ */
 const unreachableLimit = 2 ** 30;
 /** The rules give each entry its own timeout. This one only paces the kernel's garbage collection. */
 const defaultSeconds = 900;
 
-/** The ipsets in which `ring-rules.ts` records connections. They are written by netlink, since hosts may lack `ipset`. */
+/**
+ * The ipsets in which a director records its TCP connections to routed VIPs, so that it can relay all others around the
+ * ring of directors (`ring-rules.ts`). They are created by netlink, since hosts may lack the command `ipset`.
+ */
 export class RingSets {
   readonly #options: NetlinkConnectionOptions;
 
@@ -59,8 +67,8 @@ export class RingSets {
   create(families: readonly IpFamily[]): boolean {
     const requests = families.flatMap((family) => ringSets.map((set) => createRequest(set, family)));
     const errors = this.#use((connection) => connection.batch(requests));
-    const refusal = errors.find((error) => error !== undefined && error.errno !== errno.EEXIST);
-    if (refusal !== undefined) throw refusal;
+    const failure = errors.find((error) => error !== undefined && error.errno !== errno.EEXIST);
+    if (failure !== undefined) throw failure;
     return errors.includes(undefined);
   }
 

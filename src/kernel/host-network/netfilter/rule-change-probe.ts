@@ -26,7 +26,7 @@ const LOCK_NB = 4;
 const xtablesLock = '/run/xtables.lock';
 
 export interface RuleChangeProbe {
-  /** For the chains that iptables cannot list. */
+  /** Reads by netlink the chains that iptables cannot list, because of rules that were written with nft. */
   readonly nftables?: NativeAccess;
   /**
    * Returns a value that changes when the rules change, or undefined if the host provides none.

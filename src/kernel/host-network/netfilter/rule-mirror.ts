@@ -1,23 +1,24 @@
 /**
- * Keeps a copy of the iptables rules of one backend. A small host is read at once, by IP family. A large one is read in
- * the background, and with nf_tables only in the chains that have changed and concern us.
+ * Keeps a copy of the iptables rules of one backend. A host with few rules is read at once, by IP family. A host with
+ * many is read in the background, and with nf_tables only in the chains that have changed and concern us.
  *
- * Notifications of nf_tables name those chains. Of kube-proxy's NAT rules, only one path to a DNAT is watched.
+ * Notifications of nf_tables name those chains. kube-proxy's NAT chains matter only for whether PREROUTING leads to any
+ * DNAT, so just one path to a DNAT rule is watched.
  */
 import { inParts, isLvsError, type IpFamily } from '#base';
 import type { InputFirewalls } from '../firewall/catch-alls.ts';
 import { tableNames, type TableName } from '../rules/chain-parts.ts';
 import { movesJumps } from '../rules/saved-rules.ts';
-import type { HostChain, NatChainName, StateRule } from '../types.ts';
+import type { HostChain, NatChainName, FirewallStateRule } from '../types.ts';
 import { FamilyMirror, type ReadChains } from './family-mirror.ts';
 import { ipFamilies, type FamilyTables, type IptablesCommands } from './iptables-commands.ts';
 import type { NftablesClient } from './nftables-client.ts';
 import { formatChainName, nftFamilies, type ChainName } from './nftables-events.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import type { Steps } from './run-command.ts';
-import { cutChains } from './saved-chains.ts';
+import { splitSavedText } from './saved-chains.ts';
 
-/** Reading this many rules takes about as long as starting the two commands. */
+/** Reading this many rules takes about as long as starting `iptables-save` and `ip6tables-save`. */
 const smallHostRulesMax = 1000;
 const chainsPerStep = 500;
 
@@ -30,7 +31,7 @@ export interface RuleMirrorOptions {
   readonly probe: RuleChangeProbe;
   /** Tells which chains have changed. Without it, any change makes all of them stale. */
   readonly nftables: Pick<NftablesClient, 'takeChanges' | 'hasChain' | 'listChains'> | undefined;
-  /** Told of each chain of ours that a read finds changed. */
+  /** Called for each chain of ours that a read finds changed. */
   readonly onEdit: (family: IpFamily, table: TableName, chain: string) => void;
 }
 
@@ -47,8 +48,8 @@ const merge = (a: Stale, b: Stale): Stale => (a === 'All' || b === 'All' ? 'All'
 
 /** Returns undefined unless iptables shows the chain. */
 function toChain(chain: ChainName): Chain | undefined {
-  const family = ipFamilies.find((each) => nftFamilies[each] === chain.family);
-  const table = tableNames.find((each) => each === chain.table);
+  const family = ipFamilies.find((candidate) => nftFamilies[candidate] === chain.family);
+  const table = tableNames.find((candidate) => candidate === chain.table);
   return family && table && { family, table, name: chain.name };
 }
 
@@ -67,13 +68,14 @@ export class RuleMirror {
   #stale: Stale = 'All';
   #reading: Steps<void> | undefined;
   #fingerprint: string | undefined;
-  /** The exact fingerprint before the last full check. */
-  #exact: string | undefined;
+  /** The exact fingerprint, which changes with every edit of any rule, as it was before the last full check. */
+  #exactFingerprint: string | undefined;
+  /** Whether the kernel sends notifications of changed chains. */
   #hasEvents = false;
   /** Whether another program has created a chain since the last full check. A renamed chain looks the same. */
   #hasNewChains = false;
   #ruleCount = 0;
-  /** At the last `iptables-save`. */
+  /** The number of lines at the last `iptables-save`. */
   readonly #savedLines = { IPv4: 0, IPv6: 0 };
   /** The error of a background read. The next `poll` throws it. */
   #error: unknown;
@@ -112,7 +114,7 @@ export class RuleMirror {
     return IPv4.leadingNatChains.filter((name) => IPv6.leadingNatChains.includes(name));
   }
 
-  get stateRules(): readonly StateRule[] {
+  get stateRules(): readonly FirewallStateRule[] {
     return ipFamilies.flatMap((family) => this.#families[family].stateRules);
   }
 
@@ -140,8 +142,13 @@ export class RuleMirror {
   *refresh(isExact: boolean): Steps<void> {
     this.#noteChanges();
     this.#cancelRead();
-    if (isExact && (this.#exact === undefined || this.#readExact() !== this.#exact)) this.#stale = 'All';
-    if (this.#isStale) yield* this.#beginRead(this.isLarge && this.reads > 0 ? undefined : this.#readExact());
+    if (
+      isExact &&
+      (this.#exactFingerprint === undefined || this.#readExactFingerprint() !== this.#exactFingerprint)
+    )
+      this.#stale = 'All';
+    if (this.#isStale)
+      yield* this.#beginRead(this.isLarge && this.reads > 0 ? undefined : this.#readExactFingerprint());
   }
 
   /** Looks in the background for the changes that `poll` cannot see. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
@@ -149,10 +156,11 @@ export class RuleMirror {
     if (this.#hasEvents && this.isLarge) return this.#options.commands.runInBackground(this.#findRenamed());
     if (this.#reading !== undefined) return;
     const { backend, probe } = this.#options;
-    const exact = backend === 'legacy' && this.isLarge ? await probe.hashLegacyTables() : this.#readExact();
-    if (exact !== undefined && exact === this.#exact) return;
+    const exactFingerprint =
+      backend === 'legacy' && this.isLarge ? await probe.hashLegacyTables() : this.#readExactFingerprint();
+    if (exactFingerprint !== undefined && exactFingerprint === this.#exactFingerprint) return;
     this.#stale = 'All';
-    if (this.#reading === undefined) await this.#readInBackground(exact);
+    if (this.#reading === undefined) await this.#readInBackground(exactFingerprint);
   }
 
   /**
@@ -163,7 +171,7 @@ export class RuleMirror {
    */
   *write(want: FamilyTables, have: FamilyTables, isReadBack: boolean): Steps<void> {
     const { backend, commands, probe } = this.#options;
-    this.#exact = undefined;
+    this.#exactFingerprint = undefined;
     const entries = probe.countLegacyRules();
     yield* commands.write(backend, want, have);
     for (const family of ipFamilies) this.#families[family].noteWrite(want[family], have[family]);
@@ -188,7 +196,7 @@ export class RuleMirror {
     return this.#stale === 'All' || this.#stale.length > 0;
   }
 
-  #readExact(): string | undefined {
+  #readExactFingerprint(): string | undefined {
     return this.#options.probe.fingerprint(this.#options.backend, true);
   }
 
@@ -211,7 +219,7 @@ export class RuleMirror {
       for (const change of changes) {
         const chain = toChain(change);
         if (chain === undefined) continue;
-        // Only a read lowers the count, because the rest of a reload may follow its flush.
+        // Only a read lowers the count. A firewall's reload begins with a flush, and its new rules may still follow.
         this.#ruleCount += Math.max(0, change.addedRules);
         if (change.commits === 1 && isWritten(chain)) continue;
         this.#hasNewChains ||= change.isNew;
@@ -223,7 +231,10 @@ export class RuleMirror {
     }
   }
 
-  /** The kernel reports only the new name of a chain, and nothing of the rules that jump to it. */
+  /**
+   * Marks renamed chains and their callers as stale. The kernel reports only the new name of a chain, and nothing of
+   * the rules that jump to it.
+   */
   *#findRenamed(): Steps<void> {
     const isPossible = this.#hasNewChains;
     this.#hasNewChains = false;
@@ -241,7 +252,7 @@ export class RuleMirror {
         }
       }
     }
-    this.#exact = this.#readExact();
+    this.#exactFingerprint = this.#readExactFingerprint();
   }
 
   #exists({ family, table, name }: Chain): boolean {
@@ -250,17 +261,17 @@ export class RuleMirror {
 
   #readNow(): void {
     this.#cancelRead();
-    this.#options.commands.runNow(this.#beginRead(this.#readExact()));
+    this.#options.commands.runNow(this.#beginRead(this.#readExactFingerprint()));
   }
 
-  #readInBackground(exact: string | undefined): Promise<void> {
-    return this.#options.commands.runInBackground(this.#beginRead(exact));
+  #readInBackground(exactFingerprint: string | undefined): Promise<void> {
+    return this.#options.commands.runInBackground(this.#beginRead(exactFingerprint));
   }
 
-  #beginRead(exact: string | undefined): Steps<void> {
+  #beginRead(exactFingerprint: string | undefined): Steps<void> {
     const stale = this.#stale;
     this.#stale = [];
-    this.#reading = this.#read(stale, exact);
+    this.#reading = this.#read(stale, exactFingerprint);
     return this.#reading;
   }
 
@@ -268,17 +279,17 @@ export class RuleMirror {
     this.#reading?.return();
   }
 
-  *#read(stale: Stale, exact: string | undefined): Steps<void> {
+  *#read(stale: Stale, exactFingerprint: string | undefined): Steps<void> {
     let unread = stale;
     try {
       for (const family of ipFamilies) this.#families[family].beginRead();
       const changed = ipFamilies.filter(
-        (each) => stale === 'All' || stale.some(({ family }) => family === each),
+        (candidate) => stale === 'All' || stale.some(({ family }) => family === candidate),
       );
       if (!this.isLarge && changed.length === 1) yield* this.#readWhole(changed);
       else if (stale === 'All' || !this.isLarge || !(yield* this.#tryChains(stale))) {
         if (!(yield* this.#tryWithoutServices())) yield* this.#readWhole(ipFamilies);
-        this.#exact = exact;
+        this.#exactFingerprint = exactFingerprint;
       }
       for (const family of ipFamilies) yield* this.#families[family].analyse(this.isLarge);
       unread = [];
@@ -292,7 +303,7 @@ export class RuleMirror {
   *#readWhole(families: readonly IpFamily[]): Steps<void> {
     const texts = yield* this.#options.commands.save(this.#options.backend, families);
     for (const family of families) {
-      const { tables, lines } = yield* cutChains(texts[family]);
+      const { tables, lines } = yield* splitSavedText(texts[family]);
       this.#savedLines[family] = lines;
       for (const table of tableNames)
         yield* this.#families[family].load(table, tables.get(table) ?? new Map());
@@ -317,7 +328,7 @@ export class RuleMirror {
         this.#families[family].listChains(table).map((name) => ({ family, table, name })),
       ),
     );
-    // Each of those chains has at least two rules.
+    // This is an estimate: each chain of a Service has at least two rules.
     if (this.#stale !== 'All') this.#ruleCount = 2 * all.length;
     return yield* this.#tryToList(
       [...known, ...others.flatMap((chain) => toChain(chain) ?? [])],
@@ -326,7 +337,10 @@ export class RuleMirror {
     );
   }
 
-  /** @returns false if that is too much work, or has failed */
+  /**
+   * Reads only the stale chains.
+   * @returns false if that is too much work, or has failed
+   */
   *#tryChains(stale: readonly Chain[]): Steps<boolean> {
     const watched = stale.filter(({ family, table, name }) => this.#families[family].watches(table, name));
     return (
@@ -337,14 +351,14 @@ export class RuleMirror {
   /** @returns false if it has failed, as it does when a chain is deleted meanwhile */
   *#tryToList(wanted: readonly Chain[], exists: (chain: Chain) => boolean): Steps<boolean> {
     try {
-      for (const [family, ofFamily] of Map.groupBy(wanted, (chain) => chain.family)) {
+      for (const [family, familyChains] of Map.groupBy(wanted, (chain) => chain.family)) {
         const read: ReadChains = (table, names) =>
           this.#options.commands.list(
             family,
             table,
             names.filter((name) => exists({ family, table, name })),
           );
-        for (const [table, chains] of Map.groupBy(ofFamily, (chain) => chain.table))
+        for (const [table, chains] of Map.groupBy(familyChains, (chain) => chain.table))
           yield* this.#families[family].update(table, [...new Set(chains.map(({ name }) => name))], read);
       }
       return true;

@@ -13,8 +13,10 @@ export type SavedChains = Map<string, SavedChain>;
 
 const linesPerStep = 10_000;
 
-/** Cuts the output of `iptables-save`, or of `iptables -S` behind a line `*TABLE`, into tables and chains. */
-export function* cutChains(text: string): Steps<{ tables: ReadonlyMap<string, SavedChains>; lines: number }> {
+/** Splits the output of `iptables-save`, or of `iptables -S` behind a line `*TABLE`, into tables and chains. */
+export function* splitSavedText(
+  text: string,
+): Steps<{ tables: ReadonlyMap<string, SavedChains>; lines: number }> {
   const tables = new Map<string, SavedChains>();
   let chains: SavedChains = new Map();
   let lines = 0;
@@ -28,7 +30,8 @@ export function* cutChains(text: string): Steps<{ tables: ReadonlyMap<string, Sa
       /^(\*|:|-[ANP] )(\S+)(?: (\S+))?/.exec(text.slice(start, end)) ?? [];
     if (verb === '*') tables.set(name, (chains = new Map()));
     else if (verb === '-A ') {
-      // The rules of a chain are adjacent. One that only counts packets ends behind the name.
+      // The rules of a chain are adjacent. A rule without matches and target, which only counts packets, ends after the
+      // chain's name.
       while (text.startsWith(`-A ${name} `, end) || text.startsWith(`-A ${name}\n`, end)) end = nextLine(end);
       chains.set(name, { policy: chains.get(name)?.policy ?? '-', text: text.slice(start, end) });
     } else if (verb !== undefined) chains.set(name, { policy, text: '' });
@@ -40,9 +43,9 @@ export function* cutChains(text: string): Steps<{ tables: ReadonlyMap<string, Sa
   return { tables, lines };
 }
 
-/** Cuts the output of `iptables -S`. */
-export function* cutTable(table: string, text: string): Steps<SavedChains> {
-  return (yield* cutChains(`*${table}\n${text}`)).tables.get(table) ?? new Map();
+/** Splits the output of `iptables -S` into chains. */
+export function* splitTableText(table: string, text: string): Steps<SavedChains> {
+  return (yield* splitSavedText(`*${table}\n${text}`)).tables.get(table) ?? new Map();
 }
 
 /** Formats one table as `iptables-save` does. */
@@ -57,15 +60,15 @@ export function listLines(chain: SavedChain | undefined): readonly string[] {
   return chain?.text.split('\n').slice(0, -1) ?? [];
 }
 
-/** Copies a part of a long text, which it would otherwise keep in memory. */
-export function detach(text: string): string {
+/** Copies a substring, because V8 would otherwise keep the whole long text in memory for it. */
+export function copySubstring(text: string): string {
   return Buffer.from(text).toString();
 }
 
 /**
- * Reduces the foreign chains of `nat` to those that decide whether a rule of PREROUTING leads to a translation. If it
+ * Reduces the `nat` chains of other programs to those that decide whether a rule of PREROUTING leads to DNAT. If it
  * does, one path to one DNAT rule is kept. So of all the chains of kube-proxy, only three are read and watched.
- * @param read returns undefined for a target that is no foreign chain
+ * @param read returns undefined for a target that is no chain of another program
  */
 export function* traceTranslations(
   prerouting: SavedChain | undefined,
@@ -98,6 +101,7 @@ export function* traceTranslations(
 }
 
 interface Trace {
+  /** Whether the rule or chain leads to DNAT. */
   readonly translates: boolean;
   /** The chains that prove it. */
   readonly chains: SavedChains;

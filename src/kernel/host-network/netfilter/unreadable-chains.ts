@@ -1,17 +1,19 @@
 /**
- * One native rule keeps iptables-nft from listing a chain, and from deleting a rule of it by its text. Other rules are
- * worse, because iptables lists them without a condition. Such a chain is therefore read by netlink. iptables still
- * inserts our jumps, which are then known by their handles. A jump that another process has written is replaced once.
+ * Reads and edits the chains that have native rules, which were written with nft. One such rule keeps iptables-nft from
+ * listing a chain, and from deleting a rule of it by its text. Other native rules are worse, because iptables lists
+ * them without one of their conditions. Such a chain is therefore read by netlink. iptables still inserts our jumps,
+ * which are then known by their handles, and deleted by netlink. The text of a jump that another process has written is
+ * unknown, so that jump is replaced once.
  */
 import { inParts, LvsError } from '#base';
-import { isOpeningJump, parseForeignRule, unreadableOld } from '../firewall/foreign-rule.ts';
-import { isOfCluster } from '../firewall/foreign-tables.ts';
+import { isOpeningJump, parseForeignRule, oldUnreadableModule } from '../firewall/foreign-rule.ts';
+import { isClusterRule } from '../firewall/foreign-tables.ts';
 import { ownChainPattern } from '../own-chains.ts';
 import { isLastJump } from '../rules/extra-jumps.ts';
-import { respell } from '../rules/saved-rules.ts';
+import { normalizeSpelling } from '../rules/saved-rules.ts';
 import { countConditions, isMisprinted } from './misprints.ts';
 import { resolveSets } from './native-sets.ts';
-import { NFTA_RULE_HANDLE, printNativeRule, unreadable, type PrintedRule } from './native-text.ts';
+import { NFTA_RULE_HANDLE, printNativeRule, unreadableMatch, type PrintedRule } from './native-text.ts';
 import { listTables, tableRequest, type NftablesClient } from './nftables-client.ts';
 import { formatChainName, type ChainName } from './nftables-events.ts';
 import type { Steps } from './run-command.ts';
@@ -27,14 +29,17 @@ export type NativeAccess = Pick<
   'commit' | 'dump' | 'hasChain' | 'listBaseChains' | 'listChains'
 >;
 
-interface Copy {
+interface ChainCopy {
   readonly chain: ChainName;
-  /** With the texts that `show` has returned. */
+  /** The rules, with the texts that `printChain` has returned for them. */
   readonly rules: readonly PrintedRule[];
   /** The jumps that this process has written, by their handles. */
   readonly written: Map<bigint, string>;
-  /** The rules whose unreadable matches are `unreadableOld`. Undefined while iptables still lists the chain. */
-  readonly old: ReadonlySet<bigint> | undefined;
+  /**
+   * The handles of the rules that may still have been readable when our jumps were placed. Undefined while iptables
+   * still lists the chain.
+   */
+  readonly oldHandles: ReadonlySet<bigint> | undefined;
 }
 
 /** What one input of `iptables-restore` does to a chain. */
@@ -42,7 +47,10 @@ interface Edit {
   /** A deleted rule stays in the kernel, and counts for positions, until the new ones are there. */
   readonly rules: { readonly text: string; readonly handle?: bigint; isDeleted?: true }[];
   readonly added: string[];
-  /** Where to go on searching for a text. 0.6.0 has left thousands of equal jumps on some hosts. */
+  /**
+   * For each rule text, the index at which the search for the next rule to delete goes on. That keeps it linear,
+   * because 0.6.0 has left thousands of equal jumps on some hosts.
+   */
   readonly searched: Map<string, number>;
 }
 
@@ -52,7 +60,7 @@ const targetOf = (text: string): string => text.slice(text.lastIndexOf(' ') + 1)
 
 export class UnreadableChains {
   readonly #nftables: NativeAccess;
-  readonly #copies = new Map<string, Copy>();
+  readonly #copies = new Map<string, ChainCopy>();
 
   constructor(nftables: NativeAccess) {
     this.#nftables = nftables;
@@ -89,31 +97,34 @@ export class UnreadableChains {
   }
 
   /**
-   * @param hidesNative whether to show a firewall that was written with nft as if it denied nothing. Its owner opens its
-   * ports, so we must pass neither its policy nor its last rule.
+   * Returns a chain as iptables would print it.
+   * @param hidesNative whether to show a firewall that was written with nft as if it denied nothing. Its owner opens
+   * its ports, so we must pass neither its policy nor its last rule.
    * @param listed what iptables has printed, which is right but for some rules
    * @returns undefined if the chain has gone
    */
-  show(chain: ChainName, hidesNative: boolean, listed?: SavedChain): SavedChain | undefined {
+  printChain(chain: ChainName, hidesNative: boolean, listed?: SavedChain): SavedChain | undefined {
     const found = this.#dump(chain);
     if (found === undefined || !this.#nftables.hasChain(chain)) return undefined;
     const key = formatChainName(chain);
-    const base = this.#nftables.listBaseChains().find((one) => formatChainName(one) === key);
+    const base = this.#nftables.listBaseChains().find((baseChain) => formatChainName(baseChain) === key);
     const isNative =
       hidesNative && base !== undefined && chain.table === 'filter' && !this.#isOpenedByUs(chain, found);
     const { written = new Map<bigint, string>() } = this.#copies.get(key) ?? {};
     const lines = listLines(listed);
-    const old = lines.length === found.length ? undefined : this.#findOld(chain, found);
+    const oldHandles = lines.length === found.length ? undefined : this.#findOld(chain, found);
     const print = (rule: PrintedRule, index: number): string => {
-      if (old === undefined && !isMisprinted(rule.conditions, lines[index]))
-        return respell(lines[index]?.slice(`-A ${chain.name} `.length) ?? '');
+      if (oldHandles === undefined && !isMisprinted(rule.conditions, lines[index]))
+        return normalizeSpelling(lines[index]?.slice(`-A ${chain.name} `.length) ?? '');
       const known = written.get(rule.handle) ?? '';
-      if (isOwn(rule)) return targetOf(known) === rule.target ? known : `${unreadable} ${rule.text}`;
-      const text = isNative ? unreadable : resolveSets(rule, chain, this.#nftables);
-      return old?.has(rule.handle) === true ? text.replace(unreadable, `-m ${unreadableOld}`) : text;
+      if (isOwn(rule)) return targetOf(known) === rule.target ? known : `${unreadableMatch} ${rule.text}`;
+      const text = isNative ? unreadableMatch : resolveSets(rule, chain, this.#nftables);
+      return oldHandles?.has(rule.handle) === true
+        ? text.replace(unreadableMatch, `-m ${oldUnreadableModule}`)
+        : text;
     };
     const rules = found.map((rule, index) => ({ ...rule, text: print(rule, index) }));
-    if (!ownChainPattern.test(chain.name)) this.#copies.set(key, { chain, rules, written, old });
+    if (!ownChainPattern.test(chain.name)) this.#copies.set(key, { chain, rules, written, oldHandles });
     return {
       policy: base === undefined ? '-' : base.isDenying && !isNative ? 'DROP' : 'ACCEPT',
       text: rules.map(({ text }) => `-A ${chain.name} ${text}\n`).join(''),
@@ -127,7 +138,7 @@ export class UnreadableChains {
   *write(family: string, input: string, restore: (input: string) => Steps<void>): Steps<void> {
     if (this.#copies.size === 0) return yield* restore(input);
     for (const [part, table = ''] of input.matchAll(/^\*(\w+)\n[^]*?^COMMIT\n/gm)) {
-      const edits = new Map<Copy, Edit>();
+      const edits = new Map<ChainCopy, Edit>();
       const lines = part.split('\n').flatMap((line) => this.#translate(line, { family, table }, edits));
       const removals = edits.size === 0 ? [] : lines.filter((line) => line.startsWith('-X '));
       yield* restore(
@@ -138,7 +149,11 @@ export class UnreadableChains {
     }
   }
 
-  #translate(line: string, table: Omit<ChainName, 'name'>, edits: Map<Copy, Edit>): readonly string[] {
+  /**
+   * Rewrites a line for `iptables-restore` that edits an unreadable chain. A deletion is noted for netlink, and an
+   * insertion gets the position that it has while the deleted rules are still there.
+   */
+  #translate(line: string, table: Omit<ChainName, 'name'>, edits: Map<ChainCopy, Edit>): readonly string[] {
     const [, verb, name = '', position, text = ''] = /^-([ADI]) (\S+) (?:(\d+) )?(.*)/.exec(line) ?? [];
     const copy = this.#copies.get(formatChainName({ ...table, name }));
     if (copy === undefined) return [line];
@@ -166,7 +181,7 @@ export class UnreadableChains {
     return [next === undefined ? `-A ${name} ${text}` : `-I ${name} ${index + 1} ${text}`];
   }
 
-  #finish(copy: Copy, { rules, added }: Edit): void {
+  #finish(copy: ChainCopy, { rules, added }: Edit): void {
     const { chain, written } = copy;
     const known = new Set(copy.rules.map(({ handle }) => handle));
     // Handles rise in the order of the commands.
@@ -175,8 +190,10 @@ export class UnreadableChains {
       .toSorted((a, b) => Number(a.handle - b.handle));
     if (fresh.length === added.length)
       fresh.forEach(({ handle }, index) => written.set(handle, added[index] ?? ''));
-    const doomed = rules.flatMap(({ handle, isDeleted }) => (isDeleted === true ? (handle ?? []) : []));
-    for (const handles of inParts(doomed, 200)) {
+    const deletedHandles = rules.flatMap(({ handle, isDeleted }) =>
+      isDeleted === true ? (handle ?? []) : [],
+    );
+    for (const handles of inParts(deletedHandles, 200)) {
       for (const handle of handles) written.delete(handle);
       if (this.#nftables.commit(handles.map((handle) => encodeDeletion(chain, handle)))) continue;
       throw new LvsError(
@@ -186,14 +203,18 @@ export class UnreadableChains {
     }
   }
 
-  /** Selects the rules that may have been readable when our jumps were placed. Any later one may be a restriction. */
+  /**
+   * Selects the rules that may have been readable when our jumps were placed, so that the jumps already allow for them.
+   * A later rule may restrict clients in a way that they do not.
+   */
   #findOld(chain: ChainName, found: readonly PrintedRule[]): ReadonlySet<bigint> {
     if (chain.table !== 'filter') return new Set();
-    const { rules = [], old } = this.#copies.get(formatChainName(chain)) ?? {};
-    if (old !== undefined) {
+    const { rules = [], oldHandles } = this.#copies.get(formatChainName(chain)) ?? {};
+    if (oldHandles !== undefined) {
       const present = new Set(found.map(({ handle }) => handle));
-      // A rule counts as new if the one between it and our jumps was deleted, or a ban would inherit a catch-all's jumps.
-      const isHeir = (index: number): boolean => {
+      // A rule counts as new if the rule between it and our jumps was deleted. Otherwise a ban could be mistaken for
+      // the deleted catch-all (a rule that denies all the rest) that those jumps were meant to pass.
+      const followsDeletedRule = (index: number): boolean => {
         const [jump, gone] = [rules[index - 2], rules[index - 1]];
         return (
           jump !== undefined && gone !== undefined && isOwn(jump) && !isOwn(gone) && !present.has(gone.handle)
@@ -201,11 +222,12 @@ export class UnreadableChains {
       };
       return new Set(
         rules.flatMap(({ handle }, index) =>
-          old.has(handle) && present.has(handle) && !isHeir(index) ? handle : [],
+          oldHandles.has(handle) && present.has(handle) && !followsDeletedRule(index) ? handle : [],
         ),
       );
     }
-    // Handles rise within a table. A catch-all is older than its jumps, but an ACCEPT that chose nobody can be newer.
+    // Handles rise within a table, so a rule with a lower handle than our jump is older. An ACCEPT counts even if it is
+    // newer, because one that chose no clients would not have made us write the jumps again.
     const all = this.#nftables.dump(tableRequest('NFT_MSG_GETRULE', NFT_MSG_GETRULE, chain), printNativeRule);
     const jumps = all?.filter(isOpening) ?? [];
     const isOld = ({ handle, target, conditions }: PrintedRule): boolean =>
@@ -222,7 +244,7 @@ export class UnreadableChains {
     for (const rule of reached) {
       const { target: name, isIptablesFirewall } = rule;
       if (isIptablesFirewall) return true;
-      if (name === undefined || seen.has(name) || isOwn(rule) || isOfCluster(parseForeignRule(rule.text)))
+      if (name === undefined || seen.has(name) || isOwn(rule) || isClusterRule(parseForeignRule(rule.text)))
         continue;
       seen.add(name);
       if (this.#nftables.hasChain({ ...chain, name }))

@@ -28,7 +28,9 @@ import { nftablesChains } from '../own-chains.ts';
 
 /** Single-hop and multihop control packets. */
 const bfdPorts = [3784, 4784];
-/** A kernel that lacks a part runs modprobe for each attempt, so this many calls are skipped after a failure. */
+/**
+ * A kernel that lacks a needed module runs modprobe for each attempt, so this many calls are skipped after a failure.
+ */
 const skippedCalls = 60;
 
 /** Before conntrack, so that it sees the final port. */
@@ -48,10 +50,10 @@ export class BfdPorts {
   keep(routers: readonly IpAddress[]): void {
     if (routers.length > 0 && this.#callsToSkip-- > 0) return;
     for (const family of ipFamilies) {
-      const own = routers.filter((ip) => ipFamily(ip) === family);
-      if (this.#isCurrent(family, own)) continue;
-      this.#nftables.commit(encodeRouters(family, own));
-      if (!this.#isCurrent(family, own)) this.#callsToSkip = skippedCalls;
+      const familyRouters = routers.filter((ip) => ipFamily(ip) === family);
+      if (this.#isCurrent(family, familyRouters)) continue;
+      this.#nftables.commit(encodeRouters(family, familyRouters));
+      if (!this.#isCurrent(family, familyRouters)) this.#callsToSkip = skippedCalls;
     }
   }
 
@@ -64,7 +66,7 @@ export class BfdPorts {
   }
 }
 
-/** The name tells a new process whether the rules are current. */
+/** The chain's name has a hash of the routers, which tells a new process whether the rules are current. */
 function nameChain(routers: readonly IpAddress[]): string {
   return `${nftablesChains.bfd.name}-${createHash('sha256').update(routers.join()).digest('hex').slice(0, 8)}`;
 }

@@ -36,16 +36,16 @@ export const tcpFlags = { FIN: 1, SYN: 2, RST: 4, ACK: 16 } as const;
 
 type Operator = keyof typeof operators;
 
-/** Attributes of the types 1, 2, 3 and so on, without those that are undefined. */
-export function numbered(...values: readonly (Value | undefined)[]): readonly Attribute[] {
+/** Turns values into attributes of the types 1, 2, 3 and so on, and leaves out those that are undefined. */
+export function numberedAttributes(...values: readonly (Value | undefined)[]): readonly Attribute[] {
   return values.flatMap((value, index): Attribute[] => (value === undefined ? [] : [[index + 1, value]]));
 }
 
 export function expression(name: string, ...values: readonly (Value | undefined)[]): Attribute {
-  return [1, numbered(name, numbered(...values))];
+  return [1, numberedAttributes(name, numberedAttributes(...values))];
 }
 
-export const data = (bytes: Uint8Array): Value => numbered(bytes);
+export const data = (bytes: Uint8Array): Value => numberedAttributes(bytes);
 export const hostOrder = (value: number): Uint8Array => new Uint8Array(Uint32Array.of(value).buffer);
 export const twoBytes = (value: number): Uint8Array => Uint8Array.of(value >> 8, value);
 export const registerAfterAddress = (family: IpFamily): number => firstRegister + families[family].length / 4;
@@ -144,7 +144,9 @@ export function matchLocalDestination(operator: '==' | '!='): Rule {
   ];
 }
 
-/** IPVS alone changes a destination without this status. */
+/**
+ * Matches connections that netfilter has translated by DNAT. IPVS changes a destination without setting this status.
+ */
 export const hasDnat = matchConntrack('status', IPS_DST_NAT);
 
 export const matchMark = (mark: number): Rule => [loadMeta('mark'), compare('==', hostOrder(mark))];
@@ -154,7 +156,8 @@ export const setMark = (mark: number): Rule => [
   storeMark,
 ];
 
-const verdictData = (code: number, chain?: string): Value => numbered(undefined, numbered(code, chain));
+const verdictData = (code: number, chain?: string): Value =>
+  numberedAttributes(undefined, numberedAttributes(code, chain));
 export const gotoData = (chain: string): Value => verdictData(NFT_GOTO, chain);
 export const goto = (chain: string): Attribute => expression('immediate', NFT_REG_VERDICT, gotoData(chain));
 export const jump = (chain: string): Attribute =>

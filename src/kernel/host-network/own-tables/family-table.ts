@@ -22,18 +22,19 @@ export type Nftables = Pick<NftablesClient, 'listBaseChains' | 'countSetEdits' |
 const keysOf = (parts: readonly TablePart[]): readonly string[] => parts.map(({ key }) => key);
 
 /**
- * Writes the table `lvs-operator` of one family. A changed service costs only its elements. A new process, other parts or
- * a foreign edit replace the table in one transaction.
+ * Writes our nftables table `lvs-operator` of one family. The table consists of *parts*, each of which has the sets and
+ * chains of one feature. A changed service costs only its set elements. The whole table is replaced in one transaction
+ * after a restart, when the list of parts changes, or when another program has edited it.
  */
 export class FamilyTable {
   readonly #nftables: Nftables;
   readonly #table: Table;
   #written:
     { readonly keys: readonly string[]; readonly rules: PacketRules; readonly edits: number } | undefined;
-  /** How many elements lead to each chain. */
+  /** How many elements of verdict maps lead to each chain. */
   readonly #uses = new Map<string, number>();
   /** The parts for which the kernel lacks a module. Each attempt would run modprobe. */
-  readonly #refused = new Set<string>();
+  readonly #rejectedKeys = new Set<string>();
 
   constructor(nftables: Nftables, family: IpFamily) {
     this.#nftables = nftables;
@@ -45,21 +46,23 @@ export class FamilyTable {
     return this.#written !== undefined && !(this.#exists() && this.#written.edits === this.#countEdits());
   }
 
-  forgetRefusals(): void {
-    this.#refused.clear();
+  forgetRejections(): void {
+    this.#rejectedKeys.clear();
   }
 
   /** @returns the parts that are in place */
   keep(wanted: readonly TablePart[], rules: PacketRules): readonly TablePart[] {
-    const parts = wanted.filter(({ key }) => !this.#refused.has(key));
+    const parts = wanted.filter(({ key }) => !this.#rejectedKeys.has(key));
     if (parts.length > 0 && (this.#edit(parts, rules) || this.#replace(parts, rules))) {
       this.#written = { keys: keysOf(parts), rules, edits: this.#countEdits() };
       return parts;
     }
     this.#written = undefined;
-    const refused = parts.filter((part) => !this.#nftables.commit(encodeTrial(this.#table.family, part)));
-    for (const { key } of refused) this.#refused.add(key);
-    if (refused.length > 0) return this.keep(parts, rules);
+    const rejectedParts = parts.filter(
+      (part) => !this.#nftables.commit(encodeTrial(this.#table.family, part)),
+    );
+    for (const { key } of rejectedParts) this.#rejectedKeys.add(key);
+    if (rejectedParts.length > 0) return this.keep(parts, rules);
     // An outdated table would reject clients that are now admitted.
     if (this.#exists()) this.#nftables.commit(encodeRemoval(this.#table));
     return [];
@@ -127,7 +130,7 @@ function listElements(
 ): readonly SetElement[] {
   return vips
     .map((vip) => rulesOfVip(rules, vip))
-    .flatMap((own) => parts.flatMap((part) => part.listElements(own)));
+    .flatMap((vipRules) => parts.flatMap((part) => part.listElements(vipRules)));
 }
 
 const listTargets = (elements: readonly SetElement[]): readonly Chain[] =>

@@ -1,4 +1,8 @@
-/** What LVS-GUARD rejects, once more in our own table, where no ACCEPT and no reload of iptables can turn it off. */
+/**
+ * Our iptables chain LVS-GUARD rejects clients outside the source ranges, and the ports of a VIP that no service
+ * claims. These parts do the same once more in our own nftables table, where no ACCEPT and no reload of iptables can
+ * turn it off.
+ */
 import { formatCidr, type Cidr, type IpFamily } from '#base';
 import { nameChain } from '../rules/chain-parts.ts';
 import { clientPorts } from '../rules/rule-tables.ts';
@@ -41,7 +45,7 @@ const portUnreachable = { IPv4: 3, IPv6: 4 } as const;
 
 /** After the usual firewalls, so that a client whom they drop gets no response, and before IPVS at 99. */
 const base = { type: 'filter', hook: 'input', priority: 90 } as const;
-const acceptOpenTcp = [...matchFlags(tcpFlags.SYN | tcpFlags.ACK, '!=', tcpFlags.SYN), accept];
+const acceptNonSyn = [...matchFlags(tcpFlags.SYN | tcpFlags.ACK, '!=', tcpFlags.SYN), accept];
 
 function rejectAll(family: IpFamily): readonly Rule[] {
   return [
@@ -50,34 +54,37 @@ function rejectAll(family: IpFamily): readonly Rule[] {
   ];
 }
 
-/** Ports with the same source ranges share a chain. */
+/** Rejects clients outside a port's source ranges. Ports with the same source ranges share a chain. */
 export function sourceRangesPart(family: IpFamily): TablePart {
-  const stem = 'restricted-';
+  const setPrefix = 'restricted-';
   const admit = (ranges: readonly Cidr[]): Chain => ({
     name: nameChain('admit', ranges.map(formatCidr).join()),
     rules: [...ranges.map((range) => [...matchSource(range), accept]), [goto('refuse')]],
   });
   return {
     key: 'source ranges',
-    sets: portSets(stem, true),
+    sets: portSets(setPrefix, true),
     chains: [
       {
         name: nftablesChains.sourceRanges.name,
         base,
-        rules: [acceptOpenTcp, ...lookUpPorts(stem, family, { lookUp: followMap })],
+        rules: [acceptNonSyn, ...lookUpPorts(setPrefix, family, { lookUp: followMap })],
       },
       { name: 'refuse', rules: rejectAll(family) },
     ],
     listElements: ({ claims, sharedVips }) =>
       claims
         .filter(({ sourceRanges }) => sourceRanges.length > 0 && sharedVips.length === 0)
-        .flatMap((claim) => portElements(stem, claim, admit(claim.sourceRanges))),
+        .flatMap((claim) => portElements(setPrefix, claim, admit(claim.sourceRanges))),
   };
 }
 
-/** Rejects the ports that no service claims, with the exceptions of `guardTree`. */
+/**
+ * Rejects the ports that no service claims. As in iptables (`guardTree`), the exceptions are ICMP, FTP data
+ * connections, the ephemeral ports of UDP clients on this host, and VIPs that the host uses too.
+ */
 export function otherPortsPart(family: IpFamily, hasFtp: boolean): TablePart {
-  const [stem, closed, withUdp] = ['claimed-', 'closed-vips', 'udp-vips'];
+  const [setPrefix, closedSet, udpSet] = ['claimed-', 'closed-vips', 'udp-vips'];
   const destination = loadAddress(family, 'destination');
   const isClientPort = [
     ...matchProtocol(protocolNumbers.UDP),
@@ -86,24 +93,24 @@ export function otherPortsPart(family: IpFamily, hasFtp: boolean): TablePart {
     compare('<=', twoBytes(clientPorts.endPort)),
   ];
   const admitted = [
-    [destination, isNotIn(closed)],
-    ...lookUpPorts(stem, family),
+    [destination, isNotIn(closedSet)],
+    ...lookUpPorts(setPrefix, family),
     matchProtocol(families[family].icmp),
-    [destination, isIn(withUdp), ...isClientPort],
+    [destination, isIn(udpSet), ...isClientPort],
     ...(hasFtp ? [matchConntrack('state', RELATED)] : []),
   ];
-  const rules = [acceptOpenTcp, ...admitted.map((match) => [...match, accept]), ...rejectAll(family)];
+  const rules = [acceptNonSyn, ...admitted.map((match) => [...match, accept]), ...rejectAll(family)];
   return {
     key: `other ports ${hasFtp}`,
-    sets: [addressSet(closed), addressSet(withUdp), ...portSets(stem)],
+    sets: [addressSet(closedSet), addressSet(udpSet), ...portSets(setPrefix)],
     chains: [{ name: nftablesChains.otherPorts.name, base, rules }],
     listElements: ({ vips, claims, sharedVips, openVips }) =>
       sharedVips.length + openVips.length > 0
         ? []
         : [
-            ...addressElements(closed, vips),
-            ...addressElements(withUdp, claims.some(({ protocol }) => protocol === 'UDP') ? vips : []),
-            ...claims.flatMap((claim) => portElements(stem, claim)),
+            ...addressElements(closedSet, vips),
+            ...addressElements(udpSet, claims.some(({ protocol }) => protocol === 'UDP') ? vips : []),
+            ...claims.flatMap((claim) => portElements(setPrefix, claim)),
           ],
   };
 }

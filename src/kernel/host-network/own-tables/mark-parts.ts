@@ -1,6 +1,7 @@
 /**
- * Keeps our packet marks right beside pod networks, which take the first place in iptables back. These chains follow
- * theirs in a table of their own, so every network policy still applies.
+ * Keeps our packet marks right on a host with a pod network such as Calico, which always moves its iptables rules ahead
+ * of ours. These chains are in our own nftables table and run after the pod network's, so every network policy still
+ * applies.
  */
 import type { IpFamily } from '#base';
 import {
@@ -48,15 +49,16 @@ function matchMarks(value: number, bits: number): Rule {
 }
 
 /**
- * An overlay such as VXLAN gives the outer packet the mark of the inner one. IPVS would balance that packet too, and
- * possibly into the overlay again until the kernel hangs. Our policy routing would divert it.
+ * Clears our marks from packets that leave the host. An overlay such as VXLAN gives the outer packet the mark of the
+ * inner one. IPVS would balance that packet too, and possibly into the overlay again until the kernel hangs. Our policy
+ * routing would divert it.
  */
-export const spentMarksPart: TablePart = {
+export const clearMarksPart: TablePart = {
   key: 'spent marks',
   sets: [],
   chains: [
     {
-      name: nftablesChains.spentMarks.name,
+      name: nftablesChains.clearMarks.name,
       base: afterNat,
       rules: [
         [...matchMark(0), accept],
@@ -73,11 +75,14 @@ export const spentMarksPart: TablePart = {
   listElements: () => [],
 };
 
-/** What LVS-JUDGE does for the connections of a former master, whose packets Calico accepts before it. */
-export function keptConnectionsPart(family: IpFamily, devices: readonly string[]): TablePart {
-  const stem = 'relayed-';
+/**
+ * Lets a former VRRP master keep serving its SNAT connections, by marking their packets for the local IPVS although the
+ * VIP has moved. Our relay rules in `mangle` do that too, but Calico accepts these packets before them.
+ */
+export function formerMasterPart(family: IpFamily, devices: readonly string[]): TablePart {
+  const setPrefix = 'relayed-';
   const rules = devices.flatMap((device) =>
-    lookUpPorts(stem, family).map((isRelayed) => [
+    lookUpPorts(setPrefix, family).map((isRelayed) => [
       ...matchInterface('iifname', '==', device),
       ...isRelayed,
       ...isKnown,
@@ -87,7 +92,7 @@ export function keptConnectionsPart(family: IpFamily, devices: readonly string[]
   );
   return {
     key: `kept connections ${devices.join()}`,
-    sets: portSets(stem),
+    sets: portSets(setPrefix),
     chains: [
       {
         name: nftablesChains.keptConnections.name,
@@ -95,45 +100,51 @@ export function keptConnectionsPart(family: IpFamily, devices: readonly string[]
         rules: [[...hasDnat, accept], ...rules],
       },
     ],
-    listElements: (own) => relayedPorts(own).flatMap((span) => portElements(stem, span)),
+    listElements: (vipRules) => relayedPorts(vipRules).flatMap((span) => portElements(setPrefix, span)),
   };
 }
 
-/** The same for the open connections of transparent caches. See `renderVerdict`. */
+/**
+ * Sets the service's mark on the open connections of transparent caches, because Calico accepts their packets before
+ * the rules of intercept-rules.ts can.
+ */
 export function interceptedPart(interceptions: readonly Interception[]): TablePart {
-  const taking = interceptions.filter(({ action }) => action !== 'Route');
-  const rules = taking.map(({ mark, action }) => [
+  const active = interceptions.filter(({ action }) => action !== 'Route');
+  const rules = active.map(({ mark, action }) => [
     ...(action === 'Serve' ? [] : isTcp),
     ...matchConntrack('state', ESTABLISHED),
     ...matchRequestsMarked(mark),
     ...setMark(mark),
   ]);
   return {
-    key: `intercepted ${taking.map(({ mark, action }) => mark + action).join()}`,
+    key: `intercepted ${active.map(({ mark, action }) => mark + action).join()}`,
     sets: [],
     chains: [{ name: nftablesChains.intercepted.name, base: afterMangle, rules }],
     listElements: () => [],
   };
 }
 
-/** A policy that admits a packet of a local pod adds a bit to its mark, and IPVS would then find no service. */
+/**
+ * Clears the bits that a network policy adds to a service mark when it admits a packet of a local pod. IPVS would
+ * otherwise find no service.
+ */
 export function exactMarksPart(family: IpFamily): TablePart {
-  const stem = 'marked-';
+  const setPrefix = 'marked-';
   const isIntercepted = matchMarks(interceptMarks.first, interceptMarks.mask & ~policyBits);
   const hasBits = [loadMeta('mark'), mask(hostOrder(policyBits)), compare('!=', hostOrder(0))];
   const clear = [loadMeta('mark'), mask(hostOrder(~policyBits)), storeMark];
-  const rules = [...lookUpPorts(stem, family), isIntercepted].map((match) => [
+  const rules = [...lookUpPorts(setPrefix, family), isIntercepted].map((match) => [
     ...hasBits,
     ...match,
     ...clear,
   ]);
   return {
     key: 'exact marks',
-    sets: portSets(stem),
+    sets: portSets(setPrefix),
     chains: [{ name: nftablesChains.exactMarks.name, base: afterFilter, rules }],
     listElements: ({ claims }) =>
       claims
         .filter(({ mark }) => mark !== undefined && !isLegacyMark(mark))
-        .flatMap((claim) => portElements(stem, claim)),
+        .flatMap((claim) => portElements(setPrefix, claim)),
   };
 }

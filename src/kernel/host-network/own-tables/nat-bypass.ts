@@ -41,15 +41,17 @@ import { nftablesChains } from '../own-chains.ts';
 /** The lowest priority that the kernel accepts for a chain of type nat. */
 export const bypassPriority = -199;
 
-export interface Bypass {
+export interface NatBypassOptions {
   readonly family: IpFamily;
-  /** Whether another table has DNAT rules. */
+  /** Whether to keep the destination address unchanged, because another table has DNAT rules. */
   readonly keepsDestination: boolean;
-  /** Whether another table has SNAT rules, and DR packets may be tracked. */
+  /**
+   * Whether to keep the source address unchanged, because another table has SNAT rules, and DR packets may be tracked.
+   */
   readonly keepsSource: boolean;
-  /** Whether another table drops INVALID packets. */
+  /** Whether to untrack INVALID packets, because another table drops them. */
   readonly hidesInvalid: boolean;
-  /** Whether some VIPs leave their other ports to the host. */
+  /** Whether some VIPs leave their unclaimed ports to the host, and so are matched by port. */
   readonly hasPorts: boolean;
   /** The interfaces on which clients arrive; undefined for all. */
   readonly uplinks: readonly string[] | undefined;
@@ -58,14 +60,15 @@ export interface Bypass {
 // include/uapi/linux/netfilter/nf_tables.h
 const natTypes = { source: 0, destination: 1 } as const;
 
-const isHeld = matchLocalDestination('==');
+const isLocalDestination = matchLocalDestination('==');
 const isProbe = [
   loadMeta('mark'),
   mask(hostOrder(serviceMarkMask)),
   compare('==', hostOrder(serviceMarkBase)),
 ];
 
-export function keep(family: IpFamily, which: keyof typeof natTypes): Rule {
+/** Translates an address to itself, so that no later nat chain changes it. */
+export function translateToItself(family: IpFamily, which: keyof typeof natTypes): Rule {
   return [
     loadAddress(family, which),
     expression('nat', natTypes[which], families[family].protocol, firstRegister),
@@ -78,13 +81,13 @@ function firstChain(name: string, type: Base['type'], hook: Base['hook'], rules:
   return { name, base: { type, hook, priority: bypassPriority }, rules };
 }
 
-export function bypassPart(bypass: Bypass): TablePart {
+export function natBypassPart(bypass: NatBypassOptions): TablePart {
   return {
     key: JSON.stringify(bypass),
     sets: [addressSet('vips'), ...(bypass.hasPorts ? portSets('') : [])],
     chains: listChains(bypass),
     listElements: ({ vips, claims, sharedVips, openVips }) => {
-      // Addresses that other programs use too keep their DNAT, as in `renderUntracked`.
+      // Addresses that other programs use too keep their DNAT, as they do in our iptables rules.
       if (sharedVips.length > 0) return [];
       return openVips.length > 0
         ? claims.flatMap((claim) => portElements('', claim))
@@ -95,9 +98,10 @@ export function bypassPart(bypass: Bypass): TablePart {
 
 /**
  * The filter chains come after conntrack, where `notrack` changes only INVALID packets (nft_notrack_eval). The firewall
- * then judges them by address and port. They occur on a port with several methods, and after a failover.
+ * then decides on those by address and port. They occur on a port with several forwarding methods, and after a
+ * failover.
  */
-function listChains({ family, hasPorts, uplinks, ...wanted }: Bypass): readonly Chain[] {
+function listChains({ family, hasPorts, uplinks, ...wanted }: NatBypassOptions): readonly Chain[] {
   const targets = [
     [loadAddress(family, 'destination'), isIn('vips')],
     ...(hasPorts ? lookUpPorts('', family) : []),
@@ -105,20 +109,26 @@ function listChains({ family, hasPorts, uplinks, ...wanted }: Bypass): readonly 
   const toVips = (...rest: Rule): readonly Rule[] => targets.map((target) => [...target, ...rest]);
   const chains: Chain[] = [];
   if (wanted.keepsDestination) {
-    // What arrives on lvs-in is meant for a service proxy.
+    // Packets that arrive on `lvs-in` are for this node's own pods, and kube-proxy must translate them.
     const arrivals = uplinks?.map((name) => matchInterface('iifname', '==', name)) ?? [
       matchInterface('iifname', '!=', nodePathDevices.in),
     ];
     const rules = arrivals.flatMap((arrival) =>
-      toVips(...arrival, ...isHeld, ...keep(family, 'destination')),
+      toVips(...arrival, ...isLocalDestination, ...translateToItself(family, 'destination')),
     );
     chains.push(
       firstChain(nftablesChains.clients.name, 'nat', 'prerouting', rules),
-      firstChain(nftablesChains.probes.name, 'nat', 'output', [[...isProbe, ...keep(family, 'destination')]]),
+      firstChain(nftablesChains.probes.name, 'nat', 'output', [
+        [...isProbe, ...translateToItself(family, 'destination')],
+      ]),
     );
   }
   if (wanted.keepsSource) {
-    const rules = toVips(...matchInterface('oifname', '!=', 'lo'), ...isHeld, ...keep(family, 'source'));
+    const rules = toVips(
+      ...matchInterface('oifname', '!=', 'lo'),
+      ...isLocalDestination,
+      ...translateToItself(family, 'source'),
+    );
     chains.push(firstChain(nftablesChains.direct.name, 'nat', 'postrouting', rules));
   }
   if (wanted.hidesInvalid) {
@@ -132,13 +142,16 @@ function listChains({ family, hasPorts, uplinks, ...wanted }: Bypass): readonly 
   return chains;
 }
 
-/** Keeps the clients' addresses on the way to NAT servers. A host's `masquerade` sees them only because we track them. */
+/**
+ * Keeps the clients' addresses on the way to NAT servers. The host's `masquerade` rules see these packets only because
+ * we have turned conntrack on for IPVS.
+ */
 export function clientAddressesPart(family: IpFamily): TablePart {
   const set = 'nat-vips';
   const isTranslated = [loadOriginal(family), isIn(set), loadAddress(family, 'destination'), isNotIn(set)];
   const rules = [
     [...hasDnat, accept],
-    [...isTranslated, ...keep(family, 'source')],
+    [...isTranslated, ...translateToItself(family, 'source')],
   ];
   return {
     key: 'client addresses',

@@ -1,11 +1,14 @@
-/** The transitions of ring-transitions.ts as chains and sets of nftables. */
+/**
+ * The state machine by which a director records its TCP connections to routed VIPs and relays all others
+ * (ring-transitions.ts), as chains and sets of nftables.
+ */
 import { ipToBytes, type IpAddress, type IpFamily } from '#base';
 import { ringMarks } from '../marks.ts';
 import {
   listTransitions,
   ringSets,
   ringStages,
-  type RingLanguage,
+  type RingRuleTerms,
   type RingSet,
   type RingState,
 } from '../rules/ring-transitions.ts';
@@ -24,7 +27,10 @@ const seed = 0x4c56524c;
 const modulus = 0xffffffff;
 const icmpHeaderBytes = 8;
 
-/** They bound the memory, at about 100 bytes for each entry. */
+/**
+ * The most entries of each set, which bounds the memory at about 100 bytes for each entry. ring-transitions.ts explains
+ * the states.
+ */
 const capacities: Readonly<Record<RingSet, number>> = {
   open: 2 ** 21,
   new: 2 ** 19,
@@ -34,11 +40,11 @@ const capacities: Readonly<Record<RingSet, number>> = {
   moved: 2 ** 16,
 };
 
-/** `new` is a keyword of nft. */
+/** Set names have a prefix, because `new` is a keyword of nft. */
 export const nameSet = (set: RingSet): string => `tcp-${set}`;
 
 export function describeRingTable(ring: Ring, family: IpFamily): TableContents {
-  const transitions = listTransitions(ring, speakNftables(family), ring.record === 'Both');
+  const transitions = listTransitions(ring, makeNftablesTerms(family), ring.record === 'Both');
   return {
     sets: ringSets.map((set) => ({ name: nameSet(set), keyParts: ['mark'], capacity: capacities[set] })),
     chains: [
@@ -53,7 +59,7 @@ export function describeRingTable(ring: Ring, family: IpFamily): TableContents {
   };
 }
 
-function speakNftables(family: IpFamily): RingLanguage<nft.Rule> {
+function makeNftablesTerms(family: IpFamily): RingRuleTerms<nft.Rule> {
   const { FIN, SYN, RST, ACK } = nft.tcpFlags;
   const key = [
     nft.loadAddress(family, 'destination'),
@@ -89,8 +95,9 @@ function speakNftables(family: IpFamily): RingLanguage<nft.Rule> {
 }
 
 /**
- * Hashes the client's address, its port and the virtual port. An ICMP error quotes a response, which has them the other
- * way round. They cannot be the key themselves, because nft refuses to load a lookup of quoted bytes in such a set.
+ * Hashes the client's address, its port and the virtual port into the packet's mark. An ICMP error quotes a reply,
+ * which has them the other way round. These fields cannot be the set's key themselves, because nft fails to load a rule
+ * that looks up quoted bytes in such a set.
  */
 function hashConnection(family: IpFamily): readonly nft.Rule[] {
   const { length, destination } = nft.families[family];

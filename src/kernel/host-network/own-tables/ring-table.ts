@@ -1,6 +1,7 @@
 /**
- * The table in which a director records the connections of routed VIPs. It is not `lvs-operator`, which each new process
- * replaces. It acts only on packets that our iptables rules have marked, so it does nothing after a rollback.
+ * The nftables table in which a director records its connections to routed VIPs, so that it can relay all others around
+ * the ring of directors. It is separate from our table `lvs-operator`, which each new process replaces. It acts only on
+ * packets that our iptables rules have marked, so it does nothing after a rollback.
  */
 import { ipFamily, isEqualJson, LvsError, type IpFamily } from '#base';
 import { NetlinkConnection, type MessageReader } from '#netlink';
@@ -17,7 +18,7 @@ import {
   encodeRemoval,
   encodeTable,
   encodeTrial,
-  request,
+  nftTableRequest,
   NFTA_SET_ELEM_LIST,
   type Table,
 } from './table-codec.ts';
@@ -25,7 +26,7 @@ import {
 const NFTA_TABLE_NAME = 1;
 const NFTA_TABLE_HANDLE = 4;
 const NFTA_SET_ELEM_LIST_ELEMENTS = 3;
-/** The kernel tells no size, and lists a set in quadratic time. */
+/** Counting stops here, because the kernel does not report the size of a set, and lists it in quadratic time. */
 const countMax = 5000;
 
 const tableOf = (family: IpFamily): Table => ({ family, name: ownTables.ring });
@@ -42,7 +43,7 @@ export class RingTable {
     this.#nftables = nftables;
   }
 
-  /** Rules can delete elements from Linux 5.4 on. */
+  /** Whether the kernel can run the table. It needs rules that delete set elements, which came with Linux 5.4. */
   get isAvailable(): boolean {
     if (this.#isAvailable !== undefined) return this.#isAvailable;
     const contents = describeRingTable(makeJoiningRing([], { tcp: 1, tcpFin: 1 }, 'Nftables'), 'IPv4');
@@ -76,8 +77,8 @@ export class RingTable {
 
   /** @returns whether the kernel has accepted all */
   add(entries: readonly RingEntry[]): boolean {
-    return [...Map.groupBy(entries, ({ vip }) => ipFamily(vip))].every(([family, own]) =>
-      this.#nftables.commit(encodeElements(tableOf(family), 'NEWSETELEM', own.map(ringElement))),
+    return [...Map.groupBy(entries, ({ vip }) => ipFamily(vip))].every(([family, familyEntries]) =>
+      this.#nftables.commit(encodeElements(tableOf(family), 'NEWSETELEM', familyEntries.map(ringElement))),
     );
   }
 
@@ -88,12 +89,12 @@ export class RingTable {
     let count = 0;
     try {
       const counts = connection.dump(
-        request(tableOf(family), 'GETSETELEM', { [NFTA_SET_ELEM_LIST.SET]: nameSet(state) }),
+        nftTableRequest(tableOf(family), 'GETSETELEM', { [NFTA_SET_ELEM_LIST.SET]: nameSet(state) }),
         (message) => {
-          const own = countElements(message);
-          // Only closing its socket ends a dump.
-          if ((count += own) > countMax) throw new RangeError('too many elements');
-          return own;
+          const messageCount = countElements(message);
+          // The error ends the dump, because it leads to closing the socket, and nothing else would.
+          if ((count += messageCount) > countMax) throw new RangeError('too many elements');
+          return messageCount;
         },
       );
       return counts.reduce((a, b) => a + b, 0);
@@ -113,7 +114,7 @@ export class RingTable {
 
   /** A table that was deleted and loaded again from a file has another handle. */
   #readHandle(family: IpFamily): bigint | undefined {
-    return this.#nftables.dump(request(tableOf(family), 'GETTABLE'), decodeHandle)?.[0];
+    return this.#nftables.dump(nftTableRequest(tableOf(family), 'GETTABLE'), decodeHandle)?.[0];
   }
 }
 

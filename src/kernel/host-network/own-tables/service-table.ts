@@ -1,51 +1,55 @@
 /**
- * Chooses what the tables `ip lvs-operator` and `ip6 lvs-operator` contain. Releases since 0.3.0 replace or delete tables
- * of these names, so a rollback leaves no outdated source ranges behind.
+ * Chooses what our nftables tables `ip lvs-operator` and `ip6 lvs-operator` contain. Each *part* has the sets and
+ * chains of one feature. Releases since 0.3.0 replace or delete tables of these names, so a rollback leaves no outdated
+ * source ranges behind.
  */
 import { isEqualJson, type IpFamily } from '#base';
 import { ipFamilies } from '../netfilter/iptables-commands.ts';
-import { isNative, isOwnTable, listTables, type BaseChain } from '../netfilter/nftables-client.ts';
+import { isNativeChain, isOwnTable, listTables, type BaseChain } from '../netfilter/nftables-client.ts';
 import type { NetfilterBackend } from '../netfilter/rule-change-probe.ts';
-import type { Trait } from '../rules/address-rules.ts';
+import type { AddressTrait } from '../rules/address-rules.ts';
 import { emptyPacketRules, hasTrait, indexRules } from '../rules/packet-rules.ts';
 import { inputDevices } from '../rules/vrrp-relay-rules.ts';
 import type { NatChainName, PacketRules, VrrpRelayPath } from '../types.ts';
 import { families } from './expressions.ts';
 import { FamilyTable, type Nftables } from './family-table.ts';
 import { otherPortsPart, sourceRangesPart } from './guard-parts.ts';
-import { exactMarksPart, interceptedPart, keptConnectionsPart, spentMarksPart } from './mark-parts.ts';
-import { bypassPart, bypassPriority, clientAddressesPart } from './nat-bypass.ts';
-import { sourceNatPart, type Shortcuts } from './source-nat-part.ts';
+import { exactMarksPart, interceptedPart, formerMasterPart, clearMarksPart } from './mark-parts.ts';
+import { natBypassPart, bypassPriority, clientAddressesPart } from './nat-bypass.ts';
+import { sourceNatPart, type NatShortcuts } from './source-nat-part.ts';
 import type { TablePart } from './table-part.ts';
 
-export interface Surroundings {
-  /** That of our iptables rules, which take care of its own nat table. */
+export interface ServiceTableContext {
+  /** The backend of our iptables rules. Those rules already bypass the NAT rules of their own backend. */
   readonly backend: NetfilterBackend;
   /** Whether another table drops INVALID packets. */
   readonly hidesInvalid?: boolean;
   /** Whether NAT would work untracked, and so unseen by any `masquerade`, had the director not turned tracking on. */
   readonly keepsClientAddresses?: boolean;
-  /** Whether a pod network accepts packets before LVS-GUARD, which cannot move ahead of it. */
+  /**
+   * Whether a pod network accepts packets before our iptables chain LVS-GUARD can reject them, which cannot move ahead
+   * of it.
+   */
   readonly isBehindPodNetwork?: boolean;
   /** The chains of iptables' table `nat` in which no foreign rule precedes ours. */
   readonly leadingNatChains?: readonly NatChainName[];
-  /** See the function of this name. */
+  /** Whether a rule of another program can accept a packet in PREROUTING of `mangle`, before our rules mark it. */
   readonly acceptsInMangle?: boolean;
-  /** The relay that iptables has. Failover adds it to the planned rules. */
-  readonly passing?: VrrpRelayPath | undefined;
+  /** The VRRP relay that iptables has. It is passed separately, because failover adds it to the planned rules later. */
+  readonly vrrpRelay?: VrrpRelayPath | undefined;
 }
 
 export class ServiceTable {
-  /** The chains that were wanted at the last call, and that the kernel has refused. */
-  refusedChains: readonly string[] = [];
+  /** The chains that were wanted at the last call, and that the kernel has rejected. */
+  rejectedChains: readonly string[] = [];
   readonly #nftables: Nftables;
   readonly #tables: Readonly<Record<IpFamily, FamilyTable>>;
   #last:
     | {
         readonly rules: PacketRules;
         readonly chains: readonly BaseChain[];
-        readonly surroundings: Surroundings;
-        readonly left: readonly string[];
+        readonly context: ServiceTableContext;
+        readonly translatingTables: readonly string[];
       }
     | undefined;
 
@@ -55,44 +59,46 @@ export class ServiceTable {
   }
 
   /**
-   * Creates, repairs or removes our table. A failure does not throw, because iptables serves and guards without it.
-   * @returns the tables that can still translate packets for VIPs
+   * Creates, repairs or removes our table. A failure does not throw, because our iptables rules serve and protect the
+   * VIPs without it.
+   * @returns the tables of other programs that can still translate packets for VIPs
    */
-  apply(rules: PacketRules, surroundings: Surroundings): readonly string[] {
+  apply(rules: PacketRules, context: ServiceTableContext): readonly string[] {
     const chains = this.#nftables.listBaseChains();
     const last = this.#last;
     const tables = Object.values(this.#tables);
-    const isSame =
-      last?.rules === rules && last.chains === chains && isEqualJson(last.surroundings, surroundings);
-    if (isSame && !tables.some(({ isEdited }) => isEdited)) return last.left;
-    if (last?.chains !== chains) for (const table of tables) table.forgetRefusals();
+    const isSame = last?.rules === rules && last.chains === chains && isEqualJson(last.context, context);
+    if (isSame && !tables.some(({ isEdited }) => isEdited)) return last.translatingTables;
+    if (last?.chains !== chains) for (const table of tables) table.forgetRejections();
     const foreign = chains.filter(
       (chain) =>
-        chain.ruleCount > 0 && !isOwnTable(chain) && (surroundings.backend !== 'nft' || isNative(chain)),
+        chain.ruleCount > 0 && !isOwnTable(chain) && (context.backend !== 'nft' || isNativeChain(chain)),
     );
-    const refused: string[] = [];
-    const left = listTables(
+    const rejected: string[] = [];
+    const translatingTables = listTables(
       ipFamilies.flatMap((family) => {
-        const ofFamily = foreign.filter((chain) => [families[family].name, 'inet'].includes(chain.family));
-        const bypass = chooseBypass(rules, family, ofFamily, surroundings);
+        const familyChains = foreign.filter((chain) =>
+          [families[family].name, 'inet'].includes(chain.family),
+        );
+        const bypass = chooseBypass(rules, family, familyChains, context);
         const parts = [
           ...(bypass === undefined ? [] : [bypass]),
-          ...chooseParts(rules, family, ofFamily, surroundings),
-          ...chooseMarkParts(rules, family, surroundings),
+          ...chooseParts(rules, family, familyChains, context),
+          ...chooseMarkParts(rules, family, context),
         ];
         const inPlace = this.#tables[family].keep(parts, rules);
         for (const part of parts)
-          if (!inPlace.includes(part)) refused.push(...part.chains.map(({ name }) => name));
+          if (!inPlace.includes(part)) rejected.push(...part.chains.map(({ name }) => name));
         if (bypass === undefined) return [];
-        return ofFamily.filter(
+        return familyChains.filter(
           ({ canTranslate, priority }) =>
             canTranslate && (!inPlace.includes(bypass) || priority <= bypassPriority),
         );
       }),
     );
-    this.refusedChains = refused;
-    this.#last = { rules, chains, surroundings, left };
-    return left;
+    this.rejectedChains = rejected;
+    this.#last = { rules, chains, context, translatingTables };
+    return translatingTables;
   }
 
   remove(): void {
@@ -106,7 +112,7 @@ function chooseParts(
   rules: PacketRules,
   family: IpFamily,
   foreign: readonly BaseChain[],
-  { keepsClientAddresses = false, isBehindPodNetwork = false, leadingNatChains = [] }: Surroundings,
+  { keepsClientAddresses = false, isBehindPodNetwork = false, leadingNatChains = [] }: ServiceTableContext,
 ): readonly TablePart[] {
   if (!hasTrait(rules, 'vips', family)) return [];
   const parts: TablePart[] = [];
@@ -115,30 +121,35 @@ function chooseParts(
   const protocols = (['TCP', 'UDP', 'SCTP'] as const).filter((protocol) => hasTrait(rules, protocol, family));
   if (hasTrait(rules, 'sourceNat', family))
     parts.push(sourceNatPart(family, protocols, chooseShortcuts(rules, family, foreign, leadingNatChains)));
-  // Beside an SNAT service, every release has let the host's own rules translate NAT services.
+  // If any service has SNAT, the host's own rules may masquerade the other NAT services too. Every release has behaved
+  // so.
   if (keepsClientAddresses && !hasTrait(rules, 'sourceNat') && foreign.some(canMasquerade))
     parts.push(clientAddressesPart(family));
   return parts;
 }
 
-/** A set takes the work of a tree only where it decides alike, and hides no connection from a foreign rule. */
+/**
+ * Chooses where one set lookup in nftables replaces the walk through our iptables chains for a new connection. It may
+ * do so only where it gives the same result, and hides no connection from a rule of another program.
+ */
 function chooseShortcuts(
   rules: PacketRules,
   family: IpFamily,
   foreign: readonly BaseChain[],
   leading: readonly NatChainName[],
-): Shortcuts {
+): NatShortcuts {
   const { acceptIn = [], uplinks = [] } = indexRules(rules).host;
-  const has = (trait: Trait): boolean => hasTrait(rules, trait, family);
-  // Beside native DNAT, `bypassPart` does the same. Addresses that other programs use too keep their DNAT.
-  const keeps =
+  const has = (trait: AddressTrait): boolean => hasTrait(rules, trait, family);
+  // If another nftables table has DNAT, `natBypassPart` already keeps it away. Addresses that other programs use too
+  // keep their DNAT.
+  const canBypassDnat =
     acceptIn.includes(`${family} PREROUTING`) &&
     leading.includes('PREROUTING') &&
     !foreign.some(({ canTranslate }) => canTranslate) &&
     !has('sharedVips');
   return {
-    keptUplinks: keeps && has('TCP') ? uplinks : [],
-    // Only LVS-SNAT can translate to a VIP.
+    keptUplinks: canBypassDnat && has('TCP') ? uplinks : [],
+    // Only our iptables chain LVS-SNAT can make a VIP the source address (`sourceVips`).
     translates:
       has('TCP') && leading.includes('POSTROUTING') && !foreign.some(canMasquerade) && !has('sourceVips'),
   };
@@ -147,17 +158,17 @@ function chooseShortcuts(
 function chooseMarkParts(
   rules: PacketRules,
   family: IpFamily,
-  { acceptsInMangle = false, passing }: Surroundings,
+  { acceptsInMangle = false, vrrpRelay }: ServiceTableContext,
 ): readonly TablePart[] {
   const { interceptions = [] } = indexRules(rules).host;
-  const intercepted = interceptions.filter((one) => one.family === family);
+  const intercepted = interceptions.filter((interception) => interception.family === family);
   if (!hasTrait(rules, 'claims', family) && intercepted.length === 0) return [];
   const setsMarks = (['marked', 'probed', 'servedHere'] as const).some((trait) => hasTrait(rules, trait));
-  const parts = setsMarks || interceptions.length > 0 ? [spentMarksPart] : [];
+  const parts = setsMarks || interceptions.length > 0 ? [clearMarksPart] : [];
   if (hasTrait(rules, 'marked', family) || intercepted.length > 0) parts.push(exactMarksPart(family));
   if (!acceptsInMangle) return parts;
-  if (passing !== undefined && hasTrait(rules, 'relayed', family))
-    parts.push(keptConnectionsPart(family, inputDevices(passing)));
+  if (vrrpRelay !== undefined && hasTrait(rules, 'relayed', family))
+    parts.push(formerMasterPart(family, inputDevices(vrrpRelay)));
   if (intercepted.length > 0) parts.push(interceptedPart(intercepted));
   return parts;
 }
@@ -166,7 +177,7 @@ function chooseBypass(
   rules: PacketRules,
   family: IpFamily,
   foreign: readonly BaseChain[],
-  { hidesInvalid = false }: Surroundings,
+  { hidesInvalid = false }: ServiceTableContext,
 ): TablePart | undefined {
   const { host } = indexRules(rules);
   const wanted = {
@@ -174,10 +185,11 @@ function chooseBypass(
     keepsSource: rules.directTracking !== undefined && foreign.some(canMasquerade),
     hidesInvalid,
   };
+  // `evading` is the trait of a VIP whose packets may bypass the NAT of other programs.
   if (!hasTrait(rules, 'evading', family) || !Object.values(wanted).includes(true)) return undefined;
   // Beside kube-proxy, the packets of local pods are left to it.
   const hasProxy = host.acceptIn?.includes(`${family} PREROUTING`) === true;
-  return bypassPart({
+  return natBypassPart({
     ...wanted,
     family,
     hasPorts: hasTrait(rules, 'openVips', family),

@@ -10,7 +10,7 @@ import {
   protocolNumbers,
   type Rule,
 } from './expressions.ts';
-import { keep } from './nat-bypass.ts';
+import { translateToItself } from './nat-bypass.ts';
 import type { Chain } from './table-codec.ts';
 import { lookUpPorts, portElements, portSets, type TablePart } from './table-part.ts';
 import { nftablesChains } from '../own-chains.ts';
@@ -21,16 +21,16 @@ const NF_NAT_RANGE_PROTO_RANDOM_FULLY = 0x10;
 const beforeDnat = { type: 'nat', hook: 'prerouting', priority: -101 } as const;
 const beforeSnat = { type: 'nat', hook: 'postrouting', priority: 99 } as const;
 const afterSnat = { ...beforeSnat, priority: 101 } as const;
-const stem = 'snat-';
+const setPrefix = 'snat-';
 
 function renderRules(family: IpFamily, protocols: readonly PortSpan['protocol'][]): readonly Rule[] {
   const masquerade = expression('masq', NF_NAT_RANGE_PROTO_RANDOM_FULLY);
   return [
     // A packet that is still for the VIP goes to a DR server or to another director.
-    ...[hasDnat, ...lookUpPorts(stem, family)].map((match) => [...match, accept]),
+    ...[hasDnat, ...lookUpPorts(setPrefix, family)].map((match) => [...match, accept]),
     // nft reads an original port only behind a match of the protocol.
     ...protocols.flatMap((protocol) =>
-      lookUpPorts(stem, family, { isOriginal: true }).map((match) => [
+      lookUpPorts(setPrefix, family, { isOriginal: true }).map((match) => [
         ...matchProtocol(protocolNumbers[protocol]),
         ...match,
         masquerade,
@@ -40,49 +40,52 @@ function renderRules(family: IpFamily, protocols: readonly PortSpan['protocol'][
 }
 
 /**
- * Where the set spares a new TCP connection a tree of iptables. Those stay, and take over if this table is deleted. UDP
- * has no shortcut, because LVS-SNAT leaves datagrams with `onePacket` to foreign rules.
+ * Where one lookup in the set of SNAT ports saves a new TCP connection the walk through our iptables chains. Those
+ * chains stay, and take over if this table is deleted. UDP has no shortcut, because our iptables SNAT leaves datagrams
+ * with `onePacket` to the rules of other programs.
  */
-export interface Shortcuts {
-  /** The interfaces for which it does the work of LVS-KEEP. */
+export interface NatShortcuts {
+  /**
+   * The interfaces on which the set keeps foreign DNAT away from the service, in place of our iptables chain LVS-KEEP.
+   */
   readonly keptUplinks: readonly string[];
-  /** Whether it does that of LVS-SNAT. */
+  /** Whether the set does the SNAT, in place of our iptables chain LVS-SNAT. */
   readonly translates: boolean;
 }
 
-function renderShortcuts(family: IpFamily, { keptUplinks, translates }: Shortcuts): readonly Chain[] {
-  const kept = lookUpPorts(stem, family).flatMap((isService) =>
+function renderShortcuts(family: IpFamily, { keptUplinks, translates }: NatShortcuts): readonly Chain[] {
+  const dnatBypassRules = lookUpPorts(setPrefix, family).flatMap((isService) =>
     keptUplinks.map((name) => [
       ...matchInterface('iifname', '==', name),
       ...isTcp,
       ...isService,
       ...matchLocalDestination('=='),
-      ...keep(family, 'destination'),
+      ...translateToItself(family, 'destination'),
     ]),
   );
-  const translated = translates ? renderRules(family, ['TCP']) : [];
+  const sourceNatRules = translates ? renderRules(family, ['TCP']) : [];
   return [
-    { name: nftablesChains.earlyKept.name, base: beforeDnat, rules: kept },
-    { name: nftablesChains.earlySourceNat.name, base: beforeSnat, rules: translated },
+    { name: nftablesChains.earlyDnatBypass.name, base: beforeDnat, rules: dnatBypassRules },
+    { name: nftablesChains.earlySourceNat.name, base: beforeSnat, rules: sourceNatRules },
   ].filter(({ rules }) => rules.length > 0);
 }
 
 /**
- * Stands in for LVS-SNAT after a reload of iptables. Without any rule that needs NAT, the kernel would also stop
- * translating the open connections.
+ * Does the SNAT while a firewall's reload has removed our iptables chain LVS-SNAT. Without any rule that needs NAT, the
+ * kernel would also stop translating the open connections.
  */
 export function sourceNatPart(
   family: IpFamily,
   protocols: readonly PortSpan['protocol'][],
-  shortcuts: Shortcuts,
+  shortcuts: NatShortcuts,
 ): TablePart {
   return {
     key: `source NAT ${protocols.join()} ${JSON.stringify(shortcuts)}`,
-    sets: portSets(stem),
+    sets: portSets(setPrefix),
     chains: [
       ...renderShortcuts(family, shortcuts),
       { name: nftablesChains.sourceNat.name, base: afterSnat, rules: renderRules(family, protocols) },
     ],
-    listElements: ({ sourceNat }) => sourceNat.flatMap((span) => portElements(stem, span)),
+    listElements: ({ sourceNat }) => sourceNat.flatMap((span) => portElements(setPrefix, span)),
   };
 }

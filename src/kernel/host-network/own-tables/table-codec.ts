@@ -1,8 +1,19 @@
-/** The netlink messages that write a table of nftables. Hosts may lack `nft`, and a newer one writes sets that crash older ones. */
+/**
+ * The netlink messages that write a table of nftables. The command `nft` is not used, because hosts may lack it, and a
+ * newer version writes sets that crash older ones.
+ */
 import { inParts, type IpFamily } from '#base';
 import type { MessageWriter, NetlinkRequest } from '#netlink';
 import { nftablesRequest } from '../netfilter/nftables-client.ts';
-import { data, families, gotoData, numbered, type Attribute, type Rule, type Value } from './expressions.ts';
+import {
+  data,
+  families,
+  gotoData,
+  numberedAttributes,
+  type Attribute,
+  type Rule,
+  type Value,
+} from './expressions.ts';
 
 // include/uapi/linux/netfilter/nf_tables.h. Attributes appear by their numbers in that file.
 const messages = {
@@ -29,7 +40,7 @@ const hooks = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4 }
 const keyTypes = { protocol: 12, port: 13, mark: 19 } as const;
 /** An attribute holds at most 64 KiB. */
 const elementsPerMessage = 500;
-/** Each garbage collection walks the whole set. */
+/** The interval of a set's garbage collection, each run of which walks the whole set. */
 const collectionMs = 5000;
 
 const NFTA_LIST_ELEM = 1;
@@ -87,14 +98,14 @@ export interface TableContents {
 
 /** Deletes the table, whether or not it exists. */
 export function encodeRemoval(table: Table): readonly NetlinkRequest[] {
-  return [request(table, 'NEWTABLE'), request(table, 'DELTABLE')];
+  return [nftTableRequest(table, 'NEWTABLE'), nftTableRequest(table, 'DELTABLE')];
 }
 
 /** Creates what is missing, and replaces all rules. Sets keep their elements. */
 export function encodeTable(table: Table, { sets, chains }: TableContents): readonly NetlinkRequest[] {
   return [
-    request(table, 'NEWTABLE'),
-    request(table, 'DELRULE'),
+    nftTableRequest(table, 'NEWTABLE'),
+    nftTableRequest(table, 'DELRULE'),
     ...sets.map((set, index) => encodeSet(table, set, index + 1)),
     ...encodeChains(table, chains),
   ];
@@ -103,7 +114,7 @@ export function encodeTable(table: Table, { sets, chains }: TableContents): read
 /** A transaction that leaves nothing behind, and succeeds if the kernel has all that the contents need. */
 export function encodeTrial(family: IpFamily, contents: TableContents): readonly NetlinkRequest[] {
   const table = { family, name: 'lvs-operator-trial' };
-  return [...encodeTable(table, contents), request(table, 'DELTABLE')];
+  return [...encodeTable(table, contents), nftTableRequest(table, 'DELTABLE')];
 }
 
 function encodeSet(
@@ -112,7 +123,7 @@ function encodeSet(
   id: number,
 ): NetlinkRequest {
   const { keyType, length } = families[table.family];
-  return request(table, 'NEWSET', {
+  return nftTableRequest(table, 'NEWSET', {
     [NFTA_SET.NAME]: name,
     [NFTA_SET.KEY_TYPE]: keyParts.reduce<number>((type, part) => (type << 6) | keyTypes[part], keyType),
     [NFTA_SET.KEY_LEN]: length + 4 * keyParts.length,
@@ -120,7 +131,7 @@ function encodeSet(
     ...(isMap === true && { [NFTA_SET.FLAGS]: NFT_SET_MAP, [NFTA_SET.DATA_TYPE]: NFT_DATA_VERDICT }),
     ...(capacity !== undefined && {
       [NFTA_SET.FLAGS]: NFT_SET_TIMEOUT | NFT_SET_EVAL,
-      [NFTA_SET.DESC]: numbered(capacity),
+      [NFTA_SET.DESC]: numberedAttributes(capacity),
       [NFTA_SET.GC_INTERVAL]: collectionMs,
     }),
   });
@@ -129,17 +140,17 @@ function encodeSet(
 export function encodeChains(table: Table, chains: readonly Chain[]): readonly NetlinkRequest[] {
   return [
     ...chains.map(({ name, base }) =>
-      request(table, 'NEWCHAIN', {
+      nftTableRequest(table, 'NEWCHAIN', {
         [NFTA_CHAIN.NAME]: name,
         ...(base && {
-          [NFTA_CHAIN.HOOK]: numbered(hooks[base.hook], base.priority),
+          [NFTA_CHAIN.HOOK]: numberedAttributes(hooks[base.hook], base.priority),
           [NFTA_CHAIN.TYPE]: base.type,
         }),
       }),
     ),
     ...chains.flatMap(({ name, rules }) =>
       rules.map((rule) =>
-        request(table, 'NEWRULE', { [NFTA_RULE.CHAIN]: name, [NFTA_RULE.EXPRESSIONS]: rule }),
+        nftTableRequest(table, 'NEWRULE', { [NFTA_RULE.CHAIN]: name, [NFTA_RULE.EXPRESSIONS]: rule }),
       ),
     ),
   ];
@@ -147,8 +158,8 @@ export function encodeChains(table: Table, chains: readonly Chain[]): readonly N
 
 export function encodeChainRemoval(table: Table, name: string): readonly NetlinkRequest[] {
   return [
-    request(table, 'DELRULE', { [NFTA_RULE.CHAIN]: name }),
-    request(table, 'DELCHAIN', { [NFTA_CHAIN.NAME]: name }),
+    nftTableRequest(table, 'DELRULE', { [NFTA_RULE.CHAIN]: name }),
+    nftTableRequest(table, 'DELCHAIN', { [NFTA_CHAIN.NAME]: name }),
   ];
 }
 
@@ -164,9 +175,9 @@ export function encodeElements(
     if (seconds !== undefined) attributes.push([NFTA_SET_ELEM.TIMEOUT, BigInt(1000 * seconds)]);
     return [NFTA_LIST_ELEM, attributes];
   };
-  return [...Map.groupBy(elements, ({ set }) => set)].flatMap(([set, ofSet]) =>
-    inParts(ofSet, elementsPerMessage).map((part) =>
-      request(table, message, {
+  return [...Map.groupBy(elements, ({ set }) => set)].flatMap(([set, setElements]) =>
+    inParts(setElements, elementsPerMessage).map((part) =>
+      nftTableRequest(table, message, {
         [NFTA_SET_ELEM_LIST.SET]: set,
         [NFTA_SET_ELEM_LIST.ELEMENTS]: part.map(encode),
       }),
@@ -175,7 +186,7 @@ export function encodeElements(
 }
 
 /** The first attribute of every message is the table. */
-export function request(
+export function nftTableRequest(
   table: Table,
   name: keyof typeof messages,
   rest: Readonly<Record<number, Value>> = {},

@@ -15,7 +15,10 @@ import {
 } from './expressions.ts';
 import type { Chain, SetDefinition, SetElement, TableContents } from './table-codec.ts';
 
-/** One job of `ServiceTable`. Its chains do not depend on the services, which are elements of its sets. */
+/**
+ * The sets and chains of one feature in our nftables table (`ServiceTable`). The chains do not depend on the services,
+ * which are only elements of the sets.
+ */
 export interface TablePart extends TableContents {
   /** Differs whenever the sets or chains do. */
   readonly key: string;
@@ -31,12 +34,16 @@ export function addressElements(set: string, vips: readonly IpAddress[]): readon
 const blockSize = 256;
 
 /** A range of ports is stored as whole blocks and single ports, because keys of several parts have ranges only from Linux 5.6. */
-export function portSets(stem: string, isMap = false): readonly SetDefinition[] {
-  return ['ports', 'blocks'].map((kind) => ({ name: stem + kind, keyParts: ['protocol', 'port'], isMap }));
+export function portSets(setPrefix: string, isMap = false): readonly SetDefinition[] {
+  return ['ports', 'blocks'].map((kind) => ({
+    name: setPrefix + kind,
+    keyParts: ['protocol', 'port'],
+    isMap,
+  }));
 }
 
 export function portElements(
-  stem: string,
+  setPrefix: string,
   { vip, protocol, port, endPort }: PortSpan,
   target?: Chain,
 ): readonly SetElement[] {
@@ -46,7 +53,7 @@ export function portElements(
   for (let next = port; next <= endPort;) {
     const isBlock = next % blockSize === 0 && next + blockSize - 1 <= endPort;
     const key = Uint8Array.of(...prefix, next >> 8, next, 0, 0);
-    elements.push({ set: stem + (isBlock ? 'blocks' : 'ports'), key, target });
+    elements.push({ set: setPrefix + (isBlock ? 'blocks' : 'ports'), key, target });
     next += isBlock ? blockSize : 1;
   }
   return elements;
@@ -54,7 +61,7 @@ export function portElements(
 
 /** Returns one rule that looks up the destination port, and one for its block. */
 export function lookUpPorts(
-  stem: string,
+  setPrefix: string,
   family: IpFamily,
   { isOriginal = false, lookUp = isIn } = {},
 ): readonly Rule[] {
@@ -64,7 +71,7 @@ export function lookUpPorts(
     ? [loadOriginal(family), loadMeta('l4proto', protocol), loadOriginal('port', port)]
     : [loadAddress(family, 'destination'), loadMeta('l4proto', protocol), loadPort(port)];
   return [
-    [...key, lookUp(`${stem}ports`)],
-    [...key, mask(twoBytes(-blockSize), port), lookUp(`${stem}blocks`)],
+    [...key, lookUp(`${setPrefix}ports`)],
+    [...key, mask(twoBytes(-blockSize), port), lookUp(`${setPrefix}blocks`)],
   ];
 }

@@ -15,29 +15,32 @@ export class AddressCache {
   /** The primary addresses of a link are in the kernel's order. */
   list(dump: () => readonly IndexedAddress[]): readonly IndexedAddress[] {
     if (this.#byLink !== undefined)
-      return [...this.#byLink.values()].flatMap((ofLink) => [...ofLink.values()]);
+      return [...this.#byLink.values()].flatMap((linkAddresses) => [...linkAddresses.values()]);
     const addresses = dump();
     const byLink = new Map<number, Map<string, IndexedAddress>>();
     for (const address of addresses) {
-      const ofLink = byLink.get(address.linkIndex) ?? new Map<string, IndexedAddress>();
+      const linkAddresses = byLink.get(address.linkIndex) ?? new Map<string, IndexedAddress>();
       // A point-to-point link can have one address with several peers.
-      if (ofLink.has(keyOf(address))) return addresses;
-      byLink.set(address.linkIndex, ofLink.set(keyOf(address), address));
+      if (linkAddresses.has(keyOf(address))) return addresses;
+      byLink.set(address.linkIndex, linkAddresses.set(keyOf(address), address));
     }
     this.#byLink = byLink;
     return addresses;
   }
 
-  /** The kernel appends a global host address. Any other may reorder or promote its neighbours, and needs a dump. */
+  /**
+   * Applies an event to the cache. Only a /32 address of global scope is applied in place, because the kernel appends
+   * it. Any other may reorder or promote the link's other addresses, and needs a dump.
+   */
   note(event: MessageReader): void {
     const isOfAddress = event.type === RTM_NEWADDR || event.type === RTM_DELADDR;
     if (this.#byLink === undefined || !isOfAddress || event.u8(0) !== AF_INET) return;
     const address = decodeAddressEvent(event);
-    const ofLink = address && this.#byLink.get(address.linkIndex);
-    if (ofLink === undefined || address?.isGlobalHost !== true) this.forget();
-    else if (event.type === RTM_DELADDR) ofLink.delete(keyOf(address));
-    else if (ofLink.get(keyOf(address))?.isGlobalHost === false) this.forget();
-    else ofLink.set(keyOf(address), address);
+    const linkAddresses = address && this.#byLink.get(address.linkIndex);
+    if (linkAddresses === undefined || address?.isGlobalHost !== true) this.forget();
+    else if (event.type === RTM_DELADDR) linkAddresses.delete(keyOf(address));
+    else if (linkAddresses.get(keyOf(address))?.isGlobalHost === false) this.forget();
+    else linkAddresses.set(keyOf(address), address);
   }
 
   forget(): void {

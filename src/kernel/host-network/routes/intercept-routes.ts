@@ -2,7 +2,7 @@ import { attempt, type IpFamily, type LvsError } from '#base';
 import { errno, NETLINK_ROUTE, NetlinkConnection, NLM_F_CREATE, NLM_F_EXCL, type Libc } from '#netlink';
 import { interceptMarks } from '../marks.ts';
 import type { PacketRules } from '../types.ts';
-import { listRules, send, type VrrpRelayHost } from './vrrp-relay-routes.ts';
+import { listRules, sendRequests, type VrrpRelayHost } from './vrrp-relay-routes.ts';
 import { deleteRouteRequest, ownRuleRequest, replaceRouteRequest } from './policy-codec.ts';
 import type { RoutingGuard } from './routing-guard.ts';
 import { RT_TABLE_MAIN } from './rtnetlink-uapi.ts';
@@ -10,19 +10,21 @@ import { addBlockRequest, deleteBlockRequest, NETLINK_XFRM } from './xfrm-codec.
 
 type Kernel = Pick<VrrpRelayHost, 'connection'>;
 
-/** "LX" in ASCII. */
+/** The number of our routing table: "LX" in ASCII. */
 const table = 0x4c58;
 /** LOOPBACK_IFINDEX is the same in every network namespace. */
 const loopback = { index: 1, name: 'lo' };
 const marks = { mark: interceptMarks.first, mask: interceptMarks.mask };
 const policyRules = [
-  // The mark is also in the lookups of overlay devices and of `src_valid_mark`, which count as coming from `lo`.
+  // Overlay devices and `src_valid_mark` also look routes up with the mark. Those lookups count as coming from `lo`,
+  // and must use the main table.
   { ...marks, table: RT_TABLE_MAIN, device: loopback.name },
   { ...marks, table, device: undefined },
 ];
 
 /**
- * Delivers intercepted packets locally, because IPVS sees no others, and keeps them from the host's own sockets.
+ * Routes the packets that are intercepted for transparent caches to this host, because IPVS sees only local packets,
+ * and keeps them from the host's own sockets.
  *
  * IPVS leaves a packet to the host if it knows neither its service nor its connection, and no iptables chain that could
  * drop it comes later. An XFRM policy does (xfrm4_policy_check in tcp_v4_rcv). It also prevents the host's reset, so
@@ -38,7 +40,7 @@ export class InterceptRoutes {
     this.#libc = libc;
   }
 
-  /** Creates what these rules need and the kernel lacks. @returns the kernel's refusal, if any */
+  /** Creates what these rules need and the kernel lacks. @returns the kernel's error, if any */
   add(rules: PacketRules | undefined): LvsError | undefined {
     return attempt((): undefined => {
       for (const family of familiesOf(rules)) this.#create(family);
@@ -57,14 +59,16 @@ export class InterceptRoutes {
   #create(family: IpFamily): void {
     this.#families.add(family);
     this.#guard.keep('interception', () => {
-      for (const each of this.#families) this.#create(each);
+      for (const knownFamily of this.#families) this.#create(knownFamily);
     });
-    this.#use(NETLINK_XFRM, (kernel) => send(kernel, [addBlockRequest(family, marks)], [errno.EEXIST]));
+    this.#use(NETLINK_XFRM, (kernel) =>
+      sendRequests(kernel, [addBlockRequest(family, marks)], [errno.EEXIST]),
+    );
     this.#use(NETLINK_ROUTE, (kernel) => {
       const route = replaceRouteRequest(family, { table, link: loopback, gateway: undefined });
-      send(kernel, [{ ...route, flags: NLM_F_CREATE | NLM_F_EXCL }], [errno.EEXIST]);
+      sendRequests(kernel, [{ ...route, flags: NLM_F_CREATE | NLM_F_EXCL }], [errno.EEXIST]);
       if (countRules(family, kernel) >= policyRules.length) return;
-      // Their order matters.
+      // The order of the rules matters, so all are deleted and added again.
       changeRules(family, 'RTM_DELRULE', kernel);
       changeRules(family, 'RTM_NEWRULE', kernel);
     });
@@ -77,8 +81,8 @@ export class InterceptRoutes {
       this.#use(NETLINK_ROUTE, (kernel) => {
         if (countRules(family, kernel) === 0) return;
         changeRules(family, 'RTM_DELRULE', kernel);
-        send(kernel, [deleteRouteRequest(family, table)], [errno.ESRCH]);
-        this.#use(NETLINK_XFRM, (xfrm) => send(xfrm, [deleteBlockRequest(family, marks)]));
+        sendRequests(kernel, [deleteRouteRequest(family, table)], [errno.ESRCH]);
+        this.#use(NETLINK_XFRM, (xfrm) => sendRequests(xfrm, [deleteBlockRequest(family, marks)]));
       }),
     );
   }
@@ -102,7 +106,7 @@ function countRules(family: IpFamily, kernel: Kernel): number {
 }
 
 function changeRules(family: IpFamily, change: 'RTM_NEWRULE' | 'RTM_DELRULE', kernel: Kernel): void {
-  send(
+  sendRequests(
     kernel,
     policyRules.map((rule) => ownRuleRequest(family, rule, change)),
     [errno.ENOENT],

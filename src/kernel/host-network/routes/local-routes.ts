@@ -31,18 +31,18 @@ export function keepLocalRoutes(
   connection: Pick<NetlinkConnection, 'batch' | 'dump'>,
 ): void {
   const desired = new Set(vips);
-  const there = new Set(connection.dump(listRoutesRequest, decodeLocalRoute));
+  const observed = new Set(connection.dump(listRoutesRequest, decodeLocalRoute));
   connection.batch([
-    ...vips.filter((vip) => !there.has(vip)).map((vip) => localRouteRequest(vip, 'RTM_NEWROUTE')),
-    ...[...there].filter((vip) => !desired.has(vip)).map((vip) => localRouteRequest(vip, 'RTM_DELROUTE')),
+    ...vips.filter((vip) => !observed.has(vip)).map((vip) => localRouteRequest(vip, 'RTM_NEWROUTE')),
+    ...[...observed].filter((vip) => !desired.has(vip)).map((vip) => localRouteRequest(vip, 'RTM_DELROUTE')),
   ]);
 }
 
 /** @returns undefined for a route that is not ours, or in another table */
 function decodeLocalRoute(message: MessageReader): IpAddress | undefined {
-  const isOurs =
+  const isOwnRoute =
     message.type === RTM_NEWROUTE && message.u8(4) === RT_TABLE_LOCAL && message.u8(5) === vipAddressProtocol;
-  if (!isOurs) return undefined;
+  if (!isOwnRoute) return undefined;
   const attributes = message.attributes(RTMSG_LENGTH, 'RTM_NEWROUTE');
   while (attributes.next()) if (attributes.type === RTA_DST) return ipFromBytes(attributes.bytes('RTA_DST'));
   return undefined;

@@ -146,7 +146,10 @@ export function decodeNeighbour(message: MessageReader): Neighbour | undefined {
     : { ip, linkIndex: message.i32(4), hardwareAddress };
 }
 
-/** @returns the address of a neighbour that has been asked in vain */
+/**
+ * @param onlyPending whether to leave out the neighbours that the kernel has given up on
+ * @returns the address of a neighbour that has not replied
+ */
 export function decodeUnresolved(message: MessageReader, onlyPending: boolean): IpAddress | undefined {
   const states = onlyPending ? NUD_INCOMPLETE : NUD_INCOMPLETE | NUD_FAILED;
   const isIp = message.type === RTM_NEWNEIGH && [AF_INET, AF_INET6].includes(message.u8(0));

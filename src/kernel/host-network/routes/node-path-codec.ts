@@ -28,7 +28,10 @@ import {
 } from './rtnetlink-uapi.ts';
 import { vipAddressProtocol, type ObservedLink } from '../types.ts';
 
-/** The devices of `node-paths.ts` as rtnetlink messages. */
+/**
+ * The rtnetlink messages for `lvs-in` and `lvs-out`, the interfaces through which directors reach each other's pods
+ * past IPVS (`node-paths.ts`).
+ */
 
 type Link = Pick<ObservedLink, 'index' | 'name'>;
 

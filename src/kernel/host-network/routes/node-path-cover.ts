@@ -1,10 +1,14 @@
 import type { NodePaths } from '../types.ts';
 
-/** Whether all desired node paths exist. Leftover paths to directors that are gone are allowed. */
-export function coversNodePaths(there: NodePaths | undefined, desired: NodePaths): boolean {
-  if (there?.uplink !== desired.uplink || there.hardwareAddress !== desired.hardwareAddress) return false;
+/**
+ * Whether all desired node paths exist. A node path is the way on which directors reach the pods of one director past
+ * its IPVS. Leftover paths to directors that are gone are allowed.
+ */
+export function coversNodePaths(observed: NodePaths | undefined, desired: NodePaths): boolean {
+  if (observed?.uplink !== desired.uplink || observed.hardwareAddress !== desired.hardwareAddress)
+    return false;
   const known = new Map(
-    there.nodes.flatMap(({ addresses, hardwareAddress }) => addresses.map((ip) => [ip, hardwareAddress])),
+    observed.nodes.flatMap(({ addresses, hardwareAddress }) => addresses.map((ip) => [ip, hardwareAddress])),
   );
   return desired.nodes.every(({ addresses, hardwareAddress }) =>
     addresses.every((ip) => known.get(ip) === hardwareAddress),

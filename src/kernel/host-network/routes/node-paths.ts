@@ -11,8 +11,11 @@ import { formatHardwareAddress, type Neighbour } from './neighbour-codec.ts';
 import { nodePathDevices, type NodePaths, type ObservedLink, type SysctlProfile } from '../types.ts';
 
 /**
- * The device needs an address for `rp_filter=2` to accept packets with a reverse path through another device. Without
- * one, it drops them all.
+ * A *node path* is the way on which directors reach the pods of one director past its IPVS, through the macvlan
+ * interfaces `lvs-out` and `lvs-in`; see `nodePathDevices`.
+ *
+ * `lvs-in` gets this address, which it needs for `rp_filter=2` to accept packets with a reverse path through another
+ * device. Without one, it drops them all.
  */
 export const nodePathAddress = '169.254.76.86' as IpAddress;
 
@@ -29,14 +32,17 @@ export function readNodePaths({
   listNeighbours,
 }: Pick<NodePathHost, 'listLinks' | 'listNeighbours'>): NodePaths | undefined {
   const links = listLinks();
-  const [into, out] = Object.values(nodePathDevices).map((name) => links.find((link) => link.name === name));
-  const uplink = links.find(({ index }) => index === into?.parentIndex);
-  if (into === undefined || out?.parentIndex !== uplink?.index || uplink === undefined) return undefined;
-  if (!into.isUp || out?.isUp !== true) return undefined;
+  const [inLink, outLink] = Object.values(nodePathDevices).map((name) =>
+    links.find((link) => link.name === name),
+  );
+  const uplink = links.find(({ index }) => index === inLink?.parentIndex);
+  if (inLink === undefined || outLink?.parentIndex !== uplink?.index || uplink === undefined)
+    return undefined;
+  if (!inLink.isUp || outLink?.isUp !== true) return undefined;
   const nodes = listNeighbours()
-    .filter(({ linkIndex }) => linkIndex === out.index)
+    .filter(({ linkIndex }) => linkIndex === outLink.index)
     .map(({ ip, hardwareAddress }) => ({ addresses: [ip], hardwareAddress }));
-  return { uplink: uplink.name, hardwareAddress: formatHardwareAddress(into.hardwareAddress), nodes };
+  return { uplink: uplink.name, hardwareAddress: formatHardwareAddress(inLink.hardwareAddress), nodes };
 }
 
 /**
@@ -49,14 +55,14 @@ export function makeNodePaths(paths: NodePaths, host: NodePathHost): void {
   const request = (...requests: readonly NetlinkRequest[]): void => {
     const error = host.connection
       .batch(requests)
-      .find((each) => each !== undefined && each.errno !== errno.EEXIST);
+      .find((result) => result !== undefined && result.errno !== errno.EEXIST);
     if (error !== undefined) throw error;
   };
   for (const [name, hardwareAddress] of [
     [nodePathDevices.in, paths.hardwareAddress],
     [nodePathDevices.out, undefined],
   ] as const) {
-    const link = host.listLinks().find((each) => each.name === name);
+    const link = host.listLinks().find((candidate) => candidate.name === name);
     const isRight =
       link?.parentIndex === uplink.index &&
       (hardwareAddress === undefined || formatHardwareAddress(link.hardwareAddress) === hardwareAddress);
@@ -74,12 +80,19 @@ export function makeNodePaths(paths: NodePaths, host: NodePathHost): void {
     ]),
   );
   const links = new Map(host.listLinks().map((link) => [link.name, link]));
-  const [into, out] = [links.get(nodePathDevices.in), links.get(nodePathDevices.out)];
-  if (into === undefined || out === undefined) return;
-  request(setLinkUpRequest(into), setLinkUpRequest(out), addLinkAddressRequest(nodePathAddress, into));
+  const [inLink, outLink] = [links.get(nodePathDevices.in), links.get(nodePathDevices.out)];
+  if (inLink === undefined || outLink === undefined) return;
+  request(
+    setLinkUpRequest(inLink),
+    setLinkUpRequest(outLink),
+    addLinkAddressRequest(nodePathAddress, inLink),
+  );
   request(
     ...paths.nodes.flatMap(({ addresses, hardwareAddress }) =>
-      addresses.flatMap((ip) => [setRouteRequest(ip, out), setNeighbourRequest(ip, hardwareAddress, out)]),
+      addresses.flatMap((ip) => [
+        setRouteRequest(ip, outLink),
+        setNeighbourRequest(ip, hardwareAddress, outLink),
+      ]),
     ),
   );
 }
@@ -100,11 +113,11 @@ export function removeNodePaths({
   connection,
   listLinks,
 }: Pick<NodePathHost, 'connection' | 'listLinks'>): void {
-  const own = listLinks().filter(
+  const ownLinks = listLinks().filter(
     ({ name, kind }) => kind === 'macvlan' && (name === nodePathDevices.in || name === nodePathDevices.out),
   );
   const error = connection
-    .batch(own.map(deleteLinkRequest))
-    .find((each) => each !== undefined && each.errno !== errno.ENODEV);
+    .batch(ownLinks.map(deleteLinkRequest))
+    .find((result) => result !== undefined && result.errno !== errno.ENODEV);
   if (error !== undefined) throw error;
 }

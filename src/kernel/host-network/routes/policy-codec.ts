@@ -122,13 +122,13 @@ export function localRuleRequest(family: IpFamily, change: Change): RouteRequest
 /** Sets the only route of a table. @param gateway undefined delivers packets locally */
 export function replaceRouteRequest(
   family: IpFamily,
-  way: {
+  route: {
     readonly table: number;
     readonly link: Pick<ObservedLink, 'index' | 'name'>;
     readonly gateway: IpAddress | undefined;
   },
 ): RouteRequest {
-  const { table, link, gateway } = way;
+  const { table, link, gateway } = route;
   const isLocal = gateway === undefined;
   return {
     operation: 'RTM_NEWROUTE',

@@ -22,7 +22,10 @@ import {
   RT_SCOPE_NOWHERE,
 } from './rtnetlink-uapi.ts';
 
-/** The tunnel and the routes of `ring-routes.ts` as rtnetlink messages. */
+/**
+ * The rtnetlink messages for the tunnel and the routes by which directors relay the packets of routed VIPs to each
+ * other (`ring-routes.ts`).
+ */
 
 // include/uapi/linux/if_link.h, neighbour.h and rtnetlink.h
 const IFLA_VXLAN = { ID: 1, LOCAL: 4, LEARNING: 7, PORT_RANGE: 10, PORT: 15, LOCAL6: 17 } as const;
@@ -32,9 +35,12 @@ const RTA_METRICS = 8;
 const RTAX_LOCK = 1;
 const RTAX_MTU = 2;
 
-/** "LV" in ASCII. */
+/** The VXLAN network identifier: "LV" in ASCII. */
 const networkId = 0x4c56;
-/** Enough to spread packets over receive queues, and so few that they cannot fill the conntrack table. */
+/**
+ * The range of UDP source ports. They are enough to spread packets over receive queues, and so few that they cannot
+ * fill the conntrack table.
+ */
 const sourcePorts = [61_000, 61_256];
 
 /** Creates the VXLAN device, which is down at first. */

@@ -6,20 +6,32 @@ import { ringGateways } from '../rules/ring-rules.ts';
 import { ringTunnel, type ObservedLink, type RingRoute } from '../types.ts';
 import { deleteNeighbourRequest, formatHardwareAddress } from './neighbour-codec.ts';
 import { addLinkAddressRequest, setNeighbourRequest, setRouteRequest } from './node-path-codec.ts';
-import { keepFirstRules, linkErrors, removeAllRules, send, type VrrpRelayHost } from './vrrp-relay-routes.ts';
+import {
+  keepFirstRules,
+  linkErrors,
+  removeAllRules,
+  sendRequests,
+  type VrrpRelayHost,
+} from './vrrp-relay-routes.ts';
 import { deleteRouteRequest, replaceRouteRequest } from './policy-codec.ts';
 import { addVxlanRequest, deleteHostRouteRequest, setRemoteRequest, withLockedMtu } from './ring-codec.ts';
 import { deleteLinkRequest, setLinkUpRequest, type RouteRequest } from './rtnetlink-codec.ts';
 import { setReversePathFilterRequest } from './tunnel-codec.ts';
 
-/** "LY" in ASCII. */
+/** The routing table for relayed packets: "LY" in ASCII. */
 const table = 0x4c59;
 const families = ['IPv4', 'IPv6'] as const;
 const gatewayOf = (family: IpFamily): IpAddress => ringGateways[family] as IpAddress;
-/** Even a loose reverse path filter drops all packets on a device without an address (__fib_validate_source). */
+/**
+ * The address of the tunnel device. Even a loose reverse path filter drops all packets on a device without one
+ * (__fib_validate_source).
+ */
 const tunnelAddress = '169.254.76.90' as IpAddress;
 const looseFilter = 2;
-/** Any packet fits, and the kernel fragments the outer one. An error would make each client lower its path MTU. */
+/**
+ * Any packet fits into the tunnel, and the kernel fragments the outer one. An ICMP error would make each client lower
+ * its path MTU.
+ */
 const tunnelMtu = 65_000;
 
 /** Derives the hardware address of a director's tunnel device, so that the tunnel needs no ARP. */
@@ -30,7 +42,8 @@ export function tunnelHardwareAddress(director: IpAddress): string {
 }
 
 /**
- * Reconciles the way to the next director for the packets that `ring-rules.ts` marks. Idempotent.
+ * Directors form a ring, and relay the packets of routed VIPs that they do not know to the next director. This
+ * reconciles the way there, for the packets that `ring-rules.ts` marks. Idempotent.
  * @param route undefined removes it
  * @throws LvsError LVS_KERNEL_REFUSED
  */
@@ -39,19 +52,21 @@ export function keepRingRoutes(route: RingRoute | undefined, host: VrrpRelayHost
   if (route === undefined) return removeRoutes(host);
   const { next, devices, copies } = route;
   const link = tunnel ?? host.listLinks().find(({ name }) => name === route.device);
-  const fit = (request: RouteRequest) => (tunnel === undefined ? request : withLockedMtu(request, tunnelMtu));
+  const withTunnelMtu = (request: RouteRequest) =>
+    tunnel === undefined ? request : withLockedMtu(request, tunnelMtu);
   const inputs = tunnel === undefined ? devices : [...devices, tunnel.name];
-  if (tunnel !== undefined && next !== undefined) send(host, [setRemoteRequest(next, tunnel)]);
+  if (tunnel !== undefined && next !== undefined) sendRequests(host, [setRemoteRequest(next, tunnel)]);
   for (const family of route.families) {
     const gateway = gatewayOf(family);
     if (link?.isUp === true && next !== undefined)
-      send(
+      sendRequests(
         host,
         [
           setNeighbourRequest(gateway, next.hardwareAddress, link),
-          // TEE looks its gateway up without the mark.
-          ...(copies.includes(family) ? [fit(setRouteRequest(gateway, link))] : []),
-          fit(replaceRouteRequest(family, { table, link, gateway })),
+          // A host that does not forward this family relays copies by the target TEE, which looks its gateway up
+          // without the mark.
+          ...(copies.includes(family) ? [withTunnelMtu(setRouteRequest(gateway, link))] : []),
+          withTunnelMtu(replaceRouteRequest(family, { table, link, gateway })),
         ],
         linkErrors,
       );
@@ -66,13 +81,14 @@ function keepTunnel(source: IpAddress | undefined, host: VrrpRelayHost): Observe
   const old = find();
   const hardwareAddress = source && tunnelHardwareAddress(source);
   const isRight = old !== undefined && formatHardwareAddress(old.hardwareAddress) === hardwareAddress;
-  if (old !== undefined && !isRight) send(host, [deleteLinkRequest(old)], [errno.ENODEV]);
+  if (old !== undefined && !isRight) sendRequests(host, [deleteLinkRequest(old)], [errno.ENODEV]);
   if (source === undefined || hardwareAddress === undefined) return undefined;
-  if (!isRight) send(host, [addVxlanRequest({ ip: source, hardwareAddress }, tunnelMtu)]);
+  if (!isRight) sendRequests(host, [addVxlanRequest({ ip: source, hardwareAddress }, tunnelMtu)]);
   const link = find();
   if (link === undefined) return undefined;
-  if (!link.isUp) send(host, [setReversePathFilterRequest(link, looseFilter), setLinkUpRequest(link)]);
-  send(host, [addLinkAddressRequest(tunnelAddress, link)]);
+  if (!link.isUp)
+    sendRequests(host, [setReversePathFilterRequest(link, looseFilter), setLinkUpRequest(link)]);
+  sendRequests(host, [addLinkAddressRequest(tunnelAddress, link)]);
   return { ...link, isUp: true };
 }
 
@@ -86,5 +102,5 @@ function removeRoutes(host: VrrpRelayHost): void {
       deleteHostRouteRequest(gateway),
       ...links.map((link) => deleteNeighbourRequest(gateway, link)),
     ]);
-  send(host, requests, [errno.ESRCH, errno.ENOENT, errno.ENODEV]);
+  sendRequests(host, requests, [errno.ESRCH, errno.ENOENT, errno.ENODEV]);
 }

@@ -17,7 +17,7 @@ import {
   deleteLinkRequest,
   deleteVipRequest,
   listAddressesRequest,
-  limitVipRequest,
+  setVipLifetimeRequest,
   listLinksRequest,
   setLinkUpRequest,
   type IndexedAddress,
@@ -69,14 +69,17 @@ export interface RouteClientOptions {
   readonly debug?: NetlinkDebug;
 }
 
-/** Links and addresses of one network namespace. Synchronous; adds and removes nothing but VIPs and `lvs0`. */
+/**
+ * Reads and changes the links, addresses, neighbours and routes of one network namespace. It is synchronous. Of
+ * addresses, it adds and removes only ours, unless `removeAddresses` names others.
+ */
 export class RouteClient {
   readonly guard: RoutingGuard;
   readonly #connection: NetlinkConnection;
   readonly #monitor: NetlinkMonitor;
   readonly #ipv4 = new AddressCache();
   #hasEvents = false;
-  #recent: readonly ObservedAddress[] | undefined;
+  #recentAddresses: readonly ObservedAddress[] | undefined;
 
   private constructor(connection: NetlinkConnection, monitor: NetlinkMonitor, libc: Libc) {
     this.guard = new RoutingGuard(libc, connection);
@@ -136,13 +139,13 @@ export class RouteClient {
   }
 
   /**
-   * Like `listAddresses`, but calls in one synchronous run share a dump unless something changes. The election asks
-   * several times in a row, and a dump of thousands of IPv6 VIPs takes tens of milliseconds.
+   * Like `listAddresses`, but calls in one synchronous run share a dump unless something changes. VRRP failover calls
+   * it several times in a row, and a dump of thousands of IPv6 VIPs takes tens of milliseconds.
    */
   observeAddresses(): ObservedAddress[] {
     this.#readEvents();
-    queueMicrotask(() => (this.#recent = undefined));
-    return [...(this.#recent ??= this.listAddresses())];
+    queueMicrotask(() => (this.#recentAddresses = undefined));
+    return [...(this.#recentAddresses ??= this.listAddresses())];
   }
 
   /** True when links or addresses may have changed since the last call. Own changes count too. */
@@ -158,7 +161,7 @@ export class RouteClient {
       if (event === undefined) this.#ipv4.forget();
       else this.#ipv4.note(event);
       this.#hasEvents = true;
-      this.#recent = undefined;
+      this.#recentAddresses = undefined;
     };
     if (!this.#monitor.drainEvents(note)) note();
   }
@@ -167,7 +170,7 @@ export class RouteClient {
   bindVips(bindings: readonly VipBinding[]): VipOutcome[] {
     if (bindings.length === 0) return [];
     // The event of a new IPv6 address comes only after the acknowledgement.
-    this.#recent = undefined;
+    this.#recentAddresses = undefined;
     let linkList = this.listLinks();
     let routedDeviceError: LvsError | undefined;
     if (bindings.some((binding) => binding.device === routedVipDevice)) {
@@ -228,19 +231,19 @@ export class RouteClient {
         return link === undefined ? [] : [deleteVipRequest(ip, link, prefixLength)];
       }),
     );
-    const error = errors.find((one) => one !== undefined && one.errno !== errno.EADDRNOTAVAIL);
+    const error = errors.find((result) => result !== undefined && result.errno !== errno.EADDRNOTAVAIL);
     if (error !== undefined) throw error;
   }
 
   /** Sets the lifetime of these addresses; undefined means forever. An address that is not bound would be added. */
-  limitVips(bindings: readonly VipBinding[], seconds: number | undefined): void {
+  setVipLifetime(bindings: readonly VipBinding[], seconds: number | undefined): void {
     if (bindings.length === 0) return;
-    this.#recent = undefined;
+    this.#recentAddresses = undefined;
     const links = new Map(this.listLinks().map((link) => [link.name, link]));
     this.#connection.batch(
       bindings.flatMap(({ vip, device }) => {
         const link = links.get(device);
-        return link === undefined ? [] : [limitVipRequest(vip, link, seconds)];
+        return link === undefined ? [] : [setVipLifetimeRequest(vip, link, seconds)];
       }),
     );
   }
@@ -287,14 +290,14 @@ export class RouteClient {
   listNeighbours(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string> {
     if (bindings.length === 0) return new Map();
     const names = new Map(this.listLinks().map((link) => [link.index, link.name]));
-    const answered = new Map(
+    const hardwareAddresses = new Map(
       this.#connection
         .dump(listNeighboursRequest, decodeNeighbour)
         .map(({ ip, linkIndex, hardwareAddress }) => [`${ip} ${names.get(linkIndex)}`, hardwareAddress]),
     );
     return new Map(
       bindings.flatMap((binding) => {
-        const hardwareAddress = answered.get(bindingKey(binding));
+        const hardwareAddress = hardwareAddresses.get(bindingKey(binding));
         return hardwareAddress === undefined ? [] : [[binding, hardwareAddress] as const];
       }),
     );
@@ -304,7 +307,10 @@ export class RouteClient {
     return this.#connection.dump(listNeighboursRequest, decodeNeighbour);
   }
 
-  /** Lists the neighbours that do not reply to ARP or neighbour discovery. The kernel still asks `pending` ones. */
+  /**
+   * Lists the neighbours that do not reply to ARP or neighbour discovery. With `pending`, it lists only those that the
+   * kernel is still probing.
+   */
   listUnresolved(which?: 'pending'): readonly IpAddress[] {
     return this.#connection.dump(listNeighboursRequest, (message) =>
       decodeUnresolved(message, which === 'pending'),
@@ -410,7 +416,7 @@ export class RouteClient {
       const other = device === routedVipDevice ? withdrawnVipDevice : routedVipDevice;
       const link = links.get(other);
       const address = existing.get(`${vip} ${other}`);
-      // Without marks (before Linux 5.18), only what is on our own device is known to be ours.
+      // Without IFA_PROTO (before Linux 5.18), only an address on our own device is known to be ours.
       return link !== undefined && address !== undefined && isOwnAddress(address, other === routedVipDevice)
         ? [deleteVipRequest(vip, link)]
         : [];

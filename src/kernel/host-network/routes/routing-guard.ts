@@ -1,7 +1,8 @@
 /**
- * Restores our routes, policy rules and neighbour entries, by repeating the calls that made them.
+ * Restores our routes, policy rules and neighbour entries after another program has deleted them, by repeating the
+ * calls that made them.
  *
- * The kernel's notifications are read ten times a second.
+ * The director polls the kernel's notifications ten times a second.
  */
 import { ipFromBytes, isLvsError, type IpAddress } from '#base';
 import {
@@ -42,9 +43,12 @@ import {
 } from './rtnetlink-uapi.ts';
 
 /** What the kernel has announced as deleted. Own deletions count too. */
-export interface Losses {
+export interface RoutingLosses {
   readonly addresses: readonly IpAddress[];
-  /** IPv4 routes leave with their link or its last address, and without an event of their own. That is `Possible`. */
+  /**
+   * Whether some of our routing was deleted. It is only `Possible` after an event of a link or address, because IPv4
+   * routes leave with their link or its last address, without an event of their own.
+   */
   readonly routing: 'None' | 'Possible' | 'Likely';
 }
 
@@ -74,14 +78,17 @@ export class RoutingGuard {
     this.#connection = connection;
   }
 
-  /** @param make is idempotent; undefined ends the repairs */
+  /**
+   * Registers the call that sets up the routing of one purpose.
+   * @param make is idempotent; undefined ends the repairs
+   */
   keep(purpose: Purpose, make: (() => unknown) | undefined): void {
     if (make === undefined) this.#makers.delete(purpose);
     else this.#makers.set(purpose, make);
   }
 
   /** The first call starts listening. Later ones cost one system call while nothing changes. */
-  poll(): Losses {
+  poll(): RoutingLosses {
     const addresses: IpAddress[] = [];
     const routing = { isLikely: false, isPossible: this.#monitor === undefined };
     this.#monitor ??= NetlinkMonitor.open({ libc: this.#libc, protocol: NETLINK_ROUTE, groups });
@@ -103,7 +110,8 @@ export class RoutingGuard {
   restore(): readonly string[] {
     if (this.#makers.size === 0) return [];
     const before = new Set(this.#list());
-    // An interface that is down takes no route. Its return is an event.
+    // A failure is ignored. An interface that is down takes no route, and when it comes up, its event starts the next
+    // repair.
     for (const make of this.#makers.values()) unlessRejected(make);
     return this.#list().filter((name) => !before.has(name));
   }
@@ -126,7 +134,10 @@ export class RoutingGuard {
     return [...rules, ...this.#listOwnRoutes(), ...neighbours];
   }
 
-  /** Each pod that starts leads here, and a router has many routes. Only a strict socket lets the kernel filter them. */
+  /**
+   * This runs whenever a pod starts, and a router has many routes. So the kernel filters them, which it does only for a
+   * strict socket.
+   */
   #listOwnRoutes(): readonly string[] {
     const strict = NetlinkConnection.open({ libc: this.#libc, protocol: NETLINK_ROUTE, isStrict: true });
     try {
@@ -161,11 +172,12 @@ function nameRoute(message: MessageReader): string | undefined {
 /** @returns undefined for an entry of the kernel or another program */
 function nameNeighbour(message: MessageReader): string | undefined {
   if (![AF_INET, AF_INET6].includes(message.u8(0))) return undefined;
-  let [ip, isOurs] = ['', false];
+  let [ip, isOwnEntry] = ['', false];
   const attributes = message.attributes(NDMSG_LENGTH, 'RTM_NEWNEIGH');
   while (attributes.next()) {
     if (attributes.type === NDA_DST) ip = ipFromBytes(attributes.bytes('NDA_DST'));
-    else if (attributes.type === NDA_PROTOCOL) isOurs = attributes.u8('NDA_PROTOCOL') === vipAddressProtocol;
+    else if (attributes.type === NDA_PROTOCOL)
+      isOwnEntry = attributes.u8('NDA_PROTOCOL') === vipAddressProtocol;
   }
-  return isOurs ? `neighbour ${ip}` : undefined;
+  return isOwnEntry ? `neighbour ${ip}` : undefined;
 }

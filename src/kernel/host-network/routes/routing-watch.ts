@@ -16,7 +16,10 @@ export interface RoutingWatch {
   close(): void;
 }
 
-/** While nothing changes, each question costs one system call. @throws LvsError LVS_NETLINK_SOCKET */
+/**
+ * Watches the host's addresses and routes. While nothing changes, each query costs one system call. @throws LvsError
+ * LVS_NETLINK_SOCKET
+ */
 export function openRoutingWatch(): RoutingWatch {
   const libc = loadLibc();
   const client = RouteClient.open({ libc });

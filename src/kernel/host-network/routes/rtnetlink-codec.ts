@@ -132,9 +132,10 @@ export function deleteLinkRequest(link: Pick<ObservedLink, 'index' | 'name'>): R
 }
 
 /**
- * A VIP as a host address, marked as ours (IFA_PROTO, kept by Linux 5.18 and later, ignored before). IPv6: without
- * duplicate address detection, which would keep it silent for two seconds. It is never preferred: IPv6 would choose it
- * as the source of the host's own connections, and Flannel takes a permanent address as the node's before one from DHCP.
+ * Adds a VIP as a host address, marked as ours (IFA_PROTO, kept by Linux 5.18 and later, ignored before). An IPv6 VIP
+ * skips duplicate address detection, which would keep it silent for two seconds. A VIP has the preferred lifetime 0:
+ * IPv6 would otherwise choose it as the source of the host's own connections, and Flannel takes a permanent address as
+ * the node's before one from DHCP.
  */
 export function addVipRequest(vip: IpAddress, link: Pick<ObservedLink, 'index' | 'name'>): RouteRequest {
   return {
@@ -155,13 +156,13 @@ export function addVipRequest(vip: IpAddress, link: Pick<ObservedLink, 'index' |
  * Sets the lifetime after which the kernel removes the address unless it is renewed; undefined means forever. A missing
  * address is added. Addresses on `lvs0` are ours, and those on an uplink are keepalived's.
  */
-export function limitVipRequest(
+export function setVipLifetimeRequest(
   vip: IpAddress,
   link: Pick<ObservedLink, 'index' | 'name'>,
   seconds = INFINITY_LIFE_TIME,
 ): RouteRequest {
   const isIpv6 = ipFamily(vip) === 'IPv6';
-  const isOurs = link.name === routedVipDevice;
+  const isOwnAddress = link.name === routedVipDevice;
   return {
     operation: 'RTM_NEWADDR',
     subject: `${vip} on ${link.name}`,
@@ -169,9 +170,9 @@ export function limitVipRequest(
     flags: NLM_F_REPLACE,
     encode: (writer) => {
       writeHostAddress(writer, vip, link.index);
-      const flags = (isIpv6 ? IFA_F_NODAD : 0) | (isOurs ? IFA_F_NOPREFIXROUTE : 0);
+      const flags = (isIpv6 ? IFA_F_NODAD : 0) | (isOwnAddress ? IFA_F_NOPREFIXROUTE : 0);
       if (flags !== 0) writer.attributeU32(IFA_FLAGS, flags);
-      if (isOurs) writer.attributeU8(IFA_PROTO, vipAddressProtocol);
+      if (isOwnAddress) writer.attributeU8(IFA_PROTO, vipAddressProtocol);
       writeLifetime(writer, {
         preferred: isIpv6 || seconds === INFINITY_LIFE_TIME ? 0 : seconds,
         valid: seconds,
@@ -180,7 +181,7 @@ export function limitVipRequest(
   };
 }
 
-/** @param prefixLength that of another program's address; ours have none */
+/** @param prefixLength needed for the address of another program; ours are host addresses */
 export function deleteVipRequest(
   vip: IpAddress,
   link: Pick<ObservedLink, 'index' | 'name'>,

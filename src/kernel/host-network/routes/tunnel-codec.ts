@@ -11,7 +11,7 @@ import {
 } from './rtnetlink-uapi.ts';
 import type { ObservedLink } from '../types.ts';
 
-/** The devices of `tunnel-ends.ts` as rtnetlink messages. */
+/** The rtnetlink messages for the devices on which a node receives tunnelled (TUN) packets (`tunnel-ends.ts`). */
 
 /** Creates a tunnel device that accepts packets from any host, such as `tunl0` of the kind `ipip`. */
 export function addTunnelRequest(name: string, kind: string): RouteRequest {

@@ -12,7 +12,8 @@ import type { ObservedAddress, ObservedLink, SysctlProfile } from '../types.ts';
 
 /**
  * Directors reach nodes behind a router with `forwarding: TUN`. A node's kernel has one device per family that
- * decapsulates packets from any host. The rules of Services then handle them as if they had arrived on the uplink.
+ * decapsulates packets from any host. kube-proxy's rules for Services then handle them as if they had arrived on the
+ * uplink.
  */
 export const tunnelDevices = { IPv4: 'tunl0', IPv6: 'ip6tnl0' } as const;
 
@@ -35,7 +36,7 @@ export interface TunnelHost {
 }
 
 /** Whether `rp_filter` is in loose mode. It is polled, because no kernel event reports a change. */
-export function isFilterLoose({ readSysctls }: Pick<TunnelHost, 'readSysctls'>): boolean {
+export function isRpFilterLoose({ readSysctls }: Pick<TunnelHost, 'readSysctls'>): boolean {
   return readSysctls([filterPath]).get(filterPath) === '2';
 }
 
@@ -70,7 +71,7 @@ export function keepTunnelEnds(host: TunnelHost): readonly string[] {
         missing.push(`an address on ${name}`);
         requests.push(addLinkAddressRequest(ownAddress, link));
       }
-      if (!isFilterLoose(host)) {
+      if (!isRpFilterLoose(host)) {
         missing.push(`rp_filter=2 on ${name}`);
         requests.push(setReversePathFilterRequest(link, 2));
       }
@@ -86,16 +87,16 @@ export function keepTunnelEnds(host: TunnelHost): readonly string[] {
  */
 export function removeTunnelEnds(host: TunnelHost): void {
   const links = host.listLinks();
-  const usual = Number(host.readSysctls([filterDefaultPath]).get(filterDefaultPath) ?? 0);
+  const defaultRpFilter = Number(host.readSysctls([filterDefaultPath]).get(filterDefaultPath) ?? 0);
   for (const name of Object.values(tunnelDevices)) {
-    const link = links.find((each) => each.name === name);
+    const link = links.find((candidate) => candidate.name === name);
     if (link === undefined) continue;
     const addresses = host.listAddresses([link]).filter(({ ip }) => !ip.startsWith('fe80:'));
     const isOwn = addresses.some(({ ip }) => ip === ownAddress);
     const isShared = addresses.some(({ ip }) => ip !== ownAddress);
     change(host, [
       ...(isOwn ? [deleteVipRequest(ownAddress, link)] : []),
-      ...(name === tunnelDevices.IPv4 ? [setReversePathFilterRequest(link, usual)] : []),
+      ...(name === tunnelDevices.IPv4 ? [setReversePathFilterRequest(link, defaultRpFilter)] : []),
       ...(isShared ? [] : [setLinkDownRequest(link)]),
     ]);
   }
@@ -106,6 +107,6 @@ function change({ connection }: TunnelHost, requests: readonly RouteRequest[]): 
   const harmless: readonly unknown[] = [errno.EEXIST, errno.EADDRNOTAVAIL, errno.ENODEV];
   const error = connection
     .batch(requests)
-    .find((each) => each !== undefined && !harmless.includes(each.errno));
+    .find((result) => result !== undefined && !harmless.includes(result.errno));
   if (error !== undefined) throw error;
 }

@@ -17,7 +17,11 @@ import type { RouteRequest } from './rtnetlink-codec.ts';
 import { RT_TABLE_LOCAL } from './rtnetlink-uapi.ts';
 import type { ObservedLink, VrrpRelayRoute } from '../types.ts';
 
-/** A routing table for each mark that `vrrp-relay-rules.ts` routes by. The numbers are "LV" and "LW" in ASCII. */
+/**
+ * After a VRRP failover, directors relay the packets of connections that they do not know to each other.
+ * `vrrp-relay-rules.ts` marks a packet to go `onward` to the next director, or to be served `here` without the VIP.
+ * Each mark has a routing table. The numbers are "LV" and "LW" in ASCII.
+ */
 const tables = { onward: 0x4c56, here: 0x4c57 } as const;
 
 /**
@@ -33,7 +37,10 @@ const nextDirector: Readonly<Record<IpFamily, IpAddress>> = {
 /** The gateway of version 0.1.0. The kernel rejects it on a node that also has it on `tunl0`. */
 const legacyNextDirector = '169.254.76.87' as IpAddress;
 
-/** The interface is down, gone, or without IPv6. That is no fault of the kernel, and the route is added later. */
+/**
+ * These errors mean that the interface is down, gone, or without IPv6. That is no fault of the kernel, and the route is
+ * added later.
+ */
 export const linkErrors = [errno.ENETDOWN, errno.ENODEV, errno.EACCES];
 
 const families = ['IPv4', 'IPv6'] as const;
@@ -58,7 +65,7 @@ export function keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined, host: Vrr
   }
   for (const family of families) {
     const next = nextDirector[family];
-    send(
+    sendRequests(
       host,
       [
         replaceRouteRequest(family, { table: tables.here, link: loopback, gateway: undefined }),
@@ -73,17 +80,17 @@ export function keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined, host: Vrr
     );
     // Without an onward route, the VRRP master receives the packet itself and resets the connection.
     if (route.next === undefined && route.keepsNext !== true)
-      send(host, [deleteRouteRequest(family, tables.onward)], [errno.ESRCH]);
+      sendRequests(host, [deleteRouteRequest(family, tables.onward)], [errno.ESRCH]);
     keepRules(family, route, host);
   }
 }
 
 /** Removes the policy rules that lead to these tables. @returns whether there were any */
-export function removeAllRules(ours: readonly number[], host: VrrpRelayHost): boolean {
-  const isOurs = ({ table }: PolicyRule): boolean => ours.includes(table);
+export function removeAllRules(ownTables: readonly number[], host: VrrpRelayHost): boolean {
+  const isOwnRule = ({ table }: PolicyRule): boolean => ownTables.includes(table);
   try {
     return families
-      .map((family) => removeRules(family, listRules(family, host).filter(isOurs), host))
+      .map((family) => removeRules(family, listRules(family, host).filter(isOwnRule), host))
       .includes(true);
   } catch (error) {
     // A kernel without policy routing has no rules to remove.
@@ -94,17 +101,19 @@ export function removeAllRules(ours: readonly number[], host: VrrpRelayHost): bo
 
 function removeEverything(host: VrrpRelayHost): void {
   if (!removeAllRules(Object.values(tables), host)) return;
-  const names = new Map(host.listLinks().map((link) => [link.index, link]));
-  const next = host.connection.dump(listNeighboursRequest, decodeNeighbour).flatMap(({ ip, linkIndex }) => {
-    const link = names.get(linkIndex);
-    return link !== undefined && [...Object.values(nextDirector), legacyNextDirector].includes(ip)
-      ? [deleteNeighbourRequest(ip, link)]
-      : [];
-  });
+  const linksByIndex = new Map(host.listLinks().map((link) => [link.index, link]));
+  const neighbourRequests = host.connection
+    .dump(listNeighboursRequest, decodeNeighbour)
+    .flatMap(({ ip, linkIndex }) => {
+      const link = linksByIndex.get(linkIndex);
+      return link !== undefined && [...Object.values(nextDirector), legacyNextDirector].includes(ip)
+        ? [deleteNeighbourRequest(ip, link)]
+        : [];
+    });
   const routes = families.flatMap((family) =>
     Object.values(tables).map((table) => deleteRouteRequest(family, table)),
   );
-  send(host, [...routes, ...next], [errno.ESRCH, errno.ENOENT, errno.ENODEV]);
+  sendRequests(host, [...routes, ...neighbourRequests], [errno.ESRCH, errno.ENOENT, errno.ENODEV]);
 }
 
 function keepRules(family: IpFamily, route: VrrpRelayRoute, host: VrrpRelayHost): void {
@@ -116,8 +125,9 @@ function keepRules(family: IpFamily, route: VrrpRelayRoute, host: VrrpRelayHost)
     ]),
   );
   // The kernel routes the host's own packets as if they came from `lo`.
-  const own = route.hasOwnClients === true ? [{ mark: ownClientMark, table: tables.here, device: 'lo' }] : [];
-  keepFirstRules(family, { tables: Object.values(tables), desired: [...relaying, ...own] }, host);
+  const ownClientRules =
+    route.hasOwnClients === true ? [{ mark: ownClientMark, table: tables.here, device: 'lo' }] : [];
+  keepFirstRules(family, { tables: Object.values(tables), desired: [...relaying, ...ownClientRules] }, host);
 }
 
 interface FirstRules {
@@ -129,12 +139,12 @@ interface FirstRules {
 /**
  * Keeps our policy rules ahead of the local table, which would take every packet on the host that has the VIP. Other
  * programs expect the local rule at priority 0, so ours have the same priority, and the order of insertion decides. A
- * rule that is needed is never removed, because the default reject rule would reset a connection if a packet arrived at
- * that moment.
+ * rule that is needed is never removed and added again, because our iptables rules would reset a connection whose
+ * packet arrived at that moment.
  */
 export function keepFirstRules(
   family: IpFamily,
-  { tables: ours, desired }: FirstRules,
+  { tables: ownTables, desired }: FirstRules,
   host: VrrpRelayHost,
 ): void {
   const rules = listRules(family, host);
@@ -142,25 +152,25 @@ export function keepFirstRules(
     rules.findIndex((rule) => rule.mark === mark && rule.table === table && rule.device === device),
   );
   const missing = desired.filter((_, index) => found[index] === -1);
-  send(
+  sendRequests(
     host,
     missing.map((rule) => ownRuleRequest(family, rule, 'RTM_NEWRULE')),
   );
   const firstLocal = rules.findIndex(({ table }) => table === RT_TABLE_LOCAL);
-  const isHidden = missing.length > 0 || found.some((index) => index > firstLocal);
+  const isBehindLocalRule = missing.length > 0 || found.some((index) => index > firstLocal);
   // Move the local rule behind ours by adding a copy. The deletion removes the first match, so one always exists.
-  if (isHidden && rules[firstLocal]?.priority === 0)
-    send(host, [localRuleRequest(family, 'RTM_NEWRULE'), localRuleRequest(family, 'RTM_DELRULE')]);
+  if (isBehindLocalRule && rules[firstLocal]?.priority === 0)
+    sendRequests(host, [localRuleRequest(family, 'RTM_NEWRULE'), localRuleRequest(family, 'RTM_DELRULE')]);
   removeRules(
     family,
-    rules.filter((rule, index) => ours.includes(rule.table) && !found.includes(index)),
+    rules.filter((rule, index) => ownTables.includes(rule.table) && !found.includes(index)),
     host,
   );
 }
 
 /** @returns whether there were any */
 function removeRules(family: IpFamily, rules: readonly PolicyRule[], host: VrrpRelayHost): boolean {
-  send(
+  sendRequests(
     host,
     rules.map((rule) => ownRuleRequest(family, rule, 'RTM_DELRULE')),
     [errno.ENOENT],
@@ -176,13 +186,13 @@ export function listRules(
 }
 
 /** @param harmless errors that mean there is nothing to do */
-export function send(
+export function sendRequests(
   { connection }: Pick<VrrpRelayHost, 'connection'>,
   requests: readonly RouteRequest[],
   harmless: number[] = [],
 ): void {
   const error = connection
     .batch(requests)
-    .find((each) => each !== undefined && !harmless.includes(each.errno ?? 0));
+    .find((result) => result !== undefined && !harmless.includes(result.errno ?? 0));
   if (error !== undefined) throw error;
 }

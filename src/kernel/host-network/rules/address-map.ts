@@ -7,11 +7,11 @@ import { compareText, ipBits, ipFamily, ipToBigInt, maskAddress, type Cidr, type
 export type AddressMap<Value> = AddressNode<Value> | undefined;
 
 export interface AddressNode<Value> {
-  /** What all addresses below have in common: the family, and then octal digits. */
+  /** The prefix that all addresses below share: "4" or "6" for the family, and then octal digits. */
   readonly digits: string;
   /** The number of addresses below. */
   readonly size: number;
-  /** The longest path to a node with at most `fanOut` addresses. */
+  /** The number of levels on the longest path down to a node with at most `fanOut` addresses. */
   readonly height: number;
   /** In address order. A leaf has none, and any other node at least two. */
   readonly children: readonly AddressNode<Value>[];
@@ -61,9 +61,9 @@ export function withValue<Value>(
     value === undefined ? undefined : { digits, size: 1, height: 0, children: noChildren, address, value };
   const edit = (node: AddressMap<Value>): AddressMap<Value> => {
     if (node === undefined || node.digits === digits) return leaf;
-    if (!digits.startsWith(node.digits)) return join([node], leaf);
+    if (!digits.startsWith(node.digits)) return joinNodes([node], leaf);
     const child = childTowards(node, digits);
-    return join(
+    return joinNodes(
       node.children.filter((other) => other !== child),
       edit(child),
     );
@@ -71,16 +71,20 @@ export function withValue<Value>(
   return edit(map);
 }
 
-function join<Value>(others: readonly AddressNode<Value>[], node: AddressMap<Value>): AddressMap<Value> {
+/** Returns the parent of the nodes. A single node needs no parent, and is returned itself. */
+function joinNodes<Value>(
+  siblings: readonly AddressNode<Value>[],
+  node: AddressMap<Value>,
+): AddressMap<Value> {
   const children =
-    node === undefined ? others : [...others, node].toSorted((a, b) => compareText(a.digits, b.digits));
+    node === undefined ? siblings : [...siblings, node].toSorted((a, b) => compareText(a.digits, b.digits));
   const [first, second] = children;
   if (first === undefined || second === undefined) return first;
-  let shared = 0;
-  while (first.digits[shared] === second.digits[shared]) shared++;
+  let sharedLength = 0;
+  while (first.digits[sharedLength] === second.digits[sharedLength]) sharedLength++;
   const size = children.reduce((sum, child) => sum + child.size, 0);
   return {
-    digits: first.digits.slice(0, shared),
+    digits: first.digits.slice(0, sharedLength),
     size,
     height: size <= fanOut ? 0 : 1 + Math.max(...children.map(({ height }) => height)),
     children,
@@ -105,6 +109,6 @@ export function listLeaves<Value>(
 }
 
 /** Lists the addresses whose values may differ. */
-export function listEdited<Value>(a: AddressMap<Value>, b: AddressMap<Value>): readonly IpAddress[] {
+export function listEditedAddresses<Value>(a: AddressMap<Value>, b: AddressMap<Value>): readonly IpAddress[] {
   return [...new Set([...listLeaves(a, b), ...listLeaves(b, a)].map(({ address }) => address))];
 }

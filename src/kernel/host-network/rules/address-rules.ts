@@ -10,7 +10,11 @@ import {
 import { clipToSpans, relayedPorts, subtractSpans } from './port-spans.ts';
 import type { HostChainName, PacketRules, PortSpan, VipClaim } from '../types.ts';
 
-export const addressLists = [
+/**
+ * The fields of `PacketRules` that are lists with an address in each item, so that they can be split by address.
+ * `PacketRules` in ../types.ts explains each field.
+ */
+export const addressListNames = [
   'vips',
   'claims',
   'sourceNat',
@@ -30,17 +34,18 @@ export const addressLists = [
   'tracked',
   'direct',
 ] as const;
-type AddressList = (typeof addressLists)[number];
+type AddressListName = (typeof addressListNames)[number];
 
 /** The part of `PacketRules` that concerns one VIP, or one network of real servers. */
-export type AddressRules = Required<Pick<PacketRules, AddressList>>;
-export type HostWideRules = Omit<PacketRules, AddressList>;
+export type AddressRules = Required<Pick<PacketRules, AddressListName>>;
+/** The rest of `PacketRules`, which belongs to no single address, such as the uplinks and the other directors. */
+export type HostWideRules = Omit<PacketRules, AddressListName>;
 
 const none = [] as const;
 
-function fillLists(listOf: (name: AddressList) => readonly unknown[]): AddressRules {
-  const rules: Partial<Record<AddressList, readonly unknown[]>> = {};
-  for (const name of addressLists) {
+function fillLists(listOf: (name: AddressListName) => readonly unknown[]): AddressRules {
+  const rules: Partial<Record<AddressListName, readonly unknown[]>> = {};
+  for (const name of addressListNames) {
     const list = listOf(name);
     rules[name] = list.length === 0 ? none : list;
   }
@@ -54,8 +59,8 @@ export function joinAddressRules(parts: readonly Partial<AddressRules>[]): Addre
 }
 
 export function splitByAddress(rules: Partial<AddressRules>): ReadonlyMap<IpAddress, AddressRules> {
-  const split = new Map<IpAddress, Partial<Record<AddressList, unknown[]>>>();
-  for (const name of addressLists) {
+  const split = new Map<IpAddress, Partial<Record<AddressListName, unknown[]>>>();
+  for (const name of addressListNames) {
     for (const item of rules[name] ?? none) {
       const address = typeof item === 'string' ? item : 'vip' in item ? item.vip : item.network;
       const lists = split.get(address) ?? {};
@@ -63,38 +68,53 @@ export function splitByAddress(rules: Partial<AddressRules>): ReadonlyMap<IpAddr
       (lists[name] ??= []).push(item);
     }
   }
-  // A copy has no spare capacity.
+  // The lists are copied, because an array that has grown by `push` keeps unused memory.
   return new Map(
     [...split].map(([address, lists]) => [address, fillLists((name) => lists[name]?.slice() ?? none)]),
   );
 }
 
-/** What the host-wide rules need to know of an address. The name of a list means that it is not empty. */
-export type Trait =
-  | AddressList
+/**
+ * A property of an address on which the host-wide rules depend. The name of a list means that the address has items in
+ * that list.
+ */
+export type AddressTrait =
+  | AddressListName
+  /** Packets for the VIP may skip conntrack (NOTRACK), and so foreign DNAT; see `canBypassConntrack`. */
   | 'evading'
+  /** A service of the VIP is selected by a firewall mark. */
   | 'marked'
+  /** Connections to the VIP are relayed to their former director after a VRRP failover. */
   | 'relayed'
+  /** A service of the VIP has source ranges. */
   | 'restricted'
-  /** Beside foreign NAT, conntrack must not see all of its services, or it has none. */
+  /**
+   * The VIP has ports with only DR and TUN servers. Or it may skip conntrack, and has no services or some that need no
+   * tracking.
+   */
   | 'untracked'
   | PortSpan['protocol']
-  /** It may have DR or TUN servers, whose probes through the VIP carry a mark. */
+  /** The VIP may have DR or TUN servers. Health checks reach those through the VIP, with a firewall mark. */
   | 'probed'
   | 'tcpWithoutSourceNat'
-  /** Such a port may have NAT servers. Only the rules beside foreign NAT record which ports do. */
+  /**
+   * A TCP port without SNAT may have NAT servers. `tracked` lists the ports with NAT servers only on a host with
+   * foreign DNAT rules, so the trait is exact only there.
+   */
   | 'plainNat';
 
-export function listTraits(rules: AddressRules): readonly Trait[] {
-  const traits: Trait[] = addressLists.filter((name) => rules[name].length > 0);
-  if (canEvade(rules)) traits.push('evading');
-  if (rules.direct.length > 0 || (canEvade(rules) && !isWhollyTracked(rules))) traits.push('untracked');
+export function listTraits(rules: AddressRules): readonly AddressTrait[] {
+  const traits: AddressTrait[] = addressListNames.filter((name) => rules[name].length > 0);
+  if (canBypassConntrack(rules)) traits.push('evading');
+  if (rules.direct.length > 0 || (canBypassConntrack(rules) && !isWhollyTracked(rules)))
+    traits.push('untracked');
   if (relayedPorts(rules).length > 0) traits.push('relayed');
   traits.push(...new Set(rules.claims.map(({ protocol }) => protocol)));
   if (rules.mixed.length > 0 || subtractSpans(rules.claims, rules.sourceNat).length > 0)
     traits.push('probed');
   if (lacksSourceNat(rules.claims, rules)) traits.push('tcpWithoutSourceNat');
-  if (lacksSourceNat(canEvade(rules) ? rules.tracked : rules.claims, rules)) traits.push('plainNat');
+  if (lacksSourceNat(canBypassConntrack(rules) ? rules.tracked : rules.claims, rules))
+    traits.push('plainNat');
   if (rules.claims.some(({ sourceRanges }) => sourceRanges.length > 0)) traits.push('restricted');
   if (rules.claims.some(({ mark }) => mark !== undefined)) traits.push('marked');
   return traits;
@@ -108,8 +128,12 @@ function isWhollyTracked({ claims, tracked }: AddressRules): boolean {
   return tracked.length > 0 && subtractSpans(claims, tracked).length === 0;
 }
 
-/** Whether a VIP has ports to exempt from foreign DNAT. conntrack keeps tracking addresses that other programs use too. */
-export function canEvade({
+/**
+ * Whether packets for a VIP may skip conntrack (NOTRACK), so that the DNAT rules of other programs cannot take them. An
+ * address that other programs use too (`sharedVips`) stays tracked. A VIP that leaves its unclaimed ports to the host
+ * (`openVips`) qualifies only if it has a claim.
+ */
+export function canBypassConntrack({
   vips,
   claims,
   sharedVips,
@@ -138,22 +162,23 @@ export function normalizeAddressRules(
   rules: AddressRules,
   { acceptIn = [] }: HostWideRules,
 ): AddressRules | undefined {
-  const accepts = (name: HostChainName): boolean => acceptIn.includes(`${ipFamily(vip)} ${name}`);
+  const hasForeignRules = (name: HostChainName): boolean => acceptIn.includes(`${ipFamily(vip)} ${name}`);
   const listIf = (isListed: boolean): readonly IpAddress[] => (isListed ? [vip] : none);
   const spansOf = (spans: readonly PortSpan[]): readonly PortSpan[] =>
     mergePorts(spans).map(({ protocol, port, endPort }) => ({ vip, protocol, port, endPort }));
-  const answersOf = (ports: readonly Ports[]): AddressRules['answers'] =>
+  const replyPortsOf = (ports: readonly Ports[]): AddressRules['answers'] =>
     mergePorts(ports).map((merged) => ({ network: vip, ...merged }));
   const claims = mergeClaims(vip, rules.claims);
   const vips = listIf(rules.vips.length + claims.length > 0);
   const sharedVips = listIf(claims.length > 0 && rules.sharedVips.length > 0);
-  const isOwn = vips.length > 0 && sharedVips.length === 0;
-  const openVips = listIf(isOwn && rules.openVips.length > 0);
-  const isEvading = accepts('PREROUTING') && canEvade({ vips, claims, sharedVips, openVips });
+  const isExclusiveVip = vips.length > 0 && sharedVips.length === 0;
+  const openVips = listIf(isExclusiveVip && rules.openVips.length > 0);
+  const bypassesConntrack =
+    hasForeignRules('PREROUTING') && canBypassConntrack({ vips, claims, sharedVips, openVips });
   const sourceNat = spansOf(rules.sourceNat);
-  const translated = relayedPorts({ sourceNat });
-  const tracked = isEvading ? spansOf(rules.tracked) : none;
-  const asked = accepts('INPUT') ? clipToSpans(claims, rules.acceptedFirst) : none;
+  const tcpSourceNat = relayedPorts({ sourceNat });
+  const tracked = bypassesConntrack ? spansOf(rules.tracked) : none;
+  const kubeProxyBypassPorts = hasForeignRules('INPUT') ? clipToSpans(claims, rules.acceptedFirst) : none;
   const clamps = rules.mssClamps.map(({ port, endPort, mss }) => ({ port, endPort, value: mss }));
   const normal: AddressRules = {
     vips,
@@ -171,20 +196,25 @@ export function normalizeAddressRules(
       endPort,
       mss: value,
     })),
-    mixed: spansOf(clipToSpans(translated, rules.mixed)),
-    // SNAT to the VIP takes its unclaimed ports.
+    mixed: spansOf(clipToSpans(tcpSourceNat, rules.mixed)),
+    // A VIP that is itself the SNAT address uses its unclaimed ports as source ports, so the host must not use them.
     sourceVips: listIf(
-      isOwn && openVips.length === 0 && rules.sourceVips.length > 0 && translated.length > 0,
+      isExclusiveVip && openVips.length === 0 && rules.sourceVips.length > 0 && tcpSourceNat.length > 0,
     ),
-    ftp: spansOf(rules.ftp.filter(({ protocol }) => isOwn && protocol === 'TCP')),
-    // kube-proxy's firewall sees only what conntrack tracks, as it does while the last NAT server of a port drains.
-    acceptedFirst: spansOf(isEvading ? clipToSpans(asked, tracked) : asked),
+    ftp: spansOf(rules.ftp.filter(({ protocol }) => isExclusiveVip && protocol === 'TCP')),
+    // Only tracked ports must skip kube-proxy's firewall, because it sees no untracked packet. A port is tracked, for
+    // example, while its last NAT server drains.
+    acceptedFirst: spansOf(
+      bypassesConntrack ? clipToSpans(kubeProxyBypassPorts, tracked) : kubeProxyBypassPorts,
+    ),
     servedHere: spansOf(rules.servedHere),
     routed: spansOf(rules.routed),
-    answers: accepts('FORWARD') ? answersOf(rules.answers) : none,
-    refusals: answersOf(rules.refusals),
+    answers: hasForeignRules('FORWARD') ? replyPortsOf(rules.answers) : none,
+    refusals: replyPortsOf(rules.refusals),
   };
-  return addressLists.some((name) => normal[name].length > 0) ? fillLists((name) => normal[name]) : undefined;
+  return addressListNames.some((name) => normal[name].length > 0)
+    ? fillLists((name) => normal[name])
+    : undefined;
 }
 
 type Ports = Omit<PortSpan, 'vip'>;

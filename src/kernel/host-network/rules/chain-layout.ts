@@ -1,39 +1,43 @@
 import { ipFamily, isEqualJson, isSameList, type IpAddress, type IpFamily } from '#base';
 import type { PacketRules } from '../types.ts';
-import { listEdited, listLeaves, valueAt, withValue } from './address-map.ts';
+import { listEditedAddresses, listLeaves, valueAt, withValue } from './address-map.ts';
 import {
   emptyTable,
   tableNames,
   type Chains,
-  type Dispatch,
+  type AddressDispatch,
   type FamilyRules,
-  type LeafSettings,
+  type RenderSettings,
   type RuleTable,
   type RuleTables,
   type TableName,
 } from './chain-parts.ts';
-import { renderBranches, renderRoot, type DispatchTree } from './dispatch-tree.ts';
+import { renderBranches, renderRoot, type RulesByAddress } from './dispatch-tree.ts';
 import { toPortableRule, toPortableTable } from './older-iptables.ts';
-import { emptyPacketRules, indexRules, isTracking } from './packet-rules.ts';
+import { emptyPacketRules, indexRules, isConntrackInUse } from './packet-rules.ts';
 import { callProxyFirewall } from './proxy-firewall.ts';
-import { dispatches, renderFixedChains } from './rule-tables.ts';
+import { addressTrees, renderFixedChains } from './rule-tables.ts';
 
 /**
- * Renders the tables of one family. A table that needs no rules is absent.
- * @param holdsAnswers whether an `AnswerQueue` issues verdicts
+ * Renders all our iptables chains of one family. A table that needs no rules is absent.
+ * @param queuesResets whether the rules send TCP resets to the NFQUEUE that a `ResetQueue` reads
  */
-export function renderRuleTables(rules: PacketRules, family: IpFamily, holdsAnswers = false): RuleTables {
+export function renderRuleTables(rules: PacketRules, family: IpFamily, queuesResets = false): RuleTables {
   const layout = new ChainLayout(family);
-  layout.update(rules, holdsAnswers);
+  layout.update(rules, queuesResets);
   return layout.tables;
 }
 
-/** The desired chains of one family. An update renders, and a comparison reads, only what has changed. */
+/**
+ * The desired iptables chains of one family. They are kept between reconciles, so that an update renders only the
+ * addresses that have changed, and a comparison reads only the chains that may differ from the kernel's.
+ */
 export class ChainLayout {
   readonly #family: IpFamily;
   #index = indexRules(emptyPacketRules);
-  #settings: LeafSettings | undefined;
-  readonly #trees = new Map<Dispatch, DispatchTree>();
+  #settings: RenderSettings | undefined;
+  /** For each kind of per-address rules, such as those of LVS-GUARD, the rendered rules by address. */
+  readonly #trees = new Map<AddressDispatch, RulesByAddress>();
   readonly #tables = {
     filter: new TableLayout(),
     mangle: new TableLayout(),
@@ -53,11 +57,11 @@ export class ChainLayout {
     );
   }
 
-  update(rules: PacketRules, holdsAnswers: boolean): void {
+  update(rules: PacketRules, queuesResets: boolean): void {
     const family = this.#family;
     const index = indexRules(rules);
-    const { acceptIn = [], passing, leavesFirewall } = index.host;
-    const accepts = {
+    const { acceptIn = [], passing: vrrpRelay, leavesFirewall } = index.host;
+    const hasForeignRules = {
       PREROUTING: acceptIn.includes(`${family} PREROUTING`),
       INPUT: acceptIn.includes(`${family} INPUT`),
       FORWARD: acceptIn.includes(`${family} FORWARD`),
@@ -65,12 +69,12 @@ export class ChainLayout {
     };
     const settings = {
       family,
-      accepts,
+      hasForeignRules,
       opensFirewall: leavesFirewall !== true,
-      holdsAnswers,
-      hasVrrpRelay: passing !== undefined,
+      queuesResets,
+      hasVrrpRelay: vrrpRelay !== undefined,
     };
-    const edited = new Set(listEdited(index.byAddress, this.#index.byAddress));
+    const edited = new Set(listEditedAddresses(index.byAddress, this.#index.byAddress));
     if (!isEqualJson(settings, this.#settings))
       for (const { address } of listLeaves(index.byAddress)) edited.add(address);
     this.#index = index;
@@ -79,16 +83,19 @@ export class ChainLayout {
       [...edited].filter((address) => ipFamily(address) === family),
       settings,
     );
-    const fixed = renderFixedChains(this.#describe(settings));
+    const fixed = renderFixedChains(this.#makeFamilyRules(settings));
     for (const name of tableNames) this.#tables[name].setFixed(toPortableTable(fixed[name] ?? emptyTable));
   }
 
   /** Notes that a chain has changed in the kernel. */
-  doubt(table: TableName, chain: string): void {
-    this.#tables[table].doubted.add(chain);
+  markDirty(table: TableName, chain: string): void {
+    this.#tables[table].dirtyChains.add(chain);
   }
 
-  /** Returns both sides without the branches that are equal. */
+  /**
+   * Returns the desired (`want`) and the observed (`have`) tables, without the per-address chains that are equal in
+   * both.
+   */
   compare(observed: RuleTables): { readonly want: RuleTables; readonly have: RuleTables } {
     const sides = tableNames.map((name) => ({
       name,
@@ -100,14 +107,14 @@ export class ChainLayout {
     };
   }
 
-  #updateTrees(addresses: readonly IpAddress[], settings: LeafSettings): void {
+  #updateTrees(addresses: readonly IpAddress[], settings: RenderSettings): void {
     const edits = addresses.map((address) => ({ address, rules: valueAt(this.#index.byAddress, address) }));
-    for (const dispatch of dispatches) {
+    for (const dispatch of addressTrees) {
       const before = this.#trees.get(dispatch);
       let tree = before;
       let last: readonly string[] | undefined;
       for (const { address, rules } of edits) {
-        const leaf = rules && dispatch.leaf(rules, settings);
+        const leaf = rules && dispatch.renderAddress(rules, settings);
         // Most neighbours have equal rules, and sharing them saves memory.
         if (!isSameList(leaf, last)) last = leaf;
         if (!isSameList(last, valueAt(before, address))) tree = withValue(tree, address, last);
@@ -120,15 +127,15 @@ export class ChainLayout {
     }
   }
 
-  #describe(settings: LeafSettings): FamilyRules {
+  #makeFamilyRules(settings: RenderSettings): FamilyRules {
     const { host, normal } = this.#index;
     return {
       ...settings,
       host,
-      has: (trait) => this.#index.traits.has(`${settings.family} ${trait}`),
-      isTracking: isTracking(normal, settings.family),
-      uses: (dispatch) => this.#trees.get(dispatch) !== undefined,
-      enter: (dispatch, jumps, preamble = []) => {
+      anyAddressHas: (trait) => this.#index.traits.has(`${settings.family} ${trait}`),
+      usesConntrack: isConntrackInUse(normal, settings.family),
+      isTreeInUse: (dispatch) => this.#trees.get(dispatch) !== undefined,
+      renderTreeRoot: (dispatch, jumps, preamble = []) => {
         const tree = this.#trees.get(dispatch);
         if (tree === undefined) return undefined;
         const chains = new Map(renderRoot(dispatch, tree));
@@ -141,39 +148,45 @@ export class ChainLayout {
   }
 }
 
+/** The desired chains of one iptables table. */
 class TableLayout {
   /** The chains that may differ from the kernel's. */
-  readonly doubted = new Set<string>();
+  readonly dirtyChains = new Set<string>();
   /** The jumps, and the chains whose number does not depend on the services. */
   #fixed = emptyTable;
+  /** The chains below the roots of the address trees, whose number grows with the services; see dispatch-tree.ts. */
   readonly #branches = new Map<string, readonly string[]>();
-  #proxyJumps: RuleTable['proxyJumps'];
+  /**
+   * The jumps to kube-proxy's firewall at the last comparison. Some of our chains call that firewall, so they depend on
+   * them.
+   */
+  #proxyJumps: RuleTable['kubeProxyJumps'];
 
   get whole(): RuleTable {
     return { ...this.#fixed, chains: new Map([...this.#fixed.chains, ...this.#branches]) };
   }
 
   setFixed(fixed: RuleTable): void {
-    for (const name of this.#fixed.chains.keys()) this.doubted.add(name);
+    for (const name of this.#fixed.chains.keys()) this.dirtyChains.add(name);
     this.#fixed = fixed;
   }
 
   replaceBranches(before: Chains, after: Chains): void {
     for (const name of before.keys()) this.#branches.delete(name);
     for (const [name, rules] of after) this.#branches.set(name, rules.map(toPortableRule));
-    for (const name of [...before.keys(), ...after.keys()]) this.doubted.add(name);
+    for (const name of [...before.keys(), ...after.keys()]) this.dirtyChains.add(name);
   }
 
   compare(observed: RuleTable): { readonly want: RuleTable; readonly have: RuleTable } {
     const fixed = this.#fixed;
-    if (!isSameList(observed.proxyJumps, this.#proxyJumps))
-      for (const name of this.#branches.keys()) this.doubted.add(name);
-    this.#proxyJumps = observed.proxyJumps;
-    const rendered = new Map([...fixed.chains, ...pick(this.#branches, this.doubted)]);
+    if (!isSameList(observed.kubeProxyJumps, this.#proxyJumps))
+      for (const name of this.#branches.keys()) this.dirtyChains.add(name);
+    this.#proxyJumps = observed.kubeProxyJumps;
+    const rendered = new Map([...fixed.chains, ...pick(this.#branches, this.dirtyChains)]);
     const { chains } = callProxyFirewall({ ...fixed, chains: rendered }, observed);
-    for (const name of this.doubted)
-      if (isSameList(chains.get(name), observed.chains.get(name))) this.doubted.delete(name);
-    const names = [...fixed.chains.keys(), ...this.doubted];
+    for (const name of this.dirtyChains)
+      if (isSameList(chains.get(name), observed.chains.get(name))) this.dirtyChains.delete(name);
+    const names = [...fixed.chains.keys(), ...this.dirtyChains];
     return {
       want: { ...fixed, chains: pick(chains, names) },
       have: { ...observed, chains: pick(observed.chains, names) },

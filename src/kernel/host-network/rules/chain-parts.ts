@@ -5,9 +5,11 @@ import type { Destinations } from '../firewall/destinations.ts';
 import { formatMark } from '../marks.ts';
 import type { HostChainName, PortSpan, VipClaim } from '../types.ts';
 import { fanOut } from './address-map.ts';
-import type { AddressRules, HostWideRules, Trait } from './address-rules.ts';
+import type { AddressRules, HostWideRules, AddressTrait } from './address-rules.ts';
 
-// The building blocks of our chains.
+// The types and helpers from which our iptables chains are rendered. A *foreign* rule or chain is one of another
+// program, such as ufw or kube-proxy. LVS-GUARD is our chain that rejects the unclaimed ports of a VIP, and clients
+// outside the source ranges.
 
 export const tableNames = ['filter', 'mangle', 'nat', 'raw'] as const;
 export type TableName = (typeof tableNames)[number];
@@ -25,9 +27,15 @@ export interface Jump {
   readonly isLast?: true;
   /** Set only on jumps that were read: it is on the wrong side of a foreign rule, and so counts as missing. */
   readonly isHidden?: true;
-  /** Set only on jumps that were read: it stays, but those of extra-jumps.ts are not in their places. */
+  /**
+   * Set only on jumps that were read. This jump is in its place, but the additional jumps that foreign rules make
+   * necessary (extra-jumps.ts) are not.
+   */
   readonly isBypassed?: true;
-  /** Set only on jumps that were read: it is hidden as soon as a Service must bypass kube-proxy's firewall. */
+  /**
+   * Set only on jumps that were read. kube-proxy's firewall precedes this jump, which must therefore move as soon as a
+   * Service has to bypass that firewall.
+   */
   readonly isBehindProxy?: true;
 }
 
@@ -35,13 +43,19 @@ export interface Jump {
 export interface RuleTable {
   readonly chains: Chains;
   readonly jumps: readonly Jump[];
-  /** By chain, the position of the DROP or REJECT without matches. Positions count from 1, and skip extra jumps. */
-  readonly ends?: ReadonlyMap<string, number>;
-  /** For chains that begin with network policies, the position behind them. Our jumps would accept what they deny. */
-  readonly starts?: ReadonlyMap<string, number>;
+  /**
+   * By built-in chain, the position of its DROP or REJECT without matches. Positions count from 1, and do not count the
+   * jumps of extra-jumps.ts.
+   */
+  readonly finalDenyPositions?: ReadonlyMap<string, number>;
+  /**
+   * By built-in chain, the position of our first jump, if the chain begins with the rules of network policies. Before
+   * those rules, our jumps would accept what they deny.
+   */
+  readonly firstJumpPositions?: ReadonlyMap<string, number>;
   /** The rules of INPUT that jump to kube-proxy's firewall, if there are any. */
-  readonly proxyJumps?: readonly string[];
-  readonly extraPlaces?: ExtraPlaces | undefined;
+  readonly kubeProxyJumps?: readonly string[];
+  readonly extraJumpPlaces?: ExtraJumpPlaces | undefined;
   /** The foreign rules of INPUT, if they deny any clients. */
   readonly firewall?: Firewall;
   /** Whether a pod network can accept packets before LVS-GUARD. */
@@ -49,14 +63,19 @@ export interface RuleTable {
 }
 
 /** Where the jumps of extra-jumps.ts are, and the foreign rules that need them. */
-export interface ExtraPlaces {
+export interface ExtraJumpPlaces {
+  /** The extra jumps that the kernel has, and their gates: the chains that return some ports to the firewall. */
   readonly present: {
     readonly jumps: readonly (Jump & { readonly position: number })[];
     readonly gates: Chains;
   };
   /** The position of the first rule of INPUT that accepts packets before LVS-GUARD. */
-  readonly admitting: number | undefined;
-  /** The places before catch-alls. `root` is the built-in chain that leads there; see catch-alls.ts for the rest. */
+  readonly earlyAcceptPosition: number | undefined;
+  /**
+   * The places where our traffic is accepted before a catch-all, which is a foreign rule that denies whatever earlier
+   * rules have left. `root` is the built-in chain that leads there, and `scope` has the catch-all's matches of
+   * interface and protocol. For the `withheld` destinations, the firewall still chooses the clients.
+   */
   readonly openings: readonly {
     readonly root: string;
     readonly chain: string;
@@ -72,50 +91,62 @@ export const emptyTable: RuleTable = { chains: new Map(), jumps: [] };
 export type RuleTables = ReadonlyMap<TableName, RuleTable>;
 
 /** A tree of chains that leads a packet to the rules of its address; see dispatch-tree.ts. */
-export interface Dispatch {
+export interface AddressDispatch {
   readonly table: TableName;
   readonly root: string;
+  /** The address of a packet that selects its rules. */
   readonly by: 'destination' | 'source' | 'originalDestination';
-  /** Set if the addresses stand for networks. */
+  /** Set if the addresses of the tree stand for networks of this length, instead of single hosts. */
   readonly prefixLengths?: Readonly<Record<IpFamily, number>>;
   /** Whether a few addresses have their rules in the root chain itself. */
   readonly isInline?: true;
   /** Renders the rules of one address. Undefined keeps it out of the tree. */
-  leaf(rules: AddressRules, settings: LeafSettings): readonly string[] | undefined;
+  renderAddress(rules: AddressRules, settings: RenderSettings): readonly string[] | undefined;
 }
 
-/** All that the rules of an address depend on besides it. A change renders every address again. */
-export interface LeafSettings {
+/**
+ * The host-wide settings on which the rules of each address depend. When one changes, every address is rendered again.
+ */
+export interface RenderSettings {
   readonly family: IpFamily;
-  /** See `PacketRules.acceptIn`. */
-  readonly accepts: Readonly<Record<HostChainName, boolean>>;
-  /** False with `PacketRules.leavesFirewall`. */
+  /**
+   * For each built-in chain, whether foreign rules there deny or redirect packets, so that our traffic must get past
+   * them (`PacketRules.acceptIn`).
+   */
+  readonly hasForeignRules: Readonly<Record<HostChainName, boolean>>;
+  /** Whether we accept our traffic past the host's firewall. It is false if the firewall's owner admits it. */
   readonly opensFirewall: boolean;
-  /** Whether an `AnswerQueue` issues verdicts. */
-  readonly holdsAnswers: boolean;
+  /** Whether the rules send TCP resets to the NFQUEUE that a `ResetQueue` reads. */
+  readonly queuesResets: boolean;
   readonly hasVrrpRelay: boolean;
 }
 
-/** What the fixed chains of one family are rendered from. */
-export interface FamilyRules extends LeafSettings {
+/**
+ * The input for rendering the jumps of one family, the roots of its address trees, and the chains outside those trees.
+ */
+export interface FamilyRules extends RenderSettings {
   readonly host: HostWideRules;
   /** Whether any address has the trait. */
-  readonly has: (trait: Trait) => boolean;
-  readonly isTracking: boolean;
+  readonly anyAddressHas: (trait: AddressTrait) => boolean;
+  /** Whether conntrack is on already. Otherwise no rule may have a conntrack match, which would turn it on. */
+  readonly usesConntrack: boolean;
   /** Whether the tree has an address. */
-  readonly uses: (dispatch: Dispatch) => boolean;
-  /** Renders the root chain, which begins with the preamble. Returns undefined if the tree has no address. */
-  readonly enter: (
-    dispatch: Dispatch,
+  readonly isTreeInUse: (dispatch: AddressDispatch) => boolean;
+  /**
+   * Renders the root chain of a tree, which begins with the preamble, and the jumps to it. Returns undefined if the
+   * tree has no address.
+   */
+  readonly renderTreeRoot: (
+    dispatch: AddressDispatch,
     jumps: readonly Jump[],
     preamble?: readonly string[],
   ) => RuleTable | undefined;
 }
 
-/** The prefix length of a real server's network in `NatAnswer`. */
+/** The prefix length by which NAT real servers are grouped into networks, each of which gets one set of rules. */
 export const serverNetworkBits: Readonly<Record<IpFamily, number>> = { IPv4: 24, IPv6: 64 };
 
-export function unlessEmpty(rules: readonly string[]): readonly string[] | undefined {
+export function undefinedIfEmpty(rules: readonly string[]): readonly string[] | undefined {
   return rules.length === 0 ? undefined : rules;
 }
 
@@ -147,7 +178,7 @@ export function readPorts(list: string): readonly PortRange[] {
 /** A match of multiport holds 15 ports, a range counting as two (xt_multiport.h, XT_MULTI_PORTS). */
 const multiportSlots = 15;
 
-/** A match for each list of ports. */
+/** Returns the iptables matches for these destination ports: one for each protocol and each full multiport list. */
 export function matchPorts(spans: readonly Omit<PortSpan, 'vip'>[]): string[] {
   return [...Map.groupBy(spans, ({ protocol }) => protocol)].flatMap(([protocol, group]) =>
     portLists(group).map((ports) => `-p ${protocol.toLowerCase()} -m multiport --dports ${ports}`),

@@ -17,7 +17,7 @@ import {
   type AddressMap,
   type AddressNode,
 } from './address-map.ts';
-import { nameChain, type Chains, type Dispatch } from './chain-parts.ts';
+import { nameChain, type Chains, type AddressDispatch } from './chain-parts.ts';
 import { splitByPort } from './port-tree.ts';
 
 /**
@@ -33,36 +33,44 @@ import { splitByPort } from './port-tree.ts';
  *
  * Pools hand out consecutive addresses. If all addresses of a prefix are treated alike, one rule serves that block.
  */
-export type DispatchTree = AddressMap<readonly string[]>;
-type Branch = NonNullable<DispatchTree>;
+export type RulesByAddress = AddressMap<readonly string[]>;
+type Branch = NonNullable<RulesByAddress>;
 
 /**
- * nf_tables rejects a path of more than 15 chains, with goto too (NFT_JUMP_STACK_SIZE). The root, the address, its ports
- * and the fixed chains around a tree need up to nine. So the root takes over the upper levels of a deeper tree.
+ * nf_tables rejects a path of more than 15 chains, with goto too (NFT_JUMP_STACK_SIZE). Up to nine are needed for the
+ * root, the chains of an address and its ports, and the chains before and after a tree. If a tree is deeper than the
+ * rest allows, its root chain lists the entries of the upper levels itself.
  */
 const branchLevelsMax = 6;
 
-/** Each edit compares the addresses of the blocks beside it, so larger ones would cost more than they save. */
+/**
+ * The largest block that one rule serves. Each edit compares all addresses of the neighbouring blocks, so larger blocks
+ * would cost more than they save.
+ */
 const blockSizeMax = fanOut ** 2;
 
 const options = { destination: '-d', source: '-s', originalDestination: '-m conntrack --ctorigdst' } as const;
 
-function matchPrefix({ by }: Dispatch, cidr: Cidr): string {
-  const isBare = by === 'originalDestination' && cidr.prefixLength === ipBits(ipFamily(cidr.address));
-  return `${options[by]} ${isBare ? cidr.address : formatCidr(cidr)}`;
+function matchPrefix({ by }: AddressDispatch, cidr: Cidr): string {
+  const omitsLength = by === 'originalDestination' && cidr.prefixLength === ipBits(ipFamily(cidr.address));
+  return `${options[by]} ${omitsLength ? cidr.address : formatCidr(cidr)}`;
 }
 
-function leafLength({ prefixLengths }: Dispatch, address: IpAddress): number {
+function leafLength({ prefixLengths }: AddressDispatch, address: IpAddress): number {
   return prefixLengths?.[ipFamily(address)] ?? ipBits(ipFamily(address));
 }
 
 /** Renders the root chain, and the chains of the addresses that it lists itself. */
-export function renderRoot(dispatch: Dispatch, tree: Branch): Chains {
+export function renderRoot(dispatch: AddressDispatch, tree: Branch): Chains {
   return renderBranch(dispatch, tree, dispatch.root);
 }
 
-/** Renders all other chains, without those that `except` shares. */
-export function renderBranches(dispatch: Dispatch, tree: DispatchTree, except: DispatchTree): Chains {
+/** Renders the chains below the root, without the branches that are also in the tree `except`. */
+export function renderBranches(
+  dispatch: AddressDispatch,
+  tree: RulesByAddress,
+  except: RulesByAddress,
+): Chains {
   const listBelow = (node: Branch): readonly Branch[] =>
     listEntries(node)
       .filter((entry) => entry.size > 1 && !hasBranch(except, entry) && !isBlock(entry))
@@ -74,11 +82,15 @@ export function renderBranches(dispatch: Dispatch, tree: DispatchTree, except: D
   );
 }
 
+/**
+ * Lists the nodes for which the chain of this node has a rule: its addresses if they are few, and else its branches.
+ */
 function listEntries<Value>(node: AddressNode<Value>): readonly AddressNode<Value>[] {
   if (node.size <= fanOut) return listLeaves(node);
   return node.children.flatMap((child) => (child.height < branchLevelsMax ? child : listEntries(child)));
 }
 
+/** Whether the node has every address of its prefix, all with equal rules, so that one rule can serve them. */
 function isBlock(node: Branch): boolean {
   return (
     node.children.length === fanOut &&
@@ -92,14 +104,14 @@ function countAddresses({ address, prefixLength }: Cidr): number {
   return 2 ** (ipBits(ipFamily(address)) - prefixLength);
 }
 
-function hasBranch(tree: DispatchTree, branch: Branch): boolean {
+function hasBranch(tree: RulesByAddress, branch: Branch): boolean {
   if (tree === undefined || tree.size <= fanOut) return false;
   const child = childTowards(tree, branch.digits);
   return child === branch || hasBranch(child, branch);
 }
 
 /** Goto is used instead of jump, so that RETURN in a VIP's chain leaves all our chains at once. */
-function renderBranch(dispatch: Dispatch, node: Branch, name: string): Chains {
+function renderBranch(dispatch: AddressDispatch, node: Branch, name: string): Chains {
   const isRoot = name === dispatch.root;
   const chains = new Map<string, readonly string[]>([[name, []]]);
   const leafNames = new Map<string, string>();
@@ -111,12 +123,12 @@ function renderBranch(dispatch: Dispatch, node: Branch, name: string): Chains {
     );
     if (size > 1 && !isBlock(entry)) return `${match} -g ${nameChain(dispatch.root, digits)}`;
     const leaf = splitByPort(dispatch, address, value);
-    for (const [chain, ofPorts] of leaf.chains) chains.set(chain, ofPorts);
+    for (const [chain, portRules] of leaf.chains) chains.set(chain, portRules);
     if (dispatch.isInline === true && isRoot && node.size <= fanOut)
       return leaf.rules.map((rule) => `${match} ${rule}`);
-    const treatment = leaf.rules.join('\n');
-    const target = leafNames.get(treatment) ?? `${name}${isRoot ? '-' : ''}${leafNames.size + 1}`;
-    leafNames.set(treatment, target);
+    const rulesKey = leaf.rules.join('\n');
+    const target = leafNames.get(rulesKey) ?? `${name}${isRoot ? '-' : ''}${leafNames.size + 1}`;
+    leafNames.set(rulesKey, target);
     chains.set(target, leaf.rules);
     return `${match} -g ${target}`;
   });
@@ -124,8 +136,8 @@ function renderBranch(dispatch: Dispatch, node: Branch, name: string): Chains {
 }
 
 /** Reads the rules of each address, whatever the shape of the tree is. A rule may come more than once. */
-export function readDispatched(
-  dispatch: Dispatch,
+export function readRulesByAddress(
+  dispatch: AddressDispatch,
   chains: Chains | undefined,
 ): { readonly leaves: ReadonlyMap<IpAddress, readonly string[]>; readonly hasBlocks: boolean } {
   const entry = new RegExp(`^${options[dispatch.by]} ([^/ ]+)(?:/(\\d+))? (.*)`);

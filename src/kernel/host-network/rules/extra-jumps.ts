@@ -1,36 +1,45 @@
 /**
- * Jumps that exist only because of a foreign rule, and stand directly before it. The usual jump cannot move there, since
- * all its packets would then pass the bans in between.
+ * Additional jumps into our chains, each of which stands directly before the foreign rule that makes it necessary. Our
+ * usual jump cannot move there, because all its packets would then skip the firewall's bans in between.
  *
- * - A rule that accepts packets before LVS-GUARD would turn it off. Two jumps take the packets that the guard may reject.
- * - Each jump with `isLast` is repeated for the packets of a catch-all. If the firewall chooses the clients of some
- *   ports, the way to LVS-OPEN leads through a *gate*, which is a chain that returns those ports to the firewall.
+ * - A foreign rule that accepts packets before LVS-GUARD would disable that chain, which rejects unclaimed ports and
+ *   enforces source ranges. Two jumps before the rule take the packets that LVS-GUARD may reject.
+ * - A *catch-all* is a foreign rule that denies whatever earlier rules have left. Our jumps that accept traffic at the
+ *   end of a chain (`isLast`) are repeated before it, for its packets. If the firewall chooses the clients of some
+ *   ports, the way to our accepting chain LVS-OPEN leads through a *gate*: a chain that returns those ports to the
+ *   firewall.
  */
 import { formatCidr, isEqualJson } from '#base';
 import { listNetworks, type Destinations } from '../firewall/destinations.ts';
-import { matchPorts, nameChain, type ExtraPlaces, type Jump, type RuleTable } from './chain-parts.ts';
+import { matchPorts, nameChain, type ExtraJumpPlaces, type Jump, type RuleTable } from './chain-parts.ts';
 import { toPortableRule } from './older-iptables.ts';
 
 export const guardJump = '-j LVS-GUARD';
 export const openJump = '-j LVS-OPEN';
 const earlyGuardJumps = [`! -p tcp ${guardJump}`, `-p tcp -m tcp --tcp-flags SYN,ACK SYN ${guardJump}`];
-/** Release 0.5.0 knows this comment and the names of gates, so a rollback removes both. */
-const closingComment = '-m comment --comment "before a closing rule"';
+/**
+ * Marks our jumps before a catch-all. Release 0.5.0 knows this comment and the names of gates, so a rollback removes
+ * both.
+ */
+const catchAllComment = '-m comment --comment "before a closing rule"';
 
 export function isExtraJump(rule: string): boolean {
-  return /^(?:! )?-p tcp .*-j LVS-GUARD$/.test(rule) || rule.includes(`${closingComment} -j LVS-`);
+  return /^(?:! )?-p tcp .*-j LVS-GUARD$/.test(rule) || rule.includes(`${catchAllComment} -j LVS-`);
 }
 
-/** Jumps that were read do not have `isLast`. */
+/** Whether a jump belongs after the foreign rules. The target decides, because jumps that were read lack `isLast`. */
 export const isLastJump = (rule: string): boolean => /-j LVS-(?:OPEN|REPLY|PEERS|TELL)$/.test(rule);
 
-type Extras = ExtraPlaces['present'];
-type Placed = Extras['jumps'][number];
+type ExtraJumps = ExtraJumpPlaces['present'];
+type PlacedJump = ExtraJumps['jumps'][number];
 
-const noExtras: Extras = { jumps: [], gates: new Map() };
-const formatInsertion = ({ chain, position, rule }: Placed): string => `-I ${chain} ${position} ${rule}`;
+const noExtras: ExtraJumps = { jumps: [], gates: new Map() };
+const formatInsertion = ({ chain, position, rule }: PlacedJump): string => `-I ${chain} ${position} ${rule}`;
 
-function renderExtras({ admitting, openings }: ExtraPlaces, usual: readonly Jump[]): Extras {
+function renderExtraJumps(
+  { earlyAcceptPosition, openings }: ExtraJumpPlaces,
+  usualJumps: readonly Jump[],
+): ExtraJumps {
   const gates = new Map<string, readonly string[]>();
   const enterGate = (withheld: Destinations): string => {
     const rules = renderGate(withheld);
@@ -38,20 +47,21 @@ function renderExtras({ admitting, openings }: ExtraPlaces, usual: readonly Jump
     gates.set(name, rules);
     return `-j ${name}`;
   };
-  const jumps: Placed[] =
-    admitting !== undefined && usual.some(({ rule }) => rule === guardJump)
-      ? earlyGuardJumps.map((rule) => ({ chain: 'INPUT', rule, position: admitting }))
+  const jumps: PlacedJump[] =
+    earlyAcceptPosition !== undefined && usualJumps.some(({ rule }) => rule === guardJump)
+      ? earlyGuardJumps.map((rule) => ({ chain: 'INPUT', rule, position: earlyAcceptPosition }))
       : [];
   for (const { root, chain, position, scope, withheld } of openings)
-    for (const { rule } of usual.filter((jump) => jump.chain === root && isLastJump(jump.rule))) {
-      // FORWARD may use the same foreign chain.
+    for (const { rule } of usualJumps.filter((jump) => jump.chain === root && isLastJump(jump.rule))) {
+      // FORWARD may jump to the same foreign chain, so only packets for this host are accepted there.
       const local = chain !== root && /OPEN|REPLY/.test(rule) ? '-m addrtype --dst-type LOCAL ' : '';
       const jump = rule === openJump && withheld.length > 0 ? enterGate(withheld) : rule;
-      jumps.push({ chain, position, rule: scope + local + jump.replace('-j ', `${closingComment} -j `) });
+      jumps.push({ chain, position, rule: scope + local + jump.replace('-j ', `${catchAllComment} -j `) });
     }
   return { jumps: [...new Map(jumps.map((jump) => [formatInsertion(jump), jump])).values()], gates };
 }
 
+/** @param withheld the destinations whose clients the firewall chooses */
 function renderGate(withheld: Destinations): readonly string[] {
   const spans = withheld.flatMap(({ addresses, protocol, ports: [port, endPort] }) =>
     (listNetworks(addresses)?.map((network) => `-d ${formatCidr(network)} `) ?? ['']).map((match) => ({
@@ -63,32 +73,34 @@ function renderGate(withheld: Destinations): readonly string[] {
   );
   return [
     toPortableRule('-p tcp -m tcp ! --tcp-flags SYN,ACK SYN -g LVS-OPEN'),
-    ...[...Map.groupBy(spans, ({ match }) => match)].flatMap(([match, own]) =>
-      matchPorts(own).map((ports) => `${match}${ports} -j RETURN`),
+    ...[...Map.groupBy(spans, ({ match }) => match)].flatMap(([match, matchSpans]) =>
+      matchPorts(matchSpans).map((ports) => `${match}${ports} -j RETURN`),
     ),
     openJump,
   ];
 }
 
-export function areExtraJumpsInPlace(places: ExtraPlaces, usual: readonly Jump[]): boolean {
-  const outline = ({ jumps, gates }: Extras) => [
+export function areExtraJumpsInPlace(places: ExtraJumpPlaces, usualJumps: readonly Jump[]): boolean {
+  const outline = ({ jumps, gates }: ExtraJumps) => [
     jumps.map(formatInsertion).toSorted(),
     Object.fromEntries(gates),
   ];
-  return isEqualJson(outline(places.present), outline(renderExtras(places, usual)));
+  return isEqualJson(outline(places.present), outline(renderExtraJumps(places, usualJumps)));
 }
 
 /**
- * Returns the commands that place all extra jumps anew. They must precede any that shifts the foreign rules.
- * @param last the missing jumps with `isLast`, whose positions depend on foreign rules too
+ * Returns the commands that delete all extra jumps and insert them again. They must precede any command that shifts the
+ * foreign rules.
+ * @param lastJumps the missing jumps with `isLast`, whose positions depend on foreign rules too
  */
 export function placeAmongForeignRules(
   want: RuleTable,
-  { extraPlaces, ends }: RuleTable,
-  last: readonly Jump[],
+  { extraJumpPlaces, finalDenyPositions }: RuleTable,
+  lastJumps: readonly Jump[],
 ): readonly string[] {
-  const { present = noExtras } = extraPlaces ?? {};
-  const { jumps, gates } = extraPlaces === undefined ? noExtras : renderExtras(extraPlaces, want.jumps);
+  const { present = noExtras } = extraJumpPlaces ?? {};
+  const { jumps, gates } =
+    extraJumpPlaces === undefined ? noExtras : renderExtraJumps(extraJumpPlaces, want.jumps);
   const stale = [...present.gates.keys()].filter((name) => !gates.has(name));
   const placed = [...jumps];
   const commands = [
@@ -97,8 +109,8 @@ export function placeAmongForeignRules(
     ...present.jumps.map(({ chain, rule }) => `-D ${chain} ${rule}`),
     ...stale.map((name) => `-X ${name}`),
   ];
-  for (const { chain, rule } of last) {
-    const position = ends?.get(chain);
+  for (const { chain, rule } of lastJumps) {
+    const position = finalDenyPositions?.get(chain);
     if (position === undefined) commands.push(`-A ${chain} ${rule}`);
     else placed.unshift({ chain, rule, position });
   }

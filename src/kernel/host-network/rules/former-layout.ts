@@ -1,19 +1,22 @@
 /**
- * Earlier versions wrote other rules. Those are recognized, or an upgraded director would forget what only its rules
- * record, and count their replacement as a repair.
+ * Reproduces the iptables rules of earlier releases, so that an upgraded director recognises them in the kernel.
+ * Otherwise it would forget the state that only those rules record, and count their replacement as a repair.
  */
 import { formatMark, vrrpRelayMarks } from '../marks.ts';
 import { mapTables, type RuleTables } from './chain-parts.ts';
-import { keepStraysRule, trackOpenRule } from './evasion-rules.ts';
+import { acceptNonSynRule, trackNonSynRule } from './conntrack-bypass-rules.ts';
 import { passRoutedRule } from './reset-rules.ts';
-import { heldAnswersChain, isReset, passRejectionsRule } from './rule-tables.ts';
+import { resetQueueChain, isReset, passRejectionsRule } from './rule-tables.ts';
 import { resetLostRule, serveSynRule } from './vrrp-relay-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
-/** What stood in the place of a rule, by the root of its tree and its text. */
+/**
+ * Maps a current rule, as "CHAIN RULE", to the rules that version 0.6.0 had in its place. An empty list means that the
+ * rule is newer. For a chain in an address tree, CHAIN is the tree's root.
+ */
 const formerRules: ReadonlyMap<string, readonly string[]> = new Map([
-  [`${iptablesChains.evasion.name} ${trackOpenRule}`, []],
-  [`${iptablesChains.kept.name} ${keepStraysRule}`, []],
+  [`${iptablesChains.conntrackBypass.name} ${trackNonSynRule}`, []],
+  [`${iptablesChains.dnatBypass.name} ${acceptNonSynRule}`, []],
   [`${iptablesChains.relay.name} ${serveSynRule}`, []],
   [
     `${iptablesChains.guard.name} ${resetLostRule}`,
@@ -21,11 +24,11 @@ const formerRules: ReadonlyMap<string, readonly string[]> = new Map([
       resetLostRule.replace(/0x\S+/, formatMark(mark)),
     ),
   ],
-  [`${heldAnswersChain} ${passRejectionsRule}`, []],
+  [`${resetQueueChain} ${passRejectionsRule}`, []],
   [
-    `OUTPUT ${isReset} -j ${heldAnswersChain}`,
+    `OUTPUT ${isReset} -j ${resetQueueChain}`,
     ['RST', 'RST,ACK -m owner --socket-exists'].map(
-      (flags) => `-p tcp -m tcp --tcp-flags RST,ACK ${flags} -j ${heldAnswersChain}`,
+      (flags) => `-p tcp -m tcp --tcp-flags RST,ACK ${flags} -j ${resetQueueChain}`,
     ),
   ],
 ]);
@@ -40,7 +43,10 @@ export function toFormerLayout(rendered: RuleTables): RuleTables {
   }));
 }
 
-/** Returns rendered tables as version 0.7.0 wrote them, which queued the refusals of routed connections too. */
+/**
+ * Returns rendered tables as version 0.7.0 wrote them. It sent a server's TCP reset for a SYN (a refusal) to NFQUEUE
+ * even if the host only routed the connection.
+ */
 export function withAllRefusalsQueued(rendered: RuleTables): RuleTables {
   return mapTables(rendered, ({ chains, jumps }) => ({
     chains: new Map(

@@ -6,16 +6,17 @@ import { readPortRule } from './port-tree.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Marks routed packets for the services of destination networks. Each has three chains in the table `mangle`, so that
- * the numbers of ports, clients and destinations add up instead of multiplying:
+ * Intercepts routed packets for transparent caches. Such a service has destination networks instead of a VIP, and IPVS
+ * selects it by a firewall mark that these rules set. Each service has three chains in the table `mangle`, so that the
+ * numbers of ports, clients and destinations add up instead of multiplying:
  *
- *      root ── port ──► sources ── client ──► destinations ── network ──► verdict
+ * root ── port ──► sources ── client ──► destinations ── network ──► verdict
  *
  * The chains have names that release 0.3.0 takes for its own, so it removes them after a rollback.
  */
 
 const root = iptablesChains.intercept.name;
-const refusalChain = iptablesChains.interceptRefusal.name;
+const rejectChain = iptablesChains.interceptReject.name;
 const anyMark = `${formatMark(interceptMarks.first)}/${formatMark(interceptMarks.mask)}`;
 const everywhere = { IPv4: parseCidr('0.0.0.0/0'), IPv6: parseCidr('::/0') };
 
@@ -28,7 +29,7 @@ export function renderInterceptions(
   all: readonly Interception[] | undefined,
   family: IpFamily,
 ): Partial<Record<TableName, RuleTable>> {
-  const interceptions = all?.filter((one) => one.family === family) ?? [];
+  const interceptions = all?.filter((interception) => interception.family === family) ?? [];
   if (interceptions.length === 0) return {};
   const entries = interceptions.flatMap(({ ports, mark }) =>
     matchPorts(ports).map((match) => `${match} -j ${chainsOf(mark).sources}`),
@@ -44,68 +45,82 @@ export function renderInterceptions(
   const filter = {
     chains: new Map([
       [root, ['-j ACCEPT']],
-      [refusalChain, ['-p tcp -j REJECT --reject-with tcp-reset', `-j REJECT --reject-with ${unreachable}`]],
+      [rejectChain, ['-p tcp -j REJECT --reject-with tcp-reset', `-j REJECT --reject-with ${unreachable}`]],
     ]),
     jumps: [
       // The host's rules in these chains are not written for routed traffic.
       ...['INPUT', 'OUTPUT'].map(accept),
       // IPVS cannot reject: its ICMP error would come from the destination, which this host does not have.
-      { chain: 'FORWARD', rule: `-m mark --mark ${formatMark(refusedMark)} -j ${refusalChain}` },
+      { chain: 'FORWARD', rule: `-m mark --mark ${formatMark(refusedMark)} -j ${rejectChain}` },
     ],
   };
   return { mangle, nat, filter };
 }
 
-function renderChains(one: Interception): (readonly [string, readonly string[]])[] {
-  const { sources, destinations, verdict } = chainsOf(one.mark);
+function renderChains(interception: Interception): (readonly [string, readonly string[]])[] {
+  const { sources, destinations, verdict } = chainsOf(interception.mark);
   const select = (option: string, networks: readonly Cidr[], target: string): readonly string[] =>
     networks.map(
       (network) => `${network.prefixLength === 0 ? '' : `${option} ${formatCidr(network)} `}-j ${target}`,
     );
   return [
-    [sources, [...select('-s', one.exemptSources, 'RETURN'), ...select('-s', one.sources, destinations)]],
+    [
+      sources,
+      [
+        ...select('-s', interception.exemptSources, 'RETURN'),
+        ...select('-s', interception.sources, destinations),
+      ],
+    ],
     [
       destinations,
-      [...select('-d', one.exemptDestinations, 'RETURN'), ...select('-d', one.destinations, verdict)],
+      [
+        ...select('-d', interception.exemptDestinations, 'RETURN'),
+        ...select('-d', interception.destinations, verdict),
+      ],
     ],
-    [verdict, renderVerdict(one)],
+    [verdict, renderVerdict(interception)],
   ];
 }
 
-/** The packets that no open TCP connection of IPVS has. */
+/** Matches the packets that belong to no open TCP connection: SYNs, and all packets of other protocols. */
 const newPackets = ['! -p tcp', '-p tcp -m tcp --tcp-flags SYN,ACK SYN'];
 
+/**
+ * Renders the last chain of a service. With `Serve`, IPVS gets new connections. With `Drain` and `Refuse`, it keeps its
+ * TCP connections, and new ones are routed or rejected. With `Route`, it gets nothing.
+ */
 function renderVerdict({
   family,
   mark,
   action,
 }: Pick<Interception, 'family' | 'mark' | 'action'>): readonly string[] {
   const set = (value: number): string => `--set-xmark ${formatMark(value)}/0xffffffff`;
-  const leave = [
+  const leaveToRouting = [
     `-m addrtype --dst-type ${family === 'IPv4' ? 'LOCAL,BROADCAST' : 'LOCAL'} -j RETURN`,
-    // A connection that was routed stays so. With Route, this rule keeps conntrack on until a cache returns.
+    // A connection that began as a routed one stays routed. With the action `Route`, this rule also keeps conntrack on
+    // until a cache is up again.
     `-m conntrack --ctstatus CONFIRMED --ctdir ORIGINAL -m connmark ! --mark ${anyMark} -j RETURN`,
   ];
-  const take = [`-j CONNMARK ${set(mark)}`, `-j MARK ${set(mark)}`, '-j ACCEPT'];
+  const markForIpvs = [`-j CONNMARK ${set(mark)}`, `-j MARK ${set(mark)}`, '-j ACCEPT'];
   switch (action) {
     case 'Serve':
-      return [...leave, ...take];
+      return [...leaveToRouting, ...markForIpvs];
     case 'Drain':
       return [
-        ...leave,
+        ...leaveToRouting,
         ...newPackets.map((match) => `${match} -j RETURN`),
-        // A routed connection looks like this if its responses bypass the director.
+        // conntrack takes the packets of a routed connection for INVALID if its replies bypass the director.
         '-p tcp -m tcp --tcp-flags FIN,RST NONE -m conntrack --ctstate INVALID -j RETURN',
-        ...take,
+        ...markForIpvs,
       ];
     case 'Refuse':
       return [
-        ...leave,
+        ...leaveToRouting,
         ...newPackets.flatMap((match) => [`${match} -j MARK ${set(refusedMark)}`, `${match} -j ACCEPT`]),
-        ...take,
+        ...markForIpvs,
       ];
     case 'Route':
-      return leave;
+      return leaveToRouting;
   }
 }
 

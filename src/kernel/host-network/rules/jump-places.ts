@@ -1,97 +1,108 @@
-/** Finds where our jumps belong among the foreign rules of the table `filter`. */
+/**
+ * Finds where our jumps belong among the rules of other programs (foreign rules) in the table `filter`. The jump to
+ * LVS-GUARD, which rejects unwanted clients, must precede every foreign ACCEPT. The jump to LVS-OPEN, which accepts the
+ * others, must follow the firewall's bans, and precede its catch-alls: the rules that deny whatever is left.
+ */
 import { readFirewall, type Firewall } from '../firewall/catch-alls.ts';
-import { isMovable, type Step } from '../firewall/clauses.ts';
+import { isMovable, type RuleStep } from '../firewall/clauses.ts';
 import { isDenial, type ForeignRule } from '../firewall/foreign-rule.ts';
 import {
-  follow,
-  isOfCalico,
-  isOfCluster,
-  isProxyJump,
+  listReachableRules,
+  isCalicoRule,
+  isClusterRule,
+  isKubeProxyJump,
   rulesOf,
   type ForeignTable,
 } from '../firewall/foreign-tables.ts';
 import { canAdmit } from '../firewall/host-firewall.ts';
-import type { ExtraPlaces } from './chain-parts.ts';
+import type { ExtraJumpPlaces } from './chain-parts.ts';
 import { guardJump, isExtraJump, isLastJump, openJump } from './extra-jumps.ts';
 import { proxyBypassJump } from './proxy-firewall.ts';
 
-interface JumpPlaces extends Pick<ExtraPlaces, 'admitting' | 'openings'> {
-  readonly input: Firewall;
-  /** See `RuleTable.ends`. */
-  readonly ends: ReadonlyMap<string, number>;
+interface JumpPlaces extends Pick<ExtraJumpPlaces, 'earlyAcceptPosition' | 'openings'> {
+  /** The foreign rules of INPUT. */
+  readonly inputFirewall: Firewall;
+  /** By built-in chain, the position of its DROP or REJECT without matches. */
+  readonly finalDenyPositions: ReadonlyMap<string, number>;
   /** Our jumps in INPUT that are on the wrong side of a foreign rule. */
   readonly misplaced: readonly string[];
   readonly isBehindPodNetwork: boolean;
 }
 
-/** These programs take the first place back, so no jump of ours moves ahead of them. */
+/** Calico and kube-router move their rules back to the top of a chain, so no jump of ours moves ahead of them. */
 const staysFirst = (rule: ForeignRule): boolean =>
-  isOfCalico(rule) || (rule.target.startsWith('KUBE-ROUTER-') && isOfCluster(rule));
-const withoutExtras = (rules: readonly ForeignRule[]): readonly ForeignRule[] =>
+  isCalicoRule(rule) || (rule.target.startsWith('KUBE-ROUTER-') && isClusterRule(rule));
+const withoutExtraJumps = (rules: readonly ForeignRule[]): readonly ForeignRule[] =>
   rules.filter(({ text }) => !isExtraJump(text));
 
 export function findJumpPlaces(filter: ForeignTable): JumpPlaces {
-  const positionOf = ({ chain, index }: Step): number =>
-    withoutExtras(rulesOf(filter, chain).slice(0, index)).length + 1;
+  const positionOf = ({ chain, index }: RuleStep): number =>
+    withoutExtraJumps(rulesOf(filter, chain).slice(0, index)).length + 1;
   const firewalls = { INPUT: readFirewall(filter, 'INPUT'), OUTPUT: readFirewall(filter, 'OUTPUT') };
-  const ends = new Map<string, number>();
-  const openings: ExtraPlaces['openings'][number][] = [];
+  const finalDenyPositions = new Map<string, number>();
+  const openings: ExtraJumpPlaces['openings'][number][] = [];
   for (const [root, firewall] of Object.entries(firewalls)) {
     for (const { place, scope, withheld } of firewall.openings)
       openings.push({ root, chain: place.chain, position: positionOf(place), scope, withheld });
-    const [end] = firewall.end?.path ?? [];
-    if (end === undefined) continue;
-    ends.set(root, positionOf(end));
-    // An end that was inserted before our jumps gets copies of them, like any other catch-all.
+    const [finalDeny] = firewall.finalDeny?.path ?? [];
+    if (finalDeny === undefined) continue;
+    finalDenyPositions.set(root, positionOf(finalDeny));
+    // A final DROP or REJECT that was inserted before our last jumps gets copies of them, like any other catch-all.
     if (
       root === 'INPUT' &&
-      withoutExtras(rulesOf(filter, root).slice(end.index)).some(({ text }) => isLastJump(text))
+      withoutExtraJumps(rulesOf(filter, root).slice(finalDeny.index)).some(({ text }) => isLastJump(text))
     )
-      openings.push({ root, chain: root, position: positionOf(end), scope: '', withheld: [] });
+      openings.push({ root, chain: root, position: positionOf(finalDeny), scope: '', withheld: [] });
   }
 
-  const rules = withoutExtras(rulesOf(filter, 'INPUT'));
-  const early = rules.slice(
+  const rules = withoutExtraJumps(rulesOf(filter, 'INPUT'));
+  const rulesBeforeGuard = rules.slice(
     0,
     Math.max(
       0,
       rules.findIndex(({ text }) => text === guardJump),
     ),
   );
-  const admitting = early.findIndex(
+  const earlyAcceptIndex = rulesBeforeGuard.findIndex(
     (rule) => rule.text === openJump || (!staysFirst(rule) && canAdmit(rule, filter)),
   );
   return {
-    input: firewalls.INPUT,
-    ends,
+    inputFirewall: firewalls.INPUT,
+    finalDenyPositions,
     openings,
     misplaced: listMisplaced(filter, firewalls.INPUT),
-    isBehindPodNetwork: early.some((rule) => staysFirst(rule) && canAdmit(rule, filter)),
-    admitting: admitting < 0 ? undefined : admitting + 1,
+    isBehindPodNetwork: rulesBeforeGuard.some((rule) => staysFirst(rule) && canAdmit(rule, filter)),
+    earlyAcceptPosition: earlyAcceptIndex < 0 ? undefined : earlyAcceptIndex + 1,
   };
 }
 
-/** Clients must meet every denial before they are accepted, and kube-proxy's firewall only afterwards. */
-function listMisplaced(filter: ForeignTable, { reachable, end }: Firewall): readonly string[] {
+/**
+ * Lists our jumps in INPUT that must move. Clients must meet every foreign denial before LVS-OPEN accepts them, and
+ * kube-proxy's firewall only afterwards.
+ */
+function listMisplaced(filter: ForeignTable, { reachable, finalDeny }: Firewall): readonly string[] {
   const rules = rulesOf(filter, 'INPUT');
-  const open = rules.findIndex(({ text }) => text === openJump);
-  const skipped = rules.slice(open + 1, end?.path[0]?.index).filter((rule) => !isMovable(rule));
+  const openIndex = rules.findIndex(({ text }) => text === openJump);
+  const skipped = rules.slice(openIndex + 1, finalDeny?.path[0]?.index).filter((rule) => !isMovable(rule));
   const skipsDenial =
-    follow(skipped, filter).some(isDenial) ||
+    listReachableRules(skipped, filter).some(isDenial) ||
     reachable.some(
-      ({ verdict, path }) => (verdict === 'Deny' || verdict === 'Unknown') && (path[0]?.index ?? 0) > open,
+      ({ verdict, path }) =>
+        (verdict === 'Deny' || verdict === 'Unknown') && (path[0]?.index ?? 0) > openIndex,
     );
-  const accepting = open >= 0 ? open : rules.findLastIndex((rule) => !isOfCluster(rule));
+  const acceptIndex = openIndex >= 0 ? openIndex : rules.findLastIndex((rule) => !isClusterRule(rule));
   return [
     ...(skipsDenial ? [openJump] : []),
-    ...(rules.slice(0, accepting).some(isProxyJump) ? [proxyBypassJump] : []),
+    ...(rules.slice(0, acceptIndex).some(isKubeProxyJump) ? [proxyBypassJump] : []),
   ];
 }
 
-/** See `RuleTable.starts`. */
-export function findStarts(filter: ForeignTable): ReadonlyMap<string, number> {
+/**
+ * Returns the position of our first jump in each chain that begins with the network policies of Calico or kube-router.
+ */
+export function findFirstJumpPositions(filter: ForeignTable): ReadonlyMap<string, number> {
   const starts = ['FORWARD', 'OUTPUT'].map((chain) => {
-    const pinned = withoutExtras(rulesOf(filter, chain)).map(staysFirst);
+    const pinned = withoutExtraJumps(rulesOf(filter, chain)).map(staysFirst);
     return [chain, [...pinned, false].indexOf(false) + 1] as const;
   });
   return new Map(starts.filter(([, position]) => position > 1));

@@ -3,7 +3,10 @@ import { mapRules, mapTables, type RuleTables } from './chain-parts.ts';
 import { isNotRelayed } from './vrrp-relay-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
-/** The order matters, because the first pattern contains a mark that a later one replaces. */
+/**
+ * Pairs of a text in the rules of version 0.1.0 and its current form. The order matters, because the first pattern
+ * contains a mark that a later pair replaces.
+ */
 const replacements: readonly (readonly [string, string])[] = [
   [`-m connmark ! --mark ${formatMark(legacyVrrpRelayMarks.onward)}`, isNotRelayed],
   [`${legacyMarks} -j LVS-PROBES`, `${serviceMarks} -j LVS-PROBES`],
@@ -25,12 +28,15 @@ export function translateLegacyRules(tables: RuleTables): RuleTables {
   return mapTables(tables, (table) => mapRules(table, translate));
 }
 
-/** Up to version 0.5.0, the host's answers were queued for protocols that no service has. */
-export function withoutIdleHolds(observed: RuleTables, rendered: RuleTables): RuleTables {
+/**
+ * Returns the observed tables without the jumps to the reset queue that the rendered tables lack. Up to version 0.5.0,
+ * the host's TCP resets and ICMP errors were sent to NFQUEUE even for a protocol that no service has.
+ */
+export function withoutUnusedQueueJumps(observed: RuleTables, rendered: RuleTables): RuleTables {
   const filter = observed.get('filter');
   const wanted = new Set(rendered.get('filter')?.jumps.map(({ rule }) => rule));
   const jumps = filter?.jumps.filter(
-    ({ rule }) => wanted.has(rule) || !rule.endsWith(iptablesChains.heldAnswers.name),
+    ({ rule }) => wanted.has(rule) || !rule.endsWith(iptablesChains.resetQueue.name),
   );
   return filter === undefined || jumps === undefined
     ? observed

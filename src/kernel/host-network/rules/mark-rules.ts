@@ -1,25 +1,26 @@
 import { formatMark, isLegacyMark, legacyMarks, serviceMarks } from '../marks.ts';
 import {
   renderPortRules,
-  unlessEmpty,
-  type Dispatch,
+  undefinedIfEmpty,
+  type AddressDispatch,
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
-import { isOnRing, ringTree } from './ring-rules.ts';
+import { hasRingRelayMark, ringTree } from './ring-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Sets the whole mark, because IPVS compares all 32 bits with the service's mark (ip_vs_service_find). Marked packets
- * are accepted at once, because the host's rules for policy routing over several uplinks would set another mark.
+ * Sets the firewall mark of the services that IPVS selects by a mark. It sets the whole mark, because IPVS compares all
+ * 32 bits (ip_vs_service_find). Marked packets are accepted at once, because the host's rules for policy routing over
+ * several uplinks would set another mark.
  */
-export const markTree: Dispatch = {
+export const markTree: AddressDispatch = {
   table: 'mangle',
   root: iptablesChains.marks.name,
   by: 'destination',
-  leaf: ({ claims }) => {
+  renderAddress: ({ claims }) => {
     const marked = claims.filter(({ mark }) => mark !== undefined);
-    return unlessEmpty([
+    return undefinedIfEmpty([
       ...renderPortRules(
         marked,
         '--dports',
@@ -34,12 +35,16 @@ export const markTree: Dispatch = {
   },
 };
 
-export function renderMarks({ enter, uses }: FamilyRules, isRelaying: boolean): RuleTable | undefined {
-  // With relaying, PREROUTING reaches this chain through LVS-ENTER instead.
+export function renderMarks(
+  { renderTreeRoot, isTreeInUse }: FamilyRules,
+  isRelaying: boolean,
+): RuleTable | undefined {
+  // With the VRRP relay, PREROUTING jumps to the relay's chain LVS-ENTER instead, which calls this chain afterwards.
   const chains = isRelaying ? ['OUTPUT'] : ['PREROUTING', 'OUTPUT'];
-  return enter(
+  return renderTreeRoot(
     markTree,
     chains.map((chain) => ({ chain, rule: `-j ${markTree.root}` })),
-    uses(ringTree) ? [`${isOnRing} -j RETURN`] : [],
+    // A packet of a routed VIP that is being relayed to the next director must keep its relay mark.
+    isTreeInUse(ringTree) ? [`${hasRingRelayMark} -j RETURN`] : [],
   );
 }

@@ -1,19 +1,22 @@
 /**
  * Lets a node's iptables 1.8.7 save and restore our rules, as k3s does at each change of a pod. Later versions of
- * iptables-nft store the matches `tcp`, `udp` and `mark` in a form that it silently leaves out, and a port range in one
- * that makes it refuse the table.
+ * iptables-nft store the matches `tcp`, `udp` and `mark` in a form that 1.8.7 silently leaves out, and a port range in
+ * a form that makes it reject the table. So our rules are written in a *portable* form:
  *
- * - `tcp` keeps the old form if it tests an option. Option 255 is reserved, so no real packet has it.
+ * - `tcp` is stored in the old form if it tests an option. Option 255 is reserved, so no real packet has it.
  * - `udp` leaves its ports to `multiport`.
- * - `mark` has no such form. A rule that would catch all traffic without it leads to a chain that tests the mark once
- *   more, negated. Without both matches, that chain returns every packet.
+ * - `mark` has no safe form. A rule that would catch all traffic without its mark jumps to a chain that tests the mark
+ *   again, negated, and returns. If both matches are lost, that chain returns every packet.
  */
 import { mapRules, mapTables, nameChain, type RuleTable, type RuleTables } from './chain-parts.ts';
 
 const noOption = '! --tcp-option 255 ';
-/** An attacker could add the option to a SYN that the relay's tunnel has to drop. */
+/**
+ * Finds the `tcp` match to extend. It skips the rule that drops SYNs from the tunnel between directors, because an
+ * attacker could get past that rule by adding option 255.
+ */
 const tcpMatch = /-m tcp (?!--tcp-flags SYN SYN -j DROP)(?:--[sd]port \S+ )*/;
-/** Earlier releases take this name for one of their own chains, so a rollback removes it. */
+/** The chains that test a mark again. They reuse a name that earlier releases know, so that a rollback removes them. */
 const recheckPattern = /LVS-JUDGE-\d{9}$/;
 /** Like the built-in chains, these see packets that are for no VIP. */
 const entryChains: ReadonlySet<string> = new Set(['LVS-GUARD', 'LVS-ANSWER', 'LVS-KEEP', 'LVS-OWN']);
@@ -35,7 +38,7 @@ export function toPortableTable(table: RuleTable): RuleTable {
   return { ...portable, chains: new Map([...portable.chains, ...rechecks]) };
 }
 
-/** The inverse, which gives the rules as they are rendered, and as version 0.4.0 wrote them. */
+/** The inverse of `toPortableTable`. It gives the rules as they are rendered, and as version 0.4.0 wrote them. */
 export function toPlainTables(tables: RuleTables): RuleTables {
   return mapTables(tables, (table) => {
     const chains = new Map([...table.chains].filter(([name]) => !recheckPattern.test(name)));

@@ -1,25 +1,35 @@
 import { formatCidr } from '#base';
 import { formatMark, ownClientMark } from '../marks.ts';
-import { matchPorts, unlessEmpty, type Dispatch, type FamilyRules, type RuleTable } from './chain-parts.ts';
+import {
+  matchPorts,
+  undefinedIfEmpty,
+  type AddressDispatch,
+  type FamilyRules,
+  type RuleTable,
+} from './chain-parts.ts';
 import { clipToSpans } from './port-spans.ts';
 import { iptablesChains } from '../own-chains.ts';
 
-const moveOwnPort = '-m addrtype --src-type LOCAL -j MASQUERADE --to-ports 61000-65535';
+/**
+ * Rules for clients that run on a director itself. This one gives such a client a source port above the kernel's
+ * ephemeral range.
+ */
+const moveSourcePort = '-m addrtype --src-type LOCAL -j MASQUERADE --to-ports 61000-65535';
 const mark = formatMark(ownClientMark);
 
 /**
- * Lets a backup director's own programs reach its own real server through a
- * VIP. IPVS keeps the route of a packet that it sends to a local address (__ip_vs_get_out_rt), and without the VIP
- * that route leads out of the uplink. The mark routes the packet to this host instead. If IPVS chooses another server,
- * the packet passes OUTPUT again, and loses the mark.
+ * Lets programs on a backup director reach a real server on the same host through a VIP. IPVS keeps the route of a
+ * packet that it sends to a local address (__ip_vs_get_out_rt), and without the VIP that route leads out of the uplink.
+ * The mark routes the packet to this host instead. If IPVS chooses another server, the packet passes OUTPUT again, and
+ * loses the mark.
  */
-export const ownClientTree: Dispatch = {
+export const ownClientTree: AddressDispatch = {
   table: 'mangle',
   root: iptablesChains.ownClients.name,
   by: 'destination',
   isInline: true,
-  leaf: ({ servedHere }) =>
-    unlessEmpty(
+  renderAddress: ({ servedHere }) =>
+    undefinedIfEmpty(
       matchPorts(servedHere).map(
         (ports) =>
           `${ports} -m mark --mark 0x0 -m addrtype ! --dst-type LOCAL -j MARK --set-xmark ${mark}/0xffffffff`,
@@ -27,8 +37,8 @@ export const ownClientTree: Dispatch = {
     ),
 };
 
-export function renderOwnClients({ enter }: FamilyRules): RuleTable | undefined {
-  return enter(
+export function renderOwnClients({ renderTreeRoot }: FamilyRules): RuleTable | undefined {
+  return renderTreeRoot(
     ownClientTree,
     [{ chain: 'OUTPUT', rule: `-j ${ownClientTree.root}` }],
     [`-m mark --mark ${mark} -j MARK --set-xmark 0x0/0xffffffff`],
@@ -36,26 +46,29 @@ export function renderOwnClients({ enter }: FamilyRules): RuleTable | undefined 
 }
 
 /**
- * Another director synchronizes the connections to its node's address, also those of this host. IPVS here would take
- * their packets, so they get a source port on the wire that no local socket has.
+ * For this host's clients of a service that another director serves on its node's address. That director synchronises
+ * its IPVS connections to this host, where the copy of a connection would take the packets of the local client. So the
+ * connection gets a source port on the wire that no local socket has.
  */
-export const remoteClientTree: Dispatch = {
+export const remoteClientTree: AddressDispatch = {
   table: 'nat',
   root: iptablesChains.remoteClients.name,
   by: 'destination',
-  leaf: ({ remotePorts }) => unlessEmpty(matchPorts(remotePorts).map((ports) => `${ports} ${moveOwnPort}`)),
+  renderAddress: ({ remotePorts }) =>
+    undefinedIfEmpty(matchPorts(remotePorts).map((ports) => `${ports} ${moveSourcePort}`)),
 };
 
 /**
- * Applies source ranges to the host's own clients, which never pass LVS-GUARD.
- * IPVS has translated their packets by then, so kube-proxy's firewall no longer recognizes them.
+ * Applies source ranges to the host's own clients, which never pass LVS-GUARD, the chain that applies them in INPUT.
+ * kube-proxy's firewall does not recognise their packets either, because IPVS has already translated them.
+ * `acceptedFirst` lists the ports of the Services concerned.
  */
-export const ownRangeTree: Dispatch = {
+export const ownRangeTree: AddressDispatch = {
   table: 'filter',
   root: iptablesChains.ownRanges.name,
   by: 'originalDestination',
-  leaf: ({ claims, acceptedFirst }, { accepts }) => {
-    if (!accepts.OUTPUT || acceptedFirst.length === 0) return undefined;
+  renderAddress: ({ claims, acceptedFirst }, { hasForeignRules }) => {
+    if (!hasForeignRules.OUTPUT || acceptedFirst.length === 0) return undefined;
     return clipToSpans(claims, acceptedFirst).flatMap(({ protocol, port, endPort, sourceRanges }) => {
       if (sourceRanges.length === 0) return [];
       const ports = port === endPort ? port : `${port}:${endPort}`;

@@ -7,40 +7,44 @@ import {
   type PortSpan,
   type Ring,
 } from '../types.ts';
-import { listEdited, listLeaves, valueAt, withValue, type AddressMap } from './address-map.ts';
+import { listEditedAddresses, listLeaves, valueAt, withValue, type AddressMap } from './address-map.ts';
 import {
-  addressLists,
+  addressListNames,
   listTraits,
   noAddressRules,
   normalizeAddressRules,
   splitByAddress,
   type AddressRules,
   type HostWideRules,
-  type Trait,
+  type AddressTrait,
 } from './address-rules.ts';
 
 /**
  * The normal form of our iptables rules. In this form, two sets of rules that treat every packet alike are equal as
  * data, whatever their original order, overlap or spelling. It is indexed by address, so that an edit or a comparison
- * costs only the addresses that differ. Its lists are joined when they are first read.
+ * costs only the addresses that differ. The flat lists of `PacketRules`, such as `claims`, are built from the index
+ * when they are first read.
  */
 
 export const emptyPacketRules: PacketRules = { vips: [], claims: [], sourceNat: [], mssClamps: [] };
 
-type Traits = ReadonlyMap<`${IpFamily} ${Trait}`, number>;
+type TraitCounts = ReadonlyMap<`${IpFamily} ${AddressTrait}`, number>;
 
 export interface RuleIndex {
   readonly host: HostWideRules;
   readonly byAddress: AddressMap<AddressRules>;
-  /** How many addresses have each trait, if any has. */
-  readonly traits: Traits;
+  /**
+   * By family and trait, the number of addresses that have it, such as "IPv4 sourceNat" → 3. Counts of 0 are absent.
+   */
+  readonly traits: TraitCounts;
+  /** The same rules as `PacketRules` in normal form. */
   readonly normal: PacketRules;
 }
 
 const families = ['IPv4', 'IPv6'] as const;
 const emptyIndex: RuleIndex = { host: {}, byAddress: undefined, traits: new Map(), normal: emptyPacketRules };
 
-/** The index is no field, because rules are also stored and read as plain data. */
+/** The index is not a field of `PacketRules`, because rules are also stored and read as plain data. */
 const indexes = new WeakMap<PacketRules, RuleIndex>();
 
 export function indexRules(rules: PacketRules): RuleIndex {
@@ -65,7 +69,7 @@ export function editPacketRules(
   return editIndex(indexRules(rules), host, edits).normal;
 }
 
-/** Like a spread, but it does not join the lists. */
+/** Replaces some host-wide fields. Unlike `{ ...rules, ...fields }`, it does not build the lazy lists. */
 export function withHostWide(rules: PacketRules, fields: Omit<HostWideRules, 'acceptIn'>): PacketRules {
   return editPacketRules(rules, { ...indexRules(rules).host, ...fields }, new Map());
 }
@@ -86,57 +90,60 @@ export function hasSourceRanges(
 }
 
 /** Whether any address has the trait. */
-export function hasTrait(rules: PacketRules, trait: Trait, family?: IpFamily): boolean {
+export function hasTrait(rules: PacketRules, trait: AddressTrait, family?: IpFamily): boolean {
   const { traits } = indexRules(rules);
   return family === undefined ? isCounted(traits, trait) : traits.has(`${family} ${trait}`);
 }
 
 /** Whether both sets of rules treat every packet alike. */
 export function isSamePacketRules(a: PacketRules, b: PacketRules): boolean {
-  const [one, other] = [indexRules(a), indexRules(b)];
-  const [mine, theirs] = [one.byAddress, other.byAddress];
-  if (mine?.size !== theirs?.size || !isEqualJson(one.host, other.host)) return false;
-  if (mine === undefined || theirs === undefined || equalMaps.get(mine)?.has(theirs) === true) return true;
+  const [interception, indexB] = [indexRules(a), indexRules(b)];
+  const [mapA, mapB] = [interception.byAddress, indexB.byAddress];
+  if (mapA?.size !== mapB?.size || !isEqualJson(interception.host, indexB.host)) return false;
+  if (mapA === undefined || mapB === undefined || equalMaps.get(mapA)?.has(mapB) === true) return true;
   if (listChangedAddresses(a, b).length > 0) return false;
-  equalMaps.set(mine, (equalMaps.get(mine) ?? new WeakSet()).add(theirs));
+  equalMaps.set(mapA, (equalMaps.get(mapA) ?? new WeakSet()).add(mapB));
   return true;
 }
 
-/** After a restart, the rules that were read share nothing with the desired ones, and each reconcile compares them. */
+/**
+ * Remembers the pairs of address maps that were found equal. After a restart, the rules that were read share no nodes
+ * with the desired ones, so each reconcile would otherwise compare all addresses.
+ */
 const equalMaps = new WeakMap<object, WeakSet<object>>();
 
 export function listChangedAddresses(a: PacketRules, b: PacketRules): readonly IpAddress[] {
-  return listEdited(indexRules(a).byAddress, indexRules(b).byAddress).filter(
+  return listEditedAddresses(indexRules(a).byAddress, indexRules(b).byAddress).filter(
     (address) => !isEqualJson(rulesOfVip(a, address), rulesOfVip(b, address)),
   );
 }
 
 /** Whether our rules or foreign ones already enable conntrack. Otherwise a conntrack match would enable it. */
-export function isTracking(rules: PacketRules, family: IpFamily): boolean {
+export function isConntrackInUse(rules: PacketRules, family: IpFamily): boolean {
   return enablesConntrack(rules, indexRules(rules).traits, family);
 }
 
 function enablesConntrack(
   { acceptIn = [], interceptions = [] }: HostWideRules,
-  traits: Traits,
+  traits: TraitCounts,
   family: IpFamily,
 ): boolean {
   return (
     traits.has(`${family} sourceNat`) ||
     traits.has(`${family} podSourceNat`) ||
     traits.has(`${family} ftp`) ||
-    interceptions.some((one) => one.family === family) ||
+    interceptions.some((interception) => interception.family === family) ||
     acceptIn.some((chain) => chain.startsWith(family))
   );
 }
 
-function isCounted(traits: Traits, trait: Trait): boolean {
+function isCounted(traits: TraitCounts, trait: AddressTrait): boolean {
   return families.some((family) => traits.has(`${family} ${trait}`));
 }
 
 function editIndex(
   before: RuleIndex,
-  wide: HostWideRules,
+  hostWide: HostWideRules,
   edits: ReadonlyMap<IpAddress, AddressRules>,
 ): RuleIndex {
   let { byAddress } = before;
@@ -149,21 +156,28 @@ function editIndex(
     }
   };
   for (const [address, rules] of edits) {
-    const [old, normal] = [valueAt(before.byAddress, address), normalizeAddressRules(address, rules, wide)];
+    const [old, normal] = [
+      valueAt(before.byAddress, address),
+      normalizeAddressRules(address, rules, hostWide),
+    ];
     if (isEqualJson(old, normal)) continue;
     count(ipFamily(address), old, -1);
     count(ipFamily(address), normal, 1);
     byAddress = withValue(byAddress, address, normal);
   }
-  const host = normalizeHostWide(wide, traits);
+  const host = normalizeHostWide(hostWide, traits);
   if (byAddress === before.byAddress && isEqualJson(host, before.host)) return before;
   const index = { host, byAddress, traits, normal: joinLazily(host, byAddress, traits) };
   indexes.set(index.normal, index);
   return index;
 }
 
-function joinLazily(host: HostWideRules, byAddress: AddressMap<AddressRules>, traits: Traits): PacketRules {
-  const names = addressLists.filter((list) => isCounted(traits, list));
+function joinLazily(
+  host: HostWideRules,
+  byAddress: AddressMap<AddressRules>,
+  traits: TraitCounts,
+): PacketRules {
+  const names = addressListNames.filter((list) => isCounted(traits, list));
   return withLazyLists(host, () => listLeaves(byAddress).map(({ value }) => value), names);
 }
 
@@ -171,7 +185,7 @@ function joinLazily(host: HostWideRules, byAddress: AddressMap<AddressRules>, tr
 export function withLazyLists(
   host: HostWideRules,
   listParts: () => readonly Partial<AddressRules>[],
-  names: readonly (keyof AddressRules)[] = addressLists,
+  names: readonly (keyof AddressRules)[] = addressListNames,
 ): PacketRules {
   const rules = { ...emptyPacketRules, ...host };
   for (const name of names) {
@@ -182,8 +196,11 @@ export function withLazyLists(
   return rules;
 }
 
-/** The addresses for which we pass the foreign rules of each chain. */
-const acceptedTraits: Readonly<Record<HostChainName, readonly Trait[]>> = {
+/**
+ * Our traffic must get past the foreign rules of a built-in chain only if some address has one of these traits.
+ * `evading` is a VIP that may skip conntrack, and `answers` a network of NAT servers whose replies we accept.
+ */
+const traitsByChain: Readonly<Record<HostChainName, readonly AddressTrait[]>> = {
   PREROUTING: ['evading'],
   INPUT: ['vips'],
   FORWARD: ['vips', 'answers'],
@@ -191,17 +208,17 @@ const acceptedTraits: Readonly<Record<HostChainName, readonly Trait[]>> = {
 };
 
 /** Sorts the fields, and omits those that no address needs. */
-function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules {
+function normalizeHostWide(rules: HostWideRules, traits: TraitCounts): HostWideRules {
   const hasVips = isCounted(traits, 'vips');
   const interceptionsOf = (family: IpFamily) =>
-    rules.interceptions?.filter((one) => one.family === family) ?? [];
+    rules.interceptions?.filter((interception) => interception.family === family) ?? [];
   const interceptions = families.flatMap(interceptionsOf);
   const isServing = hasVips || interceptions.length > 0;
   const acceptIn = families.flatMap((family) =>
     hostChainNames
       .filter(
         (name) =>
-          acceptedTraits[name].some((trait) => traits.has(`${family} ${trait}`)) ||
+          traitsByChain[name].some((trait) => traits.has(`${family} ${trait}`)) ||
           (name === 'INPUT' && interceptionsOf(family).length > 0),
       )
       .map((name) => `${family} ${name}` as const)
@@ -213,8 +230,9 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
     hasDirect || acceptIn.some((chain) => chain.endsWith('PREROUTING'))
       ? [...new Set(rules.uplinks)].toSorted()
       : [];
-  const { passing, ring } = rules;
-  const hasVrrpRelay = passing !== undefined && passing.directors.length > 0 && isCounted(traits, 'relayed');
+  const { passing: vrrpRelay, ring } = rules;
+  const hasVrrpRelay =
+    vrrpRelay !== undefined && vrrpRelay.directors.length > 0 && isCounted(traits, 'relayed');
   const peers = isServing ? sortAddresses(rules.peers) : [];
   const syncSources = isServing ? sortAddresses(rules.syncSources) : [];
   const untrackedPeers = sortAddresses(rules.untrackedPeers).filter((ip) =>
@@ -224,7 +242,7 @@ function normalizeHostWide(rules: HostWideRules, traits: Traits): HostWideRules 
     ...(peers.length > 0 && { peers }),
     ...(untrackedPeers.length > 0 && { untrackedPeers }),
     ...(syncSources.length > 0 && { syncSources }),
-    ...(hasVrrpRelay && { passing: normalizeVrrpRelay(passing) }),
+    ...(hasVrrpRelay && { passing: normalizeVrrpRelay(vrrpRelay) }),
     ...(ring !== undefined && isCounted(traits, 'routed') && { ring: normalizeRing(ring, traits) }),
     ...(acceptIn.length > 0 && { acceptIn }),
     ...(rules.leavesFirewall === true &&
@@ -243,7 +261,7 @@ function sortAddresses(addresses: readonly IpAddress[] | undefined): readonly Ip
 
 function normalizeRing(
   { devices, members, copies, idleSeconds, finSeconds, isJoining, hasTunnel, record }: Ring,
-  traits: Traits,
+  traits: TraitCounts,
 ): Ring {
   return {
     devices: [...new Set(devices)].toSorted(),

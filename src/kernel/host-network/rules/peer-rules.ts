@@ -4,7 +4,7 @@ import { syncGroup } from '../types.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 export const peersChain = iptablesChains.peers.name;
-/** Release 0.2.0 takes this name for one of its own chains, so a rollback removes it. */
+/** This chain reuses a name that release 0.2.0 knows, so that a rollback removes it. */
 export const syncSourcesChain = iptablesChains.syncSources.name;
 const toPeersChain = iptablesChains.toPeers.name;
 
@@ -16,10 +16,11 @@ const toPeersChain = iptablesChains.toPeers.name;
 export function renderPeers(peers: readonly IpAddress[]): RuleTable | undefined {
   if (peers.length === 0) return undefined;
   const isSync = `-p udp -m udp --dport ${syncGroup.directorPort}:${syncGroup.kernelPort}`;
+  // 112 is the IP protocol number of VRRP.
   const matches = ['-p 112', isSync];
   const accept = (option: '-s' | '-d'): string[] =>
     peers.flatMap((ip) => matches.map((match) => `${option} ${formatHost(ip)} ${match} -j ACCEPT`));
-  const place = (root: string, rules: readonly string[]): Chains => {
+  const toChains = (root: string, rules: readonly string[]): Chains => {
     if (peers.length <= inlineDirectorsMax) return new Map([[root, rules]]);
     const list = nameChain(root, isSync);
     return new Map([
@@ -30,8 +31,8 @@ export function renderPeers(peers: readonly IpAddress[]): RuleTable | undefined 
   const hasGroup = peers.some((ip) => ipFamily(ip) === ipFamily(syncGroup.address));
   return {
     chains: new Map([
-      ...place(peersChain, accept('-s')),
-      ...place(toPeersChain, [
+      ...toChains(peersChain, accept('-s')),
+      ...toChains(toPeersChain, [
         ...accept('-d'),
         ...(hasGroup ? [`-d ${formatHost(syncGroup.address)} ${isSync} -j ACCEPT`] : []),
       ]),
@@ -43,7 +44,10 @@ export function renderPeers(peers: readonly IpAddress[]): RuleTable | undefined 
   };
 }
 
-/** Drops the kernel's connection sync of other senders. The kernel's socket is bound to the group's address. */
+/**
+ * Drops IPVS connection sync unless it comes from one of the sources. The rule matches only the multicast group,
+ * because the kernel's socket is bound to that address.
+ */
 export function renderSyncSources(sources: readonly IpAddress[] = []): RuleTable | undefined {
   if (sources.length === 0) return undefined;
   const match = `-d ${formatHost(syncGroup.address)} -p udp -m udp --dport ${syncGroup.kernelPort}`;

@@ -22,15 +22,15 @@ export function subtractPorts(
   ranges: readonly Pick<PortSpan, 'port' | 'endPort'>[],
 ): readonly PortSpan[] {
   const { vip, protocol } = span;
-  const left: PortSpan[] = [];
+  const remaining: PortSpan[] = [];
   let { port } = span;
   for (const range of ranges.toSorted((a, b) => a.port - b.port)) {
     if (range.endPort < port || range.port > span.endPort) continue;
-    if (range.port > port) left.push({ vip, protocol, port, endPort: range.port - 1 });
+    if (range.port > port) remaining.push({ vip, protocol, port, endPort: range.port - 1 });
     port = range.endPort + 1;
   }
-  if (port <= span.endPort) left.push({ vip, protocol, port, endPort: span.endPort });
-  return left;
+  if (port <= span.endPort) remaining.push({ vip, protocol, port, endPort: span.endPort });
+  return remaining;
 }
 
 /** Like `subtractPorts`, for the spans of one VIP. */
@@ -43,7 +43,11 @@ export function subtractSpans(spans: readonly PortSpan[], taken: readonly PortSp
   );
 }
 
-/** Returns the ports on which connections are relayed after a VRRP failover. */
+/**
+ * Returns the ports on which connections are relayed to their former director after a VRRP failover: the TCP ports with
+ * SNAT. `mixed` ports are left out, which have DR or TUN servers too or are on a node's address. So are the ports of
+ * `routed` VIPs, which have a relay of their own.
+ */
 export function relayedPorts({
   sourceNat,
   mixed = [],

@@ -5,11 +5,11 @@ import {
   portLists,
   readPorts,
   type Chains,
-  type Dispatch,
+  type AddressDispatch,
   type PortRange,
 } from './chain-parts.ts';
 
-/** A chain with more lists of ports than this is split. */
+/** The chain of an address is split by port if its rules have more different lists of ports than this. */
 const portListsMax = 16;
 const allPorts: PortRange = { port: 0, endPort: 65535 };
 const protocolNames: Readonly<Record<string, string>> = { 6: 'tcp', 17: 'udp', 132: 'sctp' };
@@ -39,17 +39,17 @@ export function readPortRule(rule: string): PortRule {
  * match in it, in their order, so every packet is treated as by the whole list.
  */
 export function splitByPort(
-  { root, by }: Dispatch,
+  { root, by }: AddressDispatch,
   address: IpAddress,
-  all: readonly string[],
+  addressRules: readonly string[],
 ): { readonly rules: readonly string[]; readonly chains: Chains } {
   const chains = new Map<string, readonly string[]>();
   const split = (rules: readonly PortRule[], within: PortRange, path: string): readonly string[] => {
     const lists = new Set(rules.map(({ ports }) => JSON.stringify(ports)));
-    if (lists.size <= portListsMax || listStarts(rules, within).length < 2)
+    if (lists.size <= portListsMax || listFirstPorts(rules, within).length < 2)
       return rules.map(({ rule }) => rule);
-    const gotos = [...Map.groupBy(rules, ({ protocol }) => protocol)].flatMap(([protocol, own]) =>
-      cut(listStarts(own, within), within).map((range) => {
+    const gotos = [...Map.groupBy(rules, ({ protocol }) => protocol)].flatMap(([protocol, protocolRules]) =>
+      cutIntoRanges(listFirstPorts(protocolRules, within), within).map((range) => {
         const match = `-p ${protocol} ${options[by]} ${portLists([range]).join()}`;
         const matching = rules.filter(
           (rule) =>
@@ -64,19 +64,23 @@ export function splitByPort(
     return [...gotos, ...rules.flatMap(({ rule, protocol }) => (protocol === undefined ? rule : []))];
   };
   return {
-    rules: all.length <= portListsMax ? all : split(all.map(readPortRule), allPorts, address),
+    rules:
+      addressRules.length <= portListsMax
+        ? addressRules
+        : split(addressRules.map(readPortRule), allPorts, address),
     chains,
   };
 }
 
 const overlap = (a: PortRange, b: PortRange): boolean => a.port <= b.endPort && b.port <= a.endPort;
 
-function listStarts(rules: readonly PortRule[], within: PortRange): readonly number[] {
+function listFirstPorts(rules: readonly PortRule[], within: PortRange): readonly number[] {
   const ranges = rules.flatMap(({ ports }) => ports).filter((range) => overlap(range, within));
   return [...new Set(ranges.map(({ port }) => Math.max(port, within.port)))].toSorted((a, b) => a - b);
 }
 
-function cut(starts: readonly number[], { endPort }: PortRange): readonly PortRange[] {
+/** Returns at most `fanOut` adjacent ranges, each of which has about as many of the `starts`. */
+function cutIntoRanges(starts: readonly number[], { endPort }: PortRange): readonly PortRange[] {
   const firsts = inParts(starts, Math.ceil(starts.length / fanOut) || 1).flatMap((part) => part.slice(0, 1));
   return firsts.map((port, index) => ({ port, endPort: (firsts[index + 1] ?? endPort + 1) - 1 }));
 }

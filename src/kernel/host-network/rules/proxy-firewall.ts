@@ -1,11 +1,11 @@
-import { proxyCalls } from '../firewall/foreign-tables.ts';
+import { kubeProxyCalls } from '../firewall/foreign-tables.ts';
 import { nodePathDevices } from '../types.ts';
 import {
   matchPorts,
   rejectRestricted,
   renderPortRules,
-  unlessEmpty,
-  type Dispatch,
+  undefinedIfEmpty,
+  type AddressDispatch,
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
@@ -15,23 +15,25 @@ import { iptablesChains } from '../own-chains.ts';
 /**
  * With `ipMode: VIP`, kube-proxy drops a new connection that it has not translated if the Service has source ranges, or
  * is `Local` without a pod on this node. Our clients must skip those rules and no others, or they would escape the
- * host's ban lists. iptables cannot skip a rule, and kube-proxy rewrites its own chains. So its jumps move to the end of
- * INPUT, where kube-proxy still finds them, and LVS-KEEP takes their place and calls its chains for all other packets.
+ * host's ban lists. iptables cannot skip a rule, and kube-proxy rewrites its own chains. So kube-proxy's jumps move to
+ * the end of INPUT, where it still finds them. Our bypass chain, LVS-KEEP, takes their place. It returns our clients,
+ * and calls kube-proxy's chains for all other packets.
  */
 
-/** Earlier releases take this name for one of their own chains, so a rollback removes it. */
+/** The chain reuses a name that earlier releases know, so that a rollback removes it. */
 export const proxyBypassChain = iptablesChains.proxyBypass.name;
 export const proxyBypassJump = `-m conntrack --ctstate NEW -j ${proxyBypassChain}`;
 
 /**
- * Applies the source ranges as LVS-GUARD does, which a foreign rule may precede, and returns to the next rule of INPUT.
- * A goto to LVS-GUARD would nest two trees, which is deeper than nf_tables allows.
+ * Returns the clients of the `acceptedFirst` ports to the next rule of INPUT, past kube-proxy's firewall. It applies
+ * the source ranges itself, because a foreign rule may accept a client before our chain LVS-GUARD applies them. A goto
+ * to LVS-GUARD would nest two address trees, which is deeper than nf_tables allows.
  */
-export const proxyBypassTree: Dispatch = {
+export const proxyBypassTree: AddressDispatch = {
   table: 'filter',
   root: proxyBypassChain,
   by: 'destination',
-  leaf: ({ claims, acceptedFirst, sharedVips }, { family }) => {
+  renderAddress: ({ claims, acceptedFirst, sharedVips }, { family }) => {
     const ports = clipToSpans(claims, acceptedFirst);
     const restricted = ports.filter(({ sourceRanges }) => sourceRanges.length > 0 && sharedVips.length === 0);
     const rules = [
@@ -41,18 +43,21 @@ export const proxyBypassTree: Dispatch = {
       ),
       ...matchPorts(ports).map((match) => `${match} -j RETURN`),
     ];
-    return unlessEmpty(rules.map((rule) => rule.replace('-p ', `! -i ${nodePathDevices.in} -p `)));
+    return undefinedIfEmpty(rules.map((rule) => rule.replace('-p ', `! -i ${nodePathDevices.in} -p `)));
   },
 };
 
-export function renderProxyBypass({ enter }: FamilyRules): RuleTable | undefined {
-  return enter(proxyBypassTree, [{ chain: 'INPUT', rule: proxyBypassJump }]);
+export function renderProxyBypass({ renderTreeRoot }: FamilyRules): RuleTable | undefined {
+  return renderTreeRoot(proxyBypassTree, [{ chain: 'INPUT', rule: proxyBypassJump }]);
 }
 
-/** Adds the calls of kube-proxy's chains if the host has them. After a reboot, our rules are restored first. */
-export function callProxyFirewall(filter: RuleTable, { proxyJumps }: RuleTable): RuleTable {
-  if (proxyJumps === undefined || !filter.chains.has(proxyBypassChain)) return filter;
-  const calls = proxyCalls.filter((call) => proxyJumps.some((rule) => rule.endsWith(call)));
+/**
+ * Appends the calls of kube-proxy's chains to our bypass chains, if the host has them. It may not: after a reboot, our
+ * rules are restored before kube-proxy starts.
+ */
+export function callProxyFirewall(filter: RuleTable, { kubeProxyJumps }: RuleTable): RuleTable {
+  if (kubeProxyJumps === undefined || !filter.chains.has(proxyBypassChain)) return filter;
+  const calls = kubeProxyCalls.filter((call) => kubeProxyJumps.some((rule) => rule.endsWith(call)));
   const chains = new Map(filter.chains);
   for (const [name, rules] of filter.chains)
     if (name.startsWith(proxyBypassChain)) chains.set(name, [...rules, ...calls]);
@@ -63,7 +68,7 @@ export function callProxyFirewall(filter: RuleTable, { proxyJumps }: RuleTable):
 export function moveProxyJumps(want: RuleTable, have: RuleTable): readonly string[] {
   const isWanted = want.chains.has(proxyBypassChain);
   if (!isWanted && !have.chains.has(proxyBypassChain)) return [];
-  const jumps = have.proxyJumps ?? [];
+  const jumps = have.kubeProxyJumps ?? [];
   return [
     ...jumps.map((rule) => `-D INPUT ${rule}`),
     ...jumps.map((rule, index) => (isWanted ? `-A INPUT ${rule}` : `-I INPUT ${index + 1} ${rule}`)),

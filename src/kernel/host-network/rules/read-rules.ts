@@ -1,39 +1,39 @@
 import { isSameList, tryParseCidr, tryParseIpAddress, type IpAddress, type IpFamily } from '#base';
 import type { AddressRules, HostWideRules } from './address-rules.ts';
 import { renderRuleTables } from './chain-layout.ts';
-import { digestPattern, type Dispatch, type RuleTables } from './chain-parts.ts';
+import { digestPattern, type AddressDispatch, type RuleTables } from './chain-parts.ts';
 import { directChain, readDirectTracking } from './direct-rules.ts';
-import { readDispatched } from './dispatch-tree.ts';
-import { untrackedTree } from './evasion-rules.ts';
+import { readRulesByAddress } from './dispatch-tree.ts';
+import { untrackedTree } from './conntrack-bypass-rules.ts';
 import { toFormerLayout, withAllRefusalsQueued } from './former-layout.ts';
 import { ftpTree } from './ftp-rules.ts';
-import { translateLegacyRules, withoutIdleHolds } from './legacy-rules.ts';
+import { translateLegacyRules, withoutUnusedQueueJumps } from './legacy-rules.ts';
 import { markTree } from './mark-rules.ts';
 import { toPlainTables } from './older-iptables.ts';
 import { normalizePacketRules, withHostWide } from './packet-rules.ts';
 import {
-  answerTree,
-  dispatches,
+  natReplyTree,
+  addressTrees,
   guardTree,
-  heldAnswersChain,
+  resetQueueChain,
   leaveToHostRule,
   mssTree,
-  strayChain,
+  untranslatedChain,
 } from './rule-tables.ts';
 import { ownClientTree, remoteClientTree } from './own-client-rules.ts';
 import { peersChain, syncSourcesChain } from './peer-rules.ts';
 import { readPortRule } from './port-tree.ts';
 import { proxyBypassTree } from './proxy-firewall.ts';
-import { fitToHost, isSameRuleTables } from './saved-rules.ts';
-import { absentVipTree, enterChain, classifyChain } from './vrrp-relay-rules.ts';
+import { withKubeProxyCalls, isSameRuleTables } from './saved-rules.ts';
+import { absentVipTree, relayEntryChain, relayClassifyChain } from './vrrp-relay-rules.ts';
 import { refusalTree } from './reset-rules.ts';
 import { readRing, ringTree } from './ring-rules.ts';
 import { sourceNatTree } from './source-nat-rules.ts';
-import { readUntrackedPeers, withTrackedAdverts } from './untracked-peers.ts';
+import { readUntrackedPeers, withoutVrrpNotrack } from './untracked-peers.ts';
 import {
   hostChainNames,
   type HostChainName,
-  type NatAnswer,
+  type NatReplyPorts,
   type PacketRules,
   type VrrpRelayPath,
   type PortSpan,
@@ -61,43 +61,52 @@ const acceptingChains: Readonly<Record<HostChainName, string>> = {
 };
 
 /**
- * @param holdsAnswers the value that the tables were rendered with; undefined accepts either
+ * @param queuesResets whether the tables were rendered with the rules that send resets to NFQUEUE; undefined accepts
+ * either
  * @param render lets the caller keep what the verification renders
  * @returns the rules in normal form, or undefined when the chains are not ones that a director writes
  */
 export function readRuleTables(
   saved: Tables,
-  holdsAnswers?: boolean,
+  queuesResets?: boolean,
   render = renderRuleTables,
 ): PacketRules | undefined {
   const tables = { IPv4: toPlainTables(saved.IPv4), IPv6: toPlainTables(saved.IPv6) };
   const read = (observed: Tables): PacketRules | undefined => {
     const rules = normalizePacketRules({ ...readAddresses(observed), ...readHostWide(observed) });
-    const isProven = families.every((family) => {
-      const there = withTrackedAdverts(observed[family]);
-      const hasQueue = holdsAnswers ?? there.get('filter')?.chains.has(heldAnswersChain);
-      const rendered = fitToHost(toPlainTables(render(rules, family, hasQueue)), there);
-      if (isSameRuleTables(rendered, there) || isSameRuleTables(withAllRefusalsQueued(rendered), there))
+    const isVerified = families.every((family) => {
+      const observedTables = withoutVrrpNotrack(observed[family]);
+      const hasQueue = queuesResets ?? observedTables.get('filter')?.chains.has(resetQueueChain);
+      const rendered = withKubeProxyCalls(toPlainTables(render(rules, family, hasQueue)), observedTables);
+      if (
+        isSameRuleTables(rendered, observedTables) ||
+        isSameRuleTables(withAllRefusalsQueued(rendered), observedTables)
+      )
         return true;
       const former = toFormerLayout(rendered);
-      return isSameRuleTables(former, withoutIdleHolds(there, former)) || isEarlierLayout(there, former);
+      return (
+        isSameRuleTables(former, withoutUnusedQueueJumps(observedTables, former)) ||
+        isEarlierLayout(observedTables, former)
+      );
     });
-    return isProven ? rules : undefined;
+    return isVerified ? rules : undefined;
   };
   const translated = { IPv4: translateLegacyRules(tables.IPv4), IPv6: translateLegacyRules(tables.IPv6) };
   const isLegacy = families.some((family) => !isSameRuleTables(tables[family], translated[family]));
+  // Rules with the marks of version 0.1.0 are translated first.
   const legacy = isLegacy ? read(translated) : undefined;
   return legacy === undefined ? read(tables) : withHostWide(legacy, { hasLegacyMarks: true });
 }
 
 /**
- * Whether each address has the rendered rules, but with its VIP in each SNAT rule as in 0.5.0, without blocks as in
- * 0.4.0, or in the lists of 0.3.0.
+ * Whether each address has the rendered rules, but arranged as an earlier release did. 0.5.0 named the VIP in each SNAT
+ * rule, 0.4.0 had no single rule for a block of consecutive addresses, and 0.3.0 had flat lists instead of chains that
+ * are named by a digest.
  */
 function isEarlierLayout(observed: RuleTables, rendered: RuleTables): boolean {
   const hasDigests = (tables: RuleTables): boolean =>
     [...tables.values()].some(({ chains }) => [...chains.keys()].some((name) => digestPattern.test(name)));
-  const flatten = (tables: RuleTables, dispatch: Dispatch): readonly string[] =>
+  const flatten = (tables: RuleTables, dispatch: AddressDispatch): readonly string[] =>
     [
       ...new Set(
         readTree(tables, dispatch).flatMap(([address, rules]) =>
@@ -106,43 +115,44 @@ function isEarlierLayout(observed: RuleTables, rendered: RuleTables): boolean {
       ),
     ].toSorted();
   const hasBlocks = (tables: RuleTables): boolean =>
-    dispatches.some((tree) => readDispatched(tree, tables.get(tree.table)?.chains).hasBlocks);
+    addressTrees.some((tree) => readRulesByAddress(tree, tables.get(tree.table)?.chains).hasBlocks);
   const sharesSourceNat = (tables: RuleTables): boolean =>
     readTree(tables, sourceNatTree).every(([, rules]) => !rules.some((rule) => rule.includes(' --vaddr ')));
   return (
     [hasDigests, hasBlocks, sharesSourceNat].some((has) => !has(observed) && has(rendered)) &&
-    dispatches.every((tree) => isSameList(flatten(observed, tree), flatten(rendered, tree)))
+    addressTrees.every((tree) => isSameList(flatten(observed, tree), flatten(rendered, tree)))
   );
 }
 
-type Leaves = readonly (readonly [IpAddress, readonly string[]])[];
+type AddressRuleLists = readonly (readonly [IpAddress, readonly string[]])[];
 
-function readTree(tables: RuleTables, dispatch: Dispatch): Leaves {
-  return [...readDispatched(dispatch, tables.get(dispatch.table)?.chains).leaves];
+function readTree(tables: RuleTables, dispatch: AddressDispatch): AddressRuleLists {
+  return [...readRulesByAddress(dispatch, tables.get(dispatch.table)?.chains).leaves];
 }
 
+/** Recovers each per-address list of `PacketRules` from the address tree that it is rendered into. */
 export function readAddresses(tables: Tables): AddressRules {
-  const leavesOf = (dispatch: Dispatch): Leaves =>
+  const leavesOf = (dispatch: AddressDispatch): AddressRuleLists =>
     families.flatMap((family) => readTree(tables[family], dispatch));
-  const [guarded, translated] = [leavesOf(guardTree), leavesOf(sourceNatTree)];
+  const [guardRules, sourceNatRules] = [leavesOf(guardTree), leavesOf(sourceNatTree)];
   return {
-    vips: guarded.map(([vip]) => vip),
+    vips: guardRules.map(([vip]) => vip),
     claims: [
-      ...readSpans(guarded, /--dports \S+ -j RETURN$/),
+      ...readSpans(guardRules, /--dports \S+ -j RETURN$/),
       ...readSpans(leavesOf(markTree), / -j MARK /),
     ].map(toClaim),
-    openVips: listVips(guarded, (rules) => rules.at(-1) === leaveToHostRule),
-    sharedVips: listVips(guarded, (rules) => rules.every((rule) => rule.endsWith(' -j RETURN'))),
+    openVips: listVips(guardRules, (rules) => rules.at(-1) === leaveToHostRule),
+    sharedVips: listVips(guardRules, (rules) => rules.every((rule) => rule.endsWith(' -j RETURN'))),
     acceptedFirst: readSpans(leavesOf(proxyBypassTree), /^! -i .* -j RETURN$/),
     servedHere: readSpans(leavesOf(ownClientTree), / -j MARK /),
     routed: readSpans(leavesOf(ringTree), /--dports /),
-    answers: readSpans(leavesOf(answerTree), / -j ACCEPT$/).map(toAnswer),
-    refusals: readSpans(leavesOf(refusalTree), /--sports /).map(toAnswer),
-    sourceNat: readSpans(translated, /^(?!-s ).* -j MASQUERADE /),
-    podSourceNat: readSpans(translated, /^-s .* -j MASQUERADE /).map(toClaim),
+    answers: readSpans(leavesOf(natReplyTree), / -j ACCEPT$/).map(toReplyPorts),
+    refusals: readSpans(leavesOf(refusalTree), /--sports /).map(toReplyPorts),
+    sourceNat: readSpans(sourceNatRules, /^(?!-s ).* -j MASQUERADE /),
+    podSourceNat: readSpans(sourceNatRules, /^-s .* -j MASQUERADE /).map(toClaim),
     remotePorts: readSpans(leavesOf(remoteClientTree), / -j MASQUERADE /),
-    mixed: readSpans(translated, / -j RETURN$/),
-    sourceVips: listVips(translated, (rules) => rules.some((rule) => rule.includes(' -j SNAT '))),
+    mixed: readSpans(sourceNatRules, / -j RETURN$/),
+    sourceVips: listVips(sourceNatRules, (rules) => rules.some((rule) => rule.includes(' -j SNAT '))),
     mssClamps: readSpans(leavesOf(mssTree), / --set-mss \d+$/).map((span) => ({
       ...span,
       mss: Number(span.rule.split(' ').at(-1)),
@@ -154,7 +164,7 @@ export function readAddresses(tables: Tables): AddressRules {
 }
 
 function readHostWide(tables: Tables): HostWideRules {
-  const both = [tables.IPv4, tables.IPv6];
+  const familyTables = [tables.IPv4, tables.IPv6];
   return {
     acceptIn: families.flatMap((family) =>
       hostChainNames
@@ -163,19 +173,21 @@ function readHostWide(tables: Tables): HostWideRules {
         )
         .map((name) => `${family} ${name}` as const),
     ),
-    leavesFirewall: both.some((each) =>
+    leavesFirewall: familyTables.some((tablesOfFamily) =>
       [acceptingChains.INPUT, acceptingChains.OUTPUT].some(
-        (name) => each.get('filter')?.chains.get(name)?.includes('-j ACCEPT') === false,
+        (name) => tablesOfFamily.get('filter')?.chains.get(name)?.includes('-j ACCEPT') === false,
       ),
     ),
-    uplinks: both
-      .flatMap((each) => each.get('raw')?.jumps ?? [])
+    uplinks: familyTables
+      .flatMap((tablesOfFamily) => tablesOfFamily.get('raw')?.jumps ?? [])
       .flatMap(({ rule }) => /^-i (\S+) -j LVS-EVADE$/.exec(rule)?.[1] ?? []),
     directTracking: readDirectTracking(tables.IPv4.get('raw')) ?? readDirectTracking(tables.IPv6.get('raw')),
-    peers: both.flatMap((each) => readSources(each, peersChain)),
+    peers: familyTables.flatMap((tablesOfFamily) => readSources(tablesOfFamily, peersChain)),
     syncSources: readSources(tables.IPv4, syncSourcesChain),
-    untrackedPeers: both.flatMap((each) => readUntrackedPeers(each.get('raw'))),
-    hasNodePaths: both.some((each) => each.get('filter')?.chains.has(strayChain) === true),
+    untrackedPeers: familyTables.flatMap((tablesOfFamily) => readUntrackedPeers(tablesOfFamily.get('raw'))),
+    hasNodePaths: familyTables.some(
+      (tablesOfFamily) => tablesOfFamily.get('filter')?.chains.has(untranslatedChain) === true,
+    ),
     interceptions: families.flatMap((family) => readInterceptions(tables[family].get('mangle'), family)),
     passing: readVrrpRelay(tables),
     ring: readRing(tables),
@@ -196,10 +208,10 @@ export function readVrrpRelay(tables: Tables): VrrpRelayPath | undefined {
     .flatMap((rule) => tryParseIpAddress(/^-d (\S+)\/\d+ -j RETURN$/.exec(rule)?.[1] ?? '') ?? []);
   for (const family of families) {
     const mangle = tables[family].get('mangle');
-    const [device, ...clientDevices] = (mangle?.chains.get(enterChain) ?? []).flatMap(
+    const [device, ...clientDevices] = (mangle?.chains.get(relayEntryChain) ?? []).flatMap(
       (rule) => /^-i (\S+) -p tcp -j LVS-PASS$/.exec(rule)?.[1] ?? [],
     );
-    const rules = mangle?.chains.get(classifyChain) ?? [];
+    const rules = mangle?.chains.get(relayClassifyChain) ?? [];
     const directors = rules.flatMap((rule) => / --mac-source (\S+) /.exec(rule)?.[1] ?? []);
     if (device !== undefined && directors.length > 0)
       return {
@@ -212,14 +224,17 @@ export function readVrrpRelay(tables: Tables): VrrpRelayPath | undefined {
   return undefined;
 }
 
-function listVips(leaves: Leaves, isListed: (rules: readonly string[]) => boolean): readonly IpAddress[] {
+function listVips(
+  leaves: AddressRuleLists,
+  isListed: (rules: readonly string[]) => boolean,
+): readonly IpAddress[] {
   return leaves.flatMap(([vip, rules]) => (isListed(rules) ? vip : []));
 }
 
 type RuleSpan = PortSpan & { readonly rule: string };
 
 /** Reads the ports of the rules that match the pattern. */
-function readSpans(leaves: Leaves, pattern: RegExp): readonly RuleSpan[] {
+function readSpans(leaves: AddressRuleLists, pattern: RegExp): readonly RuleSpan[] {
   return leaves.flatMap(([vip, rules]) =>
     rules
       .filter((rule) => pattern.test(rule))
@@ -231,7 +246,7 @@ function readSpans(leaves: Leaves, pattern: RegExp): readonly RuleSpan[] {
   );
 }
 
-const toAnswer = ({ vip, ...ports }: PortSpan): NatAnswer => ({ network: vip, ...ports });
+const toReplyPorts = ({ vip, ...ports }: PortSpan): NatReplyPorts => ({ network: vip, ...ports });
 
 function toClaim({ rule, ...span }: RuleSpan): VipClaim {
   const source = /^-s (\S+)/.exec(rule)?.[1];

@@ -1,44 +1,53 @@
 /**
- * Queues forwarded resets. The rules are not in the table `filter`, because packets that a queue accepts skip the rest
- * of their table, and a firewall must see them.
+ * Sends forwarded TCP resets to NFQUEUE, where the director drops the harmful ones. A *refusal* is a NAT server's reset
+ * for a SYN. If it is dropped, the client repeats its SYN and can get another server. The rules are not in the table
+ * `filter`, because packets that a queue accepts skip the rest of their table, and a firewall must see them.
  */
 import { iptablesChains } from '../own-chains.ts';
 import {
   portLists,
   serverNetworkBits,
-  unlessEmpty,
-  type Dispatch,
+  undefinedIfEmpty,
+  type AddressDispatch,
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
 
-/** The queues that `AnswerQueue` reads: "LV" in ASCII, and the next. A flood of refusals cannot fill the first. */
+/**
+ * The queues that `ResetQueue` reads: "LV" in ASCII, and the next number. `answers` has the resets and ICMP errors that
+ * are wrong while the IPVS table is cleared. Refusals have their own queue, so that a flood of them cannot fill the
+ * first.
+ */
 export const queueNumbers = { answers: 0x4c56, refusals: 0x4c57 } as const;
 
 export function toQueue(name: keyof typeof queueNumbers): string {
   return `-j NFQUEUE --queue-num ${queueNumbers[name]} --queue-bypass`;
 }
 
-/** Without a queue, the rules only record the ports, so that they can be read back. */
-export const refusalTree: Dispatch = {
+/**
+ * Queues the resets from the ports of NAT servers. Without a queue, the rules only record the ports, so that they can
+ * be read back.
+ */
+export const refusalTree: AddressDispatch = {
   table: 'mangle',
-  root: iptablesChains.strayResets.name,
+  root: iptablesChains.forwardedResets.name,
   by: 'source',
   prefixLengths: serverNetworkBits,
   isInline: true,
-  leaf: ({ refusals }, { holdsAnswers }) =>
-    unlessEmpty(
+  renderAddress: ({ refusals }, { queuesResets }) =>
+    undefinedIfEmpty(
       portLists(refusals).map(
         (ports) =>
-          `-p tcp -m multiport --sports ${ports} ${holdsAnswers ? toQueue('refusals') : '-j RETURN'}`,
+          `-p tcp -m multiport --sports ${ports} ${queuesResets ? toQueue('refusals') : '-j RETURN'}`,
       ),
     ),
 };
 
 /**
- * Lets the refusals of connections pass that the host only routes, such as those from an L7 switch to a pod. Their
- * clients would repeat the SYN to the same server, instead of trying another at once. No match tells them from the
- * connections of NAT without SNAT. Those are INVALID while `net.ipv4.vs.conntrack` is 0.
+ * Lets a refusal pass if the host only routes its connection, such as one from an L7 switch to a pod. That client would
+ * repeat the SYN to the same server, instead of trying another at once. Connections of IPVS are told from routed ones
+ * by their state: SNAT, or INVALID for NAT without SNAT while `net.ipv4.vs.conntrack` is 0. No other match tells them
+ * apart.
  */
 export const passRoutedRule = '-m conntrack ! --ctstate INVALID,SNAT -j RETURN';
 
@@ -49,22 +58,26 @@ export const passRoutedRule = '-m conntrack ! --ctstate INVALID,SNAT -j RETURN';
  * A reset with ACK may be a server's refusal. Both kinds share one jump, so other packets meet only one rule.
  */
 export function renderForwardedResets(rules: FamilyRules): RuleTable | undefined {
-  const { holdsAnswers, isTracking, accepts, has, enter } = rules;
-  if (!holdsAnswers || !has('TCP')) return enter(refusalTree, []);
+  const { queuesResets, usesConntrack, hasForeignRules, anyAddressHas, renderTreeRoot } = rules;
+  if (!queuesResets || !anyAddressHas('TCP')) return renderTreeRoot(refusalTree, []);
   const { root } = refusalTree;
   const jump = (flags: string) => [
     { chain: 'FORWARD', rule: `-p tcp -m tcp --tcp-flags ${flags} -j ${root}` },
   ];
-  // Open connections and those of kube-proxy need not wait. These matches would turn conntrack on elsewhere.
-  const others = ['-m conntrack --ctstatus ASSURED -j RETURN', '-m conntrack --ctstate DNAT -j RETURN'];
-  const hasPlainNat = has(accepts.PREROUTING ? 'plainNat' : 'tcpWithoutSourceNat');
+  // The resets of established connections, and of those that kube-proxy has translated, are not queued. These matches
+  // are used only where conntrack is on, because they would turn it on.
+  const skipQueueRules = [
+    '-m conntrack --ctstatus ASSURED -j RETURN',
+    '-m conntrack --ctstate DNAT -j RETURN',
+  ];
+  const hasNatWithoutSnat = anyAddressHas(hasForeignRules.PREROUTING ? 'plainNat' : 'tcpWithoutSourceNat');
   const preamble = [
     `-p tcp -m tcp --tcp-flags ACK NONE ${toQueue('answers')}`,
-    ...(isTracking ? others : []),
-    ...(has('sourceNat') && !hasPlainNat ? [passRoutedRule] : []),
+    ...(usesConntrack ? skipQueueRules : []),
+    ...(anyAddressHas('sourceNat') && !hasNatWithoutSnat ? [passRoutedRule] : []),
   ];
   return (
-    enter(refusalTree, jump('RST RST'), preamble) ?? {
+    renderTreeRoot(refusalTree, jump('RST RST'), preamble) ?? {
       chains: new Map([[root, [toQueue('answers')]]]),
       jumps: jump('RST,ACK RST'),
     }

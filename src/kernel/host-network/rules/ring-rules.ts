@@ -1,7 +1,7 @@
 /**
- * Routed VIPs have a relay of their own, because no director owns them. Connection sync would copy every connection to
- * every director and miss handshakes, and the `sloppy_tcp` that `mh` needs would schedule an unknown packet before its
- * sync arrives.
+ * Routed VIPs, which BGP announces from every director, have a relay of their own, because no director owns them.
+ * Connection sync would copy every connection to every director and miss handshakes, and the `sloppy_tcp` that `mh`
+ * needs would schedule an unknown packet before its sync arrives.
  */
 import { ipFamily, tryParseIpAddress, type IpFamily } from '#base';
 import { formatMark, ringMarks } from '../marks.ts';
@@ -11,7 +11,7 @@ import {
   mergeTables,
   setMark,
   type Chains,
-  type Dispatch,
+  type AddressDispatch,
   type FamilyRules,
   type RuleTable,
   type RuleTables,
@@ -19,10 +19,10 @@ import {
 } from './chain-parts.ts';
 import { formatHost } from './peer-rules.ts';
 import {
-  firstTtl,
+  firstRelayTtl,
   listTransitions,
   ringStages,
-  type RingLanguage,
+  type RingRuleTerms,
   type RingSet,
   type RingStage,
 } from './ring-transitions.ts';
@@ -48,7 +48,7 @@ export function nameRingSet(set: RingSet, family: IpFamily): string {
   return `lvs-${set}${family.slice(-1)}`;
 }
 
-// Earlier releases take these names for their own chains, so a rollback removes them.
+// These chains reuse names that earlier releases know, so that a rollback removes them.
 const chains = {
   classify: iptablesChains.ringClassify.name,
   open: iptablesChains.ringOpen.name,
@@ -62,21 +62,24 @@ const chains = {
 /** A placeholder gateway, with a permanent neighbour entry for the next director; see `vrrp-relay-routes.ts`. */
 export const ringGateways = { IPv4: '169.254.76.89', IPv6: 'fd4c:5600::59' } as const;
 
-export const isOnRing = `-m mark --mark ${formatMark(ringMarks.onward)}`;
+export const hasRingRelayMark = `-m mark --mark ${formatMark(ringMarks.onward)}`;
 
 const isFin = '-p tcp -m tcp --tcp-flags FIN,RST FIN';
 
-/** Routers choose the director for "fragmentation needed" without regard to the connection that it is about. */
+/**
+ * ICMP errors are relayed too, because routers choose the director for "fragmentation needed" without regard to the
+ * connection that it is about.
+ */
 const icmpErrors: Readonly<Record<IpFamily, readonly string[]>> = {
   IPv4: ['-p icmp -m icmp --icmp-type 3'],
   IPv6: [1, 2].map((type) => `-p ipv6-icmp -m icmp6 --icmpv6-type ${type}`),
 };
 
-export const ringTree: Dispatch = {
+export const ringTree: AddressDispatch = {
   table: 'raw',
   root: iptablesChains.ring.name,
   by: 'destination',
-  leaf: ({ routed }, { family }) =>
+  renderAddress: ({ routed }, { family }) =>
     routed.length === 0
       ? undefined
       : [...matchPorts(routed), ...icmpErrors[family]].map((match) => `${match} -g ${chains.classify}`),
@@ -101,12 +104,13 @@ export function makeJoiningRing(
 }
 
 export function renderRing(rules: FamilyRules): Partial<Record<TableName, RuleTable | undefined>> {
-  const { family, host, enter, uses } = rules;
+  const { family, host, renderTreeRoot, isTreeInUse } = rules;
   const { ring } = host;
   const members = ring && renderMembers(ring, family);
-  const unwrap = ring?.hasTunnel === true ? renderUnwrapping(uses(ringTree)) : undefined;
-  // The hash takes the place of the mark, so a packet that an eBPF program has marked is left alone.
-  const tree = enter(
+  const unwrap = ring?.hasTunnel === true ? renderTunnelInput(isTreeInUse(ringTree)) : undefined;
+  // A hash of the connection is stored in the packet's mark as the key for the sets. So a packet that already has a
+  // mark, as from an eBPF program, is left alone.
+  const tree = renderTreeRoot(
     ringTree,
     (ring?.devices ?? []).map((device) => ({
       chain: 'PREROUTING',
@@ -114,17 +118,20 @@ export function renderRing(rules: FamilyRules): Partial<Record<TableName, RuleTa
     })),
   );
   if (tree === undefined) return { raw: unwrap, filter: members };
-  // Until the directors are known, no packet enters the tree. It lets `plan` find the kernel complete meanwhile.
+  // Until the other directors are known, no packet enters the tree. It is written anyway, so that `lvs-operator plan`
+  // reports no missing rules meanwhile.
   if (ring === undefined)
     return { raw: mergeTables(tree, { chains: new Map([[chains.classify, []]]), jumps: [] }) };
+  // A host that does not forward this family relays a copy of the packet (TEE), which leaves through OUTPUT.
   const exit = ring.copies.includes(family) ? 'OUTPUT' : 'FORWARD';
   return {
     raw: [tree, unwrap, { chains: renderClassifying(ring, family), jumps: [] }].reduce(mergeTables),
     mangle: renderSending(ring, family),
-    filter: mergeTables(members, renderAccepting(exit, [isOnRing])),
+    filter: mergeTables(members, renderAccepting(exit, [hasRingRelayMark])),
   };
 }
 
+/** Renders the chains that look a connection up in the ipsets, or mark the packet for the sets of nftables, or both. */
 function renderClassifying(ring: Ring, family: IpFamily): Chains {
   const toNftables = `-j ${setMark(ringMarks.unclassified)}`;
   if (ring.record === 'Nftables') {
@@ -132,7 +139,7 @@ function renderClassifying(ring: Ring, family: IpFamily): Chains {
     const comment = `idle ${ring.idleSeconds} fin ${ring.finSeconds}${ring.isJoining ? ' joining' : ''}`;
     return new Map([[chains.classify, [`-m comment --comment "${comment}" ${toNftables}`]]]);
   }
-  const transitions = listTransitions(ring, speakIptables(family));
+  const transitions = listTransitions(ring, makeIptablesTerms(family));
   return new Map(
     ringStages.map((stage) => {
       const rules = transitions[stage].map((row) => row.join(' '));
@@ -141,7 +148,7 @@ function renderClassifying(ring: Ring, family: IpFamily): Chains {
   );
 }
 
-function speakIptables(family: IpFamily): RingLanguage<string> {
+function makeIptablesTerms(family: IpFamily): RingRuleTerms<string> {
   const key = (set: RingSet): string => `${nameRingSet(set, family)} dst,dst`;
   return {
     isTcp: '-p tcp',
@@ -165,7 +172,10 @@ function speakIptables(family: IpFamily): RingLanguage<string> {
   };
 }
 
-/** No type of set has both ports. An ICMP error gets the hash of the packet that it quotes (xt_HMARK.c). */
+/**
+ * Stores a hash of the addresses and ports in the packet's mark, because no type of ipset has both ports as its key. An
+ * ICMP error gets the hash of the packet that it quotes (xt_HMARK.c).
+ */
 function hashConnection(family: IpFamily): string {
   const bits = family === 'IPv4' ? 32 : 128;
   return (
@@ -179,16 +189,19 @@ function matchTtl(family: IpFamily, relation: 'lt' | 'gt', ttl: number): string 
   return `-m ${name} --${name}-${relation} ${ttl}`;
 }
 
-/** It ends the table, because foreign rules could set another mark. */
+/**
+ * Sends a marked packet to the next director. The chain ends with ACCEPT or DROP, because later foreign rules in
+ * `mangle` could set another mark.
+ */
 function renderSending({ members, copies }: Ring, family: IpFamily): RuleTable {
-  const ttl = firstTtl(members);
+  const ttl = firstRelayTtl(members);
   const rules = [
     `${matchTtl(family, 'gt', ttl)} -j ${family === 'IPv4' ? 'TTL --ttl-set' : 'HL --hl-set'} ${ttl}`,
     ...(copies.includes(family) ? [`-j TEE --gateway ${ringGateways[family]}`, '-j DROP'] : ['-j ACCEPT']),
   ];
   return {
     chains: new Map([[chains.send, rules]]),
-    jumps: [{ chain: 'PREROUTING', rule: `${isOnRing} -j ${chains.send}` }],
+    jumps: [{ chain: 'PREROUTING', rule: `${hasRingRelayMark} -j ${chains.send}` }],
   };
 }
 
@@ -199,24 +212,30 @@ function renderAccepting(chain: string, matches: readonly string[]): RuleTable {
   };
 }
 
-/** Admits only directors to the tunnel. Without one, the chain just tells the next process who they are. */
+/**
+ * Admits only directors to the VXLAN tunnel that joins directors in several subnets. Without a tunnel, the chain only
+ * stores their addresses for a restarted director.
+ */
 function renderMembers({ members, hasTunnel }: Ring, family: IpFamily): RuleTable | undefined {
-  const own = members.filter((ip) => ipFamily(ip) === family);
-  if (own.length === 0 && !hasTunnel) return undefined;
+  const familyMembers = members.filter((ip) => ipFamily(ip) === family);
+  if (familyMembers.length === 0 && !hasTunnel) return undefined;
   const ports = hasTunnel
     ? ['udp', 'tcp'].map((name) => `-p ${name} -m ${name} --dport ${ringTunnel.port}`)
     : [];
   const list: RuleTable = {
     chains: new Map([
-      [chains.members, [...own.map((ip) => `-s ${formatHost(ip)} -j ACCEPT`), '-p udp -j DROP']],
+      [chains.members, [...familyMembers.map((ip) => `-s ${formatHost(ip)} -j ACCEPT`), '-p udp -j DROP']],
     ]),
     jumps: ports.map((match) => ({ chain: 'INPUT', rule: `${match} -j ${chains.members}` })),
   };
   return hasTunnel ? mergeTables(list, renderAccepting('OUTPUT', ports)) : list;
 }
 
-/** Drops all that leaves the tunnel, except packets of connections to relayed ports, whose mark the tree replaces. */
-function renderUnwrapping(hasPorts: boolean): RuleTable {
+/**
+ * Drops every packet that arrives through the tunnel, unless it belongs to a connection to a relayed port. Each packet
+ * gets a mark, which `ringTree` replaces for those ports. A packet that still has the mark is dropped.
+ */
+function renderTunnelInput(hasPorts: boolean): RuleTable {
   const rules = [
     '-p tcp -m tcp --tcp-flags SYN SYN -j DROP',
     `-j ${setMark(ringMarks.unwrapped)}`,
@@ -230,15 +249,15 @@ function renderUnwrapping(hasPorts: boolean): RuleTable {
 }
 
 export function readRing(tables: Readonly<Record<IpFamily, RuleTables>>): Ring | undefined {
-  const both = [tables.IPv4, tables.IPv6];
-  const rulesOf = (table: TableName, chain: string, among = both): readonly string[] =>
-    among.flatMap((each) => each.get(table)?.chains.get(chain) ?? []);
+  const familyTables = [tables.IPv4, tables.IPv6];
+  const rulesOf = (table: TableName, chain: string, among = familyTables): readonly string[] =>
+    among.flatMap((tablesOfFamily) => tablesOfFamily.get(table)?.chains.get(chain) ?? []);
   const record = readRecord((stage) => rulesOf('raw', chains[stage]));
   if (record === undefined) return undefined;
   return {
     ...record,
-    devices: both
-      .flatMap((each) => each.get('raw')?.jumps ?? [])
+    devices: familyTables
+      .flatMap((tablesOfFamily) => tablesOfFamily.get('raw')?.jumps ?? [])
       .flatMap(({ rule }) => /^-i (\S+) .* -j LVS-PASS$/.exec(rule)?.[1] ?? []),
     members: rulesOf('filter', chains.members).flatMap(
       (rule) => tryParseIpAddress(/^-s ([^/]+)/.exec(rule)?.[1] ?? '') ?? [],
@@ -250,6 +269,7 @@ export function readRing(tables: Readonly<Record<IpFamily, RuleTables>>): Ring |
   };
 }
 
+/** Reads which kind of sets records the connections, and with which timeouts. */
 function readRecord(
   rulesOf: (stage: RingStage) => readonly string[],
 ): Pick<Ring, 'record' | 'idleSeconds' | 'finSeconds' | 'isJoining'> | undefined {

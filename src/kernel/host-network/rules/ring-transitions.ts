@@ -1,26 +1,37 @@
 /**
- * How each packet for a routed VIP changes a director's record of its TCP connections, and whether it is relayed. The
- * key of a connection is its VIP and a hash, which takes the place of the packet's mark meanwhile.
+ * The directors of a routed VIP form a ring, and relay the packets of connections that they do not know to the next
+ * director, for at most two laps (ring-rules.ts). Each director records its own TCP connections in sets. This state
+ * machine says how a packet changes those sets, and whether it is relayed. The key of a connection is its VIP and a
+ * hash, which is kept in the packet's mark during the lookup.
  *
- * After a client's FIN, the server may respond much later, or the client may reuse its port through another director.
- * No rule can tell which, so the set `closed` counts only in a second lap. A firewall may drop relayed packets, so that
- * applies only to the VIPs in the set `moved`, for which the ring has lately delivered one.
+ * After a client's FIN, the server may reply much later, or the client may reuse its port through another director. No
+ * rule can tell which, so the set `closed` counts only in the second lap. A firewall may drop relayed packets, so a
+ * closed connection is relayed only if its VIP is in the set `moved`: the VIPs for which a relayed packet has lately
+ * arrived.
  */
 import type { Ring } from '../types.ts';
 
-/** Each state has its own set, so that a flood of SYNs or of stray packets leaves room for open connections. */
+/**
+ * Each state has its own set, so that a flood of SYNs or of unknown packets leaves room for open connections. `new` has
+ * had only its SYN. `closing` has lately had a FIN or RST, and `closed` remembers a FIN for longer. `stray` is a
+ * connection that no director has recorded, and that this one has given to its IPVS anyway.
+ */
 export const ringStates = ['open', 'new', 'closing', 'closed', 'stray'] as const;
 export type RingState = (typeof ringStates)[number];
 
-/** The entries of `moved` have the mark 0. */
+/** `moved` is keyed by the VIP alone, so its entries have the hash 0. */
 export const ringSets = [...ringStates, 'moved'] as const;
 export type RingSet = (typeof ringSets)[number];
 
+/**
+ * The chains of the state machine. `open` handles an ordinary packet of an open connection, and `known` all other
+ * packets that stay here.
+ */
 export const ringStages = ['classify', 'open', 'known'] as const;
 export type RingStage = (typeof ringStages)[number];
 
 /** The conditions and actions, as iptables or nftables spell them. */
-export interface RingLanguage<Term> {
+export interface RingRuleTerms<Term> {
   readonly isTcp: Term;
   readonly isSyn: Term;
   /** Neither SYN, FIN nor RST. */
@@ -44,44 +55,48 @@ export interface RingLanguage<Term> {
   readonly drop: Term;
 }
 
-/** As in IPVS. */
+/** How long a connection may stay in its handshake. IPVS has the same timeout. */
 const handshakeSeconds = 60;
 /** A closed connection counts in the first lap until it has been silent for this long. */
 const closingSeconds = 10;
 /** The first director lowers the TTL so that two laps end at this value. No rule raises it, so no packet can loop. */
 const lastTtl = 16;
-export const firstTtl = (members: Ring['members']): number => lastTtl + 2 * (members.length + 1);
+export const firstRelayTtl = (members: Ring['members']): number => lastTtl + 2 * (members.length + 1);
 
 /**
- * Each row has conditions and then one action. A packet begins at `classify`.
- * @param isPassive whether other rules have already chosen the packets of this director
+ * Returns the rules of each stage. Each row has conditions and then one action. A packet begins at `classify`.
+ * @param isPassive whether the rules only record connections, because other rules have already decided that the packet
+ * stays on this director
  */
 export function listTransitions<Term>(
   { members, idleSeconds, finSeconds, isJoining }: Ring,
-  language: RingLanguage<Term>,
+  language: RingRuleTerms<Term>,
   isPassive = false,
 ): Readonly<Record<RingStage, readonly (readonly Term[])[]>> {
   const { isTcp, isSyn, isPlain, isFin, isEnd, isUnmarked, isIn, isNotIn, hasTtlBelow } = language;
   const { hash, unmark, add, remove, goto, untrack, markForRelay, deliver, drop } = language;
   const isRelaying = !isPassive && !isJoining && members.length > 0;
   const isSecondLap = isRelaying ? [hasTtlBelow(lastTtl + members.length + 2)] : [];
-  // IPVS may know a connection that is older than the sets. Otherwise the host resets it.
-  const adopt = (...conditions: readonly Term[]): Term[][] => [
+  // Gives a packet that no set knows to this host. IPVS may know a connection that is older than the sets. Otherwise
+  // the host resets it.
+  const deliverUnknown = (...conditions: readonly Term[]): Term[][] => [
     [isPlain, ...conditions, add('stray', idleSeconds)],
     [...conditions, unmark],
     [...conditions, deliver],
   ];
   const relay = [
-    // A closed connection stays here, unless its VIP is in `moved`.
+    // A closed connection stays here, unless its VIP is in `moved`. The hash is cleared for that lookup, and set again
+    // if it fails.
     [isIn('closed'), unmark],
     [isUnmarked, isNotIn('moved'), hash],
     [isIn('closed'), goto('known')],
-    ...adopt(hasTtlBelow(lastTtl + 1)),
-    // An ICMP error creates no conntrack entry, and needs that of its UDP flow if IPVS takes it in FORWARD.
+    ...deliverUnknown(hasTtlBelow(lastTtl + 1)),
+    // Only TCP is untracked. An ICMP error creates no conntrack entry, and needs that of its UDP flow if IPVS takes it
+    // in FORWARD.
     [isTcp, untrack],
     [markForRelay],
   ];
-  const stay = isJoining && !isPassive ? [[drop]] : adopt();
+  const stay = isJoining && !isPassive ? [[drop]] : deliverUnknown();
   return {
     classify: [
       [hash],
@@ -95,7 +110,11 @@ export function listTransitions<Term>(
       [isIn('stray'), goto('known')],
       ...(isRelaying ? relay : stay),
     ],
-    open: [[add('open', idleSeconds)], [unmark], [hasTtlBelow(firstTtl(members)), add('moved', idleSeconds)]],
+    open: [
+      [add('open', idleSeconds)],
+      [unmark],
+      [hasTtlBelow(firstRelayTtl(members)), add('moved', idleSeconds)],
+    ],
     known: [
       [isPlain, isIn('new'), add('open', idleSeconds)],
       [isPlain, remove('new')],

@@ -6,14 +6,19 @@ import {
   rejectTarget,
   renderPortRules,
   serverNetworkBits,
-  unlessEmpty,
+  undefinedIfEmpty,
   type TableName,
-  type Dispatch,
+  type AddressDispatch,
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
 import { renderDirectTracking } from './direct-rules.ts';
-import { untrackedTree, dnatBypassTree, renderUntracked, renderDnatBypass } from './evasion-rules.ts';
+import {
+  untrackedTree,
+  dnatBypassTree,
+  renderUntracked,
+  renderDnatBypass,
+} from './conntrack-bypass-rules.ts';
 import { admitRelatedRule, ftpTree, renderFtpHelper } from './ftp-rules.ts';
 import {
   absentVipTree,
@@ -39,47 +44,51 @@ import {
   transitResponseTree,
 } from './source-nat-rules.ts';
 import { renderUntrackedPeers } from './untracked-peers.ts';
-import { nodePathDevices, type NatAnswer, type PortSpan } from '../types.ts';
+import { nodePathDevices, type NatReplyPorts, type PortSpan } from '../types.ts';
 import { renderInterceptions } from './intercept-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Renders `PacketRules` as our own chains, one set of tables per family. The spelling is exactly that of
- * `iptables-save`, so that desired and observed rules can be compared as text. own-chains.ts lists them.
+ * Renders `PacketRules` as our own iptables chains, one set of tables per family. The spelling is exactly that of
+ * `iptables-save`, so that desired and observed rules can be compared as text. own-chains.ts lists the chains. A *tree*
+ * is a set of chains that leads a packet to the rules of its address (dispatch-tree.ts), and a *foreign* rule is one of
+ * another program.
  *
- * IPVS takes packets at LOCAL_IN, priority 99 (ip_vs_core.c, ip_vs_ops4), after filter INPUT at 0. So LVS-GUARD sees
- * them first, and after it returns, the host's own INPUT rules still apply. Packets of local clients reach IPVS in
- * LOCAL_OUT at -98, after mangle OUTPUT at -150, and never pass LVS-GUARD on their way out.
+ * IPVS takes packets at LOCAL_IN, priority 99 (ip_vs_core.c, ip_vs_ops4), after filter INPUT at 0. So LVS-GUARD
+ * (`guardTree`) sees them first, and after it returns, the host's own INPUT rules still apply. Packets of local clients
+ * reach IPVS in LOCAL_OUT at -98, after mangle OUTPUT at -150, and never pass LVS-GUARD on their way out.
  */
 
-export const heldAnswersChain = iptablesChains.heldAnswers.name;
+export const resetQueueChain = iptablesChains.resetQueue.name;
 
 /** Renders the jumps, the roots of the trees and all chains outside them. A later jump ends up before an earlier one. */
 export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName, RuleTable | undefined>> {
-  const { family, host, accepts, enter, uses } = rules;
+  const { family, host, hasForeignRules, renderTreeRoot, isTreeInUse } = rules;
   const ofFamily = (ips: readonly IpAddress[] = []) => ips.filter((ip) => ipFamily(ip) === family);
   const intercepts = renderInterceptions(host.interceptions, family);
-  const direct = renderDirectTracking(uses(guardTree) ? host.directTracking : undefined);
+  const direct = renderDirectTracking(isTreeInUse(guardTree) ? host.directTracking : undefined);
   const ring = renderRing(rules);
-  const remote = enter(remoteClientTree, [{ chain: 'POSTROUTING', rule: `-j ${remoteClientTree.root}` }]);
+  const remote = renderTreeRoot(remoteClientTree, [
+    { chain: 'POSTROUTING', rule: `-j ${remoteClientTree.root}` },
+  ]);
   return {
     filter: [
       renderGuard(rules),
-      enter(openTree, [{ chain: 'INPUT', rule: `-j ${openTree.root}`, isLast: true }]),
+      renderTreeRoot(openTree, [{ chain: 'INPUT', rule: `-j ${openTree.root}`, isLast: true }]),
       renderProxyBypass(rules),
-      accepts.INPUT ? renderReplies(rules) : undefined,
-      accepts.FORWARD ? renderOpenForward(rules) : undefined,
-      accepts.OUTPUT ? renderOpenOutput(rules) : undefined,
+      hasForeignRules.INPUT ? renderReplies(rules) : undefined,
+      hasForeignRules.FORWARD ? renderOpenForward(rules) : undefined,
+      hasForeignRules.OUTPUT ? renderOpenOutput(rules) : undefined,
       renderPeers(ofFamily(host.peers)),
       family === 'IPv4' ? renderSyncSources(host.syncSources) : undefined,
-      renderHeldAnswers(rules),
-      host.hasNodePaths === true && uses(guardTree) ? renderStrays() : undefined,
+      renderResetQueue(rules),
+      host.hasNodePaths === true && isTreeInUse(guardTree) ? renderUntranslatedDrop() : undefined,
       intercepts.filter,
       ring.filter,
     ].reduce(mergeTables),
     mangle: [
-      renderMarks(rules, uses(vrrpRelayTree)),
-      enter(mssTree, [{ chain: 'FORWARD', rule: `${synAck} -j ${mssTree.root}` }]),
+      renderMarks(rules, isTreeInUse(vrrpRelayTree)),
+      renderTreeRoot(mssTree, [{ chain: 'FORWARD', rule: `${synAck} -j ${mssTree.root}` }]),
       renderForwardedResets(rules),
       renderOwnClients(rules),
       renderVrrpRelay(rules),
@@ -102,28 +111,32 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
   };
 }
 
-/** It ends the rules of an open VIP, which tells it from a shared one when they are read back. */
+/**
+ * The last rule of a VIP that leaves its unclaimed ports to the host (`openVips`). When the rules are read back, it
+ * tells such a VIP from an address that other programs use too (`sharedVips`).
+ */
 export const leaveToHostRule = '-j RETURN';
 
 /**
- * Renders the default reject rule. Without it, every port of the host is reachable on every VIP, including kubelet's
- * 10250.
+ * Rejects packets for the ports of a VIP that no service claims, and clients outside the source ranges. Otherwise every
+ * port of the host is reachable on every VIP, including kubelet's 10250.
  *
  * For TCP, only packets that open a connection are checked. The rest cannot reach a listener if the SYN was rejected,
- * and connections survive an edit of the source ranges. Responses to a local client also pass, although they arrive on
- * an unclaimed port of the VIP, which is that client's address. ICMP is left to the host: errors must reach IPVS, and
- * neighbour discovery the kernel. A UDP client on the director also has the VIP as its address, so the responses of a
- * NAT server arrive on its ephemeral port. On VIPs with a UDP service, these ports are left to the host, unless
- * a service with source ranges has them.
+ * and connections survive an edit of the source ranges. Replies to a local client also pass, although they arrive on an
+ * unclaimed port of the VIP, which is that client's address. ICMP is left to the host: errors must reach IPVS, and
+ * neighbour discovery the kernel. A UDP client on the director also has the VIP as its address, so the replies of a NAT
+ * server arrive on its ephemeral port. On VIPs with a UDP service, these ports are left to the host, unless a service
+ * with source ranges has them.
  *
- * Nothing is rejected on an address that other programs of the host use, because one could be its SSH server. On an
- * open VIP, only the clients that source ranges exclude are rejected.
+ * Nothing is rejected on an address that other programs of the host use (`sharedVips`), because one could be its SSH
+ * server. On a VIP that leaves its unclaimed ports to the host (`openVips`), only the clients that source ranges
+ * exclude are rejected.
  */
-export const guardTree: Dispatch = {
+export const guardTree: AddressDispatch = {
   table: 'filter',
   root: iptablesChains.guard.name,
   by: 'destination',
-  leaf: ({ vips, claims, sharedVips, openVips, ftp }, { family }) => {
+  renderAddress: ({ vips, claims, sharedVips, openVips, ftp }, { family }) => {
     if (vips.length === 0) return undefined;
     const admitted = renderPortRules(claims, '--dports', () => '-j RETURN');
     if (sharedVips.length > 0) return admitted;
@@ -143,18 +156,24 @@ export const guardTree: Dispatch = {
   },
 };
 
-function renderGuard({ family, accepts, opensFirewall, enter, uses }: FamilyRules): RuleTable | undefined {
+function renderGuard({
+  family,
+  hasForeignRules,
+  opensFirewall,
+  renderTreeRoot,
+  isTreeInUse,
+}: FamilyRules): RuleTable | undefined {
   const preamble = [
-    ...(uses(vrrpRelayTree) ? [resetLostRule] : []),
+    ...(isTreeInUse(vrrpRelayTree) ? [resetLostRule] : []),
     // Established traffic is accepted before foreign rules, as in most firewalls, because conntrack knows these
     // connections only in part.
-    ...(accepts.INPUT && opensFirewall
+    ...(hasForeignRules.INPUT && opensFirewall
       ? [`-p tcp -m tcp ! --tcp-flags SYN,ACK SYN -j LVS-OPEN`, `${icmpErrors[family]} -j LVS-OPEN`]
       : []),
     '-p tcp -m tcp ! --tcp-flags SYN,ACK SYN -j RETURN',
     `-p ${family === 'IPv4' ? 'icmp' : 'ipv6-icmp'} -j RETURN`,
   ];
-  return enter(guardTree, [{ chain: 'INPUT', rule: `-j ${guardTree.root}` }], preamble);
+  return renderTreeRoot(guardTree, [{ chain: 'INPUT', rule: `-j ${guardTree.root}` }], preamble);
 }
 
 /** The default of `net.ipv4.ip_local_port_range`. */
@@ -171,12 +190,12 @@ const icmpErrors: Readonly<Record<IpFamily, string>> = {
 };
 
 /** Accepts packets for VIPs after LVS-GUARD and the foreign rules, so that explicitly denied clients stay blocked. */
-const openTree: Dispatch = {
+const openTree: AddressDispatch = {
   table: 'filter',
   root: iptablesChains.open.name,
   by: 'destination',
-  leaf: ({ vips, claims, sharedVips, openVips }, { family, accepts, opensFirewall }) => {
-    if (!accepts.INPUT || !opensFirewall || vips.length === 0) return undefined;
+  renderAddress: ({ vips, claims, sharedVips, openVips }, { family, hasForeignRules, opensFirewall }) => {
+    if (!hasForeignRules.INPUT || !opensFirewall || vips.length === 0) return undefined;
     const ports =
       sharedVips.length + openVips.length > 0
         ? renderPortRules(claims, '--dports', () => '-j ACCEPT')
@@ -187,7 +206,8 @@ const openTree: Dispatch = {
 
 /** Accepts replies to the host's own connections. Otherwise health checks would mark every real server down. */
 function renderReplies({ opensFirewall }: FamilyRules): RuleTable {
-  // The empty chain tells the next process what these rules were rendered from.
+  // The chain stays, empty, because a restarted director learns from it that INPUT has foreign rules which we leave
+  // closed.
   if (!opensFirewall) return { chains: new Map([[iptablesChains.replies.name, []]]), jumps: [] };
   return {
     chains: new Map([[iptablesChains.replies.name, ['-j ACCEPT']]]),
@@ -201,64 +221,66 @@ function renderReplies({ opensFirewall }: FamilyRules): RuleTable {
   };
 }
 
-export const answersChain = iptablesChains.answers.name;
+export const natRepliesChain = iptablesChains.answers.name;
 
 /**
  * Accepts responses of NAT real servers by source network and port. conntrack does not know them: IPVS keeps its
  * connections untracked, and a firewall may be newer than a connection.
  */
-export const answerTree: Dispatch = {
+export const natReplyTree: AddressDispatch = {
   table: 'filter',
-  root: answersChain,
+  root: natRepliesChain,
   by: 'source',
   prefixLengths: serverNetworkBits,
   isInline: true,
-  leaf: ({ answers }, { family }) =>
-    answers.length === 0
+  renderAddress: ({ answers: replyPorts }, { family }) =>
+    replyPorts.length === 0
       ? undefined
       : [
           `${icmpErrors[family]} -j ACCEPT`,
-          ...[...Map.groupBy(answers, ({ protocol }) => protocol)].flatMap(([protocol, ports]) =>
+          ...[...Map.groupBy(replyPorts, ({ protocol }) => protocol)].flatMap(([protocol, ports]) =>
             portLists(ports).map(
-              (list) => `${answerMatches[protocol]} -m multiport --sports ${list} -j ACCEPT`,
+              (list) => `${replyMatches[protocol]} -m multiport --sports ${list} -j ACCEPT`,
             ),
           ),
         ],
 };
 
-function renderOpenForward({ enter, uses }: FamilyRules): RuleTable {
-  const jumps = [{ chain: 'FORWARD', rule: `-j ${answersChain}` }];
-  const preamble = uses(vrrpRelayTree) ? [acceptRelayedRule] : [];
-  return enter(answerTree, jumps, preamble) ?? { chains: new Map([[answersChain, preamble]]), jumps };
+function renderOpenForward({ renderTreeRoot, isTreeInUse }: FamilyRules): RuleTable {
+  const jumps = [{ chain: 'FORWARD', rule: `-j ${natRepliesChain}` }];
+  const preamble = isTreeInUse(vrrpRelayTree) ? [acceptRelayedRule] : [];
+  return (
+    renderTreeRoot(natReplyTree, jumps, preamble) ?? { chains: new Map([[natRepliesChain, preamble]]), jumps }
+  );
 }
 
-/** A real server opens no connection from its service's port. */
-const answerMatches: Readonly<Record<NatAnswer['protocol'], string>> = {
+/** A SYN is not accepted as a reply, because a real server opens no connection from its service's port. */
+const replyMatches: Readonly<Record<NatReplyPorts['protocol'], string>> = {
   TCP: '-p tcp -m tcp ! --tcp-flags SYN,ACK SYN',
   UDP: '-p udp',
   SCTP: '-p sctp',
 };
 
 /**
- * Drops packets for local pods that no Service has translated. They arrive on a path that bypasses IPVS. Without these
- * rules they would loop: IPVS would schedule them again, or the host would send them back to the director that has the
- * VIP.
+ * Drops packets for this director's own pods that kube-proxy has not translated for a Service. They arrive on `lvs-in`,
+ * an interface that bypasses IPVS. Without these rules they would loop: IPVS would schedule them again, or the host
+ * would send them back to the director that has the VIP.
  */
-function renderStrays(): RuleTable {
+function renderUntranslatedDrop(): RuleTable {
   return {
-    chains: new Map([[strayChain, ['-m conntrack ! --ctstate DNAT -j DROP']]]),
+    chains: new Map([[untranslatedChain, ['-m conntrack ! --ctstate DNAT -j DROP']]]),
     jumps: ['INPUT', 'FORWARD'].map((chain) => ({
       chain,
-      rule: `-i ${nodePathDevices.in} -j ${strayChain}`,
+      rule: `-i ${nodePathDevices.in} -j ${untranslatedChain}`,
     })),
   };
 }
 
-export const strayChain = iptablesChains.strays.name;
+export const untranslatedChain = iptablesChains.untranslated.name;
 
 /** Accepts what IPVS sends to real servers, because those packets were already accepted on arrival. */
-function renderOpenOutput({ opensFirewall, enter }: FamilyRules): RuleTable {
-  const ownRanges = enter(ownRangeTree, []);
+function renderOpenOutput({ opensFirewall, renderTreeRoot }: FamilyRules): RuleTable {
+  const ownRanges = renderTreeRoot(ownRangeTree, []);
   const toRanges = `-m addrtype --src-type LOCAL -m conntrack --ctstate NEW -j ${ownRangeTree.root}`;
   return {
     chains: new Map([
@@ -272,29 +294,43 @@ function renderOpenOutput({ opensFirewall, enter }: FamilyRules): RuleTable {
   };
 }
 
-const hold = toQueue('answers');
+const toResetQueue = toQueue('answers');
 
 /**
- * Queues the host's own responses on the ports of a service. Responses of real servers go through FORWARD, or bypass
- * this host. A reset with ACK rejects a new connection, and is queued only if the host's TCP stack sends it. The resets
- * of REJECT rules belong to no socket (nf_reject_ipv4.c), and a firewall's rejections are always correct.
+ * Sends the host's own TCP resets and "port unreachable" errors for the ports of a service to NFQUEUE. The director
+ * drops them while another program has cleared the IPVS table, because they would break open connections. Replies of
+ * real servers go through FORWARD, or bypass this host.
  *
- * So are the ICMP errors of IPVS, and the resets of LVS-GUARD for connections that no director knows. conntrack
- * confirms a connection only after both, and a queue loses a response to an unconfirmed connection (nf_queue.c).
+ * A reset with ACK refuses a new connection, and is queued only if the host's TCP stack sends it. The resets of REJECT
+ * rules belong to no socket (nf_reject_ipv4.c), and pass, because a firewall's rejections are always correct.
+ *
+ * The ICMP errors of IPVS are correct too, and so are the resets of LVS-GUARD for connections that no director knows.
+ * Both are sent before conntrack confirms the connection. They must pass, because a queue loses a reply to an
+ * unconfirmed connection (nf_queue.c).
  */
-function renderHeldAnswers({ family, isTracking, has, enter }: FamilyRules): RuleTable | undefined {
-  const matches = [...(has('TCP') ? [isReset] : []), ...(has('UDP') ? [portUnreachable[family]] : [])];
-  return enter(
-    heldAnswerTree,
-    matches.map((match) => ({ chain: 'OUTPUT', rule: `${match} -j ${heldAnswersChain}` })),
+function renderResetQueue({
+  family,
+  usesConntrack,
+  anyAddressHas,
+  renderTreeRoot,
+}: FamilyRules): RuleTable | undefined {
+  const matches = [
+    ...(anyAddressHas('TCP') ? [isReset] : []),
+    ...(anyAddressHas('UDP') ? [portUnreachable[family]] : []),
+  ];
+  return renderTreeRoot(
+    resetQueueTree,
+    matches.map((match) => ({ chain: 'OUTPUT', rule: `${match} -j ${resetQueueChain}` })),
     [
-      ...(has('TCP') ? [passRejectionsRule] : []),
-      ...(isTracking ? ['-m conntrack ! --ctstatus CONFIRMED -j RETURN'] : []),
+      ...(anyAddressHas('TCP') ? [passRejectionsRule] : []),
+      ...(usesConntrack ? ['-m conntrack ! --ctstatus CONFIRMED -j RETURN'] : []),
     ],
   );
 }
 
-/** All that IPVS sends meets the jump, so it is one rule for both kinds of resets. */
+/**
+ * Matches resets with and without ACK in one rule, because every packet that IPVS sends is tested against it in OUTPUT.
+ */
 export const isReset = '-p tcp -m tcp --tcp-flags RST RST';
 export const passRejectionsRule = '-p tcp -m tcp --tcp-flags ACK ACK -m owner ! --socket-exists -j RETURN';
 
@@ -303,17 +339,19 @@ const portUnreachable: Readonly<Record<IpFamily, string>> = {
   IPv6: '-p ipv6-icmp -m icmp6 --icmpv6-type 1/4',
 };
 
-const heldAnswerTree: Dispatch = {
+const resetQueueTree: AddressDispatch = {
   table: 'filter',
-  root: heldAnswersChain,
+  root: resetQueueChain,
   by: 'source',
-  leaf: ({ claims }, { family, holdsAnswers }) => {
-    if (!holdsAnswers) return undefined;
+  renderAddress: ({ claims }, { family, queuesResets }) => {
+    if (!queuesResets) return undefined;
     const tcp = claims.filter(({ protocol }) => protocol === 'TCP');
-    return unlessEmpty([
-      ...portLists(tcp).map((ports) => `-p tcp -m multiport --sports ${ports} ${hold}`),
+    return undefinedIfEmpty([
+      ...portLists(tcp).map((ports) => `-p tcp -m multiport --sports ${ports} ${toResetQueue}`),
       // The ICMP error for UDP is matched without a port, which is only in the embedded packet.
-      ...(claims.some(({ protocol }) => protocol === 'UDP') ? [`${portUnreachable[family]} ${hold}`] : []),
+      ...(claims.some(({ protocol }) => protocol === 'UDP')
+        ? [`${portUnreachable[family]} ${toResetQueue}`]
+        : []),
     ]);
   },
 };
@@ -325,12 +363,12 @@ const synAck = '-p tcp -m tcp --tcp-flags SYN,RST,ACK SYN,ACK';
  * that is the real servers' gateway. Otherwise it goes straight to the client, which then learns the tunnel's MTU from
  * the ICMP errors that IPVS sends (`pmtu_disc`).
  */
-export const mssTree: Dispatch = {
+export const mssTree: AddressDispatch = {
   table: 'mangle',
   root: iptablesChains.mss.name,
   by: 'source',
-  leaf: ({ mssClamps }) =>
-    unlessEmpty(
+  renderAddress: ({ mssClamps }) =>
+    undefinedIfEmpty(
       [...Map.groupBy(mssClamps, ({ mss }) => mss)].flatMap(([mss, group]) =>
         // xt_TCPMSS rejects a rule that does not itself match on SYN (find_syn_match).
         portLists(group).map(
@@ -340,13 +378,13 @@ export const mssTree: Dispatch = {
     ),
 };
 
-export const dispatches: readonly Dispatch[] = [
+export const addressTrees: readonly AddressDispatch[] = [
   guardTree,
   openTree,
   proxyBypassTree,
-  answerTree,
+  natReplyTree,
   ownRangeTree,
-  heldAnswerTree,
+  resetQueueTree,
   markTree,
   mssTree,
   refusalTree,

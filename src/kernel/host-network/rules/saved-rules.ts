@@ -1,7 +1,7 @@
 import { inParts, isSameList } from '#base';
 import { isGate } from '../firewall/foreign-rule.ts';
 import {
-  isProxyJump,
+  isKubeProxyJump,
   parseForeignTables,
   rulesOf,
   type ForeignTable,
@@ -11,47 +11,52 @@ import { isTranslatedFirst } from '../firewall/host-firewall.ts';
 import {
   emptyTable,
   tableNames,
-  type ExtraPlaces,
+  type ExtraJumpPlaces,
   type Jump,
   type RuleTable,
   type RuleTables,
   type TableName,
 } from './chain-parts.ts';
 import { areExtraJumpsInPlace, isExtraJump, placeAmongForeignRules } from './extra-jumps.ts';
-import { findJumpPlaces, findStarts } from './jump-places.ts';
+import { findJumpPlaces, findFirstJumpPositions } from './jump-places.ts';
 import { callProxyFirewall, moveProxyJumps, proxyBypassChain, proxyBypassJump } from './proxy-firewall.ts';
-import { answersChain, strayChain } from './rule-tables.ts';
+import { natRepliesChain, untranslatedChain } from './rule-tables.ts';
 import { ownChainPattern } from '../own-chains.ts';
 
 /**
- * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. Foreign
- * rules only decide where our jumps go. None is named when writing, except the jumps of proxy-firewall.ts.
+ * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. The
+ * rules of other programs (foreign rules) only decide where our jumps go. None of them is changed, except that
+ * proxy-firewall.ts moves the jumps of kube-proxy.
  */
 
 /**
  * Our part of each table in the text of `iptables-save`. Tables in which we have nothing are absent.
- * @param own names of our chains
+ * @param chainPattern matches the names of our chains
  */
-export function parseSavedRules(text: string, own = ownChainPattern): RuleTables {
-  return findOwnRules(parseForeignTables(text, (chain) => own.test(chain)));
+export function parseSavedRules(text: string, chainPattern = ownChainPattern): RuleTables {
+  return findOwnRules(parseForeignTables(text, (chain) => chainPattern.test(chain)));
 }
 
 export function findOwnRules(foreign: ForeignTables): RuleTables {
-  const ours = new Map<TableName, RuleTable>();
-  const isTranslated = isTranslatedFirst(foreign);
+  const ownTables = new Map<TableName, RuleTable>();
+  const hasEarlierDnat = isTranslatedFirst(foreign);
   for (const name of tableNames) {
     const { extras, ...found } = collectOwn(foreign[name]);
     const table =
       name === 'filter' ? { ...found, ...placeJumps(found.jumps, extras, foreign.filter) } : found;
     const { chains, jumps, ...places } = table;
+    // A jump behind a foreign DNAT rule comes too late, and so counts as missing.
     const hide = (jump: Jump): Jump => (jump.chain === 'PREROUTING' ? { ...jump, isHidden: true } : jump);
     if (chains.size + jumps.length + Object.keys(places).length > 0)
-      ours.set(name, name === 'nat' && isTranslated ? { chains, jumps: jumps.map(hide) } : table);
+      ownTables.set(name, name === 'nat' && hasEarlierDnat ? { chains, jumps: jumps.map(hide) } : table);
   }
-  return ours;
+  return ownTables;
 }
 
-function collectOwn(table: ForeignTable): RuleTable & { readonly extras: ExtraPlaces['present'] } {
+/**
+ * Collects our chains and jumps. The jumps of extra-jumps.ts and their chains (gates) are returned apart, in `extras`.
+ */
+function collectOwn(table: ForeignTable): RuleTable & { readonly extras: ExtraJumpPlaces['present'] } {
   const jumps: Jump[] = [];
   const extras: (Jump & { readonly position: number })[] = [];
   for (const [chain, rules] of table.chains) {
@@ -61,47 +66,54 @@ function collectOwn(table: ForeignTable): RuleTable & { readonly extras: ExtraPl
       if (isOwn && isExtraJump(text)) extras.push({ chain, rule: text, position });
       else {
         position++;
-        if (isOwn) jumps.push({ chain, rule: respell(text) });
+        if (isOwn) jumps.push({ chain, rule: normalizeSpelling(text) });
       }
     }
   }
-  const own = [...table.ownChains].map(([name, rules]) => [name, rules.map(respell)] as const);
-  const gates = new Map(own.filter(([name]) => isGate(name)));
-  return { chains: new Map(own.filter(([name]) => !isGate(name))), jumps, extras: { jumps: extras, gates } };
+  const ownChains = [...table.ownChains].map(
+    ([name, rules]) => [name, rules.map(normalizeSpelling)] as const,
+  );
+  const gates = new Map(ownChains.filter(([name]) => isGate(name)));
+  return {
+    chains: new Map(ownChains.filter(([name]) => !isGate(name))),
+    jumps,
+    extras: { jumps: extras, gates },
+  };
 }
 
 /** Marks the jumps that are in wrong places, and adds what the right places depend on. */
 function placeJumps(
   found: readonly Jump[],
-  present: ExtraPlaces['present'],
+  present: ExtraJumpPlaces['present'],
   filter: ForeignTable,
 ): Omit<RuleTable, 'chains'> {
-  const { input, ends, misplaced, isBehindPodNetwork, ...places } = findJumpPlaces(filter);
-  const extraPlaces = { ...places, present };
-  const isBypassed = !areExtraJumpsInPlace(extraPlaces, found);
+  const { inputFirewall, finalDenyPositions, misplaced, isBehindPodNetwork, ...places } =
+    findJumpPlaces(filter);
+  const extraJumpPlaces = { ...places, present };
+  const isBypassed = !areExtraJumpsInPlace(extraJumpPlaces, found);
   const behindProxy = found.some(({ rule }) => rule === proxyBypassJump) ? 'isHidden' : 'isBehindProxy';
   const jumps = found.map((jump): Jump => {
     if (jump.chain !== 'INPUT') return isBehindProxy(jump, filter) ? { ...jump, [behindProxy]: true } : jump;
     if (misplaced.includes(jump.rule)) return { ...jump, isHidden: true };
     return isBypassed ? { ...jump, isBypassed } : jump;
   });
-  const proxyJumps = rulesOf(filter, 'INPUT').flatMap((rule) => (isProxyJump(rule) ? rule.text : []));
-  const starts = findStarts(filter);
+  const kubeProxyJumps = rulesOf(filter, 'INPUT').flatMap((rule) => (isKubeProxyJump(rule) ? rule.text : []));
+  const firstJumpPositions = findFirstJumpPositions(filter);
   return {
     jumps,
-    ...(starts.size > 0 && { starts }),
-    ...(ends.size > 0 && { ends }),
-    ...(proxyJumps.length > 0 && { proxyJumps }),
-    ...((isBypassed || present.jumps.length + places.openings.length > 0) && { extraPlaces }),
-    ...((input.dropsByPolicy || input.clauses.some(({ verdict }) => verdict === 'Deny')) && {
-      firewall: input,
+    ...(firstJumpPositions.size > 0 && { firstJumpPositions }),
+    ...(finalDenyPositions.size > 0 && { finalDenyPositions }),
+    ...(kubeProxyJumps.length > 0 && { kubeProxyJumps }),
+    ...((isBypassed || present.jumps.length + places.openings.length > 0) && { extraJumpPlaces }),
+    ...((inputFirewall.dropsByPolicy || inputFirewall.clauses.some(({ verdict }) => verdict === 'Deny')) && {
+      firewall: inputFirewall,
     }),
     ...(isBehindPodNetwork && { isBehindPodNetwork }),
   };
 }
 
 /** Returns the tables as if our jumps in INPUT were in their right places, or undefined if they are. */
-export function forgiveInputJumps(tables: RuleTables): RuleTables | undefined {
+export function ignoreMisplacedInputJumps(tables: RuleTables): RuleTables | undefined {
   const filter = tables.get('filter') ?? emptyTable;
   const isMisplaced = ({ chain, isHidden, isBypassed }: Jump) =>
     chain === 'INPUT' && (isHidden ?? isBypassed) === true;
@@ -112,8 +124,8 @@ export function forgiveInputJumps(tables: RuleTables): RuleTables | undefined {
   return new Map(tables).set('filter', { ...filter, jumps });
 }
 
-/** Completes rendered tables with what depends on the foreign rules of the `observed` ones. */
-export function fitToHost(rendered: RuleTables, observed: RuleTables): RuleTables {
+/** Completes rendered tables with the calls of kube-proxy's firewall, if the `observed` tables have that firewall. */
+export function withKubeProxyCalls(rendered: RuleTables, observed: RuleTables): RuleTables {
   const filter = rendered.get('filter');
   if (filter === undefined) return rendered;
   return new Map(rendered).set('filter', callProxyFirewall(filter, observed.get('filter') ?? emptyTable));
@@ -126,17 +138,20 @@ export function movesJumps(desired: RuleTables, observed: RuleTables): boolean {
   );
 }
 
-/** Whether a jump must come before kube-proxy's firewall and does not. See `PacketRules.acceptedFirst`. */
+/**
+ * Whether a jump in FORWARD or OUTPUT follows kube-proxy's firewall, which it must precede once a Service bypasses that
+ * firewall (`PacketRules.acceptedFirst`).
+ */
 function isBehindProxy({ chain, rule }: Jump, filter: ForeignTable): boolean {
-  const accepting = chain === 'FORWARD' ? answersChain : 'LVS-SENT';
-  // LVS-STRAY moves too, because it must drop its packets before the other chain accepts them.
-  if (![accepting, strayChain].some((target) => rule.endsWith(`-j ${target}`))) return false;
+  const acceptingChain = chain === 'FORWARD' ? natRepliesChain : 'LVS-SENT';
+  // LVS-STRAY, which drops untranslated packets for local pods, moves too, because it must precede the accepting chain.
+  if (![acceptingChain, untranslatedChain].some((target) => rule.endsWith(`-j ${target}`))) return false;
   const rules = rulesOf(filter, chain);
-  return rules.slice(0, rules.findIndex(({ target }) => target === accepting) + 1).some(isProxyJump);
+  return rules.slice(0, rules.findIndex(({ target }) => target === acceptingChain) + 1).some(isKubeProxyJump);
 }
 
 /** Versions of iptables name a protocol if /etc/protocols has it, and differ in the case of MAC addresses. */
-export function respell(printed: string): string {
+export function normalizeSpelling(printed: string): string {
   return printed
     .replace(/(?<=^| )-p vrrp /, '-p 112 ')
     .replace(/ --mac-source \S+/, (mac) => mac.toLowerCase());
@@ -147,7 +162,8 @@ export function respell(printed: string): string {
  * equal. Each table is committed as a whole. Chains that differ are rewritten, obsolete ones are deleted, and every
  * jump into our chains exists exactly once. A missing jump is inserted first, unless it has `isLast`. A jump that other
  * programs pushed down stays there, because competing for the first position never ends. It moves only if their rules
- * make it ineffective, or it theirs: kube-proxy puts its own jump first when it starts, and never again.
+ * make it ineffective, or if it makes their rules ineffective. That is safe with kube-proxy, which puts its own jump
+ * first when it starts, and never again.
  */
 export function formatRestore(desired: RuleTables, observed: RuleTables): string | undefined {
   const parts = tableNames.flatMap((name) => {
@@ -159,8 +175,9 @@ export function formatRestore(desired: RuleTables, observed: RuleTables): string
 }
 
 /**
- * Like `formatRestore`, but many chains are created before, or deleted after, the input that changes the way of packets.
- * The time of iptables-nft-restore grows with the product of lines and chains.
+ * Like `formatRestore`, but splits a large change into several inputs, because the time of iptables-nft-restore grows
+ * with the product of lines and chains. New chains are created first and obsolete ones deleted last, so that a single
+ * input changes the path of packets.
  */
 export function formatStagedRestores(desired: RuleTables, observed: RuleTables): readonly string[] {
   const [added, stale] = [stageMissing(desired, observed), stageMissing(observed, desired)];
@@ -171,7 +188,9 @@ export function formatStagedRestores(desired: RuleTables, observed: RuleTables):
   ].filter((input) => input !== undefined);
 }
 
-/** Cuts the chains that `others` lacks into stages, if they are many, and completes it with them. */
+/**
+ * If `others` lacks many chains of `tables`, splits those chains into stages. `completed` is `others` with them added.
+ */
 function stageMissing(
   tables: RuleTables,
   others: RuleTables,
@@ -179,7 +198,8 @@ function stageMissing(
   const completed = new Map(others);
   const stages = [...tables].flatMap(([name, table]) => {
     const other = others.get(name) ?? emptyTable;
-    // kube-proxy's jumps move in the input in which the bypass comes or goes.
+    // The chain that bypasses kube-proxy's firewall is not staged, because kube-proxy's jumps must move in the same
+    // input.
     const missing = listNewChains(table, other).filter(([chain]) => chain !== proxyBypassChain);
     if (missing.length <= chainsPerStage) return [];
     completed.set(name, { ...other, chains: new Map([...other.chains, ...missing]) });
@@ -192,7 +212,7 @@ function stageMissing(
 
 const chainsPerStage = 400;
 
-/** Each chain comes after those that it leads to. */
+/** Lists the chains that `have` lacks. Each comes after the chains that it jumps to. */
 function listNewChains(want: RuleTable, have: RuleTable): readonly (readonly [string, readonly string[]])[] {
   const added = new Map<string, readonly string[]>();
   const visit = (name: string): void => {
@@ -219,16 +239,18 @@ function formatTable(want: RuleTable, have: RuleTable): string[] {
     if (index < 0 || (jump.isBehindProxy && want.chains.has(proxyBypassChain))) surplus.push(jump);
     else missing.splice(index, 1);
   }
-  const first = missing.filter(({ isLast }) => isLast !== true);
-  const last = missing.filter(({ isLast }) => isLast === true);
+  const firstJumps = missing.filter(({ isLast }) => isLast !== true);
+  const lastJumps = missing.filter(({ isLast }) => isLast === true);
   return [
     // With --noflush, declaring a chain empties it, or creates it.
     ...[...changed.keys(), ...stale].map((chain) => `:${chain} - [0:0]`),
-    ...(hasSameJumps(want, have) && want.jumps.length > 0 ? [] : placeAmongForeignRules(want, have, last)),
+    ...(hasSameJumps(want, have) && want.jumps.length > 0
+      ? []
+      : placeAmongForeignRules(want, have, lastJumps)),
     ...surplus.map(({ chain, rule }) => `-D ${chain} ${rule}`),
     ...[...changed].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
     ...(missing.length + surplus.length > 0 ? moveProxyJumps(want, have) : []),
-    ...first.map(({ chain, rule }) => `-I ${chain} ${have.starts?.get(chain) ?? 1} ${rule}`),
+    ...firstJumps.map(({ chain, rule }) => `-I ${chain} ${have.firstJumpPositions?.get(chain) ?? 1} ${rule}`),
     ...stale.map((chain) => `-X ${chain}`),
   ];
 }

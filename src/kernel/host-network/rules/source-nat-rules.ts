@@ -3,7 +3,7 @@ import {
   matchPorts,
   mergeTables,
   type PortRange,
-  type Dispatch,
+  type AddressDispatch,
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
@@ -13,8 +13,11 @@ import { iptablesChains } from '../own-chains.ts';
 
 const protocolNumbers = { TCP: 6, UDP: 17, SCTP: 132 } as const;
 const unprivilegedPorts: PortRange = { port: 1024, endPort: 65535 };
-/** SNAT shares the ports of services rather than making do with fewer ports than this. */
-const fewestSourcePorts = 1024;
+/**
+ * With a VIP as its source address, SNAT takes the largest range of unclaimed ports. If that is smaller than this, it
+ * takes all unprivileged ports, including those of services.
+ */
+const minSourcePorts = 1024;
 
 /**
  * Returns the unprivileged TCP ports that no service claims.
@@ -34,7 +37,7 @@ const sizeOf = ({ port, endPort }: PortRange): number => endPort - port + 1;
 
 function chooseSourcePorts(unclaimed: readonly PortRange[]): PortRange {
   const [largest] = unclaimed.toSorted((a, b) => sizeOf(b) - sizeOf(a));
-  return largest !== undefined && sizeOf(largest) >= fewestSourcePorts ? largest : unprivilegedPorts;
+  return largest !== undefined && sizeOf(largest) >= minSourcePorts ? largest : unprivilegedPorts;
 }
 
 /**
@@ -55,11 +58,11 @@ export function matchTcpRange(option: '--dport' | '--sport', { port, endPort }: 
  * packets as untracked and the nat table never sees them. The match takes one virtual port or all, so a range is
  * matched by the connection's original destination port.
  */
-export const sourceNatTree: Dispatch = {
+export const sourceNatTree: AddressDispatch = {
   table: 'nat',
   root: iptablesChains.sourceNat.name,
   by: 'originalDestination',
-  leaf: ({ claims, sourceNat, podSourceNat, sourceVips, mixed }) =>
+  renderAddress: ({ claims, sourceNat, podSourceNat, sourceVips, mixed }) =>
     sourceNat.length + podSourceNat.length === 0
       ? undefined
       : [
@@ -68,14 +71,17 @@ export const sourceNatTree: Dispatch = {
           ...podSourceNat.flatMap((claim) =>
             claim.sourceRanges.map((range) => `-s ${formatCidr(range)} ${masquerade(claim)}`),
           ),
-          // Only the relay rules depend on these ports, and those exist only once a peer is known. This record lets a
-          // restarted director and `plan` find the kernel complete meanwhile. It ends the chain, and changes no packet.
+          // `mixed` lists the SNAT ports that are not relayed. Only the relay rules depend on it, and those exist only
+          // once another director is known. These rules store the list, so that a restarted director and `lvs-operator
+          // plan` find nothing missing meanwhile. They end the chain, and change no packet.
           ...matchPorts(mixed).map((match) => `${match} -j RETURN`),
         ],
 };
 
-export function renderSourceNat({ enter }: FamilyRules): RuleTable | undefined {
-  return enter(sourceNatTree, [{ chain: 'POSTROUTING', rule: `-m ipvs --ipvs -j ${sourceNatTree.root}` }]);
+export function renderSourceNat({ renderTreeRoot }: FamilyRules): RuleTable | undefined {
+  return renderTreeRoot(sourceNatTree, [
+    { chain: 'POSTROUTING', rule: `-m ipvs --ipvs -j ${sourceNatTree.root}` },
+  ]);
 }
 
 function masquerade(span: PortSpan): string {
@@ -83,7 +89,10 @@ function masquerade(span: PortSpan): string {
   return `${protocol}${matchService(span)} -j MASQUERADE --random-fully`;
 }
 
-/** The tree has matched the VIP. Without it here, VIPs with the same ports share their rules. */
+/**
+ * Matches a service without naming its VIP, which the jump to this chain has matched. So VIPs with the same ports share
+ * their rules.
+ */
 function matchService({ protocol, port, endPort }: PortSpan): string {
   const match =
     port === endPort
@@ -93,9 +102,10 @@ function matchService({ protocol, port, endPort }: PortSpan): string {
 }
 
 /**
- * Translates to the VIP, so that responses follow it to the next director. Three kinds of packets are left to
- * MASQUERADE. A packet from the middle of a connection could otherwise get the port of another client's connection.
- * Clients on this host and relayed SYNs are served even while the VIP, and so the response, is elsewhere.
+ * Makes the VIP the source address, so that the server's replies follow the VIP to the next director after a failover.
+ * Three kinds of packets are left to MASQUERADE. A packet from the middle of a connection could otherwise get the port
+ * of another client's connection. Clients on this host, and SYNs that another director has relayed, are served even
+ * while the VIP is elsewhere, where their replies would go.
  */
 function renderVipSource(
   vip: IpAddress,
@@ -115,40 +125,41 @@ function renderVipSource(
 }
 
 /** Matches the packets between a VIP that is a source address and its real servers, in one direction. */
-function atSourcePorts(root: string, by: 'source' | 'destination', target: string): Dispatch {
+function makeSourcePortTree(root: string, by: 'source' | 'destination', target: string): AddressDispatch {
   const option = by === 'source' ? '--sport' : '--dport';
   return {
     table: 'raw',
     root,
     by,
-    leaf: ({ claims, sourceVips }) =>
+    renderAddress: ({ claims, sourceVips }) =>
       sourceVips.length === 0
         ? undefined
         : unclaimedPorts(claims).map((range) => `${matchTcpRange(option, range)} -j ${target}`),
   };
 }
 
-export const transitRequestTree = atSourcePorts(
+export const transitRequestTree = makeSourcePortTree(
   iptablesChains.transitRequests.name,
   'source',
   'CT --notrack',
 );
-export const transitResponseTree = atSourcePorts(
+export const transitResponseTree = makeSourcePortTree(
   iptablesChains.transitResponses.name,
   'destination',
   'CT --notrack',
 );
 
 /**
- * Hides from conntrack what the master exchanges with a pod or program on this backup. Those packets have the same
- * addresses and ports as the replica of their connection, so conntrack would give them another port.
+ * Hides from conntrack what the VRRP master exchanges with a real server on this backup director. The backup has a
+ * synchronised conntrack entry for that connection, with the same addresses and ports, so conntrack would give the
+ * packets another port.
  */
-export function renderTransit({ enter }: FamilyRules): RuleTable | undefined {
+export function renderTransit({ renderTreeRoot }: FamilyRules): RuleTable | undefined {
   const isRequest = `-p tcp -m addrtype ! --src-type LOCAL -j ${transitRequestTree.root}`;
   const isResponse = `-p tcp -m addrtype ! --dst-type LOCAL -j ${transitResponseTree.root}`;
   return mergeTables(
-    enter(transitRequestTree, [{ chain: 'PREROUTING', rule: isRequest }]),
-    enter(
+    renderTreeRoot(transitRequestTree, [{ chain: 'PREROUTING', rule: isRequest }]),
+    renderTreeRoot(
       transitResponseTree,
       ['PREROUTING', 'OUTPUT'].map((chain) => ({ chain, rule: isResponse })),
     ),
@@ -156,13 +167,13 @@ export function renderTransit({ enter }: FamilyRules): RuleTable | undefined {
 }
 
 /**
- * Drops the host's resets for unknown responses. After a planned move, a response
- * can arrive before the SNAT state of its connection, and the real server then sends it again.
+ * Drops the host's resets for server replies that it does not know. After a planned failover, a reply can arrive before
+ * the SNAT state of its connection. The real server then sends it again.
  */
-export const droppedResetTree = atSourcePorts(iptablesChains.droppedResets.name, 'source', 'DROP');
+export const droppedResetTree = makeSourcePortTree(iptablesChains.droppedResets.name, 'source', 'DROP');
 
-export function renderDroppedResets({ enter }: FamilyRules): RuleTable | undefined {
-  return enter(droppedResetTree, [
+export function renderDroppedResets({ renderTreeRoot }: FamilyRules): RuleTable | undefined {
+  return renderTreeRoot(droppedResetTree, [
     { chain: 'OUTPUT', rule: `-p tcp -m tcp --tcp-flags RST,ACK RST -j ${droppedResetTree.root}` },
   ]);
 }

@@ -3,11 +3,11 @@ import type { RuleTable, RuleTables } from './chain-parts.ts';
 import { syncGroup } from '../types.ts';
 import { iptablesChains } from '../own-chains.ts';
 
-/** Release 0.2.0 takes this name for one of its own chains, so a rollback removes it. */
+/** This chain reuses a name that release 0.2.0 knows, so that a rollback removes it. */
 const chain = iptablesChains.untrackedPeers.name;
 
-/** Returns the tables without the rules by which version 0.3.0 exempts VRRP too. */
-export function withTrackedAdverts(tables: RuleTables): RuleTables {
+/** Returns the tables without the rules by which version 0.3.0 also exempted VRRP (IP protocol 112) from conntrack. */
+export function withoutVrrpNotrack(tables: RuleTables): RuleTables {
   const raw = tables.get('raw');
   const rules = raw?.chains.get(chain) ?? [];
   const isOfVrrp = (rule: string): boolean => rule.includes('-p 112 ');
@@ -23,9 +23,10 @@ export function withTrackedAdverts(tables: RuleTables): RuleTables {
 }
 
 /**
- * Renders rules for the table `raw` that exempt sync and the other UDP messages of directors from conntrack. Their
- * entries are never assured, so a full table evicts them first, and then has no room for new ones. LVS-PEERS and
- * LVS-TELL accept these packets without a state. VRRP stays tracked; see `AdvertEntries`.
+ * Renders rules for the table `raw` that exempt connection sync and the other UDP messages of directors from conntrack.
+ * Their entries are never assured, so a full conntrack table evicts them first, and then has no room for new ones. The
+ * chains of peer-rules.ts accept these packets without a state. VRRP stays tracked, and `AdvertEntries` keeps its
+ * entries from being evicted.
  * @param peers the other directors' addresses of one family
  */
 export function renderUntrackedPeers(peers: readonly IpAddress[]): RuleTable | undefined {
@@ -33,7 +34,8 @@ export function renderUntrackedPeers(peers: readonly IpAddress[]): RuleTable | u
   const { address: group, directorPort, kernelPort } = syncGroup;
   const host = (address: IpAddress): string =>
     formatCidr({ address, prefixLength: ipBits(ipFamily(address)) });
-  // The source port keeps SNAT responses of a real server on another director tracked.
+  // The source port is matched too, so that the replies of a real server on another director stay tracked, as SNAT
+  // needs.
   const ofDirector = `-p udp -m udp --sport ${directorPort}`;
   const matches = [
     ...peers.flatMap((ip) => [`-s ${host(ip)} ${ofDirector}`, `-d ${host(ip)} ${ofDirector}`]),

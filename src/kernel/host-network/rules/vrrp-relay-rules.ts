@@ -19,9 +19,9 @@ import {
   mergeTables,
   nameChain,
   setMark,
-  unlessEmpty,
+  undefinedIfEmpty,
   type Chains,
-  type Dispatch,
+  type AddressDispatch,
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
@@ -36,54 +36,71 @@ import { iptablesChains } from '../own-chains.ts';
  */
 export const isNotRelayed = `-m connmark ! --mark ${formatMark(vrrpRelayMarks.onward)} -m connmark ! --mark ${legacyMarks}`;
 
-export const classifyChain = iptablesChains.relayClassify.name;
-export const enterChain = iptablesChains.relayEntry.name;
+export const relayClassifyChain = iptablesChains.relayClassify.name;
+export const relayEntryChain = iptablesChains.relayEntry.name;
 export const unroutedChain = iptablesChains.unrouted.name;
 
 const isKnown = '-m conntrack ! --ctstate INVALID,NEW';
 const isOwner = '-m addrtype --dst-type LOCAL';
 const isSyn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
 
-/** Returns the owner's new connections before the search for their VIP and port, as LVS-JUDGE would after it. */
+/**
+ * A shortcut for new connections on the director that has the VIP. They return before the search for their VIP and
+ * port, as they would in the classifying chain after it.
+ */
 export const serveSynRule = `${isSyn} ${isNotRelayed} ${isOwner} -j RETURN`;
 
-export const vrrpRelayTree: Dispatch = {
+export const vrrpRelayTree: AddressDispatch = {
   table: 'mangle',
   root: iptablesChains.relay.name,
   by: 'destination',
-  leaf: (rules, { hasVrrpRelay }) =>
+  renderAddress: (rules, { hasVrrpRelay }) =>
     hasVrrpRelay
-      ? unlessEmpty(matchPorts(relayedPorts(rules)).map((match) => `${match} -g ${classifyChain}`))
+      ? undefinedIfEmpty(matchPorts(relayedPorts(rules)).map((match) => `${match} -g ${relayClassifyChain}`))
       : undefined,
 };
 
 /**
- * Renders the relay rules for the table `mangle`. The service marks come second, because a packet that is relayed must
- * not get one. A packet that is delivered locally gets its mark after routing.
+ * Renders the relay rules for the table `mangle`. `host.passing` has the other directors and the interfaces towards
+ * them. The chain that sets service marks comes second, because a packet that is relayed must not get one. A packet
+ * that is delivered locally gets its service mark after routing.
  */
-export function renderVrrpRelay({ host: { passing }, enter, uses }: FamilyRules): RuleTable | undefined {
+export function renderVrrpRelay({
+  host: { passing: relay },
+  renderTreeRoot,
+  isTreeInUse,
+}: FamilyRules): RuleTable | undefined {
   // Nearly all packets end at these rules.
   const preamble = [`${isKnown} ${isOwner} -j RETURN`, serveSynRule];
-  const dispatch = enter(vrrpRelayTree, [{ chain: 'PREROUTING', rule: `-j ${enterChain}` }], preamble);
-  if (passing === undefined || dispatch === undefined) return undefined;
-  const toMarks = uses(markTree) ? [`-j ${markTree.root}`] : [];
+  const dispatch = renderTreeRoot(
+    vrrpRelayTree,
+    [{ chain: 'PREROUTING', rule: `-j ${relayEntryChain}` }],
+    preamble,
+  );
+  if (relay === undefined || dispatch === undefined) return undefined;
+  const toMarks = isTreeInUse(markTree) ? [`-j ${markTree.root}`] : [];
   const isForHere = `-m mark --mark ${formatMark(vrrpRelayMarks.here)}`;
   return mergeTables(dispatch, {
     chains: new Map([
-      [enterChain, [...inputDevices(passing).map((device) => `-i ${device} -p tcp -j LVS-PASS`), ...toMarks]],
-      ...renderClassifyChains(passing.directors),
+      [
+        relayEntryChain,
+        [...inputDevices(relay).map((device) => `-i ${device} -p tcp -j LVS-PASS`), ...toMarks],
+      ],
+      ...renderClassifyChains(relay.directors),
       [unroutedChain, ['-j DROP']],
     ]),
     jumps: [
       ...toMarks.map((rule) => ({ chain: 'INPUT', rule: `${isForHere} ${rule}` })),
-      // A network manager has removed the route of this mark. If the packet left by the uplink, MASQUERADE would
-      // delete its connection (nf_nat_oif_changed).
+      // A packet with this mark is forwarded only if a network manager has removed its policy route. It is dropped,
+      // because MASQUERADE would delete its connection if it left by the uplink (nf_nat_oif_changed).
       { chain: 'FORWARD', rule: `${isForHere} -j ${unroutedChain}` },
     ],
   });
 }
 
 /**
+ * Marks a packet to be served `here`, relayed `onward` to the next director, or reset as `lost`.
+ *
  * conntrack classifies a packet as NEW until it has seen a reply. For a connection that is served here, it has seen one
  * before the client sends anything but a SYN. A packet that cannot start a connection is INVALID. That counts as
  * unknown too, because a client's only packet after a failover may be the one that closes the connection.
@@ -93,7 +110,7 @@ function renderClassifyChains(directors: readonly string[]): Chains {
   const isStandby = '-m addrtype ! --dst-type LOCAL';
   const isFromDirector = directors.map((address) => `-m mac --mac-source ${address}`);
   const keepRelayedSyn = isFromDirector.map((match) => `${isSyn} ${isStandby} ${match} -j ${setMark(here)}`);
-  const synChain = directors.length > inlineDirectorsMax ? nameChain(classifyChain, isSyn) : undefined;
+  const synChain = directors.length > inlineDirectorsMax ? nameChain(relayClassifyChain, isSyn) : undefined;
   const rules = [
     `${isKnown},DNAT -j ${setMark(here)}`,
     ...(synChain === undefined ? keepRelayedSyn : [`${isSyn} ${isStandby} -j ${synChain}`]),
@@ -110,7 +127,7 @@ function renderClassifyChains(directors: readonly string[]): Chains {
     // Accept now, because foreign rules could set another mark.
     '-j ACCEPT',
   ];
-  const chains = new Map([[classifyChain, rules]]);
+  const chains = new Map([[relayClassifyChain, rules]]);
   return synChain === undefined ? chains : chains.set(synChain, keepRelayedSyn);
 }
 
@@ -120,11 +137,11 @@ function renderClassifyChains(directors: readonly string[]): Chains {
  * conntrack entry from that moment has no translation, and persists: IPVS would accept the connection, but its
  * responses would get another port.
  */
-export const absentVipTree: Dispatch = {
+export const absentVipTree: AddressDispatch = {
   table: 'raw',
   root: iptablesChains.absentVips.name,
   by: 'destination',
-  leaf: (rules, { family, hasVrrpRelay }) =>
+  renderAddress: (rules, { family, hasVrrpRelay }) =>
     hasVrrpRelay && rules.vips.length > 0
       ? [
           ...matchPorts(relayedPorts(rules)).map((match) => `${match} -j ACCEPT`),
@@ -133,15 +150,19 @@ export const absentVipTree: Dispatch = {
       : undefined,
 };
 
-export function renderAbsentVips({ family, host: { passing }, enter }: FamilyRules): RuleTable | undefined {
-  const jumps = (passing === undefined ? [] : inputDevices(passing)).map((device) => ({
+export function renderAbsentVips({
+  family,
+  host: { passing: relay },
+  renderTreeRoot,
+}: FamilyRules): RuleTable | undefined {
+  const jumps = (relay === undefined ? [] : inputDevices(relay)).map((device) => ({
     chain: 'PREROUTING',
     rule: `-i ${device} -m addrtype ! --dst-type LOCAL -j ${absentVipTree.root}`,
   }));
-  const exemptions = passing?.pendingVips?.flatMap((vip) =>
+  const exemptions = relay?.pendingVips?.flatMap((vip) =>
     ipFamily(vip) === family ? `-d ${vip}/${ipBits(family)} -j RETURN` : [],
   );
-  return enter(absentVipTree, jumps, exemptions);
+  return renderTreeRoot(absentVipTree, jumps, exemptions);
 }
 
 /** Returns the devices on which packets for shared VIPs arrive, from clients or from other directors. */
@@ -152,6 +173,7 @@ export function inputDevices({
   return [device, ...clientDevices];
 }
 
+/** A value and a mask that match both marks. */
 const onwardOrLost = [vrrpRelayMarks.onward, ~(vrrpRelayMarks.onward ^ vrrpRelayMarks.lost) >>> 0];
 
 /** Resets unknown connections in LVS-GUARD. Packets marked `onward` get there if there is no other director. */

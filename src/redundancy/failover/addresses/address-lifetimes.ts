@@ -1,5 +1,5 @@
 import { attempt, ipBits, ipFamily, type LvsError } from '#base';
-import type { Link, ObservedAddress, VipBinding } from '#host-network';
+import type { HostNetwork, ObservedAddress, VipBinding } from '#host-network';
 import { repairSubjects } from '#plan';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
 import {
@@ -23,8 +23,8 @@ const firstRenewalMs = 3000;
 const addingMs = 2000;
 
 type AddressLink = Pick<
-  Link,
-  'observeLinks' | 'observeAddresses' | 'limitVips' | 'announceVips' | 'removeAddresses'
+  HostNetwork,
+  'observeLinks' | 'observeAddresses' | 'setVipLifetime' | 'announceVips' | 'removeAddresses'
 >;
 
 const nameOf = ({ ip, device }: AddressOnDevice): string => `VIP ${ip} on ${device}`;
@@ -146,7 +146,7 @@ export class AddressLifetimes {
    * (vrrp_restore_interface), so while that is still there, it has yet to remove the others.
    */
   #put(bindings: readonly VipBinding[], own: readonly InstanceAddresses[]): void {
-    this.#link.limitVips(bindings, lifetimeSeconds);
+    this.#link.setVipLifetime(bindings, lifetimeSeconds);
     const host = this.#link.observeAddresses();
     const resigned = own.filter(({ virtualRouterId }) => !isMasterOf(virtualRouterId, host));
     if (resigned.length > 0) this.#remove([...listAddresses(resigned), ...resigned.map(watchdogOf)]);
@@ -178,7 +178,7 @@ export class AddressLifetimes {
       .map(({ virtualRouterId }) =>
         toBinding({ ip: ownerAddress(virtualRouterId, ipFamily(vrrpInterface.ip)), device: 'lo' }),
       );
-    this.#link.limitVips(placeholders, undefined);
+    this.#link.setVipLifetime(placeholders, undefined);
   }
 
   /** keepalived adds the watchdog last, so it has added all other addresses of these instances. */

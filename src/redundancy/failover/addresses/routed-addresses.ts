@@ -1,11 +1,11 @@
 import { existsSync, mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ipBits, ipFamily, isSameList, type IpAddress } from '#base';
-import { isOwnAddress, routedVipDevice, type Link, type VipBinding } from '#host-network';
+import { isOwnAddress, routedVipDevice, type HostNetwork, type VipBinding } from '#host-network';
 import { writeFileAtomically, noteWrite } from '#runtime';
 import type { RoutedMaster } from '../keepalived/keepalived-configuration.ts';
 
-type RoutedLink = Pick<Link, 'observeAddresses' | 'limitVips' | 'keepLocalRoutes'>;
+type RoutedLink = Pick<HostNetwork, 'observeAddresses' | 'setVipLifetime' | 'keepLocalRoutes'>;
 
 /** How often the lifetimes are renewed. */
 const renewMs = 15_000;
@@ -114,7 +114,7 @@ export function limitRoutedVips(link: RoutedLink, seconds: number | undefined): 
         isOwnAddress(address, true),
     )
     .map(({ ip, device }) => ({ vip: ip, device, announce: false }));
-  link.limitVips(own, seconds);
+  link.setVipLifetime(own, seconds);
   return own.map(({ vip }) => vip);
 }
 

@@ -5,7 +5,7 @@ import {
   routedVipDevice,
   vipAddressProtocol,
   withdrawnVipDevice,
-  type Link,
+  type HostNetwork,
   type ObservedAddress,
   type VipBinding,
   type VipOutcome,
@@ -17,10 +17,13 @@ import { isMasterOf, listAddresses, toBinding } from '../vrrp/vrrp-instances.ts'
 import { locate } from '../vrrp/vrrp-peers.ts';
 import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
 
-export type VipLink = Pick<Link, 'observeAddresses' | 'pollAddressesChanged' | 'bindVips' | 'releaseVips'>;
+export type VipLink = Pick<
+  HostNetwork,
+  'observeAddresses' | 'pollAddressesChanged' | 'bindVips' | 'releaseVips'
+>;
 
 /**
- * Binds and releases VIPs as the host's `Link` does. A shared VIP counts as bound once it is in keepalived's
+ * Binds and releases VIPs as the host's `HostNetwork` does. A shared VIP counts as bound once it is in keepalived's
  * configuration, on the master and the backups alike. Other VIPs are passed on to the host.
  */
 export class SharedVips implements VipLink {

@@ -1,5 +1,5 @@
 import { ipFamily, isEqualJson, LvsError, type Clock, type IpAddress } from '#base';
-import { vipAddressProtocol, type Link, type PacketRules } from '#host-network';
+import { vipAddressProtocol, type HostNetwork, type PacketRules } from '#host-network';
 import type { OpenConnection } from '#ipvs';
 import { beatMs, type Peers } from '#peers';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
@@ -11,7 +11,7 @@ import { SyncSession } from './sync-session.ts';
 
 interface PeerSyncOptions {
   readonly configuration: Pick<FailoverConfiguration, 'synchronizeSourceNAT'>;
-  readonly link: Pick<Link, 'observeAddresses' | 'conntrack'>;
+  readonly link: Pick<HostNetwork, 'observeAddresses' | 'conntrack'>;
   readonly syncDaemons: Pick<SyncDaemons, 'getTimeouts'>;
   readonly peers?: Peers | undefined;
   readonly clock: Clock;

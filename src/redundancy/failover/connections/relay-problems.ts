@@ -1,6 +1,6 @@
 /** The reasons why connections to routed VIPs break when routers move them, each with its remedy. */
 import { LvsError, type IpAddress } from '#base';
-import { ringTunnel, type Link, type RingRoute } from '#host-network';
+import { ringTunnel, type HostNetwork, type RingRoute } from '#host-network';
 
 export const forwardingPaths = { IPv4: 'net/ipv4/ip_forward', IPv6: 'net/ipv6/conf/all/forwarding' } as const;
 
@@ -35,7 +35,7 @@ export function suggestTunnel([first]: readonly IpAddress[]): LvsError {
 export function findSysctlProblem(
   { device, families, copies: [copied], tunnelSource }: RingRoute,
   defaultDevices: readonly string[],
-  link: Pick<Link, 'sysctls'>,
+  link: Pick<HostNetwork, 'sysctls'>,
 ): LvsError | undefined {
   const isOne = (...paths: string[]) => Math.max(...[...link.sysctls.read(paths).values()].map(Number)) === 1;
   const isAside = tunnelSource === undefined && defaultDevices.length > 0 && !defaultDevices.includes(device);

@@ -8,7 +8,7 @@
  */
 import { connect } from 'node:net';
 import type { Clock, IpAddress } from '#base';
-import { ringTunnel, tunnelHardwareAddress, type Link } from '#host-network';
+import { ringTunnel, tunnelHardwareAddress, type HostNetwork } from '#host-network';
 import { messageTags, type Peers } from '#peers';
 
 const magic = Buffer.from(`${messageTags.relay}\u0001`, 'latin1');
@@ -20,7 +20,7 @@ const silentMs = 1500;
 const answerMs = 3500;
 
 export interface RingMembersOptions {
-  readonly link: Pick<Link, 'answeredVips' | 'probeNeighbours'>;
+  readonly link: Pick<HostNetwork, 'listProbeReplies' | 'probeNeighbours'>;
   readonly peers?: Pick<Peers, 'listen' | 'send'> | undefined;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
@@ -74,7 +74,7 @@ export class RingMembers {
     const nowMs = clock.monotonicMs();
     const hasTunnel = this.#way === ways.tunnel;
     const bindings = candidates.map((vip) => ({ vip, device: own.device, announce: true }));
-    const answers = link.answeredVips(hasTunnel ? [] : bindings);
+    const answers = link.listProbeReplies(hasTunnel ? [] : bindings);
     const found = new Map<IpAddress, string | undefined>();
     for (const binding of bindings) {
       const ip = binding.vip;

@@ -3,7 +3,7 @@ import { type Clock, type IpFamily } from '#base';
 import {
   hasTrait,
   rulesOfVip,
-  type Link,
+  type HostNetwork,
   type PacketRules,
   type Ring,
   type RingEntry,
@@ -12,7 +12,7 @@ import {
 import { readConnectionTable, type TableEntry } from '#ipvs';
 
 export interface RingRecordOptions {
-  readonly link: Pick<Link, 'ringSets' | 'ringTable'>;
+  readonly link: Pick<HostNetwork, 'ringSets' | 'ringTable'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 

@@ -1,4 +1,4 @@
-import type { Link, VipBinding } from '#host-network';
+import type { HostNetwork, VipBinding } from '#host-network';
 import { messageTags, type Peers } from '#peers';
 
 /** A client's third retransmission comes about half a second after a takeover, and its fourth 1.6 s later. */
@@ -9,13 +9,13 @@ const questions = 3;
  * clients of that director would be relayed into the void.
  */
 export class RollCall {
-  readonly #link: Pick<Link, 'askForVips' | 'answeredVips'>;
+  readonly #link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
   readonly #peers: Pick<Peers, 'listen' | 'send'> | undefined;
   #instancesHeld = Infinity;
   #call: { readonly isOwn: boolean; asked: number } | undefined;
 
   constructor(
-    link: Pick<Link, 'askForVips' | 'answeredVips'>,
+    link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>,
     peers: Pick<Peers, 'listen' | 'send'> | undefined,
   ) {
     this.#link = link;
@@ -36,7 +36,7 @@ export class RollCall {
     const call = this.#call;
     if (call === undefined) return 'Idle';
     const neighbours = listNeighbours();
-    const answered = this.#link.answeredVips(call.asked === 0 ? [] : neighbours);
+    const answered = this.#link.listProbeReplies(call.asked === 0 ? [] : neighbours);
     const silent = neighbours.filter((one) => !answered.has(one));
     if (silent.length === 0 || call.asked === questions) {
       this.#call = undefined;
@@ -44,7 +44,7 @@ export class RollCall {
     }
     if (call.isOwn && call.asked > 0) this.#peers?.send(Buffer.from(messageTags.rollCall, 'latin1'));
     call.asked++;
-    this.#link.askForVips(silent);
+    this.#link.probeForVips(silent);
     return 'Asking';
   }
 }

@@ -9,7 +9,7 @@ import {
   ringTunnel,
   withHostWide,
   WriteQueue,
-  type Link,
+  type HostNetwork,
   type PacketRules,
   type Ring,
   type RingRoute,
@@ -33,7 +33,7 @@ export interface RoutedRelayOptions extends RingMembersOptions {
   readonly configuration: Pick<FailoverConfiguration, 'relay'>;
   readonly link: RingMembersOptions['link'] &
     Pick<
-      Link,
+      HostNetwork,
       | 'keepRingRoutes'
       | 'listFirewalls'
       | 'observeAddresses'

@@ -1,7 +1,13 @@
 import { isEqualJson, type IpAddress } from '#base';
-import { isSamePacketRules, withHostWide, WriteQueue, type Link, type PacketRules } from '#host-network';
+import {
+  isSamePacketRules,
+  withHostWide,
+  WriteQueue,
+  type HostNetwork,
+  type PacketRules,
+} from '#host-network';
 
-export type RulesLink = Pick<Link, 'writePacketRules' | 'observePacketRules'>;
+export type RulesLink = Pick<HostNetwork, 'writePacketRules' | 'observePacketRules'>;
 
 /**
  * Adds the rules that keep other hosts from the kernel's sync daemon, which accepts any sender. The senders are learnt

@@ -8,7 +8,7 @@ import {
   relayedPorts,
   rulesOfVip,
   WriteQueue,
-  type Link,
+  type HostNetwork,
   type PacketRules,
   type VrrpRelayPath,
   type VipBinding,
@@ -16,8 +16,8 @@ import {
 import type { RulesLink } from './sync-filter.ts';
 
 type VrrpRelayLink = Pick<
-  Link,
-  'answeredVips' | 'keepVrrpRelayRoutes' | 'observeVrrpRelay' | 'probeNeighbours'
+  HostNetwork,
+  'listProbeReplies' | 'keepVrrpRelayRoutes' | 'observeVrrpRelay' | 'probeNeighbours'
 >;
 
 export interface Ring {
@@ -185,7 +185,9 @@ export class VrrpRelay {
 
   /** @returns whether something has changed */
   #readAnswers(neighbours: readonly VipBinding[], own: IpAddress, devices: readonly string[]): boolean {
-    const answers = new Map([...this.#link.answeredVips(neighbours)].map(([{ vip }, from]) => [vip, from]));
+    const answers = new Map(
+      [...this.#link.listProbeReplies(neighbours)].map(([{ vip }, from]) => [vip, from]),
+    );
     for (const [ip, hardwareAddress] of answers) this.#hardwareAddresses.set(ip, hardwareAddress);
     this.#answering = answers.size;
     const next = nextDirector([...answers.keys()], own);

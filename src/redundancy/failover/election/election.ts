@@ -8,7 +8,7 @@ import {
   type Clock,
   type IpAddress,
 } from '#base';
-import type { Link, VipBinding } from '#host-network';
+import type { HostNetwork, VipBinding } from '#host-network';
 import { ReportExchange, type Peers } from '#peers';
 import { isInPool, type SharedGroup } from '../keepalived/address-groups.ts';
 import { Candidacy, type Assessment, type CandidacyFacts, type InstanceScope } from './candidacy.ts';
@@ -100,7 +100,7 @@ function groupByLink(
 export class Election {
   readonly #router: VrrpRouter;
   readonly #vips: SharedVips;
-  readonly #link: Link;
+  readonly #link: HostNetwork;
   readonly #clock: Clock;
   readonly #candidacy: Candidacy;
   readonly #priorities: PriorityExchange;
@@ -239,7 +239,7 @@ export class Election {
     if (!this.isOwner) this.#peers = { isAlone: false, checkedMs: nowMs };
     else if (nowMs - this.#peers.checkedMs >= peerCheckMs) {
       const { peers, neighbours } = this.#router;
-      const isAlone = peers.vrrpInterface !== undefined && this.#link.answeredVips(neighbours).size === 0;
+      const isAlone = peers.vrrpInterface !== undefined && this.#link.listProbeReplies(neighbours).size === 0;
       this.#peers = { isAlone, checkedMs: nowMs };
     }
     return this.#peers.isAlone;
@@ -367,7 +367,7 @@ export class Election {
     if (this.#router.instances.length === 0) return false;
     // These are known before the cluster has been read.
     const neighbours = readPeers(this.#router.keepalived.configuration ?? '').map(toBinding);
-    if (this.#link.answeredVips(neighbours).size > 0) return true;
+    if (this.#link.listProbeReplies(neighbours).size > 0) return true;
     if (nowMs - this.#probedMs >= probeMs) {
       this.#probedMs = nowMs;
       this.#link.probeNeighbours(neighbours);

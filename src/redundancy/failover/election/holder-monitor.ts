@@ -5,9 +5,9 @@
  * The result only reports, and moves no VIP.
  */
 import type { IpAddress } from '#base';
-import type { Link, VipBinding } from '#host-network';
+import type { HostNetwork, VipBinding } from '#host-network';
 
-type ProbingLink = Pick<Link, 'probeDuplicates' | 'askForVips' | 'answeredVips'>;
+type ProbingLink = Pick<HostNetwork, 'probeDuplicates' | 'probeForVips' | 'listProbeReplies'>;
 
 interface Watched {
   readonly binding: VipBinding;
@@ -62,7 +62,8 @@ export class HolderMonitor {
     for (const vip of claimed) this.#noteHeld(vip, nowMs);
     if (nowMs - this.#askedMs < answerMs) return;
     this.#askedMs = nowMs;
-    for (const { vip } of this.#link.answeredVips(doubted(this.#pending)).keys()) this.#noteHeld(vip, nowMs);
+    for (const { vip } of this.#link.listProbeReplies(doubted(this.#pending)).keys())
+      this.#noteHeld(vip, nowMs);
     for (const one of this.#pending)
       one.dueMs = ++one.misses < missesUntilUnheld ? Number.NEGATIVE_INFINITY : nowMs + unheldRecheckMs;
     this.#pending.clear();
@@ -75,7 +76,7 @@ export class HolderMonitor {
     // address resolution has the last word.
     const trusted = due.flatMap(({ binding, misses }) => (misses === 0 ? [binding] : []));
     if (trusted.length > 0) this.#link.probeDuplicates(trusted);
-    if (trusted.length < due.length) this.#link.askForVips(doubted(due));
+    if (trusted.length < due.length) this.#link.probeForVips(doubted(due));
   }
 
   #noteHeld(vip: IpAddress, nowMs: number): void {

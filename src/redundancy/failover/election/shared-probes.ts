@@ -1,5 +1,5 @@
 import type { Clock, IpAddress } from '#base';
-import type { Link, VipBinding } from '#host-network';
+import type { HostNetwork, VipBinding } from '#host-network';
 import type { Election } from './election.ts';
 import { HolderMonitor } from './holder-monitor.ts';
 import { SplitBrainDetector } from './split-brain-detector.ts';
@@ -7,7 +7,10 @@ import type { SharedVips } from '../addresses/shared-vips.ts';
 import { listAddresses } from '../vrrp/vrrp-instances.ts';
 import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
 
-type ProbeLink = Pick<Link, 'askForVips' | 'answeredVips' | 'probeDuplicates' | 'receiveClaims'>;
+type ProbeLink = Pick<
+  HostNetwork,
+  'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'
+>;
 
 /** The kind of host that holds an address. It is `Unknown` where directors cannot be told from foreign hosts. */
 type Holder = 'Director' | 'Unknown' | 'Foreign';
@@ -17,7 +20,7 @@ interface ProbeOptions {
   readonly router: VrrpRouter;
   readonly vips: SharedVips;
   readonly election: Election;
-  readonly link: Link;
+  readonly link: HostNetwork;
   readonly clock: Clock;
   /** Whether a router may reply to every probe (proxy ARP). */
   readonly hasProxy: boolean;
@@ -36,13 +39,13 @@ export class SharedProbes implements ProbeLink {
   }
 
   /** The other directors are probed too, so that their MAC addresses are known when the replies arrive. */
-  askForVips(bindings: readonly VipBinding[]): void {
-    this.#options.link.askForVips([...bindings, ...this.#options.router.neighbours]);
+  probeForVips(bindings: readonly VipBinding[]): void {
+    this.#options.link.probeForVips([...bindings, ...this.#options.router.neighbours]);
   }
 
   /** Replies from directors are omitted. Otherwise, one that starts later would never join for the master's VIPs. */
-  answeredVips(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string> {
-    const holders = this.#options.link.answeredVips(bindings);
+  listProbeReplies(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string> {
+    const holders = this.#options.link.listProbeReplies(bindings);
     if (holders.size === 0) return holders;
     const recognize = this.#recognizeDirectors();
     const foreign = new Map<VipBinding, string>();
@@ -64,13 +67,15 @@ export class SharedProbes implements ProbeLink {
    * Each claim can be received only once, so this also passes it to the monitors, and ends the handover of its VIP.
    * @returns the claims of foreign hosts
    */
-  receiveClaims(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
+  receiveAddressClaims(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
     const { router, vips, election, link, clock } = this.#options;
     const { handover, policy } = router;
     // Conflicts over a VIP on another director are that director's concern.
     const isHere = (ip: IpAddress): boolean => isOurs(ip) && !election.isElsewhere(ip);
     const isWatched = (ip: IpAddress): boolean => isHere(ip) || (election.isOwner && policy.isGateway(ip));
-    const heard = link.receiveClaims((ip) => this.holders.has(ip) || isWatched(ip) || handover.has(ip));
+    const heard = link.receiveAddressClaims(
+      (ip) => this.holders.has(ip) || isWatched(ip) || handover.has(ip),
+    );
     this.holders.receive(heard.keys(), clock.monotonicMs());
     // A claim on a VIP in handover means that another director has been elected for it.
     handover.end(handover.bindings.filter(({ vip }) => heard.has(vip) && vips.has(vip)));
@@ -105,7 +110,7 @@ export class SharedProbes implements ProbeLink {
   /** A director counts as such only for shared addresses, and its MAC address is known only on the VRRP interface. */
   #recognizeDirectors(): (claim: Claim, device?: string) => Holder {
     const { router, vips, link } = this.#options;
-    const directors = new Set(link.answeredVips(router.neighbours).values());
+    const directors = new Set(link.listProbeReplies(router.neighbours).values());
     const devices = new Map(
       [...listAddresses(router.instances), ...vips.all].map(({ ip, device }) => [ip, device]),
     );

@@ -1,5 +1,5 @@
 import type { IpAddress } from '#base';
-import type { Link, VipBinding } from '#host-network';
+import type { HostNetwork, VipBinding } from '#host-network';
 
 /** Two claims this far apart prove a conflict, rather than a VIP that is moving. */
 const provenMs = 5000;
@@ -30,14 +30,14 @@ interface HeardClaim extends Claim {
  * no director claims a VIP on the interface where directors can be recognised.
  */
 export class SplitBrainDetector {
-  readonly #link: Pick<Link, 'probeDuplicates' | 'announceVips'>;
+  readonly #link: Pick<HostNetwork, 'probeDuplicates' | 'announceVips'>;
   readonly #claims = new Map<IpAddress, HeardClaim>();
   #askedMs = Number.NEGATIVE_INFINITY;
   #probedMs = Number.NEGATIVE_INFINITY;
   #probed: readonly VipBinding[] = [];
   #listenedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(link: Pick<Link, 'probeDuplicates' | 'announceVips'>) {
+  constructor(link: Pick<HostNetwork, 'probeDuplicates' | 'announceVips'>) {
     this.#link = link;
   }
 

@@ -5,7 +5,7 @@
  * stateful firewall whose reload has removed our rules.
  */
 import { attempt, ipFamily, type IpAddress, type LvsError } from '#base';
-import { isTracking, type Link, type PacketRules } from '#host-network';
+import { isConntrackInUse, type HostNetwork, type PacketRules } from '#host-network';
 import type { VrrpRouter } from './vrrp-router.ts';
 
 const renewMs = 900;
@@ -14,11 +14,14 @@ const retryMs = 10_000;
 
 export class AdvertEntries {
   readonly #router: Pick<VrrpRouter, 'peers' | 'policy'>;
-  readonly #link: Pick<Link, 'conntrack' | 'listFirewalls'>;
+  readonly #link: Pick<HostNetwork, 'conntrack' | 'listFirewalls'>;
   #dueMs = Number.NEGATIVE_INFINITY;
   failure: LvsError | undefined;
 
-  constructor(router: Pick<VrrpRouter, 'peers' | 'policy'>, link: Pick<Link, 'conntrack' | 'listFirewalls'>) {
+  constructor(
+    router: Pick<VrrpRouter, 'peers' | 'policy'>,
+    link: Pick<HostNetwork, 'conntrack' | 'listFirewalls'>,
+  ) {
     this.#router = router;
     this.#link = link;
   }
@@ -28,7 +31,7 @@ export class AdvertEntries {
     const own = this.#router.peers.vrrpInterface?.ip;
     if (own === undefined || rules === undefined || nowMs < this.#dueMs) return;
     this.failure = attempt((): undefined => {
-      if (!isTracking(rules, ipFamily(own)) && this.#link.listFirewalls().length === 0) return;
+      if (!isConntrackInUse(rules, ipFamily(own)) && this.#link.listFirewalls().length === 0) return;
       for (const peer of this.#listPeers(own)) this.#link.conntrack.assureAdverts(own, peer);
     });
     this.#dueMs = nowMs + (this.failure === undefined ? renewMs : retryMs);

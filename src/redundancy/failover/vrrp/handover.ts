@@ -7,7 +7,7 @@ import type { Clock, IpAddress } from '#base';
 import {
   vipAddressProtocol,
   withdrawnVipDevice,
-  type Link,
+  type HostNetwork,
   type ObservedAddress,
   type VipBinding,
 } from '#host-network';
@@ -22,14 +22,14 @@ const answerMs = 500;
 const lingerMs = 3000;
 
 type HandoverLink = Pick<
-  Link,
+  HostNetwork,
   | 'observeAddresses'
   | 'bindVips'
   | 'releaseVips'
   | 'removeAddresses'
-  | 'limitVips'
+  | 'setVipLifetime'
   | 'probeDuplicates'
-  | 'receiveClaims'
+  | 'receiveAddressClaims'
 >;
 
 export class Handover {
@@ -129,7 +129,7 @@ export class Handover {
     );
     const bound = this.#link.bindVips(returning.filter((binding) => !isThere(binding)));
     const kept = returning.filter((binding) => isThere(binding) && this.#isOverdue(binding));
-    this.#link.limitVips(kept, undefined);
+    this.#link.setVipLifetime(kept, undefined);
     this.end([...elected, ...bound.map(({ binding }) => binding), ...kept]);
   }
 
@@ -141,14 +141,14 @@ export class Handover {
     const own = bindings.filter(this.#observe());
     this.begin(own);
     // The first call starts to listen.
-    if (own.length > 0) this.#link.receiveClaims(() => false);
+    if (own.length > 0) this.#link.receiveAddressClaims(() => false);
     stopKeepalived();
     if (own.length === 0) return;
     this.#awaitRemoval(own);
     block(answerMs);
     this.#link.probeDuplicates(own);
     block(answerMs);
-    const claims = this.#link.receiveClaims((ip) => this.has(ip));
+    const claims = this.#link.receiveAddressClaims((ip) => this.has(ip));
     this.#link.bindVips(own.filter(({ vip }) => !claims.has(vip)));
     this.end(own);
   }
@@ -164,7 +164,7 @@ export class Handover {
     seconds: number,
   ): readonly IpAddress[] {
     const own = bindings.filter(this.#observe());
-    this.#link.limitVips(own.map(copyOf), seconds);
+    this.#link.setVipLifetime(own.map(copyOf), seconds);
     stopKeepalived();
     this.#awaitRemoval(own);
     return own.map(({ vip }) => vip);

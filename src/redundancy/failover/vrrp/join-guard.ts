@@ -1,5 +1,5 @@
 import type { IpAddress } from '#base';
-import type { Link } from '#host-network';
+import type { HostNetwork } from '#host-network';
 import type { AddressOnDevice, Instance } from '../keepalived/keepalived-configuration.ts';
 import { toBinding } from './vrrp-instances.ts';
 
@@ -22,12 +22,12 @@ const missesUntilFree = 2;
  * a backup, which proves that adverts arrive, or once their holder stops replying.
  */
 export class JoinGuard {
-  readonly #link: Pick<Link, 'askForVips' | 'answeredVips'>;
+  readonly #link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
   readonly #held = new Set<IpAddress>();
   /** By VRID. */
   readonly #waits = new Map<number, Wait>();
 
-  constructor(link: Pick<Link, 'askForVips' | 'answeredVips'>) {
+  constructor(link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>) {
     this.#link = link;
   }
 
@@ -96,13 +96,13 @@ export class JoinGuard {
 
   #probe({ misses, askedMs }: Wait, addresses: readonly AddressOnDevice[]): void {
     const bindings = addresses.filter(({ ip }) => misses.has(ip)).map(toBinding);
-    const answers = askedMs === undefined ? undefined : this.#link.answeredVips(bindings);
+    const answers = askedMs === undefined ? undefined : this.#link.listProbeReplies(bindings);
     const before = new Map(misses);
     misses.clear();
     for (const binding of bindings) {
       const count = answers?.has(binding) === false ? (before.get(binding.vip) ?? 0) + 1 : 0;
       if (count < missesUntilFree) misses.set(binding.vip, count);
     }
-    this.#link.askForVips(bindings);
+    this.#link.probeForVips(bindings);
   }
 }

@@ -1,5 +1,5 @@
 import { isEqualJson, LvsError, type Clock } from '#base';
-import { findAdoptable, type Link, type VipBinding } from '#host-network';
+import { findAdoptable, type HostNetwork, type VipBinding } from '#host-network';
 import { assignGatewayDevices } from '../keepalived/gateway-addresses.ts';
 import { Handover } from './handover.ts';
 import { JoinGuard } from './join-guard.ts';
@@ -29,7 +29,7 @@ const formerPeerMs = { cluster: 30_000, files: 3_600_000 };
 
 export interface RouterOptions {
   readonly configuration: FailoverConfiguration;
-  readonly link: Link;
+  readonly link: HostNetwork;
   readonly clock: Clock;
 }
 

@@ -14,8 +14,8 @@ class Neighbours {
   readonly owners = new Map<IpAddress, string>();
   readonly claims = new Map<IpAddress, string>();
   questions = 0;
-  askForVips = (bindings: readonly VipBinding[]): void => void (this.questions += bindings.length);
-  answeredVips = (bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string> =>
+  probeForVips = (bindings: readonly VipBinding[]): void => void (this.questions += bindings.length);
+  listProbeReplies = (bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string> =>
     new Map(
       bindings.flatMap((one) => {
         const owner = this.owners.get(one.vip);
@@ -29,7 +29,7 @@ class Neighbours {
       if (owner !== undefined) this.claims.set(vip, owner);
     }
   };
-  receiveClaims = (isOurs: (address: IpAddress) => boolean): ReadonlyMap<IpAddress, string> => {
+  receiveAddressClaims = (isOurs: (address: IpAddress) => boolean): ReadonlyMap<IpAddress, string> => {
     const heard = new Map([...this.claims].filter(([address]) => isOurs(address)));
     this.claims.clear();
     return heard;
@@ -209,7 +209,7 @@ describe('the times of probes', () => {
     [0, 0].forEach((nowMs) => conflicts.select([bind], nowMs));
 
   it('an address of another host is probed again after two seconds, and then every ten', () =>
-    assert.deepEqual(listProbes('askForVips', findTaken, 24), [2, 13, 24]));
+    assert.deepEqual(listProbes('probeForVips', findTaken, 24), [2, 13, 24]));
 
   it('it gets the two seconds anew when it becomes shared', () => {
     const share = (isShared: boolean) => (conflicts: AddressConflicts) => {
@@ -217,7 +217,7 @@ describe('the times of probes', () => {
       conflicts.followSharing({ released: [], isNewlyShared: () => isShared }, 3000);
     };
     assert.deepEqual(
-      [listProbes('askForVips', share(true), 9), listProbes('askForVips', share(false), 9)],
+      [listProbes('probeForVips', share(true), 9), listProbes('probeForVips', share(false), 9)],
       [[5], [2]],
     );
   });

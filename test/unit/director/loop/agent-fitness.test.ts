@@ -41,7 +41,7 @@ function start(
   const link = {
     ...memory,
     observeAddresses: () => [ownAddress, ...memory.observeAddresses()],
-    limitVips: ignore,
+    setVipLifetime: ignore,
   };
   const settings = { ...defaultFailover(), directors: ['10.0.0.1', '10.0.0.2'] };
   const configuration = { ...defaultDirectorConfiguration(), netfilter: 'Off', failover: settings };

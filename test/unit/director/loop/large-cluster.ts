@@ -315,7 +315,7 @@ export class LargeCluster {
         network.hasChanged = true;
         return fakeLink.releaseVips(bindings);
       },
-      limitVips: ignore,
+      setVipLifetime: ignore,
       conntrack: { assureAdverts: ignore },
       observePacketRules: () => rules,
       writePacketRules: (applied: unknown) => (rules = applied),

@@ -19,7 +19,7 @@ import { StatusReporter } from '../../../../src/director/status/status-reporter.
 import type { ReconcileResult } from '../../../../src/director/status/status-parts.ts';
 import type { DirectorCondition } from '../../../../src/director/status/director-status.ts';
 import type { IpvsClient, IpvsOperation } from '#ipvs';
-import type { Link, ObservedAddress, ObservedLink, SysctlProfile, VipBinding } from '#host-network';
+import type { HostNetwork, ObservedAddress, ObservedLink, SysctlProfile, VipBinding } from '#host-network';
 import {
   ModelHost,
   addressPool,
@@ -196,7 +196,7 @@ class World {
     return this.#last;
   }
 
-  #link(): Link {
+  #link(): HostNetwork {
     const { kernel } = this;
     return {
       ...fakeLink,
@@ -214,7 +214,7 @@ class World {
           return { previous: new Map(), error: undefined };
         },
       },
-    } as unknown as Link;
+    } as unknown as HostNetwork;
   }
 
   #client(): IpvsClient {

@@ -5,7 +5,7 @@ import { ipFromBytes, isLvsError, parseIpAddress, type IpAddress } from '#base';
 import type { ObservedLink, VipBinding } from '#host-network/pure';
 import {
   encodeAnnouncement,
-  encodeQuestion,
+  encodeProbe,
 } from '../../../../src/kernel/host-network/announcement/announcement-frames.ts';
 import { claimsOfOthers } from '../../../../src/kernel/host-network/announcement/claim-listener.ts';
 import {
@@ -62,7 +62,7 @@ test('announcement: unsolicited neighbour advertisement, byte by byte', () => {
 });
 
 test('question about a VIP: an ARP probe whose sender has no address', () => {
-  const { etherType, bytes } = encodeQuestion(parseIpAddress('192.0.2.100'), mac);
+  const { etherType, bytes } = encodeProbe(parseIpAddress('192.0.2.100'), mac);
   assert.equal(etherType, 0x0806);
   assert.equal(
     Buffer.from(bytes).toString('hex'),
@@ -78,7 +78,7 @@ test('question about a VIP: an ARP probe whose sender has no address', () => {
 });
 
 test('question about a VIP: a neighbour solicitation whose sender has no address', () => {
-  const { etherType, bytes } = encodeQuestion(parseIpAddress('2001:db8::64'), mac);
+  const { etherType, bytes } = encodeProbe(parseIpAddress('2001:db8::64'), mac);
   assert.equal(etherType, 0x86dd);
   assert.equal(
     Buffer.from(bytes).toString('hex'),

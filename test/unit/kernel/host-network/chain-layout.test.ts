@@ -13,7 +13,7 @@ import {
 } from '#host-network';
 import { ChainLayout } from '../../../../src/kernel/host-network/rules/chain-layout.ts';
 import { readPortRule, splitByPort } from '../../../../src/kernel/host-network/rules/port-tree.ts';
-import { dispatches, guardTree } from '../../../../src/kernel/host-network/rules/rule-tables.ts';
+import { addressTrees, guardTree } from '../../../../src/kernel/host-network/rules/rule-tables.ts';
 import {
   formatRestore,
   formatStagedRestores,
@@ -97,7 +97,7 @@ describe('the layout of chains', () => {
   });
 
   it('a new VIP renders one address, and writes no more lines among 1,000 than among 100', (context) => {
-    const leaf = context.mock.method(guardTree, 'leaf');
+    const leaf = context.mock.method(guardTree, 'renderAddress');
     const [few, many] = [100, 1000].map((count) => {
       const layout = new ChainLayout('IPv4');
       let rules = withEveryTree(rulesOnNode(scattered(count)));
@@ -118,7 +118,7 @@ describe('the layout of chains', () => {
     });
     assert.equal(many[0], few[0]);
     // A root lists two to eight prefixes.
-    assert.ok(many[1] <= few[1] + 8 && many[1] < 12 * dispatches.length, `${few} and ${many}`);
+    assert.ok(many[1] <= few[1] + 8 && many[1] < 12 * addressTrees.length, `${few} and ${many}`);
   });
 
   it('many chains are created and deleted in stages that no packet notices', () => {
@@ -149,7 +149,7 @@ describe('the layout of chains', () => {
     it(`no chain is long with ${what}`, () => {
       const all = withEveryTree(rules);
       const tables = renderRuleTables(all, 'IPv4', true);
-      for (const { table, root } of dispatches) assert.ok(tables.get(table).chains.has(root), root);
+      for (const { table, root } of addressTrees) assert.ok(tables.get(table).chains.has(root), root);
       for (const [name, { length }] of [...tables.values()].flatMap(({ chains }) => [...chains]))
         assert.ok(length <= 34 && name.length <= 28, `${name} has ${length} rules`);
       assert.deepEqual(readRuleTables({ IPv4: tables, IPv6: new Map() }), normalizePacketRules(all));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseCidr } from '#base';
-import { surveyFirewalls, warnOfFirewall } from '#host-network/pure';
+import { inspectFirewalls, warnOfFirewall } from '#host-network/pure';
 import { parseSavedRules } from '../../../../src/kernel/host-network/rules/saved-rules.ts';
 
 const uplinks = [
@@ -14,7 +14,7 @@ const uplinks = [
 function warn(rules: readonly string[], { isOpening = true, hasRanges = false, ...span } = {}) {
   const lines = rules.map((rule) => (/^(?:-A |:)/.test(rule) ? rule : `-A INPUT ${rule}`));
   const IPv4 = parseSavedRules(`*filter\n${lines.join('\n')}\nCOMMIT\n`).get('filter')?.firewall;
-  const survey = surveyFirewalls(
+  const survey = inspectFirewalls(
     { IPv4 },
     { uplinks, defaultDevices: { IPv4: ['eth0'], IPv6: [] }, isOpening },
   );

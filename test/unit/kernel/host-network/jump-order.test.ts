@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { parseCidr, parseIpAddress } from '#base';
 import { emptyPacketRules, readRuleTables, renderRuleTables } from '#host-network/pure';
 import {
-  fitToHost,
+  withKubeProxyCalls,
   formatRestore,
   parseSavedRules,
 } from '../../../../src/kernel/host-network/rules/saved-rules.ts';
@@ -25,7 +25,7 @@ const ban = '-s 203.0.113.9/32 -j DROP';
 class Host extends FakeIptables {
   write(rules: object): void {
     const observed = parseSavedRules(this.save());
-    const input = formatRestore(fitToHost(renderRuleTables(rules, 'IPv4'), observed), observed);
+    const input = formatRestore(withKubeProxyCalls(renderRuleTables(rules, 'IPv4'), observed), observed);
     if (input !== undefined) assert.equal(this.restore(input), undefined, input);
   }
 

@@ -300,7 +300,7 @@ test('netfilter: a held xtables lock blocks nothing, and costs neither the queue
     run: host.run,
     start: () => Promise.resolve({ status: 4, stdout: '', stderr }),
     probe: { ...probeOf(host), isLocked: () => isLocked },
-    holdsAnswers: true,
+    queuesResets: true,
   });
   await assert.rejects(netfilter.write(rulesFor(80)), { hint: /xtables lock/ });
   assert.doesNotMatch(host.runs.join(), /restore/);
@@ -402,7 +402,7 @@ test('netfilter: a kernel without queues gets all other rules', () => {
     input?.includes('NFQUEUE') === true
       ? { status: 2, stdout: '', stderr: 'No chain/target/match by that name' }
       : host.run(command, args, input);
-  const netfilter = new Netfilter({ run, probe: probeOf(host), holdsAnswers: true });
+  const netfilter = new Netfilter({ run, probe: probeOf(host), queuesResets: true });
   netfilter.apply(rulesFor(80));
   assert.ok(isSamePacketRules(netfilter.observe() ?? rulesFor(), rulesFor(80)));
 });

@@ -7,7 +7,7 @@ import {
   decodeAddress,
   decodeLink,
   deleteVipRequest,
-  limitVipRequest,
+  setVipLifetimeRequest,
   setLinkDownRequest,
   setLinkUpRequest,
   type RouteRequest,
@@ -58,7 +58,7 @@ test('rtnetlink: an IPv4 VIP is a host address with no route of its own, marked 
 });
 
 test('rtnetlink: the time that is left to an address can be set', () => {
-  const request = limitVipRequest(parseIpAddress('192.0.2.100'), eth0, 60);
+  const request = setVipLifetimeRequest(parseIpAddress('192.0.2.100'), eth0, 60);
   assert.equal(request.flags, 0x100, 'REPLACE');
   assert.equal(
     encode(request),

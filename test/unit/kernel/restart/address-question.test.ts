@@ -16,9 +16,9 @@ describe('the question whether another host has an address', () => {
     const asked: VipBinding[][] = [];
     const question = new AddressQuestion(
       {
-        askForVips: (wanted) => void asked.push([...wanted]),
+        probeForVips: (wanted) => void asked.push([...wanted]),
         // The first host answers at once, and the second one only to the second question.
-        answeredVips: (wanted) =>
+        listProbeReplies: (wanted) =>
           new Map(
             wanted.filter((binding) => binding === bindings[asked.length - 1]).map((each) => [each, '02::1']),
           ),
@@ -32,7 +32,7 @@ describe('the question whether another host has an address', () => {
 
   it('is not asked for no address', async () => {
     const refuse = (): never => assert.fail('nothing to ask');
-    const question = new AddressQuestion({ askForVips: refuse, answeredVips: refuse }, [], clock);
+    const question = new AddressQuestion({ probeForVips: refuse, listProbeReplies: refuse }, [], clock);
     assert.deepEqual(await question.awaitFree(), []);
   });
 });

@@ -6,7 +6,7 @@ import { beforeEach, describe, it } from 'node:test';
 import { defaultFailover, type AddressPoolResource } from '#api';
 import { Failover } from '#failover';
 import { ipFamily, parseIpAddress, parseIpRange } from '#base';
-import { vipAddressProtocol, type Link, type ObservedAddress } from '#host-network';
+import { vipAddressProtocol, type HostNetwork, type ObservedAddress } from '#host-network';
 import { KeepalivedProcess } from '../../../../src/redundancy/failover/keepalived/keepalived-process.ts';
 import { FakeTime } from '../../lib/kube/fake-time.ts';
 import { addressPool } from '../../balancing/plan/world.ts';
@@ -37,11 +37,11 @@ function address(text: string, prefixLength: number, protocol = 0): ObservedAddr
 beforeEach(() => {
   host = [address('192.0.2.2', 24)];
   neighbours = new Map();
-  const link: Partial<Link> = {
+  const link: Partial<HostNetwork> = {
     observeAddresses: () => host,
-    limitVips: () => {},
+    setVipLifetime: () => {},
     keepLocalRoutes: () => {},
-    answeredVips: (bindings) =>
+    listProbeReplies: (bindings) =>
       new Map(
         bindings.flatMap((one) => {
           const holder = neighbours.get(one.vip);
@@ -53,7 +53,7 @@ beforeEach(() => {
     configuration: defaultFailover(),
     keepalived: 'Start',
     stateDirectory: mkdtempSync(join(tmpdir(), 'failover-')),
-    link: link as Link,
+    link: link as HostNetwork,
     syncDaemons: { listSyncDaemons: () => [], startSyncDaemon: () => {}, stopSyncDaemon: () => {} },
     clock: new FakeTime(),
   });
@@ -87,7 +87,7 @@ describe('a director that shares addresses', () => {
     const others = addressPool('other', { addresses: ['192.0.2.128/25'], announce: {} });
     failover.vips.follow({ directors, addressPools: [...pools.map(halve), others], isComplete: true });
     const holderOf = (text: string, device = 'eth0') =>
-      failover.probes.answeredVips([{ vip: ip(text), device, announce: true }]).size;
+      failover.probes.listProbeReplies([{ vip: ip(text), device, announce: true }]).size;
     neighbours = new Map([
       ['192.0.2.3', 'the other director'],
       ['192.0.2.10', 'the other director'],

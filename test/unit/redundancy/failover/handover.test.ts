@@ -25,10 +25,10 @@ class Host {
     );
   };
   removeAddresses = (addresses) => this.releaseVips(addresses.map(({ ip, device }) => ({ vip: ip, device })));
-  limitVips = (bindings, seconds) =>
+  setVipLifetime = (bindings, seconds) =>
     void (bindings.length > 0 && (this.limit = `${bindings[0].device} ${seconds}`));
   probeDuplicates = (bindings) => void (this.probed = bindings);
-  receiveClaims = (isOurs) => new Map([...this.claims].filter(([ip]) => this.probed && isOurs(ip)));
+  receiveAddressClaims = (isOurs) => new Map([...this.claims].filter(([ip]) => this.probed && isOurs(ip)));
 
   devicesOf({ vip } = own): string {
     return [...new Set(this.addresses.flatMap(({ ip, device }) => (ip === vip ? device : [])))]

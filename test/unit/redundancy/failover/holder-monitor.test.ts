@@ -20,8 +20,8 @@ function watchVips(count: number, { dropsProbes = false } = {}) {
       sent.probes += asked.length;
       if (!dropsProbes) replies.push(...answering(asked).map(({ vip }) => vip));
     },
-    askForVips: (asked) => (sent.resolutions += asked.length),
-    answeredVips: (asked) => new Map(answering(asked).map((one) => [one, '02:00:00:00:00:01'])),
+    probeForVips: (asked) => (sent.resolutions += asked.length),
+    listProbeReplies: (asked) => new Map(answering(asked).map((one) => [one, '02:00:00:00:00:01'])),
   });
   let nowMs = 0;
   /** @returns every VIP that was reported meanwhile */

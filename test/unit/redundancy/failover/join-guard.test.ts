@@ -10,8 +10,8 @@ const instance = { virtualRouterId: 77, isHome: false, addresses };
 function join(isJoining = true) {
   const replying = new Set([held, gateway]);
   const guard = new JoinGuard({
-    askForVips: () => {},
-    answeredVips: (bindings) =>
+    probeForVips: () => {},
+    listProbeReplies: (bindings) =>
       new Map(bindings.filter(({ vip }) => replying.has(vip)).map((one) => [one, 'peer'])),
   });
   guard.noteHeld(held);
@@ -65,8 +65,8 @@ describe('the wait of a director that joins', () => {
   function begin() {
     const asked = [];
     const guard = new JoinGuard({
-      askForVips: (bindings) => asked.push(bindings),
-      answeredVips: () => new Map(),
+      probeForVips: (bindings) => asked.push(bindings),
+      listProbeReplies: () => new Map(),
     });
     guard.noteHeld(held);
     guard.admit([instance], () => true, []);

@@ -19,7 +19,7 @@ function master() {
   };
   const link = {
     observeAddresses: () => kernel.addresses,
-    limitVips: request('renew'),
+    setVipLifetime: request('renew'),
     removeAddresses: request('remove'),
   };
   const router = { peers: {}, configured: [{ virtualRouterId: 1, addresses: [vip] }], observeHeld: () => [] };

@@ -28,7 +28,7 @@ beforeEach(() => {
   const link = {
     observeAddresses: () => host,
     keepLocalRoutes: (vips: readonly string[]) => void (localRoutes = vips),
-    limitVips: (bindings: readonly { readonly vip: string }[], seconds: number | undefined) =>
+    setVipLifetime: (bindings: readonly { readonly vip: string }[], seconds: number | undefined) =>
       void lifetimes.push(...bindings.map((one) => `${one.vip} ${seconds}`)),
   };
   commands = { keep: join(folder, 'keep'), limit: join(folder, 'limit') };

@@ -64,7 +64,7 @@ class FakeDirector {
       syncDaemons: { getTimeouts: () => ({ tcp: 1200, tcpFin: 120, udp: 300 }) },
       peers: { listen: (_, hear) => (this.#hear = hear), send: (bytes) => (this.isMember = bytes[3] !== 0) },
       link: {
-        answeredVips: (asked) =>
+        listProbeReplies: (asked) =>
           new Map(
             asked.filter((one) => this.running.includes(one.vip)).map((one) => [one, `MAC of ${one.vip}`]),
           ),

@@ -8,7 +8,7 @@ import { SharedVips } from '../../../../src/redundancy/failover/addresses/shared
 import { VrrpRouter } from '../../../../src/redundancy/failover/vrrp/vrrp-router.ts';
 import {
   vipAddressProtocol,
-  type Link,
+  type HostNetwork,
   type ObservedAddress,
   type VipBinding,
   type VipOutcome,
@@ -35,7 +35,7 @@ function address(text: string, prefixLength: number, protocol = 0): ObservedAddr
 let host: ObservedAddress[];
 /** The configuration that keepalived has. */
 let given: string | undefined;
-let links: ReturnType<Link['observeLinks']>;
+let links: ReturnType<HostNetwork['observeLinks']>;
 let shared: SharedVips;
 let router: VrrpRouter;
 const time = new FakeTime();
@@ -49,10 +49,10 @@ function open(): SharedVips {
       error: undefined,
       warning: undefined,
     }));
-  const link: Partial<Link> = {
+  const link: Partial<HostNetwork> = {
     observeLinks: () => links,
     observeAddresses: () => host,
-    limitVips: () => {},
+    setVipLifetime: () => {},
     bindVips: (bindings) => {
       host = [
         ...host,
@@ -77,10 +77,10 @@ function open(): SharedVips {
   };
   router = new VrrpRouter(keepalived as KeepalivedProcess, {
     configuration: defaultFailover(),
-    link: link as Link,
+    link: link as HostNetwork,
     clock: time,
   });
-  return new SharedVips(router, link as Link, { release: () => {} });
+  return new SharedVips(router, link as HostNetwork, { release: () => {} });
 }
 
 const isOnHost = (): boolean => host.some((one) => one.ip === vip);

@@ -40,7 +40,7 @@ function open(refuses = false, isDamaged = false): VrrpRelay {
       route = wanted && { ...rest, next: wanted.next ?? (keepsNext === true ? route?.next : undefined) };
     },
     probeNeighbours: () => {},
-    answeredVips: (bindings) =>
+    listProbeReplies: (bindings) =>
       new Map(
         bindings.flatMap((one) => {
           const answer = answers[one.vip];

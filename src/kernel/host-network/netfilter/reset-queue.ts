@@ -12,10 +12,14 @@ import { queueNumbers } from '../rules/reset-rules.ts';
 import type { Tuple } from './conntrack-codec.ts';
 
 /**
- * The queue in which the host's own responses wait for a verdict (nfnetlink_queue). Our rules queue the resets that the
- * host's TCP stack sends for a VIP, and the "port unreachable" errors for its UDP ports. These are correct when IPVS
- * has forgotten a connection, and wrong while another program has flushed the IPVS table. Only the table tells the two
- * cases apart. A second queue has the resets of NAT servers, among which are their refusals.
+ * The queues in which TCP resets and ICMP errors wait for the director's verdict (nfnetlink_queue).
+ *
+ * The queue `answers` has the resets that the host's TCP stack sends for a VIP, and the "port unreachable" errors for
+ * its UDP ports. These are correct when IPVS has forgotten a connection, and wrong while another program has flushed
+ * the IPVS table. Only the table tells the two cases apart.
+ *
+ * The queue `refusals` has the resets of NAT servers. A reset for a SYN (a refusal) may be dropped, so that the client
+ * repeats its SYN and gets another server.
  */
 
 // include/uapi/linux/netfilter/nfnetlink.h and nfnetlink_queue.h
@@ -48,17 +52,23 @@ const IPPROTO_TCP = 6;
 const TCP_ACK = 0x10;
 
 type QueueName = keyof typeof queueNumbers;
-/** Further packets pass at once, so the length also limits how many are judged between two calls. */
+/** Further packets pass at once, so the length also limits how many get a verdict between two calls. */
 const queueLengths: Readonly<Record<QueueName, number>> = { answers: 1024, refusals: 256 };
 
-/** Whether a response passes. It gets the addresses of a TCP reset, and undefined for an ICMP error. */
-export type AnswerVerdict = boolean | ((reset: Tuple | undefined) => boolean);
+/** Whether a packet passes. The function gets the addresses of a TCP reset, and undefined for an ICMP error. */
+export type ResetVerdict = boolean | ((reset: Tuple | undefined) => boolean);
 
-export interface AnswerJudge {
-  /** Called once for each family that has packets in the first queue. */
-  isRight(family: IpFamily): AnswerVerdict;
-  /** Whether to drop a reset that answers a SYN. It passes if that stays open for `mostWaits` calls. */
-  mayHide(refusal: Tuple): Promise<boolean>;
+export interface ResetPolicy {
+  /**
+   * Whether the host's resets and ICMP errors are correct, and so pass. Called once for each family that has packets in
+   * the first queue.
+   */
+  isCorrect(family: IpFamily): ResetVerdict;
+  /**
+   * Whether to drop a reset that replies to a SYN. The reset passes if the promise is still pending after `maxWaits`
+   * calls of `issueVerdicts`.
+   */
+  mayDrop(refusal: Tuple): Promise<boolean>;
 }
 
 interface QueuedPacket {
@@ -67,12 +77,15 @@ interface QueuedPacket {
   waits: number;
 }
 
-/** A busy director needs several turns of its event loop for a verdict, and a silent server never gives one. */
-const mostWaits = 3;
+/**
+ * How many calls of `issueVerdicts` a packet waits at most. A busy director needs several turns of its event loop for a
+ * verdict, and the probe of a silent server never gives one.
+ */
+const maxWaits = 3;
 
 const messageType = (message: number): number => (NFNL_SUBSYS_QUEUE << 8) | message;
 
-export class AnswerQueue {
+export class ResetQueue {
   readonly #socket: NetlinkSocket;
   readonly #writer = new MessageWriter();
   readonly #buffer = new Uint8Array(64 * 1024);
@@ -84,8 +97,8 @@ export class AnswerQueue {
   }
 
   /** @returns undefined if the kernel has no NFQUEUE, or another program has bound our first queue number */
-  static open(libc: Libc): AnswerQueue | undefined {
-    const queue = new AnswerQueue(NetlinkSocket.open({ libc, protocol: NETLINK_NETFILTER }));
+  static open(libc: Libc): ResetQueue | undefined {
+    const queue = new ResetQueue(NetlinkSocket.open({ libc, protocol: NETLINK_NETFILTER }));
     if (!queue.#bind('answers')) {
       queue.close();
       return undefined;
@@ -95,19 +108,19 @@ export class AnswerQueue {
   }
 
   /** Issues a verdict for every queued packet, or asks for one. Never blocks. */
-  issueVerdicts(judge: AnswerJudge): void {
-    for (const packet of this.#waiting) if (++packet.waits >= mostWaits) this.#decide(packet, true);
-    const verdicts: Partial<Record<IpFamily, AnswerVerdict>> = {};
+  issueVerdicts(policy: ResetPolicy): void {
+    for (const packet of this.#waiting) if (++packet.waits >= maxWaits) this.#decide(packet, true);
+    const verdicts: Partial<Record<IpFamily, ResetVerdict>> = {};
     this.#receive((message) => {
       if (message.type !== messageType(NFQNL_MSG_PACKET)) return;
       const family = message.u8(0) === AF_INET6 ? 'IPv6' : 'IPv4';
       const packet = identify(message);
       const reset = readTcp(readAttribute(message, NFQA_PAYLOAD), family);
-      const verdict = packet.queue === 'refusals' || (verdicts[family] ??= judge.isRight(family));
-      const isRight = typeof verdict === 'boolean' ? verdict : verdict(reset);
+      const verdict = packet.queue === 'refusals' || (verdicts[family] ??= policy.isCorrect(family));
+      const isCorrect = typeof verdict === 'boolean' ? verdict : verdict(reset);
       this.#waiting.add(packet);
-      if (!isRight || reset?.isRefusal !== true) return this.#decide(packet, isRight);
-      void judge.mayHide(reset).then((isHidden) => attempt(() => this.#decide(packet, !isHidden)));
+      if (!isCorrect || reset?.isRefusal !== true) return this.#decide(packet, isCorrect);
+      void policy.mayDrop(reset).then((isDropped) => attempt(() => this.#decide(packet, !isDropped)));
     });
   }
 
@@ -201,7 +214,7 @@ function readTcp(
     sourcePort: packet.readUInt16BE(portsAt),
     destination: ipFromBytes(packet.subarray(sourceAt + size, sourceAt + 2 * size)),
     destinationPort: packet.readUInt16BE(portsAt + 2),
-    // A reset has ACK and the sequence number 0 if it answers a segment without ACK (RFC 9293, 3.10.7.1).
+    // A reset has ACK and the sequence number 0 if it replies to a segment without ACK (RFC 9293, 3.10.7.1).
     isRefusal: packet.readUInt32BE(portsAt + 4) === 0 && (packet.readUInt8(portsAt + 13) & TCP_ACK) !== 0,
   };
 }
