@@ -88,7 +88,7 @@ export class EndpointSession {
       policy: () => this.#policies.current,
       weights: this.weights,
       rejections: this.#rejections,
-      rejectionsOf: (key) => leader.decisions.realServers.get(key)?.refusals ?? [],
+      rejectionsOf: (key) => leader.decisions.realServers.get(key)?.rejections ?? [],
       healthOf: (key) => ({
         health: leader.decisions.health.realServerOf(key),
         reported: leader.decisions.health.problems.get(key),
@@ -189,7 +189,7 @@ function* changedRealServers(
   for (const key of new Set([...next.realServers.keys(), ...(last?.realServers.keys() ?? [])])) {
     const [known, now] = [last?.realServers.get(key), next.realServers.get(key)];
     const isSame =
-      isEqualJson(known?.refusals ?? [], now?.refusals ?? []) &&
+      isEqualJson(known?.rejections ?? [], now?.rejections ?? []) &&
       isEqualJson(known?.changedWeights ?? {}, now?.changedWeights ?? {});
     if (!isSame) yield key;
   }

@@ -129,7 +129,7 @@ export function validateForCluster(
     ...listMixedFamilies(desired),
     ...listChecksOfSeveralPorts(desired),
   ].map((one) => ({ ...one, severity: 'note' as const }));
-  for (const { object, path, ...found } of [...desired.refusals, ...hintAtGroups(resources), ...notes]) {
+  for (const { object, path, ...found } of [...desired.rejections, ...hintAtGroups(resources), ...notes]) {
     const written = all.get(formatObjectRef(object));
     // The VirtualService has its own message.
     if (written === undefined || found.reason === 'VirtualServiceNotAccepted') continue;

@@ -105,7 +105,7 @@ function listRejections(
     describeFailover(known) !== undefined &&
     known.failover?.synchronizeConnections === true;
   const problems = [
-    ...desired.refusals,
+    ...desired.rejections,
     ...(hasSync ? listMixedFamilies(desired) : []).map((one) => ({ ...one, severity: 'warning' as const })),
     ...[...listSharedServers(desired), ...listChecksOfSeveralPorts(desired)].map((one) => ({
       ...one,

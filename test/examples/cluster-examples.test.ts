@@ -69,8 +69,8 @@ function plan(labels: Readonly<Record<string, string>>, hasCluster = true): Desi
   });
 }
 
-const reasonsOf = ({ refusals }: DesiredState) =>
-  refusals.map(
+const reasonsOf = ({ rejections }: DesiredState) =>
+  rejections.map(
     ({ object, path, reason }) => `${formatObjectRef(object)} ${formatFieldPath(path)}: ${reason}`,
   );
 

@@ -29,8 +29,8 @@ function plan(...paths: readonly string[]): DesiredState {
   });
 }
 
-const errorsOf = ({ refusals }: DesiredState) =>
-  refusals
+const errorsOf = ({ rejections }: DesiredState) =>
+  rejections
     .filter(({ severity }) => severity === 'error')
     .map(({ object, path, message }) => `${formatObjectRef(object)} ${formatFieldPath(path)}: ${message}`);
 

@@ -55,7 +55,7 @@ const cases = {
   'udpNeverOpen-ovf': [{ ...udp, scheduler: 'ovf' }, [{ weight: 2 }, { weight: 2 }], spreadUdp, '12'],
   udpNeverOverloads: [{ ...udp, scheduler: 'lblcr' }, [{ weight: 2 }, { weight: 2 }], spreadUdp, '12'],
   onePacketUncounted: [{ ...onePacket, scheduler: 'wlc' }, [{}, {}], spreadUdp, '12'],
-  onePacketAnswers: [{ ...onePacket, forwarding: {} }, [{}], spreadUdp, ' and 12 refused'],
+  onePacketReplies: [{ ...onePacket, forwarding: {} }, [{}], spreadUdp, ' and 12 refused'],
   onePacketLimit: [onePacket, limited, spreadUdp, '6 6'],
   onePacketDrain: [{ ...onePacket, drain: { udpSeconds: 60 } }, [{}], drainUnderFlow, 'timeout'],
   mixedDrain: [

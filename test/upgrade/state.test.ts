@@ -114,7 +114,7 @@ function describeFiles(release: string): void {
     const { byOwner, desired } = addressesWith(ledger.allocations);
     assert.deepEqual(byOwner, reportedAddresses(copy));
     assert.deepEqual(
-      desired.refusals.filter(({ severity }) => severity === 'error'),
+      desired.rejections.filter(({ severity }) => severity === 'error'),
       [],
     );
     assert.deepEqual([...desired.services.keys()].toSorted(), ledger.services);

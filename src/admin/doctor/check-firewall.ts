@@ -18,7 +18,7 @@ export function checkFirewall(
   if (![firewalls, other?.firewalls ?? {}].flatMap(Object.values).some(Boolean)) return [];
   const planned =
     resources && planWithoutHost(resources, configuration, readLedgerOnly(stateDirectory).ledger.allocations);
-  const drafts = [...(planned?.acceptedServices.drafts.values() ?? [])];
+  const drafts = [...(planned?.acceptedServices.plans.values() ?? [])];
   const interfaces = extendHistory(noHistory, observeNetwork(), configuration);
   const survey = inspectFirewalls(firewalls, {
     ...interfaces,

@@ -19,7 +19,7 @@ export function compareByAge(
   );
 }
 
-const neverMs = 8.64e15;
+const maxDateMs = 8.64e15;
 
 function compareTimes(a: string, b: string): number {
   // The API server writes `2026-01-31T12:00:00Z`, which sorts as text. Parsing would be most of the time of a sort.
@@ -30,5 +30,5 @@ function compareTimes(a: string, b: string): number {
 
 function parseTime(text: string): number {
   const ms = Date.parse(text);
-  return Number.isNaN(ms) ? neverMs : ms;
+  return Number.isNaN(ms) ? maxDateMs : ms;
 }

@@ -23,7 +23,7 @@ export { computeChanges } from './changes/changes.ts';
 export { effectiveVirtualService } from './services/effective-virtual-service.ts';
 export { adoptFromStatuses } from './addresses/adopt-from-statuses.ts';
 export { doPortsOverlap } from './addresses/claims.ts';
-export { AddressWishes } from './addresses/match-requests.ts';
+export { AddressRequestMatcher } from './addresses/match-requests.ts';
 export {
   countServerEntries,
   listServedBefore,
@@ -63,23 +63,23 @@ export { joinPorts } from './real-servers/port-join.ts';
 export { effectiveWeightOf, advisedWeightUnit } from './real-servers/effective-weight.ts';
 export { addVipProbes } from './checks/vip-probes.ts';
 export { addProbeServices, hasProbeRoute } from './checks/probe-services.ts';
-export { bridgeEdits, longestEditMs } from './health/bridge-edits.ts';
+export { bridgeEdits, maxEditMs } from './health/bridge-edits.ts';
 export { applyHealth, noHealthMemory } from './health/apply-health.ts';
 export {
   describeFailure,
   describeHealth,
   describeServerCheck,
   type HealthSummary,
-  type ServiceTrouble,
-  type TroubledService,
+  type ServiceFault,
+  type DegradedService,
 } from './health/describe-health.ts';
-export { mayTakeOut, takeOutRefusing, type WithoutRefusing } from './health/refusing.ts';
+export { mayAvoidRefusing, takeOutRefusing, type WithoutRefusing } from './health/refusing.ts';
 export { isNatServer } from './checks/refusal-policy.ts';
 export { quorumOf } from './checks/health-policy.ts';
 export { checkProblem, serverCheck } from './checks/server-check.ts';
 export {
   describeChecks,
-  describeFormer,
+  describeFormerHealth,
   isSameChecks,
   listCheckedServers,
   type CheckedServer,
@@ -106,8 +106,8 @@ export { formatEntry, serviceOfEntry } from './format-entry.ts';
 export { countUdpPorts, moveDrain } from './changes/drain.ts';
 export {
   describeContestedVip,
-  findUnelected,
-  type Unelected,
+  findUnannouncedPool,
+  type UnannouncedPool,
   findDirectServer,
   listForeignAddresses,
   rejectContestedVips,
@@ -145,7 +145,7 @@ export {
   type DesiredVirtualService,
   type DirectorFacts,
   type DrainRecord,
-  type Refusal,
+  type RefusalState,
   type KeyedResources,
   type MarkAllocation,
   type PlanInput,
@@ -154,12 +154,12 @@ export {
   type Rejection,
   type Resources,
   type Uplink,
-  type VirtualServiceDraft,
+  type VirtualServicePlan,
   type VrrpRole,
 } from './types.ts';
 export { isGenerated } from './real-servers/generated-server.ts';
 export { wasOfNode } from './addresses/kept-addresses.ts';
 export { findNodeOf } from './addresses/node-addresses.ts';
 export { ownerKindAnnotation } from './host/desired-rules.ts';
-export { isServedAnywhere } from './services/scheduled-alike.ts';
+export { isServedAnywhere } from './services/same-scheduling.ts';
 export { staticPorts } from './real-servers/static-slices.ts';

@@ -75,14 +75,14 @@ export function weightsNeedCluster(resource: VirtualServiceResource): ObjectProb
   const { spec } = resource;
   if (!hasAdvisedWeights(spec) || followsLoadWithoutCluster(spec)) return undefined;
   const isByLimits = spec.weightPolicy?.type === 'CPULimit';
-  const [what, remedy] = isByLimits
+  const [subject, remedy] = isByLimits
     ? ['CPULimit', 'Use the type InFlight, or set the weights']
     : ['The metrics source PodMetrics, which is the default,', 'Use the source Endpoint or Prometheus'];
   return {
     object: objectRefOf(resource),
     path: ['spec', 'weightPolicy', isByLimits ? 'type' : 'metrics'],
     reason: 'NeedsCluster',
-    message: `${what} needs a cluster; this director runs from files and uses the weights as they are written. ${remedy}.`,
+    message: `${subject} needs a cluster; this director runs from files and uses the weights as they are written. ${remedy}.`,
   };
 }
 

@@ -60,15 +60,24 @@ export interface Resources {
   readonly unreadableVirtualServices?: readonly string[] | undefined;
 }
 
-/** The kinds of which there can be thousands, by `namespace/name`. The plan visits the keys that were edited. */
+/**
+ * The kinds of objects of which there can be thousands, by `namespace/name`. Planning visits only the keys that were
+ * edited.
+ */
 export interface KeyedResources {
   readonly virtualServices: ReadonlyMap<string, VirtualServiceResource>;
   readonly realServers: ReadonlyMap<string, RealServerResource>;
   readonly realServerSlices: ReadonlyMap<string, RealServerSliceResource> | undefined;
   readonly pendingVirtualServices: ReadonlyMap<string, VirtualServiceResource>;
-  /** Served VirtualServices whose newest ports the controller has not accepted, with those ports. @default none */
+  /**
+   * Served VirtualServices whose newest ports the controller has not accepted yet. The values are the versions with
+   * these ports. @default none
+   */
   readonly awaitingPorts?: ReadonlyMap<string, VirtualServiceResource>;
-  /** The place of each RealServer in its list, which some schedulers follow. @default the order of their arrival */
+  /**
+   * The position of each RealServer in the list of objects, because some schedulers depend on the order of the servers. @default
+   * the order of their arrival
+   */
   readonly serverOrder?: ReadonlyMap<string, number>;
   /** By address. */
   readonly addressRecords: ReadonlyMap<string, VirtualAddressSpec>;
@@ -80,7 +89,10 @@ export type AcceptedVersions = Pick<KeyedResources, 'virtualServices' | 'realSer
 export interface PlanInput
   extends KeyedResources, Omit<DesiredStateInput, keyof KeyedResources | 'lastAccepted'> {
   readonly lastAccepted?: AcceptedVersions | undefined;
-  /** The result of `listAnnouncingPools`. @default `addressPools` */
+  /**
+   * The pools together with the VIPs that have left all pools but are still served (`listAnnouncingPools`). @default
+   * `addressPools`
+   */
   readonly announcingPools?: readonly AddressPoolResource[] | undefined;
   /** The VirtualServices to plan again although nothing has changed. @default none */
   readonly resync?: readonly string[] | undefined;
@@ -131,7 +143,7 @@ export interface DirectorFacts {
   readonly synchronizesConnections?: boolean | undefined;
   /** Where directors relay the connections of routed VIPs. @default Off */
   readonly relay?: 'WithinSubnet' | 'AcrossSubnets' | 'Off' | undefined;
-  /** Whether they also synchronize SNAT state, which needs the VIP as source address. @default false */
+  /** Whether the directors also synchronise SNAT state, which needs the VIP as source address. @default false */
   readonly synchronizesSourceNat?: boolean | undefined;
   /** Memory that the kernel keeps free for itself, in pages; undefined if unknown. */
   readonly reservedPages?: number | undefined;
@@ -139,8 +151,12 @@ export interface DirectorFacts {
   readonly denyingChains?: readonly HostChain[] | undefined;
   /** Whether the host has a firewall that our iptables rules cannot override. @default false */
   readonly hasOtherFirewall?: boolean | undefined;
-  /** Whether the owner of the iptables firewall admits our traffic there. @default false */
+  /**
+   * Whether the director adds no rules that admit our traffic to the host's iptables firewall, and leaves that to the
+   * firewall's owner. @default false
+   */
   readonly leavesFirewall?: boolean | undefined;
+  /** How the host's firewalls treat the states of conntrack, for example whether they drop INVALID packets. */
   readonly stateRules?: readonly FirewallStateRule[] | undefined;
   /** Addresses of the other directors; undefined if unknown. */
   readonly otherDirectors?: readonly IpAddress[] | undefined;
@@ -154,11 +170,17 @@ export interface DirectorFacts {
   readonly uplinksAcceptingLocal?: readonly string[] | undefined;
   /** Whether most connections are half-open, as in a SYN flood. @default false */
   readonly isFlooded?: boolean | undefined;
-  /** Whether this host can create the devices of `NodePaths`. @default true */
+  /**
+   * Whether this host can create the macvlan interfaces through which IPVS reaches its local pods (`NodePaths`). @default
+   * true
+   */
   readonly hasNodePaths?: boolean | undefined;
-  /** The result of `listServedBefore` for the kernel table that this process found at startup. @default none */
+  /**
+   * The entries of the kernel table at startup that an earlier release has served, and that today's address rules may
+   * forbid (`listServedBefore`). @default none
+   */
   readonly servedBefore?: readonly ServedBefore[] | undefined;
-  /** The number of real server entries that our services had in that table. @default 0 */
+  /** The number of real server entries that our services had in the kernel table at startup. @default 0 */
   readonly entriesBefore?: number | undefined;
   /** The name of this director's Node; undefined in the controller and without a cluster. */
   readonly nodeName?: string | undefined;
@@ -169,6 +191,7 @@ export interface DirectorFacts {
 export interface FailoverFacts {
   /** The address at which each director speaks VRRP, this one included. */
   readonly directors: readonly IpAddress[];
+  /** The addresses that move with the VIPs, for NAT servers to use as their gateway. */
   readonly gatewayAddresses: readonly IpAddress[];
   /** The addresses of each VRRP instance besides the default one. */
   readonly instances?: readonly (readonly IpAddress[])[];
@@ -176,7 +199,7 @@ export interface FailoverFacts {
   readonly isFromFiles: boolean;
 }
 
-/** A VIP, one of its real servers, or one port of such a server. */
+/** A VIP, one of its real servers, or one port of such a server, which an earlier release has served. */
 export interface ServedBefore {
   readonly vip: IpAddress;
   readonly rip?: IpAddress;
@@ -207,7 +230,7 @@ export interface NodeFacts {
   readonly addresses: readonly IpAddress[];
   /** All addresses in its status. @default `addresses` */
   readonly allAddresses?: readonly IpAddress[] | undefined;
-  /** The path to the node's pods, if the node is a director. */
+  /** If the node is a director, the addresses at which directors reach its pods without passing its IPVS. */
   readonly path?: NodePath | undefined;
   /** Whether the node has the condition NetworkUnavailable. @default false */
   readonly isNetworkUnavailable?: boolean | undefined;
@@ -235,7 +258,9 @@ export type AddressRecords = Readonly<Record<string, VirtualAddressSpec>>;
 /** Allocations that must stay stable across reconciles. A director stores them in its state file. */
 export interface Allocations {
   readonly addresses: AddressRecords;
-  /** Firewall marks of `portGrouping: Together`, by `namespace/name vip`, and those of probes. */
+  /**
+   * Firewall marks of `portGrouping: Together`, by `namespace/name vip`, and the marks of probes that go through a VIP.
+   */
   readonly marks: Readonly<Record<string, MarkAllocation>>;
 }
 
@@ -265,15 +290,24 @@ export interface DesiredStateInput extends Resources {
   readonly otherAddresses?: Pick<ReadonlySet<string>, 'has'> | undefined;
 }
 
-/** What Services and Gateways claim beyond the specs of their VirtualServices. It takes no granted address away. */
+/**
+ * The addresses that Services and Gateways request beyond the specs of their VirtualServices. These requests never take
+ * away an address that was already granted.
+ */
 export interface AddressClaims {
-  /** The addresses that each one names or has had, strongest claim first. Pools assign them to no other. */
+  /**
+   * For each Service or Gateway, the addresses that it names or has had, in the order of precedence. Pools assign them
+   * to no other object.
+   */
   readonly reserved: readonly { readonly namespace: string; readonly ips: readonly IpAddress[] }[];
   /** The addresses that clients know, by `namespace/name` of a VirtualService that lacks an address. */
   readonly published: Readonly<Record<string, readonly IpAddress[]>>;
   /** Why a VirtualService must not get its first address yet, by `namespace/name`. */
   readonly waiting: Readonly<Record<string, string>>;
-  /** The VirtualServices that were accepted with their present sharing keys: their requests, by `namespace/name`. */
+  /**
+   * The VirtualServices that were already accepted with their present `sharedAs` keys, by `namespace/name`. Each value
+   * is the text of their address requests.
+   */
   readonly members: Readonly<Record<string, string>>;
 }
 
@@ -322,22 +356,31 @@ export interface HealthPolicy {
   readonly expectedUp: number | undefined;
   /** 0 disables panic mode, so health checks always count. */
   readonly panicThresholdPercent: number;
-  /** The duration of a written `slowStart`. */
+  /** The duration of `slowStart`, if the VirtualService sets one. */
   readonly slowStartMs: number | undefined;
+  /** Set if the automatic ramp applies, because the VirtualService has no `slowStart`. */
   readonly hasDefaultRamp?: true;
   /** How long the servers of a new service get no clients; undefined for no delay. */
   readonly startDelayMs: number | undefined;
-  /** Clients do better without a server than with a dead one, so the director's isolation does not apply. */
+  /**
+   * Set for an intercepting service whose traffic is simply routed while it has no server. That is better for clients
+   * than a dead server, so silent servers are taken out even while the director is isolated.
+   */
   readonly hasBypass?: true;
 }
 
-/** Whether a server stays in the kernel, or why it gets weight 0 and leaves. `exitOf` says what follows from each. */
+/**
+ * Whether a server stays in the kernel, or why it gets weight 0 and leaves. `exitOf` decides what each reason means for
+ * its connections.
+ */
 export type Intent =
   /** It stays, also with a weight of 0. */
   | 'Serving'
   /** Its RealServer drains it, and it is healthy. */
   | 'Drained'
-  /** It is a sorry server that is not needed, a pod or node that is drained, or one that only the master uses. */
+  /**
+   * It is a sorry server that is not needed, a pod or node that is drained, or a server that only the VRRP master uses.
+   */
   | 'Standby'
   /** It may serve while no other does, as on a cordoned node. */
   | 'LastResort'
@@ -350,8 +393,8 @@ export type Intent =
 /** How a server fails its check: its port is closed, no packet comes from it, or its response is wrong. */
 export type ServerFault = 'Refusing' | 'Silent' | 'Broken';
 
-/** How long a server has refused connections. Only a lasting refusal is reported in the status. */
-export type Refusal = 'New' | 'Lasting';
+/** How long a server has refused connections. Only `Lasting` is reported in the status. */
+export type RefusalState = 'New' | 'Lasting';
 
 export interface DesiredRealServer {
   readonly key: RealServerKey;
@@ -372,7 +415,7 @@ export interface DesiredRealServer {
   /** Set if the weight follows the load. */
   readonly isAdvised?: true;
   /** Set if the weight is 0 only because it refuses connections (`takeOutRefusing`). */
-  readonly refusal?: Refusal;
+  readonly refusal?: RefusalState;
   /** Set while the default ramp lowers the weight. */
   readonly isRamping?: true;
   /** Set while the damper of `wrr` lowers the weight. */
@@ -389,8 +432,8 @@ export interface DesiredRealServer {
   /** Set if the entry is not a server: the director itself rejects these clients (`reject` of a RealServer). */
   readonly refuses?: true;
   /**
-   * Set if it is this host, and other directors send it clients. Maintenance and the quorum leave it alone. `Only` means
-   * that this host gets no other clients, as a VRRP backup does.
+   * Set if the server is this host, and other directors send it clients. Maintenance and the quorum do not lower its
+   * weight. `Only` means that this host gets no other clients, as on a VRRP backup.
    */
   readonly servesPeers?: 'Only' | 'Also';
   /** Set if the weight is 0 only because this director is in maintenance, so the server stays (`quiesceDirector`). */
@@ -409,12 +452,16 @@ export interface DesiredVirtualService {
   readonly hasDamper?: true;
   /** Set if its address is this director's own (`announce.node`), so that no other director can take its clients. */
   readonly isOnNode?: true;
+  /** The kinds of client failures that the user does not want reported or acted on. */
   readonly ignoredClientFaults?: readonly ClientFault[];
   /** The service only forwards probes to one real server (`addProbeServices`). */
   readonly isForProbes?: true;
-  /** Set if it lacks working servers that only other directors may use (`breakCircles`). */
+  /** Set if working servers were left out because they are other directors, and packets could loop (`breakLoops`). */
   readonly omitsPeers?: true;
-  /** What `bridgeEdits` keeps although the objects no longer have it. `ruleSources` lack the rules for that. */
+  /**
+   * Set while `bridgeEdits` keeps some `Servers`, or the `Whole` service, through a half-written edit, although the
+   * objects no longer have them. `ruleSources` have no rules for what is kept.
+   */
   readonly bridged?: 'Servers' | 'Whole';
   /** By `formatRealServerKey`. */
   readonly realServers: ReadonlyMap<string, DesiredRealServer>;
@@ -429,7 +476,7 @@ export interface VipProbe {
 }
 
 /** One kernel service, before its real servers are added. */
-export interface ServiceDraft {
+export interface ServicePlan {
   readonly service: DesiredVirtualService & {
     realServers: Map<string, DesiredRealServer>;
     omitsPeers?: true;
@@ -439,18 +486,21 @@ export interface ServiceDraft {
   /** The first address. Probes through the service go there. */
   readonly vip: IpAddress;
   readonly family: IpFamily;
-  /** One port for `Separate`, all ports for `Together`. */
+  /** One port with `portGrouping: Separate`, and all ports with `Together`. */
   readonly ports: readonly VirtualPort[];
   readonly claims: readonly VipClaim[];
 }
 
 /** An accepted VirtualService and its kernel services. */
-export interface VirtualServiceDraft {
+export interface VirtualServicePlan {
   readonly resource: VirtualServiceResource;
   readonly owner: ObjectRef;
   readonly vips: readonly IpAddress[];
-  readonly services: readonly ServiceDraft[];
-  /** The port that it had alone before others were added. */
+  readonly services: readonly ServicePlan[];
+  /**
+   * If the VirtualService had a single port before others were added, that port. A target port without a name still
+   * belongs to it.
+   */
   readonly originalPort?: number;
 }
 
@@ -460,23 +510,32 @@ export interface VirtualServiceDraft {
  */
 export interface AcceptedServices {
   /** The services without their real servers, by `namespace/name`. */
-  readonly drafts: ReadonlyMap<string, VirtualServiceDraft>;
-  /** The VIPs of `drafts`. */
+  readonly plans: ReadonlyMap<string, VirtualServicePlan>;
+  /** The VIPs of `plans`. */
   readonly vips: ReadonlyMap<IpAddress, IpAddress>;
-  /** The pool of each VIP of a draft; undefined if no pool that admits the namespace has it any more. */
+  /**
+   * The pool of each VIP, by `namespace/name` of the VirtualService; undefined if no pool that admits the namespace has
+   * the VIP any more.
+   */
   readonly poolNames: ReadonlyMap<string, readonly (string | undefined)[]>;
   readonly bindings: readonly VipBinding[];
-  /** The floating addresses among `bindings`, each with its pool. */
+  /**
+   * The floating addresses among `bindings`, each with its pool. Directors hold such an address without a
+   * VirtualService.
+   */
   readonly floating: ReadonlyMap<IpAddress, ObjectRef>;
   /** The VIPs of L2 pools that have no uplink. */
   readonly unannounced: readonly IpAddress[];
   readonly interceptions: readonly DesiredInterception[];
-  readonly refusals: readonly Rejection[];
+  readonly rejections: readonly Rejection[];
   /** The same object as in the input if nothing new was allocated. */
   readonly allocations: Allocations;
 }
 
-/** The traffic of a service with networks, before its real servers and their health are known. */
+/**
+ * The traffic of an intercepting service, before its real servers and their health are known. Such a service has no
+ * VIP, and takes routed traffic for whole networks.
+ */
 export interface DesiredInterception extends Omit<Interception, 'action'> {
   readonly whenUnavailable: 'Route' | 'Refuse';
 }
@@ -488,16 +547,19 @@ export interface DesiredState {
   readonly vips: readonly VipBinding[];
   /** Rules for `services`. `computeChanges` adds those of draining services. */
   readonly ruleSources: RuleSources;
-  /** The same as lists, which are joined when they are first read. */
+  /** The rules of `ruleSources`, joined into lists. Each list is built when it is first read. */
   readonly packetRules: PacketRules;
   readonly sysctls: SysctlProfile;
-  /** Whether a client may be about to repeat a SYN whose refusal was dropped. @default false */
-  readonly hasHiddenRefusals?: boolean;
+  /**
+   * Whether the director has just dropped a server's TCP reset, so that a client may be about to repeat its SYN. @default
+   * false
+   */
+  readonly hasDroppedResets?: boolean;
   /** @default none */
   readonly vipProbes?: readonly VipProbe[] | undefined;
-  /** Undefined if no VirtualService needs node paths. */
+  /** How packets reach the pods on directors with `deliverTo: Node`. Undefined if no VirtualService needs that. */
   readonly nodePaths?: NodePaths | undefined;
-  readonly refusals: readonly Rejection[];
+  readonly rejections: readonly Rejection[];
   /**
    * Includes the allocations of deleted objects. `ChangePlan.allocations` drops them when the kernel no longer needs
    * them.
@@ -536,7 +598,7 @@ export interface ChangesInput {
   readonly drains: readonly DrainRecord[];
   /** From the state file. */
   readonly drainSettings?: ChangePlan['drainSettings'];
-  /** False until every kind was read completely once. Nothing is removed before that. */
+  /** False until every kind of object was read completely once. Nothing is removed before that. */
   readonly isComplete: boolean;
   /** Wall-clock time. */
   readonly nowMs: number;
@@ -589,7 +651,10 @@ export type Change =
   | {
       readonly type: 'ipvs';
       readonly operation: IpvsOperation;
-      /** Set if clients would fail without the new rules: those for a new kernel service, or for SNAT. */
+      /**
+       * Set if the change must wait for the new iptables rules, such as those of a new kernel service or for SNAT,
+       * because clients would fail without them.
+       */
       readonly awaitsRules?: true;
       readonly reason: ChangeReason;
       readonly owner: ObjectRef | undefined;
@@ -597,7 +662,7 @@ export type Change =
   | { readonly type: 'releaseVip'; readonly binding: VipBinding };
 
 export interface ChangePlan {
-  /** What the kernel's host-wide settings keep a service from doing. */
+  /** Warnings for services that cannot behave as configured, because the kernel has one sysctl for all services. */
   readonly warnings: readonly Rejection[];
   readonly changes: readonly Change[];
   /** The content of our chains after this reconcile: the rules of the desired state and of draining services. */
@@ -608,12 +673,12 @@ export interface ChangePlan {
   readonly drains: readonly DrainRecord[];
   /** For the state file: the settings that differ from the defaults, by service. They outlast its object. */
   readonly drainSettings: Readonly<Record<string, DrainSettings>> | undefined;
-  /** The services whose connection counts matter although they may have no drain. */
-  readonly recounted: readonly string[];
+  /** The services whose connection counts must be read again, although they may have no drain. */
+  readonly servicesToRecount: readonly string[];
   /** Wall-clock time of the next reconcile if nothing happens earlier; undefined if none is needed. */
   readonly wakeAtMs: number | undefined;
   /** Whether another reconcile must follow at once, because rules and addresses depend on the services. */
-  readonly isFollowedUp: boolean;
+  readonly needsFollowUp: boolean;
   /** For the state file: the allocations that an object or the kernel still needs. */
   readonly allocations: Allocations;
   /** For the state file: every service that is ours after these changes, even if only some of them succeed. Sorted. */
@@ -624,21 +689,23 @@ export interface ChangePlan {
 
 export { hasOwnerFlag, ownerFlag } from '#ipvs/pure';
 
-/** What a director that is also a DR or TUN server knows about the election. */
+/** What a director that is also a DR or TUN server knows about the VRRP election. */
 export interface VrrpRole {
   /** The shared VIPs that the host also has on `lo`. */
   readonly loopbackVips: readonly IpAddress[];
-  /** Those of them that only this director holds. */
+  /** The `loopbackVips` that only this director holds. */
   readonly heldVips: readonly IpAddress[];
   /** Whether it is the only holder of any VIP. */
   readonly isMaster: boolean;
-  /** The other directors whose process has been heard lately. */
+  /** The other directors from whose process a message has arrived lately. */
   readonly livePeers: readonly IpAddress[];
 }
 
 /** The iptables rules that the accepted objects need. */
 export interface RuleSources {
-  /** By the name of a VirtualService, or by an address. */
+  /**
+   * The rules of each VirtualService, by `namespace/name`, and those that belong to an address itself, by that address.
+   */
   readonly parts: ReadonlyMap<string, Partial<AddressRules>>;
   readonly host: HostWideRules;
 }

@@ -1,11 +1,11 @@
 import type { DirectorStatus, AddressPoolResource } from '#api';
 import { isEqualJson, memoizeWith, type IpAddress } from '#base';
-import { listForeignAddresses, findUnelected, type DirectorFacts, type Unelected } from '#plan';
+import { listForeignAddresses, findUnannouncedPool, type DirectorFacts, type UnannouncedPool } from '#plan';
 import type { LiveDirector } from '../directors/live-directors.ts';
 
 /** An address that another host of the network has, as a director reports it. */
 export type AddressInUse = DirectorStatus['addressesInUse'][number] &
-  Unelected & { readonly director: string };
+  UnannouncedPool & { readonly director: string };
 
 type NetworkFacts = Pick<DirectorFacts, 'addressesOfOthers' | 'unservableAddresses'>;
 
@@ -39,7 +39,7 @@ export function reportsByAddress(
     directors.flatMap(({ name, addressesInUse }) =>
       addressesInUse.map((report) => ({
         ...report,
-        ...(directors.length > 1 && findUnelected(pools, report.ip)),
+        ...(directors.length > 1 && findUnannouncedPool(pools, report.ip)),
         director: name,
       })),
     ),

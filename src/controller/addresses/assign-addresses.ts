@@ -15,7 +15,7 @@ import {
   type Reason,
 } from '#base';
 import {
-  AddressWishes,
+  AddressRequestMatcher,
   compilePools,
   computeDesiredState,
   describeDesired,
@@ -81,7 +81,10 @@ export function assignAddresses(
   const desired = computeDesired(view, { allocations: recalled, releases, claims, before });
   const { virtualServices, realServers } = describeDesired(desired, isDown);
   const acceptances = new Map(
-    view.virtualServices.map(({ entry: { key } }) => [key, acceptanceOf(virtualServices.get(key)?.refusals)]),
+    view.virtualServices.map(({ entry: { key } }) => [
+      key,
+      acceptanceOf(virtualServices.get(key)?.rejections),
+    ]),
   );
   const wishes = wishesOf(view, desired.allocations);
   const leaving = findLeaving(view, acceptances, wishes, (members) => {
@@ -94,7 +97,7 @@ export function assignAddresses(
       before: new Map(),
     });
     const summaries = describeDesired(next).virtualServices;
-    return ({ metadata }) => acceptanceOf(summaries.get(objectKey(metadata))?.refusals).kind === 'accepted';
+    return ({ metadata }) => acceptanceOf(summaries.get(objectKey(metadata))?.rejections).kind === 'accepted';
   });
   if (leaving !== undefined) acceptances.set(leaving, leavesFirst);
 
@@ -115,7 +118,7 @@ export function assignAddresses(
       if (summary?.resource !== undefined) return summary.vips.some((vip) => vip.ip === ip);
       // The address of a node goes with its pool, but stays while its Node is missing.
       const isNodeMissing =
-        summary?.refusals.some(({ reason }) => reason === 'AddressNotOfNode') &&
+        summary?.rejections.some(({ reason }) => reason === 'AddressNotOfNode') &&
         listNodeAddresses(formsOf(view.addressPools)).includes(ip);
       if (wasOfNode(desired.allocations.addresses[ip]) && !isNodeMissing) return false;
       if (holder.releasedAt === undefined) return true;
@@ -134,7 +137,7 @@ export function assignAddresses(
     return {
       acceptance: explain(acceptances.get(key) ?? accepted, own === undefined ? origins.get(key) : undefined),
       assignment: isEqualJson(own, known) ? known : own,
-      warnings: (summary?.refusals ?? []).filter((rejection) => !isError(rejection)),
+      warnings: (summary?.rejections ?? []).filter((rejection) => !isError(rejection)),
       endpoints: summary?.counts ?? noEndpoints,
       weightRange: formatWeightRange(summary?.weights ?? []),
     };
@@ -169,14 +172,14 @@ function prepare(
   };
 }
 
-/** Creates the `AddressWishes` lazily, because they are rarely needed. */
+/** Creates the `AddressRequestMatcher` lazily, because they are rarely needed. */
 function wishesOf(
   { addressPools, namespaceLabels }: ClusterView,
   { addresses }: Allocations,
-): () => AddressWishes {
-  let wishes: AddressWishes | undefined;
+): () => AddressRequestMatcher {
+  let wishes: AddressRequestMatcher | undefined;
   return () =>
-    (wishes ??= new AddressWishes(addresses, compilePools(formsOf(addressPools), namespaceLabels)));
+    (wishes ??= new AddressRequestMatcher(addresses, compilePools(formsOf(addressPools), namespaceLabels)));
 }
 
 type Assignments = ReadonlyMap<ObjectKey, { readonly assignment: Assignment | undefined }>;
@@ -227,7 +230,7 @@ const mostAttempts = 3;
 function findLeaving(
   { virtualServices }: ClusterView,
   acceptances: ReadonlyMap<ObjectKey, Acceptance>,
-  wishes: () => AddressWishes,
+  wishes: () => AddressRequestMatcher,
   tryWithout: (members: readonly VirtualServiceResource[]) => (resource: VirtualServiceResource) => boolean,
 ): ObjectKey | undefined {
   const waiting = virtualServices.filter(({ entry }) => {

@@ -1,6 +1,6 @@
 import type { AddressRequest, VirtualServiceResource } from '#api';
 import { objectKey } from '#base';
-import { compareByAge, type AddressRecords, type AddressWishes } from '#plan';
+import { compareByAge, type AddressRecords, type AddressRequestMatcher } from '#plan';
 import { findConnectedGroups } from './connected-groups.ts';
 
 /**
@@ -11,13 +11,15 @@ import { findConnectedGroups } from './connected-groups.ts';
  */
 export function findCircles(
   waiting: readonly VirtualServiceResource[],
-  wishes: AddressWishes,
+  wishes: AddressRequestMatcher,
 ): readonly (readonly VirtualServiceResource[])[] {
   const byKey = new Map(waiting.map((resource) => [objectKey(resource.metadata), resource]));
   const requests = new Map<string, AddressRequest>();
   const waitsFor = new Map<string, readonly string[]>();
   for (const [key, resource] of byKey) {
-    const missing = wishes.misses(resource).map((request) => [JSON.stringify(request), request] as const);
+    const missing = wishes
+      .listUnsatisfied(resource)
+      .map((request) => [JSON.stringify(request), request] as const);
     for (const [text, request] of missing) requests.set(text, request);
     waitsFor.set(
       key,
@@ -26,12 +28,12 @@ export function findCircles(
   }
   // Thousands may request the same pool, so each request is a graph node between its requesters and the holders.
   const leaving = [...byKey].flatMap(([key, resource]) =>
-    wishes.leaves(resource).map((address) => ({ key, address })),
+    wishes.listAbandoned(resource).map((address) => ({ key, address })),
   );
   const byIp = Map.groupBy(leaving, ({ address }) => address.ip);
   for (const [text, request] of requests) {
     const candidates = request.kind === 'fixed' ? (byIp.get(request.ip) ?? []) : leaving;
-    const found = candidates.filter(({ address }) => wishes.canAnswer(request, address));
+    const found = candidates.filter(({ address }) => wishes.canSatisfy(request, address));
     waitsFor.set(
       text,
       found.map(({ key }) => key),

@@ -1,7 +1,7 @@
 import { requestedAddresses, type AddressRequest, type VirtualServiceResource } from '#api';
 import { ipFamily, keepIfEqual, objectKey, type IpAddress, type ObjectKey } from '#base';
 import {
-  AddressWishes,
+  AddressRequestMatcher,
   compareByAge,
   doPortsOverlap,
   type AddressClaims,
@@ -78,7 +78,7 @@ class Chooser {
   readonly waiting: Record<ObjectKey, string> = {};
   wakeAtMs: number | undefined;
   readonly #input: FirstAddressesInput;
-  #wishes: AddressWishes | undefined;
+  #wishes: AddressRequestMatcher | undefined;
   #keys: ReadonlySet<ObjectKey> | undefined;
   #groups: ReadonlyMap<string, readonly AddressOwner[]> | undefined;
 
@@ -113,7 +113,7 @@ class Chooser {
   #withChoices(resource: VirtualServiceResource, owner: AddressOwner): VirtualServiceResource {
     const { owners, records, pools } = this.#input;
     const granted = owners.grantedTo(owner.key);
-    const recorded = (this.#wishes ??= new AddressWishes(records, pools)).match(resource);
+    const recorded = (this.#wishes ??= new AddressRequestMatcher(records, pools)).match(resource);
     const requests = requestedAddresses(resource.spec);
     const used = new Set([...granted, ...requests.flatMap((one) => (one.kind === 'fixed' ? one.ip : []))]);
     const choices = requests.map((request, index): Choice => {

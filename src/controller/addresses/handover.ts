@@ -1,6 +1,6 @@
 import { requestedAddresses, type AddressHolder, type VirtualServiceResource } from '#api';
 import { formatTime, ipFamily, objectKey, type IpAddress, type ObjectKey } from '#base';
-import { AddressWishes, compareByAge, doPortsOverlap, type AddressRecords } from '#plan';
+import { AddressRequestMatcher, compareByAge, doPortsOverlap, type AddressRecords } from '#plan';
 import type { StoredObject } from '../stores/cluster-view.ts';
 import type { FirstAddressesInput } from './first-addresses.ts';
 import { hasUnknownVersion } from './released-addresses.ts';
@@ -75,7 +75,7 @@ function departuresIn({
   owners,
 }: FirstAddressesInput): (holder: AddressHolder, ip: IpAddress, successor: ObjectKey) => boolean {
   let services: ReadonlyMap<ObjectKey, StoredObject<VirtualServiceResource>> | undefined;
-  let wishes: AddressWishes | undefined;
+  let wishes: AddressRequestMatcher | undefined;
   return (holder, ip, successor) => {
     const key = objectKey(holder);
     services ??= new Map(view.virtualServices.map((service) => [service.entry.key, service]));
@@ -95,7 +95,7 @@ function departuresIn({
     return (
       holder.releasedAt !== undefined &&
       storedStatus(service.entry.object).status.addresses.every((address) => address.ip !== ip) &&
-      !(wishes ??= new AddressWishes(records, pools)).keeps(service.specOnly, ip)
+      !(wishes ??= new AddressRequestMatcher(records, pools)).keeps(service.specOnly, ip)
     );
   };
 }

@@ -8,12 +8,12 @@ import {
 } from '#plan';
 import type { JoinablePort, SlicePort } from './join-slice-ports.ts';
 
-/** Wraps a policy so that endpoints already in a slice stay there if the rejection has `sparesServed`. */
+/** Wraps a policy so that endpoints already in a slice stay there if the rejection has `exemptsServed`. */
 export function spareServed(policy: ServerPolicy, isInSlice: (address: IpAddress) => boolean): ServerPolicy {
   return {
-    refusalOf: (endpoint, pods) => {
-      const rejection = policy.refusalOf(endpoint, pods);
-      return rejection?.sparesServed === true && isInSlice(endpoint.address) ? undefined : rejection;
+    rejectionOf: (endpoint, pods) => {
+      const rejection = policy.rejectionOf(endpoint, pods);
+      return rejection?.exemptsServed === true && isInSlice(endpoint.address) ? undefined : rejection;
     },
   };
 }

@@ -1,6 +1,6 @@
 import type { Endpoint, RealServerResource, VirtualServiceSpec } from '#api';
 import { formatTime, type Clock } from '#base';
-import { isGenerated, longestEditMs, stateOfPod } from '#plan';
+import { isGenerated, maxEditMs, stateOfPod } from '#plan';
 import type { EndpointWorld, Resolution } from './resolve-endpoints.ts';
 import { storedEntry, type SliceEntry, type StoredSlice } from './slice-writes.ts';
 import { effectivePorts } from './virtual-service-needs.ts';
@@ -31,7 +31,7 @@ export class LingeringEndpoints {
     const nowMs = this.#clock.monotonicMs();
     const untilMs = new Map<string, number>();
     const kept = [...listUnjoined(found, input), ...listEnded(found, input)].filter(({ address }) => {
-      const endMs = this.#untilMs.get(address) ?? nowMs + longestEditMs;
+      const endMs = this.#untilMs.get(address) ?? nowMs + maxEditMs;
       untilMs.set(address, endMs);
       return nowMs < endMs;
     });

@@ -392,7 +392,7 @@ function rejectionOf(
   const { address, pod, ports } = found;
   const virtualPorts = effectivePorts(world.virtualService, realServer.spec) ?? [];
   const candidate = { address, namespace, isPod: pod !== undefined, ports: portRanges(ports, virtualPorts) };
-  return world.policy.refusalOf(candidate, world);
+  return world.policy.rejectionOf(candidate, world);
 }
 
 /** The pod's addresses of the families that the VirtualService has. If there are none, a tunnel takes the others. */

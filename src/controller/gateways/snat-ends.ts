@@ -1,6 +1,6 @@
 import { readVirtualServiceStatus, type VirtualServiceResource } from '#api';
 import { isEqualJson, type Clock, type ObjectKey } from '#base';
-import { longestEditMs } from '#plan';
+import { maxEditMs } from '#plan';
 
 interface Forwarding {
   /** Whether the Gateway asks to keep client addresses. */
@@ -36,7 +36,7 @@ export class SnatEnds {
       this.#programmedAtMs.get(gateway) ?? (isProgrammed(virtualService, wanted) ? nowMs : undefined);
     if (sinceMs === undefined) return { keepsClients: false };
     this.#programmedAtMs.set(gateway, sinceMs);
-    const waitMs = sinceMs + longestEditMs - nowMs;
+    const waitMs = sinceMs + maxEditMs - nowMs;
     return waitMs > 0 ? { keepsClients: false, waitMs } : { keepsClients: true };
   }
 

@@ -2,7 +2,7 @@
 import { withEdits } from '#base';
 import type { ProbeOutcome, Target } from '#health/pure';
 import { formatRealServerKey, type RealServerKey } from '#ipvs';
-import type { Refusal } from '#plan';
+import type { RefusalState } from '#plan';
 
 export interface ClosedPortsOptions {
   readonly after: (delayMs: number, act: () => void) => void;
@@ -11,7 +11,7 @@ export interface ClosedPortsOptions {
   readonly connect: (target: Target, timeoutMs: number) => Promise<ProbeOutcome>;
   /** A server that no service needs any more is forgotten. */
   readonly isNeeded: (server: RealServerKey) => boolean;
-  readonly onChange: (name: string, refusal: Refusal | undefined) => void;
+  readonly onChange: (name: string, refusal: RefusalState | undefined) => void;
 }
 
 export type Reply = 'Accepted' | 'Refused' | 'None';
@@ -32,7 +32,7 @@ export const mostAtOnce = 200;
 
 export class ClosedPorts {
   readonly #options: ClosedPortsOptions;
-  #refusals: ReadonlyMap<string, Refusal> = new Map();
+  #refusals: ReadonlyMap<string, RefusalState> = new Map();
   readonly #closed = new Map<string, { readonly sinceMs: number; hasRefusedClient: boolean }>();
   /** The probes that are under way, or have lately failed. */
   readonly #probes = new Map<string, Promise<Reply>>();
@@ -42,7 +42,7 @@ export class ClosedPorts {
   }
 
   /** By `formatRealServerKey`. The map keeps its identity while nothing changes. */
-  get refusals(): ReadonlyMap<string, Refusal> {
+  get refusals(): ReadonlyMap<string, RefusalState> {
     return this.#refusals;
   }
 
@@ -100,7 +100,7 @@ export class ClosedPorts {
     if (this.#closed.delete(name)) this.#note(name, undefined);
   }
 
-  #note(name: string, refusal: Refusal | undefined): void {
+  #note(name: string, refusal: RefusalState | undefined): void {
     if (this.#refusals.get(name) === refusal) return;
     this.#refusals = withEdits(this.#refusals, new Map([[name, refusal]]));
     this.#options.onChange(name, refusal);

@@ -33,7 +33,7 @@ import type { IpvsTable } from '#ipvs';
 import {
   applyHealth,
   describeChecks,
-  describeFormer,
+  describeFormerHealth,
   hasProbeRoute,
   isSameChecks,
   listCheckedServers,
@@ -239,7 +239,7 @@ export class DirectorHealth {
     const checked = new Map(listIn(services).map((one) => [one.entry, one]));
     const gone = listIn(last).flatMap(({ entry }) => (checked.has(entry) ? [] : entry));
     const removed = listIn(last).filter(({ serviceKey }) => !services.has(serviceKey));
-    const former = describeFormer(removed, this.#stateOf);
+    const former = describeFormerHealth(removed, this.#stateOf);
     for (const entry of gone) {
       this.#waiting.delete(entry);
       this.#unasked.delete(entry);

@@ -2,7 +2,7 @@
 import { emptyMap } from '#base';
 import { firstCheckState, type CheckState } from '#health/pure';
 import type { IpvsTable, RealServerKey } from '#ipvs';
-import { formatEntry, isNatServer, mayTakeOut, takeOutRefusing, type DesiredState } from '#plan';
+import { formatEntry, isNatServer, mayAvoidRefusing, takeOutRefusing, type DesiredState } from '#plan';
 import { mostAtOnce, probeMs, toReply, type ClosedPortsOptions } from './closed-ports.ts';
 import { DirectorHealth, knownStates } from './director-health.ts';
 
@@ -30,7 +30,7 @@ export function previewHealth(nowMs: () => number, refusing: Refusing = emptyMap
       },
     },
     refusing: {
-      apply: (desired, caches) => takeOutRefusing(desired, { refusals, hasHiddenRefusals: false }, caches),
+      apply: (desired, caches) => takeOutRefusing(desired, { refusals, hasDroppedResets: false }, caches),
       mayHide: () => Promise.resolve(false),
       close: () => {},
     },
@@ -47,7 +47,8 @@ export async function findRefusing(
   const servers = new Map<string, RealServerKey>();
   for (const [key, service] of declared.services) {
     const observed = [...(table.get(key)?.realServers ?? [])];
-    if (!mayTakeOut(service, declared) || observed.every(([, { config }]) => config.weight === 0)) continue;
+    if (!mayAvoidRefusing(service, declared) || observed.every(([, { config }]) => config.weight === 0))
+      continue;
     for (const [name, { config }] of observed) {
       const server = config.weight === 0 ? service.realServers.get(name) : undefined;
       if (server === undefined || server.config.weight === 0 || !isNatServer(server)) continue;

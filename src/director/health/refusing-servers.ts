@@ -11,7 +11,7 @@ import { hasTrait } from '#host-network';
 import { formatRealServerKey, formatVirtualServiceKey, type RealServerKey } from '#ipvs';
 import {
   isNatServer,
-  mayTakeOut,
+  mayAvoidRefusing,
   takeOutRefusing,
   type DesiredState,
   type DesiredVirtualService,
@@ -59,7 +59,9 @@ export class RefusingServers {
       after: (delayMs, act) => this.#after(delayMs, act),
       isNeeded: (server) => {
         const desired = this.#desired;
-        return desired !== undefined && listServices(server, desired).some((one) => mayTakeOut(one, desired));
+        return (
+          desired !== undefined && listServices(server, desired).some((one) => mayAvoidRefusing(one, desired))
+        );
       },
       onChange: (name, refusal) => {
         if (refusal === undefined) this.#verdicts.delete(name);
@@ -72,7 +74,11 @@ export class RefusingServers {
   apply(desired: DesiredState, caches: Caches): WithoutRefusing {
     this.#desired = desired;
     const hasHiddenRefusals = this.#cancelRepeat !== undefined;
-    return takeOutRefusing(desired, { refusals: this.#closedPorts.refusals, hasHiddenRefusals }, caches);
+    return takeOutRefusing(
+      desired,
+      { refusals: this.#closedPorts.refusals, hasDroppedResets: hasHiddenRefusals },
+      caches,
+    );
   }
 
   /** @param source of a reset that answers a SYN. For a server on this host, IPVS has already put the VIP there. */
@@ -111,7 +117,7 @@ export class RefusingServers {
     const services = own ? [own] : listServices(server, desired);
     const takingOut = this.#takeOutIfClosed(
       server,
-      services.filter((one) => mayTakeOut(one, desired)),
+      services.filter((one) => mayAvoidRefusing(one, desired)),
     );
     // A reset does not name its service. It can belong to any that has a connection, because IPVS counts a handshake
     // as active (tcp_state_active), and as inactive once it has seen the reset.
@@ -121,7 +127,7 @@ export class RefusingServers {
         return counts === undefined || counts.active + counts.inactive === 0;
       });
     const isSafe =
-      services.every((one) => mayTakeOut(one, desired) || isIdle(one)) &&
+      services.every((one) => mayAvoidRefusing(one, desired) || isIdle(one)) &&
       services.some(({ key }) => key.kind === 'address' && isOwnAddress(key.vip)) &&
       packetRules !== undefined &&
       !hasTrait(packetRules, 'ftp');

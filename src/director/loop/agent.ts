@@ -193,7 +193,7 @@ export class DirectorAgent {
     this.#publisher.publish(reconciled, { ...written, ...report, ledger: this.#ledger.current });
     this.#hasReconciledFully ||= planned.view.isComplete;
     this.#verdict = planned.verdict;
-    return planned.plan.isFollowedUp && written.result.applied.length > 0;
+    return planned.plan.needsFollowUp && written.result.applied.length > 0;
   }
 
   #takeCauses({ isFull, isDriftCheck }: HostCheck): readonly RoundCause[] {

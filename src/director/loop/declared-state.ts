@@ -166,7 +166,7 @@ export class DeclaredState {
       marks: forgetIdleLegacyMarks(allocations.marks, resources.virtualServices, host.state.table),
     };
     const input = { ...others, allocations: isSameInputs(allocations, recalled) ? allocations : recalled };
-    const { refusals } = runAtOnce(planServices(input, this.#caches));
+    const { rejections: refusals } = runAtOnce(planServices(input, this.#caches));
     const hasErrors = refusals.some(({ severity }) => severity === 'error');
     return this.#plan({
       ...input,

@@ -79,7 +79,7 @@ export class KernelWriter {
       desired,
       observed: host.state,
     });
-    const isDone = result.applied.length === due.length && plan.drains.length === 0 && !plan.isFollowedUp;
+    const isDone = result.applied.length === due.length && plan.drains.length === 0 && !plan.needsFollowUp;
     this.#settled = isDone ? inputs : {};
     this.#noteResult(plan, result, isRampStep);
     return { result, failures: this.#failures, conflictingWriter: this.#conflictingWriter.describe() };

@@ -118,7 +118,7 @@ export class ReconcilePlanner {
   #countAtMs = Number.NEGATIVE_INFINITY;
   /** The desired state that the last reconcile without a failure applied. */
   #previous: ({ readonly desired: DesiredState } & Pick<ChangePlan, 'packetRules' | 'sysctls'>) | undefined;
-  #recounted: ChangePlan['recounted'] = [];
+  #recounted: ChangePlan['servicesToRecount'] = [];
   #healthWakeAtMs: number | undefined;
 
   constructor(options: ReconcilePlannerOptions) {
@@ -207,7 +207,7 @@ export class ReconcilePlanner {
       ledger.sysctlsBefore,
       this.#caches,
     );
-    this.#recounted = plan.recounted;
+    this.#recounted = plan.servicesToRecount;
     this.#countAtMs = Math.min(isCountDue ? Infinity : this.#countAtMs, plan.wakeAtMs ?? Infinity);
     return {
       view,

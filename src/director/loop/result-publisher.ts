@@ -134,8 +134,8 @@ export class ResultPublisher {
   ): DesiredState {
     const added = [...contested, ...ofHost];
     if (this.#last?.desired === desired && isEqualJson(this.#last.added, added)) return this.#last.sum;
-    this.#logRejections([...desired.refusals, ...ofHost]);
-    const sum = added.length === 0 ? desired : { ...desired, refusals: [...desired.refusals, ...added] };
+    this.#logRejections([...desired.rejections, ...ofHost]);
+    const sum = added.length === 0 ? desired : { ...desired, rejections: [...desired.rejections, ...added] };
     this.#last = { desired, added, sum };
     return sum;
   }

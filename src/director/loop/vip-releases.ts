@@ -1,7 +1,7 @@
 import type { AddressPoolResource } from '#api';
 import { listEdits, type IpAddress } from '#base';
 import { isInPool } from '#failover';
-import { longestEditMs, type Change, type DesiredState } from '#plan';
+import { maxEditMs, type Change, type DesiredState } from '#plan';
 
 /**
  * Keeps a shared VIP for a moment after its last service has gone, in case a successor follows. Getting it back would
@@ -25,7 +25,7 @@ export class VipReleases {
   ): readonly Change[] {
     for (const [vip, dueMs] of this.#dueMs) if (dueMs <= nowMs || vips.has(vip)) this.#dueMs.delete(vip);
     for (const { key, is } of listEdits(this.#served ?? vips, vips))
-      if (is === undefined && this.#isShared(key)) this.#dueMs.set(key, nowMs + longestEditMs);
+      if (is === undefined && this.#isShared(key)) this.#dueMs.set(key, nowMs + maxEditMs);
     this.#served = vips;
     if (this.#dueMs.size === 0) return changes;
     const isKept = (vip: IpAddress): boolean =>

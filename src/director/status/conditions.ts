@@ -93,7 +93,8 @@ function describeReady(pass: ReconcileResult, answersForObjects: boolean): Condi
   if (failover?.problem !== undefined && !failover.isOwner)
     return no('NoElection', formatErrorForPeople(failover.problem));
   const hasRejected =
-    answersForObjects && [...view.problems, ...desired.refusals].some(({ severity }) => severity === 'error');
+    answersForObjects &&
+    [...view.problems, ...desired.rejections].some(({ severity }) => severity === 'error');
   return failures.size === 0 && !hasRejected && view.isComplete
     ? yes('Serving', 'The kernel matches the desired state.')
     : no('Incomplete', 'Not everything is served. See the other conditions and the list of problems.');

@@ -136,7 +136,7 @@ function describeTroubles(
     failingServices: services
       .toSorted((a, b) => Number(isWorse(b, a)) - Number(isWorse(a, b)))
       .slice(0, maxDirectorExceptions)
-      .map(({ trouble, ...service }) => ({ ...service, reason: trouble })),
+      .map(({ fault: trouble, ...service }) => ({ ...service, reason: trouble })),
   };
 }
 

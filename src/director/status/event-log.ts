@@ -50,9 +50,11 @@ export class EventLog {
     for (const transition of compareRefusing(before?.health.refusing, after.health.refusing, after.desired))
       this.#report(transition);
     if (before?.ledger.drains !== after.ledger.drains) this.#compareDrains(before, after);
-    if (before === undefined || before.desired.refusals === after.desired.refusals) return;
-    const known = new Set(before.desired.refusals.map(({ object, message }) => `${object.name} ${message}`));
-    for (const { object, reason, message } of after.desired.refusals) {
+    if (before === undefined || before.desired.rejections === after.desired.rejections) return;
+    const known = new Set(
+      before.desired.rejections.map(({ object, message }) => `${object.name} ${message}`),
+    );
+    for (const { object, reason, message } of after.desired.rejections) {
       if (known.has(`${object.name} ${message}`)) continue;
       const service = object.kind === 'VirtualService' ? object : undefined;
       this.#add({ type: 'Warning', object, service, reason, message });

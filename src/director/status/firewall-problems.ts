@@ -6,7 +6,7 @@ import {
   warnOfUnreadableTable,
   type FirewallReport,
 } from '#host-network/pure';
-import type { DesiredState, Rejection, VirtualServiceDraft } from '#plan';
+import type { DesiredState, Rejection, VirtualServicePlan } from '#plan';
 import type { HostState } from '../host/host-state.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 
@@ -31,11 +31,11 @@ export function findFirewallProblems(
     }),
   );
   if (Object.values(survey.findings).every(({ length }) => length === 0)) return [];
-  return [...caches.map(warnOfService, acceptedServices.drafts, survey).values()].flat();
+  return [...caches.map(warnOfService, acceptedServices.plans, survey).values()].flat();
 }
 
 function warnOfService(
-  { owner, resource, services }: VirtualServiceDraft,
+  { owner, resource, services }: VirtualServicePlan,
   _key: string,
   survey: FirewallReport,
   last: readonly Rejection[] | undefined,

@@ -87,7 +87,7 @@ function listCutOff(pass: ReconcileResult): readonly DirectorRejection[] {
 function listEmpty(pass: ReconcileResult): Partial<Record<Emptiness, readonly DirectorRejection[]>> {
   if (pass.maintenance !== undefined) return {};
   const failing = new Set(
-    summarizeHealth(pass).services.flatMap((one) => (canServe(one.trouble) ? [] : one.object)),
+    summarizeHealth(pass).services.flatMap((one) => (canServe(one.fault) ? [] : one.object)),
   );
   const rejecting = new Set(
     listServerErrors(pass).map(({ virtualService }) => `VirtualService ${virtualService}`),

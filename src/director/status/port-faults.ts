@@ -20,7 +20,7 @@ export const findDownPorts = memoize((pass: ReconcileResult): ReadonlyMap<string
   const { desired, evidence = noEvidence } = pass;
   const { services, failing } = summarizeHealth(pass);
   const failed = [
-    ...services.filter(({ trouble }) => !canServe(trouble)),
+    ...services.filter(({ fault: trouble }) => !canServe(trouble)),
     ...evidence.servers.filter(({ isOutage }) => isOutage),
   ];
   const down = new Set(failed.map(({ service }) => service));

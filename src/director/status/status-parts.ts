@@ -66,7 +66,7 @@ export function collectProblems(
   >,
 ): readonly ProblemStatus[] {
   const { view, desired, failures, health, locate } = pass;
-  const refusals = desired.refusals.map((rejection) => ({
+  const refusals = desired.rejections.map((rejection) => ({
     where: locate(rejection.object, rejection.path) ?? formatObjectRef(rejection.object),
     object: formatObjectRef(rejection.object),
     severity: rejection.severity,

@@ -10,10 +10,10 @@ const longestName = 80;
 export function listUnserved(pass: ReconcileResult | undefined): readonly string[] {
   if (pass === undefined) return [];
   if (pass.health.memory.isolation !== undefined) return ['the services whose servers it cannot reach'];
-  const down = summarizeHealth(pass).services.flatMap(({ object, trouble }) =>
+  const down = summarizeHealth(pass).services.flatMap(({ object, fault: trouble }) =>
     canServe(trouble) ? [] : object,
   );
-  const rejected = pass.desired.refusals.flatMap(({ object, severity }) =>
+  const rejected = pass.desired.rejections.flatMap(({ object, severity }) =>
     severity === 'error' ? formatObjectRef(object) : [],
   );
   return [...new Set([...down, ...rejected].map((name) => name.slice(0, longestName)))];

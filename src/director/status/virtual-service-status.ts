@@ -7,7 +7,7 @@ import {
   type VirtualServiceResource,
 } from '#api';
 import { formatErrorForPeople, objectKey, type IpAddress, type Problem, type Reason } from '#base';
-import { vipsByMark, type TroubledService } from '#plan';
+import { vipsByMark, type DegradedService } from '#plan';
 import type { WeightsExplanation } from '#weight-pools';
 import { canServe, describeTrouble, isWorse } from '../health/describe-trouble.ts';
 import { findDeadLinkIn } from '../host/uplink-monitor.ts';
@@ -52,7 +52,7 @@ interface OwnedParts {
   readonly deadLinks: string[];
   quiesced: number;
   failing: number;
-  trouble: TroubledService | undefined;
+  trouble: DegradedService | undefined;
   problem: Problem | undefined;
   /** Describes a partial fault. */
   warning?: string | undefined;
@@ -131,7 +131,7 @@ function addRefusals(pass: ReconcileResult, byOwner: ReadonlyMap<string, OwnedPa
     if (isFatal) parts.problem ??= { reason, message };
     else parts.warning ??= message;
   };
-  for (const one of pass.desired.refusals)
+  for (const one of pass.desired.rejections)
     if (one.severity === 'error' || degradingReasons.has(one.reason))
       add(formatObjectRef(one.object), one, one.severity === 'error');
   for (const failure of pass.failures.values()) {
@@ -182,14 +182,14 @@ function describeVirtualService(
   const isElsewhere =
     parts?.addresses.size === 0 &&
     parts.networks === undefined &&
-    pass.desired.acceptedServices.drafts.has(objectKey(object));
+    pass.desired.acceptedServices.plans.has(objectKey(object));
   const degraded = (text: string | undefined): Problem | undefined =>
     text === undefined ? undefined : { reason: 'Degraded', message: text };
   const { reason, message }: Problem = parts?.problem ??
     (isElsewhere ? onOtherNode : undefined) ??
     (parts?.isOnNode ? undefined : pass.maintenance && inMaintenance) ??
     degraded(findDownPorts(pass).get(formatObjectRef(object))?.message) ??
-    (isEmpty && canServe(parts?.trouble?.trouble ?? 'Degraded') ? noRealServers : undefined) ??
+    (isEmpty && canServe(parts?.trouble?.fault ?? 'Degraded') ? noRealServers : undefined) ??
     describeTrouble(parts?.trouble) ??
     degraded(parts?.warning) ?? { reason: 'Serving', message: '' };
   return {

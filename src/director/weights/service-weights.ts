@@ -27,7 +27,7 @@ export class ServiceWeights {
   /** Undefined until weights are computed, and while they are copied. */
   #pool: WeightPool | undefined;
   #copied: (WeightsMessage & { readonly from: IpAddress; readonly atMs: number }) | undefined;
-  #forKernel: AdvisedWeights = { byAddress: new Map(), scale: 1, fixesGroups: true };
+  #forKernel: AdvisedWeights = { byAddress: new Map(), scale: 1, hasFixedGroupShares: true };
 
   /** Starts with the weights in the kernel, where 0 marks a server that failed before this process began. */
   constructor(service: WeighedService, table: IpvsTable) {
@@ -146,7 +146,7 @@ export class ServiceWeights {
       byAddress.set(address, Math.min(largestKernelWeight, effectiveWeightOf(scheduler, weight)));
     const settings = {
       scale: scale / advisedWeightUnit(scheduler),
-      fixesGroups: fixesGroupShares(spec),
+      hasFixedGroupShares: fixesGroupShares(spec),
     } as const;
     const { byAddress: lastWeights, ...lastSettings } = this.#forKernel;
     if (isEqualJson(settings, lastSettings) && isSameMap(byAddress, lastWeights)) return false;

@@ -113,7 +113,7 @@ onEveryServer(
 
     it('are refused one by one, and people are told why', async () => {
       const policy: ServerPolicy = {
-        refusalOf: ({ address }) =>
+        rejectionOf: ({ address }) =>
           address === '198.51.100.1' ? { reason: 'RealServerNotAllowed', why: 'is nowhere' } : undefined,
       };
       const { shop, rig } = await open(environment, 'refused', { policy });

@@ -69,7 +69,7 @@ export interface Rig {
   stop(): Promise<void>;
 }
 
-const allowAll: ServerPolicy = { refusalOf: () => undefined };
+const allowAll: ServerPolicy = { rejectionOf: () => undefined };
 
 export async function openRig(
   environment: Environment,

@@ -59,7 +59,7 @@ function makeConfiguration({ director }: Table): readonly ImportedObject[] {
 function listProblems(
   objects: readonly ImportedObject[],
   failover?: DirectorFacts['failover'],
-): DesiredState['refusals'] {
+): DesiredState['rejections'] {
   const parsed = objects.map(({ manifest }) => parseResource(withoutUndefined(manifest)));
   return computeDesiredState({
     ...groupResources(parsed.filter((one) => one.ok)),
@@ -72,7 +72,7 @@ function listProblems(
       ...(failover && { failover }),
     },
     allocations: { addresses: {}, marks: {} },
-  }).refusals;
+  }).rejections;
 }
 
 /** A director only warns of a floating address that it does not hold, but for its clients the address is gone. */

@@ -17,8 +17,11 @@ export interface AddressRejection {
     | 'AddressOfApiServer'
     | 'ControlPort';
   readonly why: string;
-  /** Set if an earlier release lacked this rule, so that what it already served is exempt. */
-  readonly sparesServed?: boolean;
+  /**
+   * Set if an earlier release lacked this rule. An address or port that such a release has already served is then
+   * exempt from it.
+   */
+  readonly exemptsServed?: boolean;
 }
 
 /**
@@ -55,8 +58,8 @@ export interface AddressPolicy {
     vips?: readonly IpAddress[],
     allowed?: readonly number[],
   ): AddressRejection | undefined;
-  /** The entries that are allowed only because they were served before. */
-  readonly spared: readonly (ServedBefore & { readonly verdict: AddressRejection })[];
+  /** The kernel entries that break a rule, and are allowed only because an earlier release has served them. */
+  readonly exemptions: readonly (ServedBefore & { readonly rejection: AddressRejection })[];
 }
 
 type AddressCheck = (ip: IpAddress) => AddressRejection | undefined;
@@ -67,40 +70,44 @@ export function createAddressPolicy(
   isManagedElsewhere: (ip: IpAddress) => boolean = () => false,
 ): AddressPolicy {
   const { podCidrs, serviceCidrs } = facts.cluster ?? noCluster;
-  const others = new Set<string>(facts.addressesOfOthers);
-  const unservable = new Set<string>(facts.unservableAddresses ?? others);
+  const addressesOfOthers = new Set<string>(facts.addressesOfOthers);
+  const unservable = new Set<string>(facts.unservableAddresses ?? addressesOfOthers);
   const { checkVip, checkRealServer } = addressRules(facts, isManagedElsewhere);
   const checkPorts = portRule(facts);
-  const spared = (facts.servedBefore ?? []).flatMap((served) => {
+  const exemptions = (facts.servedBefore ?? []).flatMap((served) => {
     const { vip, rip, port } = served;
-    const verdict =
+    const rejection =
       rip === undefined
         ? checkVip(vip)
         : port === undefined
           ? checkRealServer(rip, 'Pod')
           : checkPorts(rip, [port]);
-    return verdict?.sparesServed === true ? [{ ...served, verdict }] : [];
+    return rejection?.exemptsServed === true ? [{ ...served, rejection }] : [];
   });
-  const unlessSpared = (verdict: AddressRejection | undefined, isIt: (served: ServedBefore) => boolean) =>
-    verdict?.sparesServed === true && spared.some(isIt) ? undefined : verdict;
+  const unlessExempt = (
+    rejection: AddressRejection | undefined,
+    matches: (served: ServedBefore) => boolean,
+  ) => (rejection?.exemptsServed === true && exemptions.some(matches) ? undefined : rejection);
 
   return {
-    spared,
-    checkVip: (ip) => unlessSpared(checkVip(ip), ({ vip, rip }) => vip === ip && rip === undefined),
+    exemptions,
+    checkVip: (ip) => unlessExempt(checkVip(ip), ({ vip, rip }) => vip === ip && rip === undefined),
     checkNodeAddress: (ip) => checkRealServer(ip, 'Pod'),
     isUnservable: (ip) => unservable.has(ip),
     isFree: (ip) =>
-      !others.has(ip) && facts.directReturnAddresses?.includes(ip) !== true && checkVip(ip) === undefined,
+      !addressesOfOthers.has(ip) &&
+      facts.directReturnAddresses?.includes(ip) !== true &&
+      checkVip(ip) === undefined,
     forbiddenNetworks: () => [...reservedNetworks, ...facts.reservedCidrs, ...podCidrs, ...serviceCidrs],
     checkRealServer: (ip, origin) =>
-      unlessSpared(checkRealServer(ip, origin), ({ rip, port }) => rip === ip && port === undefined),
+      unlessExempt(checkRealServer(ip, origin), ({ rip, port }) => rip === ip && port === undefined),
     checkRealServerPort: (ip, first, last, vips = [], allowed = []) => {
-      const isSpared = (port: number): boolean =>
-        spared.some((served) => served.rip === ip && served.port === port && vips.includes(served.vip));
+      const isExempt = (port: number): boolean =>
+        exemptions.some((served) => served.rip === ip && served.port === port && vips.includes(served.vip));
       return checkPorts(
         ip,
         controlPorts.filter(
-          (port) => first <= port && port <= last && !isSpared(port) && !allowed.includes(port),
+          (port) => first <= port && port <= last && !isExempt(port) && !allowed.includes(port),
         ),
         vips,
       );
@@ -114,20 +121,20 @@ function addressRules(
   isManagedElsewhere: (ip: IpAddress) => boolean,
 ): Pick<AddressPolicy, 'checkVip' | 'checkRealServer'> {
   const { nodeAddresses, podCidrs, serviceCidrs, apiServerAddresses } = facts.cluster ?? noCluster;
-  const own = new Set<string>(facts.ownAddresses);
+  const ownAddresses = new Set<string>(facts.ownAddresses);
   const nodes = new Set<string>(nodeAddresses);
   const directReturn = new Set<string>(facts.directReturnAddresses);
   const routers = new Set<string>(facts.nextHops);
   const apiServers = new Set<string>(apiServerAddresses);
-  const reservedHere = ipSet(facts.reservedCidrs);
+  const reservedByConfig = ipSet(facts.reservedCidrs);
   const podNetwork = ipSet(podCidrs);
   const serviceNetwork = ipSet(serviceCidrs);
   const subnetEnds = new Map(
     facts.uplinks.flatMap(({ subnets }) => subnets).flatMap((cidr) => endsOfSubnet(cidr)),
   );
 
-  const checkAny: AddressCheck = (ip) => {
-    if (reservedHere.has(ip)) {
+  const checkEveryOrigin: AddressCheck = (ip) => {
+    if (reservedByConfig.has(ip)) {
       return { reason: 'AddressReserved', why: 'lies in the reservedCIDRs of this director' };
     }
     if (!serviceNetwork.has(ip)) return undefined;
@@ -136,36 +143,36 @@ function addressRules(
   const checkOutsidePods: AddressCheck = (ip) =>
     podNetwork.has(ip)
       ? { reason: 'AddressOfPodNetwork', why: 'lies in the pod network of the cluster' }
-      : checkAny(ip);
+      : checkEveryOrigin(ip);
   const checkStatic: AddressCheck = (ip) =>
     apiServers.has(ip)
       ? { reason: 'AddressOfApiServer', why: 'is an address of the API server' }
       : checkOutsidePods(ip);
-  const checkByOrigin = { Pod: checkAny, Static: checkStatic, ControlPlane: checkOutsidePods };
+  const checkByOrigin = { Pod: checkEveryOrigin, Static: checkStatic, ControlPlane: checkOutsidePods };
   const checkVirtual: AddressCheck = (ip) => {
-    if (own.has(ip) && !isManagedElsewhere(ip) && !directReturn.has(ip)) {
+    if (ownAddresses.has(ip) && !isManagedElsewhere(ip) && !directReturn.has(ip)) {
       return {
         reason: 'AddressOfDirector',
         why: 'is already on this host, and no AddressPool with "announce: { none: {} }" allows using it unchanged',
       };
     }
-    const verdict: AddressRejection | undefined = nodes.has(ip)
+    const rejection: AddressRejection | undefined = nodes.has(ip)
       ? { reason: 'AddressOfNode', why: 'is an address of a node' }
       : checkStatic(ip);
-    if (!routers.has(ip)) return verdict;
+    if (!routers.has(ip)) return rejection;
     const why = 'is a next hop of this host';
-    return { reason: 'AddressOfRouter', why, sparesServed: verdict === undefined };
+    return { reason: 'AddressOfRouter', why, exemptsServed: rejection === undefined };
   };
-  const check = (ip: IpAddress, checkHere: AddressCheck): AddressRejection | undefined => {
+  const check = (ip: IpAddress, checkLocalRules: AddressCheck): AddressRejection | undefined => {
     const why = reservedReason(ip);
     if (why !== undefined)
       return {
         reason: 'AddressReserved',
         why,
-        ...(wasOnceAllowed(ip) && checkHere(ip) === undefined && { sparesServed: true }),
+        ...(wasOnceAllowed(ip) && checkLocalRules(ip) === undefined && { exemptsServed: true }),
       };
-    const verdict = checkWithEmbedded(ip, checkHere);
-    if (verdict !== undefined) return verdict;
+    const rejection = checkWithEmbedded(ip, checkLocalRules);
+    if (rejection !== undefined) return rejection;
     const end = subnetEnds.get(ip);
     return end === undefined ? undefined : { reason: 'AddressOfSubnet', why: end };
   };
@@ -176,31 +183,31 @@ function addressRules(
   };
 }
 
-/** Rejects the control ports of this director, of nodes and of the API server. */
+/** Rejects the control ports (SSH, kubelet, etcd and the like) of this director, of nodes and of the API server. */
 function portRule(
   facts: DirectorFacts,
 ): (ip: IpAddress, ports: readonly number[], vips?: readonly IpAddress[]) => AddressRejection | undefined {
-  const own = new Set<string>(facts.ownAddresses);
+  const ownAddresses = new Set<string>(facts.ownAddresses);
   const nodes = new Set<string>(facts.cluster?.nodeAddresses);
   const apiServers = new Set<string>(facts.cluster?.apiServerAddresses);
   return (ip, ports, vips = []) => {
     const [control] = ports;
     if (control === undefined) return undefined;
     return checkWithEmbedded(ip, (host) => {
-      const who =
-        own.has(host) || vips.includes(host)
+      const hostDescription =
+        ownAddresses.has(host) || vips.includes(host)
           ? 'this director'
           : nodes.has(host)
             ? 'a node'
             : apiServers.has(host)
               ? 'the API server'
               : undefined;
-      if (who === undefined) return undefined;
-      const why = `is ${who}, and its port ${control} is a control port of the host or cluster`;
+      if (hostDescription === undefined) return undefined;
+      const why = `is ${hostDescription}, and its port ${control} is a control port of the host or cluster`;
       return {
         reason: 'ControlPort',
         why,
-        sparesServed: !ports.some((port) => neverServedPorts.includes(port)),
+        exemptsServed: !ports.some((port) => neverServedPorts.includes(port)),
       };
     });
   };
@@ -215,8 +222,8 @@ const noCluster: ClusterFacts = {
 
 /** Checks an address, and also the IPv4 address that a translator or a tunnel would make of it. */
 function checkWithEmbedded(ip: IpAddress, check: AddressCheck): AddressRejection | undefined {
-  const verdict = check(ip);
-  if (verdict !== undefined || !ip.includes(':')) return verdict;
+  const rejection = check(ip);
+  if (rejection !== undefined || !ip.includes(':')) return rejection;
   const embedded = embeddedIpv4(ip);
   const inner = embedded === undefined ? undefined : check(embedded.ip);
   return embedded === undefined || inner === undefined

@@ -21,7 +21,10 @@ type KeyedRecords = ReadonlyMap<string, VirtualAddressSpec>;
 
 const lastRecords = cacheSlot<{ records: AddressRecords; keyed: KeyedRecords }>();
 
-/** The records of the state file as a map, whose edits other steps can follow. */
+/**
+ * Returns the address records of the state file as a map that shares its unchanged parts with the last one, so that
+ * later steps visit only the edited records.
+ */
 export function keyRecords(records: AddressRecords, caches: Caches): KeyedRecords {
   const slot = caches.slot(lastRecords);
   const edits = new Map(listChangedKeys(slot.last?.records ?? {}, records).map((ip) => [ip, records[ip]]));
@@ -73,17 +76,20 @@ export function recordAccepted(
     const { namespace, name } = resource.metadata;
     for (const { ip, pool, namedPool } of addresses) {
       const record = changed.get(ip) ?? records[ip];
-      const last = record?.holders.find((holder) => holder.namespace === namespace && holder.name === name);
-      const isOfRecord = namedPool === undefined || namedPool === (record === undefined ? pool : record.pool);
-      const holderPool = isOfRecord ? last?.pool : namedPool;
+      const lastHolder = record?.holders.find(
+        (holder) => holder.namespace === namespace && holder.name === name,
+      );
+      const isRecordPool =
+        namedPool === undefined || namedPool === (record === undefined ? pool : record.pool);
+      const holderPool = isRecordPool ? lastHolder?.pool : namedPool;
       if (
-        last !== undefined &&
-        last.releasedAt === undefined &&
-        last.pool === holderPool &&
-        isSamePorts(last.ports, resource)
+        lastHolder !== undefined &&
+        lastHolder.releasedAt === undefined &&
+        lastHolder.pool === holderPool &&
+        isSamePorts(lastHolder.ports, resource)
       )
         continue;
-      const { since, served } = last ?? {};
+      const { since, served } = lastHolder ?? {};
       const holder = {
         namespace,
         name,
@@ -91,20 +97,24 @@ export function recordAccepted(
         ...(served === undefined ? {} : { served }),
         ...(holderPool === undefined ? {} : { pool: holderPool }),
         ports: portsOf(resource),
-        ...findOriginalPort(last, resource),
+        ...findOriginalPort(lastHolder, resource),
       };
       const others = record?.holders ?? [];
-      const holders = last === undefined ? others.concat(holder) : others.with(others.indexOf(last), holder);
+      const holders =
+        lastHolder === undefined ? others.concat(holder) : others.with(others.indexOf(lastHolder), holder);
       // A spread would give each new record its own hidden class, which makes the ledger slow to serialize.
       const created = pool === undefined ? { holders } : { pool, holders };
       changed.set(ip, record === undefined ? created : { ...record, holders });
     }
   }
   const next = changed.size === 0 ? records : { ...records, ...Object.fromEntries(changed) };
-  return keepsFormer ? next : withoutFormer(next, accepted);
+  return keepsFormer ? next : withoutFormerHolders(next, accepted);
 }
 
-/** Sets the `lastPool` of the accepted addresses. Returns the same object if nothing changes. */
+/**
+ * Stores in the record of each accepted address which pool announces it, and how (`lastPool`). The address is still
+ * announced that way after it has left the pool. Returns the same object if nothing changes.
+ */
 export function recordLastPools(
   records: AddressRecords,
   accepted: readonly AcceptedAddresses[],
@@ -120,7 +130,11 @@ export function recordLastPools(
   return Object.keys(changed).length === 0 ? records : { ...records, ...changed };
 }
 
-/** @param last the record of the VirtualService before this version */
+/**
+ * Returns the port that a VirtualService had alone before others were added, if it still has that port. Target ports
+ * without a name keep belonging to it.
+ * @param last the record of the VirtualService before this version
+ */
 export function findOriginalPort(
   last: AddressHolder | undefined,
   { spec }: VirtualServiceResource,
@@ -131,9 +145,12 @@ export function findOriginalPort(
   return originalPort !== undefined && isAmongOthers ? { originalPort } : {};
 }
 
-function withoutFormer(records: AddressRecords, accepted: readonly AcceptedAddresses[]): AddressRecords {
+function withoutFormerHolders(
+  records: AddressRecords,
+  accepted: readonly AcceptedAddresses[],
+): AddressRecords {
   const addresses = new Map(
-    accepted.map(({ resource, addresses: own }) => [ownerName(resource), own.map(({ ip }) => ip)]),
+    accepted.map(({ resource, addresses: assigned }) => [ownerName(resource), assigned.map(({ ip }) => ip)]),
   );
   const isFormer = (ip: string, holder: AddressHolder) =>
     addresses.get(objectKey(holder))?.includes(ip as IpAddress) === false;

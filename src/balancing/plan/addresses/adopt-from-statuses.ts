@@ -19,14 +19,15 @@ export interface AdoptionRules {
 }
 
 /**
- * Adds missing records for the addresses that statuses name. Records are missing after an upgrade from a version
- * without VirtualAddress, or when a user has deleted some while no controller ran. If an address has a record, that
- * record decides, and not a status. Returns the same object if no record is missing.
+ * Adds missing records for the addresses that the statuses of VirtualServices name. Records are missing after an
+ * upgrade from a version without VirtualAddress, or when a user has deleted some while no controller ran. If an address
+ * has a record, that record decides, and not a status. Returns the same object if no record is missing.
  *
  * A tenant may have forged a status, so it counts only for addresses that a pool would assign to that namespace, and an
- * address goes to one namespace only. If there is no record at all, every status counts: there is no other source, and
- * the pools may have changed. Records that only this exception allows are marked `adopting`. It lasts as long as there
- * is such a mark, because a leader may end after it has stored only some of the records.
+ * address goes to one namespace only. The first adoption, when there is no record at all, is an exception in which
+ * every status counts: there is no other source, and the pools may have changed. Records that only this exception
+ * allows are marked `adopting`. The exception lasts while any record has that mark, because the leading controller may
+ * stop after it has stored only some of the records.
  */
 export function adoptFromStatuses(
   records: AddressRecords,
@@ -34,38 +35,47 @@ export function adoptFromStatuses(
   { pools, policy }: AdoptionRules,
 ): AddressRecords {
   const holders = Object.values(records).flatMap((record) => record.holders);
-  const isFirst = holders.length === 0 || Object.values(records).some(({ adopting }) => adopting === true);
+  const isFirstAdoption =
+    holders.length === 0 || Object.values(records).some(({ adopting }) => adopting === true);
   const recorded = Map.groupBy(
     holders.filter(({ releasedAt }) => releasedAt === undefined),
     objectKey,
   );
-  const isAllowed = (verdict: AddressRejection | undefined): boolean =>
-    verdict === undefined || (isFirst && verdict.sparesServed === true);
+  const isAllowed = (rejection: AddressRejection | undefined): boolean =>
+    rejection === undefined || (isFirstAdoption && rejection.exemptsServed === true);
   const mayHave = ({ metadata }: VirtualServiceResource, ip: IpAddress): boolean =>
     records[ip] === undefined &&
-    (isFirst || pools.holding(ip, metadata.namespace) !== undefined) &&
+    (isFirstAdoption || pools.holding(ip, metadata.namespace) !== undefined) &&
     isAllowed(policy.checkVip(ip));
-  const claims = virtualServices.toSorted(compareByAge).flatMap((resource): readonly Claim[] => {
-    // A status may still name an address that the spec no longer requests.
-    const missing =
-      requestedAddresses(resource.spec).length - (recorded.get(ownerName(resource))?.length ?? 0);
-    if (resource.status === undefined || missing <= 0) return [];
-    const { addresses, ports } = readVirtualServiceStatus(resource);
-    if (ports.length === 0) return [];
-    const { namespace, name } = resource.metadata;
-    return addresses
-      .filter(({ ip }) => mayHave(resource, ip))
-      .slice(0, missing)
-      .map(({ ip, pool, since }) => ({ ip, pool, holder: { namespace, name, since, served: true, ports } }));
-  });
-  if (claims.length === 0) return records;
+  const statusAddresses = virtualServices
+    .toSorted(compareByAge)
+    .flatMap((resource): readonly StatusAddress[] => {
+      // A status may still name an address that the spec no longer requests.
+      const missing =
+        requestedAddresses(resource.spec).length - (recorded.get(ownerName(resource))?.length ?? 0);
+      if (resource.status === undefined || missing <= 0) return [];
+      const { addresses, ports } = readVirtualServiceStatus(resource);
+      if (ports.length === 0) return [];
+      const { namespace, name } = resource.metadata;
+      return addresses
+        .filter(({ ip }) => mayHave(resource, ip))
+        .slice(0, missing)
+        .map(({ ip, pool, since }) => ({
+          ip,
+          pool,
+          holder: { namespace, name, since, served: true, ports },
+        }));
+    });
+  if (statusAddresses.length === 0) return records;
   const adopted: Record<string, VirtualAddressSpec> = {};
   // An address belongs to the namespace that has had it the longest.
-  for (const { ip, pool, holder } of claims.toSorted((a, b) => compareText(a.holder.since, b.holder.since))) {
+  for (const { ip, pool, holder } of statusAddresses.toSorted((a, b) =>
+    compareText(a.holder.since, b.holder.since),
+  )) {
     const others = adopted[ip]?.holders ?? [];
     const isTaken = others.some(
       ({ namespace, ports }) =>
-        (!isFirst && namespace !== holder.namespace) ||
+        (!isFirstAdoption && namespace !== holder.namespace) ||
         ports.some((port) => holder.ports.some((claimed) => doPortsOverlap(port, claimed))),
     );
     if (isTaken) continue;
@@ -84,7 +94,7 @@ export function adoptFromStatuses(
 }
 
 /** What a status says about one address. */
-interface Claim {
+interface StatusAddress {
   readonly ip: IpAddress;
   readonly pool: string | undefined;
   readonly holder: AddressHolder & { readonly since: string };

@@ -12,7 +12,7 @@ export interface ClaimsInput {
   readonly records: AddressRecords;
   readonly releases: DesiredStateInput['releases'];
   readonly pools: Pools;
-  readonly refusals: RejectionList;
+  readonly rejections: RejectionList;
 }
 
 /**
@@ -24,12 +24,12 @@ export interface ClaimsInput {
  * because users expect all of its ports to work.
  */
 export function resolveClaims(input: ClaimsInput): readonly AcceptedAddresses[] {
-  const { claimants, refusals } = input;
+  const { claimants, rejections } = input;
   const users = new AddressUsers(input);
   return claimants.filter((claimant) => {
     const conflict = users.findConflict(claimant);
     if (conflict === undefined) users.add(claimant);
-    else refusals.reject({ object: objectRefOf(claimant.resource), ...conflict });
+    else rejections.reject({ object: objectRefOf(claimant.resource), ...conflict });
     return conflict === undefined;
   });
 }
@@ -38,14 +38,14 @@ type Conflict = Pick<Rejection, 'path' | 'reason' | 'message'>;
 type Ports = Pick<AddressHolder['ports'][number], 'protocol' | 'port' | 'endPort'>;
 
 /** A VirtualService on an address, with its accepted ports there. */
-interface User {
+interface AddressUser {
   readonly resource: VirtualServiceResource;
   readonly ports: readonly Ports[];
 }
 
 class AddressUsers {
   readonly #input: ClaimsInput;
-  readonly #users = new Map<IpAddress, User[]>();
+  readonly #users = new Map<IpAddress, AddressUser[]>();
   /** The recorded holders of each address that no longer request it. */
   readonly #former = new Map<IpAddress, AddressHolder[]>();
 
@@ -82,10 +82,10 @@ class AddressUsers {
       const users = this.#users.get(ip) ?? [];
       const path =
         resource.spec.addresses === undefined ? ['spec', 'addresses'] : ['spec', 'addresses', index];
-      const foreign = users.some((user) => user.resource === resource)
+      const ownerConflict = users.some((user) => user.resource === resource)
         ? undefined
-        : (this.#foreignOwner(resource, ip, users) ?? this.#tooManyUsers(ip, users));
-      if (foreign !== undefined) return { path, ...foreign };
+        : (this.#foreignOwnerConflict(resource, ip, users) ?? this.#tooManyUsers(ip, users));
+      if (ownerConflict !== undefined) return { path, ...ownerConflict };
       const conflict = this.#portConflict(resource, ip, users);
       if (conflict !== undefined) return conflict;
     }
@@ -93,13 +93,13 @@ class AddressUsers {
   }
 
   /** Why a VirtualService may not use an address together with others, or one that another namespace has released. */
-  #foreignOwner(
+  #foreignOwnerConflict(
     { metadata: { namespace } }: VirtualServiceResource,
     ip: IpAddress,
-    users: readonly User[],
+    users: readonly AddressUser[],
   ): Omit<Conflict, 'path'> | undefined {
     const [first] = users;
-    if (first === undefined) return this.#formerOwner(namespace, ip);
+    if (first === undefined) return this.#formerOwnerConflict(namespace, ip);
     const owner = first.resource.metadata.namespace;
     const sharing = [
       ...users
@@ -116,7 +116,7 @@ class AddressUsers {
     };
   }
 
-  #formerOwner(namespace: string, ip: IpAddress): Omit<Conflict, 'path'> | undefined {
+  #formerOwnerConflict(namespace: string, ip: IpAddress): Omit<Conflict, 'path'> | undefined {
     const { releases } = this.#input;
     const [former, ...others] = this.#former.get(ip) ?? [];
     const why = releases?.get(ip);
@@ -127,7 +127,7 @@ class AddressUsers {
     return { reason, message: why ?? `${ip} is being released by another VirtualService.` };
   }
 
-  #tooManyUsers(ip: IpAddress, users: readonly User[]): Omit<Conflict, 'path'> | undefined {
+  #tooManyUsers(ip: IpAddress, users: readonly AddressUser[]): Omit<Conflict, 'path'> | undefined {
     if (users.length < maxAddressHolders) return undefined;
     const message = `${maxAddressHolders} VirtualServices share ${ip}, and no more can; choose another address.`;
     return { reason: 'AddressFull', message };
@@ -136,25 +136,26 @@ class AddressUsers {
   #portConflict(
     resource: VirtualServiceResource,
     ip: IpAddress,
-    users: readonly User[],
+    users: readonly AddressUser[],
   ): Conflict | undefined {
     const others = users.filter((user) => user.resource !== resource);
-    // A single director knows when it has finished with a service. In a cluster, the other directors must report it.
+    // A director without a cluster knows when it has finished with a service, so former holders block nothing. In a
+    // cluster, their ports are free only when all directors have reported that.
     const former = this.#input.releases === undefined ? [] : (this.#former.get(ip) ?? []);
     if (others.length === 0 && former.length === 0) return undefined;
     for (const [index, port] of resource.spec.ports.entries()) {
       const path = ['spec', 'ports', index, 'port'];
-      const rival = others.find(({ ports }) => ports.some((other) => doPortsOverlap(port, other)));
+      const competitor = others.find(({ ports }) => ports.some((other) => doPortsOverlap(port, other)));
       const claim = formatClaimedPort(ip, port);
-      if (rival !== undefined) {
-        const message = `${claim} belongs to VirtualService ${ownerName(rival.resource)}; choose another port or address.`;
+      if (competitor !== undefined) {
+        const message = `${claim} belongs to VirtualService ${ownerName(competitor.resource)}; choose another port or address.`;
         return { path, reason: 'Conflicted', message };
       }
-      const before = former.find(({ ports }) => ports.some((other) => doPortsOverlap(port, other)));
-      if (before === undefined) continue;
+      const formerHolder = former.find(({ ports }) => ports.some((other) => doPortsOverlap(port, other)));
+      if (formerHolder === undefined) continue;
       const why = this.#input.releases?.get(ip);
       const message =
-        `${claim} belonged to VirtualService ${objectKey(before)} and is not free yet.` +
+        `${claim} belonged to VirtualService ${objectKey(formerHolder)} and is not free yet.` +
         (why === undefined ? '' : ` ${why}`);
       return { path, reason: 'AddressNotFree', message };
     }

@@ -35,18 +35,21 @@ export function rejectContestedVips(
       message: describeContestedVip({
         ...found,
         ...findDirectServer(desired, found),
-        ...findUnelected(sharedPools, found.ip),
+        ...findUnannouncedPool(sharedPools, found.ip),
       }),
     })),
   );
 }
 
-export interface Unelected {
-  /** The pool of the VIP, if it has no `announce`. The other host is then probably a director. */
+export interface UnannouncedPool {
+  /**
+   * The pool of the VIP, if it has no `announce`. Directors then elect no owner for the VIP, so the other host is
+   * probably a director.
+   */
   readonly poolWithoutAnnounce?: string;
 }
 
-export function findUnelected(pools: readonly AddressPoolResource[], ip: IpAddress): Unelected {
+export function findUnannouncedPool(pools: readonly AddressPoolResource[], ip: IpAddress): UnannouncedPool {
   const holding = pools.filter(({ spec }) => ipSet([], spec.addresses).has(ip));
   const [first] = holding;
   return first !== undefined && holding.every(({ spec }) => lacksAnnounce(spec))
@@ -57,7 +60,7 @@ export function findUnelected(pools: readonly AddressPoolResource[], ip: IpAddre
 interface DirectServer {
   /** Whether the VIP has DR or TUN servers, which need it too. */
   readonly directReturn?: boolean | undefined;
-  /** The one among them that replies for it. */
+  /** The DR or TUN server that replies to ARP or neighbour discovery for the VIP, if one does. */
   readonly realServer?: IpAddress | undefined;
 }
 
@@ -75,7 +78,10 @@ export function findDirectServer(
   return direct.length === 0 ? {} : { directReturn: true, ...(realServer && { realServer }) };
 }
 
-/** Without a hardware address, the VIP is that of a router that the director sends packets to. */
+/**
+ * Returns the message about a contested VIP, with its remedy. A missing `hardwareAddress` means that the VIP is the
+ * address of a router that the director sends packets to.
+ */
 export function describeContestedVip({
   ip,
   hardwareAddress,
@@ -84,17 +90,17 @@ export function describeContestedVip({
   realServer,
   poolWithoutAnnounce,
 }: Pick<ContestedVip, 'ip' | 'isHeld'> &
-  Unelected &
+  UnannouncedPool &
   DirectServer & { readonly hardwareAddress?: string | undefined }): string {
   if (hardwareAddress === undefined) return `${ip} is a router of the network. Choose another address.`;
   const other = `the host with the hardware address ${hardwareAddress}`;
-  const [question, silence] =
+  const [protocol, serverRemedy] =
     ipFamily(ip) === 'IPv4'
       ? ['ARP', 'Keep the VIP on its lo, and set arp_ignore=1 and arp_announce=2 there.']
       : ['neighbour discovery', 'Move the VIP to its lo.'];
   const effect = isHeld ? 'some clients bypass this director' : 'this director leaves the address alone';
   if (realServer !== undefined)
-    return `The real server ${realServer} (${hardwareAddress}) answers ${question} for ${ip}, so ${effect}. ${silence}`;
+    return `The real server ${realServer} (${hardwareAddress}) answers ${protocol} for ${ip}, so ${effect}. ${serverRemedy}`;
   if (poolWithoutAnnounce !== undefined)
     return (
       `Set announce.l2 in AddressPool ${poolWithoutAnnounce}. Without it, the directors contend for ${ip}: ` +
@@ -104,12 +110,12 @@ export function describeContestedVip({
     ? `${ip} is claimed by ${other} as well, so some clients reach that host.`
     : `${ip} belongs to ${other}, which replies for it. This director leaves it alone and probes again every few seconds.`;
   if (directReturn === true)
-    return `${symptom} Check whether it is a DR or TUN server that answers ${question}. ${silence} Any other host must give the address up.`;
+    return `${symptom} Check whether it is a DR or TUN server that answers ${protocol}. ${serverRemedy} Any other host must give the address up.`;
   return `${symptom} ${isHeld ? 'Remove the address from one of the two.' : 'Choose another address, or remove it from that host.'}`;
 }
 
 /** A host that replies for more addresses than this is taken for a router that replies for all (proxy ARP). */
-const addressesOfHostMax = 32;
+const maxAddressesPerHost = 32;
 
 /**
  * Returns the addresses that no pool may assign because other hosts have them. Proxy ARP hosts are ignored, or no
@@ -120,7 +126,7 @@ export function listForeignAddresses(
 ): readonly IpAddress[] {
   const byHost = Map.groupBy(contested, ({ hardwareAddress }) => hardwareAddress);
   return [...byHost]
-    .filter(([hardwareAddress, { length }]) => hardwareAddress === undefined || length <= addressesOfHostMax)
+    .filter(([hardwareAddress, { length }]) => hardwareAddress === undefined || length <= maxAddressesPerHost)
     .flatMap(([, list]) => list.map(({ ip }) => ip))
     .toSorted();
 }

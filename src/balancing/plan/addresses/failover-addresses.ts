@@ -10,12 +10,12 @@ export function warnOfFailoverAddresses(
   pools: Pick<Pools, 'isManagedElsewhere'>,
 ): readonly ObjectProblem[] {
   if (failover?.isFromFiles !== true) return [];
-  const place = { object: objectRefOf(resource), path: ['spec', 'addresses'] };
+  const location = { object: objectRefOf(resource), path: ['spec', 'addresses'] };
   const named = requestedAddresses(resource.spec).map((request) => request.kind === 'fixed' && request.ip);
   return addresses.flatMap(({ ip }) => {
     if (failover.directors.includes(ip) && !pools.isManagedElsewhere(ip))
       return {
-        ...place,
+        ...location,
         reason: 'AddressOfPeer',
         message:
           `${ip} is in failover.directors. A master that adds it no longer hears that director, and both become ` +
@@ -23,7 +23,7 @@ export function warnOfFailoverAddresses(
       };
     if (named.includes(ip)) return [];
     return {
-      ...place,
+      ...location,
       reason: 'AllocatedSeparately',
       message:
         `Each director allocates from the pool on its own, so a failover may replace ${ip} or give it to another ` +

@@ -10,7 +10,10 @@ interface Rules {
   readonly failover?: { readonly directors: readonly IpAddress[] } | undefined;
 }
 
-/** Returns the floating addresses that the director may hold, each with its pool. The rest of a pool stays in use. */
+/**
+ * Returns the floating addresses that the director may hold, each with its pool. Directors hold such an address without
+ * a VirtualService. An invalid one gets a warning, and the rest of its pool stays in use.
+ */
 export function acceptFloatingAddresses(
   resources: readonly AddressPoolResource[],
   rules: Rules,
@@ -30,9 +33,9 @@ export function acceptFloatingAddresses(
 }
 
 function findProblem(ip: IpAddress, { pools, policy, failover }: Rules): Problem | undefined {
-  const verdict = policy.checkVip(ip);
-  if (verdict !== undefined)
-    return { reason: verdict.reason, message: `${ip} ${verdict.why}; it cannot be a floating address.` };
+  const rejection = policy.checkVip(ip);
+  if (rejection !== undefined)
+    return { reason: rejection.reason, message: `${ip} ${rejection.why}; it cannot be a floating address.` };
   if (failover?.directors.includes(ip) === true)
     return {
       reason: 'AddressOfPeer',

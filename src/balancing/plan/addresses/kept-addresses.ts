@@ -12,31 +12,34 @@ import { compilePools, type Pools } from './pools.ts';
 
 type LastPool = VirtualAddressSpec['lastPool'];
 
-interface Surroundings {
+interface PoolContext {
   readonly pools: Pools;
   /** Undefined in the controller, which does not know the directors' subnets. */
   readonly uplinks: DirectorFacts['uplinks'] | undefined;
 }
 
 /**
- * Returns the `lastPool` for the record of a VIP.
- * @param records what is known of it, the most trusted first
+ * Returns the `lastPool` for the record of a VIP: the name of the pool that announces it or did so last, and that
+ * pool's `announce` as JSON.
+ * @param records the existing records of the VIP, the most trusted first
  */
 export function findLastPool(
   ip: IpAddress,
   records: readonly (VirtualAddressSpec | undefined)[],
-  { pools, uplinks }: Surroundings,
+  { pools, uplinks }: PoolContext,
 ): LastPool {
   const containing = pools.containing(ip);
   if (containing.length > 0) return containing.find(({ asLastPool }) => asLastPool !== undefined)?.asLastPool;
-  const known = records.find((one) => one?.lastPool !== undefined)?.lastPool;
-  if (known !== undefined) {
-    const present = pools.get(known.name)?.asLastPool;
-    return present !== undefined && kindOf(present) === kindOf(known) ? present : known;
+  const recordedPool = records.find((record) => record?.lastPool !== undefined)?.lastPool;
+  if (recordedPool !== undefined) {
+    const currentPool = pools.get(recordedPool.name)?.asLastPool;
+    return currentPool !== undefined && kindOf(currentPool) === kindOf(recordedPool)
+      ? currentPool
+      : recordedPool;
   }
   if (uplinks === undefined) return undefined;
   // Records of 0.6.0 only name the pool, whose `announce` may have changed since. Neighbours must still find the VIP.
-  const origin = pools.get(records.find((one) => one?.pool !== undefined)?.pool ?? '');
+  const origin = pools.get(records.find((record) => record?.pool !== undefined)?.pool ?? '');
   const fits = origin?.isRouted === true ? findUplink(ip, uplinks) === undefined : origin?.isAnnouncedByL2;
   return fits === true ? origin?.asLastPool : undefined;
 }
@@ -46,57 +49,67 @@ export function wasOfNode(record: Pick<VirtualAddressSpec, 'lastPool'> | undefin
   return record?.lastPool !== undefined && kindOf(record.lastPool) === 'node';
 }
 
-/** Whether a service has a port of a node that no pool lists any more. A drain would refuse the host's own clients. */
+/**
+ * Whether a service is on a port of a node's own address that no pool lists any more. It must be deleted without a
+ * drain, during which IPVS would refuse the clients of the host's own program on that port.
+ */
 export function isReturnedToHost(key: VirtualServiceKey, { allocations, accepted }: DesiredState): boolean {
   if (key.kind !== 'address' || !wasOfNode(allocations.addresses[key.vip])) return false;
-  const pools = compileForAll(accepted.addressPools).containing(key.vip);
+  const pools = compileWithoutLabels(accepted.addressPools).containing(key.vip);
   return !pools.some(({ nodePorts }) => nodePorts?.includes(key.port));
 }
 
-/** Returns `l2`, `routed`, `node` or `none`. */
+/** Returns the first key of the JSON text `announce`: `l2`, `routed`, `node` or `none`. */
 const kindOf = ({ announce }: NonNullable<LastPool>): string | undefined => announce.split('"')[1];
 
-interface Kept extends NonNullable<LastPool> {
+interface KeptVip extends NonNullable<LastPool> {
   readonly ip: IpAddress;
 }
 
 const lastPools = cacheSlot<readonly AddressPoolResource[]>(isEqualJson);
 
-/** Returns the pools with the kept VIPs, for announcing them. No address may be assigned from these. */
+/**
+ * Returns the pools, with each kept VIP added to its last pool. The result is only for announcing VIPs, and no address
+ * may be assigned from it.
+ */
 export function listAnnouncingPools(
   { addressPools, addressRecords }: Pick<PlanInput, 'addressPools' | 'addressRecords'>,
-  own: AddressRecords,
+  ledgerRecords: AddressRecords,
   caches: Caches,
 ): readonly AddressPoolResource[] {
-  const pools = caches.memo(compileForAll, addressPools, {});
+  const pools = caches.memo(compileWithoutLabels, addressPools, {});
   const kept = caches.join(preferCluster, [
     caches.map(findKept, addressRecords, { pools }),
-    caches.map(findOwnKept, keyRecords(own, caches), { pools }),
+    caches.map(findKeptInLedger, keyRecords(ledgerRecords, caches), { pools }),
   ]);
   if (kept.size === 0) return addressPools;
   return caches.keep(lastPools, caches.memo(addKept, kept, { addressPools }));
 }
 
-const compileForAll = (resources: readonly AddressPoolResource[]): Pools =>
+const compileWithoutLabels = (resources: readonly AddressPoolResource[]): Pools =>
   compilePools(resources, undefined);
 
-const preferCluster = (ofCluster: Kept | undefined, own: Kept | undefined) => ofCluster ?? own;
-/** `Caches` keeps one map for each function. */
-const findOwnKept: typeof findKept = (...args) => findKept(...args);
+const preferCluster = (ofCluster: KeptVip | undefined, ofLedger: KeptVip | undefined) =>
+  ofCluster ?? ofLedger;
+/** `Caches` keeps one map for each function, so the second use of `findKept` needs a function of its own. */
+const findKeptInLedger: typeof findKept = (...args) => findKept(...args);
 
 function findKept(
   { lastPool }: VirtualAddressSpec,
   key: string,
-  { pools }: Pick<Surroundings, 'pools'>,
-): Kept | undefined {
+  { pools }: Pick<PoolContext, 'pools'>,
+): KeptVip | undefined {
   const ip = key as IpAddress;
   if (lastPool === undefined || wasOfNode({ lastPool }) || pools.isFloating(ip)) return undefined;
   return pools.list.some(({ addresses }) => addresses.has(ip)) ? undefined : { ...lastPool, ip };
 }
 
-/** While its last pool exists and announces in the same way, a VIP follows edits of it, such as new peers. */
+/**
+ * Adds the kept VIPs to their last pools. If that pool still exists and announces in the same way, the VIP follows its
+ * edits, such as new peers. Otherwise the pool is rebuilt from the record.
+ */
 function addKept(
-  kept: ReadonlyMap<string, Kept>,
+  kept: ReadonlyMap<string, KeptVip>,
   { addressPools }: Pick<PlanInput, 'addressPools'>,
 ): readonly AddressPoolResource[] {
   const added = new Map(addressPools.map((pool) => [pool, [...pool.spec.addresses]]));

@@ -27,13 +27,16 @@ export interface MarkCandidate {
 /** Assigns marks. An owner keeps its mark, and a new owner gets the lowest free number. */
 export class MarkAllocator {
   readonly marks: Record<string, MarkAllocation>;
-  /** The keys of each mark before this reconcile. */
+  /** For each mark, its keys in `marks` (`namespace/name vip`) before this reconcile. */
   readonly #keysOf = new Map<number, string[]>();
   readonly #used: Set<number>;
   readonly #listCandidates: () => readonly MarkCandidate[];
   #lowest = 1;
 
-  /** @param listCandidates all that may ask for a mark. It is called only if ports have changed their owner. */
+  /**
+   * @param listCandidates returns all VirtualServices that may ask for a mark. It is called only if ports have changed
+   * their owner.
+   */
   constructor(
     before: Readonly<Record<string, MarkAllocation>>,
     listCandidates = (): readonly MarkCandidate[] => [],
@@ -63,7 +66,7 @@ export class MarkAllocator {
     const mark =
       known ??
       this.#inherit({ owner, vips, claims, needsMark: true }) ??
-      (vips.some(isAnyDestination) ? this.#lowestToIntercept() : this.#lowestFree());
+      (vips.some(isAnyDestination) ? this.#lowestFreeInterceptMark() : this.#lowestFree());
     if (mark === undefined) return undefined;
     for (const [key, vip] of keys) this.marks[key] = { mark, vip, claims };
     return mark;
@@ -82,8 +85,8 @@ export class MarkAllocator {
 
   /**
    * A VirtualService that replaces another of its namespace gets that one's mark, and so its connections and persistent
-   * clients. An owner that keeps some of its ports is not replaced, and of several successors the one with most of the
-   * ports inherits.
+   * clients. An owner that keeps some of its ports is not replaced. If there are several successors, the one with most
+   * of the ports inherits the mark.
    */
   #inherit(successor: MarkCandidate): number | undefined {
     for (const [mark, keys] of this.#keysOf) {
@@ -91,7 +94,8 @@ export class MarkAllocator {
       if (ports === 0) continue;
       const hasBetterClaim = (other: MarkCandidate): boolean => {
         const ownKeys = other.vips.map((vip) => `${other.owner} ${vip}`);
-        if (ownKeys.some((key) => keys.includes(key) && countShared(this.marks[key], other) > 0)) return true;
+        if (ownKeys.some((key) => keys.includes(key) && countSharedPorts(this.marks[key], other) > 0))
+          return true;
         const isNew = other.needsMark && !ownKeys.some((key) => key in this.marks);
         return isNew && this.#countInheritedPorts(other, mark, keys) > ports;
       };
@@ -111,12 +115,13 @@ export class MarkAllocator {
       const held = this.marks[key];
       if (held?.mark !== mark || !vips.includes(held.vip)) return 0;
       if (!key.startsWith(owner.slice(0, owner.indexOf('/') + 1))) return 0;
-      ports = Math.min(ports, countShared(held, candidate));
+      ports = Math.min(ports, countSharedPorts(held, candidate));
     }
     return ports;
   }
 
-  #lowestToIntercept(): number | undefined {
+  /** Intercepting services, which take routed traffic for whole networks, have their own range of marks. */
+  #lowestFreeInterceptMark(): number | undefined {
     let mark: number = interceptMarks.first;
     while (this.#used.has(mark)) mark++;
     if (!isInterceptMark(mark)) return undefined;
@@ -133,7 +138,7 @@ export class MarkAllocator {
   }
 }
 
-function countShared(held: MarkAllocation | undefined, { claims }: MarkCandidate): number {
+function countSharedPorts(held: MarkAllocation | undefined, { claims }: MarkCandidate): number {
   return held?.claims.filter((old) => claims.some((claim) => doPortsOverlap(old, claim))).length ?? 0;
 }
 
@@ -169,13 +174,15 @@ export function vipOrMarkOf({ key }: { readonly key: VirtualServiceKey }): VipOr
   return key.kind === 'address' ? key.vip : key.mark;
 }
 
-/** Returns a test of whether a VIP leads to any of these entrances. */
-export function leadsTo(
-  entrances: ReadonlyMap<VipOrMark, unknown>,
+/** Returns a test of whether packets for a VIP reach any of the services with these VIPs or marks. */
+export function createVipMatcher(
+  vipsAndMarks: ReadonlyMap<VipOrMark, unknown>,
   marks: Readonly<Record<string, MarkAllocation>>,
 ): (vip: IpAddress) => boolean {
-  const marked = new Set(Object.values(marks).flatMap(({ mark, vip }) => (entrances.has(mark) ? vip : [])));
-  return (vip) => entrances.has(vip) || marked.has(vip);
+  const marked = new Set(
+    Object.values(marks).flatMap(({ mark, vip }) => (vipsAndMarks.has(mark) ? vip : [])),
+  );
+  return (vip) => vipsAndMarks.has(vip) || marked.has(vip);
 }
 
 /** The VIPs of each mark. */

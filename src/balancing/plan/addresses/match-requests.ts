@@ -31,7 +31,7 @@ export function recordedByOwner(records: AddressRecords): ReadonlyMap<string, re
 }
 
 /** Compares the addresses that VirtualServices request with those that they have. */
-export class AddressWishes {
+export class AddressRequestMatcher {
   readonly #pools: Pools;
   readonly #recorded: ReadonlyMap<string, readonly RecordedAddress[]>;
 
@@ -46,21 +46,21 @@ export class AddressWishes {
   }
 
   /** Addresses that a VirtualService has but its spec no longer requests. */
-  leaves(resource: VirtualServiceResource): readonly RecordedAddress[] {
+  listAbandoned(resource: VirtualServiceResource): readonly RecordedAddress[] {
     const kept = new Set(this.match(resource).values());
     const recorded = this.#recorded.get(ownerName(resource)) ?? [];
     return recorded.filter(({ ip, isReleased }) => !isReleased && !kept.has(ip));
   }
 
   /** Requests of a spec for which the VirtualService has no address. */
-  misses(resource: VirtualServiceResource): readonly AddressRequest[] {
+  listUnsatisfied(resource: VirtualServiceResource): readonly AddressRequest[] {
     const matches = this.match(resource);
     return requestedAddresses(resource.spec).filter((_request, index) => !matches.has(index));
   }
 
   /** Whether an address would satisfy a request. */
-  canAnswer(request: AddressRequest, address: Pick<RecordedAddress, 'ip' | 'pool'>): boolean {
-    return canAnswer(request, address, this.#pools);
+  canSatisfy(request: AddressRequest, address: Pick<RecordedAddress, 'ip' | 'pool'>): boolean {
+    return canSatisfy(request, address, this.#pools);
   }
 
   /** The recorded address that satisfies each request, by index. */
@@ -70,7 +70,7 @@ export class AddressWishes {
   }
 }
 
-function canAnswer(
+function canSatisfy(
   request: AddressRequest,
   { ip, pool, namedPool }: Pick<RecordedAddress, 'ip' | 'pool' | 'namedPool'>,
   pools: Pools,
@@ -97,12 +97,14 @@ export function matchRequests(
 ): ReadonlyMap<number, IpAddress> {
   const matches = new Map<number, IpAddress>();
   if (recorded.length === 0) return matches;
-  const left = recorded.toSorted((a, b) => Number(a.isReleased) - Number(b.isReleased));
+  const unmatched = recorded.toSorted((a, b) => Number(a.isReleased) - Number(b.isReleased));
   const take = (fits: (request: AddressRequest, address: RecordedAddress) => boolean) => {
     for (const [index, request] of requests.entries()) {
       if (matches.has(index)) continue;
-      const found = left.findIndex((address) => canAnswer(request, address, pools) && fits(request, address));
-      const [address] = found < 0 ? [] : left.splice(found, 1);
+      const found = unmatched.findIndex(
+        (address) => canSatisfy(request, address, pools) && fits(request, address),
+      );
+      const [address] = found < 0 ? [] : unmatched.splice(found, 1);
       if (address !== undefined) matches.set(index, address.ip);
     }
   };

@@ -18,8 +18,10 @@ export class NamespaceLimits {
   }
 
   /**
+   * Whether the namespace may get one more address of the pool.
    * @param ip undefined for any free address
-   * @param change the addresses that the VirtualService has just got, and those that it is about to give up
+   * @param change the addresses that the VirtualService has just got (`gained`), and those that it is about to give up
+   * (`left`)
    */
   hasRoom(
     { maxPerNamespace, addresses }: Pool,
@@ -29,21 +31,23 @@ export class NamespaceLimits {
   ): boolean {
     if (!this.#isEnforced || maxPerNamespace === undefined) return true;
     if (ip !== undefined && !this.#isNew(namespace, ip)) return true;
-    const gained = change.gained.filter((one) => this.#isNew(namespace, one));
-    const after = [...this.#of(namespace), ...gained].filter((one) => !change.left.includes(one));
-    return after.filter((one) => addresses.has(one)).length < maxPerNamespace;
+    const gained = change.gained.filter((address) => this.#isNew(namespace, address));
+    const after = [...this.#addressesOf(namespace), ...gained].filter(
+      (address) => !change.left.includes(address),
+    );
+    return after.filter((address) => addresses.has(address)).length < maxPerNamespace;
   }
 
   add(namespace: string, ips: readonly IpAddress[]): void {
     if (!this.#isEnforced) return;
-    for (const ip of ips) if (this.#isNew(namespace, ip)) this.#of(namespace).add(ip);
+    for (const ip of ips) if (this.#isNew(namespace, ip)) this.#addressesOf(namespace).add(ip);
   }
 
   #isNew(namespace: string, ip: IpAddress): boolean {
-    return this.#records[ip] === undefined && !this.#of(namespace).has(ip);
+    return this.#records[ip] === undefined && !this.#addressesOf(namespace).has(ip);
   }
 
-  #of(namespace: string): Set<IpAddress> {
+  #addressesOf(namespace: string): Set<IpAddress> {
     this.#counted ??= new Map(
       [...Map.groupBy(Object.entries(this.#records), ([, { holders }]) => holders[0]?.namespace ?? '')].map(
         ([name, entries]) => [name, new Set(entries.map(([ip]) => ip as IpAddress))],

@@ -1,10 +1,13 @@
-/** With `announce.node`, one director serves on its own address. The host keeps that, and all unlisted ports. */
+/**
+ * With `announce.node`, a VIP is the node's own address, and only the director of that node serves it. The address
+ * stays bound by the host, which also keeps all ports that the pool does not list.
+ */
 import { objectRefOf, type FieldPath, type VirtualServiceResource } from '#api';
 import type { IpAddress, Problem, Reason } from '#base';
 import type { ClusterFacts, DirectorFacts, ObjectProblem } from '../types.ts';
 import type { Pools } from './pools.ts';
 
-type HostWorld = { readonly pools: Pools; readonly facts: DirectorFacts };
+type HostContext = { readonly pools: Pools; readonly facts: DirectorFacts };
 const behindNat = 'An address behind NAT is not supported.';
 
 /** Returns the name of the Node that has an address in its status. */
@@ -12,9 +15,12 @@ export function findNodeOf(ip: IpAddress, nodes: ClusterFacts['nodes'] = {}): st
   return Object.entries(nodes).find(([, node]) => (node.allAddresses ?? node.addresses).includes(ip))?.[0];
 }
 
-/** DR, TUN and source ranges need `ipMode: VIP`, with which kube-proxy in `ipvs` mode gives an address to all nodes. */
-export function describeUnsupported(what: string, ip: IpAddress): Problem {
-  const message = `${what} cannot be used on ${ip}, which is the address of a node. Remove it, or use another pool.`;
+/**
+ * Returns the rejection of a feature that does not work on a node's address. DR, TUN and source ranges need `ipMode:
+ * VIP` in the Service, and with that, kube-proxy in `ipvs` mode would bind the address on all nodes.
+ */
+export function describeUnsupportedOnNode(feature: string, ip: IpAddress): Problem {
+  const message = `${feature} cannot be used on ${ip}, which is the address of a node. Remove it, or use another pool.`;
   return { reason: 'NotOnNodeAddress', message };
 }
 
@@ -22,7 +28,7 @@ export function describeUnsupported(what: string, ip: IpAddress): Problem {
 export function rejectOnNode(
   resource: VirtualServiceResource,
   ip: IpAddress,
-  { pools, facts }: HostWorld,
+  { pools, facts }: HostContext,
 ): ObjectProblem | undefined {
   if (!pools.nodeAddresses.includes(ip)) return undefined;
   const { ports, forwarding, sorryServer, sourceRanges, portGrouping } = resource.spec;
@@ -42,16 +48,19 @@ export function rejectOnNode(
     return reject(['spec', 'ports', index, 'port'], 'PortNotInPool', message);
   }
   const unsupported =
-    [forwarding, sorryServer?.forwarding].find((one) => one && one.method !== 'NAT')?.method ??
+    [forwarding, sorryServer?.forwarding].find((settings) => settings && settings.method !== 'NAT')?.method ??
     (sourceRanges.length > 0 ? 'A source range' : portGrouping === 'Together' && 'portGrouping: Together');
-  return unsupported ? { object, path: ['spec'], ...describeUnsupported(unsupported, ip) } : undefined;
+  return unsupported ? { object, path: ['spec'], ...describeUnsupportedOnNode(unsupported, ip) } : undefined;
 }
 
-/** Finds an address that this director's Node reports and its host lacks. Only the loss of all rejects a service. */
+/**
+ * Finds the VIPs that this director's Node reports in its status but no interface has, as behind NAT. The service is
+ * rejected only if that holds for all its VIPs (`isAll`).
+ */
 export function findMissingOnHost(
   resource: VirtualServiceResource,
   vips: readonly IpAddress[],
-  { pools, facts: { nodeName, cluster, ownAddresses } }: HostWorld,
+  { pools, facts: { nodeName, cluster, ownAddresses } }: HostContext,
 ): { readonly problem: ObjectProblem; readonly isAll: boolean } | undefined {
   const isHere = (ip: IpAddress) =>
     pools.nodeAddresses.includes(ip) && findNodeOf(ip, cluster?.nodes) === nodeName;

@@ -20,7 +20,7 @@ import { ipSet, rangeOfCidr, type IpSet } from './ip-set.ts';
 import type { NamespaceLabels } from '../types.ts';
 
 type PoolSource = Pick<AddressPoolResource, 'metadata' | 'spec'>;
-const placingFields = ['spread', 'preferredNodes', 'allowedNodes'] as const;
+const placementFields = ['spread', 'preferredNodes', 'allowedNodes'] as const;
 
 /** An AddressPool, compiled for lookups. */
 export interface Pool {
@@ -39,14 +39,18 @@ export interface Pool {
   readonly isRouted: boolean;
   /** Whether directors elect an owner for the addresses (`announce.l2`). */
   readonly isAnnouncedByL2: boolean;
-  /** What the records of its addresses remember. Undefined without `announce`. */
+  /**
+   * The pool's name and `announce`, as the records of its addresses store them in `lastPool`. Undefined without
+   * `announce`.
+   */
   readonly asLastPool: VirtualAddressSpec['lastPool'];
-  /** The field of `announce.l2` that gives the addresses an election of their own, if any. */
-  readonly placedBy: (typeof placingFields)[number] | undefined;
+  /** The field of `announce.l2` that gives the addresses a VRRP election of their own, if any. */
+  readonly placedBy: (typeof placementFields)[number] | undefined;
   /** Namespaces that may share an address with other namespaces. */
   readonly shareAddressesWith: readonly string[] | undefined;
   /** How many of the addresses each namespace may have. */
   readonly maxPerNamespace: number | undefined;
+  /** The networks, clients and ports whose routed traffic a VirtualService may intercept. */
   readonly intercept: AddressPoolResource['spec']['intercept'];
   admits(namespace: string): boolean;
   /**
@@ -62,7 +66,10 @@ export interface Pools {
   get(name: string): Pool | undefined;
   /** The addresses of the pools with `announce.node`. */
   readonly nodeAddresses: readonly IpAddress[];
-  /** Returns the address of a node with which pools answer a request. Other default pools of its family come first. */
+  /**
+   * Returns the node address that a request gets, if the named pool or the default pools offer only node addresses. If
+   * another default pool has addresses of the family, that pool is used, and the result is undefined.
+   */
   chooseNodeAddress: (family: IpFamily, pool: string | undefined, namespace: string) => IpAddress | undefined;
   /** Whether another program manages the address on the host. One pool that contains it and says so is enough. */
   isManagedElsewhere(ip: IpAddress): boolean;
@@ -91,7 +98,8 @@ export function compilePools(resources: readonly PoolSource[], labels: Namespace
   const nodeAddresses = listNodeAddresses(sorted);
   const contains = (pool: Pool, ip: IpAddress): boolean =>
     pool.addresses.has(ip) && (pool.nodePorts !== undefined || !nodeAddresses.includes(ip));
-  const has = (pool: Pool, ip: IpAddress): boolean => contains(pool, ip) || pool.floating.has(ip);
+  const containsOrFloats = (pool: Pool, ip: IpAddress): boolean =>
+    contains(pool, ip) || pool.floating.has(ip);
   const realServerSets = new Map<string, IpSet>();
   const grants = sorted.flatMap(({ spec: { allowedControlPorts: ports, namespaces, realServerCIDRs } }) =>
     ports === undefined ? [] : { ports, namespaces, servers: ipSet(realServerCIDRs) },
@@ -108,8 +116,8 @@ export function compilePools(resources: readonly PoolSource[], labels: Namespace
     },
     isManagedElsewhere: (ip) =>
       list.some(({ isManagedElsewhere, addresses }) => isManagedElsewhere && addresses.has(ip)),
-    isRouted: (ip) => list.some((pool) => pool.isRouted && has(pool, ip)),
-    isAnnouncedByL2: (ip) => list.some((pool) => pool.isAnnouncedByL2 && has(pool, ip)),
+    isRouted: (ip) => list.some((pool) => pool.isRouted && containsOrFloats(pool, ip)),
+    isAnnouncedByL2: (ip) => list.some((pool) => pool.isAnnouncedByL2 && containsOrFloats(pool, ip)),
     isFloating: (ip) => list.some(({ floating }) => floating.has(ip)),
     isOpen: (ip) => list.some((pool) => pool.floating.has(ip) || (pool.isOpen && pool.addresses.has(ip))),
     containing: (ip) => list.filter((pool) => contains(pool, ip)),
@@ -143,7 +151,7 @@ function compilePool({ metadata, spec }: PoolSource, labels: NamespaceLabels | u
     isRouted: spec.announce?.routed !== undefined,
     isAnnouncedByL2: spec.announce?.l2 !== undefined,
     asLastPool: spec.announce && { name: metadata.name, announce: JSON.stringify(spec.announce) },
-    placedBy: placingFields.find((field) => (spec.announce?.l2?.[field] ?? false) !== false),
+    placedBy: placementFields.find((field) => (spec.announce?.l2?.[field] ?? false) !== false),
     shareAddressesWith: spec.shareAddressesWith,
     maxPerNamespace: spec.maxAddressesPerNamespace,
     intercept: spec.intercept,
@@ -153,14 +161,14 @@ function compilePool({ metadata, spec }: PoolSource, labels: NamespaceLabels | u
         .filter(({ address }) => ipFamily(address) === family)
         .map(rangeOfCidr)
         .toSorted(compareRanges)
-        .map(({ first, last }) => ({ first: ipToBigInt(first), behind: ipToBigInt(last) + 1n }));
+        .map(({ first, last }) => ({ first: ipToBigInt(first), afterLast: ipToBigInt(last) + 1n }));
       const ranges = spec.addresses.filter(({ first }) => ipFamily(first) === family).toSorted(compareRanges);
       for (const { first, last } of ranges) {
         const end = ipToBigInt(last);
         let next = 0;
         for (let value = ipToBigInt(first); value <= end; value++) {
           for (let gap = gaps[next]; gap !== undefined && gap.first <= value; gap = gaps[++next])
-            if (gap.behind > value) value = gap.behind;
+            if (gap.afterLast > value) value = gap.afterLast;
           if (value <= end) yield ipFromBigInt(value, family);
         }
       }
@@ -192,7 +200,7 @@ function listAdmissions(
     spec.namespaceSelector === undefined
       ? []
       : [...labels]
-          .filter(([namespace, of]) => isNamespaceAdmitted(spec, namespace, of))
+          .filter(([namespace, namespaceLabels]) => isNamespaceAdmitted(spec, namespace, namespaceLabels))
           .map(([namespace]) => `${metadata.name} ${namespace}`),
   );
   return admissions.toSorted(compareText);

@@ -35,7 +35,7 @@ interface Match {
   readonly resource: VirtualServiceResource;
   readonly address: ServedAddress;
   /** The similarity of ports and real servers, from 0 to 2 (identical). */
-  readonly likeness: number;
+  readonly similarity: number;
 }
 
 /**
@@ -55,12 +55,12 @@ export function recallServedAddresses(
 ): AddressRecords {
   if (observed.table.size === 0) return records;
   const recorded = new Set(Object.values(records).flatMap(({ holders }) => holders.map(objectKey)));
-  const open = new Map(
+  const openRequests = new Map(
     virtualServices
       .filter((resource) => !recorded.has(ownerName(resource)))
       .map((resource) => [resource, requestedAddresses(resource.spec)]),
   );
-  if (open.size === 0) return records;
+  if (openRequests.size === 0) return records;
   const named = new Set(virtualServices.flatMap(namedAddresses));
   const served = listServed(observed).filter(({ ip }) => records[ip] === undefined);
   const pools = compilePools(addressPools, namespaceLabels);
@@ -72,17 +72,18 @@ export function recallServedAddresses(
     pool === undefined
       ? pools.holding(ip, metadata.namespace)?.isDefault === true
       : pools.get(pool)?.addresses.has(ip) === true;
-  const matches = findMatches([...open.keys()], realServers, served).map((match) => {
+  const matches = findMatches([...openRequests.keys()], realServers, served).map((match) => {
     const { resource, address } = match;
-    const isInPool = open.get(resource)?.some((request) => isOfPool(request, resource, address.ip)) === true;
+    const isInPool =
+      openRequests.get(resource)?.some((request) => isOfPool(request, resource, address.ip)) === true;
     return { ...match, isInPool };
   });
   // Among equal matches, the one that the pools would assign wins.
-  matches.sort((a, b) => b.likeness - a.likeness || Number(b.isInPool) - Number(a.isInPool));
+  matches.sort((a, b) => b.similarity - a.similarity || Number(b.isInPool) - Number(a.isInPool));
   const recalled: Record<string, AddressRecords[string]> = {};
   for (const { resource, address } of matches) {
     const { ip } = address;
-    const requests = open.get(resource) ?? [];
+    const requests = openRequests.get(resource) ?? [];
     const pooled = requests.filter(({ kind, family }) => kind === 'pool' && family === ipFamily(ip));
     const request = named.has(ip)
       ? requests.find((candidate) => candidate.kind === 'fixed' && candidate.ip === ip)
@@ -90,12 +91,12 @@ export function recallServedAddresses(
     const others = recalled[ip]?.holders ?? [];
     const ports = address.ports.filter(
       (port) =>
-        resource.spec.ports.some((own) => isSamePort(own, port)) &&
+        resource.spec.ports.some((specPort) => isSamePort(specPort, port)) &&
         !others.some((other) => other.ports.some((taken) => isSamePort(taken, port))),
     );
     if (request === undefined || ports.length === 0 || (others.length > 0 && request.kind === 'pool'))
       continue;
-    open.set(
+    openRequests.set(
       resource,
       requests.filter((other) => other !== request),
     );
@@ -110,7 +111,10 @@ export function recallServedAddresses(
   return Object.keys(recalled).length === 0 ? records : { ...records, ...recalled };
 }
 
-/** Marks the records of addresses that are on the host as served, so that their VirtualServices keep them. */
+/**
+ * Marks the records of addresses that are on the host as `served`, so that their VirtualServices keep them even if
+ * another host replies for them later.
+ */
 export function noteServedAddresses(
   records: AddressRecords,
   addressesOfHost: readonly { readonly ip: IpAddress }[],
@@ -175,26 +179,28 @@ function findMatches(
   return virtualServices
     .toSorted(compareByAge)
     .flatMap((resource) => {
-      const own = (serversOf.get(ownerName(resource)) ?? []).flatMap(({ spec }) => spec.addresses ?? []);
+      const ownServers = (serversOf.get(ownerName(resource)) ?? []).flatMap(
+        ({ spec }) => spec.addresses ?? [],
+      );
       const named = namedAddresses(resource);
-      const near = new Set([
-        ...(own.length === 0 ? [undefined] : own).flatMap((rip) => byServer.get(rip) ?? []),
+      const candidates = new Set([
+        ...(ownServers.length === 0 ? [undefined] : ownServers).flatMap((rip) => byServer.get(rip) ?? []),
         ...served.filter(({ ip }) => named.includes(ip)),
       ]);
-      return [...near].map((address) => ({
+      return [...candidates].map((address) => ({
         resource,
         address,
-        likeness:
-          shareOf(resource.spec.ports, address.ports, isSamePort) +
-          shareOf(own, [...address.realServers], (a, b) => a === b),
+        similarity:
+          jaccardIndex(resource.spec.ports, address.ports, isSamePort) +
+          jaccardIndex(ownServers, [...address.realServers], (a, b) => a === b),
       }));
     })
-    .filter(({ resource, address }) => shareOf(resource.spec.ports, address.ports, isSamePort) > 0);
+    .filter(({ resource, address }) => jaccardIndex(resource.spec.ports, address.ports, isSamePort) > 0);
 }
 
 /** Returns the size of the intersection of two lists as a fraction of their union. */
-function shareOf<A, B>(a: readonly A[], b: readonly B[], isSame: (a: A, b: B) => boolean): number {
-  const shared = a.filter((one) => b.some((other) => isSame(one, other))).length;
+function jaccardIndex<A, B>(a: readonly A[], b: readonly B[], isSame: (a: A, b: B) => boolean): number {
+  const shared = a.filter((item) => b.some((other) => isSame(item, other))).length;
   return shared === 0 ? 0 : shared / (a.length + b.length - shared);
 }
 

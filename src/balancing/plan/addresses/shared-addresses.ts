@@ -3,8 +3,8 @@ import { requestedAddresses, type AddressRequest, type VirtualServiceResource } 
 
 /**
  * The addresses that VirtualServices share by a key (`sharedAs`). Each group gets the address that most of its members
- * have on record, and on a tie that of the oldest. Those that are only joining count if no member has an address, so
- * they cannot move a member.
+ * have on record, and on a tie that of the oldest. VirtualServices that are only now joining the group count only if no
+ * member has an address, so they cannot move a member to another address.
  */
 export class SharedAddresses {
   readonly #addresses = new Map<string, IpAddress>();
@@ -34,8 +34,8 @@ export class SharedAddresses {
       }
     }
     for (const [group, counts] of new Map([...joining, ...members])) {
-      const most = Math.max(...counts.values());
-      const found = [...counts].find(([, count]) => count === most);
+      const maxCount = Math.max(...counts.values());
+      const found = [...counts].find(([, count]) => count === maxCount);
       if (found !== undefined) this.#addresses.set(group, found[0]);
     }
   }

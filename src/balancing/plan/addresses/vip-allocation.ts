@@ -29,9 +29,12 @@ export interface VipAllocationInput {
   readonly appliesLimits: boolean;
   /** The real server addresses, which a pool must not assign. Called only when something is allocated. */
   readonly realServerAddresses: () => ReadonlySet<string>;
-  /** Whether L2 pools give likely ends of a subnet last. The controller does not know the directors' subnets. */
+  /**
+   * Whether L2 pools assign addresses that end in .0, .255 or :: last. These may be the network or broadcast address of
+   * a subnet, and the controller does not know the directors' subnets.
+   */
   readonly avoidsSubnetEnds: boolean;
-  readonly refusals: RejectionList;
+  readonly rejections: RejectionList;
 }
 
 /**
@@ -58,9 +61,9 @@ function requestPath(resource: VirtualServiceResource, index: number): FieldPath
 }
 
 /** Ends a search after this many rejected addresses, because a pool may hold too many to check one by one. */
-const rejectedAddressesMax = 65_536;
+const maxRejectedAddresses = 65_536;
 
-/** The usual network, broadcast and router anycast addresses, which directors refuse in their own subnets. */
+/** The usual network, broadcast and router anycast addresses, which directors reject in their own subnets. */
 const likelySubnetEnd = /\.(?:0|255)$|::$/;
 
 /** Whether the namespace may have this address of a pool, or with undefined, any new one. */
@@ -68,7 +71,7 @@ type HasRoom = (pool: Pool, ip: IpAddress | undefined) => boolean;
 
 class VipAllocator {
   readonly #input: VipAllocationInput;
-  /** Addresses that specs and owners claim and may use, and those assigned in this run. */
+  /** Addresses that VirtualServices, Services or Gateways name and may use, and those assigned in this run. */
   readonly #taken = new Set<string>();
   readonly #limits: NamespaceLimits;
   readonly #recorded: ReadonlyMap<string, readonly RecordedAddress[]>;
@@ -86,7 +89,7 @@ class VipAllocator {
   readonly #shared: SharedAddresses;
   /** Why the current VirtualService does not get an address. */
   #problems: ObjectProblem[] = [];
-  /** The addresses that pools have chosen for the current VirtualService alone. */
+  /** The addresses that pools have chosen for the current VirtualService alone. They are freed if it is rejected. */
   #chosen: IpAddress[] = [];
 
   constructor(input: VipAllocationInput) {
@@ -124,7 +127,7 @@ class VipAllocator {
   }
 
   assign(resource: VirtualServiceResource): readonly AssignedAddress[] | undefined {
-    const { refusals, claims } = this.#input;
+    const { rejections, claims } = this.#input;
     this.#problems = [];
     this.#chosen = [];
     const why = claims?.waiting[ownerName(resource)];
@@ -140,8 +143,8 @@ class VipAllocator {
       this.#searches.clear();
     }
     for (const problem of this.#problems)
-      if (isServed) refusals.warn(problem);
-      else refusals.reject(problem);
+      if (isServed) rejections.warn(problem);
+      else rejections.reject(problem);
     return isServed ? assigned : undefined;
   }
 
@@ -150,8 +153,8 @@ class VipAllocator {
     const requests = requestedAddresses(resource.spec);
     const { pools, claims, records } = this.#input;
     const owner = ownerName(resource);
-    // A released address needs a pool like a new one, unless its Service has never stopped having it. That of a
-    // node always does.
+    // A released address counts only if a pool still allows it, as for a new address, or if the status of its Service
+    // still shows it. The address of a node counts only while a pool with `announce.node` has it.
     const recorded = (this.#recorded.get(owner) ?? []).filter(({ ip, isReleased }) =>
       wasOfNode(records[ip]) || pools.nodeAddresses.includes(ip)
         ? pools.holding(ip, resource.metadata.namespace)?.nodePorts !== undefined
@@ -161,7 +164,9 @@ class VipAllocator {
     );
     const kept = matchRequests(requests, recorded, pools);
     return new Map(
-      [...kept].filter(([index, ip]) => requests[index]?.kind === 'fixed' || !this.#isLost(resource, ip)),
+      [...kept].filter(
+        ([index, ip]) => requests[index]?.kind === 'fixed' || !this.#belongsToOtherHost(resource, ip),
+      ),
     );
   }
 
@@ -174,23 +179,24 @@ class VipAllocator {
       pool.maxPerNamespace === undefined ||
       this.#limits.hasRoom(pool, resource.metadata.namespace, ip, {
         gained: assigned.map((address) => address.ip),
-        left: this.#leftBy(resource, recorded),
+        left: this.#addressesGivenUp(resource, recorded),
       });
     for (const [index, request] of requestedAddresses(resource.spec).entries()) {
-      const own = recorded.get(index);
-      const ofNode =
+      const recordedIp = recorded.get(index);
+      const nodeAddress =
         request.kind === 'pool' ? chooseNodeAddress(request.family, request.pool, namespace) : undefined;
-      // The first member of a group gets an address from the pool. The others request that address as if they named it,
-      // and so do all on the address of a node.
-      const shared = this.#shared.find(resource, request) ?? own ?? ofNode;
-      const asked = shared === undefined ? request : ({ ...request, kind: 'fixed', ip: shared } as const);
+      // The first member of a `sharedAs` group gets an address from the pool. The others request that address as if
+      // they named it. So does every VirtualService that gets the address of a node.
+      const knownIp = this.#shared.find(resource, request) ?? recordedIp ?? nodeAddress;
+      const effectiveRequest =
+        knownIp === undefined ? request : ({ ...request, kind: 'fixed', ip: knownIp } as const);
       const address =
-        own !== undefined && shared === own
-          ? this.#keep(resource, index, own)
-          : asked.kind === 'fixed'
-            ? this.#assignFixed(resource, index, asked, hasRoom)
-            : this.#assignFromPool(resource, index, asked, hasRoom);
-      const canBeLeftOut = own === undefined && request.kind === 'pool';
+        recordedIp !== undefined && knownIp === recordedIp
+          ? this.#keep(resource, index, recordedIp)
+          : effectiveRequest.kind === 'fixed'
+            ? this.#assignFixed(resource, index, effectiveRequest, hasRoom)
+            : this.#assignFromPool(resource, index, effectiveRequest, hasRoom);
+      const canBeLeftOut = recordedIp === undefined && request.kind === 'pool';
       if (address === undefined && canBeLeftOut && resource.spec.missingAddresses === 'LeaveOut') continue;
       if (address === undefined) return undefined;
       this.#shared.add(resource, request, address.ip);
@@ -204,7 +210,10 @@ class VipAllocator {
   }
 
   /** The addresses that a VirtualService has alone, and gives up once its spec is accepted. */
-  #leftBy(resource: VirtualServiceResource, kept: ReadonlyMap<number, IpAddress>): readonly IpAddress[] {
+  #addressesGivenUp(
+    resource: VirtualServiceResource,
+    kept: ReadonlyMap<number, IpAddress>,
+  ): readonly IpAddress[] {
     const staying = [...kept.values()];
     return (this.#recorded.get(ownerName(resource)) ?? [])
       .filter(({ ip, isReleased }) => !isReleased && this.#input.records[ip]?.holders.length === 1)
@@ -212,9 +221,10 @@ class VipAllocator {
   }
 
   /**
-   * Whether an address that a pool assigned before it was probed belongs to another host, and has never been served.
+   * Whether a pool has assigned an address before an ARP probe showed that another host has it, and the address has
+   * never been served. It is then replaced.
    */
-  #isLost(resource: VirtualServiceResource, ip: IpAddress): boolean {
+  #belongsToOtherHost(resource: VirtualServiceResource, ip: IpAddress): boolean {
     if (!this.#input.policy.isUnservable(ip)) return false;
     const owner = ownerName(resource);
     return this.#input.records[ip]?.holders.find((holder) => objectKey(holder) === owner)?.served !== true;
@@ -225,7 +235,7 @@ class VipAllocator {
     if (this.#isForbidden(resource, index, ip)) return undefined;
     const pool = this.#input.pools.holding(ip, resource.metadata.namespace);
     if (pool === undefined) {
-      this.#input.refusals.warn({
+      this.#input.rejections.warn({
         object: objectRefOf(resource),
         path: requestPath(resource, index),
         reason: 'OutsidePool',
@@ -248,8 +258,8 @@ class VipAllocator {
     if (poolName !== undefined && !this.#hasPool(resource, index, poolName)) return undefined;
     const holding = this.#input.pools.containing(ip).filter(({ name }) => (poolName ?? name) === name);
     const admitting = holding.filter((pool) => pool.admits(namespace));
-    const open = admitting.find((pool) => hasRoom(pool, ip));
-    if (open !== undefined) return { ip, pool: open.name };
+    const poolWithRoom = admitting.find((pool) => hasRoom(pool, ip));
+    if (poolWithRoom !== undefined) return { ip, pool: poolWithRoom.name };
     if (admitting.length > 0) return this.#rejectOverLimit(resource, index, admitting);
     if (holding.length > 0) {
       return this.#reject(
@@ -291,13 +301,13 @@ class VipAllocator {
         `No AddressPool with default: true admits namespace ${namespace}; create one, or name an address or a pool.`,
       );
     }
-    const open = candidates.filter((pool) => hasRoom(pool, undefined));
-    const free = this.#lowestFree(open, family);
-    if (free === undefined && open.length < candidates.length)
+    const poolsWithRoom = candidates.filter((pool) => hasRoom(pool, undefined));
+    const free = this.#lowestFree(poolsWithRoom, family);
+    if (free === undefined && poolsWithRoom.length < candidates.length)
       return this.#rejectOverLimit(
         resource,
         index,
-        candidates.filter((pool) => !open.includes(pool)),
+        candidates.filter((pool) => !poolsWithRoom.includes(pool)),
       );
     if (free === undefined) {
       return this.#reject(resource, index, 'PoolExhausted', this.#describeExhausted(candidates, family));
@@ -313,10 +323,10 @@ class VipAllocator {
       const key = `${pool.name} ${family}`;
       const search = this.#searches.get(key) ?? { free: this.#freeAddresses(pool, family), lastResorts: [] };
       this.#searches.set(key, search);
-      const isWary = this.#input.avoidsSubnetEnds && pool.isAnnouncedByL2;
+      const avoidsEnds = this.#input.avoidsSubnetEnds && pool.isAnnouncedByL2;
       for (let next = search.free.next(); next.done !== true; next = search.free.next()) {
         const found = { ip: next.value, pool: pool.name };
-        if (isWary && likelySubnetEnd.test(found.ip)) search.lastResorts.push(found);
+        if (avoidsEnds && likelySubnetEnd.test(found.ip)) search.lastResorts.push(found);
         else if (!this.#taken.has(found.ip)) return found;
       }
       postponed.push(search.lastResorts);
@@ -326,11 +336,11 @@ class VipAllocator {
 
   *#freeAddresses(pool: Pool, family: IpFamily): Generator<IpAddress, undefined> {
     const { policy } = this.#input;
-    let refused = 0;
+    let rejectedCount = 0;
     for (const ip of pool.ascending(family, policy.forbiddenNetworks())) {
       if (this.#isInUse(ip)) continue;
       if (policy.isFree(ip)) yield ip;
-      else if (++refused === rejectedAddressesMax) return;
+      else if (++rejectedCount === maxRejectedAddresses) return;
     }
   }
 
@@ -359,9 +369,14 @@ class VipAllocator {
 
   #isForbidden(resource: VirtualServiceResource, index: number, ip: IpAddress): boolean {
     const { policy, pools } = this.#input;
-    const verdict = pools.nodeAddresses.includes(ip) ? policy.checkNodeAddress(ip) : policy.checkVip(ip);
-    if (verdict === undefined) return false;
-    this.#reject(resource, index, verdict.reason, `${ip} ${verdict.why}; it cannot be a virtual address.`);
+    const rejection = pools.nodeAddresses.includes(ip) ? policy.checkNodeAddress(ip) : policy.checkVip(ip);
+    if (rejection === undefined) return false;
+    this.#reject(
+      resource,
+      index,
+      rejection.reason,
+      `${ip} ${rejection.why}; it cannot be a virtual address.`,
+    );
     return true;
   }
 

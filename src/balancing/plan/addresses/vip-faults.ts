@@ -8,7 +8,10 @@ export interface VipFault extends Pick<Rejection, 'severity' | 'reason' | 'messa
   readonly ip: IpAddress;
 }
 
-/** Reports each fault for the VirtualServices on its VIP, which stay in the kernel, and for the pool of a floating one. */
+/**
+ * Reports each fault for the VirtualServices on its VIP, or for the pool if the address is a floating one. The services
+ * stay in the kernel.
+ */
 export function reportVipFaults(
   desired: Pick<DesiredState, 'services' | 'allocations' | 'acceptedServices'>,
   faults: readonly VipFault[],
@@ -16,12 +19,12 @@ export function reportVipFaults(
   if (faults.length === 0) return [];
   const byVip = Map.groupBy(faults, ({ ip }) => ip);
   const vipsOfMark = vipsByMark(desired.allocations.marks);
-  const refusals = new Map<string, Rejection>();
+  const rejections = new Map<string, Rejection>();
   for (const { key, owner, isForProbes } of desired.services.values()) {
     if (isForProbes === true) continue;
     const vips = key.kind === 'address' ? [key.vip] : (vipsOfMark.get(key.mark) ?? []);
     for (const { ip, ...fault } of vips.flatMap((vip) => byVip.get(vip) ?? []))
-      refusals.set(`${formatObjectRef(owner)} ${ip} ${fault.reason}`, {
+      rejections.set(`${formatObjectRef(owner)} ${ip} ${fault.reason}`, {
         object: owner,
         path: ['spec', 'addresses'],
         ...fault,
@@ -31,5 +34,5 @@ export function reportVipFaults(
     const object = desired.acceptedServices.floating.get(ip);
     return object === undefined ? [] : { object, path: ['spec', 'floatingAddresses'], ...fault };
   });
-  return [...refusals.values(), ...ofPools];
+  return [...rejections.values(), ...ofPools];
 }

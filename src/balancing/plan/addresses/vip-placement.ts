@@ -56,7 +56,11 @@ export function findUnannouncedVips({ acceptedServices }: DesiredState): readonl
   }));
 }
 
-/** A router with a second subnet on the LAN is the one that gets the responses, so the default route leads to it. */
+/**
+ * Chooses the uplink for a VIP outside all subnets. Such a VIP is usually in a second subnet that the router has on the
+ * same LAN. That router also gets the responses, so the default route shows the uplink. Returns undefined if there are
+ * several candidates.
+ */
 function chooseUplink(
   vip: IpAddress,
   { uplinks, knownUplinks = uplinks, defaultDevices }: Facts,

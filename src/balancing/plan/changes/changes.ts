@@ -22,7 +22,7 @@ import { pruneAllocations } from './prune-allocations.ts';
 import { addService, editService, removeService } from './service-diff.ts';
 import { withoutStrongerSysctls, type SysctlValues } from './stronger-sysctls.ts';
 import type { ChangePlan, ChangesInput, DesiredVirtualService, Rejection } from '../types.ts';
-import { vipOrMarkOf, leadsTo } from '../addresses/mark-allocation.ts';
+import { vipOrMarkOf, createVipMatcher } from '../addresses/mark-allocation.ts';
 import { withInterceptions } from './intercept-actions.ts';
 
 /**
@@ -30,9 +30,10 @@ import { withInterceptions } from './intercept-actions.ts';
  * first change.
  *
  * Equal states give no change. Our entries are edited in place, never deleted and recreated. Foreign entries are never
- * touched. Nothing is removed until every kind has been read once. Real servers drain before they are deleted, services
- * are deleted when they are empty, and addresses are released when no service uses them. An object that is missing from
- * the desired state counts as deleted: `evaluateRemoval` has already checked that.
+ * touched. Nothing is removed until every kind of object has been read once (`isComplete`). Real servers drain before
+ * they are deleted, services are deleted when they are empty, and addresses are released when no service uses them. An
+ * object that is missing from the desired state counts as deleted: the caller has already held back a suspicious mass
+ * removal (`evaluateRemoval`).
  * @param sysctlsBefore the values before a director first wrote them, from the state file
  */
 export function computeChanges(
@@ -41,18 +42,18 @@ export function computeChanges(
   caches = new Caches(),
 ): ChangePlan {
   const phases = emptyPhases();
-  const before = new Map(
+  const previousDrains = new Map(
     input.drains.map((record) => [formatEntry(record.service, record.realServer), record]),
   );
   const context: DiffContext = {
     input,
-    before,
+    previousDrain: previousDrains,
     phases,
     drains: [],
     hasCutConnections: false,
-    recounted: new Set(),
-    hasLostEntries: false,
-    keepingClients: new Set(),
+    servicesToRecount: new Set(),
+    hasConnectionsToLostServer: false,
+    ownersKeepingClients: new Set(),
     mustMoveClients: false,
   };
   const services = compareTables(input.desired.services, input.observed.table, caches);
@@ -64,8 +65,8 @@ export function computeChanges(
       host: withInterceptions(input.desired.ruleSources.host, input),
       services: input.desired.services,
       table: input.observed.table,
-      stray: vips.stray.map(({ vip }) => vip),
-      inForce: input.observed.packetRules,
+      obsoleteVips: vips.obsolete.map(({ vip }) => vip),
+      rulesInForce: input.observed.packetRules,
       marks: input.desired.allocations.marks,
     },
     caches,
@@ -74,7 +75,8 @@ export function computeChanges(
   diffPacketRules(rules, input, phases);
   diffSysctls(sysctls, rules, context);
   const hasMovedVip = diffVips(context, vips, caches);
-  const mayFreeOwnPods = input.desired.nodePaths !== undefined && phases.deletedServers.length > 0;
+  // Pods on this director wait at weight 0 until the NAT servers of their service are deleted (`holdBackOwnPods`).
+  const mayResumeOwnPods = input.desired.nodePaths !== undefined && phases.deletedServers.length > 0;
 
   return {
     changes: inOrder(phases),
@@ -82,21 +84,27 @@ export function computeChanges(
     sysctls,
     drains: context.drains,
     drainSettings: collectDrainSettings(input, services.leftover, caches),
-    recounted: [...context.recounted, ...caches.map(ifDeadAtZero, input.desired.services).keys()],
-    warnings: context.mustMoveClients ? [...context.keepingClients].map(warnOfMovedClients) : [],
+    servicesToRecount: [
+      ...context.servicesToRecount,
+      ...caches.map(ifHasDeadZeroWeightServer, input.desired.services).keys(),
+    ],
+    warnings: context.mustMoveClients ? [...context.ownersKeepingClients].map(warnOfMovedClients) : [],
     wakeAtMs: earliest(context.drains.map((record) => nextDrainCheckMs(record, input.nowMs))),
     // iptables rules and addresses depend on services, and the default reject rule of an address depends on the
     // address.
-    isFollowedUp:
-      phases.deletedServices.length > 0 || phases.releasedVips.length > 0 || hasMovedVip || mayFreeOwnPods,
+    needsFollowUp:
+      phases.deletedServices.length > 0 || phases.releasedVips.length > 0 || hasMovedVip || mayResumeOwnPods,
     allocations: pruneAllocations(input, vips, caches),
     ownedServices: services.owned,
     ownedVips: vips.owned,
   };
 }
 
-/** Selects the services with a dead server that has a written weight of 0. */
-function ifDeadAtZero({ realServers }: DesiredVirtualService): true | undefined {
+/**
+ * Selects the services with a server that fails its check and has a configured weight of 0. Such a server must be
+ * deleted if it has connections (`isDeadWithConnections`), so its connection counts have to be current.
+ */
+function ifHasDeadZeroWeightServer({ realServers }: DesiredVirtualService): true | undefined {
   return [...realServers.values()].some(({ fault, intent }) => fault && intent === 'Serving') || undefined;
 }
 
@@ -105,13 +113,19 @@ function diffTable(context: DiffContext, { outdated, leftover }: TableComparison
   for (const key of outdated) {
     const service = desired.services.get(key);
     if (service === undefined) continue;
-    const there = observed.table.get(key);
-    if (there === undefined) addService(key, service, context);
-    else editService(key, holdBackOwnPods(service, there, desired.nodePaths), there, context);
+    const observedService = observed.table.get(key);
+    if (observedService === undefined) addService(key, service, context);
+    else
+      editService(
+        key,
+        holdBackOwnPods(service, observedService, desired.nodePaths),
+        observedService,
+        context,
+      );
   }
   for (const key of leftover) {
-    const there = observed.table.get(key);
-    if (there !== undefined) removeService(key, there, context);
+    const observedService = observed.table.get(key);
+    if (observedService !== undefined) removeService(key, observedService, context);
   }
 }
 
@@ -120,23 +134,24 @@ function diffSysctls(
   rules: PacketRules,
   { input, phases, hasCutConnections }: DiffContext,
 ): void {
-  const was = input.observed.sysctls;
+  const observedSysctls = input.observed.sysctls;
   for (const [path, value] of profile) {
-    if (was.get(path) === value) continue;
+    if (observedSysctls.get(path) === value) continue;
     const isRepair = input.previousSysctls?.get(path) === value;
-    // DR and TUN ports need their rules first. Without them, the host would masquerade or drop their tracked packets.
+    // If there are DR or TUN ports, `net.ipv4.vs.conntrack` changes only after their iptables rules are written.
+    // Without these rules, the host would masquerade or drop their packets once conntrack tracks them.
     const awaitsRules = path === conntrackPath && rules.directTracking !== undefined;
     (awaitsRules ? phases.packetRules : phases.sysctls).push({
       type: 'setSysctl',
       path,
       value,
-      was: was.get(path),
+      was: observedSysctls.get(path),
       isRepair,
     });
   }
-  // Connections to a permanently deleted server would hang until they time out. With this sysctl the kernel expires
-  // them at once. It is turned off again afterwards, so that connections survive when a user deletes a server by
-  // mistake.
+  // Connections to a permanently deleted server would hang until they time out. With `expire_nodest_conn=1` the kernel
+  // expires them at once, so it is set around the deletions. It is turned off again afterwards, so that connections
+  // survive when a user deletes a server by mistake.
   if (hasCutConnections && profile.get(expireNodestConnPath) === '0') {
     const change = { type: 'setSysctl', path: expireNodestConnPath, isRepair: false } as const;
     phases.deletedServers.unshift({ ...change, value: '1', was: '0' });
@@ -144,17 +159,26 @@ function diffSysctls(
   }
 }
 
-/** Adapts the profile to the host's own settings and to draining servers, which the desired state cannot know. */
+/**
+ * Returns the sysctls to set: those of the desired state, adapted to the administrator's own settings and to draining
+ * servers, which the desired state cannot know.
+ */
 function desiredSysctls(
-  { input, keepingClients, mustMoveClients, hasLostEntries }: DiffContext,
+  { input, ownersKeepingClients, mustMoveClients, hasConnectionsToLostServer }: DiffContext,
   rules: PacketRules,
   before: SysctlValues,
 ): SysctlProfile {
   const profile = withoutStrongerSysctls(input.desired.sysctls, input.observed.sysctls, before);
-  const mustReschedule = hasLostEntries || input.desired.hasHiddenRefusals === true;
+  // `expire_nodest_conn=1` lets IPVS choose another server for a SYN that matches an old connection entry. A client
+  // needs that if it reuses its source port after its server has failed, or if it repeats a SYN because the director
+  // has dropped the server's reset.
+  const mustReschedule = hasConnectionsToLostServer || input.desired.hasDroppedResets === true;
   const edits = [
-    ...(keepingClients.size > 0 && !mustMoveClients ? [[expireQuiescentTemplatePath, '0'] as const] : []),
-    // A host with FTP keeps 0. With 1, a data connection would not reach the draining server of its control connection.
+    ...(ownersKeepingClients.size > 0 && !mustMoveClients
+      ? [[expireQuiescentTemplatePath, '0'] as const]
+      : []),
+    // On a host that serves FTP, `expire_nodest_conn` stays 0. With 1, a data connection would not reach the draining
+    // server of its control connection.
     ...(mustReschedule && !hasTrait(rules, 'ftp') ? [[expireNodestConnPath, '1'] as const] : []),
   ].filter(([path]) => profile.has(path));
   return edits.length === 0 ? profile : new Map([...profile, ...edits]);
@@ -179,10 +203,10 @@ function diffPacketRules(
   { observed, previousPacketRules }: ChangesInput,
   phases: Phases,
 ): void {
-  const inForce = observed.packetRules;
-  if (inForce !== undefined && isSamePacketRules(desiredRules, inForce)) return;
-  // Compares the complete rules instead of `previous`: they change at the end of a drain, and the desired state does
-  // not.
+  const rulesInForce = observed.packetRules;
+  if (rulesInForce !== undefined && isSamePacketRules(desiredRules, rulesInForce)) return;
+  // Whether this is a repair is decided by the complete rules of the last reconcile, and not by its desired state: the
+  // rules change at the end of a drain, and the desired state does not.
   const isRepair = previousPacketRules !== undefined && isSamePacketRules(desiredRules, previousPacketRules);
   phases.packetRules.push({ type: 'setPacketRules', rules: desiredRules, isRepair });
 }
@@ -190,25 +214,30 @@ function diffPacketRules(
 /** @returns whether a VIP moves to another device; the next reconcile removes the old binding. */
 function diffVips(
   { input, phases }: DiffContext,
-  { missing, stray, desiredVips }: VipOwnership,
+  { missing, obsolete, desiredVips }: VipOwnership,
   caches: Caches,
 ): boolean {
-  const before = caches.keyed(formatBinding, input.previous?.vips ?? []);
-  const entrances = caches.tally(entrancesOf, input.observed.table);
+  const previousBindings = caches.keyed(formatBinding, input.previous?.vips ?? []);
+  const usedVipsAndMarks = caches.tally(listVipOrMark, input.observed.table);
   for (const binding of missing)
-    phases.bindVips.push({ type: 'bindVip', binding, isRepair: before.has(formatBinding(binding)) });
-  if (!input.isComplete || stray.length === 0) return false;
+    phases.bindVips.push({
+      type: 'bindVip',
+      binding,
+      isRepair: previousBindings.has(formatBinding(binding)),
+    });
+  if (!input.isComplete || obsolete.length === 0) return false;
   const unbound = new Set(missing.map(({ vip }) => vip));
   // An address stays while any service in the kernel uses it, even a foreign one.
-  const isUsed = leadsTo(entrances, input.desired.allocations.marks);
-  for (const binding of stray) {
+  const isUsed = createVipMatcher(usedVipsAndMarks, input.desired.allocations.marks);
+  for (const binding of obsolete) {
+    // A VIP that moves to another device keeps its old binding until the new one exists.
     const isNeeded = desiredVips.has(binding.vip) ? unbound.has(binding.vip) : isUsed(binding.vip);
     if (!isNeeded) phases.releasedVips.push({ type: 'releaseVip', binding });
   }
-  return stray.some(({ vip }) => unbound.has(vip));
+  return obsolete.some(({ vip }) => unbound.has(vip));
 }
 
-const entrancesOf = (service: ObservedVirtualService) => [vipOrMarkOf(service)];
+const listVipOrMark = (service: ObservedVirtualService) => [vipOrMarkOf(service)];
 
 function earliest(times: readonly (number | undefined)[]): number | undefined {
   let first: number | undefined;

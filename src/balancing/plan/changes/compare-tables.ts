@@ -28,23 +28,27 @@ export function compareTables(
   };
 }
 
-function ifOutdated(desired: Desired, there: Observed): true | undefined {
-  return desired && (there === undefined || !isUpToDate(there, desired) || undefined);
+function ifOutdated(desired: Desired, observed: Observed): true | undefined {
+  return desired && (observed === undefined || !isUpToDate(observed, desired) || undefined);
 }
 
 /**
  * Only the flag in the kernel proves ownership: after a reboot, another program may have created a service that our
  * state file still lists.
  */
-function ifLeftover(desired: Desired, there: Observed): true | undefined {
-  return there && ((desired === undefined && hasOwnerFlag(there.config)) || undefined);
+function ifLeftover(desired: Desired, observed: Observed): true | undefined {
+  return observed && ((desired === undefined && hasOwnerFlag(observed.config)) || undefined);
 }
 
-const ifOwned = (desired: Desired, there: Observed) => desired !== undefined || ifLeftover(desired, there);
+const ifOwned = (desired: Desired, observed: Observed) =>
+  desired !== undefined || ifLeftover(desired, observed);
 
 const lastOrder = cacheSlot<{ map: ReadonlyMap<string, unknown>; keys: readonly string[] }>();
 
-/** Starts from the last result, because a list that is nearly sorted takes linear time. */
+/**
+ * Returns the keys of a map, sorted. It starts from its last result, because sorting a nearly sorted list takes linear
+ * time.
+ */
 function sortKeys(map: ReadonlyMap<string, unknown>, _: object, caches: Caches): readonly string[] {
   const slot = caches.slot(lastOrder);
   const edits = listEdits(slot.last?.map, map);

@@ -8,7 +8,10 @@ import { formatRealServerKey, formatVirtualServiceKey } from '#ipvs/pure';
  * sysctl) therefore back off exponentially. All other entries are repaired at once.
  */
 export interface RepairLog {
-  /** Until then, a reconcile need not visit the entries, which are the whole table after a flush. */
+  /**
+   * When the first history in `entries` expires. Until then a reconcile need not visit them, which matters because they
+   * cover the whole IPVS table after a flush.
+   */
   readonly firstExpiryMs: number;
   /** By entry: see `entryOfChange`. */
   readonly entries: ReadonlyMap<string, RepairHistory>;
@@ -28,12 +31,12 @@ interface RepairHistory {
 export const noRepairs: RepairLog = { entries: new Map(), contested: [], firstExpiryMs: Infinity };
 
 /** An entry with this many repairs within the window is contested. */
-const repairsOfConflict = 3;
+const contestedRepairCount = 3;
 const windowMs = 60_000;
 const firstBackoffMs = 1000;
-const longestBackoffMs = 60_000;
+const maxBackoffMs = 60_000;
 /** An entry that needed no repair for this long is not contested any more. */
-const quietMs = 2 * longestBackoffMs;
+const quietMs = 2 * maxBackoffMs;
 
 /**
  * Records the repairs of one reconcile (see `isRepair`), and forgets entries that have needed none for a while.
@@ -56,14 +59,17 @@ export function recordRepairs(state: RepairLog, repaired: readonly string[], now
 
 function afterRepair(key: string, history: RepairHistory | undefined, nowMs: number): RepairHistory {
   const recent = (history?.repairsMs ?? []).filter((repairMs) => nowMs - repairMs < windowMs);
-  const repairsMs = [...recent, nowMs].slice(-repairsOfConflict);
-  const before = history?.backoffMs ?? 0;
+  const repairsMs = [...recent, nowMs].slice(-contestedRepairCount);
+  const previousBackoffMs = history?.backoffMs ?? 0;
   // The back-off makes repairs rare, so a contested entry stays contested until `quietMs` has passed without a repair.
-  if (before === 0 && repairsMs.length < repairsOfConflict)
+  if (previousBackoffMs === 0 && repairsMs.length < contestedRepairCount)
     return { repairsMs, backoffMs: 0, notBeforeMs: nowMs };
-  // Without its iptables rules, a VIP has the host's ports open, and a firewall locks its clients out.
+  // The back-off of the iptables rules never grows: without them, the host's own ports are open on a VIP, and a
+  // firewall locks the clients out.
   const backoffMs =
-    before === 0 || key === packetRulesEntry ? firstBackoffMs : Math.min(before * 2, longestBackoffMs);
+    previousBackoffMs === 0 || key === packetRulesEntry
+      ? firstBackoffMs
+      : Math.min(previousBackoffMs * 2, maxBackoffMs);
   return { repairsMs, backoffMs, notBeforeMs: nowMs + backoffMs };
 }
 
@@ -133,17 +139,18 @@ export function entryOfChange(change: Change): string {
   }
 }
 
-const entriesNamed = 4;
+const maxNamedEntries = 4;
 const packetRulesEntry = 'The set of iptables rules';
 
-/** The entries that are repaired outside the plan. */
+/** The names of the entries that the director repairs without a `Change`. Their repairs back off in the same way. */
 export const repairSubjects = {
   routing: 'The set of routes and policy rules',
   sharedVips: 'The set of shared VIPs',
   syncDaemons: 'The pair of sync daemons',
 } as const;
 
-function isOfNetworkManager(entry: string): boolean {
+/** Whether the entry consists of routes or addresses, which a network manager may remove. */
+function isNetworkManagerEntry(entry: string): boolean {
   return entry === repairSubjects.routing || entry === repairSubjects.sharedVips;
 }
 
@@ -171,28 +178,31 @@ export function likelyWriter({ interfaces, processes }: WriterHints): string | u
       'keepalived; remove its virtual_server blocks or stop it on directors',
     ],
   ];
-  return signs.find(([isThere]) => isThere)?.[1];
+  return signs.find(([isPresent]) => isPresent)?.[1];
 }
 
-/** The message of the condition; undefined while no entry is contested. */
+/**
+ * Returns the status message that names the contested entries and their likely writer; undefined while no entry is
+ * contested.
+ */
 export function describeConflictingWriter(
   contested: readonly string[],
   hints: WriterHints,
 ): string | undefined {
   const [first] = contested;
   if (first === undefined) return undefined;
-  const named = contested.slice(0, entriesNamed).join(', ');
-  const more = contested.length > entriesNamed ? ` and ${contested.length - entriesNamed} more` : '';
-  const writer = contested.every(isOfNetworkManager)
+  const named = contested.slice(0, maxNamedEntries).join(', ');
+  const more = contested.length > maxNamedEntries ? ` and ${contested.length - maxNamedEntries} more` : '';
+  const writer = contested.every(isNetworkManagerEntry)
     ? 'a network manager; "lvs-operator doctor" names its settings'
-    : (likelyWriter(hints) ?? `another program on this host; find out ${otherWriterOf(first)}`);
+    : (likelyWriter(hints) ?? `another program on this host; find out ${describeWhatToLookFor(first)}`);
   return (
     `${named}${more} ${contested.length === 1 ? 'is' : 'are'} changed repeatedly, probably by ${writer}.` +
     (contested.every((entry) => entry === packetRulesEntry) ? '' : ' Repairs wait up to a minute.')
   );
 }
 
-function otherWriterOf(entry: string): string {
+function describeWhatToLookFor(entry: string): string {
   if (entry === packetRulesEntry)
     return 'which program writes the firewall (iptables -S shows chains by their names)';
   if (entry.startsWith('sysctl ')) return 'which program writes that setting';

@@ -10,7 +10,7 @@ import {
   type PacketRules,
 } from '#host-network/pure';
 import type { IpvsTable } from '#ipvs/pure';
-import { collectNatAnswers, collectRefusalPorts } from '../host/nat-answers.ts';
+import { collectNatReplyPorts, collectRefusalPorts } from '../host/nat-reply-ports.ts';
 import { pairServices } from '../host/service-pairs.ts';
 import type { Allocations, DesiredState, RuleSources } from '../types.ts';
 import { findLeftovers, withLeftovers, type Leftovers } from './leftover-rules.ts';
@@ -20,55 +20,73 @@ interface DesiredRulesInput extends RuleSources {
   /** The kernel's whole table. */
   readonly table: IpvsTable;
   /** Our VIPs that are still bound where they are not wanted. */
-  readonly stray: readonly IpAddress[];
-  readonly inForce: PacketRules | undefined;
+  readonly obsoleteVips: readonly IpAddress[];
+  /** Our iptables rules as last read from the kernel; undefined if they are unknown. */
+  readonly rulesInForce: PacketRules | undefined;
   readonly marks: Allocations['marks'];
 }
 
-/** All that the rules of an address follow from. */
-interface Sources extends RuleSources {
+/** Everything from which the iptables rules of an address are computed. */
+interface RuleInputs extends RuleSources {
+  /** What draining and foreign services in the kernel add to the desired rules, by service. */
   readonly leftovers: ReadonlyMap<string, Leftovers>;
-  readonly answers: ReturnType<typeof collectNatAnswers>;
-  readonly refusals: ReturnType<typeof collectRefusalPorts>;
-  readonly stray: ReadonlySet<IpAddress>;
-  readonly inForce: PacketRules;
+  /**
+   * The ports from which NAT servers reply, by the servers' network. A firewall in FORWARD must accept these packets.
+   */
+  readonly natReplyPorts: ReturnType<typeof collectNatReplyPorts>;
+  /** The ports of NAT servers whose TCP resets are queued for the director, by the servers' network. */
+  readonly refusalPorts: ReturnType<typeof collectRefusalPorts>;
+  readonly obsoleteVips: ReadonlySet<IpAddress>;
+  readonly rulesInForce: PacketRules;
 }
 
-const lastRules = cacheSlot<Sources & { readonly rules: PacketRules }>();
+const lastRules = cacheSlot<RuleInputs & { readonly rules: PacketRules }>();
 
-/** Computes the iptables rules of a reconcile, for the addresses whose sources have changed since the last one. */
+/**
+ * Computes the iptables rules of a reconcile. They are joined by address from `parts`, each of which has the rules of
+ * one VirtualService or address. Only addresses whose inputs have changed since the last reconcile are computed again.
+ */
 export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): PacketRules {
-  const { parts, host, inForce = emptyPacketRules } = input;
+  const { parts, host, rulesInForce = emptyPacketRules } = input;
   const pairs = pairServices(input, caches);
   const leftovers = caches.map(findLeftovers, pairs);
   const isForwardDenied = host.acceptIn?.some((chain) => chain.endsWith('FORWARD')) === true;
-  const answers = collectNatAnswers(
+  const natReplyPorts = collectNatReplyPorts(
     isForwardDenied && host.leavesFirewall !== true ? pairs : emptyMap,
     caches,
   );
-  const refusals = collectRefusalPorts(pairs, caches);
-  const sources = { parts, host, leftovers, answers, refusals, stray: new Set(input.stray), inForce };
+  const refusalPorts = collectRefusalPorts(pairs, caches);
+  const sources = {
+    parts,
+    host,
+    leftovers,
+    natReplyPorts,
+    refusalPorts,
+    obsoleteVips: new Set(input.obsoleteVips),
+    rulesInForce,
+  };
   const [partsOf, leftoversOf] = [caches.index(vipsOfPart, parts), caches.index(vipsOfLeftovers, leftovers)];
 
   const slot = caches.slot(lastRules);
   const last = isSameList(slot.last?.host.acceptIn, host.acceptIn) ? slot.last : undefined;
-  const copied = last === undefined ? [] : listChangedAddresses(last.inForce, inForce);
+  // Draining services and obsolete VIPs copy their rules from the kernel, so a change in the kernel affects them too.
+  const changedInKernel = last === undefined ? [] : listChangedAddresses(last.rulesInForce, rulesInForce);
   const affected = new Set([
-    ...listAffected(last, sources),
-    ...copied.filter((vip) => leftoversOf.has(vip) || sources.stray.has(vip)),
+    ...listAffectedAddresses(last, sources),
+    ...changedInKernel.filter((vip) => leftoversOf.has(vip) || sources.obsoleteVips.has(vip)),
   ]);
-  const split = new Map<string, ReadonlyMap<IpAddress, AddressRules>>();
+  const partsByAddress = new Map<string, ReadonlyMap<IpAddress, AddressRules>>();
   const rulesOf = (vip: IpAddress): AddressRules => {
-    const wanted = (partsOf.get(vip) ?? []).map((key) => {
-      if (!split.has(key)) split.set(key, splitByAddress(parts.get(key) ?? {}));
-      return split.get(key)?.get(vip) ?? {};
+    const desiredRules = (partsOf.get(vip) ?? []).map((key) => {
+      if (!partsByAddress.has(key)) partsByAddress.set(key, splitByAddress(parts.get(key) ?? {}));
+      return partsByAddress.get(key)?.get(vip) ?? {};
     });
-    const ofServers = { answers: answers.get(vip) ?? [], refusals: refusals.get(vip) ?? [] };
-    return withLeftovers(joinAddressRules([...wanted, ofServers]), {
+    const serverRules = { answers: natReplyPorts.get(vip) ?? [], refusals: refusalPorts.get(vip) ?? [] };
+    return withLeftovers(joinAddressRules([...desiredRules, serverRules]), {
       vip,
       leftovers: (leftoversOf.get(vip) ?? []).flatMap((key) => leftovers.get(key) ?? []),
-      isStray: sources.stray.has(vip),
-      inForce: rulesOfVip(inForce, vip),
+      isObsoleteVip: sources.obsoleteVips.has(vip),
+      rulesInForce: rulesOfVip(rulesInForce, vip),
     });
   };
   caches.visits.count += affected.size;
@@ -77,14 +95,17 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
   return slot.last.rules;
 }
 
-function listAffected(last: Sources | undefined, now: Sources): readonly IpAddress[] {
+function listAffectedAddresses(last: RuleInputs | undefined, now: RuleInputs): readonly IpAddress[] {
   return [
     ...listEdits(last?.parts, now.parts).flatMap(({ was, is }) => [was, is].flatMap(vipsOfPart)),
     ...listEdits(last?.leftovers, now.leftovers).flatMap(({ was, is }) => [was, is].flatMap(vipsOfLeftovers)),
-    ...[...listEdits(last?.answers, now.answers), ...listEdits(last?.refusals, now.refusals)].flatMap(
-      ({ was, is }) => (is ?? was)?.[0]?.network ?? [],
+    ...[
+      ...listEdits(last?.natReplyPorts, now.natReplyPorts),
+      ...listEdits(last?.refusalPorts, now.refusalPorts),
+    ].flatMap(({ was, is }) => (is ?? was)?.[0]?.network ?? []),
+    ...[...now.obsoleteVips, ...(last?.obsoleteVips ?? [])].filter(
+      (vip) => now.obsoleteVips.has(vip) !== last?.obsoleteVips.has(vip),
     ),
-    ...[...now.stray, ...(last?.stray ?? [])].filter((vip) => now.stray.has(vip) !== last?.stray.has(vip)),
   ];
 }
 

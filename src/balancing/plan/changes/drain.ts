@@ -60,15 +60,23 @@ function drainDeadlineMs(
   return isUdp ? Math.min(sinceMs + settings.udpMs, ownDeadlineMs ?? Infinity) : deadlineMs;
 }
 
-/** @param leftover the services that are no longer desired, which keep their stored settings */
+/**
+ * Collects the drain settings that differ from the defaults, by service. The state file keeps them, so that they still
+ * apply after the VirtualService is deleted.
+ * @param leftover the services that are no longer desired, which keep their stored settings
+ */
 export function collectDrainSettings(
   { desired, drainSettings }: ChangesInput,
   leftover: readonly string[],
   caches: Caches,
 ): ChangePlan['drainSettings'] {
-  const wanted = caches.memo(toRecord, caches.map(unlessDefault, desired.services), {});
-  const kept = leftover.flatMap((key) => (drainSettings?.[key] ? [[key, drainSettings[key]] as const] : []));
-  return kept.length === 0 ? wanted : { ...wanted, ...Object.fromEntries(kept) };
+  const desiredSettings = caches.memo(toRecord, caches.map(unlessDefault, desired.services), {});
+  const leftoverSettings = leftover.flatMap((key) =>
+    drainSettings?.[key] ? [[key, drainSettings[key]] as const] : [],
+  );
+  return leftoverSettings.length === 0
+    ? desiredSettings
+    : { ...desiredSettings, ...Object.fromEntries(leftoverSettings) };
 }
 
 function unlessDefault(
@@ -123,9 +131,9 @@ export function stepDrain(
   const isQuiesced = observed.config.weight === 0;
   const idleSinceMs = active === 0 && isQuiesced ? (record.idleSinceMs ?? nowMs) : undefined;
   const next = idleSinceMs === record.idleSinceMs ? record : { ...record, idleSinceMs };
-  const isAwaited = keepsClients && persistent > 0;
-  if (isQuiesced && active + inactive === 0 && !isAwaited) return { record: next, end: 'Drained' };
-  if (!isAwaited && idleSinceMs !== undefined && nowMs - idleSinceMs >= record.settings.settleMs) {
+  const hasPersistentClients = keepsClients && persistent > 0;
+  if (isQuiesced && active + inactive === 0 && !hasPersistentClients) return { record: next, end: 'Drained' };
+  if (!hasPersistentClients && idleSinceMs !== undefined && nowMs - idleSinceMs >= record.settings.settleMs) {
     return { record: next, end: 'Drained' };
   }
   return { record: next, end: nowMs >= record.deadlineMs ? 'DrainDeadline' : undefined };
@@ -133,8 +141,8 @@ export function stepDrain(
 
 /** When the drain has to be checked again. */
 export function nextDrainCheckMs(record: DrainRecord, nowMs: number): number {
-  const hasOutlived = Math.max(record.deadlineMs, record.sinceMs) < nowMs;
-  return Math.min(nowMs + drainRecheckMs, hasOutlived ? Infinity : Math.max(record.deadlineMs, nowMs));
+  const isPastDeadline = Math.max(record.deadlineMs, record.sinceMs) < nowMs;
+  return Math.min(nowMs + drainRecheckMs, isPastDeadline ? Infinity : Math.max(record.deadlineMs, nowMs));
 }
 
 /** Whether a service carries only UDP. */

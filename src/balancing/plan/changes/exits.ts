@@ -4,68 +4,99 @@ import type { VirtualServiceConfig } from '#ipvs/pure';
 import { defaultDrainSettings, type DrainSettings, type Intent, type ServerFault } from '../types.ts';
 
 /**
- * Besides the intents of a desired server, a server leaves for these reasons:
+ * Why a real server leaves. Besides the `intent` of a desired server, there are these reasons:
  * - `Moved`: it goes on serving in another kernel service, as after a change of `portGrouping`.
  * - `Removed`: no object has it any more.
- * - `Inherited`: a new master has added it for the connections of a server that had left before.
+ * - `Inherited`: it had left before a failover, and the new VRRP master has added it again at weight 0, for the
+ *   connections that it has taken over from the old master.
  */
-export type Departure = Intent | 'Moved' | 'Removed' | 'Inherited';
+export type LeaveReason = Intent | 'Moved' | 'Removed' | 'Inherited';
 
-/** `Keep` has no time limit, `Drain` has that of the service, `Close` has three seconds, and `Cut` has none. */
-export type Fate = 'Keep' | 'Drain' | 'Close' | 'Cut';
+/**
+ * What happens to the open connections of a leaving server:
+ * - `Keep`: they may go on without a time limit.
+ * - `Drain`: they may go on until the drain timeout of the service.
+ * - `Close`: they get three seconds to finish.
+ * - `Cut`: they end at once.
+ */
+export type ConnectionHandling = 'Keep' | 'Drain' | 'Close' | 'Cut';
 
-export interface Exit {
-  readonly tcp: Fate;
-  readonly udp: Exclude<Fate, 'Close'>;
-  /** Whether a server without connections stays at weight 0. */
+/** How a real server leaves a kernel service. */
+export interface ServerExit {
+  readonly tcp: ConnectionHandling;
+  readonly udp: Exclude<ConnectionHandling, 'Close'>;
+  /**
+   * Whether the server stays in the kernel at weight 0 even without connections, to keep its place in the hash table of
+   * `sh`.
+   */
   readonly keepsPlace: boolean;
   /** Where its persistent clients go with their next connection. Undefined if either will do. */
   readonly stickyClients: 'Stay' | 'Move' | undefined;
-  /** Whether it is failing or going away, so that a client that keeps its source port needs another server. */
+  /**
+   * Whether the server is failing or going away. A client that reuses its source port must then get another server,
+   * although its old connection entry points to this one.
+   */
   readonly isLost: boolean;
-  /** Whether its UDP flows leave after `udpSeconds` even if they share the service with TCP. */
+  /**
+   * In a mark service with both TCP and UDP ports: whether the server's UDP flows must move to other servers after
+   * `drain.udpSeconds`, and not only at the end of the TCP drain.
+   */
   readonly endsMixedFlows: boolean;
 }
 
 export interface ExitContext {
   readonly config: Pick<VirtualServiceConfig, 'scheduler'>;
   readonly drain: DrainSettings;
+  /** The number of UDP ports of the kernel service. A mark service can have several. */
   readonly udpPorts: number;
-  /** Whether the server has entries that may be UDP flows. */
+  /** Whether the server has inactive connection entries that may be UDP flows. */
   readonly hasFlows: boolean;
+  /** Whether another server could take over its UDP flows. */
   readonly hasOtherServers: boolean;
 }
 
-/** @param fault undefined if the server passes its check, or declines it and so is alive */
-export function exitOf(why: Departure, fault: ServerFault | undefined, context: ExitContext): Exit {
+/**
+ * Decides how a real server leaves: what happens to its TCP connections, UDP flows and persistent clients. IPVS moves a
+ * UDP flow to another server only when its server is deleted.
+ * @param fault how the server fails its check. Undefined if it passes, or if its response says that it wants no
+ * clients, which shows that it is alive.
+ */
+export function exitOf(
+  reason: LeaveReason,
+  fault: ServerFault | undefined,
+  context: ExitContext,
+): ServerExit {
   const { config, drain } = context;
-  const mayReturn = why === 'Failed' || why === 'Unready';
+  const mayReturn = reason === 'Failed' || reason === 'Unready';
   const hasFailed = mayReturn || fault !== undefined;
-  // A refused check ends no flows of a group with several UDP ports, because its other ports may still work.
+  // If a service has several UDP ports, a refused check does not prove the server dead, because its other ports may
+  // still work.
   const isDead = fault !== undefined && (fault !== 'Refusing' || context.udpPorts <= 1);
-  const losesFlows = why === 'Inherited' || ((isDead || why === 'Unready') && context.hasOtherServers);
+  const losesFlows = reason === 'Inherited' || ((isDead || reason === 'Unready') && context.hasOtherServers);
   // An unready pod keeps its connections, as behind kube-proxy, unless the user has chosen a drain timeout.
   const isKept =
-    why === 'Serving' ||
-    why === 'Moved' ||
-    (why === 'Unready' && drain.timeoutMs === defaultDrainSettings.timeoutMs);
-  // A silent server with UDP flows is deleted without waiting for its TCP connections, because only that moves flows.
+    reason === 'Serving' ||
+    reason === 'Moved' ||
+    (reason === 'Unready' && drain.timeoutMs === defaultDrainSettings.timeoutMs);
+  // A server that sends no packets (`Silent`) and has UDP flows is deleted without waiting for its TCP connections,
+  // because only the deletion moves its flows to other servers.
   const isClosed = losesFlows && context.hasFlows && fault === 'Silent';
-  const isCut = why === 'ForceRemoved' || (refusesAtZero(config) && why !== 'Moved');
+  const isCut = reason === 'ForceRemoved' || (refusesAtWeightZero(config) && reason !== 'Moved');
   return {
     tcp: isCut ? 'Cut' : isClosed ? 'Close' : isKept ? 'Keep' : 'Drain',
-    // A moved server stays in its old service while it has flows, because a VRRP backup can bind them only to that.
-    udp: isCut || losesFlows ? 'Cut' : why === 'Moved' && !hasFailed ? 'Keep' : 'Drain',
-    // Under `sh`, a failed server stays at weight 0, because its removal would move the clients of other servers.
-    // Under `mh` it leaves, because that table depends on the last weight above 0, which not every director has seen.
+    // A moved server stays in its old service while it has UDP flows, because a VRRP backup can attach the synchronised
+    // flows only to a server of that service.
+    udp: isCut || losesFlows ? 'Cut' : reason === 'Moved' && !hasFailed ? 'Keep' : 'Drain',
+    // Under `sh`, a failed server stays at weight 0, because its removal would move the clients of other servers. Under
+    // `mh` it leaves: that hash table depends on the server's last weight above 0, which not every director has seen.
     keepsPlace: mayReturn && config.scheduler === 'sh',
-    stickyClients: stickyClients[why],
-    isLost: hasFailed || ['Removed', 'Inherited', 'Terminating', 'ForceRemoved'].includes(why),
-    endsMixedFlows: hasFailed || why === 'Removed',
+    stickyClients: stickyClientsByReason[reason],
+    isLost: hasFailed || ['Removed', 'Inherited', 'Terminating', 'ForceRemoved'].includes(reason),
+    endsMixedFlows: hasFailed || reason === 'Removed',
   };
 }
 
-const stickyClients: Partial<Record<Departure, Exit['stickyClients']>> = {
+const stickyClientsByReason: Partial<Record<LeaveReason, ServerExit['stickyClients']>> = {
   Drained: 'Stay',
   Serving: 'Move',
   Standby: 'Move',
@@ -75,7 +106,10 @@ const stickyClients: Partial<Record<Departure, Exit['stickyClients']>> = {
   ForceRemoved: 'Move',
 };
 
-/** dh rejects each client that it hashes to a server of weight 0 (ip_vs_dh_schedule), so it cannot quiesce one. */
-export function refusesAtZero({ scheduler }: Pick<VirtualServiceConfig, 'scheduler'>): boolean {
+/**
+ * Whether the scheduler refuses each client that it hashes to a server of weight 0, as `dh` does (ip_vs_dh_schedule).
+ * Such a server cannot drain, and must be deleted at once.
+ */
+export function refusesAtWeightZero({ scheduler }: Pick<VirtualServiceConfig, 'scheduler'>): boolean {
   return schedulerTraits(scheduler)?.atZero === 'Refused';
 }

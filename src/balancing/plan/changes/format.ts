@@ -94,9 +94,10 @@ export function formatServiceConfig(config: VirtualServiceConfig): string {
 /** `NAT weight 100`, `TUN GUE:6080 weight 50 thresholds 1000/750`. */
 export function formatServerConfig(config: RealServerConfig): string {
   const { forwarding, tunnel, weight, upperThreshold, lowerThreshold } = config;
-  const wrapping = tunnel === undefined ? '' : ` ${tunnel.type}${tunnel.port === 0 ? '' : `:${tunnel.port}`}`;
+  const encapsulation =
+    tunnel === undefined ? '' : ` ${tunnel.type}${tunnel.port === 0 ? '' : `:${tunnel.port}`}`;
   const thresholds = upperThreshold === 0 ? '' : ` thresholds ${upperThreshold}/${lowerThreshold}`;
-  return `${forwarding}${wrapping} weight ${weight}${thresholds}`;
+  return `${forwarding}${encapsulation} weight ${weight}${thresholds}`;
 }
 
 function countRules({ vips, claims, sourceNat, mssClamps }: PacketRules): string {

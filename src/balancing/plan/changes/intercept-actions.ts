@@ -9,32 +9,49 @@ type Input = Pick<ChangesInput, 'desired' | 'observed' | 'isComplete'>;
 const keyOf = ({ family, mark }: Pick<Interception, 'family' | 'mark'>): string =>
   formatVirtualServiceKey({ kind: 'mark', family, mark });
 
-/** Adds the rules of the services with networks. Unlike other rules, they follow the health of the real servers. */
+/**
+ * Adds the iptables rules of the intercepting services. Such a service has no VIP: it takes routed traffic for whole
+ * networks by a firewall mark, for example for transparent caches. Unlike other rules, these follow the health of the
+ * real servers.
+ */
 export function withInterceptions(rules: HostWideRules, input: Input): HostWideRules {
   const { desired, observed, isComplete } = input;
-  const wanted = desired.acceptedServices.interceptions.map(({ whenUnavailable, ...traffic }) => ({
+  const current = desired.acceptedServices.interceptions.map(({ whenUnavailable, ...traffic }) => ({
     ...traffic,
     action: chooseAction(keyOf(traffic), whenUnavailable, input),
   }));
   const leaving = (observed.packetRules?.interceptions ?? [])
-    .filter((one) => !desired.services.has(keyOf(one)) && observed.table.has(keyOf(one)))
-    .map((one): Interception => (isComplete ? { ...one, action: 'Drain' } : one));
-  const all = [...wanted, ...leaving];
+    .filter(
+      (interception) => !desired.services.has(keyOf(interception)) && observed.table.has(keyOf(interception)),
+    )
+    .map((interception): Interception => (isComplete ? { ...interception, action: 'Drain' } : interception));
+  const all = [...current, ...leaving];
   if (all.length === 0) return rules;
-  // The caches of all services are exempt from each, or two clusters could pass a request back and forth.
-  const caches = all
-    .flatMap((one) => [desired.services.get(keyOf(one)), observed.table.get(keyOf(one))])
+  // The real servers of all intercepting services are exempt from every interception. Otherwise two groups of caches
+  // could pass a request back and forth.
+  const serverAddresses = all
+    .flatMap((interception) => [
+      desired.services.get(keyOf(interception)),
+      observed.table.get(keyOf(interception)),
+    ])
     .flatMap((service) =>
       [...(service?.realServers.values() ?? [])].map(({ key }) => networkOfHost(key.rip)),
     );
-  const interceptions = all.map((one) => ({
-    ...one,
-    exemptSources: exemptionsIn(one.sources, [...one.exemptSources, ...caches]),
-    exemptDestinations: exemptionsIn(one.destinations, [...one.exemptDestinations, ...caches]),
+  const interceptions = all.map((interception) => ({
+    ...interception,
+    exemptSources: exemptionsIn(interception.sources, [...interception.exemptSources, ...serverAddresses]),
+    exemptDestinations: exemptionsIn(interception.destinations, [
+      ...interception.exemptDestinations,
+      ...serverAddresses,
+    ]),
   }));
   return { ...rules, interceptions };
 }
 
+/**
+ * Chooses what happens to new connections. Without a usable server, they are rejected (`Refuse`) or routed past IPVS.
+ * With `Drain`, IPVS still keeps the open ones; with `Route`, it gets nothing.
+ */
 function chooseAction(
   key: string,
   whenUnavailable: DesiredInterception['whenUnavailable'],

@@ -19,7 +19,7 @@ import {
   type DrainRecord,
 } from '../types.ts';
 import { countUdpPorts, drainRecord, isUdpService, stepDrain, type DrainStart } from './drain.ts';
-import { exitOf, refusesAtZero, type Departure, type Exit } from './exits.ts';
+import { exitOf, refusesAtWeightZero, type LeaveReason, type ServerExit } from './exits.ts';
 import { ipvsChange, type Phases } from './order.ts';
 import { findRegrouped } from './regrouped.ts';
 
@@ -27,104 +27,130 @@ import { findRegrouped } from './regrouped.ts';
 export interface DiffContext {
   readonly input: ChangesInput;
   /** Drain records of earlier reconciles. */
-  readonly before: DrainIndex;
+  readonly previousDrain: DrainIndex;
   readonly phases: Phases;
   /** Drain records after this reconcile. */
   readonly drains: DrainRecord[];
-  /** The services with a server that stays for its connections, without a drain. */
-  readonly recounted: Set<string>;
+  /**
+   * The services with a server that stays at weight 0 for its connections, without a drain record. Their connection
+   * counts must still be read.
+   */
+  readonly servicesToRecount: Set<string>;
   /** Whether a real server that may have open connections is permanently deleted. */
   hasCutConnections: boolean;
-  /** Whether a lost server stays with entries, which would capture a client's next SYN. */
-  hasLostEntries: boolean;
+  /**
+   * Whether a failing or departing server stays in the kernel with TCP connection entries. If a client reuses its
+   * source port, such an entry would send its SYN to that server.
+   */
+  hasConnectionsToLostServer: boolean;
   /** The VirtualServices with a drained server that should keep its persistent clients. */
-  readonly keepingClients: Set<ObjectRef>;
+  readonly ownersKeepingClients: Set<ObjectRef>;
   /** Whether persistent clients must leave a server of weight 0. The kernel has one sysctl for all services. */
   mustMoveClients: boolean;
 }
 
 interface LeavingServer {
+  /** The key of the kernel service (`formatVirtualServiceKey`). */
   readonly key: string;
   readonly service: Pick<ObservedVirtualService, 'key' | 'config'>;
   readonly serverKey: string;
-  readonly there: ObservedRealServer;
+  readonly observed: ObservedRealServer;
   /** The desired service, if it stays. */
   readonly desired: DesiredVirtualService | undefined;
   readonly context: DiffContext;
 }
 
-/** A half-closed connection counts like a UDP flow, and gets this long to finish. */
-const closingMs = 3000;
+/**
+ * How long TCP connections may finish before their server is deleted to move its UDP flows. The kernel counts both
+ * half-closed connections and UDP flows as inactive, so they cannot be told apart.
+ */
+const closeGraceMs = 3000;
 
 /**
  * Drains a real server that is being removed, or deletes it when its drain has ended.
  * @returns its weight after the reconcile, or undefined if it is deleted
  */
 export function drainOrDelete(leaving: LeavingServer): number | undefined {
-  const { key, service, serverKey, there, desired, context } = leaving;
+  const { key, service, serverKey, observed, desired, context } = leaving;
   const { input, phases } = context;
-  const before = context.before.get(formatEntry(key, serverKey));
+  const previousDrain = context.previousDrain.get(formatEntry(key, serverKey));
   const server = desired?.realServers.get(serverKey);
   const previous = input.previous?.services.get(key)?.realServers.get(serverKey);
   const owner = server?.owner ?? previous?.owner;
   if (server === undefined && !input.isComplete) {
-    if (before !== undefined) context.drains.push(before);
-    return there.config.weight;
+    if (previousDrain !== undefined) context.drains.push(previousDrain);
+    return observed.config.weight;
   }
-  const found = findExit(leaving, before);
-  const { exit, start } = found;
-  const { active, inactive, persistent } = there.connections;
+  const exitPlan = findExit(leaving, previousDrain);
+  const { exit, start } = exitPlan;
+  const { active, inactive, persistent } = observed.connections;
   const isPersistent = (service.config.flags & serviceFlags.PERSISTENT) !== 0;
   const keepsClients = isPersistent && desired !== undefined && exit.stickyClients === 'Stay';
-  const { record, end } = advanceDrain(leaving, { ...found, keepsClients }, before);
-  const target = { service: service.key, realServer: there.key };
+  const { record, end } = advanceDrain(leaving, { ...exitPlan, keepsClients }, previousDrain);
+  const target = { service: service.key, realServer: observed.key };
   if (end !== undefined && input.isComplete) {
     context.hasCutConnections ||= exit.tcp === 'Cut' || end !== 'Drained' || active + inactive > 0;
     phases.deletedServers.push(ipvsChange({ type: 'deleteRealServer', ...target }, end, owner));
     return undefined;
   }
   if (record !== undefined) context.drains.push(record);
-  else if (active + inactive > 0) context.recounted.add(key);
-  context.hasLostEntries ||= exit.isLost && active + inactive > 0 && !start.isUdp;
-  // The counts are current only once the server has weight 0.
-  const mayHaveClients = isPersistent && desired !== undefined && (there.config.weight > 0 || persistent > 0);
+  else if (active + inactive > 0) context.servicesToRecount.add(key);
+  context.hasConnectionsToLostServer ||= exit.isLost && active + inactive > 0 && !start.isUdp;
+  // The connection counts are current only once the server has weight 0. Until then, assume that it has persistent
+  // clients.
+  const mayHaveClients =
+    isPersistent && desired !== undefined && (observed.config.weight > 0 || persistent > 0);
   context.mustMoveClients ||= mayHaveClients && exit.stickyClients === 'Move';
-  if (keepsClients) context.keepingClients.add(desired.owner);
-  const config: RealServerConfig = { ...(server?.config ?? there.config), weight: 0 };
-  if (record === undefined || isSameRealServerConfig(there.config, config)) return 0;
-  const isUnedited = !server || !previous || isSameRealServerConfig(previous.config, server.config);
-  const reason = before && isUnedited ? 'Drift' : there.config.weight > 0 ? 'Quiesced' : 'Changed';
+  if (keepsClients) context.ownersKeepingClients.add(desired.owner);
+  const config: RealServerConfig = { ...(server?.config ?? observed.config), weight: 0 };
+  if (record === undefined || isSameRealServerConfig(observed.config, config)) return 0;
+  const isDesiredUnchanged = !server || !previous || isSameRealServerConfig(previous.config, server.config);
+  const reason =
+    previousDrain && isDesiredUnchanged ? 'Drift' : observed.config.weight > 0 ? 'Quiesced' : 'Changed';
   const change = ipvsChange({ type: 'editRealServer', ...target, config }, reason, owner);
-  phases.quiesced.push(found.why === 'Moved' ? { ...change, awaitsRules: true } : change);
+  // A moved server keeps its weight until the iptables rules lead clients to its new service.
+  phases.quiesced.push(exitPlan.why === 'Moved' ? { ...change, awaitsRules: true } : change);
   return 0;
 }
 
-/** Collects what `exitOf` and a drain need to know. */
+/** Finds out why a server leaves, how it does so (`exitOf`), and with which settings and deadline its drain starts. */
 function findExit(
-  { key, service, serverKey, there, desired, context: { input } }: LeavingServer,
-  before: DrainRecord | undefined,
-): { readonly why: Departure; readonly exit: Exit; readonly start: DrainStart; readonly hasFlows: boolean } {
+  { key, service, serverKey, observed, desired, context: { input } }: LeavingServer,
+  previousDrain: DrainRecord | undefined,
+): {
+  readonly why: LeaveReason;
+  readonly exit: ServerExit;
+  readonly start: DrainStart;
+  readonly hasFlows: boolean;
+} {
   const { desired: state, previous, nowMs } = input;
-  const heirIn = (one = state) => (desired ? undefined : findRegrouped(service.key, there.key, one));
-  const heir = heirIn();
-  const server = desired ? desired.realServers.get(serverKey) : heir?.server;
-  const last = previous?.services.get(key);
+  // After a change of `portGrouping`, another kernel service succeeds a service that is no longer desired.
+  const findSuccessorIn = (desiredState = state) =>
+    desired ? undefined : findRegrouped(service.key, observed.key, desiredState);
+  const successor = findSuccessorIn();
+  const server = desired ? desired.realServers.get(serverKey) : successor?.server;
+  const previousService = previous?.services.get(key);
   const drain =
     desired?.drain ??
-    before?.settings ??
-    (last ?? heir?.service ?? heirIn(previous)?.service)?.drain ??
+    previousDrain?.settings ??
+    (previousService ?? successor?.service ?? findSuccessorIn(previous)?.service)?.drain ??
     input.drainSettings?.[key] ??
     defaultDrainSettings;
-  const isInherited = !before && there.config.weight === 0 && last?.realServers.has(serverKey) === false;
-  const intent: Departure = server?.intent ?? (isInherited ? 'Inherited' : 'Removed');
+  // The server is at weight 0 without a drain, and the last reconcile did not want it. So a new VRRP master has added
+  // it for connections of the old master.
+  const isInherited =
+    !previousDrain && observed.config.weight === 0 && previousService?.realServers.has(serverKey) === false;
+  const intent: LeaveReason = server?.intent ?? (isInherited ? 'Inherited' : 'Removed');
   const udpPorts = countUdpPorts(service.key, state.allocations.marks);
-  // Only TCP connections are active. They stay in a group after their port has moved to another service.
-  const hasTcp = service.key.kind === 'mark' && there.connections.active > 0;
+  // Only TCP connections count as active. A mark service can still have some after its TCP port has moved to another
+  // service, and then does not drain like a pure UDP service.
+  const hasTcp = service.key.kind === 'mark' && observed.connections.active > 0;
   const isUdp = !hasTcp && isUdpService(service.key, state.allocations.marks);
-  const hasFlows = udpPorts > 0 && there.connections.inactive > 0;
+  const hasFlows = udpPorts > 0 && observed.connections.inactive > 0;
   const why = intent === 'Serving' && !desired ? 'Moved' : intent;
+  // If the port belongs to the node itself again, a drain would keep the host's own clients from it.
   const exit = exitOf(isReturnedToHost(service.key, state) ? 'ForceRemoved' : why, server?.fault, {
-    config: (desired ?? heir?.service ?? service).config,
+    config: (desired ?? successor?.service ?? service).config,
     drain,
     udpPorts,
     hasFlows,
@@ -132,6 +158,7 @@ function findExit(
       !desired || (udpPorts > 0 && [...desired.realServers.values()].some(({ config }) => config.weight > 0)),
   });
   const reason = desired === undefined ? 'ServiceRemoved' : server === undefined ? 'Removed' : 'Drained';
+  // A deadline in the past ends the drain at once.
   const ownDeadlineMs = isUdp && exit.udp === 'Cut' ? 0 : server?.drainDeadlineMs;
   return {
     why,
@@ -141,38 +168,49 @@ function findExit(
   };
 }
 
-/** @returns no record for a server that stays at weight 0 without a deadline, and an `end` for one to delete now */
+/**
+ * Starts or continues the drain of a server, and decides whether it ends now.
+ * @returns no record for a server that stays at weight 0 without a deadline, and an `end` for one to delete now
+ */
 function advanceDrain(
-  { service, desired, there }: LeavingServer,
+  { service, desired, observed }: LeavingServer,
   { exit, start, hasFlows, keepsClients }: ReturnType<typeof findExit> & { readonly keepsClients: boolean },
-  before: DrainRecord | undefined,
+  previousDrain: DrainRecord | undefined,
 ): { readonly record?: DrainRecord; readonly end?: ChangeReason | undefined } {
-  const { active, inactive } = there.connections;
+  const { active, inactive } = observed.connections;
   const { isUdp, nowMs, settings } = start;
   const isKept = (isUdp ? exit.udp : exit.tcp) === 'Keep';
-  const stays =
+  const staysWithoutDeadline =
     (isUdp ? inactive : active) > 0 ? isKept : exit.keepsPlace && desired !== undefined && !hasFlows;
-  if (stays && there.config.weight === 0 && exit.tcp !== 'Cut') return {};
-  const { record, end } = stepDrain(drainRecord(start, before), there, nowMs, keepsClients);
+  if (staysWithoutDeadline && observed.config.weight === 0 && exit.tcp !== 'Cut') return {};
+  const { record, end } = stepDrain(drainRecord(start, previousDrain), observed, nowMs, keepsClients);
   const cutReason = start.reason === 'Drained' ? 'Drained' : 'Removed';
   if (exit.tcp === 'Cut')
-    return { record, end: refusesAtZero((desired ?? service).config) ? cutReason : 'DrainDeadline' };
+    return { record, end: refusesAtWeightZero((desired ?? service).config) ? cutReason : 'DrainDeadline' };
   const { sinceMs, idleSinceMs = Infinity } = record;
-  const mustFreeFlows =
+  // In a service with both TCP and UDP, flows move only when the server is deleted. That happens `closeGraceMs` after
+  // its last active TCP connection, or with `Close`, that long after the start of the drain.
+  const mustMoveUdpFlows =
     hasFlows && !isUdp && (exit.udp === 'Cut' || (exit.endsMixedFlows && nowMs - sinceMs >= settings.udpMs));
-  const isCutShort = mustFreeFlows && nowMs - (exit.tcp === 'Close' ? sinceMs : idleSinceMs) >= closingMs;
+  const isCutShort =
+    mustMoveUdpFlows && nowMs - (exit.tcp === 'Close' ? sinceMs : idleSinceMs) >= closeGraceMs;
   if (isCutShort) return { record, end: end ?? 'DrainDeadline' };
-  // The counts of a new drain may be stale, so only its deadline can end it. In a group, that depends on the counts.
-  const needsCounts = end === 'Drained' || exit.keepsPlace || (isUdp && service.key.kind === 'mark');
-  const isOver = (end === 'Drained' || !isKept) && (before !== undefined || !needsCounts);
+  // In the first reconcile of a drain, the connection counts may be stale, so nothing that depends on them may end it.
+  // Even the deadline depends on them if the server may keep its place, or if only the counts show that a mark service
+  // has no TCP connections.
+  const dependsOnCounts = end === 'Drained' || exit.keepsPlace || (isUdp && service.key.kind === 'mark');
+  const isOver = (end === 'Drained' || !isKept) && (previousDrain !== undefined || !dependsOnCounts);
   return { record, end: isOver ? end : undefined };
 }
 
-/** Whether a dead server with a written weight of 0 must leave the kernel, because nothing else frees its clients. */
-export function isDeadWithConnections(server: DesiredRealServer, there?: ObservedRealServer): boolean {
+/**
+ * Whether a server fails its check and still has connections. Such a server must leave the kernel even if its
+ * configured weight of 0 would keep it there, because nothing else moves its clients to other servers.
+ */
+export function isDeadWithConnections(server: DesiredRealServer, observed?: ObservedRealServer): boolean {
   return (
     server.fault !== undefined &&
-    there !== undefined &&
-    there.connections.active + there.connections.inactive > 0
+    observed !== undefined &&
+    observed.connections.active + observed.connections.inactive > 0
   );
 }

@@ -10,12 +10,19 @@ import {
 import { markOf, spansOf, type ServicePair } from '../host/service-pairs.ts';
 import { hasOwnerFlag } from '../types.ts';
 
-/** What the iptables rules have to know of a service, besides what its VirtualService asks for. */
+/**
+ * What the iptables rules must know of a kernel service, besides what its VirtualService asks for. Services and real
+ * servers stay in the kernel while they drain, and need their rules for that long.
+ */
 export interface Leftovers {
   /** A `Draining` service is ours, and no longer desired. */
   readonly kind: 'Desired' | 'Draining' | 'Foreign';
-  /** Whether it is `Draining`, but takes new clients while an edit is under way. */
+  /**
+   * Whether it is `Draining`, but takes new clients because an edit of several objects is only half written (see
+   * `bridgeEdits`).
+   */
   readonly isBridged: boolean;
+  /** The VIPs and ports that clients connect to. */
   readonly spans: readonly PortSpan[];
   readonly mark: number | undefined;
   /** Whether it has NAT real servers in the kernel, and none is desired. */
@@ -24,6 +31,7 @@ export interface Leftovers {
   readonly hasDirectReturn: boolean;
 }
 
+/** Returns undefined for a service that needs no rules besides the desired ones. */
 export function findLeftovers(
   pair: ServicePair,
   _key: string,
@@ -33,11 +41,11 @@ export function findLeftovers(
   const { observed } = pair;
   const isBridged = pair.desired?.bridged === 'Whole';
   const desired = isBridged ? undefined : pair.desired;
-  const [wanted, present] = [listMethods(desired), listMethods(observed)];
+  const [desiredMethods, observedMethods] = [listMethods(desired), listMethods(observed)];
   const hasLeavingNat =
-    present.includes('NAT') &&
-    (!wanted.includes('NAT') || desired?.bridged !== undefined || hasOnlySorryLeft(pair));
-  const hasDirectReturn = [...wanted, ...present].some((method) => method !== 'NAT');
+    observedMethods.includes('NAT') &&
+    (!desiredMethods.includes('NAT') || desired?.bridged !== undefined || hasOnlySorryServersLeft(pair));
+  const hasDirectReturn = [...desiredMethods, ...observedMethods].some((method) => method !== 'NAT');
   const kind =
     desired !== undefined
       ? 'Desired'
@@ -57,8 +65,11 @@ export function findLeftovers(
   });
 }
 
-/** SNAT may have come with the RealServers, whose connections still need it. */
-function hasOnlySorryLeft({ desired, observed }: ServicePair): boolean {
+/**
+ * Whether only sorry servers are desired, while other servers still drain. The service may have had SNAT only because
+ * of those servers (pods get it by default), and their connections still need it.
+ */
+function hasOnlySorryServersLeft({ desired, observed }: ServicePair): boolean {
   if (desired === undefined || observed === undefined) return false;
   for (const { isSorry } of desired.realServers.values()) if (!isSorry) return false;
   return [...observed.realServers.keys()].some((key) => !desired.realServers.has(key));
@@ -72,8 +83,9 @@ interface LeftoverInput {
   readonly vip: IpAddress;
   readonly leftovers: readonly Leftovers[];
   /** Whether the VIP is bound where it is not wanted. */
-  readonly isStray: boolean;
-  readonly inForce: AddressRules;
+  readonly isObsoleteVip: boolean;
+  /** The rules that the kernel has for this VIP now. */
+  readonly rulesInForce: AddressRules;
 }
 
 /**
@@ -83,51 +95,58 @@ interface LeftoverInput {
  */
 export function withLeftovers(
   desired: AddressRules,
-  { vip, leftovers, isStray, inForce }: LeftoverInput,
+  { vip, leftovers, isObsoleteVip, rulesInForce }: LeftoverInput,
 ): AddressRules {
-  if (leftovers.length === 0 && !isStray) return desired;
-  const isOwn = desired.vips.length > 0 || isStray;
-  const bridged = leftovers.flatMap(({ isBridged, spans }) => (isBridged ? spans : []));
+  if (leftovers.length === 0 && !isObsoleteVip) return desired;
+  const isOwnVip = desired.vips.length > 0 || isObsoleteVip;
+  const bridgedSpans = leftovers.flatMap(({ isBridged, spans }) => (isBridged ? spans : []));
   const parts = leftovers.flatMap(({ kind, isBridged, mark, hasLeavingNat, hasDirectReturn, ...service }) => {
-    if (kind === 'Foreign' && !isOwn) return [];
-    const all = service.spans.filter((span) => span.vip === vip);
+    if (kind === 'Foreign' && !isOwnVip) return [];
+    const spansOnVip = service.spans.filter((span) => span.vip === vip);
     const spans =
-      kind === 'Desired' ? all : subtractSpans(all, [...desired.claims, ...(isBridged ? [] : bridged)]);
-    // Without SNAT and tracking until the last NAT server is gone, its replies would bypass the director.
+      kind === 'Desired'
+        ? spansOnVip
+        : subtractSpans(spansOnVip, [...desired.claims, ...(isBridged ? [] : bridgedSpans)]);
+    // SNAT and connection tracking stay until the last NAT server is gone. Without them, its replies would bypass the
+    // director.
     const keepsSourceNat = kind === 'Draining' || (kind === 'Desired' && hasLeavingNat);
     return {
-      tracked: hasLeavingNat ? (kind === 'Foreign' ? all : spans) : [],
-      mixed: hasDirectReturn ? all : [],
-      sourceNat: keepsSourceNat ? clipToSpans(inForce.sourceNat, spans) : [],
-      podSourceNat: keepsSourceNat ? clipToSpans(inForce.podSourceNat, spans) : [],
-      routed: keepsSourceNat ? clipToSpans(inForce.routed, spans) : [],
+      tracked: hasLeavingNat ? (kind === 'Foreign' ? spansOnVip : spans) : [],
+      // Ports with DR or TUN servers, whose packets must not be relayed.
+      mixed: hasDirectReturn ? spansOnVip : [],
+      sourceNat: keepsSourceNat ? clipToSpans(rulesInForce.sourceNat, spans) : [],
+      podSourceNat: keepsSourceNat ? clipToSpans(rulesInForce.podSourceNat, spans) : [],
+      routed: keepsSourceNat ? clipToSpans(rulesInForce.routed, spans) : [],
       ...(kind === 'Foreign' && { claims: admitAll(spans, mark) }),
-      ...(kind === 'Draining' && spans.length > 0 && copyRules(spans, mark, inForce)),
+      ...(kind === 'Draining' && spans.length > 0 && copyRules(spans, mark, rulesInForce)),
     };
   });
-  // An address that another program added to this host may also carry that program's ports.
-  const address = isOwn ? { vips: [vip] } : { sharedVips: [vip] };
-  // A VIP stays open until it is released.
-  const openVips = desired.vips.length === 0 ? inForce.openVips : [];
+  // If the address is not ours, it may also carry the ports of the program that added it, so no port on it is rejected.
+  const address = isOwnVip ? { vips: [vip] } : { sharedVips: [vip] };
+  // A VIP that leaves its unclaimed ports to the host (`openVips`) goes on doing so until it is released.
+  const openVips = desired.vips.length === 0 ? rulesInForce.openVips : [];
   return joinAddressRules([desired, { ...address, openVips }, ...parts]);
 }
 
-/** Where the rules in effect are unknown, every source is admitted: the servers have weight 0, and get no new clients. */
+/**
+ * Copies the kernel's present rules for the ports of a draining service. For a port whose rules are unknown, every
+ * source is admitted. That is safe, because the servers have weight 0 and get no new clients.
+ */
 function copyRules(
   spans: readonly PortSpan[],
   mark: number | undefined,
-  inForce: AddressRules,
+  rulesInForce: AddressRules,
 ): Partial<AddressRules> {
-  const known = clipToSpans(inForce.claims, spans).filter((claim) => claim.mark === mark);
+  const known = clipToSpans(rulesInForce.claims, spans).filter((claim) => claim.mark === mark);
   return {
     claims: [...known, ...admitAll(subtractSpans(spans, known), mark)],
     mssClamps: clipToSpans(
-      inForce.mssClamps.map((clamp) => ({ ...clamp, protocol: 'TCP' as const })),
+      rulesInForce.mssClamps.map((clamp) => ({ ...clamp, protocol: 'TCP' as const })),
       spans,
     ),
-    direct: clipToSpans(inForce.direct, spans),
-    ftp: clipToSpans(inForce.ftp, spans),
-    sourceVips: inForce.sourceVips,
+    direct: clipToSpans(rulesInForce.direct, spans),
+    ftp: clipToSpans(rulesInForce.ftp, spans),
+    sourceVips: rulesInForce.sourceVips,
   };
 }
 

@@ -5,20 +5,20 @@ import type { Change, ChangeReason } from '../types.ts';
 /**
  * The steps of a reconcile. In this order, no client reaches a service that is incomplete:
  *
- *  1. sysctls           the host forwards packets before a service needs it
- *  2. newServices       each with its real servers; no client reaches them before steps 5 and 6
- *  3. serviceEdits      the mh/sh fallback is turned on before any server gets weight 0
- *  4. realServers       servers are added and raised before others are lowered, so that one can always respond
- *  5. packetRules       a port is opened when its service is complete; a mark needs its service, too;
- *                       then conntrack is turned on, if DR or TUN ports need rules for it;
- *     otherMethods      and servers get a forwarding method that their service has not had, or a node's address
- *                       its new services
- *  6. bindVips          an address is bound when its iptables rules exist
- *  7. quiesced          servers get weight 0
- *  8. deletedServers    their drain has ended
- *  9. relaxedServices   the fallback is turned off when no server has weight 0 any more
- * 10. deletedServices   they are empty now
- * 11. releasedVips      no service has used them since an earlier reconcile
+ * 1. `sysctls`: the host forwards packets before a service needs it.
+ * 2. `newServices`, each with its real servers. No client reaches them before steps 5 and 7.
+ * 3. `serviceEdits`: the fallback flag of `mh` and `sh` is turned on before any server gets weight 0.
+ * 4. `realServers` are added and raised before others are lowered, so that one can always respond.
+ * 5. `packetRules`: a port is opened, or a mark set, when its service is complete. Then conntrack is turned on, if DR
+ * or TUN ports need rules for it.
+ * 6. `afterRules`: servers get a forwarding method that their service has not had, and a node's own address gets its
+ * new services. Both need the rules of step 5.
+ * 7. `bindVips`: an address is bound when its iptables rules exist.
+ * 8. `quiesced`: servers get weight 0.
+ * 9. `deletedServers`: their drain has ended.
+ * 10. `fallbackOff`: the fallback flag is turned off when no server has weight 0 any more.
+ * 11. `deletedServices`: they are empty now.
+ * 12. `releasedVips`: no service has used them since an earlier reconcile.
  */
 export interface Phases {
   readonly sysctls: Change[];
@@ -26,11 +26,11 @@ export interface Phases {
   readonly serviceEdits: Change[];
   readonly realServers: Change[];
   readonly packetRules: Change[];
-  readonly otherMethods: Change[];
+  readonly afterRules: Change[];
   readonly bindVips: Change[];
   readonly quiesced: Change[];
   readonly deletedServers: Change[];
-  readonly relaxedServices: Change[];
+  readonly fallbackOff: Change[];
   readonly deletedServices: Change[];
   readonly releasedVips: Change[];
 }
@@ -42,11 +42,11 @@ export function emptyPhases(): Phases {
     serviceEdits: [],
     realServers: [],
     packetRules: [],
-    otherMethods: [],
+    afterRules: [],
     bindVips: [],
     quiesced: [],
     deletedServers: [],
-    relaxedServices: [],
+    fallbackOff: [],
     deletedServices: [],
     releasedVips: [],
   };
@@ -59,11 +59,11 @@ export function inOrder(phases: Phases): readonly Change[] {
     ...phases.serviceEdits,
     ...phases.realServers,
     ...phases.packetRules,
-    ...phases.otherMethods,
+    ...phases.afterRules,
     ...phases.bindVips,
     ...phases.quiesced,
     ...phases.deletedServers,
-    ...phases.relaxedServices,
+    ...phases.fallbackOff,
     ...phases.deletedServices,
     ...phases.releasedVips,
   ];

@@ -13,17 +13,18 @@ import type { VipOwnership } from './ownership.ts';
 export function pruneAllocations(input: ChangesInput, vips: VipOwnership, caches: Caches): Allocations {
   const { desired, observed, isComplete } = input;
   if (!isComplete) return desired.allocations;
-  const services = caches.join(ifMarked, [desired.services, observed.table]);
+  const markServices = caches.join(ifMarkService, [desired.services, observed.table]);
   const kept = {
     addresses: forgetDrained(input, vips, caches),
-    marks: caches.memo(keepUsedMarks, desired.allocations.marks, { services }),
+    marks: caches.memo(keepUsedMarks, desired.allocations.marks, { services: markServices }),
   };
   return isSameInputs(kept, desired.allocations) ? desired.allocations : kept;
 }
 
 type Service = { readonly key: VirtualServiceKey } | undefined;
 
-const ifMarked = (desired: Service, there: Service) => (desired ?? there)?.key.kind === 'mark' || undefined;
+const ifMarkService = (desired: Service, observed: Service) =>
+  (desired ?? observed)?.key.kind === 'mark' || undefined;
 
 function keepUsedMarks(
   marks: Allocations['marks'],
@@ -36,20 +37,21 @@ function keepUsedMarks(
   return kept.length === entries.length ? marks : Object.fromEntries(kept);
 }
 
+/** Removes deleted VirtualServices from the address records, once nothing of theirs drains on the address. */
 function forgetDrained(
   { desired, observed }: ChangesInput,
-  { stray, desiredVips }: VipOwnership,
+  { obsolete, desiredVips }: VipOwnership,
   caches: Caches,
 ): AddressRecords {
   const records = desired.allocations.addresses;
-  const held = caches.index(holdersOf, keyRecords(records, caches));
-  const unserved = caches.join(unlessServed, [held, desired.acceptedServices.drafts]);
+  const addressesByHolder = caches.index(holdersOf, keyRecords(records, caches));
+  const unserved = caches.join(unlessServed, [addressesByHolder, desired.acceptedServices.plans]);
   if (unserved.size === 0) return records;
   const rejected = new Set(
-    desired.refusals.flatMap(({ object }) => (object.kind === 'VirtualService' ? objectKey(object) : [])),
+    desired.rejections.flatMap(({ object }) => (object.kind === 'VirtualService' ? objectKey(object) : [])),
   );
   const exists = (name: string) => !unserved.has(name) || rejected.has(name);
-  const draining = new Set(stray.map(({ vip }) => vip).filter((vip) => !desiredVips.has(vip)));
+  const draining = new Set(obsolete.map(({ vip }) => vip).filter((vip) => !desiredVips.has(vip)));
   const isDraining = (vip: IpAddress, { ports }: AddressHolder) =>
     draining.has(vip) ||
     ports.some(({ protocol, port }) => {
@@ -58,12 +60,12 @@ function forgetDrained(
     });
   const edits = flatten(unserved).map((ip) => {
     const { holders: all = [] } = records[ip] ?? {};
-    const holders = all.filter((one) => exists(objectKey(one)) || isDraining(ip as IpAddress, one));
+    const holders = all.filter((holder) => exists(objectKey(holder)) || isDraining(ip as IpAddress, holder));
     return [ip, holders.length === 0 ? undefined : { ...records[ip], holders }] as const;
   });
   return editRecords(records, new Map(edits), caches);
 }
 
 const holdersOf = ({ holders }: VirtualAddressSpec) => holders.map(objectKey);
-const unlessServed = (ips: readonly string[] | undefined, draft: unknown) =>
-  draft === undefined ? ips : undefined;
+const unlessServed = (ips: readonly string[] | undefined, plan: unknown) =>
+  plan === undefined ? ips : undefined;

@@ -12,7 +12,8 @@ import { doPortsOverlap } from '../addresses/claims.ts';
 import { formatEntry } from '../format-entry.ts';
 import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../types.ts';
 
-interface Heir {
+/** The kernel service that replaces a removed one, and a real server's entry in it, if it has one. */
+interface Successor {
   readonly service: DesiredVirtualService;
   readonly server: DesiredRealServer | undefined;
 }
@@ -23,14 +24,17 @@ interface Heir {
  */
 export function findRegrouped(
   key: VirtualServiceKey,
-  of: RealServerKey,
+  serverKey: RealServerKey,
   desired: DesiredState,
-): Heir | undefined {
-  const heirs = listHeirs(key, of, desired);
-  return heirs.find(({ server }) => server !== undefined) ?? heirs[0];
+): Successor | undefined {
+  const successors = listSuccessors(key, serverKey, desired);
+  return successors.find(({ server }) => server !== undefined) ?? successors[0];
 }
 
-/** Lists the desired servers, by `formatEntry`, that still get their clients from a service before its regrouping. */
+/**
+ * After a change of `portGrouping`, a server gets its clients from the old kernel service until the rules are switched.
+ * Lists the entries (`formatEntry`) that such servers have in their new services.
+ */
 export function listMovingServers(
   table: Pick<IpvsTable, 'entries'>,
   desired: DesiredState,
@@ -38,8 +42,8 @@ export function listMovingServers(
   return [...table.entries()]
     .filter(([name, { config }]) => hasOwnerFlag(config) && !desired.services.has(name))
     .flatMap(([, { key, realServers }]) =>
-      [...realServers.values()].flatMap((one) =>
-        one.config.weight > 0 ? listHeirs(key, one.key, desired) : [],
+      [...realServers.values()].flatMap((observedServer) =>
+        observedServer.config.weight > 0 ? listSuccessors(key, observedServer.key, desired) : [],
       ),
     )
     .flatMap(({ service, server }) =>
@@ -47,11 +51,11 @@ export function listMovingServers(
     );
 }
 
-function listHeirs(
+function listSuccessors(
   key: VirtualServiceKey,
   { rip, port }: RealServerKey,
   { services, allocations, acceptedServices }: DesiredState,
-): readonly Heir[] {
+): readonly Successor[] {
   const marks = Object.values(allocations.marks);
   const spans: readonly PortSpan[] =
     key.kind === 'address'
@@ -61,16 +65,21 @@ function listHeirs(
         );
   const hasAllVips = spans.every(({ vip }) => acceptedServices.vips.has(vip));
   return spans.flatMap((span) => {
-    const heirs = marks
+    const markKeys = marks
       .filter(({ vip, claims }) => vip === span.vip && claims.some((claim) => doPortsOverlap(claim, span)))
       .map(({ mark }): VirtualServiceKey => ({ kind: 'mark', family: ipFamily(span.vip), mark }));
+    // In a mark service, the server port 0 keeps the port of the packet.
     const target = port || span.port;
-    const names = [target, ...(target === span.port ? [0] : [])].map((one) =>
-      formatRealServerKey({ rip, port: one }),
+    const serverKeys = [target, ...(target === span.port ? [0] : [])].map((serverPort) =>
+      formatRealServerKey({ rip, port: serverPort }),
     );
-    return [...heirs, { ...span, kind: 'address' } as const]
-      .flatMap((heir) => services.get(formatVirtualServiceKey(heir)) ?? [])
-      .filter(({ bridged }) => hasAllVips || bridged === 'Whole')
-      .flatMap((service) => names.map((name) => ({ service, server: service.realServers.get(name) })));
+    return (
+      [...markKeys, { ...span, kind: 'address' } as const]
+        .flatMap((successorKey) => services.get(formatVirtualServiceKey(successorKey)) ?? [])
+        // If one of the VIPs is gone, this is no regrouping, unless `bridgeEdits` keeps the whole service through a
+        // half-written edit.
+        .filter(({ bridged }) => hasAllVips || bridged === 'Whole')
+        .flatMap((service) => serverKeys.map((name) => ({ service, server: service.realServers.get(name) })))
+    );
   });
 }

@@ -14,7 +14,7 @@ import {
   type DesiredRealServer,
   type DesiredVirtualService,
 } from '../types.ts';
-import { refusesAtZero } from './exits.ts';
+import { refusesAtWeightZero } from './exits.ts';
 import { drainOrDelete, isDeadWithConnections, type DiffContext } from './leaving-servers.ts';
 import { ipvsChange } from './order.ts';
 
@@ -23,13 +23,13 @@ export function addService(key: string, desired: DesiredVirtualService, context:
   const { phases, input } = context;
   const isDrift = input.previous?.services.has(key) ?? false;
   const reason: ChangeReason = isDrift ? 'Drift' : 'New';
-  const entering = [...desired.realServers.values()].filter((server) => isProgrammed(server, desired));
+  const entering = [...desired.realServers.values()].filter((server) => belongsInKernel(server, desired));
   const config = withFallback(
     desired.config,
     entering.some((server) => server.config.weight === 0),
   );
-  // Clients reach the address of a node at once, so its service must follow its SNAT rules.
-  const phase = desired.isOnNode ? phases.otherMethods : phases.newServices;
+  // Clients reach a node's own address at once, so a service on it is added only after its SNAT rules.
+  const phase = desired.isOnNode ? phases.afterRules : phases.newServices;
   phase.push(ipvsChange({ type: 'addVirtualService', service: desired.key, config }, reason, desired.owner));
   for (const server of entering) {
     phase.push(
@@ -50,18 +50,35 @@ export function editService(
   context: DiffContext,
 ): void {
   if (isUpToDate(observed, desired)) return;
-  // If this process has served the service, another program cleared our flag. Any other service without it is adopted.
+  // If this process has served the service before, a missing owner flag means that another program has cleared it. Any
+  // other service without that flag is adopted.
   const isAdopted = !hasOwnerFlag(observed.config) && context.input.previous?.services.has(key) !== true;
   const methods = new Set(Array.from(observed.realServers.values(), ({ config }) => config.forwarding));
   let hasQuiesced = false;
   for (const [serverKey, server] of desired.realServers) {
-    const there = observed.realServers.get(serverKey);
-    const weight = diffRealServer({ key, desired, server, serverKey, there, isAdopted, methods, context });
+    const observedServer = observed.realServers.get(serverKey);
+    const weight = diffRealServer({
+      key,
+      desired,
+      server,
+      serverKey,
+      observedServer,
+      isAdopted,
+      methods,
+      context,
+    });
     hasQuiesced ||= weight === 0;
   }
-  for (const [serverKey, there] of observed.realServers) {
+  for (const [serverKey, observedServer] of observed.realServers) {
     if (desired.realServers.has(serverKey)) continue;
-    const weight = drainOrDelete({ key, service: observed, serverKey, there, desired, context });
+    const weight = drainOrDelete({
+      key,
+      service: observed,
+      serverKey,
+      observed: observedServer,
+      desired,
+      context,
+    });
     hasQuiesced ||= weight === 0;
   }
   diffServiceConfig({ key, desired, observed, isAdopted, hasQuiesced, context });
@@ -72,10 +89,11 @@ export function isUpToDate(observed: ObservedVirtualService, desired: DesiredVir
   let hasQuiesced = false;
   let expected = 0;
   for (const [key, server] of desired.realServers) {
-    if (!isProgrammed(server, desired)) continue;
-    const there = observed.realServers.get(key);
-    if (there === undefined || !isSameRealServerConfig(there.config, server.config)) return false;
-    if (isDeadWithConnections(server, there)) return false;
+    if (!belongsInKernel(server, desired)) continue;
+    const observedServer = observed.realServers.get(key);
+    if (observedServer === undefined || !isSameRealServerConfig(observedServer.config, server.config))
+      return false;
+    if (isDeadWithConnections(server, observedServer)) return false;
     hasQuiesced ||= server.config.weight === 0;
     expected++;
   }
@@ -89,16 +107,24 @@ export function isUpToDate(observed: ObservedVirtualService, desired: DesiredVir
 export function removeService(key: string, observed: ObservedVirtualService, context: DiffContext): void {
   const { input, phases } = context;
   let isEmpty = true;
-  const earlier = phases.quiesced.length;
+  const quiescedBefore = phases.quiesced.length;
   // When every weight is 0, the kernel replies to new clients with "port unreachable", as it would without the service.
-  for (const [serverKey, there] of observed.realServers) {
-    const weight = drainOrDelete({ key, service: observed, serverKey, there, desired: undefined, context });
+  for (const [serverKey, observedServer] of observed.realServers) {
+    const weight = drainOrDelete({
+      key,
+      service: observed,
+      serverKey,
+      observed: observedServer,
+      desired: undefined,
+      context,
+    });
     isEmpty &&= weight === undefined;
   }
-  // A regrouped service gets the hash fallback, because it serves with some servers until the new rules are written.
+  // A service that a change of `portGrouping` replaces keeps serving with some of its servers until the new rules are
+  // written. It needs the fallback flag of `mh` and `sh` for the others, which have weight 0 already.
   const config = withFallback(
     observed.config,
-    phases.quiesced.slice(earlier).some((one) => 'awaitsRules' in one),
+    phases.quiesced.slice(quiescedBefore).some((change) => 'awaitsRules' in change),
   );
   if (!isSameVirtualServiceConfig(observed.config, config))
     phases.serviceEdits.push(
@@ -123,7 +149,7 @@ interface RealServerDiffInput {
   readonly desired: DesiredVirtualService;
   readonly server: DesiredRealServer;
   readonly serverKey: string;
-  readonly there: ObservedRealServer | undefined;
+  readonly observedServer: ObservedRealServer | undefined;
   readonly isAdopted: boolean;
   /** The forwarding methods that the service has in the kernel. */
   readonly methods: ReadonlySet<string>;
@@ -132,39 +158,44 @@ interface RealServerDiffInput {
 
 /** @returns the weight of the server in the kernel after the reconcile, or undefined if it is not in the kernel. */
 function diffRealServer(difference: RealServerDiffInput): number | undefined {
-  const { key, desired, server, serverKey, there, isAdopted, methods, context } = difference;
+  const { key, desired, server, serverKey, observedServer, isAdopted, methods, context } = difference;
   const { phases, input } = context;
   const service = desired.key;
-  if (!isProgrammed(server, desired) || isDeadWithConnections(server, there)) {
-    return there && drainOrDelete({ key, service: desired, serverKey, there, desired, context });
+  if (!belongsInKernel(server, desired) || isDeadWithConnections(server, observedServer)) {
+    return (
+      observedServer &&
+      drainOrDelete({ key, service: desired, serverKey, observed: observedServer, desired, context })
+    );
   }
-  const desiredServer = input.previous?.services.get(key)?.realServers.get(serverKey);
-  const isDrift = desiredServer !== undefined && isSameRealServerConfig(desiredServer.config, server.config);
+  const previousServer = input.previous?.services.get(key)?.realServers.get(serverKey);
+  const isDrift =
+    previousServer !== undefined && isSameRealServerConfig(previousServer.config, server.config);
   const { config } = server;
-  if (there !== undefined && isSameRealServerConfig(there.config, config)) return config.weight;
-  const isQuiesced = there !== undefined && config.weight === 0 && there.config.weight > 0;
+  if (observedServer !== undefined && isSameRealServerConfig(observedServer.config, config))
+    return config.weight;
+  const isQuiesced = observedServer !== undefined && config.weight === 0 && observedServer.config.weight > 0;
   let reason: ChangeReason = 'Changed';
-  if (there === undefined)
-    reason = isDrift && desiredServer.intent === server.intent && !server.fault ? 'Drift' : 'New';
+  if (observedServer === undefined)
+    reason = isDrift && previousServer.intent === server.intent && !server.fault ? 'Drift' : 'New';
   else if (isAdopted) reason = 'Adopted';
-  else if (context.before.has(formatEntry(key, serverKey))) reason = 'Restored';
+  else if (context.previousDrain.has(formatEntry(key, serverKey))) reason = 'Restored';
   else if (isDrift) reason = 'Drift';
   else if (isQuiesced) reason = 'Quiesced';
-  const type = there === undefined ? 'addRealServer' : 'editRealServer';
+  const type = observedServer === undefined ? 'addRealServer' : 'editRealServer';
   const change = ipvsChange({ type, service, realServer: server.key, config }, reason, server.owner);
   if (isQuiesced) phases.quiesced.push(change);
   else if (methods.size === 0 || methods.has(config.forwarding)) phases.realServers.push(change);
-  else phases.otherMethods.push(config.forwarding === 'NAT' ? { ...change, awaitsRules: true } : change);
+  else phases.afterRules.push(config.forwarding === 'NAT' ? { ...change, awaitsRules: true } : change);
   return config.weight;
 }
 
 /**
- * Whether the kernel should keep a real server; all others drain. During maintenance, real servers with weight 0 stay,
- * so that the kernel rejects new clients.
+ * Whether a real server belongs in the kernel; all others drain. Under a scheduler that refuses clients at weight 0
+ * (`dh`), a server with weight 0 does not belong there, except during maintenance, when new clients should be refused.
  */
-function isProgrammed(server: DesiredRealServer, { config }: DesiredVirtualService): boolean {
+function belongsInKernel(server: DesiredRealServer, { config }: DesiredVirtualService): boolean {
   const isServed = server.config.weight > 0 || server.isInMaintenance === true;
-  return server.intent === 'Serving' && (isServed || !refusesAtZero(config));
+  return server.intent === 'Serving' && (isServed || !refusesAtWeightZero(config));
 }
 
 interface ServiceConfigInput {
@@ -185,15 +216,15 @@ function diffServiceConfig(input: ServiceConfigInput): void {
     ipvsChange({ type: 'editVirtualService', service: desired.key, config }, reason, desired.owner);
 
   // The fallback stays on while this reconcile quiesces and deletes servers.
-  const isRelaxed =
+  const endsFallback =
     isFallbackOn(observed.config) && !isFallbackOn(desiredConfig) && canFallBack(desiredConfig);
-  const first = isRelaxed
+  const interimConfig = endsFallback
     ? { ...desiredConfig, flags: (desiredConfig.flags | serviceFlags.SCHED1) >>> 0 }
     : desiredConfig;
-  if (!isSameVirtualServiceConfig(observed.config, first)) {
-    phases.serviceEdits.push(edit(first, serviceReason(input, first)));
+  if (!isSameVirtualServiceConfig(observed.config, interimConfig)) {
+    phases.serviceEdits.push(edit(interimConfig, serviceReason(input, interimConfig)));
   }
-  if (isRelaxed) phases.relaxedServices.push(edit(desiredConfig, 'FallbackWhileQuiesced'));
+  if (endsFallback) phases.fallbackOff.push(edit(desiredConfig, 'FallbackWhileQuiesced'));
 }
 
 function serviceReason(

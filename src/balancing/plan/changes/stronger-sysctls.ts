@@ -4,13 +4,13 @@ import { expireNodestConnPath, type SysctlProfile } from '#host-network/pure';
 export type SysctlValues = Readonly<Record<string, string>>;
 
 const dropEntryPath = 'net/ipv4/vs/drop_entry';
-/** The director itself raises these for a while. */
+/** The director itself raises these sysctls for a while, and must be able to lower them again. */
 const raisedByDirector: ReadonlySet<string> = new Set([expireNodestConnPath, dropEntryPath]);
 
 /**
  * Leaves out the sysctls that the administrator has set to more than the services need, so that they are not lowered.
- * @param before the values before a director first wrote them. They tell its own value after a crash from the
- * administrator's.
+ * @param before the values before a director first wrote them. After a crash, they show whether a high value is the
+ * administrator's, or one that the director had raised itself.
  */
 export function withoutStrongerSysctls(
   profile: SysctlProfile,

@@ -17,7 +17,7 @@ export function adviseOnChecks(
 ): readonly ObjectProblem[] {
   const specs: readonly Servers[] = realServers.length === 0 ? [{}] : realServers.map(({ spec }) => spec);
   const found = specs.flatMap((spec) => {
-    const { check: healthCheck, ports: served } = findCoverage(service, spec);
+    const { check: healthCheck, ports: served } = findCheckAndPorts(service, spec);
     if (healthCheck === undefined) return [];
     const numbers = [
       ...(spec.ports ?? []).map(({ port }) => port),
@@ -26,22 +26,22 @@ export function adviseOnChecks(
     const probed = service.spec.portGrouping === 'Together' ? served.slice(0, 1) : served;
     return adviseOnMysql(healthCheck, numbers) ?? adviseOnTls(healthCheck, served, probed) ?? [];
   });
-  return [...new Map(found.map((one) => [one.reason, one])).values()].map((one) => ({
+  return [...new Map(found.map((problem) => [problem.reason, problem])).values()].map((problem) => ({
     object: objectRefOf(service),
     path: ['spec', 'healthCheck'],
-    ...one,
+    ...problem,
   }));
 }
 
 /** Returns the check of a RealServer, and the virtual ports that it serves. */
-export function findCoverage(
+export function findCheckAndPorts(
   service: VirtualServiceResource,
   { healthCheck = service.spec.healthCheck, ports = [], virtualServiceRef }: Servers,
 ): { readonly check: HealthCheckSpec | undefined; readonly ports: readonly VirtualPort[] } {
   const served = service.spec.ports.filter(
     ({ name }) =>
       (virtualServiceRef?.port ?? name) === name &&
-      (ports.length === 0 || ports.some((one) => (one.name ?? name) === name)),
+      (ports.length === 0 || ports.some((serverPort) => (serverPort.name ?? name) === name)),
   );
   return { check: healthCheck, ports: served };
 }
@@ -65,10 +65,13 @@ function adviseOnTls(
   probed: readonly VirtualPort[],
 ): Problem | undefined {
   if (check.port !== undefined || (check.http ?? check.https) === undefined) return undefined;
-  const [type, fits, misfits] =
+  const [type, isCheckProtocol, isOtherProtocol] =
     check.http === undefined ? ['https', isTls, isPlain] : ['http', isPlain, isTls];
-  const other = probed.find((one) => one.protocol === 'TCP' && misfits(one) && !fits(one));
-  if (other === undefined || !served.some(fits)) return undefined;
+  const other = probed.find(
+    (virtualPort) =>
+      virtualPort.protocol === 'TCP' && isOtherProtocol(virtualPort) && !isCheckProtocol(virtualPort),
+  );
+  if (other === undefined || !served.some(isCheckProtocol)) return undefined;
   const message =
     `The ${type} check also probes the servers of port ${other.port}, which get no clients unless they speak ${type}. ` +
     `Write the port on which the servers speak ${type} into healthCheck.port.`;

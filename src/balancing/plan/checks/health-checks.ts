@@ -38,11 +38,15 @@ export function isSameChecks(a: readonly CheckedServer[], b: readonly CheckedSer
 }
 
 /** What is known of the servers besides their own entries in the kernel. */
-interface History {
-  /** From `describeFormer`. */
+interface CheckHistory {
+  /**
+   * The health that servers had in the kernel services that a change of `portGrouping` has replaced
+   * (`describeFormerHealth`).
+   */
   readonly former?: ReadonlyMap<string, Beginning>;
-  /** From `listMovingServers`. */
+  /** The entries that still get their clients from such a replaced service (`listMovingServers`). */
   readonly moving?: ReadonlySet<string>;
+  /** Whether the previous process was isolated, so that it kept silent servers in use. */
   readonly wasIsolated?: boolean | undefined;
 }
 
@@ -56,62 +60,77 @@ export function describeChecks(
   checked: readonly CheckedServer[],
   table: Pick<IpvsTable, 'get'>,
   isFirst: boolean,
-  { former = emptyMap, moving = new Set(), wasIsolated = false }: History = {},
+  { former = emptyMap, moving = new Set(), wasIsolated = false }: CheckHistory = {},
 ): readonly Check[] {
-  // The services whose weights show most about health come first, because checks that share a probe all begin like
-  // the first. A weight proves health, except in panic or isolation. Its absence can have other causes, such as a drain.
-  const doubt = ({ entry, serviceKey, serverKey, service }: CheckedServer): number => {
+  // Checks that share a probe all begin with the state of the first. So the entries whose kernel weight says most about
+  // health come first:
+  // 0: it has a weight, which proves that it was healthy.
+  // 1: it has none, which can have other causes too, such as a drain.
+  // 2: it has a weight, but panic mode or isolation may have kept a failing server in use.
+  // 3: the kernel does not have the service.
+  const uncertainty = ({ entry, serviceKey, serverKey, service }: CheckedServer): number => {
     const servers = table.get(serviceKey)?.realServers;
     if (!servers?.get(serverKey)?.config.weight && !moving.has(entry)) return servers ? 1 : 3;
     return wasIsolated || service.policy.panicThresholdPercent > 0 ? 2 : 0;
   };
-  return (isFirst ? checked.toSorted((a, b) => doubt(a) - doubt(b)) : checked).map((one) => ({
-    id: one.entry,
-    probe: one.check.probe,
-    tenant: one.server.owner.namespace,
-    policy: one.check.policy,
-    beginning:
-      (former.size === 0 ? undefined : former.get(nameServer(one, 'address'))) ??
-      (moving.has(one.entry)
-        ? { kind: 'kept', isUp: true }
-        : beginningOf(one, table.get(one.serviceKey), isFirst)),
-  }));
+  return (isFirst ? checked.toSorted((a, b) => uncertainty(a) - uncertainty(b)) : checked).map(
+    (checkedServer) => ({
+      id: checkedServer.entry,
+      probe: checkedServer.check.probe,
+      tenant: checkedServer.server.owner.namespace,
+      policy: checkedServer.check.policy,
+      beginning:
+        (former.size === 0 ? undefined : former.get(keyAcrossRegrouping(checkedServer, 'address'))) ??
+        (moving.has(checkedServer.entry)
+          ? { kind: 'kept', isUp: true }
+          : initialHealthOf(checkedServer, table.get(checkedServer.serviceKey), isFirst)),
+    }),
+  );
 }
 
 /** A change of `portGrouping` replaces the kernel services, and their servers begin as healthy as they were. */
-export function describeFormer(
+export function describeFormerHealth(
   removed: readonly CheckedServer[],
   stateOf: (entry: string) => CheckState | undefined,
 ): ReadonlyMap<string, Beginning> {
   const former = new Map<string, Beginning>();
-  for (const [name, ports] of Map.groupBy(removed, (one) => nameServer(one, 'mark'))) {
+  for (const [name, ports] of Map.groupBy(removed, (checkedServer) =>
+    keyAcrossRegrouping(checkedServer, 'mark'),
+  )) {
     const isUp = ports.every(({ entry }) => stateOf(entry)?.isUp === true);
     former.set(name, { kind: 'new', initialState: isUp ? 'Up' : 'Down' });
   }
   return former;
 }
 
-function nameServer({ server, service }: CheckedServer, kind: 'mark' | 'address'): string {
+/**
+ * A removed server (called with `mark`) and a new one (with `address`) get the same key if they differ only in the kind
+ * of their kernel service.
+ */
+function keyAcrossRegrouping({ server, service }: CheckedServer, kind: 'mark' | 'address'): string {
   return `${objectKey(server.owner)} ${server.key.rip} ${service.key.kind === kind}`;
 }
 
-function beginningOf(
+/** Derives the state in which a check starts from the server's entry in the kernel. */
+function initialHealthOf(
   { serverKey, check, server, service: { policy } }: CheckedServer,
   service: ObservedVirtualService | undefined,
   isFirst: boolean,
 ): Beginning {
-  const there = service?.realServers.get(serverKey);
-  if (there === undefined) {
+  const observed = service?.realServers.get(serverKey);
+  if (observed === undefined) {
     const wasTakenOut = isFirst && service !== undefined;
     return { kind: 'new', initialState: wasTakenOut ? 'Down' : check.initialState };
   }
-  // The kernel does not show its health, and assuming it down until the first response would move its clients.
+  // The kernel does not show the health of a drained server. Assuming it down until the first response would move its
+  // persistent clients.
   if (server.intent === 'Drained') return { kind: 'kept', isUp: true };
-  const { weight } = there.config;
+  const { weight } = observed.config;
   // The object sets weight 0, so the weight in the kernel does not show the server's health.
   if (weight === 0 && server.config.weight === 0) return { kind: 'new', initialState: check.initialState };
-  // A server at weight 0 returns after one probe, unless it has surely failed its check. It has not if this process was
-  // running, or if `Remove` would have deleted it. A lost quorum also sets the weight 0.
+  // A server at weight 0 starts as `new`, and so returns after one good probe, unless the weight shows that it has
+  // failed its check. The weight does not show that if this process was running already, if `onFailure: Remove` would
+  // have deleted the server, or if a lost quorum may have set it.
   return weight === 0 && (!isFirst || policy.hasOwnQuorum || policy.onFailure === 'Remove')
     ? { kind: 'new', initialState: 'Down' }
     : { kind: 'kept', isUp: weight > 0 };

@@ -3,10 +3,10 @@ import { defaultQuorum, type QuorumPolicy } from '#health/pure';
 import type { HealthPolicy, DesiredVirtualService } from '../types.ts';
 
 /**
- * Nodes install their rules for a new VIP or port within about a second. Until then they send its packets back, and
- * their health check does not show it.
+ * How long nodes get no clients of a new service. kube-proxy installs its rules for a new VIP or port within about a
+ * second. Until then a node sends the packets back, and its health check does not show that.
  */
-const nodeRulesMs = 3000;
+const nodeStartDelayMs = 3000;
 
 /** For services without health settings. */
 export const defaultHealthPolicy: HealthPolicy = {
@@ -30,8 +30,9 @@ export function healthPolicyOf(spec: VirtualServiceSpec): HealthPolicy {
     panicThresholdPercent,
     slowStartMs: slowStart?.durationSeconds ? slowStart.durationSeconds * 1000 : undefined,
     ...(slowStart === undefined && isRampedByDirectors(spec) && { hasDefaultRamp: true }),
+    // An intercepting service without servers lets its traffic be routed past IPVS, unless it is set to refuse it.
     ...(isIntercepting(spec) && spec.whenUnavailable !== 'Refuse' && { hasBypass: true }),
-    startDelayMs: spec.forwarding.deliverTo === 'Node' ? nodeRulesMs : undefined,
+    startDelayMs: spec.forwarding.deliverTo === 'Node' ? nodeStartDelayMs : undefined,
   };
 }
 

@@ -68,15 +68,18 @@ export function addProbeServices(
   return {
     ...desired,
     services: caches.join(preferRouted, [desired.services, services]),
-    allocations: marks.isRemembered ? desired.allocations : { ...desired.allocations, marks: marks.all },
+    allocations: marks.isUnchanged ? desired.allocations : { ...desired.allocations, marks: marks.all },
     sysctls: caches.keep(lastSysctls, acceptLocal(desired.sysctls, uplinks)),
-    refusals: [...desired.refusals, ...warnings],
+    rejections: [...desired.rejections, ...warnings],
   };
 }
 
 const preferRouted = (service?: DesiredVirtualService, routed?: DesiredVirtualService) => routed ?? service;
 
-/** Services with the same address and forwarding share a route and its mark, so they are routed together. */
+/**
+ * Gives each server that is probed through its VIP a route: a mark, and a service for that mark. Services with the same
+ * VIP, server and forwarding share one route, so all services are handled in one pass.
+ */
 function routeServices(
   probed: DesiredState['services'],
   { sources, marks: known }: Pick<RouteInputs, 'sources'> & Pick<Allocations, 'marks'>,
@@ -84,10 +87,10 @@ function routeServices(
 ) {
   const marks = new ProbeMarks(known);
   const routed = sortByKey(probed).map(([key, service]) => {
-    const own = caches
+    const serverMarks = caches
       .memo(nameRoutes, service, { sources })
       .map((route) => route && marks.get(route.name, route.vip));
-    return [key, caches.memo(routeService, service, { sources, marks: own })] as const;
+    return [key, caches.memo(routeService, service, { sources, marks: serverMarks })] as const;
   });
   return {
     services: new Map([
@@ -100,7 +103,7 @@ function routeServices(
   };
 }
 
-/** New marks must not depend on the order in which the services have appeared. */
+/** Sorts services by key, because new marks must not depend on the order in which the services have appeared. */
 export function sortByKey(services: DesiredState['services']): readonly [string, DesiredVirtualService][] {
   return [...services].toSorted(([a], [b]) => compareText(a, b));
 }
@@ -144,7 +147,7 @@ interface RoutedService {
   readonly probeServices: readonly (readonly [string, DesiredVirtualService])[];
   /** Uplinks on which IPv4 responses arrive. */
   readonly uplinks: readonly string[];
-  readonly warnings: DesiredState['refusals'];
+  readonly warnings: DesiredState['rejections'];
 }
 
 interface RouteInputs {
@@ -188,12 +191,12 @@ function findRoute(
   const { rip } = server.key;
   const vip = server.check?.probe.target.ip ?? rip;
   const family = ipFamily(vip);
-  const warn = (reason: Reason, what: string): undefined => {
+  const warn = (reason: Reason, problem: string): undefined => {
     warnings.warn({
       object: server.owner,
       path: ['spec'],
       reason,
-      message: `${rip} cannot be probed through its virtual service: this director ${what}. It counts as up.`,
+      message: `${rip} cannot be probed through its virtual service: this director ${problem}. It counts as up.`,
       endpoint: rip,
     });
   };
@@ -221,7 +224,7 @@ export class ProbeMarks {
   }
 
   /** Whether every mark was already recorded. */
-  get isRemembered(): boolean {
+  get isUnchanged(): boolean {
     return this.#allocator === undefined;
   }
 
@@ -275,11 +278,11 @@ export function probeService(
   key: ProbeRoute['key'],
 ): DesiredVirtualService {
   // In a mark service, port 0 keeps the destination port of the probe.
-  const inside = { rip: server.key.rip, port: 0 };
+  const serverKey = { rip: server.key.rip, port: 0 };
   const config = { ...server.config, weight: 1, upperThreshold: 0, lowerThreshold: 0 };
-  const only: DesiredRealServer = {
+  const onlyServer: DesiredRealServer = {
     ...server,
-    key: inside,
+    key: serverKey,
     config,
     intent: 'Serving',
     drainDeadlineMs: undefined,
@@ -301,7 +304,7 @@ export function probeService(
     drain: { timeoutMs: 0, settleMs: 0, udpMs: 0 },
     policy: defaultHealthPolicy,
     isForProbes: true,
-    realServers: new Map([[formatRealServerKey(inside), only]]),
+    realServers: new Map([[formatRealServerKey(serverKey), onlyServer]]),
   };
 }
 

@@ -4,9 +4,10 @@ import type { DesiredRealServer, DesiredVirtualService } from '../types.ts';
 
 /**
  * Whether a server that refuses connections may lose its new clients to the others. It may not if a client must keep
- * its server, if the order of the servers matters, or if one weight covers many ports.
+ * its server (hashing, persistence), if the scheduler reads weights as an order or as limits, or if one weight covers
+ * many ports.
  */
-export function avoidsRefusals({
+export function avoidsRefusingServers({
   key,
   config,
   ignoredClientFaults,
@@ -21,7 +22,10 @@ export function avoidsRefusals({
   );
 }
 
-/** Whether a server's refusals pass the director, and clients reach it at the port where the director does. */
+/**
+ * Whether a server is a real one behind NAT. Its TCP resets then pass the director, and the director can probe the same
+ * port that clients reach.
+ */
 export function isNatServer({ config, refuses }: DesiredRealServer): boolean {
   return config.forwarding === 'NAT' && refuses !== true;
 }

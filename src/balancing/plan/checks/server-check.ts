@@ -14,7 +14,7 @@ export function checkProblem(spec: HealthCheckSpec): FieldError | undefined {
   return result.ok || result.spec !== undefined ? undefined : { path: result.path, message: result.message };
 }
 
-/** Like `checkProblem`, and also refuses a script that this host may not run. */
+/** Like `checkProblem`, and also rejects a script that this host may not run. */
 export function checkProblemOnHost(
   spec: HealthCheckSpec,
   { hasCluster, scripts }: { readonly hasCluster: boolean; readonly scripts?: readonly string[] | undefined },
@@ -42,12 +42,12 @@ export function warnOfCheck(
 }
 
 /** How long a kube-proxy restart may take. Meanwhile its rules stay in the kernel, but its health port is closed. */
-const nodeRejectionMs = 30_000;
+const kubeProxyRestartMs = 30_000;
 
 /**
  * Returns the check of one real server, or undefined if it has none.
  * @param at.port port that the server listens on
- * @param at.askedPort port of the probe. @default that of the spec, else `port`
+ * @param at.probePort port of the probe. @default that of the spec, else `port`
  * @param at.vip address of the service, for probes that go through it
  * @param at.isNode whether the target is a node, which is probed for ready pods
  */
@@ -57,18 +57,18 @@ export function serverCheck(
     readonly rip: IpAddress;
     readonly port: number;
     readonly vip: IpAddress;
-    readonly askedPort?: number | undefined;
+    readonly probePort?: number | undefined;
     readonly isNode?: boolean;
   },
   caches = new Caches(),
 ): ServerCheck | undefined {
   const { probeSpec, policy, nodePolicy } = caches.memo(compileCheck, spec, {});
   if (probeSpec === undefined) return undefined;
-  const { rip, vip, askedPort = spec.port ?? at.port, isNode = false } = at;
+  const { rip, vip, probePort = spec.port ?? at.port, isNode = false } = at;
   const isThrough = spec.through === 'virtualService';
   return {
     probe: {
-      target: { ip: isThrough ? vip : rip, port: probeSpec.type === 'icmp' ? 0 : askedPort },
+      target: { ip: isThrough ? vip : rip, port: probeSpec.type === 'icmp' ? 0 : probePort },
       spec: probeSpec,
       intervalMs: spec.intervalSeconds * 1000,
       timeoutMs: spec.timeoutSeconds * 1000,
@@ -85,6 +85,10 @@ export function serverCheck(
 function compileCheck(spec: HealthCheckSpec) {
   const { intervalSeconds, successThreshold, failureThreshold } = spec;
   const policy = { successThreshold, failureThreshold };
-  const refusalThreshold = Math.max(failureThreshold, Math.ceil(nodeRejectionMs / (intervalSeconds * 1000)));
+  // A node may refuse this many probes in a row before it counts as down, which is enough for a restart of kube-proxy.
+  const refusalThreshold = Math.max(
+    failureThreshold,
+    Math.ceil(kubeProxyRestartMs / (intervalSeconds * 1000)),
+  );
   return { probeSpec: probeSpecOf(spec).spec, policy, nodePolicy: { ...policy, refusalThreshold } };
 }

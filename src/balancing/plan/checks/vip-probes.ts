@@ -12,8 +12,11 @@ import type {
 import { nameProbeRoute, ProbeMarks, probeService, ProbeSources, sortByKey } from './probe-services.ts';
 import { isInterceptMark } from '#host-network/pure';
 
-/** Each needs a mark and a service in the kernel. Traffic alone speaks for further servers. */
-const mostProbes = 256;
+/**
+ * Each probe needs a mark and a service in the kernel, so their number is limited. Further servers are assessed only by
+ * sampled client traffic.
+ */
+const maxProbes = 256;
 
 /**
  * Adds a probe through the VIP for each DR or TUN server that is checked at its own address. These probes only
@@ -31,7 +34,7 @@ export function addVipProbes(
     marks: desired.allocations.marks,
   });
   if (vipProbes.length === 0) return desired;
-  const allocations = marks.isRemembered ? desired.allocations : { ...desired.allocations, marks: marks.all };
+  const allocations = marks.isUnchanged ? desired.allocations : { ...desired.allocations, marks: marks.all };
   return {
     ...desired,
     services: caches.join(preferDesired, [desired.services, services]),
@@ -55,9 +58,9 @@ function chooseProbes(
   const vipProbes: VipProbe[] = [];
   for (const [serviceKey, service] of sortByKey(candidates)) {
     const family = virtualServiceFamily(service.key);
-    if (vipProbes.length === mostProbes) break;
+    if (vipProbes.length === maxProbes) break;
     for (const [realServer, server] of service.realServers) {
-      const probe = vipProbes.length < mostProbes ? probeOf(server) : undefined;
+      const probe = vipProbes.length < maxProbes ? probeOf(server) : undefined;
       if (probe === undefined || directors.has(server.key.rip)) continue;
       const vip = findVip(service, probe, known);
       const start = sources.nearest(server.key.rip, family);
@@ -75,7 +78,10 @@ function chooseProbes(
   return { services, marks, vipProbes };
 }
 
-/** The replies come from the VIP, which IPv4 takes for forged, and which a stateful firewall does not expect. */
+/**
+ * Whether this host accepts the replies to such probes. They come from the VIP, which is one of its own addresses. IPv4
+ * drops them as forged unless an uplink has `accept_local`, and a stateful firewall does not expect them.
+ */
 function canReceiveReplies(family: IpFamily, facts: DirectorFacts): boolean {
   if (facts.denyingChains?.includes(`${family} INPUT`) === true) return false;
   if (facts.stateRules?.some((rule) => rule !== 'TestsNew') === true) return false;
@@ -93,14 +99,20 @@ function ifCandidate(
     : undefined;
 }
 
-/** With NAT, a probe from the director would not take the return path of clients, and so would prove nothing. */
+/**
+ * Returns the probe of a server that should also be probed through the VIP. Nodes (`members`) are left out. So are NAT
+ * servers, because a probe from the director would not take the return path of clients, and would prove nothing.
+ */
 function probeOf({ config, check, members, intent }: DesiredRealServer): Probe | undefined {
   if (config.forwarding === 'NAT' || members !== undefined || intent !== 'Serving') return undefined;
   if (check === undefined || check.goesThroughService) return undefined;
   return tlsReferences(check.probe.spec.tls) === undefined ? check.probe : undefined;
 }
 
-/** Returns undefined unless the check uses a port of the service. Another one need not listen on the VIP. */
+/**
+ * Returns the VIP to probe, or undefined unless the check uses a port of the service. On any other port, the server
+ * need not listen on the VIP.
+ */
 function findVip(
   { key }: DesiredVirtualService,
   { target, spec }: Probe,
@@ -115,7 +127,7 @@ function findVip(
       mark === key.mark &&
       ipFamily(vip) === key.family &&
       claims.some(
-        (one) => one.protocol === protocol && one.port <= target.port && target.port <= one.endPort,
+        (claim) => claim.protocol === protocol && claim.port <= target.port && target.port <= claim.endPort,
       ),
   )?.vip;
 }

@@ -11,18 +11,22 @@ import { maxServices } from '../services/service-limit.ts';
 import type { PlanInput } from '../types.ts';
 import type { HostRules } from './host-rules.ts';
 
-/** VirtualServices, by `namespace/name`, with all addresses that they name or have on record. */
-export interface Scope {
+/**
+ * A set of VirtualServices, by `namespace/name`, whose acceptance can be decided apart from all others, with all
+ * addresses that they name or have on record.
+ */
+export interface AcceptanceScope {
   readonly names: ReadonlySet<string>;
   readonly addresses: ReadonlySet<string>;
 }
 
 /** A scope is closed at this size, so that other work can run before the next. */
-const scopeSize = 200;
+const targetScopeSize = 200;
 
 /**
- * Whether the decision for one VirtualService can depend on any other, because addresses are chosen or a limit is
- * near. A director in a cluster chooses none: it verifies those that the controller has chosen.
+ * Whether all VirtualServices must be decided together, because pools choose addresses or a limit is near, so that any
+ * decision can depend on any other. A director in a cluster chooses no address: it verifies those that the controller
+ * has chosen.
  */
 export function isDecidedAsWhole(
   { virtualServices, releases }: PlanInput,
@@ -43,25 +47,28 @@ const needsChoice = ({ spec }: VirtualServiceResource): boolean =>
 const countPairs = ({ spec }: VirtualServiceResource): number =>
   (spec.addresses?.length ?? 0) * spec.ports.length;
 
-/** What a VirtualService can compete for. */
-export function listTies(resource: VirtualServiceResource | undefined): readonly string[] {
+/**
+ * Returns what a VirtualService can compete for with others: the addresses that it names. All intercepting services,
+ * which have networks instead of VIPs, compete for the one key `networks`.
+ */
+export function listCompetedAddresses(resource: VirtualServiceResource | undefined): readonly string[] {
   if (resource === undefined) return [];
   return isIntercepting(resource.spec) ? ['networks'] : namedAddresses(resource);
 }
 
-/** Ties VirtualServices to each other by their addresses. */
+/** Finds the VirtualServices that are connected by addresses which they name or have on record. */
 export class AddressTies {
   /** The VirtualServices that have each address on record, in the state file or in the cluster. */
   readonly #holders: ReadonlyMap<string, readonly string[]>;
-  readonly #held: ReadonlyMap<string, readonly string[]>;
+  readonly #addressesByHolder: ReadonlyMap<string, readonly string[]>;
   readonly #claimants: ReadonlyMap<string, readonly string[]>;
   readonly #services: PlanInput['virtualServices'];
 
   constructor({ virtualServices, addressRecords, allocations }: PlanInput, caches: Caches) {
     this.#services = virtualServices;
     this.#holders = caches.join(listHolders, [keyRecords(allocations.addresses, caches), addressRecords]);
-    this.#held = caches.index(namesOfHolders, this.#holders);
-    this.#claimants = caches.index(listTies, virtualServices);
+    this.#addressesByHolder = caches.index(namesOfHolders, this.#holders);
+    this.#claimants = caches.index(listCompetedAddresses, virtualServices);
   }
 
   usersOf(address: string): readonly string[] {
@@ -69,7 +76,7 @@ export class AddressTies {
   }
 
   /** Divides these VirtualServices, and all that are tied to them, into scopes that do not affect each other. */
-  *listScopes(changed: Iterable<string>): Generator<Scope> {
+  *listScopes(changed: Iterable<string>): Generator<AcceptanceScope> {
     const seen = new Set<string>();
     let scope = { names: new Set<string>(), addresses: new Set<string>() };
     for (const first of changed) {
@@ -78,12 +85,15 @@ export class AddressTies {
         if (seen.has(name)) continue;
         seen.add(name);
         scope.names.add(name);
-        for (const address of [...listTies(this.#services.get(name)), ...(this.#held.get(name) ?? [])]) {
+        for (const address of [
+          ...listCompetedAddresses(this.#services.get(name)),
+          ...(this.#addressesByHolder.get(name) ?? []),
+        ]) {
           if (!scope.addresses.has(address)) append(queue, this.usersOf(address));
           scope.addresses.add(address);
         }
       }
-      if (scope.names.size < scopeSize) continue;
+      if (scope.names.size < targetScopeSize) continue;
       yield scope;
       scope = { names: new Set(), addresses: new Set() };
     }
@@ -92,10 +102,10 @@ export class AddressTies {
 }
 
 function listHolders(
-  own: VirtualAddressSpec | undefined,
+  ofLedger: VirtualAddressSpec | undefined,
   ofCluster: VirtualAddressSpec | undefined,
 ): readonly string[] {
-  return [...(own?.holders ?? []), ...(ofCluster?.holders ?? [])].map(objectKey);
+  return [...(ofLedger?.holders ?? []), ...(ofCluster?.holders ?? [])].map(objectKey);
 }
 
 const namesOfHolders = (names: readonly string[]): readonly string[] => names;

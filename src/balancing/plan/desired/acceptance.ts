@@ -21,29 +21,35 @@ import { namedAddresses } from '../addresses/served-addresses.ts';
 import { listUnannounced, placeServedVip, placeVip } from '../addresses/vip-placement.ts';
 import { poolNeedsCluster } from '../needs-cluster.ts';
 import { RejectionList } from '../rejections.ts';
-import { withServerList } from '../services/service-draft.ts';
+import { withServerList } from '../services/service-plan.ts';
 import type {
   AcceptedServices,
   AddressRecords,
   DirectorFacts,
   PlanInput,
   Rejection,
-  VirtualServiceDraft,
+  VirtualServicePlan,
 } from '../types.ts';
-import { AddressTies, isDecidedAsWhole, listTies, type Scope } from './acceptance-scope.ts';
-import { accept, listServerAddresses, warnOf } from './accepted-services.ts';
+import {
+  AddressTies,
+  isDecidedAsWhole,
+  listCompetedAddresses,
+  type AcceptanceScope,
+} from './acceptance-scope.ts';
+import { decideAcceptance, listServerAddresses, addWarnings } from './accepted-services.ts';
 import { findAffected, listMentions } from './host-changes.ts';
 import type { HostRules } from './host-rules.ts';
 import { listInterceptions } from '../host/interceptions.ts';
 
-/** The decisions about all VirtualServices, and what they were made from. */
-interface Decisions extends Pick<AcceptedServices, 'drafts' | 'poolNames' | 'allocations'> {
+/** Which VirtualServices are accepted and which are rejected, and the input from which that was decided. */
+interface Decisions extends Pick<AcceptedServices, 'plans' | 'poolNames' | 'allocations'> {
   readonly input: PlanInput;
   readonly rules: HostRules;
-  readonly isWhole: boolean;
+  /** Whether all VirtualServices were decided together (`isDecidedAsWhole`). */
+  readonly isDecidedTogether: boolean;
   /** Only for the VirtualServices that have any. */
   readonly rejections: ReadonlyMap<string, readonly Rejection[]>;
-  /** Set if a pool has searched for a free address, and had to skip these. */
+  /** The addresses of real servers. Set only if a pool has searched for a free address, and so had to skip them. */
   readonly serverAddresses: readonly IpAddress[] | undefined;
 }
 
@@ -61,31 +67,34 @@ export function* acceptServices(
   caches: Caches,
 ): Sliced<AcceptedServices> {
   const slot = caches.slot(lastDecisions);
-  const { drafts, poolNames, rejections, allocations } = (slot.last = yield* decide(
+  const { plans, poolNames, rejections, allocations } = (slot.last = yield* decide(
     input,
     rules,
     slot.last,
     caches,
   ));
-  const ofPools = new RejectionList();
-  if (!rules.hasCluster) warnOf(input.addressPools.map(poolNeedsCluster), ofPools);
-  const floating = caches.keep(lastFloating, acceptFloatingAddresses(input.addressPools, rules, ofPools));
-  const vips = caches.tally(vipsOf, drafts);
+  const poolWarnings = new RejectionList();
+  if (!rules.hasCluster) addWarnings(input.addressPools.map(poolNeedsCluster), poolWarnings);
+  const floating = caches.keep(
+    lastFloating,
+    acceptFloatingAddresses(input.addressPools, rules, poolWarnings),
+  );
+  const vips = caches.tally(vipsOf, plans);
   const { uplinks, knownUplinks, defaultDevices } = input.facts;
   const network = caches.keep(lastNetwork, { uplinks, knownUplinks, defaultDevices });
-  const placed = caches.map(place, caches.join(useOfVip, [vips, floating]), {
+  const placed = caches.map(bindingsOfVip, caches.join(useOfVip, [vips, floating]), {
     network,
     pools: rules.placement,
   });
   return caches.keep(lastAcceptance, {
-    drafts,
+    plans,
     vips,
     poolNames,
     bindings: caches.memo(flatten<VipBinding>, placed, {}),
     floating,
     unannounced: [...caches.map(findUnannounced, placed, { pools: rules.placement }).values()],
-    interceptions: listInterceptions({ drafts, poolNames }, input, caches),
-    refusals: [...caches.keep(lastPoolRejections, ofPools.list), ...flatten(rejections)],
+    interceptions: listInterceptions({ plans, poolNames }, input, caches),
+    rejections: [...caches.keep(lastPoolRejections, poolWarnings.list), ...flatten(rejections)],
     allocations,
   });
 }
@@ -96,27 +105,27 @@ function* decide(
   last: Decisions | undefined,
   caches: Caches,
 ): Sliced<Decisions> {
-  const isWhole = isDecidedAsWhole(input, rules, caches);
-  const scopes = findScopes({ input, rules, isWhole }, last, caches);
+  const isDecidedTogether = isDecidedAsWhole(input, rules, caches);
+  const scopes = findScopes({ input, rules, isDecidedTogether }, last, caches);
   if (last !== undefined && scopes === undefined) return { ...last, input, rules };
-  let { drafts = emptyMap, poolNames = emptyMap, rejections = emptyMap } = last ?? {};
+  let { plans = emptyMap, poolNames = emptyMap, rejections = emptyMap } = last ?? {};
   let { marks } = input.allocations;
   let serverAddresses: readonly IpAddress[] | undefined;
   const records = new Map<string, VirtualAddressSpec | undefined>();
   for (const { names, addresses } of scopes ?? []) {
-    const decided = accept(rules, {
+    const decided = decideAcceptance(rules, {
       ...input,
       virtualServices: [...names].flatMap((name) => input.virtualServices.get(name) ?? []),
-      allocations: { addresses: pick(addresses, (ip) => input.allocations.addresses[ip]), marks },
-      addressRecords: pick(addresses, (ip) => input.addressRecords.get(ip)),
+      allocations: { addresses: pickRecords(addresses, (ip) => input.allocations.addresses[ip]), marks },
+      addressRecords: pickRecords(addresses, (ip) => input.addressRecords.get(ip)),
       serverAddresses: () => (serverAddresses = listServerAddresses(input, rules.pools)),
     });
-    drafts = replace(drafts, names, decided.drafts, isSameDraft);
-    poolNames = replace(poolNames, names, decided.poolNames, isEqualJson);
-    rejections = replace(
+    plans = replaceScope(plans, names, decided.plans, isSamePlan);
+    poolNames = replaceScope(poolNames, names, decided.poolNames, isEqualJson);
+    rejections = replaceScope(
       rejections,
       names,
-      Map.groupBy(decided.refusals, ({ object }) => objectKey(object)),
+      Map.groupBy(decided.rejections, ({ object }) => objectKey(object)),
       isEqualJson,
     );
     marks = keepIfEqual(marks, decided.allocations.marks);
@@ -126,24 +135,25 @@ function* decide(
     yield;
   }
   const edited = { addresses: editRecords(input.allocations.addresses, records, caches), marks };
-  const unrecorded = last?.allocations === input.allocations ? undefined : last?.allocations;
+  // If the state file lags behind, an equal result keeps the identity of the last one.
+  const lastResult = last?.allocations === input.allocations ? undefined : last?.allocations;
   const allocations = isSameInputs(input.allocations, edited)
     ? input.allocations
-    : keepIfEqual(unrecorded, edited);
-  return { input, rules, isWhole, drafts, poolNames, rejections, allocations, serverAddresses };
+    : keepIfEqual(lastResult, edited);
+  return { input, rules, isDecidedTogether, plans, poolNames, rejections, allocations, serverAddresses };
 }
 
-/** @returns undefined if the last decisions stand */
+/** Returns the groups of VirtualServices that must be decided again, or undefined if the last decisions stand. */
 function findScopes(
-  { input, rules, isWhole }: Pick<Decisions, 'input' | 'rules' | 'isWhole'>,
+  { input, rules, isDecidedTogether }: Pick<Decisions, 'input' | 'rules' | 'isDecidedTogether'>,
   last: Decisions | undefined,
   caches: Caches,
-): Iterable<Scope> | undefined {
+): Iterable<AcceptanceScope> | undefined {
   const { virtualServices, addressRecords, allocations, resync = [] } = input;
   const edits = listEdits(last?.input.virtualServices, virtualServices);
   const isSame =
     last?.rules === rules && edits.length === 0 && isSameInputs(inputsOf(last.input), inputsOf(input));
-  if (last === undefined || last.isWhole || isWhole) {
+  if (last === undefined || last.isDecidedTogether || isDecidedTogether) {
     const skipped = last?.serverAddresses;
     if (isSame && (skipped === undefined || isSameList(skipped, listServerAddresses(input, rules.pools))))
       return undefined;
@@ -154,7 +164,7 @@ function findScopes(
   const ties = new AddressTies(input, caches);
   const index = caches.index(mentionsOf, virtualServices);
   const addresses = [
-    ...edits.flatMap(({ was }) => listTies(was)),
+    ...edits.flatMap(({ was }) => listCompetedAddresses(was)),
     ...listEdits(last.input.addressRecords, addressRecords).map(({ key }) => key),
     // The state file normally has what the last decisions have allocated.
     ...listChangedKeys(last.allocations.addresses, allocations.addresses).filter(
@@ -171,7 +181,10 @@ function findScopes(
   ]);
 }
 
-/** Whether the only holder of an address has bound it. That follows each decision, and only confirms it. */
+/**
+ * Whether a record differs only in that its single holder is now marked `served`. That happens after each new address
+ * is bound, and needs no new decision.
+ */
 function isNowServed(was: VirtualAddressSpec | undefined, is: VirtualAddressSpec | undefined): boolean {
   return (
     was?.holders.length === 1 && isEqualJson({ ...was, holders: [{ ...was.holders[0], served: true }] }, is)
@@ -188,13 +201,16 @@ function inputsOf({
   return { addressRecords, allocations, releases, addressClaims, otherAddresses };
 }
 
-/** New allocations can free a mark, or change who is named as the winner of a conflict. */
+/**
+ * Selects rejected VirtualServices. They are decided again after any new allocation, which can free a mark, or change
+ * who is named as the winner of a conflict.
+ */
 const findError = (rejections: readonly Rejection[]) =>
   rejections.find(({ severity }) => severity === 'error');
 
 const mentionsOf = (resource: VirtualServiceResource) => listMentions(resource, namedAddresses(resource));
 
-function pick(
+function pickRecords(
   addresses: Iterable<string>,
   recordOf: (ip: string) => VirtualAddressSpec | undefined,
 ): AddressRecords {
@@ -206,16 +222,16 @@ function pick(
   return records;
 }
 
-function isSameDraft(a: VirtualServiceDraft, b: VirtualServiceDraft): boolean {
-  const toJson = (draft: VirtualServiceDraft) => ({
-    ...draft,
-    services: draft.services.map((part) => ({ ...part, service: withServerList(part.service) })),
+function isSamePlan(a: VirtualServicePlan, b: VirtualServicePlan): boolean {
+  const toJson = (plan: VirtualServicePlan) => ({
+    ...plan,
+    services: plan.services.map((part) => ({ ...part, service: withServerList(part.service) })),
   });
   return a.resource === b.resource && isEqualJson(toJson(a), toJson(b));
 }
 
 /** Replaces the entries of a scope. Equal ones keep their identity. */
-function replace<Value>(
+function replaceScope<Value>(
   all: ReadonlyMap<string, Value>,
   names: Iterable<string>,
   decided: ReadonlyMap<string, Value>,
@@ -229,19 +245,19 @@ function replace<Value>(
   return withEdits(all, edits);
 }
 
-const vipsOf = ({ vips }: VirtualServiceDraft): readonly IpAddress[] => vips;
+const vipsOf = ({ vips }: VirtualServicePlan): readonly IpAddress[] => vips;
 
 const useOfVip = (served: IpAddress | undefined) => (served === undefined ? 'Floating' : 'Served');
 
-interface Placing {
+interface PlacementInputs {
   readonly network: Pick<DirectorFacts, 'uplinks' | 'knownUplinks' | 'defaultDevices'>;
   readonly pools: HostRules['placement'];
 }
 
-function place(
+function bindingsOfVip(
   use: 'Floating' | 'Served',
   vip: IpAddress,
-  { network, pools }: Placing,
+  { network, pools }: PlacementInputs,
   last: readonly VipBinding[] | undefined,
 ): readonly VipBinding[] {
   if (use === 'Floating') return keepIfEqual(last, [placeVip(vip, network, pools)]);
@@ -251,7 +267,7 @@ function place(
 function findUnannounced(
   bindings: readonly VipBinding[],
   _vip: IpAddress,
-  { pools }: Pick<Placing, 'pools'>,
+  { pools }: Pick<PlacementInputs, 'pools'>,
 ): IpAddress | undefined {
   return listUnannounced(bindings, pools)[0];
 }

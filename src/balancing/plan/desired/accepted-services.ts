@@ -18,7 +18,7 @@ import { compareByAge } from '../age.ts';
 import { hasCluster, weightsNeedCluster, weightsNeedPrometheus } from '../needs-cluster.ts';
 import { rejectSorryServer } from '../real-servers/sorry-server.ts';
 import { RejectionList } from '../rejections.ts';
-import { draftServices, listPortRanges } from '../services/service-draft.ts';
+import { planKernelServices, listPortRanges } from '../services/service-plan.ts';
 import { limitServices } from '../services/service-limit.ts';
 import {
   rejectManagedElsewhere,
@@ -32,7 +32,7 @@ import type {
   DirectorFacts,
   ObjectProblem,
   PlanInput,
-  VirtualServiceDraft,
+  VirtualServicePlan,
 } from '../types.ts';
 import type { HostRules } from './host-rules.ts';
 import { rejectInterceptingService } from '../real-servers/intercept-servers.ts';
@@ -54,48 +54,48 @@ export interface AcceptInput extends Pick<
 }
 
 /** Decides which of these VirtualServices are served, and on which addresses, ports and marks. */
-export function accept(
+export function decideAcceptance(
   rules: HostRules,
   input: AcceptInput,
-): Pick<AcceptedServices, 'drafts' | 'poolNames' | 'refusals' | 'allocations'> {
+): Pick<AcceptedServices, 'plans' | 'poolNames' | 'rejections' | 'allocations'> {
   const { facts, allocations, releases } = input;
   const { pools } = rules;
-  const refusals = new RejectionList();
-  const assigned = assignAddresses(input, rules, refusals);
-  warnOf(
-    assigned.flatMap((one) => describeAdditional(one, rules.additional)),
-    refusals,
+  const rejections = new RejectionList();
+  const assigned = assignAddresses(input, rules, rejections);
+  addWarnings(
+    assigned.flatMap((accepted) => warnOfHostAddresses(accepted, rules.additionalAddresses)),
+    rejections,
   );
-  for (const one of assigned) warnOf(warnOfFailoverAddresses(one, facts, pools), refusals);
+  for (const accepted of assigned) addWarnings(warnOfFailoverAddresses(accepted, facts, pools), rejections);
 
   let candidates: readonly MarkCandidate[] | undefined;
   const marks = new MarkAllocator(allocations.marks, () => (candidates ??= assigned.map(toMarkCandidate)));
-  const drafts = new Map<string, VirtualServiceDraft>();
+  const plans = new Map<string, VirtualServicePlan>();
   const poolNames = new Map<string, readonly (string | undefined)[]>();
   for (const { resource, addresses } of assigned) {
     const vips = addresses.map(({ ip }) => ip);
-    const draft = draftServices(resource, vips, marks, refusals, pools.nodeAddresses);
-    if (draft === undefined) continue;
+    const plan = planKernelServices(resource, vips, marks, rejections, pools.nodeAddresses);
+    if (plan === undefined) continue;
     const name = ownerName(resource);
     const holder = vips
       .flatMap((vip) => (input.addressRecords?.[vip] ?? allocations.addresses[vip])?.holders ?? [])
-      .find((one) => objectKey(one) === name);
-    drafts.set(name, { ...draft, ...findOriginalPort(holder, resource) });
+      .find((candidate) => objectKey(candidate) === name);
+    plans.set(name, { ...plan, ...findOriginalPort(holder, resource) });
     poolNames.set(
       name,
       vips.map((vip) => pools.holding(vip, resource.metadata.namespace)?.name),
     );
   }
-  const resources = [...drafts.values()].map(({ resource }) => resource);
-  warnOf(listWarnings(resources, facts), refusals);
+  const resources = [...plans.values()].map(({ resource }) => resource);
+  addWarnings(listWarnings(resources, facts), rejections);
 
   const isController = releases !== undefined;
   const records = recordAccepted(allocations.addresses, assigned, isController);
-  const surroundings = { pools, uplinks: isController ? undefined : facts.uplinks };
+  const poolContext = { pools, uplinks: isController ? undefined : facts.uplinks };
   const addresses = recordLastPools(records, assigned, (ip) =>
-    findLastPool(ip, [input.addressRecords?.[ip], records[ip]], surroundings),
+    findLastPool(ip, [input.addressRecords?.[ip], records[ip]], poolContext),
   );
-  return { drafts, poolNames, refusals: refusals.list, allocations: { addresses, marks: marks.marks } };
+  return { plans, poolNames, rejections: rejections.list, allocations: { addresses, marks: marks.marks } };
 }
 
 function toMarkCandidate({ resource, addresses }: AcceptedAddresses): MarkCandidate {
@@ -111,13 +111,13 @@ function toMarkCandidate({ resource, addresses }: AcceptedAddresses): MarkCandid
 function assignAddresses(
   input: AcceptInput,
   rules: HostRules,
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): readonly AcceptedAddresses[] {
   const { facts, releases } = input;
   const { pools, policy } = rules;
   const candidates = input.virtualServices.toSorted(compareByAge).filter((resource) => {
     const rejection = rejectVirtualService(resource, facts);
-    if (rejection !== undefined) refusals.reject(rejection);
+    if (rejection !== undefined) rejections.reject(rejection);
     return rejection === undefined;
   });
   const records = { ...input.allocations.addresses, ...input.addressRecords };
@@ -132,11 +132,11 @@ function assignAddresses(
     appliesLimits: !rules.hasCluster || releases !== undefined,
     avoidsSubnetEnds: rules.hasCluster,
     realServerAddresses: () => new Set(input.serverAddresses()),
-    refusals,
+    rejections,
   });
-  const valid = candidates.flatMap((resource) => claimantOf(resource, vips.get(resource), rules, refusals));
-  const claimants = limitServices(valid, { records, hasTenants: rules.hasCluster }, refusals);
-  const rejectRest = (resource: VirtualServiceResource): ObjectProblem | undefined =>
+  const valid = candidates.flatMap((resource) => claimantOf(resource, vips.get(resource), rules, rejections));
+  const claimants = limitServices(valid, { records, hasTenants: rules.hasCluster }, rejections);
+  const rejectOtherSettings = (resource: VirtualServiceResource): ObjectProblem | undefined =>
     rejectInterceptingService(resource, rules) ??
     rejectSorryServer(
       resource,
@@ -144,8 +144,8 @@ function assignAddresses(
       rules,
     );
   return [
-    ...resolveClaims({ claimants, records, releases, pools, refusals }),
-    ...admitInterceptions(candidates, { pools, facts, rejectRest }, refusals),
+    ...resolveClaims({ claimants, records, releases, pools, rejections }),
+    ...admitInterceptions(candidates, { pools, facts, rejectOtherSettings }, rejections),
   ];
 }
 
@@ -153,13 +153,13 @@ function listWarnings(
   resources: readonly VirtualServiceResource[],
   facts: DirectorFacts,
 ): readonly (ObjectProblem | undefined)[] {
-  const own = resources.flatMap(warnOfVirtualService);
-  if (hasCluster(facts)) return own;
-  const ofPrometheus = facts.hasPrometheus === false ? resources.map(weightsNeedPrometheus) : [];
-  return [...own, ...resources.map(weightsNeedCluster), ...ofPrometheus];
+  const general = resources.flatMap(warnOfVirtualService);
+  if (hasCluster(facts)) return general;
+  const prometheusWarnings = facts.hasPrometheus === false ? resources.map(weightsNeedPrometheus) : [];
+  return [...general, ...resources.map(weightsNeedCluster), ...prometheusWarnings];
 }
 
-function describeAdditional(
+function warnOfHostAddresses(
   { resource, addresses }: AcceptedAddresses,
   additional: ReadonlySet<IpAddress>,
 ): readonly ObjectProblem[] {
@@ -176,20 +176,26 @@ function describeAdditional(
     }));
 }
 
-export function warnOf(findings: readonly (ObjectProblem | undefined)[], refusals: RejectionList): void {
-  for (const finding of findings) if (finding !== undefined) refusals.warn(finding);
+export function addWarnings(
+  findings: readonly (ObjectProblem | undefined)[],
+  rejections: RejectionList,
+): void {
+  for (const finding of findings) if (finding !== undefined) rejections.warn(finding);
 }
 
+/**
+ * Applies the checks that need the assigned VIPs. Returns the VirtualService with them, or nothing if it is rejected.
+ */
 function claimantOf(
   resource: VirtualServiceResource,
   addresses: AcceptedAddresses['addresses'] | undefined,
   rules: HostRules,
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): readonly AcceptedAddresses[] {
   if (addresses === undefined) return [];
   const vips = addresses.map(({ ip }) => ip);
   const missing = findMissingOnHost(resource, vips, rules);
-  if (missing?.isAll === false) refusals.warn(missing.problem);
+  if (missing?.isAll === false) rejections.warn(missing.problem);
   const rejection =
     vips.map((ip) => rejectOnNode(resource, ip, rules)).find(Boolean) ??
     (missing?.isAll ? missing.problem : undefined) ??
@@ -200,7 +206,7 @@ function claimantOf(
     ) ??
     rejectSorryServer(resource, vips, rules);
   if (rejection !== undefined) {
-    refusals.reject(rejection);
+    rejections.reject(rejection);
     return [];
   }
   return [{ resource, addresses }];

@@ -4,9 +4,16 @@ import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../
 /** The weights that a standalone director has computed for one VirtualService, in the unit of the kernel. */
 export interface AdvisedWeights {
   readonly byAddress: ReadonlyMap<string, number>;
-  /** The kernel weight for a configured weight of 1. It keeps the share of refused clients as configured. */
+  /**
+   * The kernel weight for a configured weight of 1. It scales the entries that refuse a share of the clients
+   * (`refuse`), so that this share stays as configured.
+   */
   readonly scale: number;
-  readonly fixesGroups: boolean;
+  /**
+   * Whether each RealServer with `weightOf: Group` keeps its configured share, so that load shifts weight only within
+   * it.
+   */
+  readonly hasFixedGroupShares: boolean;
 }
 
 /**
@@ -23,14 +30,14 @@ export function applyAdvisedWeights(
   const services = new Map<string, DesiredVirtualService>();
   for (const [name, weights] of advice) {
     const service = declared.services.get(name);
-    if (service !== undefined) services.set(name, caches.memo(reweigh, service, weights));
+    if (service !== undefined) services.set(name, caches.memo(withAdvisedWeights, service, weights));
   }
   return { ...declared, services: withEdits(declared.services, services) };
 }
 
-function reweigh(
+function withAdvisedWeights(
   service: DesiredVirtualService,
-  { byAddress, scale, fixesGroups }: AdvisedWeights,
+  { byAddress, scale, hasFixedGroupShares }: AdvisedWeights,
 ): DesiredVirtualService {
   const realServers = new Map<string, DesiredRealServer>();
   for (const [name, { hasGroupWeight, ...server }] of service.realServers) {
@@ -39,7 +46,7 @@ function reweigh(
     const weight = isSorry || config.weight === 0 ? config.weight : (advised ?? config.weight);
     realServers.set(name, {
       ...server,
-      ...(fixesGroups && hasGroupWeight && { hasGroupWeight }),
+      ...(hasFixedGroupShares && hasGroupWeight && { hasGroupWeight }),
       isAdvised: true,
       config: { ...config, weight },
     });

@@ -1,6 +1,6 @@
 import { objectKey, type IpAddress, type ObjectKey } from '#base';
 import { formatObjectRef, type ObjectRef, type VirtualPort, type VirtualServiceResource } from '#api';
-import type { DesiredState, DesiredVirtualService, Rejection, VirtualServiceDraft } from '../types.ts';
+import type { DesiredState, DesiredVirtualService, Rejection, VirtualServicePlan } from '../types.ts';
 
 /** The desired state by object, for statuses. Maps are keyed by `namespace/name`. */
 export interface DesiredSummary {
@@ -15,16 +15,16 @@ export interface VirtualServiceSummary {
   readonly vips: readonly { readonly ip: IpAddress; readonly pool: string | undefined }[];
   readonly ports: readonly VirtualPort[];
   /** Errors and warnings about the object itself. */
-  readonly refusals: readonly Rejection[];
+  readonly rejections: readonly Rejection[];
   readonly counts: EndpointCounts;
   /** The weights of its servers that are up. */
   readonly weights: ReadonlySet<number>;
 }
 
 export interface RealServerSummary {
-  /** Endpoints that serve or drain, by address. Rejected ones are in `refusals`. */
+  /** Endpoints that serve or drain, by address. Rejected ones are in `rejections`. */
   readonly endpoints: ReadonlyMap<IpAddress, EndpointState>;
-  readonly refusals: readonly Rejection[];
+  readonly rejections: readonly Rejection[];
   readonly counts: EndpointCounts;
   /** The weights of serving endpoints that differ from the configured one. 0 means down on every port. */
   readonly changedWeights: Readonly<Record<string, number>>;
@@ -45,17 +45,17 @@ export interface EndpointCounts {
 
 /** Summarizes each object of the desired state. */
 export function describeDesired(desired: DesiredState, isDown: IsDown = () => false): DesiredSummary {
-  const refusals = Map.groupBy(desired.refusals, ({ object }) => formatObjectRef(object));
+  const rejections = Map.groupBy(desired.rejections, ({ object }) => formatObjectRef(object));
   const rejectionsOf: RejectionsOf = (ref) =>
-    (refusals.size === 0 ? undefined : refusals.get(formatObjectRef(ref))) ?? noRejections;
-  const { drafts, poolNames } = desired.acceptedServices;
+    (rejections.size === 0 ? undefined : rejections.get(formatObjectRef(ref))) ?? noRejections;
+  const { plans, poolNames } = desired.acceptedServices;
   const virtualServices = new Map<string, VirtualServiceSummary>();
   const realServers = new Map<string, RealServerSummary>();
   const byOwner = servicesByOwner(desired);
-  for (const [name, draft] of drafts) {
+  for (const [name, plan] of plans) {
     const services = byOwner.get(name) ?? [];
-    const described = describe(
-      draft,
+    const described = summarizeService(
+      plan,
       poolNames.get(name) ?? [],
       statesByOwner(services, isDown),
       rejectionsOf,
@@ -67,16 +67,16 @@ export function describeDesired(desired: DesiredState, isDown: IsDown = () => fa
     const name = objectKey(resource.metadata);
     if (!realServers.has(name)) realServers.set(name, withoutEndpoints);
   }
-  for (const list of refusals.values()) {
+  for (const list of rejections.values()) {
     const [first] = list;
     if (first === undefined) continue;
     const name = objectKey(first.object);
     if (first.object.kind === 'VirtualService' && !virtualServices.has(name)) {
-      virtualServices.set(name, { ...notServed, refusals: list });
+      virtualServices.set(name, { ...notServed, rejections: list });
     }
     const realServer =
       first.object.kind === 'RealServer' ? (realServers.get(name) ?? withoutEndpoints) : undefined;
-    if (realServer?.counts === noEndpoints) realServers.set(name, { ...withoutEndpoints, refusals: list });
+    if (realServer?.counts === noEndpoints) realServers.set(name, { ...withoutEndpoints, rejections: list });
   }
   return { virtualServices, realServers };
 }
@@ -100,19 +100,19 @@ const notServed = {
 } as const;
 const withoutEndpoints: RealServerSummary = {
   endpoints: new Map(),
-  refusals: noRejections,
+  rejections: noRejections,
   counts: noEndpoints,
   changedWeights: {},
 };
 
 type RejectionsOf = (object: ObjectRef) => readonly Rejection[];
 
-interface Described {
+interface ServiceWithServers {
   readonly virtualService: VirtualServiceSummary;
   readonly realServers: ReadonlyMap<string, RealServerSummary>;
 }
 
-interface OwnedStates {
+interface RealServerEndpoints {
   readonly owner: ObjectRef;
   readonly endpoints: Map<IpAddress, EndpointState>;
   /** For each serving endpoint, the highest weight on any port. */
@@ -123,8 +123,8 @@ interface OwnedStates {
 function statesByOwner(
   services: readonly DesiredVirtualService[],
   isDown: IsDown,
-): ReadonlyMap<string, OwnedStates> {
-  const states = new Map<string, OwnedStates>();
+): ReadonlyMap<string, RealServerEndpoints> {
+  const states = new Map<string, RealServerEndpoints>();
   for (const { realServers } of services) {
     for (const [id, { key, config, configuredWeight, intent, isSorry, refuses, owner }] of realServers) {
       if (isSorry || refuses) continue;
@@ -142,12 +142,12 @@ function statesByOwner(
   return states;
 }
 
-function describe(
-  draft: VirtualServiceDraft,
+function summarizeService(
+  plan: VirtualServicePlan,
   pools: readonly (string | undefined)[],
-  states: ReadonlyMap<string, OwnedStates>,
+  states: ReadonlyMap<string, RealServerEndpoints>,
   rejectionsOf: RejectionsOf,
-): Described {
+): ServiceWithServers {
   const realServers = new Map<string, RealServerSummary>();
   const all = new Map<IpAddress, EndpointState>();
   const allWeights = new Set<number>();
@@ -159,7 +159,7 @@ function describe(
     }
     realServers.set(name, {
       endpoints,
-      refusals: rejectionsOf(owner),
+      rejections: rejectionsOf(owner),
       counts: countOf(endpoints),
       changedWeights,
     });
@@ -167,10 +167,10 @@ function describe(
   }
   return {
     virtualService: {
-      resource: draft.resource,
-      vips: draft.vips.map((ip, index) => ({ ip, pool: pools[index] })),
-      ports: draft.resource.spec.ports,
-      refusals: rejectionsOf(draft.owner),
+      resource: plan.resource,
+      vips: plan.vips.map((ip, index) => ({ ip, pool: pools[index] })),
+      ports: plan.resource.spec.ports,
+      rejections: rejectionsOf(plan.owner),
       counts: countOf(all),
       weights: allWeights,
     },

@@ -5,9 +5,9 @@ import { keepLastAccepted } from './last-accepted.ts';
 import { planVersions } from './plan-versions.ts';
 
 /**
- * Computes the desired state of the kernel from the user's objects. Never throws because of an object: `refusals` lists
- * what cannot be served, and one invalid object does not affect the others. The same input gives the same result, in
- * any order of the resources.
+ * Computes the desired state of the kernel from the user's objects. Never throws because of an object: the result lists
+ * the rejections, and one invalid object does not affect the others. The same input gives the same result, in any order
+ * of the resources.
  */
 export function computeDesiredState(input: DesiredStateInput, caches = new Caches()): DesiredState {
   const lastAccepted = input.lastAccepted && keyResources(input.lastAccepted, new Caches());
@@ -18,7 +18,8 @@ const lastState = cacheSlot<DesiredState>();
 
 /**
  * `computeDesiredState` for objects by key. With the caches of the last call, it plans only the VirtualServices that a
- * change touches. Unchanged parts of the result keep their identity, and new ones come last.
+ * change touches. Unchanged parts of the result keep their identity, and new ones come last. It is a generator, so that
+ * the caller can let other work run between its steps.
  */
 export function* planServices(input: PlanInput, caches: Caches): Sliced<DesiredState> {
   const newest = yield* planVersions(input, caches);

@@ -1,27 +1,34 @@
-/** Advice that only `validate` gives, because most of the set-ups that get it work. */
+/**
+ * Warnings about manifest files that only `lvs-operator validate` gives. Directors do not report them, because most of
+ * the set-ups that get them work.
+ */
 import { adviseOnSharedServers, type NatEntry, type RealServerResource, type VirtualPort } from '#api';
 import { ipFamily, objectKey } from '#base';
 import { formatAddressAndPort } from '#ipvs/pure';
-import { findCoverage } from '../checks/check-advice.ts';
+import { findCheckAndPorts } from '../checks/check-advice.ts';
 import { staticPorts } from '../real-servers/static-slices.ts';
-import type { DesiredState, Rejection, VirtualServiceDraft } from '../types.ts';
+import type { DesiredState, Rejection, VirtualServicePlan } from '../types.ts';
 
-/** The pods of a Service among the files. */
+/** The pods of a Kubernetes Service that is defined in the files. */
 export interface ServicePods {
   readonly selector: unknown;
-  /** By the name of the port, which is empty for an only one. */
+  /** By the name of the port. The name is empty if the Service has a single port without one. */
   readonly targetPorts: ReadonlyMap<string, unknown>;
 }
 
-/** @param services by `namespace/name` */
+/**
+ * Warns if several virtual ports lead by NAT to the same address and port of a server, because IPVS can then confuse
+ * their responses.
+ * @param services by `namespace/name`
+ */
 export function listSharedServers(
   desired: DesiredState,
   services: ReadonlyMap<string, ServicePods> = new Map(),
 ): readonly Omit<Rejection, 'severity'>[] {
   const servers = groupServers(desired);
-  const entries = [...desired.acceptedServices.drafts].flatMap(([name, draft]) => [
-    ...listAddressEntries(draft, desired),
-    ...(servers.get(name) ?? []).flatMap((server) => listPodEntries(draft, server, services)),
+  const entries = [...desired.acceptedServices.plans].flatMap(([name, plan]) => [
+    ...listAddressEntries(plan, desired),
+    ...(servers.get(name) ?? []).flatMap((server) => listPodEntries(plan, server, services)),
   ]);
   return adviseOnSharedServers(entries).map(({ owner, ...problem }) => ({
     ...problem,
@@ -31,7 +38,7 @@ export function listSharedServers(
 }
 
 function listAddressEntries(
-  { owner, services }: VirtualServiceDraft,
+  { owner, services }: VirtualServicePlan,
   desired: DesiredState,
 ): readonly NatEntry[] {
   return services.flatMap(({ key: name, claims }) =>
@@ -49,7 +56,7 @@ function listAddressEntries(
 
 /** Files do not name the pods, but equal selectors find the same ones. */
 function listPodEntries(
-  { owner, resource, vips }: VirtualServiceDraft,
+  { owner, resource, vips }: VirtualServicePlan,
   { metadata: { namespace }, spec }: RealServerResource,
   services: ReadonlyMap<string, ServicePods>,
 ): readonly NatEntry[] {
@@ -59,18 +66,20 @@ function listPodEntries(
     return [];
   const targetOf = ({ name, port, targetPort }: VirtualPort): unknown =>
     service === undefined
-      ? (staticPorts(spec, resource.spec).find((one) => one.name === name)?.port ?? targetPort ?? port)
+      ? (staticPorts(spec, resource.spec).find((serverPort) => serverPort.name === name)?.port ??
+        targetPort ??
+        port)
       : service.targetPorts.get(name ?? '');
   const ports = resource.spec.ports.filter(({ name }) => (spec.virtualServiceRef?.port ?? name) === name);
   return vips.flatMap((vip) =>
-    ports.flatMap((one) => {
-      const target = targetOf(one);
+    ports.flatMap((virtualPort) => {
+      const target = targetOf(virtualPort);
       if (typeof target !== 'number' && typeof target !== 'string') return [];
       return {
         owner,
-        virtual: `${one.protocol} ${formatAddressAndPort(vip, one.port)}`,
+        virtual: `${virtualPort.protocol} ${formatAddressAndPort(vip, virtualPort.port)}`,
         server: `port ${target} of the same pods`,
-        socket: [namespace, formatSelector(selector), ipFamily(vip), one.protocol, target].join(' '),
+        socket: [namespace, formatSelector(selector), ipFamily(vip), virtualPort.protocol, target].join(' '),
       };
     }),
   );
@@ -83,18 +92,23 @@ function formatSelector(selector: unknown): string {
 
 const protocolChecks = ['http', 'https', 'grpc', 'smtp', 'dns'] as const;
 
-/** A check without `port` closes each port that does not speak its protocol. Only the user knows whether all do. */
+/**
+ * Warns of a check without `port` that covers several ports. Each port that does not speak the check's protocol then
+ * gets no clients, and only the user knows whether all of them speak it.
+ */
 export function listChecksOfSeveralPorts(desired: DesiredState): readonly Omit<Rejection, 'severity'>[] {
   const servers = groupServers(desired);
   const warned = new Set(
-    desired.refusals.flatMap(({ object, reason }) => (reason === 'HealthCheckPort' ? objectKey(object) : [])),
+    desired.rejections.flatMap(({ object, reason }) =>
+      reason === 'HealthCheckPort' ? objectKey(object) : [],
+    ),
   );
-  return [...desired.acceptedServices.drafts].flatMap(([name, { owner, resource }]) => {
+  return [...desired.acceptedServices.plans].flatMap(([name, { owner, resource }]) => {
     const specs = servers.get(name)?.map(({ spec }) => spec) ?? [{}];
     for (const { check, ports } of warned.has(name)
       ? []
-      : specs.map((spec) => findCoverage(resource, spec))) {
-      const type = protocolChecks.find((one) => check?.[one] !== undefined);
+      : specs.map((spec) => findCheckAndPorts(resource, spec))) {
+      const type = protocolChecks.find((checkType) => check?.[checkType] !== undefined);
       const numbers = [...new Set(ports.map(({ port }) => port))];
       const targets = new Set(ports.map(({ port, targetPort = port }) => targetPort));
       if (type === undefined || check?.port !== undefined || targets.size < 2) continue;

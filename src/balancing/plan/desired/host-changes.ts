@@ -9,10 +9,13 @@ import type { HostRules } from './host-rules.ts';
  * all day, and each matters only to the services that mention it. Any other change affects all services.
  */
 
-/** An address, `node NAME` or `namespace NAME`. */
+/** Something of the host or cluster that a VirtualService depends on: an address, `node NAME` or `namespace NAME`. */
 type Mention = string;
 
-/** What a VirtualService mentions with these addresses. The policy also checks the IPv4 address inside an IPv6 one. */
+/**
+ * Lists what a VirtualService with these addresses depends on. That includes the IPv4 address inside an IPv6 one (6to4,
+ * NAT64), because the address rules check it too.
+ */
 export function listMentions(
   { metadata, spec }: VirtualServiceResource,
   addresses: readonly IpAddress[],
@@ -28,6 +31,7 @@ export function listMentions(
 }
 
 /**
+ * Returns the names of the VirtualServices that a change from `was` to `is` affects.
  * @param readIndex returns the VirtualServices by their mentions
  * @returns undefined if all are affected
  */
@@ -37,13 +41,14 @@ export function findAffected(
   readIndex: () => ReadonlyMap<Mention, readonly string[]>,
 ): readonly string[] | undefined {
   if (was === is) return [];
-  if (was.placement !== is.placement || !isEqualJson(sharedByAll(was), sharedByAll(is))) return undefined;
+  if (was.placement !== is.placement || !isEqualJson(factsAffectingAll(was), factsAffectingAll(is)))
+    return undefined;
   const differing = <Item>(listOf: (rules: HostRules) => readonly Item[] | undefined): readonly Item[] => {
     const { removed, added } = diffLists(listOf(was) ?? [], listOf(is) ?? []);
     return [...removed, ...added];
   };
   const mentions = new Set<Mention>([
-    // Their services depend on the nodes and the pod network, and are few.
+    // Services on the addresses of nodes depend on the nodes and the pod network. They are few, so any change counts.
     ...is.pools.nodeAddresses,
     ...differing(({ facts }) => facts.ownAddresses),
     ...(isEqualJson(was.vrrpRole, is.vrrpRole) ? [] : is.facts.ownAddresses),
@@ -61,8 +66,11 @@ export function findAffected(
   return [...mentions, ...listWithin(networks, index)].flatMap((mention) => index.get(mention) ?? []);
 }
 
-/** A new fact counts for all services until it is listed here. */
-function sharedByAll({ facts, nodePaths, policy }: HostRules): object {
+/**
+ * Returns the facts whose change affects all services. The others are masked with 0. A new fact therefore affects all
+ * services until it is listed here.
+ */
+function factsAffectingAll({ facts, nodePaths, policy }: HostRules): object {
   const foundByMention = {
     ownAddresses: facts.ownAddresses.length > 0,
     nextHops: 0,
@@ -70,7 +78,7 @@ function sharedByAll({ facts, nodePaths, policy }: HostRules): object {
     vrrpRole: 0,
   };
   const cluster = facts.cluster && { ...facts.cluster, nodeAddresses: 0, nodes: 0, podCidrs: 0, peers: 0 };
-  const readByNone = {
+  const unusedByServices = {
     denyingChains: 0,
     hasOtherFirewall: 0,
     leavesFirewall: 0,
@@ -80,19 +88,26 @@ function sharedByAll({ facts, nodePaths, policy }: HostRules): object {
     vrrpPeers: 0,
     synchronizesConnections: 0,
   };
-  return { ...facts, ...foundByMention, ...readByNone, cluster, nodePaths, spared: policy.spared };
+  return {
+    ...facts,
+    ...foundByMention,
+    ...unusedByServices,
+    cluster,
+    nodePaths,
+    exemptions: policy.exemptions,
+  };
 }
 
 function listWithin(networks: readonly Cidr[], index: ReadonlyMap<Mention, unknown>): readonly Mention[] {
   if (networks.length === 0) return [];
   const set = ipSet(networks);
-  // Comparing the leading bytes as text spares the parsing of nearly all addresses.
+  // Comparing the leading bytes as text avoids parsing nearly all addresses.
   const starts = networks.map(({ address, prefixLength }) =>
     ipFamily(address) === 'IPv4' ? address.split('.', prefixLength >> 3).join('.') : undefined,
   );
-  const isNear = (text: string) =>
+  const hasMatchingStart = (text: string) =>
     starts.some((start) => (start === undefined ? text.includes(':') : text.startsWith(start)));
   return [...index.keys()].filter(
-    (text) => isNear(text) && !text.includes(' ') && set.has(text as IpAddress),
+    (text) => hasMatchingStart(text) && !text.includes(' ') && set.has(text as IpAddress),
   );
 }

@@ -1,12 +1,12 @@
 import { cacheSlot, type Caches, type IpAddress } from '#base';
 import { createAddressPolicy } from '../addresses/address-policy.ts';
 import { compilePools, selectorAdmissions, type Pools } from '../addresses/pools.ts';
-import { computeNodePaths, isNear } from '../host/node-paths.ts';
+import { computeNodePaths, isOnLink } from '../host/node-paths.ts';
 import { hasCluster } from '../needs-cluster.ts';
 import type { RealServerRules } from '../real-servers/server-maker.ts';
 import type { DirectorFacts, PlanInput } from '../types.ts';
 
-/** What follows from the facts and the pools alone. */
+/** What planning derives from the host's facts and the pools alone, without any VirtualService. */
 export interface HostRules extends Omit<RealServerRules, 'vips' | 'nodePorts' | 'caches'>, HostPools {
   readonly facts: DirectorFacts;
   /** The result of `selectorAdmissions`. */
@@ -15,7 +15,7 @@ export interface HostRules extends Omit<RealServerRules, 'vips' | 'nodePorts' | 
 
 interface HostPools {
   /** Addresses that another program has added to the host. They are left alone, and never assigned automatically. */
-  readonly additional: ReadonlySet<IpAddress>;
+  readonly additionalAddresses: ReadonlySet<IpAddress>;
   /** What the pools say about an address, whoever uses it. */
   readonly placement: Pick<Pools, 'isManagedElsewhere' | 'isRouted' | 'isAnnouncedByL2' | 'isOpen'>;
 }
@@ -41,12 +41,12 @@ function compileHostPools({
   const pools = compilePools(addressPools, undefined);
   const additional = new Set(additionalAddresses?.filter((ip) => !pools.isManagedElsewhere(ip)));
   const isManagedElsewhere = (ip: IpAddress): boolean => additional.has(ip) || pools.isManagedElsewhere(ip);
-  return { additional, placement: { ...pools, isManagedElsewhere } };
+  return { additionalAddresses: additional, placement: { ...pools, isManagedElsewhere } };
 }
 
 function computeHostRules(
   facts: DirectorFacts,
-  { addressPools, namespaceLabels, additional, placement }: PoolInputs & HostPools,
+  { addressPools, namespaceLabels, additionalAddresses, placement }: PoolInputs & HostPools,
   caches: Caches,
 ): HostRules {
   const pools: Pools = {
@@ -61,8 +61,11 @@ function computeHostRules(
     admissions: selectorAdmissions(addressPools, namespaceLabels, caches),
     pools,
     placement,
-    additional,
-    policy: { ...policy, isFree: (ip) => !additional.has(ip) && !pools.isFloating(ip) && policy.isFree(ip) },
+    additionalAddresses,
+    policy: {
+      ...policy,
+      isFree: (ip) => !additionalAddresses.has(ip) && !pools.isFloating(ip) && policy.isFree(ip),
+    },
     hasCluster: hasCluster(facts),
     scripts: facts.scripts,
     ownAddresses: new Set<string>(facts.ownAddresses),
@@ -74,6 +77,6 @@ function computeHostRules(
     podCidrs: facts.cluster?.podCidrs ?? [],
     nodeAddresses: new Set<string>(facts.cluster?.nodeAddresses),
     nodePaths: computeNodePaths(facts),
-    isNear: (ip) => isNear(ip, facts),
+    isOnLink: (ip) => isOnLink(ip, facts),
   };
 }

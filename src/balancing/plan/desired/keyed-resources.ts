@@ -4,7 +4,9 @@ import type { KeyedResources, Resources } from '../types.ts';
 
 const lastServerOrder = cacheSlot<{ list: Servers; order: ReadonlyMap<string, number> }>();
 
-/** Keys the lists of a source that has no stores. */
+/**
+ * Turns lists of objects into maps by `namespace/name`, for a source of objects that does not keep such maps itself.
+ */
 export function keyResources(resources: Resources, caches: Caches): KeyedResources {
   const {
     virtualServices,
@@ -30,13 +32,16 @@ const keyOfSlice = ({ metadata }: RealServerSliceResource): string => objectKey(
 
 type Servers = readonly RealServerResource[];
 
-/** The result keeps its identity while no object comes, goes or moves. */
+/**
+ * Returns the position of each RealServer in the list. The result keeps its identity while no object comes, goes or
+ * moves.
+ */
 function numberServers(list: Servers, caches: Caches): ReadonlyMap<string, number> {
   const slot = caches.slot(lastServerOrder);
   const order =
     slot.last !== undefined && haveSameKeys(slot.last.list, list)
       ? slot.last.order
-      : new Map(list.map((one, place) => [keyOfServer(one), place]));
+      : new Map(list.map((server, place) => [keyOfServer(server), place]));
   return (slot.last = { list, order }).order;
 }
 

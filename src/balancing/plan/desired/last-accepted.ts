@@ -34,8 +34,9 @@ export function* keepLastAccepted(
   input: PlanInput,
   caches: Caches,
 ): Sliced<DesiredState> {
-  let answer = newest;
-  // Each round has its own caches, so that a lasting mistake is no edit in the next reconcile.
+  let result = newest;
+  // Each round of falling back has its own caches. With shared ones, an object that stays rejected would alternate
+  // between its versions, and be planned again in every reconcile.
   const slot = caches.slot(lastRounds);
   const [known, rounds]: [readonly Caches[], Caches[]] = [slot.last ?? [], []];
   slot.last = undefined;
@@ -44,17 +45,17 @@ export function* keepLastAccepted(
   // A VirtualService that falls back can restore its RealServers (second round), or reclaim a port from an object that
   // took it meanwhile (third round). Each object falls back only once, so the loop terminates.
   while (rounds.length < maxRounds) {
-    const older = fallBack(current, answer.refusals, replaced, caches);
+    const older = fallBack(current, result.rejections, replaced, caches);
     if (older === undefined) break;
-    const own = known[rounds.length] ?? new Caches(rounds.at(-1) ?? caches);
-    rounds.push(own);
-    answer = yield* planVersions((current = older), own);
+    const roundCaches = known[rounds.length] ?? new Caches(rounds.at(-1) ?? caches);
+    rounds.push(roundCaches);
+    result = yield* planVersions((current = older), roundCaches);
   }
   slot.last = rounds;
-  if (replaced.size === 0) return answer;
+  if (replaced.size === 0) return result;
   return {
-    ...answer,
-    refusals: caches.keep(lastRejections, mergeRejections(answer.refusals, replaced)),
+    ...result,
+    rejections: caches.keep(lastRejections, mergeRejections(result.rejections, replaced)),
   };
 }
 
@@ -64,7 +65,7 @@ const maxRounds = 4;
  * Whether a version of an object is rejected. An error in one endpoint does not reject it, and a RealServer is served
  * again when its VirtualService is.
  */
-function isOfVersion({ severity, reason, endpoint }: Rejection): boolean {
+function rejectsVersion({ severity, reason, endpoint }: Rejection): boolean {
   return severity === 'error' && reason !== 'VirtualServiceNotAccepted' && endpoint === undefined;
 }
 
@@ -87,13 +88,15 @@ function fallBack(
     adapt = (_newest: Kind, older: Kind) => older,
   ): ReadonlyMap<string, Kind> => {
     const edits = new Map<string, Kind>();
-    const errors = rejections.filter((one) => one.object.kind === kind && isOfVersion(one));
-    for (const [name, own] of Map.groupBy(errors, ({ object }) => objectKey(object))) {
+    const errors = rejections.filter(
+      (rejection) => rejection.object.kind === kind && rejectsVersion(rejection),
+    );
+    for (const [name, objectErrors] of Map.groupBy(errors, ({ object }) => objectKey(object))) {
       const [newest, older] = [present.get(name), last.get(name)];
       if (newest === undefined || older === undefined || older === newest) continue;
       const ref = formatObjectRef(objectRefOf(newest));
       if (replaced.has(ref)) continue;
-      replaced.set(ref, own);
+      replaced.set(ref, objectErrors);
       edits.set(name, adapt(newest, older));
     }
     return withEdits(present, edits);
@@ -109,14 +112,15 @@ function fallBack(
 const noClient = { IPv4: parseCidr('0.0.0.0/32'), IPv6: parseCidr('::/128') };
 
 /**
- * Gives an older version the newest source ranges, so that a mistake elsewhere does not leave a service open. A family
- * without a range admits no client. Ranges that were removed stay, because that may be part of the mistake.
+ * Gives an older version the newest source ranges, so that a mistake elsewhere in the object does not leave the service
+ * open. A family without a range admits no client. If the newest version has no ranges at all, the old ones stay,
+ * because their removal may be part of the mistake.
  */
 function withRangesOf(
   { spec }: VirtualServiceResource,
   older: VirtualServiceResource,
 ): VirtualServiceResource {
-  // The ranges of networks select clients, and lock nobody out.
+  // In an intercepting service, the ranges select whose traffic is intercepted, and lock nobody out.
   if (spec.sourceRanges.length === 0 || isIntercepting(older.spec)) return older;
   const families = new Set(requestedAddresses(older.spec).map(({ family }) => family));
   const fitting = spec.sourceRanges.filter(({ address }) => families.has(ipFamily(address)));
@@ -139,12 +143,12 @@ function mergeRejections(
       .filter(({ severity, endpoint }) => severity === 'error' && endpoint === undefined)
       .map(({ object }) => formatObjectRef(object)),
   );
-  const complaints = [...replaced].flatMap(([ref, refusals]) =>
-    refusals.map((rejection) =>
+  const newVersionErrors = [...replaced].flatMap(([ref, rejections]) =>
+    rejections.map((rejection) =>
       rejectedNow.has(ref)
         ? rejection
         : { ...rejection, message: `${rejection.message} Until then the previous version stays in effect.` },
     ),
   );
-  return [...final.filter(({ object }) => !replaced.has(formatObjectRef(object))), ...complaints];
+  return [...final.filter(({ object }) => !replaced.has(formatObjectRef(object))), ...newVersionErrors];
 }

@@ -25,14 +25,14 @@ import {
 } from '../real-servers/group-real-servers.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
 import { RejectionList } from '../rejections.ts';
-import { withServerList } from '../services/service-draft.ts';
+import { withServerList } from '../services/service-plan.ts';
 import type {
   AcceptedServices,
   AcceptedVersions,
   DesiredState,
   PlanInput,
   Rejection,
-  VirtualServiceDraft,
+  VirtualServicePlan,
 } from '../types.ts';
 import { acceptServices } from './acceptance.ts';
 import { findAffected, listMentions } from './host-changes.ts';
@@ -50,38 +50,38 @@ export function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredS
   const { facts, addressPools, resync = [] } = input;
   const rules = hostRulesOf(input, caches);
   const accepted = yield* acceptServices(input, rules, caches);
-  const { drafts, vips, floating, bindings } = accepted;
-  const { groups: wanted, unmatched } = groupRealServers(drafts, input, caches);
-  const excess = new RejectionList();
+  const { plans, vips, floating, bindings } = accepted;
+  const { groups: wanted, unmatched } = groupRealServers(plans, input, caches);
+  const entryLimitRejections = new RejectionList();
   const hasSlices = input.realServerSlices !== undefined;
   const groups = limitServerEntries(
     wanted,
     { hasSlices, entriesBefore: facts.entriesBefore ?? 0 },
-    excess,
+    entryLimitRejections,
     caches,
   );
-  const nodePorts = caches.tally(nodePortsOf, drafts);
+  const nodePorts = caches.tally(nodePortsOf, plans);
   const served = yield* serveChanged({ groups, rules, hasSlices, vips, floating, nodePorts, resync }, caches);
 
-  const nodePaths = caches.sum(isToNodes, drafts) > 0 ? rules.nodePaths : undefined;
+  const nodePaths = caches.sum(isToNodes, plans) > 0 ? rules.nodePaths : undefined;
   const needs = caches.tally(needsOf, served);
-  const ofRules = {
+  const rulesInput = {
     needs,
     parts: caches.map(rulesOf, served),
     facts,
     pools: rules.placement,
     hasNodePaths: nodePaths !== undefined,
   };
-  const ruleSources = collectRuleSources(accepted, ofRules, caches);
+  const ruleSources = collectRuleSources(accepted, rulesInput, caches);
   const sysctls = caches.memo(computeSysctls, needs, { bindings, facts });
   const rejections = [
-    ...accepted.refusals,
+    ...accepted.rejections,
     ...flatten(unmatched),
-    ...excess.list,
+    ...entryLimitRejections.list,
     ...flatten(caches.map(rejectionsOf, served)),
   ];
   const versions = caches.keep(lastVersions, {
-    virtualServices: caches.map(resourceOf, drafts),
+    virtualServices: caches.map(resourceOf, plans),
     realServers: caches.flatMap(realServersOf, served),
   });
   return {
@@ -92,7 +92,7 @@ export function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredS
     packetRules: caches.memo(joinRuleSources, ruleSources, {}),
     sysctls: caches.keep(lastSysctls, sysctls),
     nodePaths: nodePaths && caches.keep(lastNodePaths, nodePaths),
-    refusals: caches.keep(lastRejections, rejections),
+    rejections: caches.keep(lastRejections, rejections),
     allocations: accepted.allocations,
     accepted: caches.memo(listAccepted, versions, { addressPools }),
     acceptedVersions: versions,
@@ -106,11 +106,12 @@ interface ServeInput extends Pick<AcceptedServices, 'vips' | 'floating'>, Pick<R
   readonly resync: readonly string[];
 }
 
-type Served = ReadonlyMap<string, ServedVirtualService>;
+type ServedByName = ReadonlyMap<string, ServedVirtualService>;
 
-const lastServed = cacheSlot<{ input: ServeInput; served: Served }>();
+const lastServed = cacheSlot<{ input: ServeInput; served: ServedByName }>();
 
-function* serveChanged(input: ServeInput, caches: Caches): Sliced<Served> {
+/** Adds the real servers to each VirtualService that has changed, and keeps the last result for the others. */
+function* serveChanged(input: ServeInput, caches: Caches): Sliced<ServedByName> {
   const { groups, hasSlices, vips, floating, nodePorts } = input;
   const slot = caches.slot(lastServed);
   const { input: before, served = emptyMap } = slot.last ?? {};
@@ -129,32 +130,36 @@ function* serveChanged(input: ServeInput, caches: Caches): Sliced<Served> {
 
 function listChanged(was: ServeInput, is: ServeInput, caches: Caches): ReadonlySet<string> {
   const index = () => caches.index(mentionsOf, is.groups);
-  // Only a new VIP or node needs it. A cluster has those all day, while a standalone host may never have one.
+  // The index is needed only when a VIP or node changes. In a cluster that happens all day, so it is kept up to date. A
+  // standalone host may never need it.
   if (is.rules.hasCluster) index();
   const affected = was.hasSlices === is.hasSlices ? findAffected(was.rules, is.rules, index) : undefined;
-  // No server may have the address of a VIP.
+  // No server may have the address of a VIP, so a VIP that comes or goes affects the services with a server there.
   const vips = [...listEdits(was.vips, is.vips), ...listEdits(was.floating, is.floating)];
-  const ofNodes = was.nodePorts === is.nodePorts ? [] : is.rules.pools.nodeAddresses;
+  const nodeAddresses = was.nodePorts === is.nodePorts ? [] : is.rules.pools.nodeAddresses;
   return new Set([
     ...listEdits(was.groups, is.groups).map(({ key }) => key),
-    ...[...vips.map(({ key }) => key), ...ofNodes].flatMap((ip) => index().get(ip) ?? []),
+    ...[...vips.map(({ key }) => key), ...nodeAddresses].flatMap((ip) => index().get(ip) ?? []),
     ...(affected ?? is.groups.keys()),
     ...is.resync,
   ]);
 }
 
-function mentionsOf({ draft, realServers, slices }: ServiceGroup): readonly string[] {
+function mentionsOf({ plan, realServers, slices }: ServiceGroup): readonly string[] {
   const endpoints = slices.flatMap(({ spec }) => spec.endpoints);
   const listed = realServers.flatMap(({ spec }) => spec.addresses ?? []);
-  const nodes = isToNodes(draft) ? endpoints.flatMap(({ nodeName }) => nodeName ?? []) : [];
+  const nodes = isToNodes(plan) ? endpoints.flatMap(({ nodeName }) => nodeName ?? []) : [];
   return listMentions(
-    draft.resource,
-    [...draft.vips, ...listed, ...endpoints.map(({ address }) => address)],
+    plan.resource,
+    [...plan.vips, ...listed, ...endpoints.map(({ address }) => address)],
     nodes,
   );
 }
 
-/** Most edits of real servers change no iptables rule, for example. Later steps then find nothing to do. */
+/**
+ * Reuses the parts of the last result that are equal, so that later steps find nothing to do for them. For example,
+ * most edits of real servers change no iptables rule.
+ */
 function keepEqualParts(
   was: ServedVirtualService | undefined,
   is: ServedVirtualService,
@@ -168,7 +173,7 @@ function keepEqualParts(
   });
   const kept = {
     services,
-    served: is.served,
+    realServers: is.realServers,
     rejections: keepIfEqual(was.rejections, is.rejections),
     packetRules: keepIfEqual(was.packetRules, is.packetRules),
     needs: keepIfEqual(was.needs, is.needs),
@@ -176,17 +181,17 @@ function keepEqualParts(
   return isSameInputs(was, kept) ? was : kept;
 }
 
-const isToNodes = ({ resource }: VirtualServiceDraft) => isDeliveredToNodes(resource.spec);
-const nodePortsOf = ({ services }: VirtualServiceDraft) =>
+const isToNodes = ({ resource }: VirtualServicePlan) => isDeliveredToNodes(resource.spec);
+const nodePortsOf = ({ services }: VirtualServicePlan) =>
   services.flatMap(({ key, service }) => (service.isOnNode ? key : []));
-const resourceOf = ({ resource }: VirtualServiceDraft) => resource;
+const resourceOf = ({ resource }: VirtualServicePlan) => resource;
 const servicesOf = ({ services }: ServedVirtualService) => services;
 const rulesOf = ({ packetRules }: ServedVirtualService) => packetRules;
 const needsOf = ({ needs }: ServedVirtualService) => listNeeds(needs);
 const rejectionsOf = ({ rejections }: ServedVirtualService) =>
   rejections.length === 0 ? undefined : rejections;
-const realServersOf = ({ served }: ServedVirtualService) =>
-  served.map((one) => [objectKey(one.metadata), one] as const);
+const realServersOf = ({ realServers }: ServedVirtualService) =>
+  realServers.map((realServer) => [objectKey(realServer.metadata), realServer] as const);
 
 function computeSysctls(
   needs: AllNeeds,

@@ -11,7 +11,7 @@ import { findNodeOf } from '../addresses/node-addresses.ts';
 import { warnOfCheck } from '../checks/server-check.ts';
 import {
   computePacketRulesPart,
-  isOfService,
+  isFromKubernetesService,
   smallestTunnelMtu,
   type PacketRulesPart,
 } from '../host/desired-rules.ts';
@@ -21,8 +21,8 @@ import { isGenerated } from '../real-servers/generated-server.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
 import { enterLastResorts } from '../real-servers/last-resort.ts';
 import type { ServiceGroup } from '../real-servers/group-real-servers.ts';
-import { breakCircles } from '../host/circles.ts';
-import { warnOfOwnNetwork } from '../host/own-network.ts';
+import { breakLoops } from '../host/forwarding-loops.ts';
+import { warnOfSameSubnet } from '../host/own-network.ts';
 import { warnOfReturnPath } from '../host/return-path.ts';
 import type { RealServerRules } from '../real-servers/server-maker.ts';
 import { RejectionList } from '../rejections.ts';
@@ -32,17 +32,17 @@ import { enterSorryServers } from '../real-servers/sorry-server.ts';
 import { staticSlices, staticPorts } from '../real-servers/static-slices.ts';
 import { computeForwardingNeeds, type ForwardingNeeds } from '../host/sysctl-needs.ts';
 import { hasTargetPort, ignoresTargetPorts, warnOfIgnoredFields } from '../services/ignored-fields.ts';
-import { draftSeparately } from '../services/service-draft.ts';
-import type { DesiredVirtualService, Rejection, Uplink, VirtualServiceDraft } from '../types.ts';
+import { planSeparateServices } from '../services/service-plan.ts';
+import type { DesiredVirtualService, Rejection, Uplink, VirtualServicePlan } from '../types.ts';
 import { adviseOnChecks } from '../checks/check-advice.ts';
 import { warnOfPanicBesideBackup } from '../real-servers/backup-servers.ts';
 
 /** A VirtualService with its real servers, and everything that follows from them. */
 export interface ServedVirtualService {
-  /** With `formatVirtualServiceKey`. */
+  /** The kernel services, each with its key (`formatVirtualServiceKey`). */
   readonly services: readonly (readonly [string, DesiredVirtualService])[];
   /** The RealServer objects that are served. */
-  readonly served: readonly RealServerResource[];
+  readonly realServers: readonly RealServerResource[];
   readonly rejections: readonly Rejection[];
   readonly packetRules: PacketRulesPart;
   readonly needs: ForwardingNeeds;
@@ -54,93 +54,103 @@ export interface ServeRules extends RealServerRules {
   readonly uplinks: readonly Uplink[];
 }
 
-/** Real servers of different VirtualServices do not affect each other, so each VirtualService is computed alone. */
+/**
+ * Computes the kernel services of one VirtualService with their real servers, iptables rules and warnings. Real servers
+ * of different VirtualServices do not affect each other, so each VirtualService is computed alone.
+ */
 export function serveVirtualService(input: ServiceGroup, rules: ServeRules): ServedVirtualService {
-  const { draft: template, realServers } = input;
+  const { plan: template, realServers } = input;
   const { hasSlices, uplinks } = rules;
   // A group that `limitServerEntries` has cut has its slices already.
   const slices =
     hasSlices || input.slices.length > 0 ? input.slices : staticSlices(realServers, template.resource.spec);
   const damper = allowsDamper(input) && { hasDamper: true as const };
-  const draft = {
+  const plan = {
     ...template,
     services: template.services.map((part) => ({
       ...part,
       service: { ...part.service, ...damper, realServers: new Map(part.service.realServers) },
     })),
   };
-  const refusals = new RejectionList();
-  const served = enterRealServers(draft, { realServers, slices }, rules, refusals);
-  if (needsSeparatePorts(draft, served.length > 0 ? served : realServers))
+  const rejections = new RejectionList();
+  const served = enterRealServers(plan, { realServers, slices }, rules, rejections);
+  if (needsSeparatePorts(plan, served.length > 0 ? served : realServers))
     return serveSeparately(input, rules);
   for (const resource of served) {
     const finding = warnOfCheck(objectRefOf(resource), ['spec', 'healthCheck'], resource.spec.healthCheck);
-    if (finding !== undefined) refusals.warn(finding);
+    if (finding !== undefined) rejections.warn(finding);
   }
-  const isLocal = findLocalNode(draft, rules) !== undefined && served.some(hasPods);
-  // A Service or Gateway turns SNAT off for the address of a node, but needs it while it still has its former VIP.
-  const isMoving =
-    !isLocal && rules.pools.nodeAddresses.length > 0 && (isOfService(draft) || served.some(isGenerated));
-  const hasSourceNat = usesSourceNat(draft.resource, served, isMoving);
+  const usesOnlyLocalPods = findLocalNode(plan, rules) !== undefined && served.some(hasPods);
+  // When a Service or Gateway moves to the address of a node, the controller turns its SNAT off. It still needs SNAT
+  // while it is served on its former VIP.
+  const mayBeMovingToNode =
+    !usesOnlyLocalPods &&
+    rules.pools.nodeAddresses.length > 0 &&
+    (isFromKubernetesService(plan) || served.some(isGenerated));
+  const hasSourceNat = usesSourceNat(plan.resource, served, mayBeMovingToNode);
   const warnings = new RejectionList();
-  breakCircles(draft, rules, warnings);
-  for (const { service } of draft.services) enterLastResorts(service.realServers);
-  for (const { service } of draft.services) shareWeights(service.config.scheduler, service.realServers);
+  breakLoops(plan, rules, warnings);
+  for (const { service } of plan.services) enterLastResorts(service.realServers);
+  for (const { service } of plan.services) shareWeights(service.config.scheduler, service.realServers);
   // Without a controller, the pods of a RealServer are not known.
   const knowsServers = hasSlices || !realServers.some(hasPods);
-  // The listeners of a Gateway say themselves that they have no route or no backend.
-  if (knowsServers && !realServers.some(isGenerated)) warnOfEmptyPorts(draft, warnings);
-  enterSorryServers(draft, rules, warnings);
-  warnOfTunnelMtu(draft, uplinks, warnings);
+  // For a Gateway, the status of its listeners already reports that they have no route or no backend.
+  if (knowsServers && !realServers.some(isGenerated)) warnOfEmptyPorts(plan, warnings);
+  enterSorryServers(plan, rules, warnings);
+  warnOfTunnelMtu(plan, uplinks, warnings);
   for (const warning of [
-    ...warnOfIgnoredFields(draft, served),
-    ...warnOfPanicBesideBackup(draft, served),
-    ...adviseOnChecks(draft.resource, served),
+    ...warnOfIgnoredFields(plan, served),
+    ...warnOfPanicBesideBackup(plan, served),
+    ...adviseOnChecks(plan.resource, served),
   ])
     warnings.warn(warning);
-  // In a cluster, the plan sees only changes of specs, so the controller reports these itself.
-  for (const one of hasSlices ? [] : [draft.resource, ...served])
-    for (const warning of warnOfAnnotations(one.kind, one.metadata))
-      warnings.warn({ object: objectRefOf(one), path: ['metadata', 'annotations'], ...warning });
-  if (!hasSourceNat && !isLocal) {
-    warnOfReturnPath(draft, rules, uplinks, warnings);
-    warnOfOwnNetwork(draft, rules, uplinks, warnings);
+  // In a cluster, the controller warns of annotations itself, because a plan is repeated only when a spec changes.
+  for (const resource of hasSlices ? [] : [plan.resource, ...served])
+    for (const warning of warnOfAnnotations(resource.kind, resource.metadata))
+      warnings.warn({ object: objectRefOf(resource), path: ['metadata', 'annotations'], ...warning });
+  if (!hasSourceNat && !usesOnlyLocalPods) {
+    warnOfReturnPath(plan, rules, uplinks, warnings);
+    warnOfSameSubnet(plan, rules, uplinks, warnings);
   }
-  warnOfSpared(draft, rules, warnings);
+  warnOfExemptions(plan, rules, warnings);
   // The controller describes all services, and a director leaves the addresses of other nodes alone.
   const { nodeName, nodes } = rules;
-  const remote = draft.services.filter(
+  const remote = plan.services.filter(
     ({ vip, service }) => service.isOnNode && nodeName !== undefined && nodeName !== findNodeOf(vip, nodes),
   );
-  const here = { ...draft, services: draft.services.filter((one) => !remote.includes(one)) };
-  const packetRules = computePacketRulesPart(here, {
+  const localPlan = {
+    ...plan,
+    services: plan.services.filter((servicePlan) => !remote.includes(servicePlan)),
+  };
+  const packetRules = computePacketRulesPart(localPlan, {
     uplinks,
     hasSourceNat,
     remotePorts: remote.flatMap(({ claims }) => claims),
-    podCidrs: isLocal ? rules.podCidrs : undefined,
+    podCidrs: usesOnlyLocalPods ? rules.podCidrs : undefined,
     ownAddresses: rules.ownAddresses,
   });
-  const translates = (hasSourceNat || isLocal) && (remote.length === 0 || here.services.length > 0);
+  const needsSourceNat =
+    (hasSourceNat || usesOnlyLocalPods) && (remote.length === 0 || localPlan.services.length > 0);
   const hasRelayedPorts = packetRules.routed.some(({ vip }) => rules.pools.isRouted(vip));
   return {
-    services: here.services.map(({ key, service }) => [key, service]),
-    served,
-    rejections: [...refusals.list, ...warnings.list],
+    services: localPlan.services.map(({ key, service }) => [key, service]),
+    realServers: served,
+    rejections: [...rejections.list, ...warnings.list],
     packetRules,
-    needs: computeForwardingNeeds(here, { hasSourceNat: translates, hasRelayedPorts }),
+    needs: computeForwardingNeeds(localPlan, { hasSourceNat: needsSourceNat, hasRelayedPorts }),
   };
 }
 
 /** The damper must not change shares that are promised: to groups, to rejected clients, and to a Gateway's backends. */
-function allowsDamper({ draft, realServers }: ServiceGroup): boolean {
-  const { spec } = draft.resource;
+function allowsDamper({ plan, realServers }: ServiceGroup): boolean {
+  const { spec } = plan.resource;
   if (spec.scheduler !== 'wrr' || spec.slowStart || spec.persistence || hasAdvisedWeights(spec)) return false;
   return !realServers.some((rs) => rs.spec.weightOf === 'Group' || rs.spec.refuse || isGenerated(rs));
 }
 
 /** Whether one IPVS service for all ports would send clients to the wrong port of a real server. */
 function needsSeparatePorts(
-  { resource, services }: VirtualServiceDraft,
+  { resource, services }: VirtualServicePlan,
   served: readonly RealServerResource[],
 ): boolean {
   if (!ignoresTargetPorts(resource.spec) || isIntercepting(resource.spec)) return false;
@@ -153,10 +163,13 @@ function needsSeparatePorts(
 }
 
 function serveSeparately(input: ServiceGroup, rules: ServeRules): ServedVirtualService {
-  const { resource, vips, owner, services } = input.draft;
-  const draft = draftSeparately({ ...resource, spec: { ...resource.spec, portGrouping: 'Separate' } }, vips);
-  const served = serveVirtualService({ ...input, draft }, rules);
-  if (draft.services.length === services.length) return served;
+  const { resource, vips, owner, services } = input.plan;
+  const plan = planSeparateServices(
+    { ...resource, spec: { ...resource.spec, portGrouping: 'Separate' } },
+    vips,
+  );
+  const served = serveVirtualService({ ...input, plan }, rules);
+  if (plan.services.length === services.length) return served;
   const warning: Rejection = {
     object: owner,
     path: ['spec', 'portGrouping'],
@@ -169,23 +182,22 @@ function serveSeparately(input: ServiceGroup, rules: ServeRules): ServedVirtualS
   return { ...served, rejections: [...served.rejections, warning] };
 }
 
-function warnOfSpared(
-  draft: VirtualServiceDraft,
+/** Warns of addresses and ports that break a rule, and are served only because an earlier release has served them. */
+function warnOfExemptions(
+  plan: VirtualServicePlan,
   { policy }: RealServerRules,
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): void {
   const hasServer = (rip: IpAddress): boolean =>
-    draft.services.some(({ service }) =>
-      [...service.realServers.values()].some(({ key }) => key.rip === rip),
-    );
-  for (const { vip, rip, verdict } of policy.spared) {
-    if (!draft.vips.includes(vip) || (rip !== undefined && !hasServer(rip))) continue;
-    refusals.warn({
-      object: draft.owner,
+    plan.services.some(({ service }) => [...service.realServers.values()].some(({ key }) => key.rip === rip));
+  for (const { vip, rip, rejection } of policy.exemptions) {
+    if (!plan.vips.includes(vip) || (rip !== undefined && !hasServer(rip))) continue;
+    rejections.warn({
+      object: plan.owner,
       path: ['spec'],
-      reason: verdict.reason,
+      reason: rejection.reason,
       message:
-        `${rip ?? vip} ${verdict.why}. This director continues because an earlier release has served it, ` +
+        `${rip ?? vip} ${rejection.why}. This director continues because an earlier release has served it, ` +
         'but a new director refuses it. Choose another address or port.',
     });
   }
@@ -195,20 +207,20 @@ function warnOfSpared(
 const ordinaryMtu = 1500;
 
 function warnOfTunnelMtu(
-  draft: VirtualServiceDraft,
+  plan: VirtualServicePlan,
   uplinks: readonly Uplink[],
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): void {
-  const mtu = smallestTunnelMtu(draft.services, uplinks);
+  const mtu = smallestTunnelMtu(plan.services, uplinks);
   if (mtu === undefined || mtu >= ordinaryMtu) return;
   // Intercepted IPv4 packets are fragmented instead.
-  if (draft.vips.length === 0 && draft.services.every(({ family }) => family === 'IPv4')) return;
-  const hasUdp = draft.resource.spec.ports.some(({ protocol }) => protocol !== 'TCP');
+  if (plan.vips.length === 0 && plan.services.every(({ family }) => family === 'IPv4')) return;
+  const hasUdp = plan.resource.spec.ports.some(({ protocol }) => protocol !== 'TCP');
   // Nodes tell TCP clients the smaller size themselves (`lvs-operator node-tunnel`).
-  if (isDeliveredToNodes(draft.resource.spec) && !hasUdp) return;
-  const family = draft.services.some(({ vip }) => ipFamily(vip) === 'IPv6') ? 'IPv6' : 'IPv4';
-  refusals.warn({
-    object: draft.owner,
+  if (isDeliveredToNodes(plan.resource.spec) && !hasUdp) return;
+  const family = plan.services.some(({ vip }) => ipFamily(vip) === 'IPv6') ? 'IPv6' : 'IPv4';
+  rejections.warn({
+    object: plan.owner,
     path: ['spec', 'forwarding', 'method'],
     reason: 'TunnelMtu',
     message:
@@ -229,10 +241,10 @@ function warnOfTunnelMtu(
 function usesSourceNat(
   { spec: { forwarding } }: VirtualServiceResource,
   served: readonly RealServerResource[],
-  isMoving: boolean,
+  mayBeMovingToNode: boolean,
 ): boolean {
   if (forwarding.method !== 'NAT') return false;
-  return (isMoving ? undefined : forwarding.sourceNAT) ?? served.some(hasPods);
+  return (mayBeMovingToNode ? undefined : forwarding.sourceNAT) ?? served.some(hasPods);
 }
 
 function hasPods({ spec }: RealServerResource): boolean {

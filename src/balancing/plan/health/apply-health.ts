@@ -4,7 +4,7 @@ import { needsHealth } from '../checks/health-policy.ts';
 import type { HealthMemory, HealthView, ServiceHealth } from './health-types.ts';
 import { evaluateService } from './evaluate-service.ts';
 import type { DesiredState, DesiredVirtualService } from '../types.ts';
-import { isUnanswered } from './isolation-grace.ts';
+import { isUnresponsive } from './isolation-grace.ts';
 
 export const noHealthMemory: HealthMemory = {
   services: new Map(),
@@ -44,26 +44,33 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
     isUplinkDown: view.isUplinkDown,
     wasIsolated: memory.isolation !== undefined,
   });
-  // A new process has no counts before its second reconcile, so it goes by what its predecessor knew.
+  // A new process has no probe results before its second reconcile, so it relies on whether the previous one was
+  // isolated.
   const isolation = detected ?? (view.wasIsolated === true ? 'MostServersFail' : undefined);
   const isIsolated = isolation !== undefined;
-  const isMoved = isolation !== memory.isolation;
-  const isolatedUntilMs = isIsolated ? undefined : isMoved ? nowMs : memory.isolatedUntilMs;
+  const hasIsolationChanged = isolation !== memory.isolation;
+  const isolatedUntilMs = isIsolated ? undefined : hasIsolationChanged ? nowMs : memory.isolatedUntilMs;
   const timed = caches.map(wakeOf, memory.services);
   const keys = new Set([
     ...caches.join(ifEdited, [desired.services, memory.services]).keys(),
-    ...((isMoved ? undefined : changed) ?? memory.services.keys()),
+    ...((hasIsolationChanged ? undefined : changed) ?? memory.services.keys()),
     ...[...timed].flatMap(([key, atMs]) => (nowMs >= atMs ? key : [])),
   ]);
   const edits = new Map<string, ServiceHealth | undefined>();
   const gone = [...keys].map((key) => (desired.services.has(key) ? undefined : memory.services.get(key)));
-  const started = new Set(gone.flatMap((one) => (one && usesNodes(one) ? nameGrouping(one.base, true) : [])));
+  // If a change of `portGrouping` replaces a service whose nodes already had clients, its successor needs no start
+  // delay.
+  const regroupedKeys = new Set(
+    gone.flatMap((health) =>
+      health && hasStartedNodes(health) ? keyAcrossRegrouping(health.base, true) : [],
+    ),
+  );
   const shared = { view, isolation, isolatedUntilMs, nowMs };
   for (const key of keys) {
     const [service, before] = [desired.services.get(key), memory.services.get(key)];
     if (service === undefined || !needsHealth(service)) edits.set(key, undefined);
-    else if (before === undefined || isMoved || !isUnchanged(before, { service, view, nowMs })) {
-      const isRegrouped = started.has(nameGrouping(service, false));
+    else if (before === undefined || hasIsolationChanged || !isUnchanged(before, { service, view, nowMs })) {
+      const isRegrouped = regroupedKeys.has(keyAcrossRegrouping(service, false));
       edits.set(key, evaluateService({ ...shared, key, service, before, isRegrouped }));
     }
   }
@@ -81,11 +88,11 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
   };
 }
 
-const usesNodes = ({ base, startsAtMs }: ServiceHealth) =>
+const hasStartedNodes = ({ base, startsAtMs }: ServiceHealth) =>
   base.policy.startDelayMs && startsAtMs === undefined;
 
-/** A removed service and a new one get the same name if they have the same owner and another `portGrouping`. */
-const nameGrouping = ({ owner, key }: DesiredVirtualService, isRemoved: boolean) =>
+/** A removed service and a new one get the same key if they have the same owner and another `portGrouping`. */
+const keyAcrossRegrouping = ({ owner, key }: DesiredVirtualService, isRemoved: boolean) =>
   `${objectKey(owner)} ${(key.kind === 'mark') === isRemoved}`;
 
 function ifEdited(service?: DesiredVirtualService, health?: ServiceHealth): true | undefined {
@@ -121,7 +128,7 @@ function isSameCheckState(a: CheckState, b: CheckState): boolean {
 }
 
 const lastCounts = cacheSlot<
-  Pick<HealthInput, 'desired' | 'memory'> & { counts: ReadonlyMap<string, Counts> }
+  Pick<HealthInput, 'desired' | 'memory'> & { counts: ReadonlyMap<string, FailureCounts> }
 >();
 
 /** Input for `detectIsolation`: the servers that count as up, and whether their last probe got a response. */
@@ -140,7 +147,7 @@ function countFailing(
   ];
   const edits = [...edited.map(({ key }) => key), ...(changed ?? memory.services.keys())].map((key) => {
     const [service, health] = [desired.services.get(key), memory.services.get(key)];
-    return [key, service && health && viewService(service, health, view)] as const;
+    return [key, service && health && countServiceFailures(service, health, view)] as const;
   });
   const counts = withEdits(last?.counts ?? emptyMap, new Map(edits));
   slot.last = { desired, memory, counts };
@@ -148,22 +155,26 @@ function countFailing(
   return { services: failingHosts === 0 ? [] : joinPorts(counts.values()), failingHosts };
 }
 
-/** The ports of a VirtualService fail together, so they are no independent evidence. */
-function joinPorts(counts: Iterable<Counts>): readonly ServiceView[] {
+/** Adds up the ports of each VirtualService. They fail together, so they are not independent signs of isolation. */
+function joinPorts(counts: Iterable<FailureCounts>): readonly ServiceView[] {
   return Array.from(Map.groupBy(counts, ({ owner }) => owner).values(), (ports) =>
     ports.reduce((a, b) => ({ ...a, serving: a.serving + b.serving, failing: a.failing + b.failing })),
   );
 }
 
-interface Counts extends ServiceView {
+interface FailureCounts extends ServiceView {
   readonly owner: string;
   /** The addresses of the failing servers. */
   readonly hosts: readonly string[];
 }
 
-const hostsOf = ({ hosts }: Counts) => hosts;
+const hostsOf = ({ hosts }: FailureCounts) => hosts;
 
-function viewService(service: DesiredVirtualService, { servers }: ServiceHealth, view: HealthView): Counts {
+function countServiceFailures(
+  service: DesiredVirtualService,
+  { servers }: ServiceHealth,
+  view: HealthView,
+): FailureCounts {
   let serving = 0;
   const hosts: string[] = [];
   for (const [serverKey, { entry, isUp, isCutOff, checkState: last }] of servers) {
@@ -172,7 +183,7 @@ function viewService(service: DesiredVirtualService, { servers }: ServiceHealth,
     const server = service.realServers.get(serverKey);
     if (checkState === undefined || server?.check === undefined) continue;
     serving++;
-    if (isUnanswered(server.check, checkState)) hosts.push(server.key.rip);
+    if (isUnresponsive(server.check, checkState)) hosts.push(server.key.rip);
   }
   const { namespace = '', name } = service.owner;
   return { tenant: namespace, owner: objectKey({ namespace, name }), serving, failing: hosts.length, hosts };

@@ -1,6 +1,7 @@
 /**
- * One change often takes several writes, and the controller adds its own. In between, the objects do not fit together.
- * The servers that a port loses only for that reason keep serving, with their health checks, until the change is whole.
+ * Bridges half-written edits. One change often takes several writes, such as a VirtualService, its RealServer, and the
+ * slices that the controller then rewrites. In between, the objects do not fit together. Servers that a port loses only
+ * for that reason keep serving, with their health checks, until the change is complete.
  */
 import {
   drainsAddress,
@@ -20,13 +21,13 @@ import type {
   DesiredState,
   DesiredVirtualService,
   KeyedResources,
-  VirtualServiceDraft,
+  VirtualServicePlan,
 } from '../types.ts';
 import type { HealthMemory } from './health-types.ts';
 import { isSettling } from './settling.ts';
 
-/** A change that is not whole after this long is a mistake, and takes effect as it is. */
-export const longestEditMs = 5000;
+/** A change that is not complete after this long is a mistake, and takes effect as it is. */
+export const maxEditMs = 5000;
 
 export interface BridgeInput {
   readonly declared: DesiredState;
@@ -41,95 +42,108 @@ export interface BridgeInput {
 /** A service as it was before the change, with the servers that it has lost. */
 interface Bridge {
   readonly service: DesiredVirtualService;
-  readonly draft: VirtualServiceDraft;
+  readonly plan: VirtualServicePlan;
   readonly untilMs: number;
 }
 
-interface Memory extends BridgeInput {
+interface BridgeMemory extends BridgeInput {
   readonly bridges: ReadonlyMap<string, Bridge>;
   /** When each RealServer was written, for the recent ones. */
   readonly writtenMs: ReadonlyMap<string, number>;
 }
 
-interface Context extends Omit<Memory, 'bridges'> {
+interface Context extends Omit<BridgeMemory, 'bridges'> {
   readonly caches: Caches;
 }
 
-const lastMemory = cacheSlot<Memory>();
+const lastMemory = cacheSlot<BridgeMemory>();
 
 /** Returns `declared` itself unless a change is under way. If one is, call it again soon. */
 export function bridgeEdits(input: BridgeInput, caches: Caches): DesiredState {
   const { declared, objects, nowMs } = input;
   const slot = caches.slot(lastMemory);
   const last = slot.last ?? { ...input, bridges: emptyMap, writtenMs: emptyMap };
-  const writtenMs = new Map([...last.writtenMs].filter(([, atMs]) => nowMs - atMs < longestEditMs));
+  const writtenMs = new Map([...last.writtenMs].filter(([, atMs]) => nowMs - atMs < maxEditMs));
   for (const { key, is } of listEdits(last.objects.realServers, objects.realServers))
     if (is !== undefined) writtenMs.set(key, nowMs);
   const bridges = new Map<string, Bridge>();
   const services = new Map<string, DesiredVirtualService>();
   for (const [key, bridge] of listCandidates(last, input)) {
-    const kept = listKept(key, bridge, { ...input, writtenMs, caches });
+    const kept = listKeptServers(key, bridge, { ...input, writtenMs, caches });
     if (kept.length === 0) continue;
     bridges.set(key, { ...bridge, service: { ...bridge.service, realServers: new Map(kept) } });
-    const now = declared.services.get(key);
-    const realServers = new Map([...kept, ...(now?.realServers ?? [])]);
-    services.set(key, { ...(now ?? bridge.service), realServers, bridged: now ? 'Servers' : 'Whole' });
+    const current = declared.services.get(key);
+    const realServers = new Map([...kept, ...(current?.realServers ?? [])]);
+    services.set(key, {
+      ...(current ?? bridge.service),
+      realServers,
+      bridged: current ? 'Servers' : 'Whole',
+    });
   }
   slot.last = { ...input, bridges, writtenMs };
   return services.size === 0 ? declared : { ...declared, services: withEdits(declared.services, services) };
 }
 
-function listCandidates(last: Memory, { declared, nowMs }: BridgeInput): ReadonlyMap<string, Bridge> {
+function listCandidates(last: BridgeMemory, { declared, nowMs }: BridgeInput): ReadonlyMap<string, Bridge> {
   const bridges = new Map([...last.bridges].filter(([, { untilMs }]) => nowMs < untilMs));
   for (const { key, was } of listEdits(last.declared.services, declared.services)) {
-    const draft = was && last.declared.acceptedServices.drafts.get(objectKey(was.owner));
-    if (was === undefined || draft === undefined || was.isForProbes) continue;
+    const plan = was && last.declared.acceptedServices.plans.get(objectKey(was.owner));
+    if (was === undefined || plan === undefined || was.isForProbes) continue;
     const begun = bridges.get(key);
     const realServers = begun ? new Map([...begun.service.realServers, ...was.realServers]) : was.realServers;
-    bridges.set(key, { draft, untilMs: nowMs + longestEditMs, ...begun, service: { ...was, realServers } });
+    bridges.set(key, { plan, untilMs: nowMs + maxEditMs, ...begun, service: { ...was, realServers } });
   }
   return bridges;
 }
 
-function listKept(
+function listKeptServers(
   key: string,
-  { service, draft }: Bridge,
+  { service, plan }: Bridge,
   context: Context,
 ): readonly (readonly [string, DesiredRealServer])[] {
   const { declared, objects, health } = context;
-  const now = declared.services.get(key);
-  if (now !== undefined && now.owner.namespace !== service.owner.namespace) return [];
+  const current = declared.services.get(key);
+  if (current !== undefined && current.owner.namespace !== service.owner.namespace) return [];
   const lost = [...service.realServers].filter(
-    ([name, { owner }]) => now === undefined || (owner.kind === 'RealServer' && !now.realServers.has(name)),
+    ([name, { owner }]) =>
+      current === undefined || (owner.kind === 'RealServer' && !current.realServers.has(name)),
   );
   if (lost.length === 0) return [];
-  const isAwaiting = now !== undefined && isSettling(now, health?.services.get(key)?.servers);
+  const isAwaiting = current !== undefined && isSettling(current, health?.services.get(key)?.servers);
   return [...Map.groupBy(lost, ([, { owner }]) => objectKey(owner))].flatMap(([owner, servers]) => {
     const realServer = objects.realServers.get(owner);
-    return isAwaiting || isUnderWay(realServer, draft, now, context)
+    return isAwaiting || isUnderWay(realServer, plan, current, context)
       ? servers.filter(([, server]) => !isTakenOut(server, realServer, context))
       : [];
   });
 }
 
-/** Whether there is a sign that more of a change is coming. `realServer` and `draft` had the lost servers. */
+/**
+ * Whether there is a sign that more of a change is coming.
+ * @param realServer the present version of the RealServer that had the lost servers
+ * @param plan the VirtualService before the change
+ * @param current the kernel service as it is declared now
+ */
 function isUnderWay(
   realServer: RealServerResource | undefined,
-  draft: VirtualServiceDraft,
-  now: DesiredVirtualService | undefined,
+  plan: VirtualServicePlan,
+  current: DesiredVirtualService | undefined,
   context: Context,
 ): boolean {
-  if (now === undefined) return hasHeir(draft, context);
-  const name = objectKey(now.owner);
-  if (name !== objectKey(draft.owner))
-    return [...now.realServers.values()].every(({ isSorry }) => isSorry) || awaitsEndpoints(name, context);
+  if (current === undefined) return hasSuccessor(plan, context);
+  const name = objectKey(current.owner);
+  if (name !== objectKey(plan.owner))
+    return (
+      [...current.realServers.values()].every(({ isSorry }) => isSorry) || awaitsEndpoints(name, context)
+    );
   const target = realServer && virtualServiceKeyOf(realServer);
   if (realServer !== undefined && target === name)
     return (
-      havePortsParted(realServer, context) || (lacksEndpoints(realServer, context) && hasHeir(draft, context))
+      hasMismatchedPorts(realServer, context) ||
+      (lacksEndpoints(realServer, context) && hasSuccessor(plan, context))
     );
   const hasMovedAhead = target !== undefined && !context.objects.virtualServices.has(target);
-  return hasMovedAhead || hasHeir(draft, context) || awaitsEndpoints(name, context);
+  return hasMovedAhead || hasSuccessor(plan, context) || awaitsEndpoints(name, context);
 }
 
 const portReasons: ReadonlySet<Reason> = new Set([
@@ -139,17 +153,19 @@ const portReasons: ReadonlySet<Reason> = new Set([
   'PortRemapImpossible',
 ] as const);
 
-function havePortsParted(realServer: RealServerResource, context: Context): boolean {
-  const { refusals, acceptedServices } = context.declared;
+/** Whether the ports of a RealServer no longer match those of its VirtualService. */
+function hasMismatchedPorts(realServer: RealServerResource, context: Context): boolean {
+  const { rejections, acceptedServices } = context.declared;
   const name = objectKey(realServer.metadata);
   if (!isGenerated(realServer))
-    return refusals.some(
+    return rejections.some(
       ({ object, reason }) =>
         portReasons.has(reason) && object.kind === 'RealServer' && objectKey(object) === name,
     );
-  // The plan does not report this for the objects of a Service.
+  // The plan reports no port error for a RealServer that the controller generates for a Gateway, so its ports are
+  // compared here.
   const { ports = [] } =
-    acceptedServices.drafts.get(virtualServiceKeyOf(realServer) ?? '')?.resource.spec ?? {};
+    acceptedServices.plans.get(virtualServiceKeyOf(realServer) ?? '')?.resource.spec ?? {};
   return (
     realServer.spec.virtualServiceRef?.port === undefined &&
     listSlices(realServer, context).some(({ spec }) => joinPorts(spec.ports, ports, 'NAT').kind === 'refused')
@@ -157,8 +173,11 @@ function havePortsParted(realServer: RealServerResource, context: Context): bool
 }
 
 /** Whether another VirtualService of the namespace waits for the VIP and a port of this one. */
-function hasHeir({ owner, vips, resource }: VirtualServiceDraft, { objects, declared }: Context): boolean {
-  const conflicted = declared.refusals.flatMap(({ object, reason }) =>
+function hasSuccessor(
+  { owner, vips, resource }: VirtualServicePlan,
+  { objects, declared }: Context,
+): boolean {
+  const conflicted = declared.rejections.flatMap(({ object, reason }) =>
     reason === 'Conflicted' && object.kind === 'VirtualService'
       ? (objects.virtualServices.get(objectKey(object)) ?? [])
       : [],
@@ -168,11 +187,11 @@ function hasHeir({ owner, vips, resource }: VirtualServiceDraft, { objects, decl
     ...(objects.awaitingPorts?.values() ?? []),
     ...conflicted,
   ].some(
-    (heir) =>
-      heir.metadata.namespace === owner.namespace &&
-      heir.metadata.name !== owner.name &&
-      namedAddresses(heir).some((ip) => vips.includes(ip)) &&
-      heir.spec.ports.some((port) => resource.spec.ports.some((held) => doPortsOverlap(held, port))),
+    (successor) =>
+      successor.metadata.namespace === owner.namespace &&
+      successor.metadata.name !== owner.name &&
+      namedAddresses(successor).some((ip) => vips.includes(ip)) &&
+      successor.spec.ports.some((port) => resource.spec.ports.some((held) => doPortsOverlap(held, port))),
   );
 }
 
@@ -180,7 +199,10 @@ function hasHeir({ owner, vips, resource }: VirtualServiceDraft, { objects, decl
 function awaitsEndpoints(virtualService: string, context: Context): boolean {
   return [...context.writtenMs.keys()]
     .flatMap((name) => context.objects.realServers.get(name) ?? [])
-    .some((one) => virtualServiceKeyOf(one) === virtualService && lacksEndpoints(one, context));
+    .some(
+      (realServer) =>
+        virtualServiceKeyOf(realServer) === virtualService && lacksEndpoints(realServer, context),
+    );
 }
 
 function lacksEndpoints(realServer: RealServerResource, context: Context): boolean {
@@ -188,7 +210,7 @@ function lacksEndpoints(realServer: RealServerResource, context: Context): boole
   return isResolved && listSlices(realServer, context).every(({ spec }) => spec.endpoints.length === 0);
 }
 
-/** A drain does not wait for the rest of a change. */
+/** Whether a server was taken out on purpose, by weight 0 or a drain. That does not wait for the rest of a change. */
 function isTakenOut(
   { key: { rip }, config }: DesiredRealServer,
   realServer: RealServerResource | undefined,
@@ -200,7 +222,8 @@ function isTakenOut(
     drainsAddress(realServer.spec, rip) ||
     listSlices(realServer, context).some(({ spec }) =>
       spec.endpoints.some(
-        (one) => one.address === rip && phaseOf(one) === 'Draining' && one.lastResort !== true,
+        (endpoint) =>
+          endpoint.address === rip && phaseOf(endpoint) === 'Draining' && endpoint.lastResort !== true,
       ),
     )
   );

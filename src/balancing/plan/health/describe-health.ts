@@ -17,16 +17,19 @@ export interface FailingServer {
    * too often to get clients yet.
    */
   readonly reason: FailureReason | 'NotAskedYet' | 'Flapping';
-  /** The result of `describeFailure`. */
+  /** The check and its result, such as `GET /healthz: 404, expected 200-399`. */
   readonly cause: string | undefined;
-  /** Whether the tenant may see the cause. For any other address, it would let a tenant explore the network. */
+  /**
+   * Whether the server is a pod of the tenant, who may then see `cause`. For any other address, that would let a tenant
+   * explore the network.
+   */
   readonly isOwnPod: boolean;
   /** Since when it fails, on the clock of the check states. */
   readonly sinceMs: number;
 }
 
 /** The state of a service with failing servers. */
-export type ServiceTrouble =
+export type ServiceFault =
   /** Some servers are down, and the others are enough for the quorum. */
   | 'Degraded'
   | 'QuorumLost'
@@ -36,11 +39,11 @@ export type ServiceTrouble =
   | 'HealthIgnored'
   | 'NoneUp';
 
-export interface TroubledService {
+export interface DegradedService {
   readonly service: string;
   /** `VirtualService namespace/name` */
   readonly object: string;
-  readonly trouble: ServiceTrouble;
+  readonly fault: ServiceFault;
   /** Why the first failing pod of the tenant fails, such as `10.1.0.5:80 fails GET /: 404, expected 200-399`. */
   readonly cause?: string;
   readonly up: number;
@@ -48,7 +51,7 @@ export interface TroubledService {
 }
 
 /** A RealServer with addresses that fail on this director. */
-export interface TroubledRealServer {
+export interface DegradedRealServer {
   readonly object: string;
   readonly failing: number;
   readonly total: number;
@@ -57,15 +60,15 @@ export interface TroubledRealServer {
 /** Lists only the exceptions: healthy services and servers are omitted. */
 export interface HealthSummary {
   readonly failing: readonly FailingServer[];
-  readonly services: readonly TroubledService[];
-  readonly realServers: readonly TroubledRealServer[];
+  readonly services: readonly DegradedService[];
+  readonly realServers: readonly DegradedRealServer[];
   /** The number of real servers that are checked. */
   readonly checked: number;
 }
 
 export function describeHealth({ services }: HealthMemory): HealthSummary {
   const failing: FailingServer[] = [];
-  const troubled: TroubledService[] = [];
+  const degraded: DegradedService[] = [];
   const addresses = new Map<string, { readonly all: Set<string>; readonly down: Set<string> }>();
   let checked = 0;
   for (const [service, health] of services) {
@@ -77,32 +80,32 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
       // The failure of a server that drains or has weight 0 does not matter.
       if (server.config.weight === 0) continue;
       const object = formatObjectRef(server.owner);
-      const isWell = known.isUp || health.standbys.has(key);
-      if (server.owner.kind === 'RealServer') noteAddress(addresses, object, server.key.rip, isWell);
-      if (isWell) continue;
+      const isAsExpected = known.isUp || health.standbys.has(key);
+      if (server.owner.kind === 'RealServer') noteAddress(addresses, object, server.key.rip, isAsExpected);
+      if (isAsExpected) continue;
       const cause = describeFailure(server, known);
       const isOwnPod = server.checksOwnPod === true && server.owner.namespace === health.base.owner.namespace;
       if (isOwnPod && cause !== undefined) examples.push(`${key} fails ${cause}`);
       failing.push({ service, realServer: key, object, cause, isOwnPod, ...reasonOf(known) });
     }
-    const trouble = troubleOf(health);
-    if (trouble === undefined) continue;
+    const fault = faultOf(health);
+    if (fault === undefined) continue;
     const [example] = examples.toSorted();
-    troubled.push({
+    degraded.push({
       service,
       object: formatObjectRef(health.base.owner),
-      trouble,
+      fault,
       up: health.isAllSilent ? 0 : health.counts.up,
       total: health.counts.total,
       ...(example !== undefined && { cause: example }),
     });
   }
-  // The order of the maps depends on the past, and messages name the first entries.
+  // The lists are sorted, because the order of the maps depends on earlier edits, and messages name the first entries.
   return {
     failing: failing.toSorted(
       (a, b) => compareText(a.service, b.service) || compareText(a.realServer, b.realServer),
     ),
-    services: troubled.toSorted((a, b) => compareText(a.service, b.service)),
+    services: degraded.toSorted((a, b) => compareText(a.service, b.service)),
     realServers: [...addresses].flatMap(([object, { all, down }]) =>
       down.size === 0 ? [] : [{ object, failing: down.size, total: all.size }],
     ),
@@ -146,7 +149,7 @@ function reasonOf({
   return { reason: checkState?.reason ?? 'NotAskedYet', sinceMs };
 }
 
-function troubleOf(health: ServiceHealth): ServiceTrouble | undefined {
+function faultOf(health: ServiceHealth): ServiceFault | undefined {
   const { up, total } = health.counts;
   if (health.isPanicking) return 'HealthIgnored';
   if (health.isSorryServing) return 'SorryServer';

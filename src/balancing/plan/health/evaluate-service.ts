@@ -13,13 +13,13 @@ import { formatEntry } from '../format-entry.ts';
 import { enterLastResorts } from '../real-servers/last-resort.ts';
 import { hasGroups, shareWeights } from '../real-servers/share-weights.ts';
 import type { ServerHealth, ServiceHealth } from './health-types.ts';
-import { findGrace, findReachedSince, isUnanswered, type GraceInput } from './isolation-grace.ts';
-import { findStart, findUsableAt, isMember, isNode, isSettling } from './settling.ts';
+import { findGrace, findPassingSince, isUnresponsive, type GraceInput } from './isolation-grace.ts';
+import { findNodeStartTime, findUsableAt, isQuorumMember, isNode, isSettling } from './settling.ts';
 import type { DesiredRealServer, DesiredVirtualService, Intent } from '../types.ts';
 
 export interface ServiceHealthInput extends GraceInput {
   readonly before: ServiceHealth | undefined;
-  /** Whether it replaces kernel services that had started, by a change of `portGrouping`. */
+  /** Whether the service replaces, by a change of `portGrouping`, kernel services whose nodes already had clients. */
   readonly isRegrouped: boolean;
 }
 
@@ -35,25 +35,26 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const { service, before, nowMs } = input;
   const { policy } = service;
   const servers = new Map<string, ServerHealth>();
-  const reachedSinceMs = findReachedSince(input);
+  const passingSinceMs = findPassingSince(input);
   for (const [key, server] of service.realServers)
-    servers.set(key, evaluateServer(key, server, input, reachedSinceMs));
-  releaseNeeded(servers, input);
+    servers.set(key, evaluateServer(key, server, input, passingSinceMs));
+  releaseFlappingIfNeeded(servers, input);
   const members = listMembers(service, servers);
   const up = members.filter(({ isUp }) => isUp).length;
   const standbys = findStandbys(members, servers, up >= (policy.expectedUp ?? Infinity));
   const passing = members.filter(
-    (one) => one.isUp && servers.get(one.key)?.graceUntilMs === undefined,
+    (member) => member.isUp && servers.get(member.key)?.graceUntilMs === undefined,
   ).length;
   const isBelowThreshold = isPanicking(policy.panicThresholdPercent, passing, members.length);
   const counted = isBelowThreshold ? members.map((member) => ({ ...member, isUp: true })) : members;
   const startsAtMs = awaitNewServers(servers, counted, input);
   const isAwaiting = isSettling(service, servers);
-  // New servers change neither verdict for the worse before their first probe.
-  const held = isAwaiting && up > 0 ? before : undefined;
-  const panics = held?.isPanicking !== false && isBelowThreshold;
+  // While new servers await their first probe, the service neither enters panic mode nor loses its quorum.
+  const heldState = isAwaiting && up > 0 ? before : undefined;
+  const panics = heldState?.isPanicking !== false && isBelowThreshold;
   const isQuorate =
-    held?.isQuorumMet === true || isQuorumMet(policy.quorum, panics ? counted : members, before?.isQuorumMet);
+    heldState?.isQuorumMet === true ||
+    isQuorumMet(policy.quorum, panics ? counted : members, before?.isQuorumMet);
   const isSorryServing =
     !isQuorate &&
     [...service.realServers].some(
@@ -73,7 +74,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     for (const atMs of [health?.heldUntilMs, health?.graceUntilMs, health?.usableAtMs])
       if (atMs !== undefined && atMs !== Infinity) times.push(atMs);
     const { effective, nextStepAtMs } = effectiveServerOf({
-      server: isUp(key) ? withScriptWeight(server, health?.checkState?.weight) : markIfDead(server, health),
+      server: isUp(key) ? withScriptWeight(server, health?.checkState?.weight) : withFault(server, health),
       service,
       isUp: isUp(key),
       isSorryServing: isSorryServing && !(servesMaster && server.isSorry && !server.servesPeers),
@@ -95,7 +96,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   }
   return {
     base: service,
-    effective: sameService(service, effectiveServers, before?.effective),
+    effective: withServers(service, effectiveServers, before?.effective),
     servers,
     counts: { up, total: members.length - standbys.size },
     standbys,
@@ -109,19 +110,22 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   };
 }
 
-/** Sets `usableAtMs` of the new servers. @returns the result of `findStart` */
+/**
+ * Sets `usableAtMs` of the new servers.
+ * @returns when the nodes of a new service start to get clients, or undefined if they do now (`findNodeStartTime`)
+ */
 function awaitNewServers(
   servers: Map<string, ServerHealth>,
-  members: readonly Member[],
+  members: readonly QuorumMember[],
   { key, service, view, before, isRegrouped, nowMs }: ServiceHealthInput,
 ): number | undefined {
   const lastResorts = [...servers].flatMap(([name, { isUp }]) =>
     service.realServers.get(name)?.lastResort ? { key: name, isUp } : [],
   );
   const nodes = [...members, ...lastResorts]
-    .filter((one) => isNode(service.realServers.get(one.key)))
-    .map((one) => ({ ...one, isInUse: isRegrouped || (view.weightOf(key, one.key) ?? 0) > 0 }));
-  const startsAtMs = findStart(service, before, nodes, nowMs);
+    .filter((member) => isNode(service.realServers.get(member.key)))
+    .map((node) => ({ ...node, isInUse: isRegrouped || (view.weightOf(key, node.key) ?? 0) > 0 }));
+  const startsAtMs = findNodeStartTime(service, before, nodes, nowMs);
   for (const [name, health] of servers) {
     const delay = isNode(service.realServers.get(name)) ? startsAtMs : undefined;
     const usableAtMs = findUsableAt(health.checkState, delay, nowMs);
@@ -130,7 +134,8 @@ function awaitNewServers(
   return startsAtMs;
 }
 
-interface Member {
+/** A server that should get clients according to its object, and so counts for the quorum. */
+interface QuorumMember {
   readonly key: string;
   readonly isUp: boolean;
   readonly configuredWeight: number;
@@ -139,9 +144,9 @@ interface Member {
 function listMembers(
   { realServers }: DesiredVirtualService,
   servers: ReadonlyMap<string, ServerHealth>,
-): readonly Member[] {
+): readonly QuorumMember[] {
   return [...realServers].flatMap(([key, server]) =>
-    isMember(server)
+    isQuorumMember(server)
       ? [
           {
             key,
@@ -154,7 +159,7 @@ function listMembers(
 }
 
 /** Ends flap damping while no server is up or the quorum is lost, because a server that flaps is better than none. */
-function releaseNeeded(
+function releaseFlappingIfNeeded(
   servers: Map<string, ServerHealth>,
   { service, before, nowMs }: ServiceHealthInput,
 ): void {
@@ -176,8 +181,12 @@ function releaseNeeded(
 
 const noStandbys: ReadonlySet<string> = new Set();
 
+/**
+ * Returns the servers whose check says that they are alive but should not serve, as a database replica does. They are
+ * not failures as long as `expectedUp` other servers pass.
+ */
 function findStandbys(
-  members: readonly Member[],
+  members: readonly QuorumMember[],
   servers: ReadonlyMap<string, ServerHealth>,
   isAsExpected: boolean,
 ): ReadonlySet<string> {
@@ -199,7 +208,8 @@ function withSharedWeights(
   return new Map([...realServers].map(([key, server]) => [key, up.get(key) ?? server]));
 }
 
-function markIfDead(server: DesiredRealServer, health: ServerHealth | undefined): DesiredRealServer {
+/** Notes how a server fails its check. A server that responds only to decline clients is alive, and has no fault. */
+function withFault(server: DesiredRealServer, health: ServerHealth | undefined): DesiredRealServer {
   const { isUp = true, reason } = health?.checkState ?? {};
   if (isUp || reason === undefined || isDeclined(reason)) return server;
   const type = server.check?.probe.spec.type ?? 'script';
@@ -209,9 +219,12 @@ function markIfDead(server: DesiredRealServer, health: ServerHealth | undefined)
 
 const maxKernelWeight = 65_535;
 
-/** The weight from a script replaces the configured one. Later steps, such as the buckets of `sh`, keep their factor. */
+/**
+ * The weight from a check script replaces the configured one. Any scaling of that weight, such as to the buckets of
+ * `sh`, is applied to the new one too.
+ */
 function withScriptWeight(server: DesiredRealServer, wanted: number | undefined): DesiredRealServer {
-  if (wanted === undefined || !isMember(server)) return server;
+  if (wanted === undefined || !isQuorumMember(server)) return server;
   const scaled = Math.round((server.config.weight * wanted) / server.configuredWeight);
   const weight = wanted === 0 ? 0 : Math.min(Math.max(scaled, 1), maxKernelWeight);
   return { ...server, config: { ...server.config, weight } };
@@ -221,7 +234,7 @@ function evaluateServer(
   serverKey: string,
   server: DesiredRealServer,
   input: ServiceHealthInput,
-  reachedSinceMs: number,
+  passingSinceMs: number,
 ): ServerHealth {
   const { key, service, view, isolation, nowMs, before } = input;
   const { check } = server;
@@ -238,13 +251,13 @@ function evaluateServer(
     check !== undefined &&
     checkState?.isUp === false &&
     service.policy.hasBypass !== true &&
-    isUnanswered(check, checkState);
+    isUnresponsive(check, checkState);
   const isCutOff =
     isSilent &&
     (view.wasIsolated === true || (isolation !== undefined && (flaps.isUp || known?.isCutOff === true)));
   const graceUntilMs =
     isSilent && flaps.isUp
-      ? findGrace(check, Math.max(checkState.sinceMs, reachedSinceMs), input)
+      ? findGrace(check, Math.max(checkState.sinceMs, passingSinceMs), input)
       : undefined;
   const { history, isUp, heldUntilMs } = dampCheckState(
     // Without earlier failures, a server that passes is never held.
@@ -277,24 +290,32 @@ interface EffectiveServerInput {
   readonly service: DesiredVirtualService;
   readonly isUp: boolean;
   readonly isSorryServing: boolean;
-  /** Whether the kernel has it at weight 0, which a lost quorum explains as well as a failure. */
+  /**
+   * Whether the kernel has the server at weight 0 while the sorry server serves. The lost quorum explains that weight
+   * as well as a failure does.
+   */
   readonly isBehindSorry: boolean;
   readonly health: ServerHealth | undefined;
   readonly nowMs: number;
 }
 
+/**
+ * Returns a server as the kernel should have it, with the weight and intent that follow from its health, and the time
+ * of the next step of its slow start.
+ */
 function effectiveServerOf(input: EffectiveServerInput): {
   readonly effective: DesiredRealServer;
   readonly nextStepAtMs: number | undefined;
 } {
   const { server, service, isUp, isSorryServing, health, nowMs } = input;
   const { slowStartMs, onFailure } = service.policy;
-  const still = (effective: DesiredRealServer) => ({ effective, nextStepAtMs: undefined });
-  const quiesce = (intent: Intent) => still({ ...server, config: { ...server.config, weight: 0 }, intent });
+  const withoutRamp = (effective: DesiredRealServer) => ({ effective, nextStepAtMs: undefined });
+  const quiesce = (intent: Intent) =>
+    withoutRamp({ ...server, config: { ...server.config, weight: 0 }, intent });
   const removes = onFailure === 'Remove';
   const { intent } = server;
   if (server.isSorry && isSorryServing && health?.isUp === true)
-    return still(server.config.weight > 0 ? { ...server, intent: 'Serving' } : server);
+    return withoutRamp(server.config.weight > 0 ? { ...server, intent: 'Serving' } : server);
   if (server.isSorry)
     return quiesce(
       removes && intent !== 'Unready'
@@ -304,16 +325,17 @@ function effectiveServerOf(input: EffectiveServerInput): {
           : intent,
     );
   if (!isUp && (intent === 'Drained' || server.config.weight > 0)) {
-    // A server that returns during its drain, or awaits its start, may have connections but has not failed.
+    // A server that has not been probed yet may have connections, for example if it returns during its drain or awaits
+    // its start. It has not failed, so they must not be cut.
     const isUnknown = health?.checkState?.isProven === false;
     if (isUnknown && input.isBehindSorry) return quiesce(intent);
     if (removes && health?.isUp === false && !isUnknown) return quiesce('ForceRemoved');
     return quiesce(intent === 'Drained' ? 'Standby' : server.lastResort ? 'LastResort' : 'Failed');
   }
   if (!isUp && intent === 'Unready' && health?.isUp === false) return quiesce(removes ? 'Standby' : 'Failed');
-  if (server.config.weight === 0) return still(server);
+  if (server.config.weight === 0) return withoutRamp(server);
   if (isSorryServing && !server.servesPeers) return quiesce(intent);
-  if (slowStartMs === undefined) return still(server);
+  if (slowStartMs === undefined) return withoutRamp(server);
   const { weight, nextStepAtMs } = rampWeight(
     server.config.weight,
     health?.upSinceMs ?? -Infinity,
@@ -324,7 +346,7 @@ function effectiveServerOf(input: EffectiveServerInput): {
 }
 
 /** Returns the service with these servers, reusing the object of the input or of the last reconcile if it is equal. */
-function sameService(
+function withServers(
   base: DesiredVirtualService,
   effectiveServers: ReadonlyMap<string, DesiredRealServer>,
   last: DesiredVirtualService | undefined,

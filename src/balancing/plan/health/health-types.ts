@@ -33,30 +33,41 @@ export interface ServiceHealth {
   readonly servers: ReadonlyMap<string, ServerHealth>;
   /** Counts the servers that should get clients according to their objects, without standbys. */
   readonly counts: { readonly up: number; readonly total: number };
-  /** The keys of the servers that decline their check while `expectedUp` others pass it, such as replicas. */
+  /**
+   * The keys of the servers that decline clients in their check while `expectedUp` others pass it, such as database
+   * replicas. They do not count as failing.
+   */
   readonly standbys: ReadonlySet<string>;
   /** Whether servers count as up only because this director is or was isolated, and none responds. */
   readonly isAllSilent: boolean;
   readonly isQuorumMet: boolean;
+  /** Whether so few servers are up that the checks are ignored (`panicThresholdPercent`). */
   readonly isPanicking: boolean;
+  /** Whether the sorry server gets the clients, because the quorum is lost. */
   readonly isSorryServing: boolean;
   /** No node gets clients before this time. Undefined if there is no delay, and Infinity while no node is up. */
   readonly startsAtMs: number | undefined;
-  /** Whether it awaits new servers; see `isSettling`. */
+  /** Whether the service waits for new servers to become usable; see `isSettling`. */
   readonly isSettling: boolean;
   /** When the result changes without a new probe; undefined if never. */
   readonly wakeAtMs: number | undefined;
 }
 
 export interface ServerHealth {
-  /** `formatEntry` of the server. Each change of health looks up all servers, and a new string would be hashed again. */
+  /**
+   * The key of the server (`formatEntry`). It is stored because each change of health looks up all servers, and a new
+   * string would have to be hashed again.
+   */
   readonly entry: string;
   /** Undefined if the server has no check. */
   readonly checkState: CheckState | undefined;
   readonly flaps: FlapHistory;
   /** The effective state: after flap damping and `graceUntilMs`. */
   readonly isUp: boolean;
-  /** It has fallen silent during the present isolation, and remains evidence of that even after it has gone down. */
+  /**
+   * Whether the server fell silent during the present isolation. It then still counts as a sign of that isolation after
+   * it has been marked down.
+   */
   readonly isCutOff: boolean;
   /** The server passes its check, but has failed so often that it gets no clients before this time. */
   readonly heldUntilMs: number | undefined;

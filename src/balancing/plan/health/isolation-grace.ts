@@ -14,12 +14,15 @@ export interface GraceInput extends Pick<HealthMemory, 'isolation' | 'isolatedUn
 }
 
 /** Whether a server gave no response to its last probe, or is down and has not been probed since a restart. */
-export function isUnanswered({ probe }: ServerCheck, { isUp, reason }: CheckState): boolean {
+export function isUnresponsive({ probe }: ServerCheck, { isUp, reason }: CheckState): boolean {
   return reason === undefined ? !isUp : mayBeNetworkFault(probe.spec.type, reason);
 }
 
-/** Returns since when an isolated director has had a passing server or backup that could take the clients, or Infinity. */
-export function findReachedSince({ key, service, view, isolation }: GraceInput): number {
+/**
+ * Returns since when a server or backup of the service has been passing its check while the director is isolated, or
+ * Infinity if none does. From then on, the silent servers are no longer needed.
+ */
+export function findPassingSince({ key, service, view, isolation }: GraceInput): number {
   let sinceMs = Infinity;
   if (isolation !== 'MostServersFail') return sinceMs;
   for (const [serverKey, { config, check, refuses }] of service.realServers) {
@@ -35,14 +38,14 @@ export function findReachedSince({ key, service, view, isolation }: GraceInput):
 /**
  * Returns until when a silent server stays up, or undefined if it goes down. When a network returns, its servers do not
  * all pass at the same moment, so each gets the time for `successThreshold` probes.
- * @param outdoneSinceMs since when it has been failing while another server of its service passes, or Infinity
+ * @param replaceableSinceMs since when it has been failing while another server of its service passes, or Infinity
  */
 export function findGrace(
   { policy, probe }: ServerCheck,
-  outdoneSinceMs: number,
+  replaceableSinceMs: number,
   { isolation, isolatedUntilMs = -Infinity, nowMs }: GraceInput,
 ): number | undefined {
-  const startMs = isolation === undefined ? isolatedUntilMs : outdoneSinceMs;
+  const startMs = isolation === undefined ? isolatedUntilMs : replaceableSinceMs;
   // One more interval, because a probe may have been lost in transit.
   const untilMs = startMs + (policy.successThreshold + 1) * longestTurnMs(probe) + probe.timeoutMs;
   return nowMs < untilMs ? untilMs : undefined;

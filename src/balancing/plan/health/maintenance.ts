@@ -23,7 +23,8 @@ function quiesceService(service: DesiredVirtualService): DesiredVirtualService {
 
 function quiesceServer(server: DesiredRealServer): DesiredRealServer {
   if (server.servesPeers) return server;
-  // Persistence is dropped, so that returning clients move to another director.
+  // A `Drained` server would keep its persistent clients. As `Standby` it does not, so that they move to another
+  // director.
   if (server.config.weight === 0)
     return server.intent === 'Drained' ? { ...server, intent: 'Standby' } : server;
   const config = { ...server.config, weight: 0 };
@@ -63,10 +64,13 @@ function withWeights(
   isLeaving: (entry: string) => boolean,
 ): ObservedVirtualService {
   const realServers = new Map<string, ObservedRealServer>();
-  for (const [serverKey, there] of service.realServers) {
+  for (const [serverKey, observed] of service.realServers) {
     const weight = desiredService.realServers.get(serverKey)?.config.weight ?? 0;
-    const isHeldBack = there.config.weight === 0 && weight > 0 && !isLeaving(formatEntry(key, serverKey));
-    realServers.set(serverKey, isHeldBack ? { ...there, config: { ...there.config, weight } } : there);
+    const isHeldBack = observed.config.weight === 0 && weight > 0 && !isLeaving(formatEntry(key, serverKey));
+    realServers.set(
+      serverKey,
+      isHeldBack ? { ...observed, config: { ...observed.config, weight } } : observed,
+    );
   }
   return { ...service, realServers };
 }

@@ -1,13 +1,13 @@
 /** Keeps new clients from servers that refuse connections. It changes nothing but their weights. */
 import { emptyMap, objectKey, withEdits, type Caches } from '#base';
-import { avoidsRefusals, isNatServer } from '../checks/refusal-policy.ts';
-import type { DesiredRealServer, DesiredState, DesiredVirtualService, Refusal } from '../types.ts';
+import { avoidsRefusingServers, isNatServer } from '../checks/refusal-policy.ts';
+import type { DesiredRealServer, DesiredState, DesiredVirtualService, RefusalState } from '../types.ts';
 
 export interface RefusalInput {
-  /** By `formatRealServerKey`. */
-  readonly refusals: ReadonlyMap<string, Refusal>;
-  /** Whether a client may be about to repeat a SYN whose refusal was dropped. */
-  readonly hasHiddenRefusals: boolean;
+  /** The servers that refuse connections, by `formatRealServerKey`. */
+  readonly refusals: ReadonlyMap<string, RefusalState>;
+  /** Whether the director has just dropped a server's TCP reset, so that a client may be about to repeat its SYN. */
+  readonly hasDroppedResets: boolean;
 }
 
 export interface WithoutRefusing {
@@ -19,37 +19,40 @@ export interface WithoutRefusing {
 type Rules = Pick<DesiredState, 'ruleSources'>;
 
 /** Whether a refusal may take a server out. FTP is exempt, because its data connections need one particular server. */
-export function mayTakeOut(service: DesiredVirtualService, { ruleSources }: Rules): boolean {
+export function mayAvoidRefusing(service: DesiredVirtualService, { ruleSources }: Rules): boolean {
   const { key, owner } = service;
   const isFtp = ruleSources.parts
     .get(objectKey(owner))
     ?.ftp?.some(({ port }) => key.kind === 'address' && key.port === port);
-  return isFtp !== true && service.realServers.size > 1 && avoidsRefusals(service);
+  return isFtp !== true && service.realServers.size > 1 && avoidsRefusingServers(service);
 }
 
 /** @param desired with the results of health checks applied */
 export function takeOutRefusing(desired: DesiredState, input: RefusalInput, caches: Caches): WithoutRefusing {
-  if (input.refusals.size === 0 && !input.hasHiddenRefusals) return { desired, refusing: emptyMap };
+  if (input.refusals.size === 0 && !input.hasDroppedResets) return { desired, refusing: emptyMap };
   return caches.memo(applyRefusals, desired, input);
 }
 
 function applyRefusals(
   desired: DesiredState,
-  { refusals, hasHiddenRefusals }: RefusalInput,
+  { refusals, hasDroppedResets }: RefusalInput,
   caches: Caches,
 ): WithoutRefusing {
   const { services, ruleSources } = desired;
   const refusing = caches.map(withoutRefusing, services, { refusals, ruleSources });
-  return { desired: { ...desired, services: withEdits(services, refusing), hasHiddenRefusals }, refusing };
+  return { desired: { ...desired, services: withEdits(services, refusing), hasDroppedResets }, refusing };
 }
 
-/** The last servers of a service stay in use, so that the first to recover gets clients at once. */
+/**
+ * Gives weight 0 to the servers that refuse connections. If all do, they stay in use, so that the first to recover gets
+ * clients at once.
+ */
 function withoutRefusing(
   service: DesiredVirtualService,
   _key: string,
   input: Pick<RefusalInput, 'refusals'> & Rules,
 ): DesiredVirtualService | undefined {
-  if (!mayTakeOut(service, input)) return undefined;
+  if (!mayAvoidRefusing(service, input)) return undefined;
   const edits = new Map<string, DesiredRealServer>();
   let hasOthers = false;
   for (const [key, server] of service.realServers) {

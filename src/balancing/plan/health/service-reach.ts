@@ -3,32 +3,40 @@ import { longestTurnMs } from '#health/pure';
 import { vipOrMarkOf, vipsByMark, type VipOrMark } from '../addresses/mark-allocation.ts';
 import type { Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
 import type { HealthMemory, ServiceHealth } from './health-types.ts';
-import { isMember } from './settling.ts';
+import { isQuorumMember } from './settling.ts';
 
-interface Reach {
+/** Whether this director can serve one kernel service. */
+interface ServiceReach {
   readonly name: string;
   readonly vips: readonly IpAddress[];
+  /** Whether none of the regular servers works or can be reached. */
   readonly isLost: boolean;
+  /**
+   * Whether clients are still handled: by a sorry server, in panic mode, or by routing past an intercepting service.
+   */
   readonly hasFallback: boolean;
+  /** Whether a reachable server has a weight after the health checks, even if it fails its check. */
   readonly hasServerInUse: boolean;
+  /** The longest time between two probes; 0 without a check. */
   readonly intervalMs: number;
+  /** The longest time that the check needs to find a failure. */
   readonly detectionMs: number;
 }
 
 interface ReachRules {
   /**
-   * Whether other directors may have other objects. If not, a service without servers and backups has none anywhere, and is
-   * omitted.
+   * Whether other directors may have other objects, as when each reads its own files. If not, a service without servers
+   * and backups has none on any director, and is omitted.
    */
   readonly hasOwnObjects: boolean;
-  /** Returns the link to a real server if it is down, which shows without a health check. */
+  /** Returns the interface that leads to a real server if its link is down. That is known without a health check. */
   readonly deadLinkTo: (rip: IpAddress) => string | undefined;
 }
 
-type OwnReach = Omit<Reach, 'name' | 'vips'> & { readonly vipOrMark: VipOrMark };
+type ReachWithoutVips = Omit<ServiceReach, 'name' | 'vips'> & { readonly vipOrMark: VipOrMark };
 
 /**
- * Tells for each virtual service whether this director has a working real server, for the election.
+ * Reports for each virtual service whether this director has a working real server. Its VRRP priority depends on that.
  * @param declared the desired state as the objects describe it
  * @param unrouted the services without a route to any server
  */
@@ -38,7 +46,7 @@ export function listServiceReach(
   rules: ReachRules,
   caches = new Caches(),
   unrouted: ReadonlyMap<string, true> = emptyMap,
-): readonly Reach[] {
+): readonly ServiceReach[] {
   const services = caches.join(reachOf, [declared.services, health.services], rules);
   return caches.memo(withVips, services, { marks: declared.allocations.marks, unrouted });
 }
@@ -47,17 +55,17 @@ function reachOf(
   service: DesiredVirtualService | undefined,
   health: ServiceHealth | undefined,
   { hasOwnObjects, deadLinkTo }: ReachRules,
-  last: OwnReach | undefined,
-): OwnReach | undefined {
+  last: ReachWithoutVips | undefined,
+): ReachWithoutVips | undefined {
   // No election can move the address of a node.
   if (service === undefined || service.isForProbes || service.isOnNode) return undefined;
   const weighted = [...service.realServers.values()].filter(
     ({ config, refuses }) => config.weight > 0 && !refuses,
   );
   if (weighted.length === 0 && !hasOwnObjects && !service.omitsPeers) return undefined;
-  const members = weighted.filter(isMember);
+  const members = weighted.filter(isQuorumMember);
   const { counts, isAllSilent = false, isSorryServing = false, isPanicking = false } = health ?? {};
-  // A sorry server that only isolation keeps in use gives no response.
+  // A sorry server that is up only because the director is isolated does not respond, so it is no fallback.
   const hasSorryPage =
     isSorryServing &&
     [...(health?.servers ?? [])].some(
@@ -79,11 +87,11 @@ function reachOf(
 }
 
 function withVips(
-  services: ReadonlyMap<string, OwnReach>,
+  services: ReadonlyMap<string, ReachWithoutVips>,
   { marks, unrouted }: Pick<Allocations, 'marks'> & { readonly unrouted: ReadonlyMap<string, true> },
-): readonly Reach[] {
+): readonly ServiceReach[] {
   const vipsOfMark = vipsByMark(marks);
-  const list: Reach[] = [];
+  const list: ServiceReach[] = [];
   services.forEach(({ vipOrMark, isLost, hasFallback, hasServerInUse, intervalMs, detectionMs }, name) => {
     const isRouted = !unrouted.has(name);
     list.push({
@@ -130,23 +138,23 @@ function listVips(vipOrMark: VipOrMark, vipsOfMark: ReturnType<typeof vipsByMark
 }
 
 /**
- * Returns the services that the director's isolation puts in doubt. If only one of several namespaces has health
- * checks, its failures say nothing about the others.
+ * Returns the services that this director may be unable to serve because it is isolated. If only one of several
+ * namespaces has health checks, its failures say nothing about the others.
  */
 export function listIsolatedServices(
   health: HealthMemory,
   { services }: Pick<DesiredState, 'services'>,
 ): 'All' | ReadonlyMap<string, true> {
   if (health.isolation !== 'MostServersFail') return health.isolation === undefined ? emptyMap : 'All';
-  const witnesses = [...health.services].filter(
+  const checkedServices = [...health.services].filter(
     ([, { base, servers }]) =>
       base.policy.hasBypass !== true &&
       [...servers.values()].some(({ isUp, checkState }) => isUp && checkState !== undefined),
   );
-  const namespaces = new Set(witnesses.map(([, { base }]) => base.owner.namespace));
+  const namespaces = new Set(checkedServices.map(([, { base }]) => base.owner.namespace));
   const isGeneral =
     namespaces.size > 1 || [...services.values()].every(({ owner }) => namespaces.has(owner.namespace));
-  return isGeneral ? 'All' : new Map(witnesses.map(([key]) => [key, true]));
+  return isGeneral ? 'All' : new Map(checkedServices.map(([key]) => [key, true]));
 }
 
 function checkOf({ realServers }: DesiredVirtualService) {

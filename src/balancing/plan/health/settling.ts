@@ -1,17 +1,23 @@
-/** Whether the new servers of a service can take clients yet. A bridged edit, the quorum and a new VIP wait for that. */
+/**
+ * Decides whether the new servers of a service can take clients yet. Until they can, the service is settling: old
+ * servers stay through an edit (`bridgeEdits`), the quorum is not lost, and a new VIP is not bound.
+ */
 import type { CheckState } from '#health/pure';
 import type { DesiredRealServer, DesiredVirtualService } from '../types.ts';
 import type { ServerHealth, ServiceHealth } from './health-types.ts';
 
-/** A probe that cannot run, for example without its Secret, is not awaited for longer. */
-const firstProbeMs = 5000;
+/** The longest wait for the first probe of a server. A probe may be unable to run, for example without its Secret. */
+const firstProbeWaitMs = 5000;
 
 /** Whether a server should get clients according to its object. Only these servers count for the quorum. */
-export function isMember({ config, isSorry, refuses }: DesiredRealServer): boolean {
+export function isQuorumMember({ config, isSorry, refuses }: DesiredRealServer): boolean {
   return config.weight > 0 && !isSorry && refuses !== true;
 }
 
-/** Whether a server is a node with `deliverTo: Node`, and not a pod that a bridged edit keeps beside it. */
+/**
+ * Whether a server is a node (`deliverTo: Node`). During a change to that mode, `bridgeEdits` may keep pods beside the
+ * nodes.
+ */
 export function isNode(server: DesiredRealServer | undefined): boolean {
   return server?.members !== undefined;
 }
@@ -20,7 +26,7 @@ export function isNode(server: DesiredRealServer | undefined): boolean {
  * Returns when the nodes of a new service start to get clients, or undefined if they do now. The delay begins when the
  * first node is up; until then the result is Infinity. Nodes that the kernel already uses are not new.
  */
-export function findStart(
+export function findNodeStartTime(
   { policy: { startDelayMs } }: DesiredVirtualService,
   before: ServiceHealth | undefined,
   nodes: readonly { readonly isUp: boolean; readonly isInUse: boolean }[],
@@ -37,7 +43,7 @@ export function findStart(
 
 /**
  * Returns by when a new server takes clients at the latest, or undefined if it is not awaited.
- * @param startsAtMs the result of `findStart`, for a node
+ * @param startsAtMs the result of `findNodeStartTime`, for a node
  */
 export function findUsableAt(
   state: CheckState | undefined,
@@ -47,7 +53,7 @@ export function findUsableAt(
   if (startsAtMs !== undefined && startsAtMs !== Infinity) return startsAtMs;
   // A node is awaited although it fails, because it refuses probes until kube-proxy has opened its health port.
   const isAwaited = state?.isUp === false && (!state.isProven || startsAtMs !== undefined);
-  return isAwaited && nowMs < state.sinceMs + firstProbeMs ? state.sinceMs + firstProbeMs : undefined;
+  return isAwaited && nowMs < state.sinceMs + firstProbeWaitMs ? state.sinceMs + firstProbeWaitMs : undefined;
 }
 
 /**
@@ -60,7 +66,7 @@ export function isSettling(
 ): boolean {
   let [isAnyAwaited, isAnyUsable] = [false, false];
   for (const [key, server] of realServers) {
-    if (!isMember(server)) continue;
+    if (!isQuorumMember(server)) continue;
     const known = servers?.get(key);
     const isAwaited = known
       ? known.usableAtMs !== undefined

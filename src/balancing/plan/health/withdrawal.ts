@@ -2,7 +2,7 @@ import type { AddressPoolResource } from '#api';
 import { Caches, emptyMap, type IpAddress } from '#base';
 import { routedVipDevice, withdrawnVipDevice, type VipBinding } from '#host-network/pure';
 import { ipSet } from '../addresses/ip-set.ts';
-import { vipOrMarkOf, leadsTo, type VipOrMark } from '../addresses/mark-allocation.ts';
+import { vipOrMarkOf, createVipMatcher, type VipOrMark } from '../addresses/mark-allocation.ts';
 import type { AcceptedServices, Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
 
 /**
@@ -68,10 +68,14 @@ export function findLostVips(
   if (!hasRoutedVips(declared)) return new Set();
   const checked = caches.join(ifExpected, [declared.services, effective.services]);
   const expected = caches.join(emptyIfUnreached, [checked, unreached]);
-  const [down, up] = [caches.tally(entranceIfDown, expected), caches.tally(entranceIfUp, expected)];
+  const [down, up] = [caches.tally(vipOrMarkIfDown, expected), caches.tally(vipOrMarkIfUp, expected)];
   return caches.memo(listLost, down, { up, vips: declared.vips, marks: declared.allocations.marks });
 }
 
+/**
+ * Selects the services that should take clients according to their objects. That includes one whose only servers were
+ * left out because they are other directors (`omitsPeers`).
+ */
 function ifExpected(declared?: DesiredVirtualService, effective?: DesiredVirtualService) {
   return declared !== undefined &&
     declared.isForProbes !== true &&
@@ -87,17 +91,17 @@ function emptyIfUnreached(
   return service && isUnreached ? { ...service, realServers: emptyMap } : service;
 }
 
-const entranceIfUp = (service: DesiredVirtualService) =>
+const vipOrMarkIfUp = (service: DesiredVirtualService) =>
   takesClients(service) ? [vipOrMarkOf(service)] : [];
-const entranceIfDown = (service: DesiredVirtualService) =>
+const vipOrMarkIfDown = (service: DesiredVirtualService) =>
   takesClients(service) ? [] : [vipOrMarkOf(service)];
 
-type Entrances = ReadonlyMap<VipOrMark, unknown>;
-type Serving = { readonly up: Entrances } & Pick<DesiredState, 'vips'> & Pick<Allocations, 'marks'>;
+type VipsAndMarks = ReadonlyMap<VipOrMark, unknown>;
+type ServingInputs = { readonly up: VipsAndMarks } & Pick<DesiredState, 'vips'> & Pick<Allocations, 'marks'>;
 
-function listLost(down: Entrances, { up, vips, marks }: Serving): ReadonlySet<IpAddress> {
+function listLost(down: VipsAndMarks, { up, vips, marks }: ServingInputs): ReadonlySet<IpAddress> {
   if (down.size === 0) return new Set();
-  const [isDown, isUp] = [leadsTo(down, marks), leadsTo(up, marks)];
+  const [isDown, isUp] = [createVipMatcher(down, marks), createVipMatcher(up, marks)];
   return new Set(
     vips
       .filter(({ vip, device }) => device === routedVipDevice && isDown(vip) && !isUp(vip))
@@ -114,11 +118,11 @@ export function withdrawUnservedVips(effective: DesiredState, caches = new Cache
   const { accepted, acceptedServices, allocations, services, vips } = effective;
   const pools = accepted.addressPools.filter(({ spec }) => spec.announce?.routed?.withdrawWithoutServers);
   if (pools.length === 0) return effective;
-  const inputs = { up: caches.tally(entranceIfServed, services), vips, marks: allocations.marks, pools };
+  const inputs = { up: caches.tally(vipOrMarkIfServed, services), vips, marks: allocations.marks, pools };
   return withdrawRoutedVips(effective, caches.memo(listUnserved, acceptedServices.floating, inputs), caches);
 }
 
-function entranceIfServed(service: DesiredVirtualService): readonly VipOrMark[] {
+function vipOrMarkIfServed(service: DesiredVirtualService): readonly VipOrMark[] {
   const isServed = [...service.realServers.values()].some(
     ({ config, refuses }) => config.weight > 0 && refuses !== true,
   );
@@ -127,15 +131,15 @@ function entranceIfServed(service: DesiredVirtualService): readonly VipOrMark[] 
 
 function listUnserved(
   floating: AcceptedServices['floating'],
-  { up, vips, marks, pools }: Serving & { readonly pools: readonly AddressPoolResource[] },
+  { up, vips, marks, pools }: ServingInputs & { readonly pools: readonly AddressPoolResource[] },
 ): ReadonlySet<IpAddress> {
-  const asked = ipSet(
+  const withdrawable = ipSet(
     [],
     pools.flatMap(({ spec }) => spec.addresses),
   );
-  const isUp = leadsTo(up, marks);
+  const isUp = createVipMatcher(up, marks);
   return new Set(
-    vips.map(({ vip }) => vip).filter((vip) => !isUp(vip) && !floating.has(vip) && asked.has(vip)),
+    vips.map(({ vip }) => vip).filter((vip) => !isUp(vip) && !floating.has(vip) && withdrawable.has(vip)),
   );
 }
 

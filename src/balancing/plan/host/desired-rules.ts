@@ -24,7 +24,7 @@ import {
 import type { RealServerConfig } from '#ipvs/pure';
 import type { Pools } from '../addresses/pools.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
-import { isScheduledAlike } from '../services/scheduled-alike.ts';
+import { picksSameServerEverywhere } from '../services/same-scheduling.ts';
 import type { AllNeeds } from './sysctl-needs.ts';
 import { chooseTracking, type TrackingChoice } from './tracking.ts';
 import { segmentSize, tunnelMtu } from './tunnel-mtu.ts';
@@ -32,12 +32,15 @@ import type {
   AcceptedServices,
   DirectorFacts,
   RuleSources,
-  ServiceDraft,
+  ServicePlan,
   Uplink,
-  VirtualServiceDraft,
+  VirtualServicePlan,
 } from '../types.ts';
 
-/** A director notes the kind of a VirtualService's owner here, because its last good state keeps no owner references. */
+/**
+ * A director notes the kind of a VirtualService's owner in this annotation, because the objects that it saves in
+ * `last-good.json` have no owner references.
+ */
 export const ownerKindAnnotation = 'networking.lvs-operator.io/owner-kind';
 
 /** The iptables rules of one VirtualService. */
@@ -47,12 +50,14 @@ export type PacketRulesPart = Omit<
 > & {
   /** Whether this host is one of its real servers. */
   readonly hasOwnServer: boolean;
-  /** The VIPs with ports that need no relay, except for their ICMP errors. */
+  /**
+   * The VIPs with ports for which every director picks the same server by hash. Only their ICMP errors need the relay.
+   */
   readonly hashedVips: readonly IpAddress[];
 };
 
 /** A service without real servers uses the method of its VirtualService, as it does for the sysctls. */
-function usesNat({ resource }: VirtualServiceDraft, { service }: ServiceDraft): boolean {
+function usesNat({ resource }: VirtualServicePlan, { service }: ServicePlan): boolean {
   if (service.realServers.size === 0) return resource.spec.forwarding.method === 'NAT';
   return [...service.realServers.values()].some(({ config }) => config.forwarding === 'NAT');
 }
@@ -73,74 +78,80 @@ interface PartInput extends Pick<AddressRules, 'remotePorts'> {
   readonly ownAddresses: ReadonlySet<string>;
 }
 
-export const isOfService = ({ resource }: VirtualServiceDraft): boolean =>
+export const isFromKubernetesService = ({ resource }: VirtualServicePlan): boolean =>
   resource.metadata.annotations?.[ownerKindAnnotation] === 'Service';
 
-export function computePacketRulesPart(filled: VirtualServiceDraft, input: PartInput): PacketRulesPart {
+export function computePacketRulesPart(plan: VirtualServicePlan, input: PartInput): PacketRulesPart {
   const { uplinks, hasSourceNat, remotePorts, ownAddresses } = input;
-  const { services } = filled;
-  const vips = filled.vips.filter((vip) => remotePorts.every((span) => span.vip !== vip));
+  const { services } = plan;
+  const vips = plan.vips.filter((vip) => remotePorts.every((span) => span.vip !== vip));
   const claims: VipClaim[] = [];
   const sourceNat: PortSpan[] = [];
   const mixed: PortSpan[] = [];
   const tracked: PortSpan[] = [];
+  // `tracked` ports have NAT servers, and `direct` ports have only DR or TUN servers. `mixed` ports have SNAT, but must
+  // not be relayed. `routed` ports need the relay if their VIP is routed.
   const direct: PortSpan[] = [];
   const servedHere: PortSpan[] = [];
   const routed: PortSpan[] = [];
   const mssClamps: MssClamp[] = [];
-  for (const draft of services) {
-    claims.push(...draft.claims);
-    const spans = draft.claims.map(spanOf);
+  for (const servicePlan of services) {
+    claims.push(...servicePlan.claims);
+    const spans = servicePlan.claims.map(spanOf);
     if (hasSourceNat) sourceNat.push(...spans);
-    if (hasSourceNat && (draft.service.isOnNode || usesDirectReturn(draft.service.realServers)))
+    if (hasSourceNat && (servicePlan.service.isOnNode || usesDirectReturn(servicePlan.service.realServers)))
       mixed.push(...spans);
-    if ([...draft.service.realServers.values()].some(({ key }) => ownAddresses.has(key.rip)))
+    if ([...servicePlan.service.realServers.values()].some(({ key }) => ownAddresses.has(key.rip)))
       servedHere.push(...spans);
-    (usesNat(filled, draft) ? tracked : direct).push(...spans);
+    (usesNat(plan, servicePlan) ? tracked : direct).push(...spans);
     // A port needs no relay if every director finds the real server by itself, and the responses bypass it.
-    if (!isScheduledAlike(draft.service) || usesNat(filled, draft))
+    if (!picksSameServerEverywhere(servicePlan.service) || usesNat(plan, servicePlan))
       routed.push(...spans.filter(({ protocol }) => protocol === 'TCP'));
-    const mtu = smallestTunnelMtu([draft], uplinks);
+    const mtu = smallestTunnelMtu([servicePlan], uplinks);
     if (mtu === undefined) continue;
-    const mss = segmentSize(mtu, draft.family);
-    for (const { vip, protocol, port, endPort } of draft.claims) {
+    const mss = segmentSize(mtu, servicePlan.family);
+    for (const { vip, protocol, port, endPort } of servicePlan.claims) {
       if (protocol === 'TCP') mssClamps.push({ vip, port, endPort, mss });
     }
   }
-  const { spec } = filled.resource;
-  // A Service has DR or TUN only with `externalTrafficPolicy: Local`.
+  const { spec } = plan.resource;
+  // kube-proxy has firewall rules for a Service with source ranges or with `externalTrafficPolicy: Local`. Only the
+  // latter gives a Service DR or TUN.
   const isFilteredByProxy =
-    isOfService(filled) && (spec.sourceRanges.length > 0 || spec.forwarding.method !== 'NAT');
-  // A list that has grown keeps room for 16 more items, and its copy does not.
+    isFromKubernetesService(plan) && (spec.sourceRanges.length > 0 || spec.forwarding.method !== 'NAT');
+  // The lists are copied to save memory: in V8, an array that has grown keeps room for 16 more items, and its copy does
+  // not.
   return {
     vips,
     claims: claims.slice(),
     sourceNat: sourceNat.slice(),
-    podSourceNat: services.flatMap((one) => listPodSourceNat(one, input)),
+    podSourceNat: services.flatMap((servicePlan) => listPodSourceNat(servicePlan, input)),
     remotePorts,
     mixed,
     mssClamps,
     tracked: tracked.slice(),
-    // kube-proxy translates these packets on their second pass, which an entry from the first would prevent.
+    // Packets for a local pod pass the host twice, and kube-proxy translates them on the second pass. A conntrack entry
+    // from the first pass would prevent that.
     direct: isFilteredByProxy || isDeliveredToNodes(spec) ? [] : direct,
     servedHere: hasSourceNat ? servedHere : [],
     routed: routed.slice(),
-    hashedVips: services.some(({ service }) => isScheduledAlike(service)) ? vips : [],
+    hashedVips: services.some(({ service }) => picksSameServerEverywhere(service)) ? vips : [],
     hasOwnServer: servedHere.length > 0,
     acceptedFirst: isFilteredByProxy ? claims.map(spanOf) : [],
   };
 }
 
 /**
- * A pod that gets its own connection, or one from its bridge, would respond past the director. Some pod networks ignore
- * the `podCIDRs` of Nodes, so the networks of the pods count too.
+ * Lists the pod networks whose clients get SNAT, in a service that otherwise keeps client addresses. A pod would reply
+ * directly, past the director, to a connection from itself or from a pod on the same bridge. Some network plugins
+ * ignore the `podCIDRs` of Nodes, so the networks of the server pods count too.
  */
-function listPodSourceNat({ claims, family, service }: ServiceDraft, input: PartInput): readonly VipClaim[] {
+function listPodSourceNat({ claims, family, service }: ServicePlan, input: PartInput): readonly VipClaim[] {
   if (input.podCidrs === undefined) return [];
   const prefixLength = serverNetworkBits[family];
   const sourceRanges = input.podCidrs.filter(({ address }) => ipFamily(address) === family);
   for (const { key, isPod } of service.realServers.values())
-    if (isPod && !input.ownAddresses.has(key.rip) && !sourceRanges.some((one) => isInCidr(key.rip, one)))
+    if (isPod && !input.ownAddresses.has(key.rip) && !sourceRanges.some((range) => isInCidr(key.rip, range)))
       sourceRanges.push({ address: maskAddress(key.rip, prefixLength), prefixLength });
   return sourceRanges.length === 0 ? [] : claims.map((claim) => ({ ...claim, sourceRanges }));
 }
@@ -168,7 +179,7 @@ export function collectRuleSources(
     vipOf,
     facts.synchronizesSourceNat === true ? caches.memo(listOnLink, bindings, {}) : [],
   );
-  const ofAddresses = caches.join(joinParts, [
+  const addressParts = caches.join(joinParts, [
     caches.map(toFloatingPart, floating),
     caches.map(toSourcePart, sourceVips),
   ]);
@@ -182,7 +193,7 @@ export function collectRuleSources(
     ftpPorts: facts.ftpPorts ?? [],
   };
   return caches.keep(lastSources, {
-    parts: caches.join<string, Part, Part, Part, PartSettings>(completePart, [parts, ofAddresses], settings),
+    parts: caches.join<string, Part, Part, Part, PartSettings>(completePart, [parts, addressParts], settings),
     host: caches.keep(lastHostRules, { ...hostWideRules(facts, hasNodePaths), directTracking }),
   });
 }
@@ -191,7 +202,10 @@ export function joinRuleSources({ parts, host }: RuleSources): PacketRules {
   return withLazyLists(host, () => [...parts.values()]);
 }
 
-/** Routers would send the responses for a routed VIP to any director. */
+/**
+ * Selects the VIPs that can be the source address of SNAT. A routed VIP cannot, because routers would send the
+ * responses to any director.
+ */
 const listOnLink = (bindings: readonly VipBinding[]) =>
   bindings.filter(({ announce, isDual }) => announce && isDual !== true);
 const vipOf = ({ vip }: VipBinding): IpAddress => vip;
@@ -222,16 +236,18 @@ function completePart(
     hasOwnServer,
     ...part
   } = ofService ?? ofAddress ?? {};
-  // A relay needs `schedule_icmp` off, so it must carry the ICMP errors of `mh` too. It does for each VIP with a
-  // relayed port, and port 0 has no connections.
-  const forErrors = hasRelayedPorts && routed.length === 0 ? hashedVips : [];
+  // The relay needs the sysctl `schedule_icmp` off, so it must also carry the ICMP errors of `mh` services, which need
+  // no relay otherwise. It carries them for each VIP with a relayed port, so these VIPs get port 0, which has no
+  // connections.
+  const icmpOnlyVips = hasRelayedPorts && routed.length === 0 ? hashedVips : [];
   const relayed = [
     ...routed,
-    ...forErrors.map((vip): PortSpan => ({ vip, protocol: 'TCP', port: 0, endPort: 0 })),
+    ...icmpOnlyVips.map((vip): PortSpan => ({ vip, protocol: 'TCP', port: 0, endPort: 0 })),
   ];
   return keepIfEqual<Part>(last, {
     ...part,
-    // On an address of the host itself, an unclaimed port could be its SSH server.
+    // An address that another program manages gets no default reject rule, because an unclaimed port could be the
+    // host's SSH server.
     vips: vips.filter((vip) => !pools.isManagedElsewhere(vip)),
     sharedVips: vips.filter((vip) => pools.isManagedElsewhere(vip)),
     openVips: vips.filter((vip) => pools.isOpen(vip)),
@@ -272,7 +288,10 @@ export function firewalledPeers({
   );
 }
 
-/** A firewall that our rules cannot override may accept only tracked packets. */
+/**
+ * The directors whose messages bypass conntrack. There are none beside a firewall that our rules cannot override,
+ * because it may accept only tracked packets.
+ */
 function untrackedPeers({
   otherDirectors = [],
   vrrpPeers = [],
@@ -293,7 +312,7 @@ export function clientDevices({ uplinks, cluster }: DirectorFacts): readonly str
 
 /** The largest packet in bytes that fits the tunnels of all given services; undefined without tunnels. */
 export function smallestTunnelMtu(
-  services: VirtualServiceDraft['services'],
+  services: VirtualServicePlan['services'],
   uplinks: readonly Uplink[],
 ): number | undefined {
   let smallest: number | undefined;

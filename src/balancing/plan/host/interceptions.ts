@@ -20,48 +20,54 @@ import type {
   DesiredInterception,
   DirectorFacts,
   PlanInput,
-  VirtualServiceDraft,
+  VirtualServicePlan,
 } from '../types.ts';
 
-type Surroundings = Pick<PlanInput, 'addressPools' | 'facts'>;
+type HostContext = Pick<PlanInput, 'addressPools' | 'facts'>;
 
 const lastInterceptions = cacheSlot<readonly DesiredInterception[]>(isEqualJson);
 
-/** Returns the traffic of the services with networks, without that of the directors, their VIPs and the cluster. */
+/**
+ * Returns the traffic of the intercepting services, which have networks instead of VIPs. The traffic of the directors,
+ * their VIPs and the cluster is exempt.
+ */
 export function listInterceptions(
-  { drafts, poolNames }: Pick<AcceptedServices, 'drafts' | 'poolNames'>,
-  { addressPools, facts }: Surroundings,
+  { plans, poolNames }: Pick<AcceptedServices, 'plans' | 'poolNames'>,
+  { addressPools, facts }: HostContext,
   caches: Caches,
 ): readonly DesiredInterception[] {
-  const intercepting = caches.map(ifIntercepting, drafts);
+  const intercepting = caches.map(ifIntercepting, plans);
   if (intercepting.size === 0) return [];
-  const strays = flatten(caches.join(vipsOutsidePools, [drafts, poolNames]));
+  const vipsWithoutPool = flatten(caches.join(vipsOutsidePools, [plans, poolNames]));
   return caches.keep(
     lastInterceptions,
-    caches.memo(describeTraffic, intercepting, { addressPools, facts, strays }),
+    caches.memo(describeTraffic, intercepting, { addressPools, facts, vipsWithoutPool }),
   );
 }
 
-const ifIntercepting = (draft: VirtualServiceDraft) =>
-  isIntercepting(draft.resource.spec) ? draft : undefined;
+const ifIntercepting = (plan: VirtualServicePlan) => (isIntercepting(plan.resource.spec) ? plan : undefined);
 
 const vipsOutsidePools = (
-  draft: VirtualServiceDraft | undefined,
+  plan: VirtualServicePlan | undefined,
   pools: readonly (string | undefined)[] | undefined,
-) => (pools?.includes(undefined) === true ? draft?.vips : undefined);
+) => (pools?.includes(undefined) === true ? plan?.vips : undefined);
 
 function describeTraffic(
-  intercepting: ReadonlyMap<string, VirtualServiceDraft>,
-  { addressPools: pools, facts, strays }: Surroundings & { readonly strays: readonly IpAddress[] },
+  intercepting: ReadonlyMap<string, VirtualServicePlan>,
+  {
+    addressPools: pools,
+    facts,
+    vipsWithoutPool,
+  }: HostContext & { readonly vipsWithoutPool: readonly IpAddress[] },
 ): readonly DesiredInterception[] {
-  const own = listOwnNetworks(facts);
+  const ownNetworks = listOwnNetworks(facts);
   // Whole pools are exempt, so that a new VIP changes no rule.
   const virtual = [
     ...pools.flatMap(({ spec }) => spec.addresses.flatMap(networksOfRange)),
     ...pools.flatMap(({ spec }) => spec.floatingAddresses ?? []).map(networkOfHost),
-    ...strays.map(networkOfHost),
+    ...vipsWithoutPool.map(networkOfHost),
   ];
-  const exempt = mergeNetworks([...own, ...virtual, ...facts.reservedCidrs, ...reservedNetworks]);
+  const exempt = mergeNetworks([...ownNetworks, ...virtual, ...facts.reservedCidrs, ...reservedNetworks]);
   const all = [...intercepting.values()].flatMap(({ resource: { spec }, services }) =>
     services.flatMap(({ service: { key }, family }) => {
       if (key.kind !== 'mark') return [];
@@ -76,7 +82,7 @@ function describeTraffic(
           .toSorted((a, b) => compareText(a.protocol, b.protocol) || a.port - b.port),
         sources,
         destinations,
-        exemptSources: exemptionsIn(sources, own),
+        exemptSources: exemptionsIn(sources, ownNetworks),
         exemptDestinations: exemptionsIn(destinations, exempt),
         whenUnavailable: spec.whenUnavailable ?? 'Route',
       };
@@ -85,9 +91,12 @@ function describeTraffic(
   return all.toSorted((a, b) => a.mark - b.mark);
 }
 
-/** Leaves out what no packet could match, because each exemption is a rule. */
+/**
+ * Returns the exempt networks that overlap `networks`. The others could match no packet, and each exemption costs a
+ * rule.
+ */
 export function exemptionsIn(networks: readonly Cidr[], exempt: readonly Cidr[]): readonly Cidr[] {
-  return mergeNetworks(exempt.filter((one) => overlapsNetworks(one, networks)));
+  return mergeNetworks(exempt.filter((network) => overlapsNetworks(network, networks)));
 }
 
 function listOwnNetworks({

@@ -8,13 +8,14 @@ function uplinkTo(ip: IpAddress, uplinks: readonly Uplink[]): Uplink | undefined
 }
 
 /** Whether direct routing can reach an address. A controller knows no uplinks, and leaves it to the directors. */
-export function isNear(ip: IpAddress, { uplinks }: Pick<DirectorFacts, 'uplinks'>): boolean {
+export function isOnLink(ip: IpAddress, { uplinks }: Pick<DirectorFacts, 'uplinks'>): boolean {
   return uplinks.length === 0 || uplinkTo(ip, uplinks) !== undefined;
 }
 
 /**
- * Computes the paths to the pods of directors, including this one. All of them use the uplink that has this node's
- * address. Returns undefined if this host is not a director or cannot have node paths.
+ * Computes how this director reaches the pods on directors, including its own, without passing their IPVS again
+ * (`deliverTo: Node`). All paths use the uplink that has this node's address. Returns undefined if this host is not a
+ * director or cannot create the interfaces for them.
  */
 export function computeNodePaths({
   cluster,
@@ -26,13 +27,13 @@ export function computeNodePaths({
   const directors = Object.values(cluster?.nodes ?? {}).flatMap(({ addresses, path }) =>
     path === undefined ? [] : [{ addresses, path }],
   );
-  const own = directors.find(({ addresses }) => addresses.some((ip) => ownAddresses.includes(ip)));
-  const uplink = own?.addresses.map((ip) => uplinkTo(ip, uplinks)).find((each) => each !== undefined);
-  if (own === undefined || uplink === undefined) return undefined;
+  const ownDirector = directors.find(({ addresses }) => addresses.some((ip) => ownAddresses.includes(ip)));
+  const uplink = ownDirector?.addresses.map((ip) => uplinkTo(ip, uplinks)).find((each) => each !== undefined);
+  if (ownDirector === undefined || uplink === undefined) return undefined;
   const isOnUplink = (ip: IpAddress): boolean => uplinkTo(ip, [uplink]) !== undefined;
   return {
     uplink: uplink.name,
-    hardwareAddress: own.path.hardwareAddress,
+    hardwareAddress: ownDirector.path.hardwareAddress,
     nodes: directors.filter(({ addresses }) => addresses.some(isOnUplink)).map(({ path }) => path),
   };
 }

@@ -1,39 +1,39 @@
 import { formatCidr, isInCidr, type Cidr, type IpAddress } from '#base';
 import type { RealServerRules } from '../real-servers/server-maker.ts';
 import type { RejectionList } from '../rejections.ts';
-import type { Uplink, VirtualServiceDraft } from '../types.ts';
+import type { Uplink, VirtualServicePlan } from '../types.ts';
 
 /**
  * A real server responds directly to a client in its own subnet, so NAT cannot restore the VIP as the source. This
  * warns if the service is evidently meant for such clients. Call it for services without SNAT. SNAT is not added for
  * them, because a server that routes everything through the director works, and may rely on client addresses.
  */
-export function warnOfOwnNetwork(
-  draft: VirtualServiceDraft,
+export function warnOfSameSubnet(
+  plan: VirtualServicePlan,
   { ownAddresses }: Pick<RealServerRules, 'ownAddresses'>,
   uplinks: readonly Uplink[],
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): void {
-  const ranges = draft.resource.spec.sourceRanges.filter(({ prefixLength }) => prefixLength > 0);
+  const ranges = plan.resource.spec.sourceRanges.filter(({ prefixLength }) => prefixLength > 0);
   const subnets = uplinks.flatMap((uplink) => uplink.subnets);
-  const vipSubnets = subnets.filter((subnet) => draft.vips.some((vip) => isInCidr(vip, subnet)));
+  const vipSubnets = subnets.filter((subnet) => plan.vips.some((vip) => isInCidr(vip, subnet)));
   const findClients = (rip: IpAddress): Cidr | undefined => {
     if (ranges.length === 0) return vipSubnets.find((subnet) => isInCidr(rip, subnet));
-    const own = subnets.filter((subnet) => isInCidr(rip, subnet));
+    const serverSubnets = subnets.filter((subnet) => isInCidr(rip, subnet));
     return ranges.find(
-      (range) => isInCidr(rip, range) || own.some((subnet) => isInCidr(range.address, subnet)),
+      (range) => isInCidr(rip, range) || serverSubnets.some((subnet) => isInCidr(range.address, subnet)),
     );
   };
   if (ranges.length === 0 && vipSubnets.length === 0) return;
-  for (const { service } of draft.services) {
+  for (const { service } of plan.services) {
     for (const { key, config } of service.realServers.values()) {
-      // A server that refuses its clients has the VIP as its address.
-      const isLocal = ownAddresses.has(key.rip) || draft.vips.includes(key.rip);
+      // The entry of a RealServer with `refuse` has the VIP as its address.
+      const isLocal = ownAddresses.has(key.rip) || plan.vips.includes(key.rip);
       const clients = config.forwarding === 'NAT' && !isLocal ? findClients(key.rip) : undefined;
       if (clients === undefined) continue;
       const subject = ranges.length === 0 ? "The VIP's subnet" : 'The source range';
-      refusals.warn({
-        object: draft.owner,
+      rejections.warn({
+        object: plan.owner,
         path: ['spec', ranges.length === 0 ? 'forwarding' : 'sourceRanges'],
         reason: 'ClientsBesideServers',
         message:

@@ -2,7 +2,7 @@ import { ipFamily, isInCidr, parseCidr, type IpAddress, type Problem } from '#ba
 import { findUplink } from '#host-network/pure';
 import type { RealServerRules } from '../real-servers/server-maker.ts';
 import type { RejectionList } from '../rejections.ts';
-import type { Uplink, VirtualServiceDraft } from '../types.ts';
+import type { Uplink, VirtualServicePlan } from '../types.ts';
 
 type Rules = Pick<RealServerRules, 'pools' | 'ownAddresses' | 'failover'>;
 
@@ -21,26 +21,29 @@ const podsNeedSourceNat: Problem = {
  * have one gateway, so this warns wherever a request can arrive at another director. Call it for services without SNAT.
  */
 export function warnOfReturnPath(
-  draft: VirtualServiceDraft,
+  plan: VirtualServicePlan,
   rules: Rules,
   uplinks: readonly Uplink[],
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): void {
-  const servers = draft.services
+  const servers = plan.services
     .flatMap(({ service }) => [...service.realServers.values()])
     .filter(({ key, config }) => config.forwarding === 'NAT' && !rules.ownAddresses.has(key.rip));
   const rips = servers.map(({ key }) => key.rip);
-  // A program that moves a VIP may move a gateway address too.
-  const vips = draft.vips.filter((vip) => !rules.pools.isManagedElsewhere(vip));
+  // If another program moves a VIP between hosts, it may move a gateway address with it, so there is no warning.
+  const vips = plan.vips.filter((vip) => !rules.pools.isManagedElsewhere(vip));
   if (rips.length === 0 || vips.length === 0) return;
   const finding =
-    findSpread(vips, rules) ?? findStrayRoute(vips, rips, rules, uplinks) ?? findOtherInstance(vips, rules);
+    findSeparateElection(vips, rules) ??
+    findGatewayProblem(vips, rips, rules, uplinks) ??
+    findOtherInstance(vips, rules);
   if (finding === undefined) return;
   const problem = servers.some(({ isPod }) => isPod) ? podsNeedSourceNat : finding;
-  refusals.warn({ object: draft.owner, path: ['spec', 'forwarding'], ...problem });
+  rejections.warn({ object: plan.owner, path: ['spec', 'forwarding'], ...problem });
 }
 
-function findSpread(vips: readonly IpAddress[], { pools }: Rules): Problem | undefined {
+/** Finds a VIP whose pool elects its director separately, so that it can be on another director than the gateway. */
+function findSeparateElection(vips: readonly IpAddress[], { pools }: Rules): Problem | undefined {
   for (const { name, placedBy, addresses } of pools.list) {
     const vip = vips.find((ip) => addresses.has(ip));
     if (placedBy === undefined || vip === undefined) continue;
@@ -68,7 +71,7 @@ function findOtherInstance(vips: readonly IpAddress[], { failover }: Rules): Pro
   };
 }
 
-function findStrayRoute(
+function findGatewayProblem(
   vips: readonly IpAddress[],
   rips: readonly IpAddress[],
   { pools, failover }: Rules,
@@ -83,16 +86,19 @@ function findStrayRoute(
   );
   if (routed === undefined && !isFromFiles && !vips.some((vip) => pools.isAnnouncedByL2(vip)))
     return undefined;
-  const stranded = rips.find((rip) => !gatewayAddresses.some((gateway) => canUse(rip, gateway, uplinks)));
-  if (stranded !== undefined)
+  const serverWithoutGateway = rips.find(
+    (rip) => !gatewayAddresses.some((gateway) => canUseGateway(rip, gateway, uplinks)),
+  );
+  if (serverWithoutGateway !== undefined)
     return {
       reason: 'NoMovingGateway',
       message:
-        `failover.gatewayAddresses has no gateway for the real server ${stranded}, so NAT clients get a response ` +
+        `failover.gatewayAddresses has no gateway for the real server ${serverWithoutGateway}, so NAT clients get a response ` +
         'only while they reach the director that it uses as gateway. List an unused address of its subnet there ' +
         `and make that its default gateway, or use ${otherMethods}.`,
     };
-  // The real servers need one address of a family, so a second one can be the routers' next hop.
+  // The real servers need only one gateway address of a family. If there is a second, routers can use it as their next
+  // hop for the VIP.
   if (routed === undefined || gatewayAddresses.filter((ip) => ipFamily(ip) === ipFamily(routed)).length > 1)
     return undefined;
   return {
@@ -104,7 +110,7 @@ function findStrayRoute(
 }
 
 /** Whether the responses of a real server can pass this gateway. Behind a router, any subnet of the host will do. */
-function canUse(rip: IpAddress, gateway: IpAddress, uplinks: readonly Uplink[]): boolean {
+function canUseGateway(rip: IpAddress, gateway: IpAddress, uplinks: readonly Uplink[]): boolean {
   if (ipFamily(gateway) !== ipFamily(rip)) return false;
   const uplink = findUplink(rip, uplinks);
   return uplink === undefined || isInCidr(gateway, linkLocal) || findUplink(gateway, uplinks) === uplink;

@@ -8,7 +8,7 @@ export interface ServicePair {
   readonly desired: DesiredVirtualService | undefined;
   readonly observed: ObservedVirtualService | undefined;
   /** The ports of a service with a firewall mark. */
-  readonly marked?: readonly PortSpan[];
+  readonly markPorts?: readonly PortSpan[];
 }
 
 type Marks = Pick<Allocations, 'marks'>;
@@ -21,13 +21,13 @@ export function pairServices(
 ): ReadonlyMap<string, ServicePair> {
   const pairs = caches.join(toPair, [services, table]);
   const byMark = caches.memo(groupByMark, caches.keep(lastMarks, marks), {});
-  return caches.join(withMarked, [pairs, caches.map(spansOfMark, caches.map(markOf, pairs), { byMark })]);
+  return caches.join(withMarkPorts, [pairs, caches.map(spansOfMark, caches.map(markOf, pairs), { byMark })]);
 }
 
 /** The ports that clients connect to. */
-export function spansOf({ desired, observed, marked = [] }: ServicePair): readonly PortSpan[] {
+export function spansOf({ desired, observed, markPorts = [] }: ServicePair): readonly PortSpan[] {
   const key = (desired ?? observed)?.key;
-  if (key?.kind !== 'address') return marked;
+  if (key?.kind !== 'address') return markPorts;
   // Port 0 matches every port.
   return [{ vip: key.vip, protocol: key.protocol, port: key.port || 1, endPort: key.port || 65535 }];
 }
@@ -57,6 +57,9 @@ function spansOfMark(
   return keepIfEqual(last, spans);
 }
 
-function withMarked(pair: ServicePair | undefined, marked: ServicePair['marked']): ServicePair | undefined {
-  return pair === undefined || marked === undefined ? pair : { ...pair, marked };
+function withMarkPorts(
+  pair: ServicePair | undefined,
+  markPorts: ServicePair['markPorts'],
+): ServicePair | undefined {
+  return pair === undefined || markPorts === undefined ? pair : { ...pair, markPorts };
 }

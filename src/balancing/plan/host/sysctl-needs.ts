@@ -1,6 +1,6 @@
 import { ipFamily, isInCidr, type IpAddress } from '#base';
 import { routedVipDevice, type SysctlNeeds, type VipBinding } from '#host-network/pure';
-import type { DirectorFacts, VirtualServiceDraft } from '../types.ts';
+import type { DirectorFacts, VirtualServicePlan } from '../types.ts';
 import { isIntercepting } from '#api';
 
 /** What one VirtualService needs from the host. */
@@ -23,7 +23,7 @@ export type ForwardingNeeds = Omit<
 };
 
 export function computeForwardingNeeds(
-  { resource, services }: VirtualServiceDraft,
+  { resource, services }: VirtualServicePlan,
   known: Pick<ForwardingNeeds, 'hasSourceNat' | 'hasRelayedPorts'>,
 ): ForwardingNeeds {
   const { method } = resource.spec.forwarding;
@@ -59,11 +59,12 @@ export function computeForwardingNeeds(
 
 type Flag = Exclude<keyof ForwardingNeeds, 'hashedVips'>;
 
-/** Lists the flags that are set and the hashed VIPs, for a counted set. */
+/** Lists the flags that are set and the hashed VIPs, so that `Caches.tally` can merge them over all services. */
 export function listNeeds({ hashedVips, ...flags }: ForwardingNeeds): readonly (Flag | IpAddress)[] {
   return [...(Object.keys(flags) as Flag[]).filter((name) => flags[name]), ...hashedVips];
 }
 
+/** A set of the flags that any service has, and of all hashed VIPs. */
 export type AllNeeds = ReadonlyMap<Flag | IpAddress, unknown>;
 
 /** What all services together need from the host. */
@@ -102,8 +103,10 @@ export function joinSysctlNeeds(
   };
 }
 
+/** Whether the relay reaches every other director. */
 function isRelayComplete({ failover, relay, uplinks }: DirectorFacts): boolean {
-  const isOnLink = (ip: IpAddress) => uplinks.some(({ subnets }) => subnets.some((one) => isInCidr(ip, one)));
+  const isOnLink = (ip: IpAddress) =>
+    uplinks.some(({ subnets }) => subnets.some((subnet) => isInCidr(ip, subnet)));
   if (failover === undefined) return false;
   return relay === 'AcrossSubnets' || (relay === 'WithinSubnet' && failover.directors.every(isOnLink));
 }

@@ -1,6 +1,7 @@
 /**
- * Tracking is decided for each port, because `net.ipv4.vs.conntrack` is one switch for the host, which NAT needs and DR
- * cannot bear. The host's rules show which packets must keep the state `NEW`.
+ * Chooses how conntrack treats DR and TUN ports. That is done by rules for each port, because `net.ipv4.vs.conntrack`
+ * is one switch for the whole host, which NAT needs and which breaks DR. The host's firewall rules show which packets
+ * must keep the state `NEW`.
  */
 import type { DirectTracking } from '#host-network/pure';
 import type { DirectorFacts } from '../types.ts';
@@ -8,11 +9,15 @@ import type { AllNeeds } from './sysctl-needs.ts';
 
 /** How conntrack treats the ports that have only DR and TUN servers. */
 export interface TrackingChoice {
-  /** Undefined if they need no rules of their own. */
+  /**
+   * Which of their packets get the state `NEW`: `None`, those that open a connection (`Openings`), or all (`Requests`).
+   * Undefined if the ports need no rules of their own.
+   */
   readonly directTracking: DirectTracking | undefined;
   /**
-   * The ports to which that applies. Responses that pass this host need their whole connection tracked, so `Remote`
-   * leaves out the ports for which it is a server itself, and `None` all for which it may be a gateway.
+   * The ports to which `directTracking` applies. If responses pass this host, their whole connection must be tracked.
+   * So `Remote` leaves out the ports for which this host is a server itself, and `None` leaves out all, because it may
+   * be the servers' gateway.
    */
   readonly ports: 'All' | 'Remote' | 'None';
 }
@@ -27,7 +32,8 @@ export function chooseTracking(
   if (stateRules.includes('AdmitsOnlyNew')) return { directTracking: 'Requests', ports: 'All' };
   const directTracking = stateRules.includes('TestsNew') ? 'Openings' : 'None';
   const denies = (name: string): boolean => denyingChains.some((chain) => chain.endsWith(name));
-  // Beside foreign DNAT, these ports would be wholly untracked without rules of their own.
+  // If other programs have DNAT rules in PREROUTING, our packets bypass conntrack there (NOTRACK). Without rules of
+  // their own, these ports would then have no state `NEW` at all.
   if (stateRules.includes('DropsInvalid') || (denies('PREROUTING') && directTracking === 'Openings'))
     return { directTracking, ports: 'All' };
   if (stateRules.includes('NativeDropsInvalid')) return { directTracking, ports: 'Remote' };

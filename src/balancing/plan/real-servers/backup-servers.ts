@@ -1,6 +1,6 @@
 /** The servers of a RealServer with `backup` are sorry servers. */
 import { objectRefOf, type RealServerResource } from '#api';
-import type { ObjectProblem, VirtualServiceDraft } from '../types.ts';
+import type { ObjectProblem, VirtualServicePlan } from '../types.ts';
 import type { RealServerEntry } from './server-maker.ts';
 
 /** A sorry server is drained until it is needed, and has the weight that it gets then. */
@@ -22,7 +22,7 @@ export function warnOfSharedBackup(backup: RealServerResource, other: RealServer
 }
 
 export function warnOfPanicBesideBackup(
-  { resource, owner }: VirtualServiceDraft,
+  { resource, owner }: VirtualServicePlan,
   served: readonly RealServerResource[],
 ): readonly ObjectProblem[] {
   const backup = served.find(({ spec }) => spec.backup === true);

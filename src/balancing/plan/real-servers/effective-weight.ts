@@ -14,7 +14,7 @@ import { meanEffectiveWeight } from '#weight';
  * round is incomplete. So weights are reduced to small whole numbers if few buckets are left over, and otherwise scaled
  * to a sum of exactly 256. A server with weight 0 still gets one bucket per round.
  */
-export function sharedWeights(scheduler: string, weights: readonly number[]): readonly number[] {
+export function toSchedulerWeights(scheduler: string, weights: readonly number[]): readonly number[] {
   const buckets = schedulerTraits(scheduler)?.tableSize;
   return buckets === undefined ? weights : bucketWeights(weights, buckets);
 }
@@ -40,7 +40,7 @@ export function areWeightsShared(scheduler: string): boolean {
 }
 
 /** Rounds of at most this many buckets leave less than 7 % of the table unevenly shared. */
-const smallRound = 16;
+const maxSmallRound = 16;
 
 function bucketWeights(weights: readonly number[], buckets: number): readonly number[] {
   const divisor = weights.reduce(greatestCommonDivisor, 0);
@@ -48,7 +48,7 @@ function bucketWeights(weights: readonly number[], buckets: number): readonly nu
   const reduced = weights.map((weight) => weight / divisor);
   const round = reduced.reduce((sum, weight) => sum + Math.max(weight, 1), 0);
   const isEqual = reduced.every((weight) => weight <= 1);
-  const isEven = round <= smallRound || (round <= buckets && buckets % round === 0);
+  const isEven = round <= maxSmallRound || (round <= buckets && buckets % round === 0);
   return isEqual || isEven ? reduced : shareOut(weights, buckets);
 }
 
@@ -66,17 +66,17 @@ function shareOut(weights: readonly number[], total: number): readonly number[] 
   const shares = exact.map((share, index) =>
     (weights[index] ?? 0) > 0 ? Math.max(1, Math.floor(share)) : 0,
   );
-  let left = available - shares.reduce((a, b) => a + b, 0);
+  let remaining = available - shares.reduce((a, b) => a + b, 0);
   const byRemainder = [...exact.keys()]
     .filter((index) => (weights[index] ?? 0) > 0)
     .toSorted((a, b) => remainder(exact, b) - remainder(exact, a) || a - b);
-  for (let i = 0; left > 0; i++, left--) add(shares, byRemainder[i % byRemainder.length], 1);
+  for (let i = 0; remaining > 0; i++, remaining--) add(shares, byRemainder[i % byRemainder.length], 1);
   // The minimum of 1 may exceed the total. Then the largest give buckets back.
-  while (left < 0) {
+  while (remaining < 0) {
     const largest = shares.indexOf(Math.max(...shares));
     if ((shares[largest] ?? 0) <= 1) break;
     add(shares, largest, -1);
-    left++;
+    remaining++;
   }
   return shares;
 }

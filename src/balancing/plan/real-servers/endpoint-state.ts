@@ -6,7 +6,7 @@
  * | running and ready | Serving | |
  * | terminating | Draining, until its pod is killed | while it is ready |
  * | not ready | Draining, while it has TCP connections | no |
- * | drained by a user, or on such a node | Draining | no |
+ * | drained by a user, or on a drained node | Draining | no |
  * | on a cordoned node, with `drain.onCordon` | Draining | yes |
  *
  * A last resort gets new clients while no endpoint is Serving, as with kube-proxy (KEP-1669).

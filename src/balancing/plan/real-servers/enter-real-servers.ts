@@ -1,7 +1,7 @@
 import { compareText } from '#base';
 import { objectRefOf, type RealServerResource, type RealServerSliceResource } from '#api';
 import { compareByAge } from '../age.ts';
-import type { ObjectProblem, ServiceDraft, VirtualServiceDraft } from '../types.ts';
+import type { ObjectProblem, ServicePlan, VirtualServicePlan } from '../types.ts';
 import { nameTargetPorts } from './nameless-ports.ts';
 import { joinRealServer, pathOf } from './real-server-join.ts';
 import type { RealServerEntry, RealServerRules } from './server-maker.ts';
@@ -15,7 +15,7 @@ export interface RealServerGroup {
 }
 
 /** Limits the errors reported for a RealServer with thousands of invalid endpoints. */
-export const endpointRejectionsMax = 50;
+export const maxEndpointRejections = 50;
 
 /** An endpoint for a kernel service, and the RealServer that it belongs to. */
 interface Candidate {
@@ -34,13 +34,13 @@ interface Candidate {
  * @returns the RealServer objects that are served, at least in part.
  */
 export function enterRealServers(
-  draft: VirtualServiceDraft,
+  plan: VirtualServicePlan,
   { realServers, slices }: RealServerGroup,
   rules: RealServerRules,
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): readonly RealServerResource[] {
-  const places = new Map<ServiceDraft, Map<string, Candidate>>(
-    draft.services.map((service) => [service, new Map<string, Candidate>()]),
+  const winnersByService = new Map<ServicePlan, Map<string, Candidate>>(
+    plan.services.map((service) => [service, new Map<string, Candidate>()]),
   );
   const displaced: Candidate[] = [];
   const problemsOf = new Map<RealServerResource, ObjectProblem[]>();
@@ -49,36 +49,36 @@ export function enterRealServers(
   );
   const tiers = Map.groupBy(slices, ({ spec }) => backups.has(spec.realServerName));
   const slicesOf = Map.groupBy(
-    [...tiers.values()].flatMap((tier) => nameTargetPorts(draft, realServers, tier, refusals)),
+    [...tiers.values()].flatMap((tier) => nameTargetPorts(plan, realServers, tier, rejections)),
     ({ spec }) => spec.realServerName,
   );
   for (const resource of realServers) {
-    const { entries, findings, warning } = joinRealServer(
+    const { entries, problems, warning } = joinRealServer(
       resource,
-      draft,
+      plan,
       slicesOf.get(resource.metadata.name) ?? [],
       rules,
     );
-    problemsOf.set(resource, [...findings]);
-    if (warning !== undefined) refusals.warn(warning);
+    problemsOf.set(resource, [...problems]);
+    if (warning !== undefined) rejections.warn(warning);
     for (const entry of entries) {
-      const place = places.get(entry.service);
+      const winners = winnersByService.get(entry.service);
       const candidate = { entry, resource };
-      const holder = place?.get(entry.key);
+      const holder = winners?.get(entry.key);
       if (holder !== undefined && compareCandidates(holder, candidate) <= 0) {
         displaced.push(candidate);
         continue;
       }
       if (holder !== undefined) displaced.push(holder);
-      place?.set(entry.key, candidate);
+      winners?.set(entry.key, candidate);
     }
   }
-  for (const [{ service }, place] of places) {
-    for (const [key, { entry }] of place) service.realServers.set(key, entry.realServer);
+  for (const [{ service }, winners] of winnersByService) {
+    for (const [key, { entry }] of winners) service.realServers.set(key, entry.realServer);
   }
   const sharedBackups = new Map<RealServerResource, RealServerResource>();
   for (const { entry, resource } of displaced) {
-    const winner = places.get(entry.service)?.get(entry.key);
+    const winner = winnersByService.get(entry.service)?.get(entry.key);
     if (winner === undefined || winner.resource === resource) continue;
     if (entry.realServer.isSorry && winner.entry.realServer.intent === 'Serving')
       sharedBackups.set(resource, winner.resource);
@@ -104,14 +104,16 @@ export function enterRealServers(
       endpoint: entry.realServer.key.rip,
     });
   }
-  for (const [backup, other] of sharedBackups) refusals.warn(warnOfSharedBackup(backup, other));
+  for (const [backup, other] of sharedBackups) rejections.warn(warnOfSharedBackup(backup, other));
   const entered = new Set(
-    [...places.values()].flatMap((place) => [...place.values()]).map(({ resource }) => resource),
+    [...winnersByService.values()]
+      .flatMap((winners) => [...winners.values()])
+      .map(({ resource }) => resource),
   );
   return realServers.filter((resource) => {
     const findings = problemsOf.get(resource) ?? [];
     const isBadVersion = !rules.hasCluster && !entered.has(resource);
-    return reportProblems(resource, isBadVersion ? findings.map(ofWholeObject) : findings, refusals);
+    return reportProblems(resource, isBadVersion ? findings.map(asObjectProblem) : findings, rejections);
   });
 }
 
@@ -120,7 +122,7 @@ export function enterRealServers(
  * last accepted version stays in effect. In a cluster the addresses come from the controller, not from a version of the
  * object.
  */
-function ofWholeObject({ endpoint: _all, ...finding }: ObjectProblem): ObjectProblem {
+function asObjectProblem({ endpoint: _all, ...finding }: ObjectProblem): ObjectProblem {
   return finding;
 }
 
@@ -139,13 +141,13 @@ function rankOf({ realServer: { intent, config } }: RealServerEntry): number {
 }
 
 /**
- * Reports each finding once, up to `endpointRejectionsMax`.
+ * Reports each problem once, up to `maxEndpointRejections`.
  * @returns whether the RealServer is served, at least in part
  */
 function reportProblems(
   resource: RealServerResource,
   findings: ObjectProblem[],
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): boolean {
   const reported = new Set<string>();
   let more = 0;
@@ -155,12 +157,12 @@ function reportProblems(
     const text = `${finding.reason} ${finding.message}`;
     if (reported.has(text)) continue;
     isServed &&= finding.endpoint !== undefined;
-    if (reported.size < endpointRejectionsMax) refusals.reject(finding);
+    if (reported.size < maxEndpointRejections) rejections.reject(finding);
     else more++;
     reported.add(text);
   }
   if (more > 0) {
-    refusals.warn({
+    rejections.warn({
       object: objectRefOf(resource),
       path: ['spec'],
       reason: 'MoreEndpointsRefused',

@@ -12,7 +12,7 @@ import {
 } from '#base';
 import { compareByAge } from '../age.ts';
 import type { RejectionList } from '../rejections.ts';
-import type { VirtualServiceDraft } from '../types.ts';
+import type { VirtualServicePlan } from '../types.ts';
 import type { RealServerGroup } from './enter-real-servers.ts';
 import { staticSlices } from './static-slices.ts';
 import type { ServiceGroup } from './group-real-servers.ts';
@@ -24,14 +24,16 @@ type Groups = ReadonlyMap<string, ServiceGroup>;
 
 /**
  * Leaves out the servers beyond the limit, before their entries are computed. The entries are shared fairly: first
- * among namespaces, then among their VirtualServices. Only the largest lose servers, and those are the newest.
+ * among namespaces, then among their VirtualServices. Only the largest VirtualServices lose servers, beginning with
+ * their newest RealServers.
  * @param options.hasSlices whether a controller has resolved the endpoints
- * @param options.entriesBefore what the kernel had when the process started. An earlier release had no limit
+ * @param options.entriesBefore how many entries the kernel had when the process started. They stay allowed, because an
+ * earlier release had no limit.
  */
 export function limitServerEntries(
   groups: Groups,
   { hasSlices, entriesBefore }: { readonly hasSlices: boolean; readonly entriesBefore: number },
-  refusals: RejectionList,
+  rejections: RejectionList,
   caches: Caches,
 ): Groups {
   if (caches.sum(upperBound, groups) <= maxServerEntries) return groups;
@@ -40,30 +42,30 @@ export function limitServerEntries(
   if (total <= maxServerEntries) return groups;
   const demands = [...byName.values()];
   const limit = Math.max(maxServerEntries, entriesBefore);
-  const namespaces = [...Map.groupBy(demands, ({ draft }) => draft.owner.namespace).values()];
-  const totals = namespaces.map((own) => sum(own.map(({ entries }) => entries)));
+  const namespaces = [...Map.groupBy(demands, ({ plan }) => plan.owner.namespace).values()];
+  const totals = namespaces.map((namespaceDemands) => sum(namespaceDemands.map(({ entries }) => entries)));
   const perNamespace = fairShare(totals, limit);
   const limited = new Map<string, ServiceGroup>();
-  for (const own of namespaces) {
+  for (const namespaceDemands of namespaces) {
     const share = fairShare(
-      own.map(({ entries }) => entries),
+      namespaceDemands.map(({ entries }) => entries),
       perNamespace,
     );
-    for (const demand of own.filter((one) => one.entries > share)) {
-      const { draft, entries } = demand;
+    for (const demand of namespaceDemands.filter((candidate) => candidate.entries > share)) {
+      const { plan, entries } = demand;
       const cause =
-        `VirtualService ${draft.owner.name} needs ${formatNumber(entries)} IPVS entries (VIPs × ports × servers), and ` +
+        `VirtualService ${plan.owner.name} needs ${formatNumber(entries)} IPVS entries (VIPs × ports × servers), and ` +
         `its share of a director's ${formatNumber(limit)} is ${formatNumber(share)}; ${remedy}`;
-      limited.set(objectKey(draft.owner), cutGroup(demand, { share, cause, hasSlices }, refusals));
+      limited.set(objectKey(plan.owner), cutGroup(demand, { share, cause, hasSlices }, rejections));
     }
   }
 
   if (total > maxServerEntries && total <= limit) {
-    const { draft } = demands.reduce((a, b) => (b.entries > a.entries ? b : a));
+    const { plan } = demands.reduce((a, b) => (b.entries > a.entries ? b : a));
     const message =
       `All services together need ${formatNumber(total)} IPVS entries. This director continues because an earlier ` +
       `release has served them, but a new director serves ${formatNumber(maxServerEntries)}; ${remedy}`;
-    refusals.warn({ object: draft.owner, path: ['spec'], reason: 'TooManyEntries', message });
+    rejections.warn({ object: plan.owner, path: ['spec'], reason: 'TooManyEntries', message });
   }
   return withEdits(groups, limited);
 }
@@ -72,12 +74,12 @@ const countEntries = ({ entries }: Demand): number => entries;
 
 const remedy = 'use fewer VIPs, ports or servers, or portGrouping: Together.';
 
-/** A quick estimate that spares nearly all directors the exact count. */
-function upperBound({ draft, realServers, slices }: ServiceGroup): number {
+/** A quick estimate of the entries, which saves nearly all directors the exact count. */
+function upperBound({ plan, realServers, slices }: ServiceGroup): number {
   let servers = 0;
   for (const { spec } of realServers) servers += spec.addresses?.length ?? 1;
   for (const { spec } of slices) servers += spec.endpoints.length;
-  return draft.services.length * servers;
+  return plan.services.length * servers;
 }
 
 /** Returns the largest share with which all demands, each cut down to it, fit into the capacity. */
@@ -96,7 +98,7 @@ function sum(numbers: readonly number[]): number {
 }
 
 /** A RealServer with its endpoints, and the number of entries that each of them takes. */
-interface Member {
+interface RealServerDemand {
   readonly resource: RealServerResource;
   readonly slices: readonly RealServerSliceResource[];
   readonly addresses: readonly IpAddress[];
@@ -104,30 +106,29 @@ interface Member {
   readonly entries: number;
 }
 
+/** The entries that one VirtualService needs. */
 interface Demand {
-  readonly draft: VirtualServiceDraft;
-  readonly members: readonly Member[];
+  readonly plan: VirtualServicePlan;
+  readonly members: readonly RealServerDemand[];
   readonly entries: number;
   /** The last result of `cutGroup`, which must keep its identity to be cached. */
   cut?: { readonly count: number; readonly group: ServiceGroup };
 }
 
 function demandOf(
-  { draft, ...group }: ServiceGroup,
+  { plan, ...group }: ServiceGroup,
   _name: string,
   { hasSlices }: { readonly hasSlices: boolean },
 ): Demand {
-  const whole = hasSlices
-    ? group
-    : { ...group, slices: staticSlices(group.realServers, draft.resource.spec) };
-  const members = membersOf(draft, whole).toSorted((a, b) => compareByAge(a.resource, b.resource));
-  return { draft, members, entries: sum(members.map(({ entries }) => entries)) };
+  const whole = hasSlices ? group : { ...group, slices: staticSlices(group.realServers, plan.resource.spec) };
+  const members = membersOf(plan, whole).toSorted((a, b) => compareByAge(a.resource, b.resource));
+  return { plan, members, entries: sum(members.map(({ entries }) => entries)) };
 }
 
 function membersOf(
-  { services, resource: virtualService }: VirtualServiceDraft,
+  { services, resource: virtualService }: VirtualServicePlan,
   group: RealServerGroup,
-): readonly Member[] {
+): readonly RealServerDemand[] {
   const slicesOf = Map.groupBy(group.slices, ({ spec }) => spec.realServerName);
   const counts = new Map<string, number>();
   const count = (key: string) => counts.set(key, (counts.get(key) ?? 0) + 1);
@@ -158,6 +159,7 @@ function membersOf(
   });
 }
 
+/** Keeps the oldest RealServers and endpoints that fit into `share` entries, and rejects the others. */
 function cutGroup(
   demand: Demand,
   {
@@ -165,7 +167,7 @@ function cutGroup(
     cause,
     hasSlices,
   }: { readonly share: number; readonly cause: string; readonly hasSlices: boolean },
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): ServiceGroup {
   const realServers: RealServerResource[] = [];
   const slices: RealServerSliceResource[] = [];
@@ -185,14 +187,14 @@ function cutGroup(
     if (isWhole) continue;
     const served =
       fitting === 0 ? 'It is not served' : `Only ${fitting} of its ${addresses.length} servers are served`;
-    // From files, an error of the whole object restores its last accepted version. Slices have no such version.
+    // Without a cluster, the error names no endpoint, so that the whole object falls back to its last accepted version.
+    // Slices have no such version, so there only the excess endpoints are rejected.
     const endpoint = hasSlices && fitting > 0 ? addresses[fitting] : undefined;
     const finding = { object: objectRefOf(resource), path: ['spec'], reason: 'TooManyEntries' } as const;
-    refusals.reject({ ...finding, message: `${served}: ${cause}`, ...(endpoint && { endpoint }) });
+    rejections.reject({ ...finding, message: `${served}: ${cause}`, ...(endpoint && { endpoint }) });
   }
   const count = realServers.length + sum(slices.map(({ spec }) => spec.endpoints.length));
-  if (demand.cut?.count !== count)
-    demand.cut = { count, group: { draft: demand.draft, realServers, slices } };
+  if (demand.cut?.count !== count) demand.cut = { count, group: { plan: demand.plan, realServers, slices } };
   return demand.cut.group;
 }
 

@@ -1,9 +1,10 @@
 import type { RealServerResource } from '#api';
 
 /**
- * Whether the controller generates a RealServer from a Gateway. It writes the VirtualService separately, so the two
- * disagree for a moment in every change. That is no mistake of a user's, and a lasting cause is reported for the
- * VirtualService. The name decides, because directors do not keep the owners of objects.
+ * Whether the controller has generated a RealServer for a Gateway. The controller writes the VirtualService separately,
+ * so the two disagree for a moment in every change. Such a mismatch is not reported for the RealServer: no user has
+ * made a mistake, and a lasting cause is reported for the VirtualService. The name decides, because directors do not
+ * keep the owner references of objects.
  */
 export function isGenerated({ metadata, spec }: RealServerResource): boolean {
   const { name = '', port } = spec.virtualServiceRef ?? {};

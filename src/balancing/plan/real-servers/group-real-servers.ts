@@ -7,12 +7,12 @@ import {
 } from '#api';
 import { emptyMap, isSameList, objectKey, type Caches } from '#base';
 import type { RealServerGroup } from './enter-real-servers.ts';
-import type { ObjectProblem, PlanInput, Rejection, VirtualServiceDraft } from '../types.ts';
+import type { ObjectProblem, PlanInput, Rejection, VirtualServicePlan } from '../types.ts';
 import { isGenerated } from './generated-server.ts';
 
 /** An accepted VirtualService with its RealServers. */
 export interface ServiceGroup extends RealServerGroup {
-  readonly draft: VirtualServiceDraft;
+  readonly plan: VirtualServicePlan;
 }
 
 /** By `namespace/name` of the VirtualService. */
@@ -27,7 +27,7 @@ export interface RealServerGroups {
  * each kind has its own watch, so the missing object may arrive later.
  */
 export function groupRealServers(
-  drafts: ReadonlyMap<string, VirtualServiceDraft>,
+  plans: ReadonlyMap<string, VirtualServicePlan>,
   input: PlanInput,
   caches: Caches,
 ): RealServerGroups {
@@ -37,11 +37,11 @@ export function groupRealServers(
   });
   const slices = caches.group(serviceOfSlice, input.realServerSlices ?? emptyMap);
   const orphans = caches.join(unlessPending, [
-    caches.join(unlessServed, [servers, drafts]),
+    caches.join(unlessServed, [servers, plans]),
     pendingVirtualServices,
   ]);
   return {
-    groups: caches.join(withDraft, [drafts, caches.join(withSlices, [servers, slices])]),
+    groups: caches.join(withPlan, [plans, caches.join(withSlices, [servers, slices])]),
     unmatched: caches.join(rejectOrphans, [orphans, virtualServices], { unreadable }),
   };
 }
@@ -59,7 +59,10 @@ function sortServers(
   return isSameList(last, sorted) ? last : sorted;
 }
 
-/** After a RealServer has moved, its slices name the old VirtualService until the controller rewrites them. */
+/**
+ * Returns the VirtualService that a slice names. After a RealServer has moved to another, its slices name the old one
+ * until the controller rewrites them.
+ */
 export function serviceOfSlice({ metadata: { namespace }, spec }: RealServerSliceResource): string {
   return objectKey({ namespace, name: spec.virtualServiceName });
 }
@@ -72,19 +75,18 @@ function withSlices(
   return realServers && { realServers, slices: slices.filter(({ spec }) => names.has(spec.realServerName)) };
 }
 
-function withDraft(
-  draft: VirtualServiceDraft | undefined,
+function withPlan(
+  plan: VirtualServicePlan | undefined,
   group: RealServerGroup | undefined,
 ): ServiceGroup | undefined {
-  return draft && { draft, realServers: group?.realServers ?? [], slices: group?.slices ?? [] };
+  return plan && { plan, realServers: group?.realServers ?? [], slices: group?.slices ?? [] };
 }
 
-const unlessServed = (servers: Servers, draft: unknown): Servers =>
-  draft === undefined ? servers : undefined;
+const unlessServed = (servers: Servers, plan: unknown): Servers => (plan === undefined ? servers : undefined);
 const unlessPending = (servers: Servers, pending: unknown): Servers =>
   pending === undefined ? servers : undefined;
 
-/** Reports why RealServers have no VirtualService, unless both are generated. */
+/** Reports why RealServers have no VirtualService. Those that the controller generates for a Gateway are skipped. */
 function rejectOrphans(
   servers: Servers,
   service: VirtualServiceResource | undefined,

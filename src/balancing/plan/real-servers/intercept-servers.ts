@@ -11,8 +11,11 @@ import type { ObjectProblem } from '../types.ts';
 
 const reason = 'InterceptMismatch';
 
-/** Rejects the settings of a RealServer or a sorry server that need a VIP, if the VirtualService has networks. */
-export function rejectCacheSettings(
+/**
+ * An intercepting VirtualService has networks instead of VIPs, and its servers are usually transparent caches. Rejects
+ * the settings of its RealServers or sorry server that would need a VIP.
+ */
+export function rejectInterceptSettings(
   service: VirtualServiceSpec,
   { forwarding, healthCheck, refuse }: Pick<RealServerSpec, 'forwarding' | 'healthCheck' | 'refuse'>,
 ): Problem | undefined {
@@ -32,8 +35,11 @@ export function rejectCacheSettings(
   return undefined;
 }
 
-/** A director keeps intercepted packets from its own sockets, and would intercept those of another director again. */
-export function rejectCacheAddress(
+/**
+ * Rejects a director as the server of an intercepting service. A director keeps intercepted packets away from its own
+ * sockets, and would intercept the packets from another director again.
+ */
+export function rejectInterceptServer(
   service: VirtualServiceSpec,
   ip: IpAddress,
   { ownAddresses, otherDirectors }: Pick<RealServerRules, 'ownAddresses' | 'otherDirectors'>,
@@ -46,18 +52,18 @@ export function rejectCacheAddress(
   };
 }
 
-/** The same rules for the VirtualService's own settings and its sorry server. */
+/** Applies the two rules above to the VirtualService's own settings and to its sorry server. */
 export function rejectInterceptingService(
   resource: VirtualServiceResource,
   rules: Pick<RealServerRules, 'ownAddresses' | 'otherDirectors'>,
 ): ObjectProblem | undefined {
   const { spec } = resource;
   const object = objectRefOf(resource);
-  const own = rejectCacheSettings(spec, {});
-  if (own !== undefined) return { object, path: ['spec'], ...own };
+  const ownProblem = rejectInterceptSettings(spec, {});
+  if (ownProblem !== undefined) return { object, path: ['spec'], ...ownProblem };
   if (spec.sorryServer === undefined) return undefined;
   const problem =
-    rejectCacheSettings(spec, spec.sorryServer) ??
-    spec.sorryServer.addresses.flatMap((ip) => rejectCacheAddress(spec, ip, rules) ?? [])[0];
+    rejectInterceptSettings(spec, spec.sorryServer) ??
+    spec.sorryServer.addresses.flatMap((ip) => rejectInterceptServer(spec, ip, rules) ?? [])[0];
   return problem && { object, path: ['spec', 'sorryServer'], ...problem };
 }

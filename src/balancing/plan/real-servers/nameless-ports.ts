@@ -1,22 +1,23 @@
 import type { RealServerResource, RealServerSliceResource, VirtualPort } from '#api';
 import { isEqualJson } from '#base';
 import type { RejectionList } from '../rejections.ts';
-import type { VirtualServiceDraft } from '../types.ts';
+import type { VirtualServicePlan } from '../types.ts';
 import { isGenerated } from './generated-server.ts';
 
 /**
- * A target port needs no name while the VirtualService has one port. A second port must not take the servers from the
- * first. So such a target port serves the original port, and every port that has no other servers, whose clients it
- * could harm. If that is none, as on a new host, it serves the ports that others lead to the same target port.
+ * Assigns nameless target ports to virtual ports. A target port needs no name while the VirtualService has one port,
+ * and adding a second port must not take the servers from the first. So a nameless target port serves the port that was
+ * once the only one (`originalPort`), and every port that has no other servers, where it can harm no client. If there
+ * is no such port, as on a new host, it serves the virtual ports that other RealServers map to the same target port.
  */
 export function nameTargetPorts(
-  { resource: { spec }, owner, originalPort }: VirtualServiceDraft,
+  { resource: { spec }, owner, originalPort }: VirtualServicePlan,
   realServers: readonly RealServerResource[],
   slices: readonly RealServerSliceResource[],
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): readonly RealServerSliceResource[] {
   if (spec.ports.length === 1 || !slices.some(isNameless)) return slices;
-  const owners = new Map(realServers.map((one) => [one.metadata.name, one]));
+  const owners = new Map(realServers.map((realServer) => [realServer.metadata.name, realServer]));
   const chosenBy = (slice: RealServerSliceResource): string | undefined =>
     owners.get(slice.spec.realServerName)?.spec.virtualServiceRef?.port;
   const isAmbiguous = (slice: RealServerSliceResource): boolean =>
@@ -24,24 +25,31 @@ export function nameTargetPorts(
   if (!slices.some(isAmbiguous)) return slices;
   const serves = (slice: RealServerSliceResource, { name }: VirtualPort): boolean =>
     (chosenBy(slice) ?? name) === name &&
-    (slice.spec.ports.length === 0 || slice.spec.ports.some((one) => (one.name ?? name) === name));
-  const unserved = spec.ports.filter((port) => slices.every((one) => isAmbiguous(one) || !serves(one, port)));
-  const free = spec.ports.filter((virtual) => virtual.port === originalPort || unserved.includes(virtual));
+    (slice.spec.ports.length === 0 ||
+      slice.spec.ports.some((targetPort) => (targetPort.name ?? name) === name));
+  const unserved = spec.ports.filter((port) =>
+    slices.every((slice) => isAmbiguous(slice) || !serves(slice, port)),
+  );
+  const assignable = spec.ports.filter(
+    (virtual) => virtual.port === originalPort || unserved.includes(virtual),
+  );
   const messages = new Set<string>();
   const named = slices.map((slice) => {
     const [server, port] = [owners.get(slice.spec.realServerName), slice.spec.ports[0]?.port];
     if (server === undefined || port === undefined || !isAmbiguous(slice) || isGenerated(server))
       return slice;
     const translates = (server.spec.forwarding ?? spec.forwarding).method === 'NAT';
-    const leadsThere = ({ name }: VirtualPort): boolean =>
-      slices.some((other) => other.spec.ports.some((one) => one.name === name && one.port === port));
-    const choose = (some: readonly VirtualPort[]): readonly VirtualPort[] =>
-      (some.length > 0 ? some : spec.ports.filter(leadsThere)).filter(
+    const hasSameTarget = ({ name }: VirtualPort): boolean =>
+      slices.some((other) =>
+        other.spec.ports.some((targetPort) => targetPort.name === name && targetPort.port === port),
+      );
+    const choose = (preferred: readonly VirtualPort[]): readonly VirtualPort[] =>
+      (preferred.length > 0 ? preferred : spec.ports.filter(hasSameTarget)).filter(
         (virtual) => virtual.port === port || (translates && virtual.endPort === undefined),
       );
-    const ports = choose(free).map(({ name }) => ({ name, port }));
+    const ports = choose(assignable).map(({ name }) => ({ name, port }));
     if (ports.length === 0) return slice;
-    const afterReinstall = isEqualJson(choose(free), choose(unserved))
+    const afterReinstall = isEqualJson(choose(assignable), choose(unserved))
       ? ''
       : ` Port ${originalPort} was the only port once. A director that has not seen that, as after a reinstall, would choose other ports or none.`;
     messages.add(
@@ -51,7 +59,7 @@ export function nameTargetPorts(
     return { ...slice, spec: { ...slice.spec, ports } };
   });
   for (const message of messages)
-    refusals.warn({ object: owner, path: ['spec', 'ports'], reason: 'PortNotFound', message });
+    rejections.warn({ object: owner, path: ['spec', 'ports'], reason: 'PortNotFound', message });
   return named;
 }
 

@@ -8,7 +8,7 @@ const nodePorts = { first: 30_000, last: 32_767 };
 
 /**
  * Whether the health check of a RealServer may probe the node of an endpoint. A tenant owns its pods but not their
- * node, so it may ask only the health port of its Service, or a node that a pool allows it as a real server.
+ * node, so it may probe only the health port of its Service, or a node that a pool allows it as a real server.
  */
 export function mayProbeNode(
   { nodeHealthPort }: Endpoint,
@@ -20,19 +20,25 @@ export function mayProbeNode(
   if (rules.pools.realServerSet(resource.metadata.namespace).has(node)) return true;
   const { port } = check;
   if (port === undefined) return false;
-  // Slices lack the port if their RealServer selects pods, or if an earlier release wrote them.
-  return port === nodeHealthPort || (port >= nodePorts.first && port <= nodePorts.last && isFixed(check));
+  // A slice has no `nodeHealthPort` if its RealServer selects pods, or if an earlier release wrote it. A probe without
+  // custom content is therefore allowed on any node port.
+  return (
+    port === nodeHealthPort || (port >= nodePorts.first && port <= nodePorts.last && hasFixedContent(check))
+  );
 }
 
 /** Whether a check sends no bytes that its author has chosen. */
-function isFixed({ tcp, http }: HealthCheckSpec): boolean {
+function hasFixedContent({ tcp, http }: HealthCheckSpec): boolean {
   if (tcp !== undefined) return tcp.send === undefined;
   if (http === undefined) return false;
   const { path, host, headers } = http;
   return ['/', '/healthz'].includes(path) && host === undefined && headers.length === 0;
 }
 
-/** The nodes serve without the check, because their pods' readiness still decides which of them get clients. */
+/**
+ * Warns that a check of nodes is not allowed. The nodes serve without it, because the readiness of their pods still
+ * decides which of them get clients.
+ */
 export function warnOfNodeCheck({ virtualService, owner }: JoinContext): ObjectProblem {
   return {
     object: virtualService.owner,

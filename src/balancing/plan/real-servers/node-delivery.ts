@@ -15,7 +15,7 @@ export function isDeliveredToNodes({ forwarding }: Pick<VirtualServiceSpec, 'for
 interface NodeRules {
   readonly nodes: ClusterFacts['nodes'];
   readonly nodePaths: NodePaths | undefined;
-  readonly isNear: (ip: IpAddress) => boolean;
+  readonly isOnLink: (ip: IpAddress) => boolean;
   readonly ownAddresses: ReadonlySet<string>;
 }
 
@@ -33,7 +33,7 @@ export interface Destination {
 export function findNode(
   { address, nodeName = '' }: Endpoint,
   method: ForwardingMethod,
-  { nodes = {}, nodePaths, isNear, ownAddresses }: NodeRules,
+  { nodes = {}, nodePaths, isOnLink, ownAddresses }: NodeRules,
 ): Destination | Pick<Rejection, 'reason' | 'message'> {
   const reject = (reason: Reason, message: string) => ({ reason, message: `${address} ${message}` });
   const node = Object.hasOwn(nodes, nodeName) ? nodes[nodeName] : undefined;
@@ -48,19 +48,19 @@ export function findNode(
   // Nodes decapsulate only IPv6 in IPv6 and IPv4 in IPv4 (`lvs-operator node-tunnel`).
   const hosts = node.addresses.filter((each) => ipFamily(each) === family);
   // Some nodes also have an address in another network, such as one for storage.
-  const host = hosts.find(isNear) ?? hosts[0];
+  const host = hosts.find(isOnLink) ?? hosts[0];
   if (host === undefined)
     return reject('NodeAddressMissing', `is on node ${nodeName}, which has no internal ${family} address.`);
   const isOwn = ownAddresses.has(host);
   const path = nodePaths?.nodes.find(({ hardwareAddress }) => hardwareAddress === node.path?.hardwareAddress);
   const rip = path?.addresses.find((each) => ipFamily(each) === family);
   if (rip !== undefined && (isOwn || method === 'DR')) return { rip, host, isDirect: true };
-  if (method === 'DR' && !isNear(host)) {
+  if (method === 'DR' && !isOnLink(host)) {
     const why = "outside the director's subnets, so DR cannot reach it; use forwarding TUN";
     return reject('NodeOutOfReach', `is on node ${nodeName}, whose address ${host} is ${why}.`);
   }
-  // IPVS on that director would schedule the packet again. A controller has no own addresses, and leaves this check to
-  // the directors.
+  // The node is a director, whose IPVS would schedule the packet again. The controller has no own addresses, and leaves
+  // this check to the directors.
   if (isOwn || (method === 'DR' && node.path !== undefined && ownAddresses.size > 0)) {
     const why = 'this director has no path to pods of directors (it needs a macvlan device on its uplink)';
     return reject('NodeIsDirector', `is on director ${nodeName}, and ${why}; clients get other pods.`);
@@ -96,7 +96,7 @@ export function joinOnNode(endpoints: readonly DesiredRealServer[]): DesiredReal
       members: serving.length,
     };
   }
-  const resorts = endpoints.flatMap(({ lastResort }) => lastResort ?? []);
+  const lastResorts = endpoints.flatMap(({ lastResort }) => lastResort ?? []);
   const deadlines = endpoints.map(({ drainDeadlineMs }) => drainDeadlineMs ?? Infinity);
   const deadlineMs = Math.max(...deadlines);
   return {
@@ -104,7 +104,7 @@ export function joinOnNode(endpoints: readonly DesiredRealServer[]): DesiredReal
     // The node stays for as long as any of its pods does.
     ...(first.intent === 'Terminating' && deadlineMs === Infinity && { intent: 'Standby' }),
     drainDeadlineMs: deadlineMs === Infinity ? undefined : deadlineMs,
-    lastResort: resorts.length === 0 ? undefined : sumConfigs(resorts),
+    lastResort: lastResorts.length === 0 ? undefined : sumConfigs(lastResorts),
     members: endpoints.length,
     // The node's health port would report that it has no ready pod, so its last resorts would never serve.
     check: undefined,

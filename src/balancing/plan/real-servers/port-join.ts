@@ -21,7 +21,7 @@ export function joinPorts(
   ports: RealServerSpec['ports'],
   virtualPorts: readonly VirtualPort[],
   method: ForwardingMethod | 'Node',
-  { isCache = false }: { readonly isCache?: boolean } = {},
+  { isIntercepting = false }: { readonly isIntercepting?: boolean } = {},
 ): PortJoin {
   if (ports.length === 0) {
     return { kind: 'joined', ports: virtualPorts.map((virtual) => ({ virtual, port: virtual.port })) };
@@ -30,24 +30,24 @@ export function joinPorts(
   for (const [index, { name, port }] of ports.entries()) {
     const virtual = findVirtualPort(name, virtualPorts);
     if (virtual === undefined)
-      return refused(index, 'name', 'PortNotFound', portNotFoundMessage(name, virtualPorts));
+      return rejectPort(index, 'name', 'PortNotFound', portNotFoundMessage(name, virtualPorts));
     if (method === 'Node') {
       joined.push({ virtual, port: virtual.port });
       continue;
     }
     if (method !== 'NAT' && port !== virtual.port) {
-      return refused(
+      return rejectPort(
         index,
         'port',
         'PortMismatch',
         `${port} differs from the virtual port ${virtual.port}, and ${method} delivers packets unchanged; ` +
-          (isCache
+          (isIntercepting
             ? `leave the port out, and redirect ${virtual.port} to ${port} on the cache.`
             : `let the real server listen on ${virtual.port}, or use NAT.`),
       );
     }
     if (virtual.endPort !== undefined && port !== virtual.port) {
-      return refused(
+      return rejectPort(
         index,
         'port',
         'PortMismatch',
@@ -110,6 +110,6 @@ function describe({ name, protocol, port, endPort }: VirtualPort): string {
   return name === undefined ? `${range}/${protocol} (without a name)` : `${name} (${range}/${protocol})`;
 }
 
-function refused(index: number, field: string, reason: Reason, message: string): PortJoin {
+function rejectPort(index: number, field: string, reason: Reason, message: string): PortJoin {
   return { kind: 'refused', problem: { path: ['spec', 'ports', index, field], reason, message } };
 }

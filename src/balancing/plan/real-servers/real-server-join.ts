@@ -15,7 +15,7 @@ import { mayProbeNode, warnOfNodeCheck } from './node-checks.ts';
 import { findNode, isDeliveredToNodes, joinOnNode, type Destination } from './node-delivery.ts';
 import { joinPorts, joinPortsTogether, portNotFoundMessage, type JoinedPort } from './port-join.ts';
 import { checkMessage, checkProblemOnHost } from '../checks/server-check.ts';
-import { rejectRejectingServer, rejectingEntries } from './refusing-server.ts';
+import { validateRefusingServer, refusingEntries } from './refusing-server.ts';
 import {
   ServerMaker,
   servedPorts,
@@ -25,15 +25,15 @@ import {
 } from './server-maker.ts';
 import { describeServerRejection, rejectServer } from './server-policy.ts';
 import { findLocalNode, findLoop, rejectEndpointOnNode } from './servers-on-node.ts';
-import type { ObjectProblem, VirtualServiceDraft } from '../types.ts';
-import { rejectCacheAddress, rejectCacheSettings } from './intercept-servers.ts';
+import type { ObjectProblem, VirtualServicePlan } from '../types.ts';
+import { rejectInterceptServer, rejectInterceptSettings } from './intercept-servers.ts';
 import { staticPorts } from './static-slices.ts';
 import { asBackup } from './backup-servers.ts';
 
 /** The entries that a RealServer object adds to kernel services, and the parts of it that are rejected. */
 export interface RealServerJoin {
   readonly entries: readonly RealServerEntry[];
-  readonly findings: readonly ObjectProblem[];
+  readonly problems: readonly ObjectProblem[];
   readonly warning?: ObjectProblem | undefined;
 }
 
@@ -48,7 +48,7 @@ export interface RealServerJoin {
  */
 export function joinRealServer(
   resource: RealServerResource,
-  virtualService: VirtualServiceDraft,
+  virtualService: VirtualServicePlan,
   slices: readonly RealServerSliceResource[],
   rules: RealServerRules,
 ): RealServerJoin {
@@ -62,27 +62,28 @@ export function joinRealServer(
     healthCheck: resource.spec.healthCheck ?? virtualService.resource.spec.healthCheck,
     rules,
   };
-  const asCache = rejectCacheSettings(virtualService.resource.spec, resource.spec);
+  const interceptProblem = rejectInterceptSettings(virtualService.resource.spec, resource.spec);
   const rejection =
-    (asCache && { object: context.owner, path: ['spec'], ...asCache }) ??
+    (interceptProblem && { object: context.owner, path: ['spec'], ...interceptProblem }) ??
     (rules.hasCluster ? undefined : realServerNeedsCluster(resource)) ??
     rejectVirtualPort(context) ??
     rejectNamedPort(context) ??
     (resource.spec.refuse === undefined
       ? (rejectOwnCheck(context) ?? rejectThroughNat(context))
-      : rejectRejectingServer(context));
-  // Pods on other nodes are no fault of a director, so only the controller lists them.
+      : validateRefusingServer(context));
+  // A service on a node's address uses only the pods of that node. The other pods are no fault of a director, so only
+  // the controller reports them. Port errors of a Gateway's generated RealServers are transient, and are not reported.
   const isReported = ({ reason }: ObjectProblem): boolean =>
     reason === 'PodOnOtherNode'
       ? rules.nodeName === undefined
       : reason !== 'PortNotFound' || !isGenerated(resource);
-  if (rejection !== undefined) return { entries: [], findings: [rejection].filter(isReported) };
-  if (resource.spec.refuse !== undefined) return { entries: rejectingEntries(context), findings: [] };
-  const findings: ObjectProblem[] = [];
+  if (rejection !== undefined) return { entries: [], problems: [rejection].filter(isReported) };
+  if (resource.spec.refuse !== undefined) return { entries: refusingEntries(context), problems: [] };
+  const problems: ObjectProblem[] = [];
   const admitted: AdmittedSlice[] = [];
   for (const slice of slices) {
     const admission = admitSlice(slice, context);
-    findings.push(...admission.findings.filter(isReported));
+    problems.push(...admission.findings.filter(isReported));
     if (admission.admitted !== undefined) admitted.push(admission.admitted);
   }
   const isUnchecked =
@@ -90,9 +91,9 @@ export function joinRealServer(
     admitted.some(({ endpoints }) =>
       endpoints.some(({ endpoint, host }) => !mayProbeNode(endpoint, host, context)),
     );
-  if (!isUnchecked) return { entries: enterServices(admitted, context), findings };
+  if (!isUnchecked) return { entries: enterServices(admitted, context), problems };
   const entries = enterServices(admitted, { ...context, healthCheck: undefined });
-  return { entries, findings, warning: warnOfNodeCheck(context) };
+  return { entries, problems, warning: warnOfNodeCheck(context) };
 }
 
 function rejectVirtualPort(context: JoinContext): ObjectProblem | undefined {
@@ -146,7 +147,7 @@ function admitSlice(
     const destination =
       validateEndpoint(endpoint, context) ??
       rejectEndpointOnNode(endpoint, context) ??
-      rejectCacheAddress(virtualService.resource.spec, address, context.rules) ??
+      rejectInterceptServer(virtualService.resource.spec, address, context.rules) ??
       (isToNodes ? findNode(endpoint, method, context.rules) : { rip: address, host: address });
     if ('rip' in destination) endpoints.push({ endpoint, ...destination });
     else
@@ -162,7 +163,9 @@ function admitSlice(
     findings: [...findings, { object: owner, path, reason, message }],
   });
   const isCache = isIntercepting(virtualService.resource.spec);
-  const join = joinPorts(slice.spec.ports, virtualPorts, isToNodes ? 'Node' : method, { isCache });
+  const join = joinPorts(slice.spec.ports, virtualPorts, isToNodes ? 'Node' : method, {
+    isIntercepting: isCache,
+  });
   if (join.kind === 'refused') return reject(join.problem);
   const { ports } = join;
   const isTogether = virtualService.resource.spec.portGrouping === 'Together';
@@ -172,7 +175,8 @@ function admitSlice(
 
   const allowed = endpoints.filter(({ endpoint: { address }, host }) => {
     const finding =
-      // A node does not have the VIP, so its own programs get none of these packets.
+      // With `deliverTo: Node`, the ports need no check: a node does not have the VIP, so its own programs get none of
+      // these packets.
       (isToNodes ? undefined : validateServerPorts(host, ports, togetherPort, context)) ??
       validateHealthCheckPort(host, context);
     if (finding !== undefined)
@@ -229,13 +233,13 @@ function validateHealthCheckPort(
 ): Pick<ObjectProblem, 'path' | 'message'> | undefined {
   const port = healthCheck?.port;
   const allowed = pools.allowedControlPorts(resource.metadata.namespace, ip);
-  const verdict =
+  const rejection =
     port === undefined ? undefined : policy.checkRealServerPort(ip, port, port, virtualService.vips, allowed);
-  if (verdict === undefined) return undefined;
+  if (rejection === undefined) return undefined;
   const isOwn = resource.spec.healthCheck !== undefined;
   return {
     path: isOwn ? ['spec', 'healthCheck', 'port'] : ['spec'],
-    message: `${ip} ${verdict.why}; a health check cannot use it.`,
+    message: `${ip} ${rejection.why}; a health check cannot use it.`,
   };
 }
 
@@ -270,8 +274,8 @@ function validateEndpoint(
 function isOnOwnVip(ip: IpAddress, { resource, virtualService, method, rules }: JoinContext): boolean {
   if (rules.hasCluster || method !== 'NAT' || !virtualService.vips.includes(ip)) return false;
   const { ports: virtual } = virtualService.resource.spec;
-  const isVirtual = (own: number): boolean =>
-    virtual.some(({ port, endPort = port }) => port <= own && own <= endPort);
+  const isVirtual = (targetPort: number): boolean =>
+    virtual.some(({ port, endPort = port }) => port <= targetPort && targetPort <= endPort);
   const ports = staticPorts(resource.spec, virtualService.resource.spec);
   return ports.length > 0 && ports.every(({ port }) => !isVirtual(port));
 }
@@ -287,9 +291,9 @@ function validateServerPorts(
   for (const { virtual, port } of ports) {
     const first = togetherPort === undefined || togetherPort === 0 ? port : togetherPort;
     const length = (virtual.endPort ?? virtual.port) - virtual.port;
-    const verdict = policy.checkRealServerPort(ip, first, first + length, virtualService.vips, allowed);
-    if (verdict !== undefined) {
-      const message = `${ip} ${verdict.why}; it cannot be served through a virtual address, unless an AddressPool lists it in allowedControlPorts.`;
+    const rejection = policy.checkRealServerPort(ip, first, first + length, virtualService.vips, allowed);
+    if (rejection !== undefined) {
+      const message = `${ip} ${rejection.why}; it cannot be served through a virtual address, unless an AddressPool lists it in allowedControlPorts.`;
       return { path: ['spec', 'ports'], reason: 'ControlPort', message };
     }
     const loop = method === 'NAT' ? findLoop({ rip: ip, port: first }, virtual, rules) : undefined;
@@ -306,12 +310,12 @@ function enterServices(admitted: readonly AdmittedSlice[], context: JoinContext)
     const hasOwnFamily = admitted.some(({ endpoints }) =>
       endpoints.some(({ endpoint }) => ipFamily(endpoint.address) === service.family),
     );
-    const takesAny = method === 'TUN' && !hasOwnFamily && !isToNodes;
+    const takesOtherFamily = method === 'TUN' && !hasOwnFamily && !isToNodes;
     for (const { slice, ports, togetherPort, endpoints } of admitted) {
       const port = togetherPort ?? ports.find(({ virtual }) => virtual === service.ports[0])?.port;
       if (port === undefined) continue;
       for (const { endpoint, rip, ...destination } of endpoints) {
-        if (!takesAny && ipFamily(endpoint.address) !== service.family) continue;
+        if (!takesOtherFamily && ipFamily(endpoint.address) !== service.family) continue;
         const key = { rip, port };
         entries.push({
           service,

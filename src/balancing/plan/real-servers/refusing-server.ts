@@ -3,11 +3,14 @@ import { formatRealServerKey, type RealServerConfig } from '#ipvs/pure';
 import type { ObjectProblem } from '../types.ts';
 import { servedPorts, ServerMaker, type JoinContext, type RealServerEntry } from './server-maker.ts';
 
-/** A port on which no process of a director listens (tcpmux, which is obsolete). */
-const rejectingPort = 1;
+/**
+ * A RealServer with `refuse` has no servers: it makes the director refuse a share of the clients. They are sent to this
+ * port, on which no process of a director listens (tcpmux, which is obsolete).
+ */
+const refusingPort = 1;
 
 /** A refusing server has no connections, so a scheduler that counts them would send it nearly all clients. */
-export function rejectRejectingServer({ owner, virtualService }: JoinContext): ObjectProblem | undefined {
+export function validateRefusingServer({ owner, virtualService }: JoinContext): ObjectProblem | undefined {
   const { scheduler } = virtualService.resource.spec;
   if (hasFixedShares(scheduler)) return undefined;
   const message =
@@ -21,15 +24,15 @@ export function rejectRejectingServer({ owner, virtualService }: JoinContext): O
  * reset or an ICMP error, and IPVS translates the reply. DR or TUN would need the virtual port, on which a process of
  * the host may listen.
  */
-export function rejectingEntries(context: JoinContext): readonly RealServerEntry[] {
+export function refusingEntries(context: JoinContext): readonly RealServerEntry[] {
   const ports = servedPorts(context);
   const servers = new ServerMaker(context);
   return context.virtualService.services
     .filter((service) => ports.some((port) => service.ports.includes(port)))
     .map((service) => {
       const { vip } = service;
-      const key = { rip: vip, port: rejectingPort };
-      const server = servers.make(key, { address: vip, phase: 'Serving' }, { port: rejectingPort, vip });
+      const key = { rip: vip, port: refusingPort };
+      const server = servers.make(key, { address: vip, phase: 'Serving' }, { port: refusingPort, vip });
       const config: RealServerConfig = { ...server.config, forwarding: 'NAT', tunnel: undefined };
       return {
         service,

@@ -3,12 +3,12 @@ import type { RealServerConfig, Tunnel } from '#ipvs/pure';
 
 /** The forwarding of a server in the kernel: its own, else that of its VirtualService. */
 export function forwardingConfig(
-  own: ForwardingOverride | undefined,
+  override: ForwardingOverride | undefined,
   inherited: Forwarding,
 ): Pick<RealServerConfig, 'forwarding' | 'tunnel'> {
-  const method = own?.method ?? inherited.method;
+  const method = override?.method ?? inherited.method;
   // The tunnel of the VirtualService applies to all of its TUN servers, also to those with a method of their own.
-  const tunnel = own?.tunnel ?? (inherited.method === 'TUN' ? inherited.tunnel : undefined);
+  const tunnel = override?.tunnel ?? (inherited.method === 'TUN' ? inherited.tunnel : undefined);
   return {
     forwarding: method,
     tunnel: method === 'TUN' ? tunnelOf(tunnel ?? defaultTunnel) : undefined,

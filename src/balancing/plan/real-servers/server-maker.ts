@@ -20,13 +20,14 @@ import type {
   DesiredRealServer,
   DirectorFacts,
   Intent,
-  ServiceDraft,
-  VirtualServiceDraft,
+  ServicePlan,
+  VirtualServicePlan,
 } from '../types.ts';
 import { effectiveWeightOf } from './effective-weight.ts';
 import { withDirectRouting, type Destination } from './node-delivery.ts';
 import { forwardingConfig } from './server-config.ts';
 
+/** What is known of the host, the cluster and the pools, for validating and building real servers. */
 export interface RealServerRules {
   readonly pools: Pools;
   readonly policy: AddressPolicy;
@@ -49,18 +50,18 @@ export interface RealServerRules {
   readonly nodeAddresses: ReadonlySet<string>;
   readonly nodePaths: NodePaths | undefined;
   /** Whether an address is reachable without a router. */
-  readonly isNear: (ip: IpAddress) => boolean;
+  readonly isOnLink: (ip: IpAddress) => boolean;
 }
 
 /** A RealServer and the VirtualService that it belongs to. */
 export interface JoinContext {
   readonly resource: RealServerResource;
   readonly owner: ObjectRef;
-  readonly virtualService: VirtualServiceDraft;
+  readonly virtualService: VirtualServicePlan;
   readonly method: ForwardingMethod;
   /** Whether the VirtualService has `deliverTo: Node`. */
   readonly isToNodes: boolean;
-  /** The result of `findLocalNode`. */
+  /** If the service is on a node's address without SNAT, the name of that node. Only its pods can serve. */
   readonly localNode: string | undefined;
   /** The RealServer's own check, or else that of the VirtualService, if any. */
   readonly healthCheck: HealthCheckSpec | undefined;
@@ -68,7 +69,7 @@ export interface JoinContext {
 }
 
 export interface RealServerEntry {
-  readonly service: ServiceDraft;
+  readonly service: ServicePlan;
   /** The result of `formatRealServerKey`. */
   readonly key: string;
   readonly realServer: DesiredRealServer;
@@ -84,7 +85,7 @@ export function servedPorts({ resource, virtualService }: JoinContext): readonly
 }
 
 /** The target of the health check. */
-interface AskedServer extends Partial<Omit<Destination, 'rip'>> {
+interface CheckTarget extends Partial<Omit<Destination, 'rip'>> {
   readonly port: number;
   readonly vip: IpAddress;
 }
@@ -101,28 +102,28 @@ export class ServerMaker {
   make(
     key: DesiredRealServer['key'],
     endpoint: Endpoint,
-    { isDirect, host = key.rip, ...asked }: AskedServer,
+    { isDirect, host = key.rip, ...checkTarget }: CheckTarget,
   ): DesiredRealServer {
     const { owner, resource, healthCheck, isToNodes: isNode, rules } = this.#context;
     // A pod on the host network does not own its address.
     const isPod = !isNode && endpoint.podUID !== undefined && !rules.nodeAddresses.has(host);
     const { deadline, lastResort } = endpoint;
-    const isEnding = phaseOf(endpoint) === 'Draining';
+    const isEndpointDraining = phaseOf(endpoint) === 'Draining';
     const weight = effectiveWeight(this.#context, endpoint);
-    const isAdvised = followsController(this.#context);
-    const isDrainedByName = drainsAddress(resource.spec, endpoint.address);
-    const isDrained = isDrainedByName || isEnding;
+    const isAdvised = usesAdvisedWeights(this.#context);
+    const isDrainedBySpec = drainsAddress(resource.spec, endpoint.address);
+    const isDrained = isDrainedBySpec || isEndpointDraining;
     const config = this.#config(isDrained ? 0 : weight);
-    const isLastResort = lastResort === true && !isDrainedByName && weight > 0;
+    const isLastResort = lastResort === true && !isDrainedBySpec && weight > 0;
     const server: DesiredRealServer = {
       key,
       config,
-      intent: isEnding
-        ? intentOfEnding(endpoint, isDrainedByName, isLastResort)
+      intent: isEndpointDraining
+        ? intentOfDraining(endpoint, isDrainedBySpec, isLastResort)
         : isDrained
           ? 'Drained'
           : 'Serving',
-      drainDeadlineMs: isEnding && deadline !== undefined ? Date.parse(deadline) : undefined,
+      drainDeadlineMs: isEndpointDraining && deadline !== undefined ? Date.parse(deadline) : undefined,
       lastResort: isLastResort ? this.#config(weight) : undefined,
       configuredWeight: resource.spec.weight,
       ...(hasGroupWeight(this.#context, isAdvised) ? { hasGroupWeight: true } : {}),
@@ -130,7 +131,7 @@ export class ServerMaker {
       check:
         healthCheck === undefined
           ? undefined
-          : serverCheck(healthCheck, { rip: host, isNode, ...asked }, rules.caches),
+          : serverCheck(healthCheck, { rip: host, isNode, ...checkTarget }, rules.caches),
       ...(healthCheck !== undefined && isPod ? { checksOwnPod: true } : {}),
       ...(endpoint.podUID !== undefined && { isPod: true }),
       isSorry: false,
@@ -148,7 +149,11 @@ export class ServerMaker {
   }
 }
 
-function intentOfEnding({ notReady, deadline }: Endpoint, isDrained: boolean, isLastResort: boolean): Intent {
+function intentOfDraining(
+  { notReady, deadline }: Endpoint,
+  isDrained: boolean,
+  isLastResort: boolean,
+): Intent {
   if (notReady === true && !isDrained) return 'Unready';
   return deadline !== undefined ? 'Terminating' : isLastResort ? 'LastResort' : 'Standby';
 }
@@ -159,12 +164,12 @@ function intentOfEnding({ notReady, deadline }: Endpoint, isDrained: boolean, is
  */
 function effectiveWeight(context: JoinContext, endpoint: Endpoint): number {
   const { weight } = context.resource.spec;
-  if (weight === 0 || !followsController(context)) return weight;
+  if (weight === 0 || !usesAdvisedWeights(context)) return weight;
   const { scheduler } = context.virtualService.resource.spec;
   return effectiveWeightOf(scheduler, endpoint.advisedWeight ?? endpoint.weight ?? weight);
 }
 
-function followsController({ resource, virtualService, rules }: JoinContext): boolean {
+function usesAdvisedWeights({ resource, virtualService, rules }: JoinContext): boolean {
   return rules.hasCluster && resource.spec.backup !== true && hasAdvisedWeights(virtualService.resource.spec);
 }
 

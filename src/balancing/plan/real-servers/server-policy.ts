@@ -20,8 +20,9 @@ export interface ServerRejection {
   readonly why: string;
   /**
    * If set, an endpoint that is already in a slice stays there, and each director decides whether to keep serving it.
+   * That applies to rules that an earlier release lacked, and while a pool is unreadable.
    */
-  readonly sparesServed?: boolean;
+  readonly exemptsServed?: boolean;
 }
 
 /** Finds the pods of all namespaces that have an address. */
@@ -29,10 +30,10 @@ interface PodsByAddress {
   podsWithAddress(ip: IpAddress): readonly { readonly namespace: string; readonly isHostNetwork: boolean }[];
 }
 
-/** `rejectServer` with its rules. */
+/** `rejectServer`, bound to the facts and pools of one cluster or host. */
 export interface ServerPolicy {
   /** @param pods undefined outside a cluster */
-  refusalOf(candidate: ServerCandidate, pods?: PodsByAddress): ServerRejection | undefined;
+  rejectionOf(candidate: ServerCandidate, pods?: PodsByAddress): ServerRejection | undefined;
 }
 
 export interface ServerPolicyInput {
@@ -50,7 +51,7 @@ export function createServerPolicy(input: ServerPolicyInput): ServerPolicy {
     pools: compilePools(input.addressPools, input.namespaceLabels),
     lacksAddressPools: input.lacksAddressPools,
   };
-  return { refusalOf: (candidate, pods) => rejectServer(candidate, rules, pods) };
+  return { rejectionOf: (candidate, pods) => rejectServer(candidate, rules, pods) };
 }
 
 export interface ServerRules extends Pick<ServerPolicyInput, 'lacksAddressPools'> {
@@ -67,32 +68,39 @@ export function rejectServer(
   pods?: PodsByAddress,
 ): ServerRejection | undefined {
   const allowed = pools.allowedControlPorts(namespace, address);
-  const verdict = policy.checkRealServer(
+  const rejection = policy.checkRealServer(
     address,
     isPod ? 'Pod' : allowed.length > 0 ? 'ControlPlane' : 'Static',
   );
-  if (verdict !== undefined) return verdict;
+  if (rejection !== undefined) return rejection;
   // The address of a node is a loop only on the ports of its services, which `findLoop` knows.
   if (vips?.has(address) === true && !pools.nodeAddresses.includes(address))
     return { reason: 'AddressIsVirtual', why: 'is a virtual address' };
-  const refusals: readonly (ServerRejection | undefined)[] = [
+  const rejections: readonly (ServerRejection | undefined)[] = [
     isPod || pools.realServerSet(namespace).has(address)
       ? undefined
       : {
           reason: 'RealServerNotAllowed',
           why: `lies in no realServerCIDRs of an AddressPool that admits namespace ${namespace}`,
-          sparesServed: lacksAddressPools,
+          exemptsServed: lacksAddressPools,
         },
     ...ports.map(({ port, endPort }) =>
-      policy.checkRealServerPort(address, port, endPort, listIfOpen(address, pools), allowed),
+      policy.checkRealServerPort(address, port, endPort, listIfOpenToHost(address, pools), allowed),
     ),
     isPod ? undefined : rejectForeignPod(address, namespace, pods),
   ];
-  return refusals.find((one) => one && one.sparesServed !== true) ?? refusals.find((one) => one);
+  // A rejection without an exemption comes first.
+  return (
+    rejections.find((candidate) => candidate && candidate.exemptsServed !== true) ??
+    rejections.find((candidate) => candidate)
+  );
 }
 
-/** An address whose ports are left to the host leads to the director, as the VIPs of the service itself do. */
-export function listIfOpen(address: IpAddress, pools: Pick<Pools, 'isOpen'>): readonly IpAddress[] {
+/**
+ * Returns the address as a list if its unclaimed ports are left to the host (`otherPorts: Host`), and else an empty
+ * list. Such an address leads to the director itself, as the service's own VIPs do, so its control ports are forbidden.
+ */
+export function listIfOpenToHost(address: IpAddress, pools: Pick<Pools, 'isOpen'>): readonly IpAddress[] {
   return pools.isOpen(address) ? [address] : [];
 }
 
@@ -110,7 +118,10 @@ export function describeServerRejection(
   return `${address} ${why}; it cannot be a ${role}${remedy}.`;
 }
 
-/** Some network plugins ignore the podCIDRs of nodes. A pod on the host network does not own its address. */
+/**
+ * Rejects the address of a pod in another namespace. The check of the pod network is not enough, because some network
+ * plugins ignore the podCIDRs of nodes. A pod on the host network does not own its address.
+ */
 function rejectForeignPod(
   address: IpAddress,
   namespace: string,
@@ -150,8 +161,8 @@ interface PodIdentity {
 }
 
 /**
- * Finds the pod behind an endpoint. Any writer of an EndpointSlice can claim one, and a hand-written endpoint often
- * names none or omits its uid.
+ * Finds the pod behind an endpoint, and verifies it. Any writer of an EndpointSlice can name any pod in `targetRef`,
+ * and a hand-written endpoint often names none or omits its uid.
  * @param namespace the namespace of the Service
  * @returns undefined for a static address
  */

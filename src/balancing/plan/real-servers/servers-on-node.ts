@@ -2,28 +2,35 @@
 import type { Endpoint, VirtualPort } from '#api';
 import type { IpAddress, Problem } from '#base';
 import { formatVirtualServiceKey } from '#ipvs/pure';
-import { describeUnsupported, findNodeOf } from '../addresses/node-addresses.ts';
-import type { VirtualServiceDraft } from '../types.ts';
+import { describeUnsupportedOnNode, findNodeOf } from '../addresses/node-addresses.ts';
+import type { VirtualServicePlan } from '../types.ts';
 import type { JoinContext, RealServerRules } from './server-maker.ts';
 
-/** Without SNAT, only the pods of the director's node respond through it. @returns that node, for such a service */
-export function findLocalNode(draft: VirtualServiceDraft, rules: RealServerRules): string | undefined {
-  const own = draft.services.find(({ service }) => service.isOnNode);
-  if (own === undefined || draft.resource.spec.forwarding.sourceNAT !== false) return undefined;
-  return rules.nodeName ?? findNodeOf(own.vip, rules.nodes);
+/**
+ * Returns the node of a service that is on that node's address and has no SNAT, and undefined for any other service.
+ * Only the pods of this node can serve it, because only they respond through its director.
+ */
+export function findLocalNode(plan: VirtualServicePlan, rules: RealServerRules): string | undefined {
+  const serviceOnNode = plan.services.find(({ service }) => service.isOnNode);
+  if (serviceOnNode === undefined || plan.resource.spec.forwarding.sourceNAT !== false) return undefined;
+  return rules.nodeName ?? findNodeOf(serviceOnNode.vip, rules.nodes);
 }
 
 export function rejectEndpointOnNode(endpoint: Endpoint, context: JoinContext): Problem | undefined {
   const { virtualService, method, localNode } = context;
-  const own = method === 'NAT' ? undefined : virtualService.services.find(({ service }) => service.isOnNode);
-  if (own !== undefined) return describeUnsupported(method, own.vip);
+  const serviceOnNode =
+    method === 'NAT' ? undefined : virtualService.services.find(({ service }) => service.isOnNode);
+  if (serviceOnNode !== undefined) return describeUnsupportedOnNode(method, serviceOnNode.vip);
   const { address, podUID, nodeName } = endpoint;
   if (localNode === undefined || podUID === undefined || nodeName === localNode) return undefined;
   const message = `${address} is on node ${nodeName}, and only pods on ${localNode} can see the addresses of clients.`;
   return { reason: 'PodOnOtherNode', message };
 }
 
-/** Says why a NAT server cannot have these ports, if a service on the address of a node has one of them. */
+/**
+ * Detects a loop: a NAT server whose address and port are those of a virtual service on a node's address. Returns the
+ * message, or undefined if there is no loop.
+ */
 export function findLoop(
   { rip: vip, port }: { readonly rip: IpAddress; readonly port: number },
   { protocol, port: first, endPort = first }: VirtualPort,

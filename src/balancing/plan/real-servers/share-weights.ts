@@ -1,5 +1,5 @@
 import { maxAdvisedWeight, schedulerTraits } from '#api';
-import { areWeightsShared, sharedWeights } from './effective-weight.ts';
+import { areWeightsShared, toSchedulerWeights } from './effective-weight.ts';
 import type { DesiredRealServer } from '../types.ts';
 
 /**
@@ -14,7 +14,7 @@ export function shareWeights(scheduler: string, realServers: Map<string, Desired
   const sorted = [...realServers].toSorted(([a], [b]) => (a < b ? -1 : 1));
   // Sorry servers never serve beside the others.
   for (const servers of Map.groupBy(sorted, ([, { isSorry }]) => isSorry).values()) {
-    const weights = sharedWeights(
+    const weights = toSchedulerWeights(
       scheduler,
       groupWeights(
         scheduler,
@@ -48,12 +48,12 @@ function groupWeights(scheduler: string, servers: readonly DesiredRealServer[]):
   for (const { owner, members = 1 } of serving) sizes.set(owner.name, (sizes.get(owner.name) ?? 0) + members);
   const divide = ({ configuredWeight, hasGroupWeight, owner }: DesiredRealServer): number =>
     hasGroupWeight === true ? configuredWeight / (sizes.get(owner.name) ?? 1) : configuredWeight;
-  const reading = schedulerTraits(scheduler)?.weight;
+  const weightMeaning = schedulerTraits(scheduler)?.weight;
   let weights: Iterator<number>;
-  if (reading === 'Share' || reading === 'Turns' || reading === 'Buckets') {
+  if (weightMeaning === 'Share' || weightMeaning === 'Turns' || weightMeaning === 'Buckets') {
     const shares = serving.map((server) => ({ share: divide(server), group: server.owner.name }));
     weights = smallWholeWeights(shares).values();
-  } else if (reading === 'Limit' || reading === 'Overload') {
+  } else if (weightMeaning === 'Limit' || weightMeaning === 'Overload') {
     weights = serving.map((server) => Math.max(1, Math.round(divide(server)))).values();
   } else return unchanged;
   return unchanged.map((weight) => (weight > 0 ? (weights.next().value as number) : 0));
@@ -61,7 +61,7 @@ function groupWeights(scheduler: string, servers: readonly DesiredRealServer[]):
 
 /**
  * Advised weights give each group its share only while all of its servers are up, and once all slices have arrived.
- * This raises the groups that fall short. Servers without a group count as one more.
+ * This raises the groups that fall short. All servers without a group count as one further group.
  */
 function restoreGroupShares(
   servers: readonly DesiredRealServer[],
@@ -72,7 +72,7 @@ function restoreGroupShares(
   const scales = new Map<string, number>();
   for (const [name, group] of Map.groupBy(serving, groupOf)) {
     const configured =
-      group.reduce((sum, one) => sum + one.configuredWeight, 0) / (name === '' ? 1 : group.length);
+      group.reduce((sum, server) => sum + server.configuredWeight, 0) / (name === '' ? 1 : group.length);
     scales.set(name, group.reduce((sum, { config }) => sum + config.weight, 0) / configured);
   }
   const largest = Math.max(...scales.values());
@@ -88,7 +88,7 @@ function restoreGroupShares(
 /** How far a group may miss its share: as a fraction of all connections, and as a fraction of that share. */
 const allowedError = { ofAll: 0.01, ofShare: 0.1 };
 /** The largest multiplier tried. At this value the error is already below 1 in 64 for each server. */
-const mostSteps = 32;
+const maxMultiplier = 32;
 
 /**
  * Returns the smallest integer weights that give each group its share. `wrr` serves the highest weights first, and its
@@ -101,15 +101,15 @@ function smallWholeWeights(
   servers: readonly { readonly share: number; readonly group: string }[],
 ): readonly number[] {
   const smallest = Math.min(...servers.map(({ share }) => share));
-  const desired = partsOf(servers, ({ share }) => share);
+  const desired = fractionsByGroup(servers, ({ share }) => share);
   let best: { readonly weights: readonly number[]; readonly error: number } | undefined;
-  for (let step = 1; step <= mostSteps; step++) {
-    const weights = servers.map(({ share }) => Math.max(1, Math.round((share / smallest) * step)));
-    const got = partsOf(servers, (_server, index) => weights[index] ?? 0);
+  for (let multiplier = 1; multiplier <= maxMultiplier; multiplier++) {
+    const weights = servers.map(({ share }) => Math.max(1, Math.round((share / smallest) * multiplier)));
+    const actual = fractionsByGroup(servers, (_server, index) => weights[index] ?? 0);
     const error = Math.max(
       ...[...desired].map(([group, part]) => {
         const allowed = Math.min(allowedError.ofAll, allowedError.ofShare * part);
-        return Math.abs((got.get(group) ?? 0) - part) / allowed;
+        return Math.abs((actual.get(group) ?? 0) - part) / allowed;
       }),
     );
     if (best === undefined || error < best.error) best = { weights, error };
@@ -119,7 +119,7 @@ function smallWholeWeights(
 }
 
 /** Returns each group's fraction of the total. */
-function partsOf<Server extends { readonly group: string }>(
+function fractionsByGroup<Server extends { readonly group: string }>(
   servers: readonly Server[],
   sizeOf: (server: Server, index: number) => number,
 ): ReadonlyMap<string, number> {

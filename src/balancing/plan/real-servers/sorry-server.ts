@@ -7,13 +7,13 @@ import { forwardingConfig } from './server-config.ts';
 import type { RealServerRules } from './server-maker.ts';
 import {
   describeServerRejection,
-  listIfOpen,
+  listIfOpenToHost,
   rejectServer,
   type ServerCandidate,
   type ServerRules,
 } from './server-policy.ts';
 import { findLoop } from './servers-on-node.ts';
-import type { DesiredRealServer, ObjectProblem, ServiceDraft, VirtualServiceDraft } from '../types.ts';
+import type { DesiredRealServer, ObjectProblem, ServicePlan, VirtualServicePlan } from '../types.ts';
 
 /** All sorry servers of a service get the same share. */
 const sorryWeight = 1;
@@ -34,13 +34,19 @@ export function rejectSorryServer(
   });
   const { port, healthCheck } = sorryServer;
   const { forwarding: method } = forwardingConfig(sorryServer.forwarding, forwarding);
-  const stray = ports.find((virtual) => port !== undefined && (virtual.port !== port || virtual.endPort));
-  if (port !== undefined && stray !== undefined && (method !== 'NAT' || stray.endPort !== undefined)) {
+  const mismatchedPort = ports.find(
+    (virtual) => port !== undefined && (virtual.port !== port || virtual.endPort),
+  );
+  if (
+    port !== undefined &&
+    mismatchedPort !== undefined &&
+    (method !== 'NAT' || mismatchedPort.endPort !== undefined)
+  ) {
     const why = method === 'NAT' ? 'ranges keep their ports' : `${method} delivers packets unchanged`;
     return reject(
       ['port'],
       'PortMismatch',
-      `${port} differs from the virtual port ${stray.port}, and ${why}.`,
+      `${port} differs from the virtual port ${mismatchedPort.port}, and ${why}.`,
     );
   }
   if ((healthCheck ?? resource.spec.healthCheck)?.through === 'virtualService' && method === 'NAT') {
@@ -55,30 +61,30 @@ export function rejectSorryServer(
   }
   for (const [index, ip] of sorryServer.addresses.entries()) {
     const path = ['addresses', index];
-    const loops = new Set(isOnOwnVip(ip, resource) ? [] : vips);
-    const verdict = rejectServer(candidateOf(ip, resource), { pools, policy, vips: loops });
-    if (verdict !== undefined) {
+    const loopingVips = new Set(isOnOwnVip(ip, resource) ? [] : vips);
+    const rejection = rejectServer(candidateOf(ip, resource), { pools, policy, vips: loopingVips });
+    if (rejection !== undefined) {
       const hint = isLoopback(ip)
         ? ' For a sorry server on the director itself, write an address of its network.'
         : '';
-      return reject(path, verdict.reason, describeServerRejection(ip, verdict, 'sorry server') + hint);
+      return reject(path, rejection.reason, describeServerRejection(ip, rejection, 'sorry server') + hint);
     }
-    const asked = healthCheck?.port;
-    const askedVerdict =
-      asked === undefined
+    const probePort = healthCheck?.port;
+    const probeRejection =
+      probePort === undefined
         ? undefined
         : policy.checkRealServerPort(
             ip,
-            asked,
-            asked,
-            listIfOpen(ip, pools),
+            probePort,
+            probePort,
+            listIfOpenToHost(ip, pools),
             pools.allowedControlPorts(resource.metadata.namespace, ip),
           );
-    if (askedVerdict !== undefined)
+    if (probeRejection !== undefined)
       return reject(
         ['healthCheck', 'port'],
-        askedVerdict.reason,
-        `${ip} ${askedVerdict.why}; a health check cannot probe it there.`,
+        probeRejection.reason,
+        `${ip} ${probeRejection.why}; a health check cannot probe it there.`,
       );
     if (method !== 'TUN' && !vips.some((vip) => ipFamily(vip) === ipFamily(ip))) {
       return reject(
@@ -92,8 +98,8 @@ export function rejectSorryServer(
 }
 
 /**
- * Whether the sorry server is a program of the director that has the VIP. With DR, the kernel delivers its packets
- * locally. A probe would be scheduled like a client, so it must have none.
+ * Whether the sorry server is a program on the director, with the VIP as its address. With DR, the kernel delivers its
+ * packets locally. It must have no health check, because a probe to the VIP would be scheduled like a client.
  */
 function isOnOwnVip(ip: IpAddress, { spec }: VirtualServiceResource): boolean {
   const check = spec.sorryServer?.healthCheck ?? spec.healthCheck;
@@ -105,10 +111,10 @@ function isOnOwnVip(ip: IpAddress, { spec }: VirtualServiceResource): boolean {
 }
 
 function candidateOf(address: IpAddress, { metadata, spec }: VirtualServiceResource): ServerCandidate {
-  const own = spec.sorryServer?.port;
+  const sorryPort = spec.sorryServer?.port;
   const ports = spec.ports.map(({ port, endPort }) => ({
-    port: own ?? port,
-    endPort: own ?? endPort ?? port,
+    port: sorryPort ?? port,
+    endPort: sorryPort ?? endPort ?? port,
   }));
   return { address, namespace: metadata.namespace, isPod: false, ports };
 }
@@ -118,19 +124,19 @@ function candidateOf(address: IpAddress, { metadata, spec }: VirtualServiceResou
  * VirtualService is only left out, because no object may cause the rejection of another.
  */
 export function enterSorryServers(
-  { resource, owner, services }: VirtualServiceDraft,
+  { resource, owner, services }: VirtualServicePlan,
   rules: RealServerRules,
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): void {
   const { sorryServer } = resource.spec;
   if (sorryServer === undefined) return;
   const addresses = sorryServer.addresses.filter((ip, index) => {
-    const own = isOnOwnVip(ip, resource) && { vips: new Set<IpAddress>() };
-    const rejection = rejectServer(candidateOf(ip, resource), { ...rules, ...own });
+    const withoutVipCheck = isOnOwnVip(ip, resource) && { vips: new Set<IpAddress>() };
+    const rejection = rejectServer(candidateOf(ip, resource), { ...rules, ...withoutVipCheck });
     if (rejection === undefined) return true;
     // A program on the host may listen on an address of the host, and earlier releases have served that.
     const isKept = rules.pools.isManagedElsewhere(ip);
-    refusals.warn({
+    rejections.warn({
       object: owner,
       path: ['spec', 'sorryServer', 'addresses', index],
       reason: rejection.reason,
@@ -147,9 +153,9 @@ export function enterSorryServers(
       const path = ['spec', 'sorryServer', 'addresses', sorryServer.addresses.indexOf(ip)];
       const [loop] = service.ports.flatMap((port) => findLoop(server.key, port, rules) ?? []);
       if (loop !== undefined && server.config.forwarding === 'NAT')
-        refusals.warn({ object: owner, path, reason: 'AddressIsVirtual', message: loop });
+        rejections.warn({ object: owner, path, reason: 'AddressIsVirtual', message: loop });
       else if (service.service.realServers.has(key)) {
-        refusals.warn({
+        rejections.warn({
           object: owner,
           path,
           reason: 'SorryServerIsRealServer',
@@ -164,30 +170,30 @@ export function enterSorryServers(
 
 /** The addresses of the VIP's family. If there are none, TUN uses the others. */
 function addressesFor(
-  { family }: ServiceDraft,
+  { family }: ServicePlan,
   { addresses, forwarding }: SorryServerSpec,
   { spec }: VirtualServiceResource,
 ): readonly IpAddress[] {
-  const own = addresses.filter((ip) => ipFamily(ip) === family);
+  const sameFamily = addresses.filter((ip) => ipFamily(ip) === family);
   const isTunnel = (forwarding?.method ?? spec.forwarding.method) === 'TUN';
-  return own.length === 0 && isTunnel ? addresses : own;
+  return sameFamily.length === 0 && isTunnel ? addresses : sameFamily;
 }
 
 function sorryServerOf(
-  { ports: [first], service, ports, vip }: ServiceDraft,
+  { ports: [first], service, ports, vip }: ServicePlan,
   rip: IpAddress,
   spec: VirtualServiceResource['spec'] & { readonly sorryServer: SorryServerSpec },
   { caches }: RealServerRules,
 ): DesiredRealServer {
   const { sorryServer } = spec;
   const isGrouped = service.key.kind === 'mark';
-  const served = sorryServer.port ?? first?.port ?? 0;
+  const serverPort = sorryServer.port ?? first?.port ?? 0;
   // A mark service with several ports keeps them, unless the sorry server has a single port for all.
   const keepsPorts =
     isGrouped && ports.every(({ port }) => sorryServer.port === undefined || port === sorryServer.port);
   const check = sorryServer.healthCheck ?? spec.healthCheck;
   return {
-    key: { rip, port: keepsPorts ? 0 : served },
+    key: { rip, port: keepsPorts ? 0 : serverPort },
     config: {
       ...forwardingConfig(sorryServer.forwarding, spec.forwarding),
       weight: sorryWeight,
@@ -203,7 +209,7 @@ function sorryServerOf(
         ? undefined
         : serverCheck(
             check,
-            { rip, vip, port: served, askedPort: sorryServer.healthCheck?.port ?? served },
+            { rip, vip, port: serverPort, probePort: sorryServer.healthCheck?.port ?? serverPort },
             caches,
           ),
     isSorry: true,

@@ -23,7 +23,7 @@ export function effectiveVirtualService(
   const {
     addressFamilies: _chosen,
     missingAddresses: _left,
-    whenUnavailable: _ofNetworks,
+    whenUnavailable: _onlyForNetworks,
     ...spec
   } = resource.spec;
   const families = new Set(addresses.map(({ ip }) => ipFamily(ip)));
@@ -45,6 +45,7 @@ export function effectiveVirtualService(
   };
 }
 
+/** The same for an intercepting VirtualService, which has networks instead of VIPs. */
 function withAcceptedNetworks(
   resource: VirtualServiceResource,
   status: Pick<VirtualServiceStatus, 'intercept' | 'ports'>,

@@ -1,6 +1,6 @@
 /**
- * The settings that IPVS accepts together and then does not follow, from net/netfilter/ipvs of Linux 6.1. Each row has
- * a test with packets in test/kernel/ignored-fields.test.ts.
+ * This file warns of the settings that IPVS accepts together and then does not follow, according to net/netfilter/ipvs
+ * of Linux 6.1. Each row of `ignoredFields` has a test with packets in test/kernel/ignored-fields.test.ts.
  */
 import {
   hasAdvisedWeights,
@@ -16,7 +16,7 @@ import {
   defaultDrainSettings,
   type DesiredRealServer,
   type ObjectProblem,
-  type VirtualServiceDraft,
+  type VirtualServicePlan,
 } from '../types.ts';
 import { networksOf } from './intercept-admission.ts';
 
@@ -26,8 +26,11 @@ interface Settings {
   readonly hasUdp: boolean;
   /** Whether a RealServer has an `upperThreshold`. */
   readonly hasLimit: boolean;
-  /** For each virtual port, the RealServers that have a weight, and the backups among them by themselves. */
-  readonly rivals: readonly (readonly RealServerResource['spec'][])[];
+  /**
+   * The sets of RealServers that share clients: for each virtual port, those that have a weight. Backups form a set of
+   * their own.
+   */
+  readonly competitors: readonly (readonly RealServerResource['spec'][])[];
   /** The real servers of each IPVS service. */
   readonly entries: readonly (readonly DesiredRealServer[])[];
 }
@@ -70,16 +73,17 @@ export const ignoredFields = {
     describe: (scheduler) =>
       `${scheduler} counts flows, and onePacket keeps none, so one real server gets all UDP datagrams. Use the scheduler wrr.`,
   },
-  onePacketAnswers: {
+  onePacketReplies: {
     reason: 'OnePacketAnswers',
     path: ['onePacket'],
-    // NAT needs the entry of the request for its reply, and ip_vs_conn_put expires that at once.
-    // Protocols without replies work, such as syslog. A UDP check that expects nothing indicates one.
-    applies: ({ spec: { onePacket, healthCheck, forwarding, sorryServer }, rivals }) =>
+    // NAT needs the connection entry of the request to translate its reply, and with `onePacket`, ip_vs_conn_put
+    // expires that entry at once. Protocols without replies work, such as syslog. A UDP check that expects nothing
+    // indicates such a protocol.
+    applies: ({ spec: { onePacket, healthCheck, forwarding, sorryServer }, competitors }) =>
       onePacket &&
       (healthCheck?.udp === undefined || healthCheck.udp.expect !== undefined) &&
-      [...rivals.flat(), sorryServer].some(
-        (one) => one !== undefined && (one.forwarding ?? forwarding).method === 'NAT',
+      [...competitors.flat(), sorryServer].some(
+        (server) => server !== undefined && (server.forwarding ?? forwarding).method === 'NAT',
       ),
     describe: (_scheduler, isOnNode) =>
       'With NAT and onePacket, replies reach clients from the address of the real server, not from the virtual one, ' +
@@ -158,26 +162,29 @@ export const ignoredFields = {
   },
   weights: {
     path: ['scheduler'],
-    applies: ({ traits, rivals }) =>
+    applies: ({ traits, competitors }) =>
       traits.weight === 'Ignored' &&
-      rivals.some((some) => hasGroups(some) || new Set(some.map(({ weight }) => weight)).size > 1),
+      competitors.some(
+        (servers) => hasGroups(servers) || new Set(servers.map(({ weight }) => weight)).size > 1,
+      ),
     describe: (scheduler) =>
       `${scheduler} ignores weight and weightOf, so all real servers get the same share. Use ` +
       `${scheduler === 'dh' ? 'lblc' : `w${scheduler}`}, or remove these fields from the RealServers.`,
   },
   groups: {
     path: ['scheduler'],
-    applies: ({ spec, rivals }) => ['sed', 'nq', 'fo'].includes(spec.scheduler) && rivals.some(hasGroups),
+    applies: ({ spec, competitors }) =>
+      ['sed', 'nq', 'fo'].includes(spec.scheduler) && competitors.some(hasGroups),
     describe: (scheduler) =>
       `${scheduler} gives a RealServer with weightOf Group no fixed share, so one server can get all clients. Use wlc or wrr.`,
   },
   slowStartSteps: {
     reason: 'SlowStartUnused',
     path: ['slowStart'],
-    applies: ({ spec, rivals }) =>
+    applies: ({ spec, competitors }) =>
       (spec.slowStart?.durationSeconds ?? 0) > 0 &&
       !hasAdvisedWeights(spec) &&
-      rivals.flat().some(({ weight, weightOf }) => weight === 1 && weightOf === 'Server'),
+      competitors.flat().some(({ weight, weightOf }) => weight === 1 && weightOf === 'Server'),
     describe: () =>
       'IPVS has no weight between 0 and 1, so slowStart cannot lower a weight of 1. Multiply all weights by 100.',
   },
@@ -190,20 +197,20 @@ export const ignoredFields = {
   },
 } satisfies Record<string, Row>;
 
-/** @param served the RealServers of the draft */
+/** @param served the RealServers that the VirtualService uses */
 export function warnOfIgnoredFields(
-  { resource: { spec }, owner, services }: VirtualServiceDraft,
+  { resource: { spec }, owner, services }: VirtualServicePlan,
   served: readonly RealServerResource[],
 ): readonly ObjectProblem[] {
-  const weighted = served.map((one) => one.spec).filter(({ weight }) => weight > 0);
+  const weighted = served.map((realServer) => realServer.spec).filter(({ weight }) => weight > 0);
   const settings: Settings = {
     spec,
     traits: schedulerTraits(spec.scheduler) ?? {},
     hasUdp: spec.ports.some(({ protocol }) => protocol === 'UDP'),
     hasLimit: weighted.some(({ upperThreshold }) => upperThreshold > 0),
-    rivals: spec.ports.flatMap(({ name }) => [
+    competitors: spec.ports.flatMap(({ name }) => [
       ...Map.groupBy(
-        weighted.filter((one) => servesPort(one, name)),
+        weighted.filter((server) => servesPort(server, name)),
         ({ backup }) => backup === true,
       ).values(),
     ]),
@@ -239,8 +246,8 @@ function servesPort(
   return isListed && (virtualServiceRef?.port ?? name) === name;
 }
 
-function hasGroups(rivals: readonly RealServerResource['spec'][]): boolean {
-  return rivals.length > 1 && rivals.some(({ weightOf }) => weightOf === 'Group');
+function hasGroups(competitors: readonly RealServerResource['spec'][]): boolean {
+  return competitors.length > 1 && competitors.some(({ weightOf }) => weightOf === 'Group');
 }
 
 function hasSingleDestination(spec: VirtualServiceSpec): boolean {

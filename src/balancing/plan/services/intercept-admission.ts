@@ -18,18 +18,19 @@ type Problem = Omit<ObjectProblem, 'object'>;
 interface AdmissionRules {
   readonly pools: Pools;
   readonly facts: DirectorFacts;
-  /** Validates what a VirtualService with VIPs has too. */
-  readonly rejectRest: (resource: VirtualServiceResource) => ObjectProblem | undefined;
+  /** Validates the remaining settings, which are not specific to networks. */
+  readonly rejectOtherSettings: (resource: VirtualServiceResource) => ObjectProblem | undefined;
 }
 
 /**
- * Returns the VirtualServices with networks that their pools allow, and rejects the others.
+ * Returns the intercepting VirtualServices that their pools allow, and rejects the others. Such a service has networks
+ * instead of VIPs, and takes routed traffic, for example for transparent caches.
  * @param candidates oldest first, because the older of two gets the traffic that both ask for
  */
 export function admitInterceptions(
   candidates: readonly VirtualServiceResource[],
-  { pools, facts, rejectRest }: AdmissionRules,
-  refusals: RejectionList,
+  { pools, facts, rejectOtherSettings }: AdmissionRules,
+  rejections: RejectionList,
 ): readonly AcceptedAddresses[] {
   const admitted: VirtualServiceResource[] = [];
   for (const resource of candidates.filter(({ spec }) => isIntercepting(spec))) {
@@ -37,10 +38,10 @@ export function admitInterceptions(
       rejectOnHost(facts) ??
       rejectFamilies(resource.spec) ??
       rejectByPools(resource, pools) ??
-      rejectRest(resource) ??
+      rejectOtherSettings(resource) ??
       rejectOverlap(resource, admitted);
     if (problem === undefined) admitted.push(resource);
-    else refusals.reject({ object: objectRefOf(resource), ...problem });
+    else rejections.reject({ object: objectRefOf(resource), ...problem });
   }
   return admitted.map((resource) => ({ resource, addresses: [] }));
 }
@@ -59,12 +60,12 @@ const isSameFamily = (a: Cidr, b: Cidr): boolean => ipFamily(a.address) === ipFa
 
 function rejectFamilies(spec: VirtualServiceSpec): Problem | undefined {
   const lists = [networksOf(spec), spec.sourceRanges];
-  const stray = lists
+  const unmatched = lists
     .flat()
-    .find((one) => !lists.every((list) => list.some((other) => isSameFamily(one, other))));
-  if (stray === undefined) return undefined;
+    .find((network) => !lists.every((list) => list.some((other) => isSameFamily(network, other))));
+  if (unmatched === undefined) return undefined;
   const message =
-    `${formatCidr(stray)} matches nothing without both an ${ipFamily(stray.address)} network and a ` +
+    `${formatCidr(unmatched)} matches nothing without both an ${ipFamily(unmatched.address)} network and a ` +
     'source range; add the other, or remove it.';
   return { path: ['spec', 'sourceRanges'], reason: 'SourceRangeFamilyMismatch', message };
 }
@@ -76,10 +77,10 @@ function rejectByPools(
   for (const [index, { network, pool: name }] of requestedNetworks(spec).entries()) {
     const pool = pools.get(name);
     const at = ['addresses', index];
-    const refuse = (path: FieldPath, what: string, field: string): Problem => ({
+    const notAllowed = (path: FieldPath, subject: string, field: string): Problem => ({
       path: ['spec', ...path],
       reason: 'InterceptNotAllowed',
-      message: `AddressPool ${name} does not allow ${what}; an administrator can change that in its spec.${field}.`,
+      message: `AddressPool ${name} does not allow ${subject}; an administrator can change that in its spec.${field}.`,
     });
     if (pool === undefined)
       return {
@@ -87,25 +88,26 @@ function rejectByPools(
         reason: 'PoolNotFound',
         message: `There is no AddressPool ${name}; an administrator can create it with spec.intercept.`,
       };
-    if (!pool.admits(namespace)) return refuse([...at, 'pool'], `the namespace ${namespace}`, 'namespaces');
+    if (!pool.admits(namespace))
+      return notAllowed([...at, 'pool'], `the namespace ${namespace}`, 'namespaces');
     const { intercept } = pool;
-    if (intercept === undefined) return refuse([...at, 'pool'], 'networks', 'intercept');
+    if (intercept === undefined) return notAllowed([...at, 'pool'], 'networks', 'intercept');
     if (findOutside([network], intercept.networks) !== undefined)
-      return refuse([...at, 'network'], `all of ${formatCidr(network)}`, 'intercept.networks');
+      return notAllowed([...at, 'network'], `all of ${formatCidr(network)}`, 'intercept.networks');
     const clients = findOutside(
       spec.sourceRanges.filter((range) => isSameFamily(range, network)),
       intercept.sourceRanges,
     );
     if (clients !== undefined)
-      return refuse(
+      return notAllowed(
         ['sourceRanges', spec.sourceRanges.indexOf(clients)],
         `all clients in ${formatCidr(clients)}`,
         'intercept.sourceRanges',
       );
     for (const [position, wanted] of spec.ports.entries()) {
       const port = firstPortOutside(wanted, intercept.ports);
-      if (port <= lastOf(wanted))
-        return refuse(['ports', position], `port ${port}/${wanted.protocol}`, 'intercept.ports');
+      if (port <= lastPortOf(wanted))
+        return notAllowed(['ports', position], `port ${port}/${wanted.protocol}`, 'intercept.ports');
     }
   }
   return undefined;
@@ -116,33 +118,34 @@ function findOutside(wanted: readonly Cidr[], allowed: readonly Cidr[]): Cidr | 
   return wanted.find((network) => !merged.some((outer) => containsNetwork(outer, network)));
 }
 
-const lastOf = ({ port, endPort = port }: VirtualPort): number => endPort;
+const lastPortOf = ({ port, endPort = port }: VirtualPort): number => endPort;
 
 const overlapsPorts = (a: VirtualPort, b: VirtualPort): boolean =>
-  a.protocol === b.protocol && a.port <= lastOf(b) && b.port <= lastOf(a);
+  a.protocol === b.protocol && a.port <= lastPortOf(b) && b.port <= lastPortOf(a);
 
 function firstPortOutside({ protocol, port }: VirtualPort, allowed: readonly VirtualPort[]): number {
-  const range = allowed.find((one) => overlapsPorts(one, { protocol, port }));
-  return range === undefined ? port : firstPortOutside({ protocol, port: lastOf(range) + 1 }, allowed);
+  const range = allowed.find((allowedPort) => overlapsPorts(allowedPort, { protocol, port }));
+  return range === undefined ? port : firstPortOutside({ protocol, port: lastPortOf(range) + 1 }, allowed);
 }
 
 function rejectOverlap(
   { metadata, spec }: VirtualServiceResource,
   admitted: readonly VirtualServiceResource[],
 ): Problem | undefined {
-  const rival = admitted.find(({ spec: other }) => {
-    if (!spec.ports.some((port) => other.ports.some((one) => overlapsPorts(one, port)))) return false;
+  const competitor = admitted.find(({ spec: other }) => {
+    if (!spec.ports.some((port) => other.ports.some((otherPort) => overlapsPorts(otherPort, port))))
+      return false;
     const shared = networksOf(spec).filter((network) => overlapsNetworks(network, networksOf(other)));
     return spec.sourceRanges.some(
       (range) =>
         shared.some((network) => isSameFamily(network, range)) && overlapsNetworks(range, other.sourceRanges),
     );
   });
-  if (rival === undefined) return undefined;
-  const who =
-    rival.metadata.namespace === metadata.namespace
-      ? `VirtualService ${ownerName(rival)}`
+  if (competitor === undefined) return undefined;
+  const competitorName =
+    competitor.metadata.namespace === metadata.namespace
+      ? `VirtualService ${ownerName(competitor)}`
       : 'A VirtualService of another namespace';
-  const message = `${who} already intercepts some of this traffic; choose other networks, clients or ports.`;
+  const message = `${competitorName} already intercepts some of this traffic; choose other networks, clients or ports.`;
   return { path: ['spec', 'addresses'], reason: 'InterceptConflict', message };
 }

@@ -16,14 +16,14 @@ export const maxServices = { total: 80_000, perTenant: 40_000 };
 export function limitServices(
   claimants: readonly AcceptedAddresses[],
   { records, hasTenants }: { readonly records: AddressRecords; readonly hasTenants: boolean },
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): readonly AcceptedAddresses[] {
   if (claimants.reduce((sum, claimant) => sum + sizeOf(claimant), 0) <= maxServices.perTenant)
     return claimants;
   const recorded = new Map<string, number>();
   for (const holder of Object.values(records).flatMap(({ holders }) => holders))
     if (holder.releasedAt === undefined) add(recorded, objectKey(holder), holder.ports.length);
-  const keptOf = (claimant: AcceptedAddresses) =>
+  const acceptedSizeOf = (claimant: AcceptedAddresses) =>
     Math.min(sizeOf(claimant), recorded.get(ownerName(claimant.resource)) ?? 0);
   const used = new Map<string, number>();
   let total = 0;
@@ -31,10 +31,10 @@ export function limitServices(
     add(used, resource.metadata.namespace, count);
     total += count;
   };
-  for (const claimant of claimants) use(claimant, keptOf(claimant));
+  for (const claimant of claimants) use(claimant, acceptedSizeOf(claimant));
   return claimants.filter((claimant) => {
     const { namespace } = claimant.resource.metadata;
-    const growth = sizeOf(claimant) - keptOf(claimant);
+    const growth = sizeOf(claimant) - acceptedSizeOf(claimant);
     const isNamespaceFull = hasTenants && (used.get(namespace) ?? 0) + growth > maxServices.perTenant;
     if (growth === 0 || (!isNamespaceFull && total + growth <= maxServices.total)) {
       use(claimant, growth);
@@ -43,7 +43,7 @@ export function limitServices(
     const limit = isNamespaceFull
       ? `namespace ${namespace} would have more than ${formatNumber(maxServices.perTenant)}`
       : `a director would have more than ${formatNumber(maxServices.total)}`;
-    refusals.reject({
+    rejections.reject({
       object: objectRefOf(claimant.resource),
       path: ['spec', 'ports'],
       reason: 'TooManyEntries',

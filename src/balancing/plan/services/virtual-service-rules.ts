@@ -31,11 +31,11 @@ export function rejectVirtualService(
         : checkProblemOnHost(check, { hasCluster: hasCluster(facts), scripts: facts.scripts });
     if (problem === undefined) continue;
     const path = [...at, ...problem.path];
-    return finding(resource, path, 'HealthCheckInvalid', checkMessage(path, problem.message));
+    return problemOf(resource, path, 'HealthCheckInvalid', checkMessage(path, problem.message));
   }
   if (!facts.unavailableSchedulers.includes(scheduler)) return undefined;
   const others = schedulerNames.filter((name) => !facts.unavailableSchedulers.includes(name));
-  return finding(
+  return problemOf(
     resource,
     ['spec', 'scheduler'],
     'SchedulerUnavailable',
@@ -56,7 +56,7 @@ export function warnOfVirtualService(
   resource: VirtualServiceResource,
 ): readonly (ObjectProblem | undefined)[] {
   return [
-    warnOfStreamCheck(resource),
+    warnOfTcpCheckOnUdp(resource),
     warnOfReportPort(resource),
     ...checksOf(resource).map(([at, check]) => warnOfCheck(objectRefOf(resource), at, check)),
   ];
@@ -66,7 +66,7 @@ export function warnOfVirtualService(
 function warnOfReportPort(resource: VirtualServiceResource): ObjectProblem | undefined {
   const port = resource.spec.weightPolicy?.metrics?.endpoint?.port;
   if (port === undefined || !controlPorts.includes(port)) return undefined;
-  return finding(
+  return problemOf(
     resource,
     ['spec', 'weightPolicy', 'metrics', 'endpoint', 'port'],
     'ControlPort',
@@ -75,8 +75,11 @@ function warnOfReportPort(resource: VirtualServiceResource): ObjectProblem | und
   );
 }
 
-/** Whether a check uses TCP in a way that no UDP service supports on its own port. The port of https may be HTTP/3. */
-const isForStreams: Readonly<Record<HealthCheckType, boolean>> = {
+/**
+ * Whether a type of check needs TCP in a way that no UDP service offers on its own port. `https` does not count,
+ * because a server for HTTP/3 over UDP usually has HTTPS on the same port.
+ */
+const isTcpOnlyCheck: Readonly<Record<HealthCheckType, boolean>> = {
   http: true,
   smtp: true,
   grpc: true,
@@ -90,17 +93,17 @@ const isForStreams: Readonly<Record<HealthCheckType, boolean>> = {
 };
 
 /** A check without its own port probes the ports that serve clients, and those of a UDP service do not speak HTTP. */
-export function warnOfStreamCheck(resource: VirtualServiceResource): ObjectProblem | undefined {
+export function warnOfTcpCheckOnUdp(resource: VirtualServiceResource): ObjectProblem | undefined {
   const { healthCheck, ports } = resource.spec;
-  const type = healthCheckTypes.find((name) => isForStreams[name] && healthCheck?.[name] !== undefined);
+  const type = healthCheckTypes.find((name) => isTcpOnlyCheck[name] && healthCheck?.[name] !== undefined);
   if (type === undefined || healthCheck?.port !== undefined) return undefined;
-  const datagrams = ports.find(({ protocol }) => protocol === 'UDP');
-  if (datagrams === undefined) return undefined;
-  return finding(
+  const udpPort = ports.find(({ protocol }) => protocol === 'UDP');
+  if (udpPort === undefined) return undefined;
+  return problemOf(
     resource,
     ['spec', 'healthCheck'],
     'HealthCheckPort',
-    `The ${type} check probes the real servers at the port of ${datagrams.port}/UDP, but over TCP. ` +
+    `The ${type} check probes the real servers at the port of ${udpPort.port}/UDP, but over TCP. ` +
       `Write the port that serves ${type} into healthCheck.port, or use a udp or dns check.`,
   );
 }
@@ -116,7 +119,7 @@ export function rejectManagedElsewhere(
   const field =
     sourceRanges.length > 0 ? 'sourceRanges' : portGrouping === 'Together' ? 'portGrouping' : undefined;
   if (vip === undefined || field === undefined) return undefined;
-  return finding(
+  return problemOf(
     resource,
     ['spec', field],
     'NeedsPacketRules',
@@ -139,29 +142,31 @@ export function rejectSourceRanges(
   // An address of the other family may come later.
   if (missingAddresses === 'LeaveOut')
     for (const { family } of requestedAddresses(resource.spec)) families.add(family);
-  const stray = sourceRanges.findIndex(({ address }) => !families.has(ipFamily(address)));
-  const strayRange = sourceRanges[stray];
-  if (strayRange !== undefined) {
-    const family = ipFamily(strayRange.address);
-    return finding(
+  const unmatchedIndex = sourceRanges.findIndex(({ address }) => !families.has(ipFamily(address)));
+  const unmatchedRange = sourceRanges[unmatchedIndex];
+  if (unmatchedRange !== undefined) {
+    const family = ipFamily(unmatchedRange.address);
+    return problemOf(
       resource,
-      ['spec', 'sourceRanges', stray],
+      ['spec', 'sourceRanges', unmatchedIndex],
       'SourceRangeFamilyMismatch',
-      `${formatCidr(strayRange)} is ${family}, and this VirtualService has no ${family} address; remove one or add the other.`,
+      `${formatCidr(unmatchedRange)} is ${family}, and this VirtualService has no ${family} address; remove one or add the other.`,
     );
   }
-  const open = vips.find((vip) => !sourceRanges.some(({ address }) => ipFamily(address) === ipFamily(vip)));
-  return open === undefined
+  const vipWithoutRange = vips.find(
+    (vip) => !sourceRanges.some(({ address }) => ipFamily(address) === ipFamily(vip)),
+  );
+  return vipWithoutRange === undefined
     ? undefined
-    : finding(
+    : problemOf(
         resource,
         ['spec', 'sourceRanges'],
         'SourceRangeFamilyMismatch',
-        `No source range is ${ipFamily(open)}, so no client could connect to ${open}; add one (::/0 or 0.0.0.0/0 for all clients).`,
+        `No source range is ${ipFamily(vipWithoutRange)}, so no client could connect to ${vipWithoutRange}; add one (::/0 or 0.0.0.0/0 for all clients).`,
       );
 }
 
-function finding(
+function problemOf(
   resource: VirtualServiceResource,
   path: FieldPath,
   reason: Reason,

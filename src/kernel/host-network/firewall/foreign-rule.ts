@@ -13,7 +13,7 @@ export type Interval<Point> = readonly [first: Point, last: Point];
  *
  * - `Nobody`: it takes only other packets, such as those from loopback or to a multicast group.
  * - `Everybody`: it tests something that holds for all clients, such as `--dst-type LOCAL`.
- * - `Sources`, `OtherSources`: some addresses, or all but some.
+ * - `RuleInputs`, `OtherSources`: some addresses, or all but some.
  * - `Rate`: any client, up to the rate of `-m limit`.
  * - `SomePorts`: all clients, but the parser cannot tell of which ports.
  * - `Unknown`: the parser cannot tell.

@@ -54,7 +54,7 @@ function rankEndpoint(
   const pod = confirmPod(endpoint, namespace, world);
   if (pod !== undefined && 'why' in pod) return undefined;
   const candidate = { address, namespace, isPod: pod !== undefined, ports: [{ port, endPort: port }] };
-  if (policy.refusalOf(candidate, world) !== undefined) return undefined;
+  if (policy.rejectionOf(candidate, world) !== undefined) return undefined;
   const nodeName = pod?.nodeName ?? endpoint.nodeName;
   const node = nodeName === undefined ? undefined : world.node(nodeName);
   const rank = rankOfState(stateOnNode(stateOfEndpoint(endpoint, pod), node, drainsOnCordon));

@@ -63,7 +63,7 @@ export function translateCluster(
   });
   // Clients cannot reach a loopback or link-local address.
   const reachable = ownAddresses.filter(
-    (address) => policy.refusalOf({ address, namespace: '', isPod: true, ports: [] }) === undefined,
+    (address) => policy.rejectionOf({ address, namespace: '', isPod: true, ports: [] }) === undefined,
   );
   const world: SwitchWorld = {
     ...objects,
@@ -87,7 +87,7 @@ export function translateCluster(
       servers: findServers(ref, port, { world: objects, policy, drainsOnCordon }),
     }),
     mayServe: (namespace, { ip: address, port }) =>
-      policy.refusalOf({ address, namespace, isPod: false, ports: [{ port, endPort: port }] }, objects) ===
+      policy.rejectionOf({ address, namespace, isPod: false, ports: [{ port, endPort: port }] }, objects) ===
       undefined,
   };
   return new Translation(world, facts);

@@ -300,7 +300,7 @@ function createRejectionOf(
   const vips = new Set(virtualServices.flatMap(({ spec }) => (spec.addresses ?? []).map(({ ip }) => ip)));
   const binds = new Set(ports.flatMap((port) => port.binds));
   return (namespace, { ip, port }) => {
-    const rejection = policy.refusalOf({
+    const rejection = policy.rejectionOf({
       address: ip,
       namespace,
       isPod: false,

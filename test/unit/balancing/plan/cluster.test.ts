@@ -91,13 +91,13 @@ describe('endpoints of slices', () => {
     const state = desire(
       input({ realServerSlices: [slice(other, ['10.244.1.7']), slice(moved, ['10.244.1.8'])] }),
     );
-    assert.deepEqual(state.refusals, []);
+    assert.deepEqual(state.rejections, []);
     assert.equal(state.services.get(webKey)?.realServers.size, 0);
   });
 
   it('wait without a refusal while the VirtualService is pending', () => {
     const waiting = { virtualServices: [], realServerSlices: [slice(app, ['10.244.1.5'])] };
-    assert.deepEqual(desire(input({ ...waiting, pendingVirtualServices: [web] })).refusals, []);
+    assert.deepEqual(desire(input({ ...waiting, pendingVirtualServices: [web] })).rejections, []);
     assert.deepEqual(errorsOf(desire(input(waiting))), [
       'VirtualServiceNotFound app spec.virtualServiceRef.name',
     ]);
@@ -125,7 +125,7 @@ describe('a bad endpoint', () => {
       'AddressReserved app spec.podSelector',
     ]);
     assert.deepEqual(
-      state.refusals.map(({ endpoint: ip }) => ip),
+      state.rejections.map(({ endpoint: ip }) => ip),
       ['169.254.169.254', '192.0.2.10', '2001:db8:9::1'],
     );
     assert.deepEqual([...(state.services.get(webKey)?.realServers.keys() ?? [])], ['10.244.1.5:80']);
@@ -150,7 +150,7 @@ describe('a bad endpoint', () => {
     const fixed = realServer('fixed', 'web', ['10.0.0.5', '172.16.0.1']);
     const state = desire({ virtualServices: [web], realServers: [fixed] });
     assert.deepEqual(errorsOf(state), ['RealServerNotAllowed fixed spec.addresses.1']);
-    assert.equal(state.refusals[0]?.endpoint, '172.16.0.1');
+    assert.equal(state.rejections[0]?.endpoint, '172.16.0.1');
     assert.deepEqual([...(state.services.get(webKey)?.realServers.keys() ?? [])], ['10.0.0.5:80']);
   });
 
@@ -161,7 +161,7 @@ describe('a bad endpoint', () => {
     const state = desire({ virtualServices: [web], realServers, lastAccepted });
     assert.deepEqual([...(state.services.get(webKey)?.realServers.keys() ?? [])], ['10.0.0.5:80']);
     assert.deepEqual(
-      state.refusals.map(({ message }) => message.endsWith('stays in effect.')),
+      state.rejections.map(({ message }) => message.endsWith('stays in effect.')),
       [true, true],
     );
   });
@@ -175,10 +175,10 @@ describe('a bad endpoint', () => {
         `app-${index}`,
       ),
     );
-    const { refusals } = desire(input({ realServerSlices: slices }));
-    assert.equal(refusals.length, 51);
-    assert.equal(refusals.at(-1)?.severity, 'warning');
-    assert.match(refusals.at(-1)?.message ?? '', /^250 more endpoints/);
+    const { rejections } = desire(input({ realServerSlices: slices }));
+    assert.equal(rejections.length, 51);
+    assert.equal(rejections.at(-1)?.severity, 'warning');
+    assert.match(rejections.at(-1)?.message ?? '', /^250 more endpoints/);
   });
 
   it('has bad ports: its slice is out, the others go on', () => {
@@ -211,8 +211,8 @@ describe('two that have the same endpoint', () => {
         ]) {
           const state = desire(input({ realServers, realServerSlices }));
           assert.equal(state.services.get(webKey)?.realServers.get(`${pod}:80`)?.config.weight, weight);
-          assert.equal(state.refusals.length, refusals);
-          if (refusals > 0) assert.equal(state.refusals[0]?.object.name, 'younger');
+          assert.equal(state.rejections.length, refusals);
+          if (refusals > 0) assert.equal(state.rejections[0]?.object.name, 'younger');
         }
       }
     });
@@ -221,7 +221,7 @@ describe('two that have the same endpoint', () => {
   it('of one RealServer: a pod on its way from slice to slice is nobody’s fault', () => {
     const slices = [slice(app, [draining(pod)], {}, 'a'), slice(app, [pod], {}, 'b')];
     const state = desire(input({ realServerSlices: slices }));
-    assert.deepEqual(state.refusals, []);
+    assert.deepEqual(state.rejections, []);
     assert.equal(state.services.get(webKey)?.realServers.get(`${pod}:80`)?.intent, 'Serving');
   });
 });
@@ -270,10 +270,10 @@ describe('pools that admit by label', () => {
   });
 
   it('admit nobody from files, and say so', () => {
-    const { refusals, services } = desire({ virtualServices: [web], addressPools: [pool] });
+    const { rejections, services } = desire({ virtualServices: [web], addressPools: [pool] });
     assert.equal(services.size, 0);
     assert.deepEqual(
-      refusals.map(({ reason }) => reason),
+      rejections.map(({ reason }) => reason),
       ['NeedsCluster', 'NamespaceNotAdmitted'],
     );
   });

@@ -162,7 +162,7 @@ export function inAnyOrder(value: unknown): string {
 
 /** `reason object path` of every error, for tables. */
 export function errorsOf(state: DesiredState): readonly string[] {
-  return state.refusals
+  return state.rejections
     .filter(({ severity }) => severity === 'error')
     .map(({ reason, object, path }) => `${reason} ${object.name} ${path.join('.')}`)
     .toSorted();

@@ -73,7 +73,7 @@ describe('who may receive traffic', () => {
     const as = `${isPod ? 'a pod' : 'a static address'} of ${namespace}`;
     const on = JSON.stringify(ports.length > 0 ? ports : (virtualPorts ?? []));
     it(`${address} as ${as} on ${on}: ${reason ?? 'yes'}`, () => {
-      const verdict = policy.refusalOf({
+      const verdict = policy.rejectionOf({
         address: parseIpAddress(address),
         isPod,
         namespace,

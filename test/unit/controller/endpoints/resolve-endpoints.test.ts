@@ -14,7 +14,7 @@ const pool = toParsed(
 );
 const facts = { ownAddresses: [], uplinks: [], unavailableSchedulers: [], reservedCidrs: [] };
 const realPolicy = createServerPolicy({ facts, addressPools: [pool], namespaceLabels: undefined });
-const allowAll: ServerPolicy = { refusalOf: () => undefined };
+const allowAll: ServerPolicy = { rejectionOf: () => undefined };
 
 interface Situation {
   readonly realServer?: RealServerResource;
@@ -587,7 +587,7 @@ describe('endpoints behind one port of a Service', () => {
 describe('static endpoints', () => {
   const fixed = realServer({ addresses: ['192.0.2.9', '192.0.2.8'] });
   const refuseStatic: ServerPolicy = {
-    refusalOf: ({ address, isPod }) =>
+    rejectionOf: ({ address, isPod }) =>
       isPod || address === '192.0.2.8' ? undefined : { reason: 'RealServerNotAllowed', why: 'is nowhere' },
   };
   check([

@@ -75,7 +75,7 @@ for (const [ports, isHidden, weights] of [
     const director = open(context, ports.split(' '));
     assert.equal(await director.refuse(0), isHidden);
     assert.deepEqual(director.weights(), weights);
-    assert.equal(director.apply().hasHiddenRefusals ?? false, isHidden);
+    assert.equal(director.apply().hasDroppedResets ?? false, isHidden);
   });
 
 test('a server that has refused only the director returns within five seconds, and one that has refused a client does not', async (context) => {
@@ -120,7 +120,7 @@ test('a server stays out while it is silent, and the sysctl is raised for five s
   assert.equal(await director.refuse(0), false);
   ports[0] = 'silent';
   await director.pass(4.1);
-  assert.deepEqual([director.weights(), director.apply().hasHiddenRefusals], [[0, 1], false]);
+  assert.deepEqual([director.weights(), director.apply().hasDroppedResets], [[0, 1], false]);
   ports[0] = 'open';
   await director.pass(2);
   assert.deepEqual(director.weights(), [1, 1]);

@@ -226,7 +226,7 @@ it('the status gets what the host has found, such as a VIP that another host cla
   const { host, converge } = start(t);
   const contested = [{ ip: '192.0.2.10', hardwareAddress: '02:00:00:00:00:09', isHeld: true }];
   t.mock.getter(host.conflicts, 'contested', () => contested);
-  assert.match(JSON.stringify((await converge()).published.desired.refusals), /02:00:00:00:00:09/);
+  assert.match(JSON.stringify((await converge()).published.desired.rejections), /02:00:00:00:00:09/);
 });
 
 it('health does not take the weights of a maintenance that has just ended for failures', async (t) => {

@@ -178,10 +178,10 @@ const examples: (readonly [string, number])[][] = [
   ],
 ];
 
-/** The inner list may still explain why an older version was dropped. Users get `refusals` of the state. */
+/** The inner list may still explain why an older version was dropped. Users get `rejections` of the state. */
 const asReported = (state: DesiredState) => ({
   ...state,
-  acceptedServices: { ...state.acceptedServices, refusals: [] },
+  acceptedServices: { ...state.acceptedServices, rejections: [] },
 });
 
 /** The steps of `ReconcilePlanner` on a model host. Each is compared with a computation that has no caches. */

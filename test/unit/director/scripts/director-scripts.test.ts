@@ -268,7 +268,7 @@ describe('a check that names a script', () => {
           realServers: [realServer('web', 'web', ['10.1.0.1'], server)],
           facts: { ...facts, ...more },
         })
-          .refusals.flatMap(({ reason, message }) => (reason === 'HealthCheckInvalid' ? message : []))
+          .rejections.flatMap(({ reason, message }) => (reason === 'HealthCheckInvalid' ? message : []))
           .join();
       assert.equal(refusals({}), '');
       assert.match(refusals({ scripts: [] }), /has no script one/);

@@ -3,10 +3,10 @@ import { it } from 'node:test';
 import { warnOfSuccessors } from '../../../../src/director/status/successors.ts';
 
 it('a drain warns only of what a peer cannot serve and this director can', () => {
-  const refusals = [
+  const rejections = [
     { severity: 'error', object: { kind: 'VirtualService', namespace: 'shop', name: 'mail' } },
   ];
-  const pass = { health: { memory: { services: new Map() } }, desired: { refusals } };
+  const pass = { health: { memory: { services: new Map() } }, desired: { rejections } };
   const report = { unserved: ['VirtualService shop/mail', 'VirtualService shop/web'] };
   const peers = [true, false].map((isResponding, at) => ({
     address: `192.0.2.${at + 2}`,

@@ -29,7 +29,7 @@ function declare(realServers: readonly RealServerResource[], spec: object = {}):
   const web = virtualService('web', { weightPolicy: { type: 'InFlight' }, ...spec });
   const state = desire({ virtualServices: [web], realServers });
   assert.deepEqual(
-    state.refusals.filter(({ severity }) => severity === 'error'),
+    state.rejections.filter(({ severity }) => severity === 'error'),
     [],
   );
   return state;

@@ -24,6 +24,6 @@ export function comparable(desired: DesiredSwitchState) {
     // The beginning matters only while a check is new.
     checks: new Map(checks.map((check) => [check.id, { ...check, beginning: undefined }])),
     pools: new Map(pools.map((pool) => [pool.key, pool])),
-    refusals: refusals.map((refusal) => JSON.stringify(refusal)).toSorted(),
+    rejections: refusals.map((refusal) => JSON.stringify(refusal)).toSorted(),
   };
 }

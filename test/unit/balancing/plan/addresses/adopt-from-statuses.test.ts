@@ -92,7 +92,7 @@ describe('an upgrade from statuses to records', () => {
     ]) {
       const state = decide(services, { addressPools });
       assert.deepEqual(servedBy(state), ['api 192.0.2.78:80', 'web 192.0.2.77:80']);
-      assert.deepEqual([...new Set(state.refusals.map(({ reason }) => reason))], ['OutsidePool']);
+      assert.deepEqual([...new Set(state.rejections.map(({ reason }) => reason))], ['OutsidePool']);
     }
   });
 

@@ -91,7 +91,7 @@ describe('choices that stay', () => {
       });
       assert.deepEqual(director.pass().changes, []);
       assert.deepEqual(
-        director.desired?.refusals.map(({ reason, severity }) => [reason, severity]),
+        director.desired?.rejections.map(({ reason, severity }) => [reason, severity]),
         [['OutsidePool', 'warning']],
       );
     }
@@ -113,7 +113,10 @@ describe('choices that stay', () => {
     director.read({ virtualServices: [bad], realServers: [a, realServer('b', 'web', ['169.254.169.254'])] });
     assert.deepEqual(director.pass().changes, []);
     assert.deepEqual(
-      director.desired?.refusals.map(({ reason, message }) => [reason, message.endsWith('stays in effect.')]),
+      director.desired?.rejections.map(({ reason, message }) => [
+        reason,
+        message.endsWith('stays in effect.'),
+      ]),
       [
         ['AddressNotInPool', true],
         ['AddressReserved', true],

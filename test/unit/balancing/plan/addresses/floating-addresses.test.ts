@@ -41,7 +41,7 @@ describe('a floating address', () => {
     });
     assert.deepEqual(vipsOf(desired), ['192.0.2.99@eth0']);
     assert.deepEqual(
-      desired.refusals.map(({ reason }) => reason),
+      desired.rejections.map(({ reason }) => reason),
       ['AddressReserved', 'AddressOfHost', 'AddressOfPeer'],
     );
   });
@@ -80,7 +80,7 @@ it('an address whose ports are left to the host does not lead to the control por
           sorryServer: { addresses: ['192.0.2.11'], port },
         }),
       ],
-    }).refusals.flatMap(({ severity, reason }) => (severity === 'error' ? reason : []));
+    }).rejections.flatMap(({ severity, reason }) => (severity === 'error' ? reason : []));
   for (const spec of [{ floatingAddresses: ['192.0.2.11'] }, { otherPorts: 'Host' }])
     assert.deepEqual([reasons(spec, 10_250), reasons(spec, 8080)], [['ControlPort'], []]);
 });

@@ -55,7 +55,7 @@ function read<Kind extends Resource['kind']>(
   return parsed.ok ? (parsed.resource as Extract<Resource, { kind: Kind }>) : undefined;
 }
 
-const reasons = (state: DesiredState) => [...new Set(state.refusals.map(({ reason }) => reason))];
+const reasons = (state: DesiredState) => [...new Set(state.rejections.map(({ reason }) => reason))];
 
 /** Nothing of a goal may know an address but those that are allowed: neither kernel, nor packet rules, nor ledger. */
 function assertNothing(state: DesiredState): void {

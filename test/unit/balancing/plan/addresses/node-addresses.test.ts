@@ -99,7 +99,7 @@ describe("a node's own address", () => {
     );
     assert.deepEqual([serversOf(state).length, errorsOf(state)], [2, []]);
     assert.ok(
-      state.refusals.some(({ message }) => message.startsWith('2001:db8::1 is on no interface of a')),
+      state.rejections.some(({ message }) => message.startsWith('2001:db8::1 is on no interface of a')),
     );
   });
 
@@ -180,8 +180,8 @@ describe("a service on a node's address is rejected", () => {
     ],
   ] as const)
     it(what, () => {
-      const { services, refusals } = desire(input(more));
-      const [first] = refusals.filter(({ object }) => object.kind === 'VirtualService');
+      const { services, rejections } = desire(input(more));
+      const [first] = rejections.filter(({ object }) => object.kind === 'VirtualService');
       assert.match(`${first?.reason} ${first?.message}`, expected);
       assert.equal(services.size, 0);
     });
@@ -191,7 +191,7 @@ describe("the servers of a service on a node's address", () => {
   it('are the pods of that node without SNAT, and then only pods get SNAT', () => {
     const virtualServices = [unnamed('web', 80, { forwarding: { method: 'NAT', sourceNAT: false } })];
     const state = desire(input({ virtualServices }));
-    assert.deepEqual([serversOf(state), state.refusals], [['10.244.1.5:80'], []]);
+    assert.deepEqual([serversOf(state), state.rejections], [['10.244.1.5:80'], []]);
     const { sourceNat, podSourceNat } = state.packetRules;
     assert.deepEqual(
       [sourceNat, podSourceNat.flatMap(({ sourceRanges }) => sourceRanges.map(formatCidr))],
@@ -208,7 +208,7 @@ describe("the servers of a service on a node's address", () => {
       }),
     );
     assert.deepEqual(
-      [serversOf(state), state.refusals.map(({ reason }) => reason)[0]],
+      [serversOf(state), state.rejections.map(({ reason }) => reason)[0]],
       [[], 'NotOnNodeAddress'],
     );
   });

@@ -11,8 +11,8 @@ const vip = parseIpAddress('192.0.2.10');
 /** The director's own address. */
 const own = parseIpAddress('10.0.0.1');
 
-const findings = ({ refusals }: DesiredState) =>
-  refusals.map(({ severity, reason }) => `${severity} ${reason}`);
+const findings = ({ rejections }: DesiredState) =>
+  rejections.map(({ severity, reason }) => `${severity} ${reason}`);
 const serverCount = ({ services }: DesiredState) =>
   services.values().reduce((sum, { realServers }) => sum + realServers.size, 0);
 

@@ -10,7 +10,7 @@ function outcomeOf(director: ModelDirector): readonly string[] {
   const has = Object.entries(allocations.addresses).flatMap(([ip, { holders }]) =>
     holders.map(({ name }) => `${name} ${ip}`),
   );
-  const told = (desired?.refusals ?? []).map(({ object, reason, severity }) =>
+  const told = (desired?.rejections ?? []).map(({ object, reason, severity }) =>
     severity === 'error' ? `${object.name} ${reason}` : `${object.name} warned of ${reason}`,
   );
   return [...has, ...told].toSorted();

@@ -34,7 +34,7 @@ describe('a pass', () => {
     const plan = director.pass();
     assert.deepEqual(plan.changes, []);
     assert.equal(plan.wakeAtMs, undefined);
-    assert.equal(plan.isFollowedUp, false);
+    assert.equal(plan.needsFollowUp, false);
   });
 
   it('a weight change is one SET, and nothing else of the server moves', () => {

@@ -242,7 +242,7 @@ describe('removing a service', () => {
     director.host.disconnectAll();
     const last = director.later(1000).pass();
     assert.deepEqual(summarize(last), ['delete 10.0.0.5:80 Drained', `delete ${key} Removed`]);
-    assert.equal(last.isFollowedUp, true);
+    assert.equal(last.needsFollowUp, true);
     assert.deepEqual(summarize(director.pass()), ['rules', 'release 192.0.2.10 eth0']);
     assert.deepEqual(summarize(director.pass()), ['rules']);
     assert.deepEqual(director.pass().changes, []);

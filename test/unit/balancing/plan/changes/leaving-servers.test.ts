@@ -95,7 +95,7 @@ describe('sticky clients stay with a drained server', () => {
 describe('expire_nodest_conn', () => {
   it('is 1 after a hidden refusal', () => {
     const director = servingDirector();
-    director.evaluate = (desired) => ({ ...desired, hasHiddenRefusals: true });
+    director.evaluate = (desired) => ({ ...desired, hasDroppedResets: true });
     director.pass();
     assert.equal(sysctlOf(director, 'expire_nodest_conn'), '1');
   });
@@ -147,7 +147,7 @@ it('a server that stays for its connections without a deadline is counted again'
     const director = override(servingDirector(), { [first]: fields });
     director.host.connect(webKey, first, connections);
     director.pass();
-    assert.deepEqual(director.pass().recounted, recounted);
+    assert.deepEqual(director.pass().servicesToRecount, recounted);
   }
 });
 

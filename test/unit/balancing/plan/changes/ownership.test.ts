@@ -119,7 +119,7 @@ describe('ownership', () => {
     director.host.addresses = [boundAddress({ vip: '192.0.2.10' as IpAddress, device: 'lvs0' })];
     const plan = director.pass();
     assert.ok(summarize(plan).includes('bind 192.0.2.10 eth0'));
-    assert.equal(plan.isFollowedUp, true);
+    assert.equal(plan.needsFollowUp, true);
     assert.deepEqual(summarize(director.pass()), ['release 192.0.2.10 lvs0']);
   });
 

@@ -58,7 +58,7 @@ describe('probes through a virtual service', () => {
     ]);
     assert.equal(desired.sysctls.get('net/ipv4/conf/eth1/accept_local'), '1');
     assert.equal(desired.sysctls.has('net/ipv4/conf/eth0/accept_local'), false);
-    assert.deepEqual(desired.refusals, []);
+    assert.deepEqual(desired.rejections, []);
   });
 
   it('change nothing where nobody asks for them', () => {
@@ -166,12 +166,12 @@ describe('probes through a virtual service', () => {
   });
 
   it('are refused under NAT, where they show nothing', () => {
-    const { refusals } = goal({
+    const { rejections } = goal({
       virtualServices: [virtualService('web', through)],
       realServers: [servers],
     });
     assert.deepEqual(
-      refusals.map(({ reason, severity }) => `${severity} ${reason}`),
+      rejections.map(({ reason, severity }) => `${severity} ${reason}`),
       ['error HealthCheckThroughNat'],
     );
   });
@@ -180,7 +180,7 @@ describe('probes through a virtual service', () => {
     const desired = desire({ facts: here, virtualServices: [web()], realServers: [servers] });
     const lost = addProbeServices(desired, { ...here, ownAddresses: [] });
     assert.deepEqual(
-      lost.refusals.map(({ reason, severity }) => `${severity} ${reason}`),
+      lost.rejections.map(({ reason, severity }) => `${severity} ${reason}`),
       ['warning NoProbeSource', 'warning NoProbeSource'],
     );
     assert.deepEqual(

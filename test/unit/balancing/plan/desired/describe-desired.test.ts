@@ -41,7 +41,7 @@ describe('what a goal says of its objects', () => {
     ]);
     assert.deepEqual(summary.ports, two.spec.ports);
     assert.deepEqual(summary.counts, { realServers: 4, serving: 2, draining: 1 });
-    assert.deepEqual(summary.refusals, []);
+    assert.deepEqual(summary.rejections, []);
   });
 
   it('tells each RealServer its own', () => {
@@ -54,11 +54,11 @@ describe('what a goal says of its objects', () => {
     assert.deepEqual(states('idle'), { '10.244.1.8': 'Idle' });
     assert.deepEqual(realServers.get('default/none')?.counts, { realServers: 0, serving: 0, draining: 0 });
     assert.deepEqual(
-      realServers.get('default/bad')?.refusals.map(({ reason, endpoint: ip }) => [reason, ip]),
+      realServers.get('default/bad')?.rejections.map(({ reason, endpoint: ip }) => [reason, ip]),
       [['AddressReserved', '169.254.169.254']],
     );
     assert.deepEqual(
-      realServers.get('default/orphan')?.refusals.map(({ reason }) => reason),
+      realServers.get('default/orphan')?.rejections.map(({ reason }) => reason),
       ['VirtualServiceNotFound'],
     );
   });
@@ -69,7 +69,7 @@ describe('what a goal says of its objects', () => {
     assert.equal(summary.resource, undefined);
     assert.deepEqual(summary.vips, []);
     assert.deepEqual(
-      summary.refusals.map(({ reason }) => reason),
+      summary.rejections.map(({ reason }) => reason),
       ['AddressReserved'],
     );
   });
@@ -91,7 +91,7 @@ describe('what a goal says of its objects', () => {
     const summary = describeDesired(state).virtualServices.get('default/two');
     assert.deepEqual(summary?.vips[0], { ip: '192.0.2.10', pool: undefined });
     assert.deepEqual(
-      summary.refusals.map(({ reason }) => reason),
+      summary.rejections.map(({ reason }) => reason),
       ['OutsidePool'],
     );
   });

@@ -323,7 +323,7 @@ describe('what is refused, and why', () => {
 
   it('every message is a sentence with what to do', () => {
     for (const [, input] of scenarios) {
-      for (const { message } of desire(input).refusals) assert.match(message, /^[^a-z].*\.$/s, message);
+      for (const { message } of desire(input).rejections) assert.match(message, /^[^a-z].*\.$/s, message);
     }
   });
 });
@@ -484,7 +484,7 @@ describe('what is programmed', () => {
       });
       assert.deepEqual(state.packetRules.mssClamps, [{ vip: '192.0.2.10', port: 80, endPort: 80, mss }]);
       assert.deepEqual(
-        state.refusals.map(({ reason, severity }) => [reason, severity]),
+        state.rejections.map(({ reason, severity }) => [reason, severity]),
         [['TunnelMtu', 'warning']],
       );
     });
@@ -492,23 +492,23 @@ describe('what is programmed', () => {
 
   it('warns of large datagrams if any port is UDP', () => {
     const ports = ['TCP', 'UDP'].map((protocol) => ({ name: protocol.toLowerCase(), protocol, port: 53 }));
-    const { refusals } = desire({
+    const { rejections } = desire({
       virtualServices: [virtualService('web', { ...method('TUN'), ports })],
       realServers: [realServer('a', 'web', ['10.0.0.5'])],
     });
-    assert.match(refusals[0].message, /smaller datagrams/);
+    assert.match(rejections[0].message, /smaller datagrams/);
   });
 
   it('takes one of several own VIPs as the sorry server', () => {
     const addresses = [{ ip: '192.0.2.10' }, { ip: '192.0.2.11' }];
-    const { refusals } = desire({
+    const { rejections } = desire({
       virtualServices: [
         virtualService('web', { ...method('DR'), addresses, sorryServer: { addresses: ['192.0.2.10'] } }),
       ],
       realServers: [realServer('a', 'web', ['10.0.0.5'])],
       addressPools: [addressPool('public', { realServerCIDRs: ['0.0.0.0/0'] })],
     });
-    assert.deepEqual(refusals, []);
+    assert.deepEqual(rejections, []);
   });
 
   it('does not warn of the MTU where the network has room for the tunnel', () => {
@@ -518,7 +518,7 @@ describe('what is programmed', () => {
       realServers: [realServer('a', 'web', ['10.0.0.5'])],
       facts: jumbo,
     });
-    assert.deepEqual(state.refusals, []);
+    assert.deepEqual(state.rejections, []);
   });
 
   it('a drained RealServer is there with weight 0 and says so', () => {
@@ -598,7 +598,7 @@ describe('what is programmed', () => {
       [70],
     );
     assert.deepEqual(
-      state.refusals.map(({ severity, reason }) => `${severity} ${reason}`),
+      state.rejections.map(({ severity, reason }) => `${severity} ${reason}`),
       ['warning NeedsCluster'],
     );
   });

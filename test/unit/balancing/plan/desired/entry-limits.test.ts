@@ -34,8 +34,8 @@ function wide(name: string, { first = 10, vips = 32, ports = 32, namespace = 'de
 }
 
 const addressesOf = (group: number, count: number) => times(count, (index) => `10.1.${group}.${index + 1}`);
-const reasonsOf = ({ refusals }: Pick<DesiredState, 'refusals'>) =>
-  refusals
+const reasonsOf = ({ rejections }: Pick<DesiredState, 'rejections'>) =>
+  rejections
     .filter(({ reason }) => reason === 'TooManyEntries')
     .map(({ severity, object }) => `${severity} ${object.name}`);
 
@@ -69,7 +69,7 @@ describe('the limit of real server entries', () => {
       big.slice(1).map(({ metadata }) => `error ${metadata.name}`),
     );
     assert.match(
-      desired.refusals[0]?.message ?? '',
+      desired.rejections[0]?.message ?? '',
       /^Only 95 of its 100 servers .* needs 4,096,000 IPVS entries/,
     );
   });
@@ -88,7 +88,7 @@ describe('the limit of real server entries', () => {
       allocations: noAllocations,
     };
     const { groups } = groupRealServers(
-      acceptFresh(input).drafts,
+      acceptFresh(input).plans,
       keyResources(input, new Caches()) as never,
       new Caches(),
     );
@@ -96,7 +96,7 @@ describe('the limit of real server entries', () => {
     const refusals = new RejectionList();
     const cut = () => [...limitServerEntries(groups, { hasSlices: false, entriesBefore }, refusals, caches)];
     const limited = cut();
-    const reasons = reasonsOf({ refusals: refusals.list });
+    const reasons = reasonsOf({ rejections: refusals.list });
     assert.ok(
       cut().every(([, group], index) => group === limited[index]?.[1]),
       'a group must keep its identity',

@@ -51,7 +51,7 @@ it('a backup changes no weight of the other servers', () => {
 });
 
 it('a backup that cannot do its job warns', () => {
-  const reasonsOf = (input) => desire(input).refusals.map(({ reason }) => reason);
+  const reasonsOf = (input) => desire(input).rejections.map(({ reason }) => reason);
   assert.deepEqual(reasonsOf(objects({ scheduler: 'rr' }, backup({ weight: 1 }))), []);
   assert.deepEqual(reasonsOf(objects({}, backup({}, rips(3, 9)))), ['SorryServerIsRealServer']);
   assert.deepEqual(reasonsOf(objects({ panicThresholdPercent: 50 }, backup())), ['FieldIgnored']);

@@ -47,7 +47,7 @@ describe('health as exceptions', () => {
     assert.equal(summary.failing.length, 2, 'on both ports');
     assert.deepEqual(summary.realServers, [{ object: 'RealServer default/one', failing: 1, total: 2 }]);
     assert.deepEqual(
-      summary.services.map(({ trouble, up, total }) => [trouble, up, total]),
+      summary.services.map(({ fault, up, total }) => [fault, up, total]),
       [
         ['Degraded', 1, 2],
         ['Degraded', 1, 2],
@@ -67,7 +67,7 @@ describe('health as exceptions', () => {
           .up()
           .down(1, 2).memory,
       );
-      assert.deepEqual(new Set(summary.services.map((one) => one.trouble)), new Set([trouble]));
+      assert.deepEqual(new Set(summary.services.map((one) => one.fault)), new Set([trouble]));
     });
 
   it('tells that a quorum is lost', () => {
@@ -76,7 +76,7 @@ describe('health as exceptions', () => {
         .up()
         .down(1).memory,
     );
-    assert.equal(summary.services[0]?.trouble, 'QuorumLost');
+    assert.equal(summary.services[0]?.fault, 'QuorumLost');
   });
 
   it('tells who was never asked, and who flaps', () => {
@@ -111,7 +111,7 @@ describe('a primary beside its replica', () => {
   it('is no trouble with expectedUp, unless the replica is dead or there is no primary', () => {
     const troubles = ({ memory }: HealthWorld) => {
       const { services, failing, realServers } = describeHealth(memory);
-      return [services[0]?.trouble, failing.length, realServers.length];
+      return [services[0]?.fault, failing.length, realServers.length];
     };
     const spec = { expectedUp: 1 };
     assert.deepEqual(troubles(pair()), ['Degraded', 2, 1]);

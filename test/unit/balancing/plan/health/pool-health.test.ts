@@ -209,9 +209,9 @@ describe('a sorry server', () => {
     ['stays if the host has that address', { announce: { none: {} } }, ['192.0.2.11:80', '192.0.2.200:80']],
   ] as const) {
     it(`on the VIP of another service ${scenario}`, () => {
-      const { refusals, services } = besideOther(pool, { ip: '192.0.2.11' });
+      const { rejections, services } = besideOther(pool, { ip: '192.0.2.11' });
       assert.deepEqual(
-        refusals.map(({ severity, reason, path }) => `${severity} ${reason} ${path.join('.')}`),
+        rejections.map(({ severity, reason, path }) => `${severity} ${reason} ${path.join('.')}`),
         ['warning AddressIsVirtual spec.sorryServer.addresses.0'],
       );
       assert.deepEqual([...(services.get(service)?.realServers.keys() ?? [])], servers);
@@ -226,7 +226,7 @@ describe('a sorry server', () => {
   it('that is a real server of the service is none there', () => {
     const web = world({ sorryServer: { addresses: ['10.1.0.1'] } }, 1);
     assert.deepEqual(
-      web.desired.refusals.map(({ reason }) => reason),
+      web.desired.rejections.map(({ reason }) => reason),
       ['SorryServerIsRealServer'],
     );
     assert.equal(web.weights(), '1: out');

@@ -19,7 +19,7 @@ function weighRefusing({ own = {}, other = {}, scheduler = 'wlc', ftpPort }): nu
     ruleSources: { parts: new Map([[objectKey(owner), { ftp: ftpPort && [{ port: ftpPort }] }]]) },
   };
   const refusals = new Map([['10.0.0.0:80', 'New']]);
-  const { services } = takeOutRefusing(desired, { refusals, hasHiddenRefusals: false }, new Caches()).desired;
+  const { services } = takeOutRefusing(desired, { refusals, hasDroppedResets: false }, new Caches()).desired;
   return services.get('web').realServers.get('10.0.0.0:80').config.weight;
 }
 
@@ -38,6 +38,6 @@ for (const [when, setUp, weight] of [
 
 it('a client whose refusal was hidden can still move after the server has returned', () => {
   const desired = { services: new Map(), ruleSources: { parts: new Map() } };
-  const input = { refusals: new Map(), hasHiddenRefusals: true };
-  assert.equal(takeOutRefusing(desired, input, new Caches()).desired.hasHiddenRefusals, true);
+  const input = { refusals: new Map(), hasDroppedResets: true };
+  assert.equal(takeOutRefusing(desired, input, new Caches()).desired.hasDroppedResets, true);
 });

@@ -226,7 +226,7 @@ describe('a RealServer with a nameless target port', () => {
       const director = new Editing()
         .apply(virtualService('web'), stable)
         .apply(service, stable, canary(port));
-      return director.previous.refusals.some(({ message }) => message.includes('after a reinstall'));
+      return director.previous.rejections.some(({ message }) => message.includes('after a reinstall'));
     };
     assert.deepEqual([warnsAfter(8081), warnsAfter(8080)], [true, false]);
   });

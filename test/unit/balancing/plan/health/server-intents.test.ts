@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { compareText } from '#base';
 import { applyHealth, listStartingVips, noHealthMemory } from '#plan';
-import { findStart, findUsableAt, isSettling } from '../../../../../src/balancing/plan/health/settling.ts';
+import {
+  findNodeStartTime,
+  findUsableAt,
+  isSettling,
+} from '../../../../../src/balancing/plan/health/settling.ts';
 import { desire, draining, endpoint, podServer, slice, virtualService, webKey } from '../world.ts';
 
 const [first, second] = ['10.0.0.5', '10.0.0.6'];
@@ -115,12 +119,12 @@ describe('new servers', () => {
     const started = { base: service, startsAtMs: 3000 };
     assert.deepEqual(
       [
-        findStart(service, undefined, [down], 0),
-        findStart(service, undefined, [down, passing], 0),
-        findStart(service, undefined, [passing, inUse], 0),
-        findStart(service, started, [passing], 2999),
-        findStart(service, started, [passing], 3000),
-        findStart({ policy: {} }, undefined, [passing], 0),
+        findNodeStartTime(service, undefined, [down], 0),
+        findNodeStartTime(service, undefined, [down, passing], 0),
+        findNodeStartTime(service, undefined, [passing, inUse], 0),
+        findNodeStartTime(service, started, [passing], 2999),
+        findNodeStartTime(service, started, [passing], 3000),
+        findNodeStartTime({ policy: {} }, undefined, [passing], 0),
       ],
       [Infinity, 3000, undefined, 3000, undefined, undefined],
     );

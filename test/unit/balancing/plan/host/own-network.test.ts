@@ -6,13 +6,13 @@ import { addressPool, desire, facts, realServer, virtualService } from '../world
 const subnets = ['192.0.2.0/25', '10.0.0.0/16'].map(parseCidr);
 
 function warningsOf(spec: object, rip = '10.0.0.5', vip = '192.0.2.10'): string[] {
-  const { refusals } = desire({
+  const { rejections } = desire({
     addressPools: [addressPool('public', { addresses: [vip] })],
     virtualServices: [virtualService('web', { addresses: [{ ip: vip }], ...spec })],
     realServers: [realServer('a', 'web', [rip])],
     facts: { ...facts, uplinks: [{ name: 'eth0', subnets, mtu: 9000 }] },
   });
-  return refusals.map(({ severity, reason }) => `${severity} ${reason}`);
+  return rejections.map(({ severity, reason }) => `${severity} ${reason}`);
 }
 
 describe("clients in the real servers' own network", () => {

@@ -28,14 +28,14 @@ function warningsOf(setUp: SetUp): string[] {
     isFromFiles,
     instances: setUp.instances,
   };
-  const { refusals } = desire({
+  const { rejections } = desire({
     addressPools: [addressPool('public', announce && { announce })],
     virtualServices: [virtualService('web', { addresses: [{ ip: vip }], ...(forwarding && { forwarding }) })],
     realServers: [realServer('a', 'web', [rip])],
     facts: { ...facts, uplinks, failover },
   });
-  assert.ok(refusals.every(({ severity }) => severity === 'warning'));
-  return refusals.map(({ reason }) => reason);
+  assert.ok(rejections.every(({ severity }) => severity === 'warning'));
+  return rejections.map(({ reason }) => reason);
 }
 
 const gateways = ['10.0.0.254'];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { effectiveWeightOf } from '#plan';
-import { sharedWeights } from '../../../../../src/balancing/plan/real-servers/effective-weight.ts';
+import { toSchedulerWeights } from '../../../../../src/balancing/plan/real-servers/effective-weight.ts';
 
 /** The kernel's own loop (ip_vs_sh_reassign): who gets how many of the 256 buckets. */
 function bucketsOf(weights: readonly number[]): readonly number[] {
@@ -45,14 +45,14 @@ describe('kernel weights', () => {
     ['sh without servers', 'sh', [], []],
   ];
   for (const [name, scheduler, configured, expected] of scenarios) {
-    it(name, () => assert.deepEqual(sharedWeights(scheduler, configured), expected));
+    it(name, () => assert.deepEqual(toSchedulerWeights(scheduler, configured), expected));
   }
 
   it('sh: proportions in the kernel table are as configured, within a tenth or two buckets', () => {
     const weights = fc.array(fc.integer({ min: 1, max: 1000 }), { minLength: 1, maxLength: 32 });
     fc.assert(
       fc.property(weights, (configured) => {
-        const programmed = sharedWeights('sh', configured);
+        const programmed = toSchedulerWeights('sh', configured);
         const buckets = bucketsOf(programmed);
         const sum = configured.reduce((a, b) => a + b, 0);
         for (const [index, weight] of configured.entries()) {
@@ -74,7 +74,7 @@ describe('kernel weights', () => {
     const weights = fc.array(fc.integer({ min: 0, max: 1000 }), { minLength: 1, maxLength: 200 });
     fc.assert(
       fc.property(weights, (configured) => {
-        const programmed = sharedWeights('sh', configured);
+        const programmed = toSchedulerWeights('sh', configured);
         const round = programmed.reduce((sum, weight) => sum + Math.max(1, weight), 0);
         assert.ok(round <= 256, `a round takes ${round} buckets`);
         for (const [index, weight] of configured.entries())

@@ -14,7 +14,7 @@ describe('port 80 keeps a target port without a name', () => {
     ['with Together', [80, 443], { portGrouping: 'Together' }, [to(8080)], '8080'],
   ] as const)
     it(what, () => {
-      const { services, refusals } = desire({
+      const { services, rejections } = desire({
         virtualServices: [
           virtualService('web', { ports: ports.map((port) => ({ name: `p${port}`, port })), ...spec }),
         ],
@@ -27,7 +27,7 @@ describe('port 80 keeps a target port without a name', () => {
         .map(({ realServers }) => [...realServers.values()].map(({ key }) => key.port).join());
       assert.equal(targets.join(' | '), expected);
       assert.deepEqual(
-        [...new Set(refusals.map(({ severity, reason }) => `${severity} ${reason}`))],
+        [...new Set(rejections.map(({ severity, reason }) => `${severity} ${reason}`))],
         ['warning PortNotFound', ...(targets.includes('') ? ['warning PortWithoutServers'] : [])],
       );
     });

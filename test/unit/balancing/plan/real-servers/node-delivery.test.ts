@@ -191,7 +191,7 @@ describe('deliverTo: Node', () => {
         const [node] = goal.services.get(webKey).realServers.values();
         assert.equal(node.check !== undefined, isChecked);
         assert.deepEqual(
-          goal.refusals.map(({ severity, reason }) => `${severity} ${reason}`),
+          goal.rejections.map(({ severity, reason }) => `${severity} ${reason}`),
           isChecked ? [] : ['warning NodeCheckNotAllowed'],
         );
       }
@@ -209,7 +209,7 @@ describe('deliverTo: Node', () => {
       'TUN 10.0.0.2:80',
       'TUN 10.9.0.1:80',
     ]);
-    assert.deepEqual(goal.refusals, [], 'nodes tell clients what the tunnel takes');
+    assert.deepEqual(goal.rejections, [], 'nodes tell clients what the tunnel takes');
   });
 
   const refused: readonly (readonly [

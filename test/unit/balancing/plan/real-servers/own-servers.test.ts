@@ -49,7 +49,7 @@ describe('a control port', () => {
       namespaceLabels: undefined,
     });
     const reason = (namespace: string, address: string, port: number, endPort = port) =>
-      policy.refusalOf({ namespace, address, isPod: false, ports: [{ port, endPort }] })?.reason;
+      policy.rejectionOf({ namespace, address, isPod: false, ports: [{ port, endPort }] })?.reason;
     assert.equal(reason('default', own, 6443), undefined);
     assert.equal(reason('tenant', own, 6443), 'AddressOfApiServer');
     assert.equal(reason('default', peer, 6443), 'AddressOfApiServer');

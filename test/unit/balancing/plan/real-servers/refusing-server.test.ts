@@ -12,14 +12,14 @@ const refusing = (spec: object = {}, name = 'nobody'): RealServerResource =>
 
 /** `service → server weight forwarding` of every server, and `reason` of every refusal. */
 function told(input: Parameters<typeof desire>[0]): readonly string[] {
-  const { services, refusals } = desire(input);
+  const { services, rejections } = desire(input);
   return [
     ...[...services].flatMap(([key, { realServers }]) =>
       [...realServers].map(
         ([server, { config }]) => `${key} → ${server} ${config.weight} ${config.forwarding}`,
       ),
     ),
-    ...refusals.map(({ reason }) => reason),
+    ...rejections.map(({ reason }) => reason),
   ];
 }
 

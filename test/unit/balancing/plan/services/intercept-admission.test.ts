@@ -95,8 +95,8 @@ describe('a VirtualService with networks', () => {
     it(name, () => assert.deepEqual(errorsOf(desire({ ...world, ...input })), errors));
 
   it('advises a redirect, not NAT, for a cache on another port', () => {
-    const { refusals } = desire({ ...world, ...servedBy('10.0.0.5', { ports: [{ port: 3128 }] }) });
-    assert.match(refusals.map(({ message }) => message).join(), /redirect 80 to 3128 on the cache/);
+    const { rejections } = desire({ ...world, ...servedBy('10.0.0.5', { ports: [{ port: 3128 }] }) });
+    assert.match(rejections.map(({ message }) => message).join(), /redirect 80 to 3128 on the cache/);
   });
 
   it('binds nothing, and exempts caches, directors, pools and the cluster', () => {
@@ -152,7 +152,7 @@ for (const scheduler of ['lblc', 'lblcr', 'dh', 'rr'])
   it(`${scheduler} gets a warning only if it balances by a single destination`, () => {
     const addresses = [{ ip: '192.0.2.10' }, { ip: '192.0.2.11' }];
     const warns = (service): boolean =>
-      desire({ ...world, virtualServices: [service] }).refusals.some(
+      desire({ ...world, virtualServices: [service] }).rejections.some(
         ({ reason }) => reason === 'SingleDestination',
       );
     for (const single of [

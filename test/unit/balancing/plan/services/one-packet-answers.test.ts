@@ -40,7 +40,7 @@ describe('onePacket: who is warned that answers do not come from the VIP', () =>
         realServers: [realServer('a', 'web', ['10.0.0.5', '10.0.0.6'], realServerSpec)],
       });
       assert.deepEqual(
-        state.refusals.map(({ reason, severity }) => `${severity} ${reason}`),
+        state.rejections.map(({ reason, severity }) => `${severity} ${reason}`),
         isWarned ? ['warning OnePacketAnswers'] : [],
       );
       assert.equal(state.services.size, 1, 'it is served in any case');

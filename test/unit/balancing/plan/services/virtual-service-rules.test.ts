@@ -5,7 +5,7 @@ import { desire, virtualService } from '../world.ts';
 it('an HTTP check at the port of a UDP service is warned of, unless it names a port', () => {
   const warnings = (healthCheck: object, protocol = 'UDP') =>
     desire({ virtualServices: [virtualService('dns', { ports: [{ port: 53, protocol }], healthCheck })] })
-      .refusals.filter(({ severity }) => severity === 'warning')
+      .rejections.filter(({ severity }) => severity === 'warning')
       .map(({ reason }) => reason);
   for (const check of [{ http: {} }, { smtp: {} }, { grpc: {} }])
     assert.deepEqual(warnings(check), ['HealthCheckPort']);

@@ -4,10 +4,14 @@ import { schedulerFlags } from '#ipvs/pure';
 import type { DesiredState, DesiredVirtualService } from '../types.ts';
 
 /**
- * Whether every director picks the same real server for a connection. With persistence, each one hashes only the first
- * connection that it sees of a client or a network, so all of their connections must have the same hash.
+ * Whether every director picks the same real server for a connection, as `mh` does. With persistence, a director hashes
+ * only the first connection that it sees of a client or a network. All connections of that client or network must
+ * therefore have the same hash.
  */
-export function isScheduledAlike({ key, config }: Pick<DesiredVirtualService, 'key' | 'config'>): boolean {
+export function picksSameServerEverywhere({
+  key,
+  config,
+}: Pick<DesiredVirtualService, 'key' | 'config'>): boolean {
   if (config.scheduler !== 'mh') return false;
   if (config.persistenceTimeoutSeconds === 0) return true;
   const family = key.kind === 'mark' ? key.family : ipFamily(key.vip);
@@ -26,7 +30,7 @@ export function isServedAnywhere(
 ): boolean {
   return (
     key.kind === 'address' &&
-    isScheduledAlike({ key, config }) &&
+    picksSameServerEverywhere({ key, config }) &&
     vips.some(({ vip, device }) => vip === key.vip && device === routedVipDevice) &&
     [...realServers.values()].every((server) => server.config.forwarding !== 'NAT')
   );

@@ -21,32 +21,40 @@ import {
   ownerFlag,
   type DesiredRealServer,
   type DesiredVirtualService,
-  type ServiceDraft,
-  type VirtualServiceDraft,
+  type ServicePlan,
+  type VirtualServicePlan,
 } from '../types.ts';
 import { networksOf } from './intercept-admission.ts';
 import { interceptMarks } from '#host-network/pure';
 
-/** One kernel service per address and port (Separate), or one mark service per address family (Together, networks). */
-export function draftServices(
+/**
+ * Plans the kernel services of a VirtualService, without real servers: one for each address and port with
+ * `portGrouping: Separate`, and otherwise one mark service for each address family. Returns undefined if no mark is
+ * free.
+ */
+export function planKernelServices(
   resource: VirtualServiceResource,
   vips: readonly IpAddress[],
   marks: MarkAllocator,
-  refusals: RejectionList,
+  rejections: RejectionList,
   nodeAddresses: readonly IpAddress[],
-): VirtualServiceDraft | undefined {
+): VirtualServicePlan | undefined {
   const { spec } = resource;
   const owner = objectRefOf(resource);
   const base = { resource, owner };
-  const standIns = [...new Set(networksOf(spec).map(({ address }) => anyDestination[ipFamily(address)]))];
-  const hasNetworks = standIns.length > 0;
-  if (spec.portGrouping === 'Separate' && !hasNetworks) return draftSeparately(resource, vips, nodeAddresses);
-  const services: ServiceDraft[] = [];
+  // An intercepting service has networks and no VIP, so a placeholder address of each family holds its mark.
+  const placeholderVips = [
+    ...new Set(networksOf(spec).map(({ address }) => anyDestination[ipFamily(address)])),
+  ];
+  const hasNetworks = placeholderVips.length > 0;
+  if (spec.portGrouping === 'Separate' && !hasNetworks)
+    return planSeparateServices(resource, vips, nodeAddresses);
+  const services: ServicePlan[] = [];
   const claims = listPortRanges(spec);
-  for (const [family, group] of Map.groupBy(hasNetworks ? standIns : vips, ipFamily)) {
+  for (const [family, group] of Map.groupBy(hasNetworks ? placeholderVips : vips, ipFamily)) {
     const mark = marks.allocate(ownerName(resource), group, claims);
     if (mark === undefined) {
-      refusals.reject({
+      rejections.reject({
         object: owner,
         path: ['spec', hasNetworks ? 'addresses' : 'portGrouping'],
         reason: 'MarksExhausted',
@@ -56,8 +64,13 @@ export function draftServices(
       });
       return undefined;
     }
-    const one = draft({ ...base, key: { kind: 'mark', family, mark }, vips: group, ports: spec.ports });
-    services.push(hasNetworks ? { ...one, claims: [] } : one);
+    const servicePlan = planKernelService({
+      ...base,
+      key: { kind: 'mark', family, mark },
+      vips: group,
+      ports: spec.ports,
+    });
+    services.push(hasNetworks ? { ...servicePlan, claims: [] } : servicePlan);
   }
   return { ...base, vips, services };
 }
@@ -66,25 +79,25 @@ export function listPortRanges({ ports }: VirtualServiceResource['spec']): MarkC
   return ports.map(({ protocol, port, endPort }) => ({ protocol, port, endPort: endPort ?? port }));
 }
 
-export function draftSeparately(
+export function planSeparateServices(
   resource: VirtualServiceResource,
   vips: readonly IpAddress[],
   nodeAddresses: readonly IpAddress[] = [],
-): VirtualServiceDraft {
+): VirtualServicePlan {
   const base = { resource, owner: objectRefOf(resource) };
   const services = vips.flatMap((vip) =>
     resource.spec.ports.map((port) => {
       const key = { kind: 'address', protocol: port.protocol, vip, port: port.port } as const;
-      const one = draft({ ...base, key, vips: [vip], ports: [port] });
+      const servicePlan = planKernelService({ ...base, key, vips: [vip], ports: [port] });
       return nodeAddresses.includes(vip)
-        ? { ...one, service: { ...one.service, isOnNode: true as const } }
-        : one;
+        ? { ...servicePlan, service: { ...servicePlan.service, isOnNode: true as const } }
+        : servicePlan;
     }),
   );
   return { ...base, vips, services };
 }
 
-interface DraftInput {
+interface ServicePlanInput {
   readonly resource: VirtualServiceResource;
   readonly owner: ObjectRef;
   readonly key: VirtualServiceKey;
@@ -93,7 +106,7 @@ interface DraftInput {
   readonly ports: readonly VirtualPort[];
 }
 
-function draft({ resource, owner, key, vips, ports }: DraftInput): ServiceDraft {
+function planKernelService({ resource, owner, key, vips, ports }: ServicePlanInput): ServicePlan {
   const { timeoutSeconds, settleSeconds, udpSeconds } = resource.spec.drain;
   const [vip] = vips;
   if (vip === undefined) throw new Error('a service needs an address');
@@ -105,9 +118,9 @@ function draft({ resource, owner, key, vips, ports }: DraftInput): ServiceDraft 
     vip,
     family,
     ports,
-    claims: vips.flatMap((each) =>
+    claims: vips.flatMap((claimedVip) =>
       ports.map(({ protocol, port, endPort }) => ({
-        vip: each,
+        vip: claimedVip,
         protocol,
         port,
         endPort: endPort ?? port,

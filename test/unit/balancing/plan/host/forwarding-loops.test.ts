@@ -18,7 +18,7 @@ function serve(method: string, addresses: readonly string[], otherDirectors?: re
     facts: { ...facts, failover, otherDirectors: otherDirectors?.map(parseIpAddress) },
   });
   return {
-    refusals: state.refusals
+    rejections: state.rejections
       .filter(({ reason }) => reason !== 'TunnelMtu')
       .map(({ reason, severity }) => `${severity} ${reason}`),
     realServers: [...state.services.values()].flatMap(({ realServers }) =>
@@ -56,14 +56,19 @@ describe('a director that is a real server, too: packets do not go in a circle',
     ['NAT to itself and to another director', 'NAT', [self, '10.0.0.5'], [self, '10.0.0.5'], []],
   ];
   for (const [name, method, addresses, realServers, refusals] of scenarios)
-    it(name, () => assert.deepEqual(serve(method, addresses, ['10.0.0.5']), { realServers, refusals }));
+    it(name, () =>
+      assert.deepEqual(serve(method, addresses, ['10.0.0.5']), { realServers, rejections: refusals }),
+    );
 
   it('where the directors are named by their addresses in a second network, it warns', () => {
-    assert.deepEqual(serve('DR', [self, '10.0.0.5'], ['192.0.2.2'], '192.0.2.1').refusals, warned);
+    assert.deepEqual(serve('DR', [self, '10.0.0.5'], ['192.0.2.2'], '192.0.2.1').rejections, warned);
   });
 
   it('where other directors are not known, it warns', () => {
-    assert.deepEqual(serve('DR', [self, '10.0.0.5']), { realServers: [self, '10.0.0.5'], refusals: warned });
-    assert.deepEqual(serve('DR', [self]), { realServers: [self], refusals: [] });
+    assert.deepEqual(serve('DR', [self, '10.0.0.5']), {
+      realServers: [self, '10.0.0.5'],
+      rejections: warned,
+    });
+    assert.deepEqual(serve('DR', [self]), { realServers: [self], rejections: [] });
   });
 });

@@ -1,7 +1,7 @@
 import type { IpAddress } from '#base';
 import type { RealServerRules } from '../real-servers/server-maker.ts';
 import type { RejectionList } from '../rejections.ts';
-import type { DesiredRealServer, VirtualServiceDraft } from '../types.ts';
+import type { DesiredRealServer, VirtualServicePlan } from '../types.ts';
 
 type Servers = readonly (readonly [string, DesiredRealServer])[];
 
@@ -11,32 +11,35 @@ type Servers = readonly (readonly [string, DesiredRealServer])[];
  * packet loops until its hop limit expires.
  *
  * So at most one of these directors may balance. Where VRRP elects it, that is the master, and the backups serve what
- * they get. Otherwise, each sends nothing to other directors. If they are unknown, it only warns.
+ * they get themselves. Otherwise, each sends nothing to other directors. If the other directors are unknown, this
+ * function only warns.
  */
-export function breakCircles(
-  draft: VirtualServiceDraft,
+export function breakLoops(
+  plan: VirtualServicePlan,
   rules: RealServerRules,
-  refusals: RejectionList,
+  rejections: RejectionList,
 ): void {
   const { ownAddresses, otherDirectors, failover } = rules;
   const removed = new Set<string>();
-  let isOpen = false;
-  for (const { service, claims } of draft.services) {
-    const keepers = [...service.realServers].filter(([, { config }]) => config.forwarding !== 'NAT');
-    const own = keepers.filter(([, { key }]) => ownAddresses.has(key.rip));
-    if (own.length === 0) continue;
-    const peers = keepers.filter(([, { key }]) => otherDirectors?.has(key.rip) === true);
+  let mayLoop = false;
+  for (const { service, claims } of plan.services) {
+    const directServers = [...service.realServers].filter(([, { config }]) => config.forwarding !== 'NAT');
+    const localServers = directServers.filter(([, { key }]) => ownAddresses.has(key.rip));
+    if (localServers.length === 0) continue;
+    const peers = directServers.filter(([, { key }]) => otherDirectors?.has(key.rip) === true);
     const vips = claims.map(({ vip }) => vip);
-    const role = findRole(own, vips, rules);
+    const role = findRole(localServers, vips, rules);
     const servesPeers = role === 'Backup' ? 'Only' : 'Also';
-    if (getsClientsOfPeers(keepers, vips, rules))
-      for (const [name, server] of own) service.realServers.set(name, { ...server, servesPeers });
-    // Files list one address of each director. If this one goes by another, its peers may too.
-    const isDisguised =
-      failover?.isFromFiles && !own.some(([, { key }]) => failover.directors.includes(key.rip));
-    const isUnknown = otherDirectors === undefined || isDisguised === true;
-    isOpen ||= isUnknown && keepers.length > 1 && (role === undefined || peers.length === 0);
-    // The master uses only the directors that it hears, because a silent one may still have the table of a master.
+    if (getsClientsOfPeers(directServers, vips, rules))
+      for (const [name, server] of localServers) service.realServers.set(name, { ...server, servesPeers });
+    // Without a cluster, `failover.directors` lists one address of each director. If this host is a real server under
+    // another address, its peers may be too, and then cannot be recognised.
+    const usesUnlistedAddress =
+      failover?.isFromFiles && !localServers.some(([, { key }]) => failover.directors.includes(key.rip));
+    const isUnknown = otherDirectors === undefined || usesUnlistedAddress === true;
+    mayLoop ||= isUnknown && directServers.length > 1 && (role === undefined || peers.length === 0);
+    // The master uses only the directors from which it gets messages, because a silent one may still have the IPVS
+    // table of a master.
     for (const [name, { key, config, lastResort }] of peers) {
       if (role === 'Backup' || (role === 'Master' && rules.vrrpRole?.livePeers.includes(key.rip))) continue;
       service.realServers.delete(name);
@@ -46,21 +49,21 @@ export function breakCircles(
     // A VRRP backup uses only its own server. It keeps the others as standbys, so that they are checked for a takeover.
     for (const [name, server] of role === 'Backup' ? service.realServers : []) {
       const { key, config, isSorry } = server;
-      const isSpare = config.weight > 0 && !isSorry && otherDirectors?.has(key.rip) !== true;
+      const isLastResort = config.weight > 0 && !isSorry && otherDirectors?.has(key.rip) !== true;
       if (!ownAddresses.has(key.rip))
         service.realServers.set(name, {
           ...server,
           intent: 'Standby',
-          lastResort: isSpare ? config : undefined,
+          lastResort: isLastResort ? config : undefined,
         });
     }
   }
-  if (!isOpen && removed.size === 0) return;
-  refusals.warn({
-    object: draft.owner,
+  if (!mayLoop && removed.size === 0) return;
+  rejections.warn({
+    object: plan.owner,
     path: ['spec', 'forwarding', 'method'],
     reason: 'DirectorIsRealServer',
-    message: isOpen
+    message: mayLoop
       ? 'This director is a real server of the service, too. If another real server is also a director, the two send ' +
         'packets to each other in a loop, and some clients get no response. Name such servers by their addresses in ' +
         'failover.directors, or use NAT, or real servers that are not directors.'
@@ -70,12 +73,13 @@ export function breakCircles(
 }
 
 /**
- * Returns this director's VRRP role, provided that VRRP backups can serve, for which they need the VIP on `lo`. They are
- * assumed to have it if this host does, or if its pod takes no clients, because the address comes and goes with the pod.
+ * Returns this director's VRRP role, provided that VRRP backups can act as real servers, for which they need the VIP on
+ * `lo`. They are assumed to have it if this host does. In a cluster that address comes and goes with the server's pod,
+ * so they are also assumed to have it while this host's pod takes no clients.
  * @returns undefined if the role does not decide, as for routed VIPs
  */
 function findRole(
-  own: Servers,
+  localServers: Servers,
   vips: readonly IpAddress[],
   rules: RealServerRules,
 ): 'Master' | 'Backup' | undefined {
@@ -83,15 +87,22 @@ function findRole(
   if (role === undefined) return undefined;
   if (vips.every((vip) => role.loopbackVips.includes(vip)))
     return vips.every((vip) => role.heldVips.includes(vip)) ? 'Master' : 'Backup';
-  const isOut = hasCluster && own.every(([, { config }]) => config.weight === 0);
-  return isOut && role.isMaster && vips.every((vip) => pools.isAnnouncedByL2(vip)) ? 'Master' : undefined;
+  const isLocalPodOut = hasCluster && localServers.every(([, { config }]) => config.weight === 0);
+  return isLocalPodOut && role.isMaster && vips.every((vip) => pools.isAnnouncedByL2(vip))
+    ? 'Master'
+    : undefined;
 }
 
 /** Whether another director sends clients to this one: the master, or with routed VIPs one that is no server itself. */
-function getsClientsOfPeers(keepers: Servers, vips: readonly IpAddress[], rules: RealServerRules): boolean {
+function getsClientsOfPeers(
+  directServers: Servers,
+  vips: readonly IpAddress[],
+  rules: RealServerRules,
+): boolean {
   const { vrrpRole: role, pools, failover, ownAddresses } = rules;
   if (!vips.some((vip) => pools.isRouted(vip)))
     return vips.some((vip) => role?.loopbackVips.includes(vip) === true && !role.heldVips.includes(vip));
-  const isServer = (ip: IpAddress) => ownAddresses.has(ip) || keepers.some(([, { key }]) => key.rip === ip);
+  const isServer = (ip: IpAddress) =>
+    ownAddresses.has(ip) || directServers.some(([, { key }]) => key.rip === ip);
   return failover?.directors.every(isServer) === false;
 }
