@@ -278,7 +278,7 @@ describe('keepalived from the image', () => {
         [
           {
             virtualRouterId: 77,
-            isHome: false,
+            isPreferred: false,
             addresses: [{ ip: parseIpAddress(vip), device: uplink.device }],
           },
         ],

@@ -86,7 +86,7 @@ export function takeOverKeepalived(): void {
     stop: (daemon) => daemon.load(undefined),
     writeHeartbeat: (daemon, heartbeat) => void (daemon.heartbeat = heartbeat),
     writeWeight: (daemon, id, weight) => void daemon.weights.set(id, weight),
-    endHanging: () => undefined,
+    killIfHung: () => undefined,
   };
   const known = new WeakMap();
   const daemonOf = (process) =>

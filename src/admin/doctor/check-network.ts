@@ -1,6 +1,6 @@
 import { formatCidr } from '#base';
 import { computeUplinks, findSettingProblems, requireDirectors } from '#director';
-import { findVrrpInterface, rejectStrangers } from '#failover';
+import { findVrrpInterface, assertSameNetwork } from '#failover';
 import {
   openHostNetwork,
   vipAddressProtocol,
@@ -77,7 +77,7 @@ export function checkFailover(
     ),
   ];
   try {
-    rejectStrangers(directors, vrrpInterface);
+    assertSameNetwork(directors, vrrpInterface);
     return outcomes;
   } catch (thrown) {
     // Directors in different networks are right if all VIPs are routed.

@@ -98,7 +98,7 @@ export class FitnessMonitor {
 
   #describeSelf({ view, declared, effective, health, isDrained }: Situation): FitnessFacts['own'] {
     const { host, nodeName = '', bgp } = this.#options;
-    const { isOwner = false, isLastWithRouted = false } = host.failover ?? {};
+    const { isOwner = false, mustKeepRoutedVips = false } = host.failover ?? {};
     const caches = this.#caches;
     const isRouted = hasRoutedVips(declared);
     const isolated = caches.memo(listIsolatedServices, health, { services: declared.services });
@@ -111,7 +111,7 @@ export class FitnessMonitor {
     return {
       // A director that starts without the API server may have only stale objects. It keeps VIPs that it already holds.
       isServing: (this.#hasReadAll || isOwner) && !isDrained,
-      isMaster: isRouted ? isLastWithRouted : isOwner,
+      isMaster: isRouted ? mustKeepRoutedVips : isOwner,
       faults,
       lostVips: [...findLostVips(declared, effective, caches, unreached)],
       fallbackVips: [

@@ -6,7 +6,7 @@
  * so that no two can yield to each other.
  */
 import type { IpAddress, Problem } from '#base';
-import type { Handicap } from '#failover';
+import type { UnfitReason } from '#failover';
 
 /** What directors tell each other about themselves. No part depends on a verdict, except who is the master. */
 export interface Fitness {
@@ -66,7 +66,7 @@ export interface Verdict {
   /** If false, every election prefers a director that can. */
   readonly canServe: boolean;
   /** Why it cannot serve, unless it is drained. */
-  readonly handicap: Handicap | undefined;
+  readonly handicap: UnfitReason | undefined;
   /** If false, another director is preferred as the routed master. */
   readonly mayKeepRouted: boolean;
   /** Why it leaves all clients to others. It fails `/readyz`. */
@@ -133,7 +133,10 @@ export function judgeFitness(facts: FitnessFacts, last?: Verdict): Verdict {
   };
 }
 
-function findHandicap({ own, isIsolated }: FitnessFacts, fault: HostFault | undefined): Handicap | undefined {
+function findHandicap(
+  { own, isIsolated }: FitnessFacts,
+  fault: HostFault | undefined,
+): UnfitReason | undefined {
   return fault ?? (isIsolated ? 'Isolated' : own.isServing ? undefined : 'StaleObjects');
 }
 

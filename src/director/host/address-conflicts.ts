@@ -1,5 +1,5 @@
 import { isSameMap, type IpAddress } from '#base';
-import type { SharingChange } from '#failover';
+import type { SharedVipChange } from '#failover';
 import type { HostNetwork, VipBinding } from '#host-network';
 import { listForeignAddresses, type Change, type ContestedVip } from '#plan';
 import { answerMs, repeatMs } from '#restart';
@@ -140,7 +140,7 @@ export class AddressConflicts {
   }
 
   /** Handles VIPs that have started or stopped being shared with other directors. */
-  followSharing({ released, isNewlyShared }: SharingChange, nowMs: number): void {
+  followSharing({ released, isNewlyShared }: SharedVipChange, nowMs: number): void {
     for (const vip of released) this.#bound.delete(vip);
     const heardMs = nowMs + headStartMs - recheckMs;
     this.#taken = new Map(

@@ -77,7 +77,7 @@ export class HostTraffic {
     // The new master serves connections itself if it has their SNAT state.
     const synchronized = new Set(rules.sourceVips);
     const moved = relayedPorts(rules).filter(({ vip }) =>
-      synchronized.has(vip) ? failover?.isHandingOver(vip) : failover?.passesConnectionsOf(vip),
+      synchronized.has(vip) ? failover?.isHandingOver(vip) : failover?.isRelayedByMaster(vip),
     );
     const most = moved.length === 0 ? 0 : this.countConnections(this.#listServicesOn(moved)).active;
     if (most > 0) return Math.min(most, this.#passed.count(moved) ?? most);

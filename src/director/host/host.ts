@@ -1,6 +1,6 @@
 import { release } from 'node:os';
 import { isEqualJson, isLvsError, keepEqualItems, keepIfEqual, type IpAddress, type LvsError } from '#base';
-import { endFailover, type Failover, type FailoverOptions, type Heir, type VipLink } from '#failover';
+import { endFailover, type Failover, type FailoverOptions, type Successor, type VipLink } from '#failover';
 import { readHashBits, type IpvsOperation, type IpvsTimeouts, type OperationOutcome } from '#ipvs';
 import {
   isAnnouncedOn,
@@ -114,7 +114,10 @@ export class Host implements HostWriter {
   }
 
   /** Tears down what an earlier director with `failover` set up on this host. See `endFailover`. */
-  endFailover(options: Pick<FailoverOptions, 'stateDirectory' | 'clock'>, heir: Heir): readonly IpAddress[] {
+  endFailover(
+    options: Pick<FailoverOptions, 'stateDirectory' | 'clock'>,
+    heir: Successor,
+  ): readonly IpAddress[] {
     const { client, configuration, link } = this.#options;
     const left = endFailover(
       { ...options, keepalived: configuration.keepalived, syncDaemons: client, link },

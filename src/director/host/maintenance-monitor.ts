@@ -74,8 +74,8 @@ export class MaintenanceMonitor {
     const isQuiesced =
       last !== undefined &&
       areQuiesced(this.#host.state.table, keys) &&
-      this.#host.failover?.owesConnections !== true;
-    const isLast = this.#host.failover?.isLastWithRouted === true;
+      this.#host.failover?.hasUnsentConnections !== true;
+    const isLast = this.#host.failover?.mustKeepRoutedVips === true;
     const own = isLast ? keys : keys.filter((key) => !isServedElsewhere(key, desired));
     const routedVips = new Set(isLast ? [] : desired && listRoutedVips(desired));
     const routed = own.filter((key) => this.#isOn(key, desired, (vip) => routedVips.has(vip)));

@@ -19,7 +19,7 @@ const longestRepairMs = 30_000;
 export class ResetFilter {
   readonly #link: Pick<HostNetwork, 'issueVerdicts'>;
   readonly #table: KernelTable;
-  readonly #failover: Pick<Failover, 'judgeAnswers'> | undefined;
+  readonly #failover: Pick<Failover, 'createReplyFilter'> | undefined;
   #lossesSeen = 0;
   #lostMs = Number.NEGATIVE_INFINITY;
   #dropsUntilMs = 0;
@@ -27,7 +27,7 @@ export class ResetFilter {
   constructor(
     link: Pick<HostNetwork, 'issueVerdicts'>,
     table: KernelTable,
-    failover?: Pick<Failover, 'judgeAnswers'>,
+    failover?: Pick<Failover, 'createReplyFilter'>,
   ) {
     this.#failover = failover;
     this.#link = link;
@@ -49,7 +49,7 @@ export class ResetFilter {
         const isServing = this.#table.isServing(family);
         isMissing ||= !isServing;
         if (!isServing || nowMs < this.#dropsUntilMs) return false;
-        return this.#failover?.judgeAnswers() ?? true;
+        return this.#failover?.createReplyFilter() ?? true;
       },
       mayDrop: ({ source, sourcePort }) => mayHide({ ip: source, port: sourcePort }),
     });

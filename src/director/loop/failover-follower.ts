@@ -8,7 +8,7 @@ import {
   type Clock,
   type Logger,
 } from '#base';
-import { formatVips, type Ability, type Failover } from '#failover';
+import { formatVips, type DirectorHealth, type Failover } from '#failover';
 import {
   isServedAnywhere,
   listRoutedVips,
@@ -99,17 +99,17 @@ export class FailoverFollower implements Follower {
     return { failover: this.#state, problems: describeRelayProblem(this.#failover) };
   }
 
-  #describeRelay({ desired, progress }: Reconciled): NonNullable<Ability['relay']> {
+  #describeRelay({ desired, progress }: Reconciled): NonNullable<DirectorHealth['relay']> {
     const { traffic, state } = this.#options.host;
     return {
       uplinks: desired.ruleSources.host.uplinks ?? [],
       defaultDevices: state.uplinkHistory.defaultDevices.IPv4,
-      isEmpty: progress !== undefined && isDrained(progress),
+      isDrainComplete: progress !== undefined && isDrained(progress),
       countConnections: () => traffic.countConnections(listRelayed(desired)).active,
     };
   }
 
-  #assess(reconciled: Reconciled): Omit<Ability, 'hasClients' | 'hasConnections' | 'hasLink'> {
+  #assess(reconciled: Reconciled): Omit<DirectorHealth, 'hasClients' | 'hasConnections' | 'hasLink'> {
     const { view, declared, desired, host, maintenance, health, verdict, unrouted } = reconciled;
     const caches = this.#caches;
     const rules = {
@@ -118,7 +118,7 @@ export class FailoverFollower implements Follower {
     };
     return {
       canServe: verdict.canServe,
-      handicap: verdict.handicap,
+      unfitReason: verdict.handicap,
       hasHealthyServers: verdict.mayKeepRouted,
       routedVips: caches.memo(routedAmong, desired.vips, {}),
       isDrained: maintenance !== undefined,
@@ -127,12 +127,12 @@ export class FailoverFollower implements Follower {
         ? listServiceReach(declared, health.memory, rules, caches, unrouted)
         : [],
       failingScripts: this.#options.scripts?.failing,
-      weighingScripts: this.#options.scripts?.weighing,
+      weightedScripts: this.#options.scripts?.weighing,
     };
   }
 
   #update(
-    fitness: Omit<Ability, 'hasClients' | 'hasConnections'>,
+    fitness: Omit<DirectorHealth, 'hasClients' | 'hasConnections'>,
     desired: DesiredState,
     nowMs: number,
   ): void {

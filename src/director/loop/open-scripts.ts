@@ -39,7 +39,7 @@ export function openScripts(
   return new DirectorScripts(configuration, {
     ...options,
     memory: isCurrent ? memory : undefined,
-    isHolding: failover?.isHolding === true,
+    isHolding: failover?.hasSharedAddresses === true,
     routing: virtualRouting && new VirtualRouting(virtualRouting, options, wake),
     remember: (next) => file.write(next, pid),
     onChange: wake,

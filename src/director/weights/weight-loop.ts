@@ -10,7 +10,7 @@ import { listWeighedServices } from './weighed-services.ts';
 
 export interface WeightLoopOptions extends LoadReaderOptions {
   readonly host: LoadReaderOptions['host'] & {
-    readonly failover: Pick<Failover, 'isOwner' | 'isLastWithRouted'> | undefined;
+    readonly failover: Pick<Failover, 'isOwner' | 'mustKeepRoutedVips'> | undefined;
   };
   /** Undefined in a preview, which measures nothing and leaves computed weights as they are in the kernel. */
   readonly running:
@@ -188,7 +188,7 @@ export class WeightLoop {
 
   #isMaster({ service: { reach } }: ServiceWeights): boolean {
     const { failover } = this.#options.host;
-    return (reach === 'Routed' ? failover?.isLastWithRouted : failover?.isOwner) === true;
+    return (reach === 'Routed' ? failover?.mustKeepRoutedVips : failover?.isOwner) === true;
   }
 
   #isCopying(weights: ServiceWeights): boolean {

@@ -12,25 +12,25 @@ import type { Peers } from '#peers';
 import type { VrrpRole } from '#plan';
 import type { SharedGroup } from './keepalived/address-groups.ts';
 import { AddressLifetimes } from './addresses/address-lifetimes.ts';
-import { AdvertEntries } from './vrrp/advert-entries.ts';
-import { VrrpRelay, type Ring } from './connections/vrrp-relay.ts';
+import { AdvertConntrackEntries } from './vrrp/advert-entries.ts';
+import { VrrpRelay, type VrrpRing } from './connections/vrrp-relay.ts';
 import { ConnectionSync, syncId, type SyncDaemons } from './connections/connection-sync.ts';
 import { Election, type ElectionFacts, type ElectionState } from './election/election.ts';
 import type { FailoverConfiguration, VrrpInterface } from './keepalived/keepalived-configuration.ts';
 import { KeepalivedProcess } from './keepalived/keepalived-process.ts';
 import { PeerSync } from './connections/peer-sync.ts';
 import { SyncComparison, type CountConnections } from './connections/sync-comparison.ts';
-import { openGate, type RepairGate } from './repair-gate.ts';
-import { RelayEntries } from './connections/relay-entries.ts';
+import { immediateRepairGate, type RepairGate } from './repair-gate.ts';
+import { RelayConntrackCleaner } from './connections/relay-entries.ts';
 import { RollCall } from './connections/roll-call.ts';
 import { RoutedRelay, type RelayFacts } from './connections/routed-relay.ts';
-import { Takeover } from './connections/takeover.ts';
+import { TakeoverWindow } from './connections/takeover.ts';
 import { SyncFilter } from './connections/sync-filter.ts';
 import { RoutedElection } from './election/routed-election.ts';
-import { SharedProbes } from './election/shared-probes.ts';
+import { SharedVipProbes } from './election/shared-probes.ts';
 import { SharedVips } from './addresses/shared-vips.ts';
 import { isMasterOf } from './vrrp/vrrp-instances.ts';
-import { locate } from './vrrp/vrrp-peers.ts';
+import { tryFindVrrpInterface } from './vrrp/vrrp-peers.ts';
 import { VrrpRouter } from './vrrp/vrrp-router.ts';
 
 /** This director's current role in the VRRP election. `problem` is set if the election does not work. */
@@ -45,11 +45,14 @@ export interface FailoverState extends ElectionState {
   readonly hasSplitBrain: boolean;
   /** The VIPs that another director should hold, and for which no host replies. */
   readonly unheld: readonly VipBinding[];
-  /** With a `problem`, the shared VIPs that this host lacks, also those that keepalived has never got. */
+  /**
+   * Set only with a `problem`: the shared VIPs that this host does not hold, including those that never reached
+   * keepalived's configuration.
+   */
   readonly unelected?: readonly IpAddress[] | undefined;
   /** The VIPs that no director is allowed to hold. */
   readonly unassigned: readonly IpAddress[];
-  /** The gateway addresses, which move with the VIPs that have no preferred director. */
+  /** The addresses of `failover.gatewayAddresses`. They move with the VIPs that have no preferred director. */
   readonly gatewayAddresses: readonly IpAddress[];
   /** Whether this director can hold the VIPs: keepalived runs, and the director is able to serve. */
   readonly canServe: boolean;
@@ -63,16 +66,19 @@ export interface FailoverState extends ElectionState {
 }
 
 /** The health that a director reports about itself for the election. */
-export interface Ability extends ElectionFacts {
+export interface DirectorHealth extends ElectionFacts {
   /** If false, keepalived prefers a director that can serve. */
   readonly canServe: boolean;
-  /** If false, other directors are preferred as routed master, as when some VIP has no healthy real server here. */
+  /**
+   * If false, other directors are preferred as routed master, the one director that never withdraws the routed VIPs. It
+   * is false, for example, when some VIP has no healthy real server here.
+   */
   readonly hasHealthyServers: boolean;
-  /** The VIPs that this director wants on `lvs0`, or undefined if none of its VIPs is routed. */
+  /** The VIPs that this director wants to announce by BGP from `lvs0`, or undefined if none of its VIPs is routed. */
   readonly routedVips: readonly IpAddress[] | undefined;
   /** The VIPs of services that get no clients yet. @default none */
   readonly startingVips?: readonly IpAddress[];
-  /** Without it, the directors do not compare their connections. */
+  /** Counts the kernel's connections. Without it, a backup does not check that it has those of the master. */
   readonly countConnections?: CountConnections;
   /** Undefined leaves the relay for routed VIPs as it is. */
   readonly relay?: RelayFacts;
@@ -93,35 +99,38 @@ export interface FailoverOptions {
   readonly repairs?: RepairGate;
 }
 
-/** The failover of one director. The director binds VIPs, probes them and writes its rules through the three parts. */
+/**
+ * The failover of one director: the VRRP election, connection sync and the relays. The director uses `vips`, `probes`
+ * and `packetRules` in place of the host's own methods to bind VIPs, probe them and write iptables rules.
+ */
 export class Failover {
   readonly vips: SharedVips;
-  readonly probes: SharedProbes;
-  /** Adds the rules that relay connections to those of the director. */
+  readonly probes: SharedVipProbes;
+  /** Writes the director's iptables rules, and adds those of the relay. */
   readonly packetRules: VrrpRelay;
   readonly routedRelay: RoutedRelay;
   readonly peerSync: PeerSync;
-  readonly #takeover = new Takeover();
+  readonly #takeover = new TakeoverWindow();
   readonly #options: FailoverOptions;
   readonly #router: VrrpRouter;
   readonly #election: Election;
   readonly #routed: RoutedElection;
   readonly #lifetimes: AddressLifetimes;
-  readonly #adverts: AdvertEntries;
+  readonly #adverts: AdvertConntrackEntries;
   readonly #sync: ConnectionSync;
-  readonly #relayEntries: RelayEntries;
+  readonly #relayEntries: RelayConntrackCleaner;
   readonly #rollCall: RollCall;
   readonly #comparison: SyncComparison;
   readonly #syncFilter: SyncFilter;
   /** Whether the last attempt to configure keepalived failed, so that it may lack VIPs. */
-  #isBehind = false;
+  #isConfigurationStale = false;
   #hasSplitBrain = false;
   #priorityChanges = 0;
   #relayProblem: LvsError | undefined;
 
   /** @throws LvsError LVS_CONFIG_INVALID if keepalived cannot use the state directory */
   constructor(options: FailoverOptions) {
-    const { stateDirectory, clock, keepalived, link, syncDaemons, repairs = openGate } = options;
+    const { stateDirectory, clock, keepalived, link, syncDaemons, repairs = immediateRepairGate } = options;
     if (!/^[\w./-]+$/.test(stateDirectory))
       throw new LvsError(
         'LVS_CONFIG_INVALID',
@@ -137,7 +146,7 @@ export class Failover {
     this.vips = new SharedVips(router, link, this.#routed.addresses);
     this.#election = new Election(router, this.vips, options);
     const hasProxy = options.addressCheck === 'Off';
-    this.probes = new SharedProbes({
+    this.probes = new SharedVipProbes({
       router,
       vips: this.vips,
       election: this.#election,
@@ -149,10 +158,10 @@ export class Failover {
     this.#lifetimes = new AddressLifetimes(router, link, repairs);
     this.routedRelay = new RoutedRelay(this.#syncFilter, options);
     this.packetRules = new VrrpRelay(link, this.routedRelay);
-    this.#adverts = new AdvertEntries(router, link);
+    this.#adverts = new AdvertConntrackEntries(router, link);
     this.#sync = new ConnectionSync(syncDaemons, stateDirectory, repairs);
     this.#comparison = new SyncComparison(options.peers);
-    this.#relayEntries = new RelayEntries(link.conntrack);
+    this.#relayEntries = new RelayConntrackCleaner(link.conntrack);
     this.#rollCall = new RollCall(link, options.peers);
     this.peerSync = new PeerSync(options);
   }
@@ -167,7 +176,7 @@ export class Failover {
     return this.#options.configuration.synchronizeConnections && this.sharesAddresses;
   }
 
-  /** The same text on all directors that copy each other's connections. */
+  /** An identifier that is equal on all directors that synchronize connections with each other. */
   get syncGroup(): string | undefined {
     const { vrrpInterface } = this.#router.peers;
     if (!this.synchronizesConnections || vrrpInterface === undefined) return undefined;
@@ -184,13 +193,16 @@ export class Failover {
     return this.vips.size > 0 || (this.#router.electsRoutedMaster && this.#router.instances.length > 0);
   }
 
-  /** Whether another director is the routed master, so that this one may withdraw routed VIPs that it cannot serve. */
+  /**
+   * Whether another director is the routed master, which never withdraws the routed VIPs. This one may then withdraw
+   * those that it cannot serve.
+   */
   get hasOtherRoutedMaster(): boolean {
     return this.#routed.hasOtherMaster(this.#options.clock.monotonicMs());
   }
 
   /** Whether no other director is known to be able to serve the routed VIPs. If so, a drain does not withdraw them. */
-  get isLastWithRouted(): boolean {
+  get mustKeepRoutedVips(): boolean {
     return this.#router.policy.isOnlyDirector || this.#routed.findMaster(this.vips.lastObserved) === 'This';
   }
 
@@ -199,13 +211,15 @@ export class Failover {
     return this.#election.isOwner;
   }
 
-  /** Whether keepalived runs. Before the first reconcile, it is that of the last director. */
+  /**
+   * Whether keepalived runs. Before the first reconcile, that is the keepalived that an earlier director process left.
+   */
   get isRunning(): boolean {
     return this.#router.keepalived.isRunning;
   }
 
-  /** Whether this host has shared addresses, also those that it has yet to adopt. */
-  get isHolding(): boolean {
+  /** Whether this host has shared addresses, including those of another VRRP daemon that it has yet to adopt. */
+  get hasSharedAddresses(): boolean {
     const { link, configuration } = this.#options;
     return this.isOwner || findAdoptable(link.observeAddresses(), configuration).size > 0;
   }
@@ -219,7 +233,7 @@ export class Failover {
     });
   }
 
-  /** Grows with each such change, after which `reconcile` is due. */
+  /** Counts the priority changes of other directors. `reconcile` is due after each. */
   get priorityChanges(): number {
     return this.#priorityChanges;
   }
@@ -231,15 +245,16 @@ export class Failover {
       device === 'lo' && protocol !== vipAddressProtocol && this.vips.has(ip) ? ip : [],
     );
     const isMaster = this.isOwner && !this.#hasSplitBrain;
-    // In a cluster, directors exchange no settings. Up to 0.3.0, they report no fitness.
-    const heard = (['settings', 'fitness'] as const).flatMap((kind) => [
+    // No single kind of message shows all live directors. In a cluster they send no `settings`, and releases up to
+    // 0.3.0 send no `fitness`.
+    const heardPeers = (['settings', 'fitness'] as const).flatMap((kind) => [
       ...(this.#options.peers?.heard(kind).keys() ?? []),
     ]);
     return {
       loopbackVips,
       heldVips: loopbackVips.filter((vip) => isMaster && !this.isElsewhere(vip)),
       isMaster,
-      livePeers: [...new Set(heard)].toSorted(),
+      livePeers: [...new Set(heardPeers)].toSorted(),
     };
   }
 
@@ -254,7 +269,7 @@ export class Failover {
   }
 
   /** Whether another director holds this VIP and relays the connections that only this director knows. */
-  passesConnectionsOf(vip: IpAddress): boolean {
+  isRelayedByMaster(vip: IpAddress): boolean {
     return this.packetRules.isInUse && this.isElsewhere(vip);
   }
 
@@ -263,26 +278,30 @@ export class Failover {
     return this.peerSync.isHandingOver(vip) && this.isElsewhere(vip);
   }
 
-  /** Whether VIPs have moved away so recently that the sync of their youngest connections may not have left yet. */
-  get owesConnections(): boolean {
-    return this.peerSync.owesConnections;
+  /**
+   * Whether VIPs have moved away so recently that their newest connections may not have been sent to the new master
+   * yet.
+   */
+  get hasUnsentConnections(): boolean {
+    return this.peerSync.hasUnsentConnections;
   }
 
   /**
-   * Returns a test for the host's queued responses. After a takeover they wait for the sync, except for the connections
-   * that have died with their director.
+   * Returns a test for whether a reply of the host's own stack, such as a TCP reset, may leave its NFQUEUE. Right after
+   * a takeover, replies are dropped, because the sync of their connections may still arrive. Resets do pass for
+   * connections that only a director that has died could serve.
    */
-  judgeAnswers(): (reset: Tuple | undefined) => boolean {
-    const [isEarly, { packetRules }] = [this.#awaitsConnections, this];
+  createReplyFilter(): (reset: Tuple | undefined) => boolean {
+    const [isAwaitingSync, { packetRules }] = [this.#awaitsConnections, this];
     return (reset) => {
-      if (reset === undefined || !packetRules.hasPorts) return !isEarly;
-      if (isEarly && !packetRules.isLost(reset.source, reset.sourcePort)) return false;
+      if (reset === undefined || !packetRules.hasPorts) return !isAwaitingSync;
+      if (isAwaitingSync && !packetRules.hasLostConnections(reset.source, reset.sourcePort)) return false;
       this.#relayEntries.forget(reset);
       return true;
     };
   }
 
-  /** Whether VIPs have moved here so recently that this sync may not have arrived yet. */
+  /** Whether VIPs have moved here so recently that the old master's connection sync may not have arrived yet. */
   get #awaitsConnections(): boolean {
     const readHeld = () => {
       const held = attempt(() => this.#router.observeHeld());
@@ -293,14 +312,17 @@ export class Failover {
     );
   }
 
-  /** The old master still synchronizes its relayed connections, which can bring back the entries of a deleted server. */
+  /**
+   * Call it after real servers were deleted. The old master still synchronizes the connections that are relayed to it,
+   * which can bring back entries of a deleted server, so the inherited connections are listed again.
+   */
   noteDeletedServers(): void {
-    if (this.isOwner && this.#relayEntries.areInUse) this.peerSync.inheritAgain();
+    if (this.isOwner && this.#relayEntries.areInUse) this.peerSync.relistInherited();
   }
 
-  /** The last refusals of the kernel that stop neither the election nor the sync. */
+  /** The last errors of the kernel that stop neither the election nor the sync. */
   get failedRepairs(): readonly LvsError[] {
-    return [this.#adverts.failure, this.#lifetimes.failure].filter((one) => one !== undefined);
+    return [this.#adverts.failure, this.#lifetimes.failure].filter((failure) => failure !== undefined);
   }
 
   /** Why some connections to routed VIPs break when routers move them. */
@@ -313,16 +335,16 @@ export class Failover {
    * keepalived prefers another director after 15 seconds, and routed VIPs expire on this one after a minute.
    * @returns undefined while no VIP is shared
    */
-  reconcile(ability: Ability): FailoverState | undefined {
+  reconcile(health: DirectorHealth): FailoverState | undefined {
     const election = this.#election;
     // The election comes first, because routed VIPs, connections and probes all follow its result.
-    const { state, problem } = this.#runElection(ability);
+    const { state, problem } = this.#runElection(health);
     const nowMs = this.#options.clock.monotonicMs();
     this.#adverts.keep(this.packetRules.rules, nowMs);
-    this.#announceRouted(ability, problem === undefined, nowMs);
-    const syncProblem = this.#shareConnections(ability, nowMs);
-    const lag = this.#compareConnections(ability, nowMs);
-    this.#relayProblem = attempt(() => this.#relayRouted(ability));
+    this.#announceRouted(health, problem === undefined, nowMs);
+    const syncProblem = this.#shareConnections(health, nowMs);
+    const syncLagProblem = this.#compareConnections(health, nowMs);
+    this.#relayProblem = attempt(() => this.#relayRouted(health));
     this.#followTakeover(state, nowMs);
     this.probes.holders.watch(problem === undefined && state.isDecided ? election.listHeldElsewhere() : []);
     if (!this.sharesAddresses && problem === undefined) return this.#describeOnlyDirector();
@@ -332,20 +354,20 @@ export class Failover {
     return {
       ...state,
       isOwner: this.isOwner,
-      isAlone: election.observeIsolation(nowMs),
+      isAlone: election.observeIsAlone(nowMs),
       hasSplitBrain: this.#hasSplitBrain,
       unheld: this.probes.holders.unheld,
-      unelected: problem && election.listLacking(),
+      unelected: problem && election.listVipsNotHeld(),
       unassigned: this.#router.policy.listUnassigned(this.vips.all),
       gatewayAddresses: this.#options.configuration.gatewayAddresses,
       groups: election.groups,
       rankReason:
         state.deadVrrpDevice === undefined ? election.rankReason : `no link on ${state.deadVrrpDevice}`,
       canServe:
-        ability.canServe && problem === undefined && state.deadVrrpDevice === undefined && !state.hasLeft,
+        health.canServe && problem === undefined && state.deadVrrpDevice === undefined && !state.hasLeft,
       network: this.#router.peers.vrrpInterface?.network,
       problem,
-      syncProblem: syncProblem ?? lag,
+      syncProblem: syncProblem ?? syncLagProblem,
     };
   }
 
@@ -377,39 +399,48 @@ export class Failover {
     return this.vips.size > 0 || this.#router.electsRoutedMaster;
   }
 
-  #runElection(ability: Ability): { readonly state: ElectionState; readonly problem: LvsError | undefined } {
-    // These two decide which addresses and instances keepalived gets.
+  #runElection(health: DirectorHealth): {
+    readonly state: ElectionState;
+    readonly problem: LvsError | undefined;
+  } {
+    // These two calls come first, because they decide which addresses and instances keepalived gets.
     this.vips.advanceHandover();
-    this.#routed.prepare(ability.routedVips);
-    const hasHeartbeat = ability.canServe && !this.#isBehind;
-    const failure = attempt(() => this.#reconcileKeepalived(ability, hasHeartbeat));
-    // The priorities depend on what this director is seen to hold.
-    const state = this.#election.observe(ability, hasHeartbeat);
-    const unweighed = this.sharesAddresses ? attempt(() => this.#election.writeWeights(ability)) : undefined;
-    return { state, problem: failure ?? unweighed ?? this.#findProblem() };
+    this.#routed.prepare(health.routedVips);
+    const hasHeartbeat = health.canServe && !this.#isConfigurationStale;
+    const failure = attempt(() => this.#reconcileKeepalived(health, hasHeartbeat));
+    // The election is observed first, because the priorities depend on which instances this director holds.
+    const state = this.#election.observe(health, hasHeartbeat);
+    const weightFailure = this.sharesAddresses
+      ? attempt(() => this.#election.writeWeights(health))
+      : undefined;
+    return { state, problem: failure ?? weightFailure ?? this.#findProblem() };
   }
 
   /** Without a working election, no other director is known to serve the routed VIPs. */
-  #announceRouted({ routedVips = [] }: Ability, hasElection: boolean, nowMs: number): void {
+  #announceRouted({ routedVips = [] }: DirectorHealth, hasElection: boolean, nowMs: number): void {
     const master = hasElection ? this.#routed.findMaster(this.vips.lastObserved) : undefined;
     this.#routed.reconcile(routedVips, master, nowMs);
   }
 
-  /** Relay and sync both need the current groups, and each must keep working while the other does not. */
-  #shareConnections({ startingVips = [] }: Ability, nowMs: number): LvsError | undefined {
+  /**
+   * Updates the relay and the connection sync. Both need the current masters, and a failure of one must not stop the
+   * other.
+   */
+  #shareConnections({ startingVips = [] }: DirectorHealth, nowMs: number): LvsError | undefined {
     this.packetRules.pendingVips = startingVips.filter(
       (vip) => !this.vips.has(vip) && this.#router.policy.isShared(vip),
     );
-    const hasTurned = this.#election.observeGroups();
-    const relayProblem = attempt(() => this.#relayConnections(hasTurned, nowMs));
-    const neighbourProblem = hasTurned ? attempt(() => this.#forgetFormerMasters()) : undefined;
+    const hasRoleChanged = this.#election.observeGroups();
+    const relayProblem = attempt(() => this.#relayConnections(hasRoleChanged, nowMs));
+    const neighbourProblem = hasRoleChanged ? attempt(() => this.#forgetFormerMasters()) : undefined;
     return attempt(() => this.#synchronize()) ?? relayProblem ?? neighbourProblem;
   }
 
   /**
-   * The neighbour table still has the last master for VIPs that have moved here. In their next move, while no director
-   * has them, the two would forward packets to each other until the TTL expires, and clients would get "No route to
-   * host". Without an entry, the kernel keeps those packets until the next master announces itself.
+   * Deletes the neighbour entries of VIPs that have moved here, which still name the last master. When such a VIP moves
+   * again, no director has it for a moment. The two directors would then forward its packets to each other until the
+   * TTL expires, and clients would get "No route to host". Without an entry, the kernel queues those packets until the
+   * next master announces itself.
    *
    * IPv6 entries stay, because the next master can announce an address before it accepts its packets, and would fail
    * clients that otherwise only repeat their SYN.
@@ -430,7 +461,7 @@ export class Failover {
 
   /** @returns an error if keepalived could not be configured, or was killed because it hung */
   #reconcileKeepalived(
-    { canServe, hasHealthyServers }: Ability,
+    { canServe, hasHealthyServers }: DirectorHealth,
     hasHeartbeat: boolean,
   ): LvsError | undefined {
     const { keepalived } = this.#router;
@@ -440,9 +471,9 @@ export class Failover {
         mayPreempt: canServe && this.#election.mayPreempt,
         hasHealthyServers,
       });
-    const problem = this.isInUse ? keepalived.endHanging() : undefined;
+    const problem = this.isInUse ? keepalived.killIfHung() : undefined;
     const failure = this.vips.configure();
-    this.#isBehind = failure !== undefined;
+    this.#isConfigurationStale = failure !== undefined;
     return failure ?? problem;
   }
 
@@ -453,7 +484,8 @@ export class Failover {
       this.#sync.end();
       this.#syncFilter.keep(undefined);
     } else if (vrrpInterface !== undefined) {
-      // The daemons would stay bound to no address, or to a VIP, if they started before the director's own is back.
+      // The sync daemons start only while the interface is up and has the director's own address. Otherwise, they would
+      // stay bound to no address, or to a VIP.
       const linkIndex = this.#findLinkIndex(vrrpInterface);
       if (linkIndex !== undefined && this.#sync.ensure(vrrpInterface, linkIndex)) this.peerSync.restart();
       const problem = this.peerSync.reconcile(vrrpInterface, this.#election.groups, this.packetRules.rules);
@@ -469,10 +501,11 @@ export class Failover {
     return link.observeLinks().find(({ name, isUp }) => name === device && isUp)?.index;
   }
 
-  #compareConnections({ countConnections }: Ability, nowMs: number): LvsError | undefined {
+  #compareConnections({ countConnections }: DirectorHealth, nowMs: number): LvsError | undefined {
     if (countConnections === undefined || !this.synchronizesConnections) return undefined;
     const count: CountConnections = (lists) => {
-      // A new backup does not get the idle connections that it could only relay.
+      // VIPs with relayed ports are not counted, because the master does not send a new backup the idle connections
+      // that it could only relay. `sourceVips` do count, because their SNAT state is synchronized.
       const { rules } = this.packetRules;
       const relayed = new Set(rules && relayedPorts(rules).map(({ vip }) => vip));
       for (const vip of rules?.sourceVips ?? []) relayed.delete(vip);
@@ -481,37 +514,46 @@ export class Failover {
     return this.#comparison.check(this.#election.groups, this.peers, count, nowMs);
   }
 
-  #relayConnections(hasTurned: boolean, nowMs: number): LvsError | undefined {
+  #relayConnections(hasRoleChanged: boolean, nowMs: number): LvsError | undefined {
     const ring = this.#describeRing();
     if (this.vips.all.length === 0) this.packetRules.end();
-    else if (ring !== undefined) this.packetRules.reconcile(ring, hasTurned, nowMs);
+    else if (ring !== undefined) this.packetRules.reconcile(ring, hasRoleChanged, nowMs);
     if (this.isOwner && this.packetRules.hasPorts) void this.#relayEntries.sweep(nowMs);
     return this.packetRules.problem ?? this.#relayEntries.problem;
   }
 
-  #describeRing(): Ring | undefined {
+  /**
+   * Describes the ring of directors in this subnet, each of which relays packets of unknown connections to the next.
+   */
+  #describeRing(): VrrpRing | undefined {
     const own = this.#router.peers.vrrpInterface?.ip;
     const devices = [...new Set(this.vips.all.map(({ device }) => device))];
     return own && { neighbours: this.#router.neighbours, own, devices };
   }
 
-  #relayRouted({ relay }: Ability): LvsError | undefined {
+  #relayRouted({ relay }: DirectorHealth): LvsError | undefined {
     if (relay === undefined) return undefined;
     const { peers, policy } = this.#router;
-    // A single director has no election, but records its connections for the day that a second one comes.
-    const place = peers.vrrpInterface ?? locate(policy.directors, this.vips.lastObserved);
+    // A single director has no election and so no VRRP interface yet. It still records its connections, so that a
+    // second director can relay to it later.
+    const vrrpInterface =
+      peers.vrrpInterface ?? tryFindVrrpInterface(policy.directors, this.vips.lastObserved);
     const directors = policy.directors.map(({ ip }) => ip);
-    return this.routedRelay.reconcile(place instanceof LvsError ? undefined : place, directors, relay);
+    return this.routedRelay.reconcile(
+      vrrpInterface instanceof LvsError ? undefined : vrrpInterface,
+      directors,
+      relay,
+    );
   }
 
   #followTakeover({ isDecided }: ElectionState, nowMs: number): void {
     const { link, peers } = this.#options;
     const list = (isHeld: boolean) =>
       this.#election.groups.flatMap(({ isOwner, vips }) => (isOwner === isHeld ? vips : []));
-    const countHeard = () => peers?.heard('connectionSync').size ?? 0;
+    const countSyncingPeers = () => peers?.heard('connectionSync').size ?? 0;
     this.#takeover.follow(
-      { held: list(true), elsewhere: isDecided || countHeard() > 0 ? list(false) : [] },
-      () => link.listProbeReplies(this.#router.neighbours).size > countHeard(),
+      { held: list(true), elsewhere: isDecided || countSyncingPeers() > 0 ? list(false) : [] },
+      () => link.listProbeReplies(this.#router.neighbours).size > countSyncingPeers(),
       nowMs,
     );
   }

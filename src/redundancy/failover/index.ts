@@ -6,12 +6,12 @@
  * to keepalived.
  */
 export { formatVips, isInPool } from './keepalived/address-groups.ts';
-export { endFailover, type Heir } from './end-failover.ts';
-export { Failover, type Ability, type FailoverOptions, type FailoverState } from './failover.ts';
-export { findVrrpInterface, rejectStrangers } from './keepalived/keepalived-configuration.ts';
+export { endFailover, type Successor } from './end-failover.ts';
+export { Failover, type DirectorHealth, type FailoverOptions, type FailoverState } from './failover.ts';
+export { findVrrpInterface, assertSameNetwork } from './keepalived/keepalived-configuration.ts';
 export { findKeepalived, keepalivedVersion } from './keepalived/keepalived-process.ts';
 export { warnOfSettings, type SettingFacts } from './keepalived/setting-warnings.ts';
-export type { Handicap } from './keepalived/priority.ts';
+export type { UnfitReason } from './keepalived/priority.ts';
 export type { VipLink } from './addresses/shared-vips.ts';
-export type { SharingChange } from './keepalived/sharing.ts';
+export type { SharedVipChange } from './keepalived/sharing.ts';
 export type { RepairGate } from './repair-gate.ts';

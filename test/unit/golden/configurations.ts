@@ -78,10 +78,10 @@ export function listKeepalivedFiles() {
   const failover = { virtualRouterId: 77, advertMilliseconds: 250, ttlCheck: 'Auto' };
   const own = { device: 'eth0', ip: '192.0.2.2', network: '192.0.2.0/24', others: ['192.0.2.3'] };
   const on = (...addresses) => addresses.map((ip) => ({ ip, device: 'eth0' }));
-  const shared = { virtualRouterId: 77, isHome: false, addresses: on('192.0.2.10', '2001:db8::10') };
+  const shared = { virtualRouterId: 77, isPreferred: false, addresses: on('192.0.2.10', '2001:db8::10') };
   const home = {
     virtualRouterId: 79,
-    isHome: true,
+    isPreferred: true,
     addresses: [...on('192.0.2.11'), { ip: '203.0.113.11', device: 'eth1' }],
   };
   const preference = { virtualRouterId: 205, priority: 150, preempts: true };

@@ -25,8 +25,8 @@ export function withoutVrrpNotrack(tables: RuleTables): RuleTables {
 /**
  * Renders rules for the table `raw` that exempt connection sync and the other UDP messages of directors from conntrack.
  * Their entries are never assured, so a full conntrack table evicts them first, and then has no room for new ones. The
- * chains of peer-rules.ts accept these packets without a state. VRRP stays tracked, and `AdvertEntries` keeps its
- * entries from being evicted.
+ * chains of peer-rules.ts accept these packets without a state. VRRP stays tracked, and `AdvertConntrackEntries` keeps
+ * its entries from being evicted.
  * @param peers the other directors' addresses of one family
  */
 export function renderUntrackedPeers(peers: readonly IpAddress[]): RuleTable | undefined {

@@ -3,7 +3,7 @@ import type { HostNetwork, ObservedAddress, VipBinding } from '#host-network';
 import { repairSubjects } from '#plan';
 import type { SharedGroup } from '../keepalived/address-groups.ts';
 import {
-  ownerAddress,
+  placeholderAddress,
   watchdogAddress,
   type AddressOnDevice,
 } from '../keepalived/keepalived-configuration.ts';
@@ -17,10 +17,13 @@ import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
  */
 export const lifetimeSeconds = 60;
 const renewMs = 15_000;
-/** keepalived adds addresses without a lifetime. A renewal would add them back to a master that yields at once. */
+/**
+ * keepalived adds addresses without a lifetime, and the director first sets one after this delay. Setting it adds a
+ * missing address, so an earlier renewal could give the addresses back to a master that resigns at once.
+ */
 const firstRenewalMs = 3000;
 /** keepalived has this long to add an address that is new in its configuration. */
-const addingMs = 2000;
+const addTimeoutMs = 2000;
 
 type AddressLink = Pick<
   HostNetwork,
@@ -28,23 +31,27 @@ type AddressLink = Pick<
 >;
 
 const nameOf = ({ ip, device }: AddressOnDevice): string => `VIP ${ip} on ${device}`;
+/** The watchdog is an address on `lo` that expires with the VIPs. keepalived tracks it, and resigns when it is gone. */
 const watchdogOf = ({ virtualRouterId }: InstanceAddresses): AddressOnDevice => ({
   ip: watchdogAddress(virtualRouterId),
   device: 'lo',
 });
 
-/** Keeps the master's addresses on their interfaces. keepalived does not watch them, because it would resign. */
+/**
+ * Renews the lifetimes of the master's addresses, and restores those that another program removes. keepalived is told
+ * not to track them, because it would resign when one is lost.
+ */
 export class AddressLifetimes {
   readonly #router: VrrpRouter;
   readonly #link: AddressLink;
   readonly #gate: RepairGate;
-  /** For each address of this master, the time from which its absence is a loss. */
+  /** For each address of this master, the time from which it counts as lost if it is absent. */
   #dueMs: ReadonlyMap<string, number> = new Map();
   /** The host's addresses when none of ours was missing. */
-  #complete: readonly ObservedAddress[] | undefined;
+  #lastCompleteAddresses: readonly ObservedAddress[] | undefined;
   /** The VRIDs of which this director was the master at the last `restore`. */
-  #mastered: readonly number[] = [];
-  #owned: readonly number[] | undefined;
+  #masterIdsAtRestore: readonly number[] = [];
+  #masterIdsAtRenewal: readonly number[] | undefined;
   #renewAtMs = 0;
   /** Why the addresses of an instance that has moved away are still here. */
   failure: LvsError | undefined;
@@ -57,63 +64,76 @@ export class AddressLifetimes {
 
   /** Renews the lifetimes when that is due, which is expensive with thousands of addresses. Call it once a second. */
   renew(groups: readonly SharedGroup[], nowMs: number): void {
-    if (this.#owned === undefined) this.#keepPlaceholders();
-    const owned = groups.filter(({ isOwner }) => isOwner).map(({ virtualRouterId }) => virtualRouterId);
-    if (owned.some((id) => this.#owned?.includes(id) !== true)) this.#renewAtMs = nowMs + firstRenewalMs;
-    this.#owned = owned;
-    if (owned.length === 0 || nowMs < this.#renewAtMs) return;
-    const own = this.#listOwn(this.#link.observeAddresses());
-    this.#put([...this.#router.observeHeld(), ...own.map(watchdogOf).map(toBinding)], own);
+    if (this.#masterIdsAtRenewal === undefined) this.#makePlaceholdersPermanent();
+    const masterIds = groups.filter(({ isOwner }) => isOwner).map(({ virtualRouterId }) => virtualRouterId);
+    if (masterIds.some((id) => this.#masterIdsAtRenewal?.includes(id) !== true))
+      this.#renewAtMs = nowMs + firstRenewalMs;
+    this.#masterIdsAtRenewal = masterIds;
+    if (masterIds.length === 0 || nowMs < this.#renewAtMs) return;
+    const heldInstances = this.#listHeldInstances(this.#link.observeAddresses());
+    this.#addOrRenew(
+      [...this.#router.observeHeld(), ...heldInstances.map(watchdogOf).map(toBinding)],
+      heldInstances,
+    );
     this.#renewAtMs = nowMs + renewMs;
   }
 
   /**
-   * Adds the addresses that another program has removed. If that keeps happening, it calls an election instead.
-   * @param host keeps its identity while no address or link changes
+   * Adds the addresses that another program has removed. If that keeps happening, it removes the watchdog address
+   * instead, so that keepalived resigns and a new election runs.
+   * @param hostAddresses keeps its identity while no address or link changes
    */
-  restore(host: readonly ObservedAddress[], nowMs: number): void {
-    if (host === this.#complete) return;
+  restore(hostAddresses: readonly ObservedAddress[], nowMs: number): void {
+    if (hostAddresses === this.#lastCompleteAddresses) return;
     const current = this.#link.observeAddresses();
     this.#removeLeftOvers(current);
-    const own = this.#listOwn(current);
-    const missing = this.#findMissing(own, current, nowMs);
-    this.#complete = missing.length === 0 && this.failure === undefined ? host : undefined;
+    const heldInstances = this.#listHeldInstances(current);
+    const missing = this.#findMissing(heldInstances, current, nowMs);
+    this.#lastCompleteAddresses =
+      missing.length === 0 && this.failure === undefined ? hostAddresses : undefined;
     const lost = this.#selectRestorable(missing, current, nowMs);
     if (lost.length === 0) return;
     const isRestored = this.#gate.run(repairSubjects.sharedVips, () => {
-      this.#put(lost.map(toBinding), own);
+      this.#addOrRenew(lost.map(toBinding), heldInstances);
       const held = new Set(this.#router.observeHeld().map(({ vip }) => vip));
       const restored = lost.filter(({ ip }) => held.has(ip));
       this.#link.announceVips(restored.map(toBinding));
       return restored.map(nameOf);
     });
     if (isRestored) return;
-    const all = new Set(lost);
-    this.#remove(own.filter(({ addresses }) => addresses.some((one) => all.has(one))).map(watchdogOf));
+    const lostAddresses = new Set(lost);
+    this.#remove(
+      heldInstances
+        .filter(({ addresses }) => addresses.some((address) => lostAddresses.has(address)))
+        .map(watchdogOf),
+    );
   }
 
-  /** A keepalived that resigns removes each address by the index that its interface had when it was added. */
-  #removeLeftOvers(host: readonly ObservedAddress[]): void {
+  /**
+   * Removes the addresses of instances that have moved away. keepalived removes each by the index that its interface
+   * had when it was added, and so misses those on an interface that was created again since.
+   */
+  #removeLeftOvers(hostAddresses: readonly ObservedAddress[]): void {
     const { configured } = this.#router;
-    const before = this.#mastered;
-    this.#mastered = configured
+    const previousIds = this.#masterIdsAtRestore;
+    this.#masterIdsAtRestore = configured
       .map(({ virtualRouterId }) => virtualRouterId)
-      .filter((id) => isMasterOf(id, host));
-    const lost = before.filter((id) => !this.#mastered.includes(id));
-    this.failure = this.#remove(lost.flatMap((id) => listAddresses(configured, id)));
-    if (this.failure !== undefined) this.#mastered = [...this.#mastered, ...lost];
+      .filter((id) => isMasterOf(id, hostAddresses));
+    const lostIds = previousIds.filter((id) => !this.#masterIdsAtRestore.includes(id));
+    this.failure = this.#remove(lostIds.flatMap((id) => listAddresses(configured, id)));
+    if (this.failure !== undefined) this.#masterIdsAtRestore = [...this.#masterIdsAtRestore, ...lostIds];
   }
 
   #findMissing(
-    own: readonly InstanceAddresses[],
-    host: readonly ObservedAddress[],
+    heldInstances: readonly InstanceAddresses[],
+    hostAddresses: readonly ObservedAddress[],
     nowMs: number,
   ): readonly AddressOnDevice[] {
-    const present = new Set(own.length === 0 ? [] : host.map(nameOf));
+    const present = new Set(heldInstances.length === 0 ? [] : hostAddresses.map(nameOf));
     const dueMs = new Map<string, number>();
-    const missing = listAddresses(own).filter((address) => {
+    const missing = listAddresses(heldInstances).filter((address) => {
       const name = nameOf(address);
-      dueMs.set(name, present.has(name) ? nowMs : (this.#dueMs.get(name) ?? nowMs + addingMs));
+      dueMs.set(name, present.has(name) ? nowMs : (this.#dueMs.get(name) ?? nowMs + addTimeoutMs));
       return !present.has(name);
     });
     this.#dueMs = dueMs;
@@ -122,15 +142,15 @@ export class AddressLifetimes {
 
   #selectRestorable(
     missing: readonly AddressOnDevice[],
-    host: readonly ObservedAddress[],
+    hostAddresses: readonly ObservedAddress[],
     nowMs: number,
   ): readonly AddressOnDevice[] {
     const { keepalived, peers } = this.#router;
-    // A master that can send no adverts is being replaced.
+    // Nothing is restored on a master that can send no adverts, because another director is replacing it.
     if (
       missing.length === 0 ||
       !keepalived.isElecting ||
-      !host.some(({ ip }) => ip === peers.vrrpInterface?.ip)
+      !hostAddresses.some(({ ip }) => ip === peers.vrrpInterface?.ip)
     )
       return [];
     const links = this.#link.observeLinks().filter(({ isUp, hasCarrier }) => isUp && hasCarrier);
@@ -142,13 +162,16 @@ export class AddressLifetimes {
   }
 
   /**
-   * Adds or renews addresses, and takes them back if keepalived has resigned meanwhile. It removes its placeholder first
-   * (vrrp_restore_interface), so while that is still there, it has yet to remove the others.
+   * Adds or renews addresses, and removes them again if keepalived has resigned meanwhile. keepalived removes the
+   * placeholder address that marks a master first (vrrp_restore_interface). So while that is present, keepalived has
+   * yet to remove the other addresses, and will do so itself.
    */
-  #put(bindings: readonly VipBinding[], own: readonly InstanceAddresses[]): void {
+  #addOrRenew(bindings: readonly VipBinding[], heldInstances: readonly InstanceAddresses[]): void {
     this.#link.setVipLifetime(bindings, lifetimeSeconds);
-    const host = this.#link.observeAddresses();
-    const resigned = own.filter(({ virtualRouterId }) => !isMasterOf(virtualRouterId, host));
+    const hostAddresses = this.#link.observeAddresses();
+    const resigned = heldInstances.filter(
+      ({ virtualRouterId }) => !isMasterOf(virtualRouterId, hostAddresses),
+    );
     if (resigned.length > 0) this.#remove([...listAddresses(resigned), ...resigned.map(watchdogOf)]);
   }
 
@@ -164,26 +187,32 @@ export class AddressLifetimes {
     });
   }
 
-  /** Up to version 0.3.0, the placeholder of an instance without a VIP on the VRRP interface had a lifetime. */
-  #keepPlaceholders(): void {
+  /**
+   * Makes the placeholder addresses permanent, which mark the master of each instance. Up to version 0.3.0, the
+   * placeholder of an instance without a VIP on the VRRP interface had a lifetime.
+   */
+  #makePlaceholdersPermanent(): void {
     const { vrrpInterface } = this.#router.peers;
     if (vrrpInterface === undefined) return;
-    const host = this.#link.observeAddresses();
+    const hostAddresses = this.#link.observeAddresses();
     const placeholders = this.#router.configured
       .filter(
         ({ virtualRouterId, addresses }) =>
-          isMasterOf(virtualRouterId, host) &&
+          isMasterOf(virtualRouterId, hostAddresses) &&
           addresses.every(({ device }) => device !== vrrpInterface.device),
       )
       .map(({ virtualRouterId }) =>
-        toBinding({ ip: ownerAddress(virtualRouterId, ipFamily(vrrpInterface.ip)), device: 'lo' }),
+        toBinding({ ip: placeholderAddress(virtualRouterId, ipFamily(vrrpInterface.ip)), device: 'lo' }),
       );
     this.#link.setVipLifetime(placeholders, undefined);
   }
 
-  /** keepalived adds the watchdog last, so it has added all other addresses of these instances. */
-  #listOwn(host: readonly ObservedAddress[]): readonly InstanceAddresses[] {
-    const onLoopback = host.filter(({ device }) => device === 'lo');
+  /**
+   * Lists the instances of which this director is the master, and whose watchdog address is present. keepalived adds
+   * that one last, so it has added all their other addresses.
+   */
+  #listHeldInstances(hostAddresses: readonly ObservedAddress[]): readonly InstanceAddresses[] {
+    const onLoopback = hostAddresses.filter(({ device }) => device === 'lo');
     return this.#router.configured.filter(
       (instance) =>
         isMasterOf(instance.virtualRouterId, onLoopback) &&

@@ -10,15 +10,16 @@ type RoutedLink = Pick<HostNetwork, 'observeAddresses' | 'setVipLifetime' | 'kee
 /** How often the lifetimes are renewed. */
 const renewMs = 15_000;
 /**
- * How long an election result outlasts keepalived, which may be down briefly, and in a pod exits just before the
- * director. Its last notify command makes the VIPs expire after a minute, so their lifetime must be reset before then.
+ * How long the last election result still counts while keepalived does not run. It may be down briefly, and in a pod it
+ * exits just before the director. On exit, it gives the VIPs a lifetime of a minute, so the director must make them
+ * permanent before that ends.
  */
-const patienceMs = 30_000;
+const resultExpiryMs = 30_000;
 
 /**
  * Manages the VIPs on `lvs0`, which a BGP speaker announces on each director. They expire on a director that stops
- * renewing them, so that routers send clients to the others. On the routed master, they are permanent. When another
- * director becomes routed master, keepalived changes the lifetimes on both hosts, without a director process.
+ * renewing them, so that routers send clients to the others. They are permanent on one elected director, the routed
+ * master. When that role moves, keepalived changes the lifetimes on both hosts, without a director process.
  *
  * Routers need a moment to converge, and static routes never do. A local route therefore remains, through which the
  * kernel serves the traffic that still arrives.
@@ -27,8 +28,8 @@ export class RoutedAddresses {
   readonly #link: RoutedLink;
   readonly #commands: RoutedMaster['commands'];
   readonly #lifetimeSeconds: number;
-  #written: readonly IpAddress[] | undefined;
-  #renewed: string | undefined;
+  #vipsInCommands: readonly IpAddress[] | undefined;
+  #lastRenewalKey: string | undefined;
   #routes: readonly IpAddress[] = [];
   #renewedMs = Number.NEGATIVE_INFINITY;
   #elected: { readonly routedMaster: 'This' | 'Other'; readonly atMs: number } | undefined;
@@ -50,22 +51,27 @@ export class RoutedAddresses {
     nowMs: number,
   ): void {
     if (elected === 'This' || elected === 'Other') this.#elected = { routedMaster: elected, atMs: nowMs };
-    else if (this.#elected !== undefined && nowMs - this.#elected.atMs >= patienceMs)
+    else if (this.#elected !== undefined && nowMs - this.#elected.atMs >= resultExpiryMs)
       this.#elected = undefined;
     const routedMaster = this.#elected?.routedMaster;
     const mayExpire = (routedMaster ?? elected) !== undefined;
-    // A new VIP is permanent already, and the kernel searches all addresses for each one that is set.
-    const desired = mayExpire ? `${routedMaster} ${vips.join()}` : 'permanent';
+    // Without an election, a changed list of VIPs causes no renewal. A new VIP is permanent already, and setting
+    // lifetimes is slow, because the kernel searches all addresses for each one.
+    const renewalKey = mayExpire ? `${routedMaster} ${vips.join()}` : 'permanent';
     const isDue = routedMaster !== undefined && nowMs - this.#renewedMs >= renewMs;
-    if (desired === this.#renewed && !isDue) return;
-    const own = limitRoutedVips(this.#link, routedMaster === 'Other' ? this.#lifetimeSeconds : undefined);
-    this.#keepRoutes(mayExpire ? own : []);
-    this.#renewed = desired;
+    if (renewalKey === this.#lastRenewalKey && !isDue) return;
+    const boundVips = setRoutedVipLifetimes(
+      this.#link,
+      routedMaster === 'Other' ? this.#lifetimeSeconds : undefined,
+    );
+    this.#keepRoutes(mayExpire ? boundVips : []);
+    this.#lastRenewalKey = renewalKey;
     this.#renewedMs = nowMs;
   }
 
   /**
-   * Removes the local routes. Call it before the VIPs are released, because no iptables rule guards them afterwards.
+   * Removes the local routes of these VIPs. Call it before they are released, because no iptables rule filters their
+   * packets afterwards.
    */
   release(bindings: readonly VipBinding[]): void {
     const released = new Set(bindings.map(({ vip }) => vip));
@@ -78,10 +84,13 @@ export class RoutedAddresses {
     this.#routes = vips;
   }
 
-  /** Writes the ip(8) batch files. Call it before keepalived starts or reloads, because it uses them at once. */
+  /**
+   * Writes the ip(8) batch files that keepalived runs when its role changes: `keep` makes the VIPs permanent, and
+   * `limit` gives them a lifetime. Call it before keepalived starts or reloads, because it uses them at once.
+   */
   writeCommands(vips: readonly IpAddress[]): void {
     const { keep, limit } = this.#commands;
-    if (isSameList(vips, this.#written) && existsSync(keep)) return;
+    if (isSameList(vips, this.#vipsInCommands) && existsSync(keep)) return;
     try {
       mkdirSync(dirname(keep), { recursive: true, mode: 0o700 });
       for (const [file, lifetime] of [
@@ -89,11 +98,11 @@ export class RoutedAddresses {
         [limit, String(this.#lifetimeSeconds)],
       ] as const)
         replaceFile(file, vips.map((vip) => formatCommand(vip, lifetime)).join(''));
-      this.#written = vips;
+      this.#vipsInCommands = vips;
       noteWrite(keep);
     } catch (error) {
       // The next reconcile retries. The director itself needs none of these files.
-      this.#written = undefined;
+      this.#vipsInCommands = undefined;
       noteWrite(keep, error);
     }
   }
@@ -104,7 +113,7 @@ export class RoutedAddresses {
  * @param seconds the lifetime, or undefined for permanent
  * @returns the addresses that were changed
  */
-export function limitRoutedVips(link: RoutedLink, seconds: number | undefined): readonly IpAddress[] {
+export function setRoutedVipLifetimes(link: RoutedLink, seconds: number | undefined): readonly IpAddress[] {
   const own = link
     .observeAddresses()
     .filter(

@@ -12,9 +12,9 @@ import {
 } from '#host-network';
 import type { AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
 import type { RoutedAddresses } from './routed-addresses.ts';
-import { SharingPolicy, type Sharing, type SharingChange } from '../keepalived/sharing.ts';
+import { SharingPolicy, type SharingInput, type SharedVipChange } from '../keepalived/sharing.ts';
 import { isMasterOf, listAddresses, toBinding } from '../vrrp/vrrp-instances.ts';
-import { locate } from '../vrrp/vrrp-peers.ts';
+import { tryFindVrrpInterface } from '../vrrp/vrrp-peers.ts';
 import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
 
 export type VipLink = Pick<
@@ -33,11 +33,17 @@ export class SharedVips implements VipLink {
   /** While an uplink is down, the director binds its VIPs to another device. keepalived keeps them on the uplink. */
   readonly #vips = new Map<IpAddress, { readonly binding: VipBinding; readonly uplink: string }>();
   #all: readonly AddressOnDevice[] | undefined;
-  /** The kernel sends no event for a VIP that another director holds. */
+  /**
+   * Whether the shared VIPs have changed since the last poll. The kernel sends no event for a VIP that another director
+   * holds.
+   */
   #hasChanged = false;
   /** Whether keepalived's configuration still has VIPs that are no longer shared. */
-  #hasSurplus = false;
-  /** The dual VIPs that the director has withdrawn to `lo`. Kernels before 5.18 do not mark them as ours. */
+  #hasStaleVips = false;
+  /**
+   * The dual VIPs (announced on an uplink and also routed) that the director has withdrawn from `lvs0` to `lo`. They
+   * are remembered here because kernels before 5.18 do not mark addresses as ours.
+   */
   readonly #withdrawn = new Set<IpAddress>();
   /** The kernel's addresses at the last `observeAddresses`. */
   lastObserved: readonly ObservedAddress[] = [];
@@ -67,8 +73,11 @@ export class SharedVips implements VipLink {
     return this.#vips.has(vip);
   }
 
-  /** Records what is to be shared, without changing the host. The next reconcile hands those VIPs over. */
-  follow(sharing: Sharing): SharingChange | undefined {
+  /**
+   * Records which VIPs are to be shared, without changing the host. The next reconcile passes VIPs between the director
+   * and keepalived accordingly.
+   */
+  follow(sharing: SharingInput): SharedVipChange | undefined {
     const { policy: last, keepalived, handover } = this.#router;
     const { directors, addressPools, isComplete } = sharing;
     if (!isComplete && keepalived.configuration !== undefined) return undefined;
@@ -80,13 +89,17 @@ export class SharedVips implements VipLink {
     this.#remove(released);
     this.#hasChanged = true;
     return {
-      // The last remaining director does not wait for one that is leaving.
+      // The director probes a released VIP for other holders before it binds it. The last remaining director skips
+      // that, so that it does not wait for one that is leaving.
       released: policy.isAlone ? [] : released,
       isNewlyShared: (vip) => policy.isSharedByPool(vip) && !last.isSharedByPool(vip),
     };
   }
 
-  /** Advances the handovers. Call it once a second, before `configure`. */
+  /**
+   * Advances the handovers, in which a VIP passes between the director and keepalived. Call it once a second, before
+   * `configure`.
+   */
   advanceHandover(): void {
     const { handover, keepalived } = this.#router;
     this.#remove(handover.beginReturn(() => this.#router.observeHeld()));
@@ -95,7 +108,7 @@ export class SharedVips implements VipLink {
 
   /** Passes the VIPs to keepalived. It returns an error instead of throwing it, because the next reconcile retries. */
   configure(): LvsError | undefined {
-    this.#hasSurplus = false;
+    this.#hasStaleVips = false;
     return attempt(() => this.#router.configure(this.all));
   }
 
@@ -105,6 +118,10 @@ export class SharedVips implements VipLink {
     return this.#link.pollAddressesChanged() || hasChanged;
   }
 
+  /**
+   * Lists the host's addresses as the director should see them. Each shared VIP appears as bound, whoever holds it, and
+   * the addresses that belong to keepalived are hidden.
+   */
   observeAddresses(): ObservedAddress[] {
     const { policy, handover, instances } = this.#router;
     const host = this.#link.observeAddresses();
@@ -119,8 +136,10 @@ export class SharedVips implements VipLink {
       (adoptable.has(address) && policy.isShared(address.ip)) ||
       ((this.has(address.ip) || handover.has(address.ip)) && !isRouted(address)) ||
       this.#isLeftOver(address) ||
-      // Newer kernels tag a placeholder with our protocol when its lifetime is renewed.
-      (address.device === 'lo' && instances.some((one) => isMasterOf(one.virtualRouterId, [address])));
+      // keepalived marks a master by a placeholder address on `lo`. Newer kernels tag it with our protocol when its
+      // lifetime is renewed, so it would look like a VIP.
+      (address.device === 'lo' &&
+        instances.some((instance) => isMasterOf(instance.virtualRouterId, [address])));
     const bound = [...this.#vips.values()].map(({ binding }) => binding).concat(this.#listReturning());
     return [...host.filter((address) => !isHidden(address)), ...bound.map(toObserved)];
   }
@@ -132,7 +151,7 @@ export class SharedVips implements VipLink {
     const shared = new Set(bindings.filter(isShared));
     for (const { vip, device, isDual } of bindings)
       if (isDual === true && device === withdrawnVipDevice) this.#withdrawn.add(vip);
-    if (this.#hasSurplus) this.configure();
+    if (this.#hasStaleVips) this.configure();
     const others = this.#link.bindVips(bindings.filter((binding) => !shared.has(binding)));
     for (const binding of shared) {
       const kept = binding.announce ? undefined : this.#vips.get(binding.vip);
@@ -151,13 +170,13 @@ export class SharedVips implements VipLink {
     );
     this.#remove([...shared].map(({ vip }) => vip));
     // A VIP that was routed and is shared now stays on this host until keepalived has elected its master.
-    const onceRouted = bindings.filter(({ vip, device }) => this.has(vip) && !isAnnouncedOn(device));
+    const formerlyRouted = bindings.filter(({ vip, device }) => this.has(vip) && !isAnnouncedOn(device));
     handover.begin(
-      onceRouted.map(({ vip, device }) =>
+      formerlyRouted.map(({ vip, device }) =>
         toBinding({ ip: vip, device: this.#vips.get(vip)?.uplink ?? device }),
       ),
     );
-    for (const binding of onceRouted) shared.add(binding);
+    for (const binding of formerlyRouted) shared.add(binding);
     for (const { vip, device } of bindings) if (!isAnnouncedOn(device)) this.#withdrawn.delete(vip);
     const others = this.#link.releaseVips(bindings.filter((binding) => !shared.has(binding)));
     handover.end(bindings.filter(({ vip }) => handover.has(vip) && !this.has(vip)));
@@ -172,21 +191,21 @@ export class SharedVips implements VipLink {
   ): VipOutcome[] {
     if (shared.size === 0) return others;
     this.#hasChanged = true;
-    const outcome = { isChanged: true, isForeign: false, error: this.configure(), warning: undefined };
+    const sharedOutcome = { isChanged: true, isForeign: false, error: this.configure(), warning: undefined };
     const byBinding = new Map(others.map((other) => [other.binding, other]));
-    return bindings.map((binding) => byBinding.get(binding) ?? { binding, ...outcome });
+    return bindings.map((binding) => byBinding.get(binding) ?? { binding, ...sharedOutcome });
   }
 
   #remove(vips: readonly IpAddress[]): void {
     if (vips.length === 0) return;
     for (const vip of vips) this.#vips.delete(vip);
     this.#all = undefined;
-    this.#hasSurplus = this.#hasChanged = true;
+    this.#hasStaleVips = this.#hasChanged = true;
   }
 
-  #isAloneAmong(directors: Sharing['directors']): boolean {
+  #isAloneAmong(directors: SharingInput['directors']): boolean {
     if (directors === undefined || directors.length < 2) return directors !== undefined;
-    const found = locate(directors, this.#link.observeAddresses());
+    const found = tryFindVrrpInterface(directors, this.#link.observeAddresses());
     return !(found instanceof LvsError) && found.others.length === 0;
   }
 

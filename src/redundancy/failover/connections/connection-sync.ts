@@ -5,7 +5,7 @@ import type { IpvsClient, SyncDaemon } from '#ipvs';
 import { errno } from '#netlink';
 import { repairSubjects } from '#plan';
 import { readText, saveFile } from '#runtime';
-import { openGate, type RepairGate } from '../repair-gate.ts';
+import { immediateRepairGate, type RepairGate } from '../repair-gate.ts';
 import type { VrrpInterface } from '../keepalived/keepalived-configuration.ts';
 
 export type SyncDaemons = Pick<
@@ -31,10 +31,10 @@ export class ConnectionSync {
    */
   #boundTo: string;
   #isStarted = false;
-  /** Whether this process has started the daemons. On a full disk, no file says so. */
-  #isOurs = false;
+  /** Whether this process has started the daemons. On a full disk, the marker file cannot record that. */
+  #hasStartedDaemons = false;
 
-  constructor(daemons: SyncDaemons, stateDirectory: string, gate = openGate) {
+  constructor(daemons: SyncDaemons, stateDirectory: string, gate = immediateRepairGate) {
     this.#daemons = daemons;
     this.#gate = gate;
     this.#file = join(stateDirectory, 'connection-sync');
@@ -43,7 +43,7 @@ export class ConnectionSync {
 
   /**
    * Starts both daemons unless they already run with these settings.
-   * @returns whether one was lost, so that connections may have been missed
+   * @returns whether a daemon had stopped or was bound to an old interface, so that connections may have been missed
    * @throws LvsError LVS_KERNEL_REFUSED, or LVS_SYNC_FAILED while the repair backs off
    */
   ensure(vrrpInterface: VrrpInterface, linkIndex: number): boolean {
@@ -53,11 +53,14 @@ export class ConnectionSync {
     const found = this.#daemons.listSyncDaemons();
     const isWanted = (daemon: SyncDaemon): boolean =>
       !isStale && daemon.interface === desired.interface && daemon.syncId === desired.syncId;
-    const missing = roles.filter((state) => !found.some((one) => one.state === state && isWanted(one)));
+    const missing = roles.filter(
+      (state) => !found.some((daemon) => daemon.state === state && isWanted(daemon)),
+    );
     const start = (): readonly string[] => {
-      for (const { state } of found.filter((one) => !isWanted(one))) this.#daemons.stopSyncDaemon(state);
+      for (const { state } of found.filter((daemon) => !isWanted(daemon)))
+        this.#daemons.stopSyncDaemon(state);
       if (missing.length > 0 || (this.#boundTo === '' && existsSync(this.#file))) {
-        this.#isOurs = true;
+        this.#hasStartedDaemons = true;
         saveFile(this.#file, boundTo, { sync: false });
       }
       this.#boundTo = boundTo;
@@ -95,9 +98,9 @@ export class ConnectionSync {
   /** Stops the daemons, unless another program started them. It is idempotent. */
   end(): void {
     this.#isStarted = false;
-    if (!this.#isOurs && !existsSync(this.#file)) return;
+    if (!this.#hasStartedDaemons && !existsSync(this.#file)) return;
     for (const state of roles) this.#daemons.stopSyncDaemon(state);
-    this.#isOurs = false;
+    this.#hasStartedDaemons = false;
     saveFile(this.#file, undefined);
   }
 }

@@ -17,10 +17,16 @@ interface PeerSyncOptions {
   readonly clock: Clock;
 }
 
-/** The kernel's sync daemon sends from the first address of its interface that is not link-local. */
-const syncSourcesMax = 4;
+/**
+ * How many of the interface's addresses are reported to the other directors as possible senders of sync. The kernel's
+ * sync daemon sends from the first address of its interface that is not link-local.
+ */
+const maxSyncSources = 4;
 
-/** Keeps a `SyncSession` open on the VRRP interface, and replaces it when that interface or the directors change. */
+/**
+ * Keeps a `SyncSession`, which supplements the kernel's connection sync, open on the VRRP interface. It replaces the
+ * session when that interface or the directors change.
+ */
 export class PeerSync {
   /** Gets each connection of the VIPs that this director has taken over. */
   onInherited: ((connection: OpenConnection) => void) | undefined;
@@ -29,7 +35,7 @@ export class PeerSync {
   #vrrpInterface: VrrpInterface | undefined;
   #session: SyncSession | undefined;
   #openedMs = 0;
-  #hasGap = false;
+  #needsResend = false;
 
   constructor(options: PeerSyncOptions) {
     const { configuration, link, clock } = options;
@@ -48,8 +54,8 @@ export class PeerSync {
     if (!isEqualJson(vrrpInterface, this.#vrrpInterface)) {
       this.close();
       this.#session = this.#open(vrrpInterface);
-      if (this.#hasGap) this.#session?.resend();
-      this.#hasGap = false;
+      if (this.#needsResend) this.#session?.resend();
+      this.#needsResend = false;
       this.#vrrpInterface = vrrpInterface;
       this.#openedMs = this.#options.clock.monotonicMs();
     }
@@ -61,10 +67,13 @@ export class PeerSync {
     return this.#session?.reconcile({ held, isVrrpBackup: groups.some(({ isOwner }) => !isOwner), rules });
   }
 
-  /** Makes up for a gap in the sync. A new session has new sockets, and the directors send each other their tables. */
+  /**
+   * Call it when connections may have been missed. It opens a new session, upon which the directors send each other
+   * their connection tables.
+   */
   restart(): void {
     this.close();
-    this.#hasGap = true;
+    this.#needsResend = true;
   }
 
   /** Whether the others may still lack SNAT state of a VIP that this director has held. */
@@ -72,21 +81,24 @@ export class PeerSync {
     return this.#session !== undefined && this.#sourceNat?.isHandingOver(vip) === true;
   }
 
-  /** See `SyncSession.bindConnections`. */
+  /** Makes IPVS look again for the real servers of these connections. */
   async bindConnections(connections: readonly OpenConnection[]): Promise<void> {
     await this.#session?.bindConnections(connections);
   }
 
-  /** See `SyncSession.inheritAgain`. */
-  inheritAgain(): void {
-    this.#session?.inheritAgain();
+  /** Passes the connections of the VIPs that were taken over to `onInherited` once more. */
+  relistInherited(): void {
+    this.#session?.relistInherited();
   }
 
-  get owesConnections(): boolean {
-    return this.#session?.owesConnections === true;
+  get hasUnsentConnections(): boolean {
+    return this.#session?.hasUnsentConnections === true;
   }
 
-  /** Admits only these directors to the kernel's sync daemon, once they have had time to respond. @throws LvsError */
+  /**
+   * Lets only these directors send to the kernel's sync daemon. The filter waits until they have had time to report
+   * their source addresses. @throws LvsError
+   */
   keepFilter(filter: SyncFilter, directors: readonly IpAddress[]): void {
     const { peers, clock } = this.#options;
     if (this.#session === undefined) filter.keep(undefined);
@@ -102,11 +114,11 @@ export class PeerSync {
     this.#vrrpInterface = undefined;
   }
 
-  /** The sync group is an IPv4 address, also for directors that elect their master by IPv6. */
+  /** Connection sync uses an IPv4 multicast group, so it needs an IPv4 address even if VRRP runs over IPv6. */
   #open(vrrpInterface: VrrpInterface): SyncSession | undefined {
     const { device, ip, others } = vrrpInterface;
     const { syncDaemons, peers, clock } = this.#options;
-    const onDevice = this.#listIpv4Addresses(device).slice(0, syncSourcesMax);
+    const onDevice = this.#listIpv4Addresses(device).slice(0, maxSyncSources);
     const ownIp = ipFamily(ip) === 'IPv4' ? ip : onDevice[0];
     if (ownIp === undefined || peers === undefined) return undefined;
     return new SyncSession({

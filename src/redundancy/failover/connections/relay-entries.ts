@@ -2,14 +2,15 @@ import { attempt, isLvsError, type LvsError } from '#base';
 import { vrrpRelayMarks, type ConntrackTable, type Tuple } from '#host-network';
 import { readConntrack } from '#runtime';
 
-/** The kernel searches its whole table, so a large one is swept less often. */
-const pauseMs = { least: 3000, perEntry: 0.05 };
+/** The pause between sweeps. The kernel searches its whole conntrack table, so a large one is swept less often. */
+const pauseMs = { min: 3000, perEntry: 0.05 };
 
 /**
- * Deletes the conntrack entries of relayed connections. They see no responses, so they miss the reset that ends a
- * connection, and would capture a client that reconnects from the same port. A connection that lives needs none.
+ * Deletes the conntrack entries of the connections that this director relays to another. Responses do not pass this
+ * host, so an entry misses the reset that ends its connection, and would capture a client that reconnects from the same
+ * port. A live connection is still relayed without its entry.
  */
-export class RelayEntries {
+export class RelayConntrackCleaner {
   readonly #table: ConntrackTable;
   #dueMs = 0;
   /** Whether the last sweep found relayed connections. */
@@ -21,15 +22,21 @@ export class RelayEntries {
     this.#table = table;
   }
 
-  /** Call it before this host's reset leaves, because the client may reconnect at once. */
+  /**
+   * Deletes the entry of a connection that this host resets. Call it before the reset leaves, because the client may
+   * reconnect at once.
+   */
   forget(reset: Tuple): void {
     this.problem = attempt(() => this.#table.deleteIfMarked(reset, vrrpRelayMarks.onward)) ?? undefined;
   }
 
-  /** Covers the connections that have ended elsewhere. It does nothing unless it is due. */
+  /**
+   * Deletes the entries of all relayed connections, since any of them may have ended on another director. It does
+   * nothing unless it is due.
+   */
   async sweep(nowMs: number): Promise<void> {
     if (nowMs < this.#dueMs) return;
-    this.#dueMs = nowMs + Math.max(pauseMs.least, pauseMs.perEntry * (readConntrack()?.entries ?? 0));
+    this.#dueMs = nowMs + Math.max(pauseMs.min, pauseMs.perEntry * (readConntrack()?.entries ?? 0));
     try {
       this.areInUse = await this.#table.deleteMarked(vrrpRelayMarks.onward);
       this.problem = undefined;

@@ -4,14 +4,14 @@ import { ringTunnel, type HostNetwork, type RingRoute } from '#host-network';
 
 export const forwardingPaths = { IPv4: 'net/ipv4/ip_forward', IPv6: 'net/ipv6/conf/all/forwarding' } as const;
 
-export function describeRejection(cause: LvsError): LvsError {
+export function describeRelayRejection(cause: LvsError): LvsError {
   return new LvsError('LVS_SYNC_FAILED', `Connections to routed VIPs are not relayed: ${cause.message}`, {
     cause,
     hint: 'Install the kernel modules nft_hash, nft_ct, xt_comment, xt_hl, xt_HL and xt_TEE, without nftables also ip_set_hash_ipmark, xt_set and xt_HMARK, or set failover.relay to Off.',
   });
 }
 
-export function describeRecording(): LvsError {
+export function describeRelayNotReady(): LvsError {
   return new LvsError(
     'LVS_SYNC_FAILED',
     'This director relays nothing yet, because it has connections that are older than the relay.',
@@ -31,27 +31,37 @@ export function suggestTunnel([first]: readonly IpAddress[]): LvsError {
   );
 }
 
-/** These settings protect the host, so the director leaves them to its owner. */
+/**
+ * Finds a sysctl that breaks the relay. These settings protect the host, so the director leaves changing them to the
+ * administrator.
+ */
 export function findSysctlProblem(
-  { device, families, copies: [copied], tunnelSource }: RingRoute,
+  { device, families, copies: [copiedFamily], tunnelSource }: RingRoute,
   defaultDevices: readonly string[],
   link: Pick<HostNetwork, 'sysctls'>,
 ): LvsError | undefined {
-  const isOne = (...paths: string[]) => Math.max(...[...link.sysctls.read(paths).values()].map(Number)) === 1;
-  const isAside = tunnelSource === undefined && defaultDevices.length > 0 && !defaultDevices.includes(device);
+  const isEffectivelyOne = (...paths: string[]) =>
+    Math.max(...[...link.sysctls.read(paths).values()].map(Number)) === 1;
+  const isOffDefaultRoute =
+    tunnelSource === undefined && defaultDevices.length > 0 && !defaultDevices.includes(device);
   const filter = `net/ipv4/conf/${device}/rp_filter`;
-  if (isAside && families.includes('IPv4') && isOne('net/ipv4/conf/all/rp_filter', filter))
+  if (
+    isOffDefaultRoute &&
+    families.includes('IPv4') &&
+    isEffectivelyOne('net/ipv4/conf/all/rp_filter', filter)
+  )
     return new LvsError(
       'LVS_SYNC_FAILED',
       `The strict reverse path filter of ${device} drops the relayed packets of clients behind the default route.`,
       { hint: `Set the sysctl ${filter} to 2, or failover.relay to AcrossSubnets.` },
     );
-  // A copy passes LOCAL_OUT, where IPVS takes it for a new connection.
-  if (copied !== undefined && isOne('net/ipv4/vs/sloppy_tcp'))
+  // A host that does not forward relays a copy of each packet (TEE). The copy passes LOCAL_OUT, where IPVS with
+  // `sloppy_tcp` takes it for a new connection.
+  if (copiedFamily !== undefined && isEffectivelyOne('net/ipv4/vs/sloppy_tcp'))
     return new LvsError(
       'LVS_SYNC_FAILED',
-      `Beside a routed VIP with the scheduler mh, ${copied} connections are relayed only by a host that forwards packets.`,
-      { hint: `Set the sysctl ${forwardingPaths[copied]} to 1.` },
+      `Beside a routed VIP with the scheduler mh, ${copiedFamily} connections are relayed only by a host that forwards packets.`,
+      { hint: `Set the sysctl ${forwardingPaths[copiedFamily]} to 1.` },
     );
   return undefined;
 }

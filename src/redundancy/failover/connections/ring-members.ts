@@ -1,6 +1,7 @@
 /**
- * Finds the directors that relay packets of routed VIPs. One joins by a message, because a release without the relay
- * would reset what it gets. It stays while its kernel responds, because the relay needs no process.
+ * Finds the members of the ring, the directors that relay packets of routed VIPs to each other. A director joins by
+ * sending the message below, because an older release without the relay would reset the connections that it gets. It
+ * stays a member while its kernel responds, because the relay needs no process.
  *
  * ```
  * "LR", format (1 byte), how the sender takes relayed packets (1): not at all, on its link, or through the tunnel
@@ -12,12 +13,12 @@ import { ringTunnel, tunnelHardwareAddress, type HostNetwork } from '#host-netwo
 import { messageTags, type Peers } from '#peers';
 
 const magic = Buffer.from(`${messageTags.relay}\u0001`, 'latin1');
-const ways = { none: 0, link: 1, tunnel: 2 } as const;
+const transports = { none: 0, link: 1, tunnel: 2 } as const;
 
-/** Directors send their message once a second. */
+/** A member is probed after this long without a message. Directors send theirs once a second. */
 const silentMs = 1500;
 /** The kernel sends three probes, one per second. */
-const answerMs = 3500;
+const replyTimeoutMs = 3500;
 
 export interface RingMembersOptions {
   readonly link: Pick<HostNetwork, 'listProbeReplies' | 'probeNeighbours'>;
@@ -27,78 +28,82 @@ export interface RingMembersOptions {
 
 interface Member {
   heardMs: number;
-  askedMs: number;
+  probedMs: number;
   hardwareAddress?: string | undefined;
 }
 
 export class RingMembers {
   readonly #options: RingMembersOptions;
-  readonly #way: number;
+  readonly #transport: number;
   readonly #members = new Map<IpAddress, Member>();
-  readonly #outsiders = new Set<IpAddress>();
+  /** The directors that have said that they take no relayed packets, or not by this director's transport. */
+  readonly #nonMembers = new Set<IpAddress>();
 
   constructor(hasTunnel: boolean, options: RingMembersOptions) {
     this.#options = options;
-    this.#way = hasTunnel ? ways.tunnel : ways.link;
+    this.#transport = hasTunnel ? transports.tunnel : transports.link;
     options.peers?.listen('relay', (bytes, from) => {
       if (!magic.equals(bytes.subarray(0, magic.length))) return;
-      if (bytes[magic.length] === this.#way) return this.add(from);
+      if (bytes[magic.length] === this.#transport) return this.add(from);
       this.#members.delete(from);
-      this.#outsiders.add(from);
+      this.#nonMembers.add(from);
     });
   }
 
   add(ip: IpAddress): void {
     const heardMs = this.#options.clock.monotonicMs();
-    this.#members.set(ip, { ...this.#members.get(ip), heardMs, askedMs: Number.NEGATIVE_INFINITY });
+    this.#members.set(ip, { ...this.#members.get(ip), heardMs, probedMs: Number.NEGATIVE_INFINITY });
   }
 
   announce(isMember: boolean): void {
-    this.#options.peers?.send(Buffer.from([...magic, isMember ? this.#way : ways.none]));
+    this.#options.peers?.send(Buffer.from([...magic, isMember ? this.#transport : transports.none]));
   }
 
-  /** Whether it is clear how to treat this director. */
-  knows(ip: IpAddress): boolean {
-    return this.#members.get(ip)?.hardwareAddress !== undefined || this.#outsiders.has(ip);
+  /** Whether this director is known to be no member, or a member whose hardware address is known. */
+  isKnown(ip: IpAddress): boolean {
+    return this.#members.get(ip)?.hardwareAddress !== undefined || this.#nonMembers.has(ip);
   }
 
   /**
    * Probes the silent members, and drops the dead ones. Call it once a second.
    * @returns the members among the candidates, each with its hardware address once that is known
    */
-  survey(
+  refresh(
     candidates: readonly IpAddress[],
     own: { readonly ip: IpAddress; readonly device: string },
   ): ReadonlyMap<IpAddress, string | undefined> {
     const { link, clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    const hasTunnel = this.#way === ways.tunnel;
+    const hasTunnel = this.#transport === transports.tunnel;
     const bindings = candidates.map((vip) => ({ vip, device: own.device, announce: true }));
-    const answers = link.listProbeReplies(hasTunnel ? [] : bindings);
+    const replies = link.listProbeReplies(hasTunnel ? [] : bindings);
     const found = new Map<IpAddress, string | undefined>();
     for (const binding of bindings) {
       const ip = binding.vip;
       const member = this.#members.get(ip);
       if (member === undefined) continue;
-      const answer = hasTunnel ? tunnelHardwareAddress(ip) : answers.get(binding);
-      member.hardwareAddress = answer ?? member.hardwareAddress;
-      const isDue = nowMs - member.askedMs >= answerMs;
-      if (isDue && Number.isFinite(member.askedMs) && (hasTunnel || answer === undefined)) {
+      const hardwareAddress = hasTunnel ? tunnelHardwareAddress(ip) : replies.get(binding);
+      member.hardwareAddress = hardwareAddress ?? member.hardwareAddress;
+      const isDue = nowMs - member.probedMs >= replyTimeoutMs;
+      if (isDue && Number.isFinite(member.probedMs) && (hasTunnel || hardwareAddress === undefined)) {
         this.#members.delete(ip);
         continue;
       }
       found.set(ip, member.hardwareAddress);
-      if (!isDue || (answer !== undefined && nowMs - member.heardMs < silentMs)) continue;
-      member.askedMs = nowMs;
-      if (hasTunnel) this.#knock(ip, own.ip);
+      if (!isDue || (hardwareAddress !== undefined && nowMs - member.heardMs < silentMs)) continue;
+      member.probedMs = nowMs;
+      if (hasTunnel) this.#probeByTcp(ip, own.ip);
       else link.probeNeighbours([binding]);
     }
     return found;
   }
 
-  /** ARP does not cross routers, but a running kernel refuses a connection to a closed port. */
-  #knock(host: IpAddress, localAddress: IpAddress): void {
-    const socket = connect({ host, port: ringTunnel.port, localAddress, timeout: answerMs }).unref();
+  /**
+   * Tests whether the kernel of a director in another subnet runs. ARP does not cross routers, but a running kernel
+   * refuses a connection to a closed port.
+   */
+  #probeByTcp(host: IpAddress, localAddress: IpAddress): void {
+    const socket = connect({ host, port: ringTunnel.port, localAddress, timeout: replyTimeoutMs }).unref();
     const end = (isAlive: boolean): void => {
       socket.destroy();
       if (isAlive && this.#members.has(host)) this.add(host);

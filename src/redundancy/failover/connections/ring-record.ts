@@ -1,4 +1,8 @@
-/** Keeps a director's record of the connections to routed VIPs: in nftables if the kernel can, and else in ipsets. */
+/**
+ * Keeps the sets in which a director records the connections to routed VIPs that it has accepted. Packets of other
+ * connections are relayed around the ring of directors. The sets are in nftables if the kernel allows it, and otherwise
+ * ipsets.
+ */
 import { type Clock, type IpFamily } from '#base';
 import {
   hasTrait,
@@ -16,8 +20,11 @@ export interface RingRecordOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 
-/** See table-resend.ts for why a large table cannot be read to its end. */
-const longestReadMs = 60_000;
+/**
+ * The time limit for copying the connections of IPVS. Linux 6.1 needs quadratic time to list them, so a large table
+ * cannot be read to its end.
+ */
+const maxReadMs = 60_000;
 const entriesPerCommit = 1000;
 
 const statesOfIpvs: Readonly<Record<string, RingState>> = {
@@ -32,9 +39,11 @@ const statesOfIpvs: Readonly<Record<string, RingState>> = {
 export class RingRecord {
   readonly #options: RingRecordOptions;
   /** Whether the nftables sets lack connections that IPVS has. */
-  #needsFilling = false;
-  #isFilling = false;
-  /** When they have every connection again. Undefined if this process has not filled them. */
+  #needsCopyFromIpvs = false;
+  #isCopying = false;
+  /**
+   * From when the nftables sets have every connection. Undefined if this process has not copied connections into them.
+   */
   #completeAtMs: number | undefined;
 
   constructor(options: RingRecordOptions) {
@@ -42,34 +51,39 @@ export class RingRecord {
   }
 
   /**
-   * The ipsets of version 0.4.0 go on deciding until the nftables sets have caught up with them. They then stay unused,
-   * because a saved firewall that names them may be loaded again.
+   * Chooses where connections are recorded. After an upgrade from version 0.4.0, which used ipsets, `Both` applies: the
+   * ipsets decide what is relayed until the nftables sets have every connection. The ipsets are then left unused but
+   * not deleted, because a saved firewall that names them may be loaded again.
    */
-  choose(current: Ring['record'] = 'Nftables'): Ring['record'] {
+  chooseStorage(current: Ring['record'] = 'Nftables'): Ring['record'] {
     const { link, clock } = this.#options;
     if (!link.ringTable.isAvailable) return 'Ipsets';
-    const isComplete = !this.#needsFilling && clock.monotonicMs() >= (this.#completeAtMs ?? Infinity);
+    const isComplete = !this.#needsCopyFromIpvs && clock.monotonicMs() >= (this.#completeAtMs ?? Infinity);
     return current === 'Nftables' || isComplete ? 'Nftables' : 'Both';
   }
 
-  /** Creates or repairs what the iptables rules of this ring need. @throws LvsError */
-  provide(ring: Ring, families: readonly IpFamily[], inForce: PacketRules | undefined): void {
-    // The kernel allocates a whole ipset before it finds that one of that name exists.
+  /** Creates or repairs the sets and tables that the iptables rules of this ring need. @throws LvsError */
+  ensureSets(ring: Ring, families: readonly IpFamily[], inForce: PacketRules | undefined): void {
+    // Only missing ipsets are created, because the kernel allocates a whole ipset before it finds that the name exists.
     const added = families.filter(
       (family) => inForce?.ring === undefined || !hasTrait(inForce, 'routed', family),
     );
     if (ring.record !== 'Nftables' && added.length > 0) this.#options.link.ringSets.create(added);
-    // iptables still sets the TTL for two laps of the old ring. A packet that runs out of it would be reset, so it is
-    // dropped until the new rules are in force.
+    // The iptables rules in force set a TTL that lasts for two laps of the old ring. In a much longer ring, a packet
+    // would run out of TTL and its connection be reset. `isJoining` drops such packets until the new rules are in
+    // force.
     const isTooLong = ring.members.length >= 2 * ((inForce?.ring ?? ring).members.length + 1);
     this.#keepTables(isTooLong ? { ...ring, isJoining: true } : ring, families);
   }
 
-  /** Call it once a second with the rules that are in force. @throws LvsError */
-  follow(rules: PacketRules, ring: Ring): void {
+  /**
+   * Repairs the nftables sets, and copies the connections of IPVS into them if they lack some. Call it once a second
+   * with the rules that are in force. @throws LvsError
+   */
+  reconcile(rules: PacketRules, ring: Ring): void {
     this.#keepTables(ring, listFamilies(rules));
-    const isDue = this.#needsFilling || (ring.record === 'Both' && this.#completeAtMs === undefined);
-    if (isDue && !this.#isFilling) void this.#fill(rules, ring);
+    const isDue = this.#needsCopyFromIpvs || (ring.record === 'Both' && this.#completeAtMs === undefined);
+    if (isDue && !this.#isCopying) void this.#fillSets(rules, ring);
   }
 
   /** @throws LvsError */
@@ -88,27 +102,28 @@ export class RingRecord {
   #keepTables(ring: Ring, families: readonly IpFamily[]): void {
     if (ring.record === 'Ipsets') return;
     for (const family of families)
-      if (this.#options.link.ringTable.keep(ring, family)) this.#needsFilling = true;
+      if (this.#options.link.ringTable.keep(ring, family)) this.#needsCopyFromIpvs = true;
   }
 
-  async #fill(rules: PacketRules, { idleSeconds }: Ring): Promise<void> {
+  async #fillSets(rules: PacketRules, { idleSeconds }: Ring): Promise<void> {
     const startMs = this.#options.clock.monotonicMs();
-    // By then, each connection has had a packet or has expired.
+    // If the copy fails, the sets are complete after the idle timeout. By then, each connection has had a packet or has
+    // expired.
     this.#completeAtMs = startMs + 1000 * idleSeconds;
-    this.#needsFilling = false;
-    this.#isFilling = true;
-    if (await this.#copyFromIpvs(rules, startMs + longestReadMs).catch(() => false))
-      this.#completeAtMs = startMs;
-    this.#isFilling = false;
+    this.#needsCopyFromIpvs = false;
+    this.#isCopying = true;
+    if (await this.#copyFromIpvs(rules, startMs + maxReadMs).catch(() => false)) this.#completeAtMs = startMs;
+    this.#isCopying = false;
   }
 
   /** @returns whether it has copied all connections */
   async #copyFromIpvs(rules: PacketRules, deadlineMs: number): Promise<boolean> {
     const { link, clock } = this.#options;
     const entries: RingEntry[] = [];
-    // Connections that came by sync belong to another director, and the reader leaves them out of this file.
-    for await (const step of readConnectionTable('/proc/net/ip_vs_conn_sync')) {
-      entries.push(...step.flatMap((entry) => asRingEntry(entry, rules) ?? []));
+    // This file shows which connections came by sync. They belong to another director, and `readConnectionTable` leaves
+    // them out.
+    for await (const batch of readConnectionTable('/proc/net/ip_vs_conn_sync')) {
+      entries.push(...batch.flatMap((entry) => asRingEntry(entry, rules) ?? []));
       while (entries.length >= entriesPerCommit)
         if (!link.ringTable.add(entries.splice(0, entriesPerCommit))) return false;
       if (clock.monotonicMs() > deadlineMs) return false;

@@ -1,18 +1,22 @@
 import type { HostNetwork, VipBinding } from '#host-network';
 import { messageTags, type Peers } from '#peers';
 
-/** A client's third retransmission comes about half a second after a takeover, and its fourth 1.6 s later. */
-const questions = 3;
+/**
+ * The probes are 100 ms apart, so the roll call ends before a client's third retransmission, about half a second after
+ * a takeover. The fourth would come only 1.6 s later.
+ */
+const maxProbes = 3;
 
 /**
- * Finds out right after a takeover whether a director is dead. The kernel's own probes take seconds, during which the
- * clients of that director would be relayed into the void.
+ * Finds out right after a takeover whether a director is dead, by probing all others in quick succession. The kernel's
+ * own neighbour probes take seconds, during which that director's clients would be relayed to a dead host.
  */
 export class RollCall {
   readonly #link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
   readonly #peers: Pick<Peers, 'listen' | 'send'> | undefined;
   #instancesHeld = Infinity;
-  #call: { readonly isOwn: boolean; asked: number } | undefined;
+  /** The roll call under way. `isOwn` is false if another director has asked for it. */
+  #call: { readonly isOwn: boolean; probesSent: number } | undefined;
 
   constructor(
     link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>,
@@ -20,30 +24,31 @@ export class RollCall {
   ) {
     this.#link = link;
     this.#peers = peers;
-    // A backup does not see the takeover, but may be the one that relays to the dead director.
-    peers?.listen('rollCall', () => (this.#call ??= { isOwn: false, asked: 0 }));
+    // The new master asks the backups for a roll call too. A backup does not see the takeover, but may be the one that
+    // relays to the dead director.
+    peers?.listen('rollCall', () => (this.#call ??= { isOwn: false, probesSent: 0 }));
   }
 
   /**
-   * Call it ten times a second.
-   * @param instancesHeld the VRRP instances of which this director is the master
+   * Starts a roll call if this director has gained an instance, and sends the next probes. Call it ten times a second.
+   * @param instancesHeld the number of VRRP instances of which this director is the master
    * @returns `Ended` once, when the neighbour table has only the directors that have replied
    * @throws LvsError
    */
   step(instancesHeld: number, listNeighbours: () => readonly VipBinding[]): 'Idle' | 'Asking' | 'Ended' {
-    if (instancesHeld > this.#instancesHeld) this.#call = { isOwn: true, asked: 0 };
+    if (instancesHeld > this.#instancesHeld) this.#call = { isOwn: true, probesSent: 0 };
     this.#instancesHeld = instancesHeld;
     const call = this.#call;
     if (call === undefined) return 'Idle';
     const neighbours = listNeighbours();
-    const answered = this.#link.listProbeReplies(call.asked === 0 ? [] : neighbours);
-    const silent = neighbours.filter((one) => !answered.has(one));
-    if (silent.length === 0 || call.asked === questions) {
+    const replied = this.#link.listProbeReplies(call.probesSent === 0 ? [] : neighbours);
+    const silent = neighbours.filter((neighbour) => !replied.has(neighbour));
+    if (silent.length === 0 || call.probesSent === maxProbes) {
       this.#call = undefined;
       return 'Ended';
     }
-    if (call.isOwn && call.asked > 0) this.#peers?.send(Buffer.from(messageTags.rollCall, 'latin1'));
-    call.asked++;
+    if (call.isOwn && call.probesSent > 0) this.#peers?.send(Buffer.from(messageTags.rollCall, 'latin1'));
+    call.probesSent++;
     this.#link.probeForVips(silent);
     return 'Asking';
   }

@@ -19,8 +19,8 @@ import type { FailoverConfiguration, VrrpInterface } from '../keepalived/keepali
 import { nextDirector } from './vrrp-relay.ts';
 import type { SyncDaemons } from './connection-sync.ts';
 import {
-  describeRecording,
-  describeRejection,
+  describeRelayNotReady,
+  describeRelayRejection,
   findSysctlProblem,
   forwardingPaths,
   suggestTunnel,
@@ -52,7 +52,7 @@ export interface RelayFacts {
   /** The interfaces of the IPv4 default route. */
   readonly defaultDevices: readonly string[];
   /** Whether a drain is complete, so that the host may be switched off at any moment. */
-  readonly isEmpty: boolean;
+  readonly isDrainComplete: boolean;
   /** Counts the open connections that IPVS has for relayed ports. */
   readonly countConnections: () => number;
 }
@@ -61,13 +61,20 @@ export interface RelayFacts {
 const joiningMs = 6000;
 /** How long the relay stays off after the kernel has rejected it. */
 const retryMs = 60_000;
-/** How long an upgraded director waits for a packet of each old connection, and how often it counts them. */
+/**
+ * After an upgrade, a director stays out of the ring until it has recorded its older connections. These are the longest
+ * wait for that on a host without a firewall, and how often it counts them.
+ */
 const recordingSeconds = 900;
 const recountMs = 10_000;
 
 /**
- * Keeps the ring in which directors relay packets of routed VIPs (see `host-network/rules/ring-rules.ts`). Its members
- * are learnt at run time, so it is hidden from the plan, and that of an earlier process stays until `reconcile`.
+ * Keeps the ring in which directors relay packets of routed VIPs to the director that has their connection (see
+ * `host-network/rules/ring-rules.ts`).
+ *
+ * The ring's members are learnt at run time, so the director's plan knows nothing of them. This class adds the ring to
+ * the iptables rules that are written, and removes it from those that are read. The ring of an earlier process stays
+ * until `reconcile`.
  */
 export class RoutedRelay implements RulesLink {
   readonly #options: RoutedRelayOptions;
@@ -77,14 +84,16 @@ export class RoutedRelay implements RulesLink {
   readonly #hasTunnel: boolean;
   readonly #writes = new WriteQueue();
   /** The rules as last read or written, with and without the ring. Undefined if they are unknown or not managed. */
-  #last: { readonly whole: PacketRules; readonly others: PacketRules } | undefined;
+  #last: { readonly allRules: PacketRules; readonly otherRules: PacketRules } | undefined;
   #ring: Ring | undefined;
   #route: RingRoute | undefined;
-  /** Whether others may take this director for a member although it has no relayed port. */
-  #hasLeft = false;
+  /** Whether other directors may still take this one for a member, although it relays no port. */
+  #mustAnnounceLeaving = false;
   #hasBegun = false;
-  #soloUntilMs = Number.NEGATIVE_INFINITY;
+  /** Until then, this director stays out of the ring to record its older connections; see `#begin`. */
+  #outsideRingUntilMs = Number.NEGATIVE_INFINITY;
   #recountAtMs = 0;
+  /** The end of the wait for the other directors, during which packets of unknown connections are dropped. */
   #joinedAtMs = Number.NEGATIVE_INFINITY;
   #rejection: { readonly error: LvsError; readonly untilMs: number } | undefined;
 
@@ -96,65 +105,77 @@ export class RoutedRelay implements RulesLink {
     this.#members = new RingMembers(this.#hasTunnel, options);
   }
 
-  /** Where the rules in force record connections. */
+  /** The kind of sets in which the current iptables rules record this director's connections. */
   get record(): Ring['record'] | undefined {
-    return this.#last?.whole.ring?.record;
+    return this.#last?.allRules.ring?.record;
   }
 
   /** Counts the connections for which other directors relay packets to this one. */
   countOwnConnections(state: RingState): number {
-    const whole = this.#last?.whole;
-    if (whole?.ring === undefined || whole.ring.members.length === 0) return 0;
-    const count = attempt(() => this.#count([state], listFamilies(whole)));
+    const allRules = this.#last?.allRules;
+    if (allRules?.ring === undefined || allRules.ring.members.length === 0) return 0;
+    const count = attempt(() => this.#count([state], listFamilies(allRules)));
     return count instanceof LvsError ? Number.POSITIVE_INFINITY : count;
   }
 
-  /** Reads all other rules. Equal rules keep their identity, by which the director detects changes. */
+  /**
+   * Reads the iptables rules without the ring. Equal rules keep their identity, by which the director detects changes.
+   */
   observePacketRules(options?: { readonly isFull: boolean }): PacketRules | undefined {
-    const whole = this.#iptables.observePacketRules(options);
-    if (whole === this.#last?.whole) return this.#last?.others;
-    if (whole === undefined) return (this.#last = undefined);
-    const { ring } = whole;
+    const allRules = this.#iptables.observePacketRules(options);
+    if (allRules === this.#last?.allRules) return this.#last?.otherRules;
+    if (allRules === undefined) return (this.#last = undefined);
+    const { ring } = allRules;
     if (this.#ring === undefined && ring?.hasTunnel === this.#hasTunnel)
       for (const ip of ring.members) this.#members.add(ip);
     this.#hasBegun ||= this.#ring === undefined && ring?.isJoining === false;
     this.#ring ??= ring;
-    this.#last = { whole, others: ring === undefined ? whole : withHostWide(whole, { ring: undefined }) };
-    return this.#last.others;
+    this.#last = {
+      allRules,
+      otherRules: ring === undefined ? allRules : withHostWide(allRules, { ring: undefined }),
+    };
+    return this.#last.otherRules;
   }
 
-  writePacketRules(others: PacketRules): Promise<void> {
-    return this.#writes.run(() => this.#write(others));
+  writePacketRules(otherRules: PacketRules): Promise<void> {
+    return this.#writes.run(() => this.#write(otherRules));
   }
 
   /**
    * Call it once a second.
-   * @param place undefined while the directors are unknown
+   * @param vrrpInterface this director's address and the others in its subnet; undefined while the directors are
+   * unknown
    * @returns why some connections break when routers move them
    * @throws LvsError
    */
   reconcile(
-    place: VrrpInterface | undefined,
+    vrrpInterface: VrrpInterface | undefined,
     directors: readonly IpAddress[],
     facts: RelayFacts,
   ): LvsError | undefined {
     const last = this.#last;
     if (last === undefined) return undefined;
-    if (!hasTrait(last.others, 'routed')) return this.#end();
+    if (!hasTrait(last.otherRules, 'routed')) return this.#end();
     if (this.#options.clock.monotonicMs() >= (this.#rejection?.untilMs ?? 0)) this.#rejection = undefined;
-    if (this.#rejection !== undefined || facts.isEmpty || this.#isSolo) this.#members.announce(false);
-    else if (last.whole.ring !== undefined) this.#members.announce(true);
-    if (place === undefined) this.#limitJoining();
-    // A write under way has already prepared the record for its own ring.
-    const ring = this.#writes.isBusy ? undefined : last.whole.ring;
-    const loss = ring && attempt(() => this.#record.follow(last.whole, ring));
-    const problem = this.#rejection?.error ?? (place && this.#join(last.others, place, directors, facts));
-    if (!isSamePacketRules(last.whole, this.#addRing(last.others)))
-      this.#writes.repair(() => this.#write(last.others));
-    return loss instanceof LvsError ? describeRejection(loss) : problem;
+    if (this.#rejection !== undefined || facts.isDrainComplete || this.#isOutsideRing)
+      this.#members.announce(false);
+    else if (last.allRules.ring !== undefined) this.#members.announce(true);
+    if (vrrpInterface === undefined) this.#limitJoining();
+    // The sets are not repaired during a write, which has already prepared them for its own ring.
+    const ring = this.#writes.isBusy ? undefined : last.allRules.ring;
+    const recordError = ring && attempt(() => this.#record.reconcile(last.allRules, ring));
+    const problem =
+      this.#rejection?.error ??
+      (vrrpInterface && this.#join(last.otherRules, vrrpInterface, directors, facts));
+    if (!isSamePacketRules(last.allRules, this.#addRing(last.otherRules)))
+      this.#writes.repair(() => this.#write(last.otherRules));
+    return recordError instanceof LvsError ? describeRelayRejection(recordError) : problem;
   }
 
-  /** A director that never learns its place must not drop unknown packets for ever. */
+  /**
+   * Ends the joining phase after `joiningMs` even if the directors are still unknown. Otherwise, packets of unknown
+   * connections would be dropped for ever.
+   */
   #limitJoining(): void {
     if (this.#ring?.isJoining !== true) return;
     const nowMs = this.#options.clock.monotonicMs();
@@ -164,50 +185,56 @@ export class RoutedRelay implements RulesLink {
 
   #join(
     rules: PacketRules,
-    place: VrrpInterface,
+    vrrpInterface: VrrpInterface,
     directors: readonly IpAddress[],
     facts: RelayFacts,
   ): LvsError | undefined {
-    const distant = directors.filter(
-      (ip) => ip !== place.ip && !place.others.includes(ip) && ipFamily(ip) === ipFamily(place.ip),
+    const inOtherSubnets = directors.filter(
+      (ip) =>
+        ip !== vrrpInterface.ip &&
+        !vrrpInterface.others.includes(ip) &&
+        ipFamily(ip) === ipFamily(vrrpInterface.ip),
     );
-    const candidates = this.#hasTunnel ? [...place.others, ...distant] : place.others;
-    const failure = attempt(() => this.#follow(rules, { ...place, others: candidates }, facts));
+    const candidates = this.#hasTunnel ? [...vrrpInterface.others, ...inOtherSubnets] : vrrpInterface.others;
+    const failure = attempt(() => this.#updateRing(rules, { ...vrrpInterface, others: candidates }, facts));
     if (failure !== undefined) return this.#hasBegun ? failure : this.#reject(failure);
-    if (!this.#hasTunnel && distant.length > 0) return suggestTunnel(distant);
+    if (!this.#hasTunnel && inOtherSubnets.length > 0) return suggestTunnel(inOtherSubnets);
     if (candidates.length === 0) return undefined;
-    if (this.#isSolo) return describeRecording();
+    if (this.#isOutsideRing) return describeRelayNotReady();
     return this.#route && findSysctlProblem(this.#route, facts.defaultDevices, this.#options.link);
   }
 
-  #follow(rules: PacketRules, place: VrrpInterface, facts: RelayFacts): undefined {
+  #updateRing(rules: PacketRules, vrrpInterface: VrrpInterface, facts: RelayFacts): undefined {
     const { link, clock, syncDaemons } = this.#options;
     const families = listFamilies(rules);
     if (!this.#hasBegun) this.#begin(families, facts);
-    else if (this.#isSolo) this.#recount(families, facts);
-    const found = this.#members.survey(this.#isSolo ? [] : place.others, place);
-    if (place.others.every((ip) => this.#members.knows(ip))) this.#joinedAtMs = Number.NEGATIVE_INFINITY;
+    else if (this.#isOutsideRing) this.#recount(families, facts);
+    const found = this.#members.refresh(this.#isOutsideRing ? [] : vrrpInterface.others, vrrpInterface);
+    if (vrrpInterface.others.every((ip) => this.#members.isKnown(ip)))
+      this.#joinedAtMs = Number.NEGATIVE_INFINITY;
     const members = [...found].flatMap(([ip, hardwareAddress]) =>
       hardwareAddress !== undefined || this.#ring?.members.includes(ip) === true ? ip : [],
     );
     const forwarding = link.sysctls.read(Object.values(forwardingPaths));
+    // For a family that this host does not forward, it relays copies of the packets (TEE).
     const copies = families.filter((family) => forwarding.get(forwardingPaths[family]) === '0');
-    const devices = [...new Set([place.device, ...facts.uplinks])].filter(
+    const devices = [...new Set([vrrpInterface.device, ...facts.uplinks])].filter(
       (name) => name !== ringTunnel.device,
     );
-    const ip = nextDirector(members, place.ip);
+    const ip = nextDirector(members, vrrpInterface.ip);
     const hardwareAddress = ip && found.get(ip);
     const route: RingRoute = {
       families,
       copies,
       devices,
-      device: place.device,
-      tunnelSource: this.#hasTunnel ? place.ip : undefined,
+      device: vrrpInterface.device,
+      tunnelSource: this.#hasTunnel ? vrrpInterface.ip : undefined,
       next: ip === undefined || hardwareAddress === undefined ? undefined : { ip, hardwareAddress },
     };
-    // The routes come first, because marked packets need them as soon as the rules exist. A tunnel needs its filter first.
-    const isGuarded = !this.#hasTunnel || this.#last?.whole.ring?.hasTunnel === true;
-    if (isGuarded && !isEqualJson(route, this.#route)) {
+    // The routes come before the rules, because marked packets need them as soon as the rules exist. A tunnel is the
+    // exception: it is set up only after the rule that admits only directors to it.
+    const canSetRoutes = !this.#hasTunnel || this.#last?.allRules.ring?.hasTunnel === true;
+    if (canSetRoutes && !isEqualJson(route, this.#route)) {
       link.keepRingRoutes(route);
       this.#route = route;
     }
@@ -218,46 +245,52 @@ export class RoutedRelay implements RulesLink {
       copies,
       idleSeconds: tcp,
       finSeconds: tcpFin,
-      isJoining: !isGuarded || clock.monotonicMs() < this.#joinedAtMs,
+      isJoining: !canSetRoutes || clock.monotonicMs() < this.#joinedAtMs,
       hasTunnel: this.#hasTunnel,
-      record: this.#record.choose(this.#ring?.record),
+      record: this.#record.chooseStorage(this.#ring?.record),
     };
     this.#hasBegun = true;
   }
 
   /**
-   * Connections that are older than the sets, as after an upgrade, are recorded when a packet returns from the ring. It
-   * may not return while members join, or past a firewall. So the director first stays by itself to record them.
+   * Decides whether this director joins the ring at once. Connections that are older than the sets, as after an
+   * upgrade, are recorded only when one of their packets has gone round the ring and returned. It may not return while
+   * members join, or past a firewall. So a director with such connections first forms a ring by itself to record them.
    */
   #begin(families: readonly IpFamily[], facts: RelayFacts): void {
     const { link, clock, syncDaemons } = this.#options;
-    if (this.#record.choose() === 'Ipsets') link.ringSets.create(families);
+    if (this.#record.chooseStorage() === 'Ipsets') link.ringSets.create(families);
     const { tcp } = syncDaemons.getTimeouts();
     const seconds = link.listFirewalls().length > 0 ? tcp : Math.min(tcp, recordingSeconds);
     if (facts.countConnections() > 0 && this.#count(ringStates, families) === 0)
-      this.#soloUntilMs = clock.monotonicMs() + 1000 * seconds;
+      this.#outsideRingUntilMs = clock.monotonicMs() + 1000 * seconds;
     else this.#joinedAtMs = clock.monotonicMs() + joiningMs;
   }
 
+  /**
+   * Joins the ring early once the sets have as many connections as IPVS. The older connections are in the set `stray`,
+   * because their SYN was never seen.
+   */
   #recount(families: readonly IpFamily[], facts: RelayFacts): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs < this.#recountAtMs) return;
     this.#recountAtMs = nowMs + recountMs;
-    if (facts.countConnections() <= this.#count(['open', 'stray'], families)) this.#soloUntilMs = nowMs;
+    if (facts.countConnections() <= this.#count(['open', 'stray'], families))
+      this.#outsideRingUntilMs = nowMs;
   }
 
   #count(states: readonly RingState[], families: readonly IpFamily[]): number {
-    return this.#record.count(this.record ?? this.#record.choose(), states, families);
+    return this.#record.count(this.record ?? this.#record.chooseStorage(), states, families);
   }
 
-  get #isSolo(): boolean {
-    return this.#options.clock.monotonicMs() < this.#soloUntilMs;
+  get #isOutsideRing(): boolean {
+    return this.#options.clock.monotonicMs() < this.#outsideRingUntilMs;
   }
 
   #end(): undefined {
-    this.#hasLeft ||= this.#ring !== undefined || this.#options.configuration.relay === 'Off';
-    if (this.#hasLeft) this.#members.announce(false);
-    if (this.#ring === undefined || this.#last?.whole.ring !== undefined) return;
+    this.#mustAnnounceLeaving ||= this.#ring !== undefined || this.#options.configuration.relay === 'Off';
+    if (this.#mustAnnounceLeaving) this.#members.announce(false);
+    if (this.#ring === undefined || this.#last?.allRules.ring !== undefined) return;
     this.#removeRoutes();
     this.#record.remove();
     this.#ring = undefined;
@@ -269,34 +302,36 @@ export class RoutedRelay implements RulesLink {
     this.#options.link.keepRingRoutes(undefined);
   }
 
-  async #write(others: PacketRules): Promise<void> {
+  async #write(otherRules: PacketRules): Promise<void> {
     const { link, syncDaemons } = this.#options;
-    if (this.#ring === undefined && hasTrait(others, 'routed') && this.#last?.whole.vips.length === 0)
+    if (this.#ring === undefined && hasTrait(otherRules, 'routed') && this.#last?.allRules.vips.length === 0)
       this.#ring = makeJoiningRing(
         computeUplinks(link.observeLinks(), link.observeAddresses()),
         syncDaemons.getTimeouts(),
-        this.#record.choose(),
+        this.#record.chooseStorage(),
       );
-    const whole = this.#addRing(others);
-    // The tunnel must not outlive its filter.
-    if (this.#last?.whole.ring !== undefined && whole.ring === undefined) this.#removeRoutes();
-    if (whole.ring === undefined) return this.#commit(others, others);
-    if ((await this.#tryRing(whole, others)) === undefined) return;
+    const allRules = this.#addRing(otherRules);
+    // The tunnel is removed first, so that it does not outlive the rule that admits only directors to it.
+    if (this.#last?.allRules.ring !== undefined && allRules.ring === undefined) this.#removeRoutes();
+    if (allRules.ring === undefined) return this.#commit(otherRules, otherRules);
+    if ((await this.#tryRing(allRules, otherRules)) === undefined) return;
     // This kernel may lack a match that only the relay needs, and the other rules matter more.
-    await this.#commit(others, others);
+    await this.#commit(otherRules, otherRules);
     // The failure may also have been caused by another program, so the ring is tried once more.
-    const error = await this.#tryRing(whole, others);
+    const error = await this.#tryRing(allRules, otherRules);
     if (error === undefined) return;
     this.#reject(error);
     this.#removeRoutes();
-    await this.#commit(others, others);
+    await this.#commit(otherRules, otherRules);
   }
 
-  async #tryRing(whole: PacketRules, others: PacketRules): Promise<LvsError | undefined> {
+  async #tryRing(allRules: PacketRules, otherRules: PacketRules): Promise<LvsError | undefined> {
     try {
-      if (whole.ring !== undefined) this.#record.provide(whole.ring, listFamilies(whole), this.#last?.whole);
-      await this.#commit(whole, others);
-      if (whole.ring !== undefined) this.#record.provide(whole.ring, listFamilies(whole), whole);
+      if (allRules.ring !== undefined)
+        this.#record.ensureSets(allRules.ring, listFamilies(allRules), this.#last?.allRules);
+      await this.#commit(allRules, otherRules);
+      if (allRules.ring !== undefined)
+        this.#record.ensureSets(allRules.ring, listFamilies(allRules), allRules);
       return undefined;
     } catch (error) {
       if (!isLvsError(error) || isContention(error)) throw error;
@@ -304,19 +339,19 @@ export class RoutedRelay implements RulesLink {
     }
   }
 
-  async #commit(whole: PacketRules, others: PacketRules): Promise<void> {
-    await this.#iptables.writePacketRules(whole);
-    this.#last = { whole, others };
+  async #commit(allRules: PacketRules, otherRules: PacketRules): Promise<void> {
+    await this.#iptables.writePacketRules(allRules);
+    this.#last = { allRules, otherRules };
   }
 
   #reject(cause: LvsError): LvsError {
-    const error = describeRejection(cause);
+    const error = describeRelayRejection(cause);
     this.#rejection = { error, untilMs: this.#options.clock.monotonicMs() + retryMs };
     return error;
   }
 
-  #addRing(others: PacketRules): PacketRules {
+  #addRing(otherRules: PacketRules): PacketRules {
     const ring = this.#rejection === undefined ? this.#ring : undefined;
-    return ring === undefined ? others : withHostWide(others, { ring });
+    return ring === undefined ? otherRules : withHostWide(otherRules, { ring });
   }
 }

@@ -12,35 +12,43 @@ import { isLvsError, type Clock, type IpAddress, type LvsError } from '#base';
 import type { SourceNatEntry, ConntrackTable } from '#host-network';
 import { readConntrack } from '#runtime';
 
-/** The shortest time between two reads of the conntrack table. It is below a second, so that no tick is missed. */
-const readMs = 800;
 /**
- * A large table is read less often, so that this takes a fifth of a core at most. The pause follows from the entries that
- * were listed and that the kernel had to search. A measured time would include all other work of the process.
+ * The shortest time between two reads of the conntrack table. It is below a second, so that each call of `collect`,
+ * which comes once a second, can read.
  */
-const pauseMs = { listed: 0.05, searched: 0.002 };
-/** Each read repeats one part of all entries, which renews their replicas and makes up for lost datagrams. */
-const parts = 30;
-/** Reads that are rarer than this repeat several parts, so that no replica expires before its turn. */
+const minReadIntervalMs = 800;
+/**
+ * The pause after a read, for each entry that the kernel listed and for each that it had to search. A large table is
+ * thus read less often, and takes a fifth of a core at most. The read is not timed instead, because that time would
+ * include all other work of the process.
+ */
+const pauseMsPerEntry = { listed: 0.05, searched: 0.002 };
+/**
+ * The entries are divided into this many parts by source port, and each read sends one part again. That renews the
+ * replicas on the other directors, and makes up for lost datagrams.
+ */
+const partCount = 30;
+/** If reads are further apart than this, each sends several parts, so that no replica expires before it is renewed. */
 const partMs = 10_000;
 /** Entries are handed on in batches of at least this size, which fill their datagrams. */
 const batchEntries = 256;
 /** Writing a replica takes up to 70 µs, so the other directors would drop datagrams at a higher rate. */
 const entriesPerMs = 8;
 /** How often a new entry is sent if its VIP has moved away. The new master cannot repeat what it has missed. */
-const partingCopies = 3;
+const copiesAfterMove = 3;
 /**
- * How often the entries that a process finds at its start count as sent. The last process may have ended with its
- * keepalived, before it had read the youngest ones. Their IPVS connections are left to the kernel's sync daemon.
+ * How often an entry that a process finds at its start counts as already sent. It is less than `copiesAfterMove`, so
+ * the entry is sent again: the last process may have ended together with its keepalived before it had read the newest
+ * entries. It is more than 0, so their IPVS connections are left to the kernel's sync daemon.
  */
 const copiesBeforeStart = 1;
 /** A replica outlives the IPVS timeout by this much. IPVS normally deletes it earlier, together with its connection. */
 const marginSeconds = 600;
 
 /** The entries to send to the other directors. */
-export interface SourceNatNews {
+export interface SourceNatBatch {
   /** Connections that were established since the last read. The kernel's sync daemon may not have sent them yet. */
-  readonly young: readonly SourceNatEntry[];
+  readonly newlyEstablished: readonly SourceNatEntry[];
   readonly others: readonly SourceNatEntry[];
 }
 
@@ -48,16 +56,17 @@ export class SourceNatSync {
   readonly #table: Pick<ConntrackTable, 'list' | 'replicate'>;
   readonly #clock: Clock;
   readonly #countAll: () => number;
-  /** The entries that this host had created at the last read. */
+  /** For each entry that this host had created by the last read, how many reads have returned it. */
   #reads: ReadCounts | undefined;
   #held: ReadonlySet<IpAddress> = new Set();
   #startedMs: number | undefined;
   #dueMs = Number.NEGATIVE_INFINITY;
   #isReading = false;
   #part = 0;
+  /** What the next read sends in full: all SNAT entries, or their IPVS connections too. */
   #repeat: 'Entries' | 'Connections' | undefined = 'Entries';
   /** The VIPs that have moved away since the last complete read began. */
-  #parting: ReadonlySet<IpAddress> = new Set();
+  #movedAway: ReadonlySet<IpAddress> = new Set();
   #problem: LvsError | undefined;
 
   constructor(
@@ -77,35 +86,38 @@ export class SourceNatSync {
 
   /** Whether this director has held the VIP, and may not have sent the state of its youngest connections yet. */
   isHandingOver(vip: IpAddress): boolean {
-    return this.#held.has(vip) || this.#parting.has(vip);
+    return this.#held.has(vip) || this.#movedAway.has(vip);
   }
 
   /**
    * Makes the next read send all entries of the VIPs that this director holds.
-   * @param asYoung whether IPVS on the other directors has to learn their connections too
+   * @param withConnections whether IPVS on the other directors has to learn their connections too
    */
-  repeatAll(asYoung = false): void {
-    this.#repeat = asYoung || this.#repeat === 'Connections' ? 'Connections' : 'Entries';
+  repeatAll(withConnections = false): void {
+    this.#repeat = withConnections || this.#repeat === 'Connections' ? 'Connections' : 'Entries';
   }
 
   /**
-   * Reads the table if that is due, or if a VIP has moved away. Young connections are sent even then.
+   * Reads the table and sends its entries if that is due. If a VIP has moved away, it reads at once, so that the new
+   * master gets the newest connections.
    * @param held the VIPs that this director holds
    */
-  async collect(held: ReadonlySet<IpAddress>, send: (news: SourceNatNews) => void): Promise<void> {
+  async collect(held: ReadonlySet<IpAddress>, send: (batch: SourceNatBatch) => void): Promise<void> {
     const lost = [...this.#held].filter((vip) => !held.has(vip));
-    // A new master has to send its young connections, however long the pause was.
+    // A new master reads at once to send its new connections, however long the pause would have been.
     if (held.size > this.#held.size) this.#dueMs = Number.NEGATIVE_INFINITY;
-    if (lost.length > 0) this.#parting = new Set([...this.#parting, ...lost]);
+    if (lost.length > 0) this.#movedAway = new Set([...this.#movedAway, ...lost]);
     this.#held = held;
-    const parting = this.#parting;
+    const movedAway = this.#movedAway;
     const startMs = this.#clock.monotonicMs();
-    if (this.#isReading || (startMs < this.#dueMs && parting.size === 0)) return;
+    if (this.#isReading || (startMs < this.#dueMs && movedAway.size === 0)) return;
     this.#isReading = true;
     try {
       const listed = await this.#read(held, startMs, send);
       const searched = this.#countAll();
-      this.#dueMs = startMs + Math.max(readMs, listed * pauseMs.listed + searched * pauseMs.searched);
+      this.#dueMs =
+        startMs +
+        Math.max(minReadIntervalMs, listed * pauseMsPerEntry.listed + searched * pauseMsPerEntry.searched);
       this.#problem = undefined;
     } catch (error) {
       if (!isLvsError(error)) throw error;
@@ -113,39 +125,40 @@ export class SourceNatSync {
     } finally {
       this.#isReading = false;
     }
-    if (this.#parting === parting) this.#parting = new Set();
+    if (this.#movedAway === movedAway) this.#movedAway = new Set();
   }
 
   /** @returns the number of entries */
   async #read(
     held: ReadonlySet<IpAddress>,
     startMs: number,
-    send: (news: SourceNatNews) => void,
+    send: (batch: SourceNatBatch) => void,
   ): Promise<number> {
     let listed = 0;
     const [firstPart, repeat] = [this.#part, this.#repeat];
     const dueParts = Math.max(1, Math.ceil((startMs - (this.#startedMs ?? startMs)) / partMs));
     this.#startedMs = startMs;
-    this.#part = (firstPart + dueParts) % parts;
+    this.#part = (firstPart + dueParts) % partCount;
     this.#repeat = undefined;
     const reads = new ReadCounts();
-    const young: SourceNatEntry[] = [];
+    const newlyEstablished: SourceNatEntry[] = [];
     const others: SourceNatEntry[] = [];
-    const flush = (): void => send({ young: young.splice(0), others: others.splice(0) });
+    const flush = (): void =>
+      send({ newlyEstablished: newlyEstablished.splice(0), others: others.splice(0) });
     for await (const entries of this.#table.list(held.size > 0)) {
       listed += entries.length;
       for (const entry of entries) {
-        const before = entry.isReplica ? partingCopies : (this.#reads?.get(entry) ?? copiesBeforeStart);
-        if (!entry.isReplica) reads.set(entry, Math.min(before + 1, partingCopies));
+        const timesSent = entry.isReplica ? copiesAfterMove : (this.#reads?.get(entry) ?? copiesBeforeStart);
+        if (!entry.isReplica) reads.set(entry, Math.min(timesSent + 1, copiesAfterMove));
         const isHeld = held.has(entry.vip);
         const isDue = isHeld
-          ? repeat !== undefined || (entry.sourcePort + parts - firstPart) % parts < dueParts
-          : before < partingCopies;
-        const isUnknown = before === 0 || (isHeld && repeat === 'Connections');
-        if (isUnknown && entry.state === 'Established') young.push(entry);
+          ? repeat !== undefined || (entry.sourcePort + partCount - firstPart) % partCount < dueParts
+          : timesSent < copiesAfterMove;
+        const isUnknown = timesSent === 0 || (isHeld && repeat === 'Connections');
+        if (isUnknown && entry.state === 'Established') newlyEstablished.push(entry);
         else if (isUnknown || isDue) others.push(entry);
       }
-      const waiting = young.length + others.length;
+      const waiting = newlyEstablished.length + others.length;
       if (waiting < batchEntries) continue;
       flush();
       await sleep(waiting / entriesPerMs);
@@ -163,8 +176,9 @@ export class SourceNatSync {
 }
 
 /**
- * How many reads have returned each entry, up to 3. The entries of a real server are small integers in a map of their
- * own, because one map of a million strings would stall the process whenever it grows or is collected.
+ * How many reads have returned each entry, up to 3. Each real server has its own map of small integers, from source
+ * port to client port and count. One map of a million strings would stall the process whenever it grows or is
+ * collected.
  */
 class ReadCounts {
   readonly #byServer = new Map<string, Map<number, number>>();

@@ -10,19 +10,26 @@ const roundMs = 10_000;
 /** The counts of a large table are up to 30 seconds old, and a new backup first has to get the master's table. */
 const roundsUntilProblem = 5;
 
-/** An `LN` message has a version, and then for each VRRP instance its VRID (1 byte) and its open connections (4). */
+/**
+ * A `connectionCounts` message has its tag and a version, and then for each VRRP instance its VRID (1 byte) and its
+ * open connections (4).
+ */
 const magic = Buffer.from(`${messageTags.connectionCounts}\u0001`, 'latin1');
 const entryBytes = 5;
 
-/** Notices a backup whose kernel lacks the master's connections, although the datagrams may reach its host. */
+/**
+ * Notices that a backup's kernel lacks the master's connections, even if the sync datagrams reach its host. In each
+ * round, the master sends its number of open connections, and a backup compares it with its own.
+ */
 export class SyncComparison {
   readonly #peers: Pick<Peers, 'send'> | undefined;
-  /** By VRID. */
+  /** The last report of each instance's master, by VRID. */
   readonly #reports = new Map<
     number,
     { readonly master: IpAddress; readonly open: number; readonly round: number }
   >();
-  #lacking: ReadonlyMap<number, number> = new Map();
+  /** For each VRID, the rounds in a row in which this backup had less than half of the master's connections. */
+  #roundsBehind: ReadonlyMap<number, number> = new Map();
   #neighbours: readonly IpAddress[] = [];
   #round = 0;
   #roundAtMs = Number.NEGATIVE_INFINITY;
@@ -32,7 +39,11 @@ export class SyncComparison {
     peers?.listen('connectionCounts', (bytes, from) => this.#hear(bytes, from));
   }
 
-  /** Call it once a second. @param neighbours the directors of this network; those of others have the same VRIDs */
+  /**
+   * Call it once a second.
+   * @param neighbours the directors of this network. Reports of others are ignored, because other networks use the same
+   * VRIDs
+   */
   check(
     groups: readonly SharedGroup[],
     neighbours: readonly IpAddress[],
@@ -46,7 +57,7 @@ export class SyncComparison {
     }
     const behind = groups.find(
       ({ virtualRouterId, isOwner }) =>
-        !isOwner && (this.#lacking.get(virtualRouterId) ?? 0) >= roundsUntilProblem,
+        !isOwner && (this.#roundsBehind.get(virtualRouterId) ?? 0) >= roundsUntilProblem,
     );
     const master = behind && this.#reports.get(behind.virtualRouterId)?.master;
     if (master === undefined) return undefined;
@@ -61,7 +72,7 @@ export class SyncComparison {
 
   #compare(all: readonly SharedGroup[], count: CountConnections): void {
     this.#round++;
-    // The rounds of two directors drift, so a report counts twice.
+    // The rounds of two directors are not aligned, so a report stays valid for two rounds.
     for (const [id, { round }] of this.#reports) if (this.#round - round > 2) this.#reports.delete(id);
     const groups = all.filter(
       ({ virtualRouterId, isOwner }) => isOwner || this.#reports.has(virtualRouterId),
@@ -72,11 +83,11 @@ export class SyncComparison {
     for (const [index, { virtualRouterId: id, isOwner }] of groups.entries()) {
       const { active = 0, inactive = 0 } = counts[index] ?? {};
       if (isOwner && active > 0) entries.push(encodeEntry(id, active));
-      // Short connections have ended by the time that a backup learns them.
+      // Inactive connections count too, because short ones have ended by the time that a backup learns them.
       if (!isOwner && 2 * (active + inactive) < (this.#reports.get(id)?.open ?? 0))
-        lacking.set(id, (this.#lacking.get(id) ?? 0) + 1);
+        lacking.set(id, (this.#roundsBehind.get(id) ?? 0) + 1);
     }
-    this.#lacking = lacking;
+    this.#roundsBehind = lacking;
     if (entries.length > 0) this.#peers?.send(Buffer.concat([magic, ...entries]));
   }
 

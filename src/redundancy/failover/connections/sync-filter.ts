@@ -10,45 +10,49 @@ import {
 export type RulesLink = Pick<HostNetwork, 'writePacketRules' | 'observePacketRules'>;
 
 /**
- * Adds the rules that keep other hosts from the kernel's sync daemon, which accepts any sender. The senders are learnt
- * at run time, so the rules are hidden from the plan, and those of an earlier process stay until `keep` is called.
+ * Adds iptables rules that let only directors reach the kernel's sync daemon, which accepts any sender. Their addresses
+ * are learnt at run time, so these rules are removed from what the director reads and compares with its plan. The rules
+ * of an earlier process stay until `keep` is called.
  */
 export class SyncFilter implements RulesLink {
   readonly #link: RulesLink;
   readonly #writes = new WriteQueue();
   #sources: { readonly ips: readonly IpAddress[] | undefined } | undefined;
   /** The rules as last read or written, with and without the filter. Undefined if they are unknown or not managed. */
-  #last: { readonly whole: PacketRules; readonly others: PacketRules } | undefined;
-  /** Whether `#last.whole` is known to have the filter that `#sources` needs. */
+  #last: { readonly allRules: PacketRules; readonly otherRules: PacketRules } | undefined;
+  /** Whether `#last.allRules` is known to have the filter that `#sources` needs. */
   #isCurrent = false;
 
   constructor(link: RulesLink) {
     this.#link = link;
   }
 
-  /** Reads all other rules. Equal rules keep their identity, by which the director detects changes. */
+  /**
+   * Reads the iptables rules without the filter. Equal rules keep their identity, by which the director detects
+   * changes.
+   */
   observePacketRules(options?: { readonly isFull: boolean }): PacketRules | undefined {
-    const whole = this.#link.observePacketRules(options);
-    if (whole === this.#last?.whole) return this.#last?.others;
+    const allRules = this.#link.observePacketRules(options);
+    if (allRules === this.#last?.allRules) return this.#last?.otherRules;
     this.#isCurrent = false;
-    if (whole === undefined) return (this.#last = undefined);
-    const { syncSources } = whole;
+    if (allRules === undefined) return (this.#last = undefined);
+    const { syncSources } = allRules;
     this.#sources ??= { ips: syncSources };
     this.#last = {
-      whole,
-      others: syncSources === undefined ? whole : withHostWide(whole, { syncSources: undefined }),
+      allRules,
+      otherRules: syncSources === undefined ? allRules : withHostWide(allRules, { syncSources: undefined }),
     };
-    return this.#last.others;
+    return this.#last.otherRules;
   }
 
-  writePacketRules(others: PacketRules): Promise<void> {
-    return this.#writes.run(() => this.#write(others));
+  writePacketRules(otherRules: PacketRules): Promise<void> {
+    return this.#writes.run(() => this.#write(otherRules));
   }
 
-  async #write(others: PacketRules): Promise<void> {
-    const whole = this.#addFilter(others);
-    await this.#link.writePacketRules(whole);
-    this.#last = { whole, others };
+  async #write(otherRules: PacketRules): Promise<void> {
+    const allRules = this.#addFilter(otherRules);
+    await this.#link.writePacketRules(allRules);
+    this.#last = { allRules, otherRules };
     // The sources may have changed meanwhile.
     this.#isCurrent = false;
   }
@@ -59,12 +63,12 @@ export class SyncFilter implements RulesLink {
     this.#sources = { ips };
     const last = this.#last;
     if (last === undefined || this.#isCurrent) return;
-    if (isSamePacketRules(last.whole, this.#addFilter(last.others))) this.#isCurrent = true;
-    else this.#writes.repair(() => this.#write(last.others));
+    if (isSamePacketRules(last.allRules, this.#addFilter(last.otherRules))) this.#isCurrent = true;
+    else this.#writes.repair(() => this.#write(last.otherRules));
   }
 
-  #addFilter(others: PacketRules): PacketRules {
+  #addFilter(otherRules: PacketRules): PacketRules {
     const syncSources = this.#sources?.ips;
-    return syncSources === undefined ? others : withHostWide(others, { syncSources });
+    return syncSources === undefined ? otherRules : withHostWide(otherRules, { syncSources });
   }
 }

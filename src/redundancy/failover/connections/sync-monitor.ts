@@ -2,22 +2,33 @@ import { LvsError } from '#base';
 import { syncGroup } from '#host-network';
 import { silentBeats } from '#peers';
 
-/** A backup that hears nothing from a master for this long reports it. */
-const deafBeats = 10;
-/** When the table is sent after a director has appeared. The second copy makes up for lost datagrams. */
+/** A backup reports a problem after this many beats without a datagram from a master. A beat is `beatMs`, 2 s. */
+const beatsUntilProblem = 10;
+/**
+ * The beats after a director has appeared in which the connection table is sent. The second copy makes up for lost
+ * datagrams.
+ */
 const resendBeats = [1, 15];
 
-/** Tracks which ports are heard, and decides when a director needs the whole connection table. */
+/**
+ * Tracks whether sync datagrams arrive on the UDP port of the kernel's sync daemon and on the directors' own port. It
+ * also decides when another director needs the whole connection table.
+ */
 export class SyncMonitor {
   #beat = 0;
-  /** The beats since a director last appeared. Those in which none is heard do not count, so no copy is skipped. */
+  /**
+   * The beats since a director last appeared. Beats in which no director is heard do not count, so that no copy of the
+   * table is skipped.
+   */
   #sinceAppeared = Number.POSITIVE_INFINITY;
-  #lastGreeted = Number.NEGATIVE_INFINITY;
+  #lastDirectorBeat = Number.NEGATIVE_INFINITY;
   /** The beat in which each port was last heard, or in which there was no master to hear. */
   readonly #heard = { kernelPort: 0, directorPort: 0 };
 
-  /** Whether the kernel's port should be checked again. */
-  get wantsSample(): boolean {
+  /**
+   * Whether the kernel's port has not been heard for a while, so that the session should listen on it for a datagram.
+   */
+  get needsSample(): boolean {
     return this.#beat - this.#heard.kernelPort >= silentBeats;
   }
 
@@ -25,10 +36,12 @@ export class SyncMonitor {
     this.#heard.kernelPort = this.#beat;
   }
 
-  /** @param hasAppeared whether it is new, has restarted or was silent, so that it may have missed connections */
+  /**
+   * @param hasAppeared whether the director is new, has restarted or was silent, so that it may have missed connections
+   */
   hearDirector(hasAppeared: boolean): void {
     if (hasAppeared) this.#sinceAppeared = 0;
-    this.#lastGreeted = this.#heard.directorPort = this.#beat;
+    this.#lastDirectorBeat = this.#heard.directorPort = this.#beat;
   }
 
   /** Has the table sent as if a director had appeared. */
@@ -45,18 +58,21 @@ export class SyncMonitor {
     this.#beat++;
     if (!isVrrpBackup) this.#heard.kernelPort = this.#heard.directorPort = this.#beat;
     // Reading a large table takes a core for up to a minute, which is wasted on a director that is gone again.
-    const isHeard = this.#beat - this.#lastGreeted <= silentBeats;
+    const isHeard = this.#beat - this.#lastDirectorBeat <= silentBeats;
     return isHeard && resendBeats.includes(++this.#sinceAppeared);
   }
 
-  /** @param needsDirectorPort false if only idle connections depend on it; a master of version 0.1.0 does not use it */
+  /**
+   * @param needsDirectorPort false if only the resending of idle connections depends on the directors' port. Silence
+   * there is then no problem, because a master of version 0.1.0 does not use it
+   */
   findProblem(device: string, needsDirectorPort: boolean): LvsError | undefined {
     const names = needsDirectorPort ? (['kernelPort', 'directorPort'] as const) : (['kernelPort'] as const);
-    const deaf = names.find((name) => this.#beat - this.#heard[name] > deafBeats);
-    if (deaf === undefined) return undefined;
+    const silentPort = names.find((name) => this.#beat - this.#heard[name] > beatsUntilProblem);
+    if (silentPort === undefined) return undefined;
     return new LvsError(
       'LVS_SYNC_FAILED',
-      `This director receives no connection sync from the master on ${device}, UDP port ${syncGroup[deaf]}. ` +
+      `This director receives no connection sync from the master on ${device}, UDP port ${syncGroup[silentPort]}. ` +
         'Open connections would be lost in a failover.',
       {
         hint:

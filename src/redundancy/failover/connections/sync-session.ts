@@ -30,16 +30,22 @@ import {
 } from '#peers';
 import type { SourceNatSync } from './source-nat-sync.ts';
 import { SyncMonitor } from './sync-monitor.ts';
-import { TableResend } from './table-resend.ts';
+import { ConnectionTableReader } from './table-resend.ts';
 
 /** This many IPv6 connections fit the smallest MTU. */
-const perDatagram = 16;
-/** The kernel's daemon checks once a second for a buffer that is two seconds old. */
+const connectionsPerDatagram = 16;
+/**
+ * Within this time, the kernel's daemon has sent a new connection. It checks once a second for a buffer that is two
+ * seconds old.
+ */
 const flushMs = 3000;
-/** The new master withholds its resets for about so long. The count keeps a SYN flood from being copied. */
+/**
+ * The limits for sending half-open connections to a new master. It withholds its resets for about that time. The count
+ * keeps a SYN flood from being copied.
+ */
 const handshakeLimits = { ms: 10_000, count: 10_000 };
-/** Linux 6.1 needs quadratic time to list its connections. */
-const longestScanMs = 10_000;
+/** The time limit for listing inherited connections, for which Linux 6.1 needs quadratic time. */
+const maxScanMs = 10_000;
 
 export interface SyncSessionOptions {
   readonly device: string;
@@ -61,7 +67,7 @@ export interface SyncSessionOptions {
 export interface SyncRole {
   /** The shared VIPs that it holds. */
   readonly held: ReadonlySet<IpAddress>;
-  /** Whether it leaves some to another director. */
+  /** Whether another director holds some of the shared VIPs. */
   readonly isVrrpBackup: boolean;
   readonly rules: PacketRules | undefined;
 }
@@ -69,8 +75,8 @@ export interface SyncRole {
 export class SyncSession {
   readonly #options: SyncSessionOptions;
   readonly #session = randomInt(2 ** 32);
-  readonly #watch = new SyncMonitor();
-  readonly #resend: TableResend;
+  readonly #monitor = new SyncMonitor();
+  readonly #tableReader: ConnectionTableReader;
   #socket: SyncSocket;
   /** Listens on the kernel's port until one datagram arrives, because that port may carry thousands per second. */
   #sampler: SyncSocket | undefined;
@@ -78,23 +84,27 @@ export class SyncSession {
   #beatMs = Number.NEGATIVE_INFINITY;
   #isResending = false;
   #releasedMs = Number.NEGATIVE_INFINITY;
-  /** They are due at first too, because the last process may have ended before its VIPs moved. */
+  /**
+   * Whether half-open connections must be sent to a new master. It starts as true, because the last process may have
+   * ended before its VIPs moved.
+   */
   #areHandshakesDue = true;
   #isSendingHandshakes = false;
+  /** When to list the connections that this director has taken over with a VIP. */
   #inheritedDueMs: readonly number[] = [];
   #isListingInherited = false;
   #socketProblem: LvsError | undefined;
   #replicaProblem: LvsError | undefined;
 
   constructor(options: SyncSessionOptions) {
-    this.#resend = new TableResend(options.clock);
+    this.#tableReader = new ConnectionTableReader(options.clock);
     this.#options = options;
     options.peers.listen('connectionSync', (bytes, _from, previous) => this.#hear(bytes, previous));
     this.#socket = options.peers.joinGroup(options);
   }
 
   /** Whether the new master of a VIP may still lack its youngest connections. */
-  get owesConnections(): boolean {
+  get hasUnsentConnections(): boolean {
     return this.#isSendingHandshakes || this.#options.clock.monotonicMs() - this.#releasedMs < flushMs;
   }
 
@@ -119,14 +129,19 @@ export class SyncSession {
       this.#beat();
     }
     if (role.rules !== undefined && hasTrait(role.rules, 'sourceVips'))
-      void sourceNat?.collect(role.held, ({ young, others }) => {
+      void sourceNat?.collect(role.held, ({ newlyEstablished, others }) => {
         // IPVS must know a connection before conntrack does, or the host would reset it instead of relaying it.
-        this.#sendConnections(young.map((entry) => ({ ...entry, protocol: 'TCP' })));
-        for (const entries of inParts([...young, ...others], perDatagram)) this.#sendEntries(entries);
+        this.#sendConnections(newlyEstablished.map((entry) => ({ ...entry, protocol: 'TCP' })));
+        for (const entries of inParts([...newlyEstablished, ...others], connectionsPerDatagram))
+          this.#sendEntries(entries);
       });
-    const deafness = this.#watch.findProblem(device, sourceNat !== undefined);
+    const silenceProblem = this.#monitor.findProblem(device, sourceNat !== undefined);
     return (
-      this.#socketProblem ?? deafness ?? this.#replicaProblem ?? sourceNat?.problem ?? this.#resend.problem
+      this.#socketProblem ??
+      silenceProblem ??
+      this.#replicaProblem ??
+      sourceNat?.problem ??
+      this.#tableReader.problem
     );
   }
 
@@ -143,14 +158,14 @@ export class SyncSession {
   }
 
   /** Lists the inherited connections again, once the sync that is under way has arrived. */
-  inheritAgain(): void {
+  relistInherited(): void {
     const dueMs = this.#options.clock.monotonicMs() + flushMs;
     this.#inheritedDueMs = [...this.#inheritedDueMs.slice(0, 1), dueMs];
   }
 
   /** Sends the whole table again. */
   resend(): void {
-    this.#watch.resend();
+    this.#monitor.resend();
   }
 
   close(): void {
@@ -158,29 +173,33 @@ export class SyncSession {
     this.#sampler?.close();
   }
 
+  /**
+   * Runs every `beatMs`. It sends the empty messages that show that sync works, and resends the table if that is due.
+   */
   #beat(): void {
     const { syncId } = this.#options;
     const { held, isVrrpBackup } = this.#role;
     this.#socketProblem = this.#socket.problem ?? this.#sampler?.problem;
     if (this.#socket.problem !== undefined) this.#socket = this.#options.peers.joinGroup(this.#options);
-    // Behind a large table, this would come so late that the others take this director for new, and send theirs.
+    // This message skips the queue. Behind a large table, it would come so late that the others take this director for
+    // a new one, and send their tables.
     this.#socket.sendFirst(
       syncGroup.directorPort,
       encodeMessage({ syncId, session: this.#session, entries: [] }),
     );
     if (held.size > 0) this.#socket.send(syncGroup.kernelPort, encodeSyncMessage(syncId));
-    if (this.#watch.beat(isVrrpBackup) && held.size > 0) {
+    if (this.#monitor.beat(isVrrpBackup) && held.size > 0) {
       void this.#resendTable(this.#options.readIdleSeconds());
     }
-    if (this.#sampler?.isOpen === true && this.#watch.wantsSample) return;
+    if (this.#sampler?.isOpen === true && this.#monitor.needsSample) return;
     this.#sampler?.close();
-    this.#sampler = this.#watch.wantsSample ? this.#openSampler() : undefined;
+    this.#sampler = this.#monitor.needsSample ? this.#openSampler() : undefined;
   }
 
   #hear(bytes: Buffer, previous: Buffer | undefined): void {
     const message = decodeMessage(bytes);
     if (message?.syncId !== this.#options.syncId) return;
-    this.#watch.hearDirector(!isSameSession(bytes, previous));
+    this.#monitor.hearDirector(!isSameSession(bytes, previous));
     if (message.entries.length > 0) this.#replicate(message.entries);
   }
 
@@ -189,7 +208,7 @@ export class SyncSession {
     // The sender is not checked, because the kernel sends from the interface's first address and accepts any.
     const sampler = new SyncSocket(ownIp, syncGroup.kernelPort, (bytes) => {
       if (readSyncId(bytes) !== syncId) return;
-      this.#watch.hearKernelPort();
+      this.#monitor.hearKernelPort();
       sampler.close();
     });
     return sampler;
@@ -213,18 +232,22 @@ export class SyncSession {
     this.#isResending = true;
     const connections: OpenConnection[] = [];
     const isRelayed = findRelayed(this.#role.rules);
-    await this.#resend.read((connection) => {
+    await this.#tableReader.read((connection) => {
       if (this.#role.held.has(connection.vip) && !isRelayed(connection)) connections.push(connection);
-      if (connections.length === perDatagram) this.#sendConnections(connections.splice(0));
+      if (connections.length === connectionsPerDatagram) this.#sendConnections(connections.splice(0));
       return this.#socket.isOpen;
     }, idleSeconds);
     this.#sendConnections(connections);
     this.#isResending = false;
-    // conntrack lists any number of SNAT connections, and so makes up for an incomplete reading.
-    this.#options.sourceNat?.repeatAll(this.#resend.problem !== undefined);
+    // If the IPVS table was not read to its end, the SNAT connections are sent from conntrack, which can list any
+    // number of them.
+    this.#options.sourceNat?.repeatAll(this.#tableReader.problem !== undefined);
   }
 
-  /** The kernel sends only established connections, and the packet that would establish these goes to the new master. */
+  /**
+   * Sends the half-open connections of VIPs that have moved away. The kernel sends only established connections, and
+   * the packet that would establish these goes to the new master.
+   */
   async #sendHandshakes(rules: PacketRules, timeoutSeconds: number): Promise<void> {
     this.#areHandshakesDue = false;
     const isSynchronized = (span: PortSpan): boolean => {
@@ -237,10 +260,11 @@ export class SyncSession {
     const { clock } = this.#options;
     const endMs = clock.monotonicMs() + handshakeLimits.ms;
     let count = 0;
-    await this.#resend.scan((entry) => {
+    await this.#tableReader.scan((entry) => {
       const found = asOpenConnection(entry, 'SYN_RECV');
       if (found !== undefined && isSynchronized({ ...found, endPort: found.port })) {
-        // The new master may have established it meanwhile, and must not forget it early.
+        // It gets the timeout of an established connection. The new master may have established it meanwhile, and must
+        // not forget it early.
         this.#sendConnections([{ ...found, timeoutSeconds }]);
         count++;
       }
@@ -254,21 +278,24 @@ export class SyncSession {
   }
 
   #encode(connections: readonly OpenConnection[]): readonly Uint8Array[] {
-    return inParts(connections, perDatagram).map((some) =>
-      encodeSyncMessage(this.#options.syncId, some, (one) => findMark(this.#role.rules, one)),
+    return inParts(connections, connectionsPerDatagram).map((batch) =>
+      encodeSyncMessage(this.#options.syncId, batch, (connection) => findMark(this.#role.rules, connection)),
     );
   }
 
-  /** Reads the table at a takeover, and again when the last of the old master's sync has arrived. */
+  /**
+   * Passes each connection of the held VIPs to `onInherited`. It runs at a takeover, and again when the last of the old
+   * master's sync has arrived.
+   */
   async #listInherited(): Promise<void> {
     const { clock, onInherited } = this.#options;
     const startMs = clock.monotonicMs();
     this.#inheritedDueMs = this.#inheritedDueMs.filter((dueMs) => dueMs > startMs);
     this.#isListingInherited = true;
-    await this.#resend.scan((entry) => {
+    await this.#tableReader.scan((entry) => {
       const connection = asOpenConnection(entry);
       if (connection !== undefined && this.#role.held.has(connection.vip)) onInherited(connection);
-      return clock.monotonicMs() - startMs < longestScanMs;
+      return clock.monotonicMs() - startMs < maxScanMs;
     });
     this.#isListingInherited = false;
   }

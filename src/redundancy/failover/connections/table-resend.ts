@@ -8,26 +8,31 @@ import {
   type TableEntry,
 } from '#ipvs';
 
-const longestMs = 60_000;
+const maxReadMs = 60_000;
 
-/** Reads the open connections of IPVS for a director that has appeared. */
-export class TableResend {
+/**
+ * Reads the connection table of IPVS, so that it can be sent to another director, such as one that has just started.
+ */
+export class ConnectionTableReader {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #open: ReadConnectionTable;
+  readonly #readTable: ReadConnectionTable;
   readonly #readSize: () => number;
   #problem: { readonly error: LvsError; readonly untilMs: number } | undefined;
 
   constructor(
     clock: Pick<Clock, 'monotonicMs'>,
-    open: ReadConnectionTable = readConnectionTable,
+    readTable: ReadConnectionTable = readConnectionTable,
     readSize = readHashSize,
   ) {
     this.#readSize = readSize;
     this.#clock = clock;
-    this.#open = open;
+    this.#readTable = readTable;
   }
 
-  /** Why the last reading was incomplete. It ends when each connection that it missed has had a packet or expired. */
+  /**
+   * Why the last reading was incomplete. The problem ends after the idle timeout, when each missed connection has had a
+   * packet or has expired.
+   */
   get problem(): LvsError | undefined {
     return this.#clock.monotonicMs() < (this.#problem?.untilMs ?? -Infinity)
       ? this.#problem?.error
@@ -35,6 +40,7 @@ export class TableResend {
   }
 
   /**
+   * Reads the established connections, within a time limit.
    * @param take gets each connection, and returns whether to go on
    * @param idleSeconds the IPVS timeout of TCP connections
    */
@@ -48,9 +54,9 @@ export class TableResend {
       for await (const entry of this.#readEntries()) {
         const connection = asOpenConnection(entry);
         if (connection !== undefined && !take(connection)) return;
-        if (this.#clock.monotonicMs() - startMs > longestMs)
+        if (this.#clock.monotonicMs() - startMs > maxReadMs)
           return fail(
-            `The kernel did not list all connections within ${longestMs / 1000} s, so a new director learns some ` +
+            `The kernel did not list all connections within ${maxReadMs / 1000} s, so a new director learns some ` +
               'of them only with their next packet. Those that stay idle would be lost in a failover.',
             {
               hint: 'Wait until this warning ends before you drain this director. Newer kernels list them faster.',
@@ -74,12 +80,15 @@ export class TableResend {
     }
   }
 
-  /** A kernel that resizes the table moves entries behind the reader, so the reading starts again then. */
+  /**
+   * Starts again if the kernel has resized the hash table meanwhile, because that can move unread entries to buckets
+   * that were already read.
+   */
   async *#readEntries(): AsyncGenerator<TableEntry> {
     let size: number;
     do {
       size = this.#readSize();
-      for await (const entries of this.#open()) yield* entries;
+      for await (const entries of this.#readTable()) yield* entries;
     } while (this.#readSize() !== size);
   }
 }

@@ -1,18 +1,21 @@
 import type { IpAddress } from '#base';
 
-/** The kernel sends its sync within about 2 s, but a process that has ended is missed only after 8 s. */
-const shortestMs = 10_000;
-/** IPVS forgets a handshake after this time. */
-const longestMs = 60_000;
+/**
+ * The kernel sends its sync within about 2 s. The wait is longer, because it takes 8 s to notice that the old master's
+ * process has ended, in which case the wait is extended.
+ */
+const minWaitMs = 10_000;
+/** IPVS forgets a half-open connection after this time, so the old master has nothing more to send. */
+const maxWaitMs = 60_000;
 
 /** Tells for how long after a takeover the old master may still send connections that this director does not know. */
-export class Takeover {
+export class TakeoverWindow {
   #elsewhere: ReadonlySet<IpAddress> = new Set();
   #sinceMs = Number.NEGATIVE_INFINITY;
   #untilMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * Call it once a second.
+   * Starts the wait when a VIP has moved here, and extends it while another director restarts. Call it once a second.
    * @param isRestarting whether another director's kernel responds, but not its process
    */
   follow(
@@ -24,10 +27,13 @@ export class Takeover {
     this.#elsewhere = new Set(elsewhere);
     if (hasGained) this.#sinceMs = nowMs;
     if (hasGained || (nowMs < this.#untilMs && isRestarting()))
-      this.#untilMs = Math.min(nowMs + shortestMs, this.#sinceMs + longestMs);
+      this.#untilMs = Math.min(nowMs + minWaitMs, this.#sinceMs + maxWaitMs);
   }
 
-  /** @param readHeld reads the kernel, because the first packets arrive before the next `follow` */
+  /**
+   * Whether connections may still arrive from the old master.
+   * @param readHeld reads the held VIPs from the kernel, because the first packets arrive before the next `follow`
+   */
   isPending(readHeld: () => readonly IpAddress[], nowMs: number): boolean {
     return nowMs < this.#untilMs || this.#hasGained(readHeld);
   }

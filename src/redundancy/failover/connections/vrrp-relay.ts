@@ -20,7 +20,11 @@ type VrrpRelayLink = Pick<
   'listProbeReplies' | 'keepVrrpRelayRoutes' | 'observeVrrpRelay' | 'probeNeighbours'
 >;
 
-export interface Ring {
+/**
+ * The directors of one subnet. Each relays packets of unknown connections to the next one, in the order of their
+ * addresses.
+ */
+export interface VrrpRing {
   /** The other directors. */
   readonly neighbours: readonly VipBinding[];
   readonly own: IpAddress;
@@ -29,9 +33,9 @@ export interface Ring {
 }
 
 /** How often the routes are compared with those of the kernel. */
-const keepMs = 15_000;
+const routeCheckMs = 15_000;
 /** The kernel sends three neighbour probes, one per second. The neighbour table is read only after that. */
-const answerMs = 4000;
+const replyTimeoutMs = 4000;
 
 /**
  * Lets directors relay SNAT (`sourceNAT`) connections to each other, so that they survive a planned failover (see
@@ -39,27 +43,30 @@ const answerMs = 4000;
  * only learns the other directors' MAC addresses and which of them is down, so that its clients get an error at once.
  */
 export class VrrpRelay {
-  /** See `VrrpRelayPath`. The next `reconcile` writes them. */
+  /**
+   * The VIPs that no director has taken yet. kube-proxy may still serve them, so their packets stay in conntrack. The
+   * next `reconcile` writes them into the rules.
+   */
   pendingVips: readonly IpAddress[] = [];
   readonly #link: VrrpRelayLink;
   readonly #iptables: RulesLink;
   readonly #writes = new WriteQueue();
   /** The MAC address of each other director. One that is temporarily down keeps its place in the rules. */
   readonly #hardwareAddresses = new Map<IpAddress, string>();
-  /** The directors and devices that the relay rules name. */
-  #passing: VrrpRelayPath | undefined;
+  /** The directors and devices that the relay rules name. In `PacketRules`, this is the field `passing`. */
+  #relayPath: VrrpRelayPath | undefined;
   /** All other iptables rules, as last read or written. Undefined if the director does not manage iptables. */
   #rules: PacketRules | undefined;
-  #whole: PacketRules | undefined;
+  #rulesWithRelay: PacketRules | undefined;
   /** Maps the host's rules to the same rules without the relay part, as the director sees them. */
-  readonly #parts = new WeakMap<PacketRules, PacketRules>();
-  #next: string | undefined;
-  #answering = 0;
+  readonly #strippedRules = new WeakMap<PacketRules, PacketRules>();
+  #nextHardwareAddress: string | undefined;
+  #replyingCount = 0;
   #hasLostDirector = false;
-  #askedMs = Number.NEGATIVE_INFINITY;
+  #probedMs = Number.NEGATIVE_INFINITY;
   /** Whether the other directors have had time to reply to the first probe. */
-  #hasAsked = false;
-  #keptMs = Number.NEGATIVE_INFINITY;
+  #hasProbeResult = false;
+  #routesCheckedMs = Number.NEGATIVE_INFINITY;
   /** Why the kernel rejected the relay rules. */
   #rejection: LvsError | undefined;
 
@@ -69,12 +76,14 @@ export class VrrpRelay {
   }
 
   get isInUse(): boolean {
-    return this.#passing !== undefined && this.#rejection === undefined;
+    return this.#relayPath !== undefined && this.#rejection === undefined;
   }
 
   /** Whether any port is relayed. */
   get hasPorts(): boolean {
-    return this.#whole !== undefined && normalizePacketRules(this.#whole).passing !== undefined;
+    return (
+      this.#rulesWithRelay !== undefined && normalizePacketRules(this.#rulesWithRelay).passing !== undefined
+    );
   }
 
   /** The iptables rules in effect, in normal form, or undefined if they are unknown. */
@@ -87,12 +96,12 @@ export class VrrpRelay {
   }
 
   observePacketRules(options: { readonly isFull: boolean } | undefined): PacketRules | undefined {
-    const whole = this.#iptables.observePacketRules(options);
-    this.#whole = whole;
+    const rulesWithRelay = this.#iptables.observePacketRules(options);
+    this.#rulesWithRelay = rulesWithRelay;
     // Adopt the peers that an earlier director process wrote into the rules, also if those need a repair.
-    this.#passing ??= whole === undefined ? this.#link.observeVrrpRelay() : whole.passing;
-    if (whole === undefined) return undefined;
-    this.#rules = this.#withoutVrrpRelay(whole);
+    this.#relayPath ??= rulesWithRelay === undefined ? this.#link.observeVrrpRelay() : rulesWithRelay.passing;
+    if (rulesWithRelay === undefined) return undefined;
+    this.#rules = this.#withoutVrrpRelay(rulesWithRelay);
     return this.#rules;
   }
 
@@ -102,27 +111,27 @@ export class VrrpRelay {
 
   async #write(rules: PacketRules): Promise<void> {
     this.#rules = rules;
-    const whole = this.#withVrrpRelay(rules);
+    const rulesWithRelay = this.#withVrrpRelay(rules);
     if (!this.isInUse) await this.#commit(rules);
-    else if ((await this.#tryWhole(whole)) !== undefined) {
+    else if ((await this.#tryWithRelay(rulesWithRelay)) !== undefined) {
       // This kernel may lack a match that only the relay rules need, and the other rules matter more.
       await this.#commit(rules);
       // The failure may also have been caused by another program, so the full set is tried once more.
-      this.#rejection = await this.#tryWhole(whole);
+      this.#rejection = await this.#tryWithRelay(rulesWithRelay);
     }
   }
 
-  async #commit(whole: PacketRules): Promise<void> {
-    await this.#iptables.writePacketRules(whole);
-    this.#whole = whole;
-    this.#rules = this.#withoutVrrpRelay(whole);
+  async #commit(rulesWithRelay: PacketRules): Promise<void> {
+    await this.#iptables.writePacketRules(rulesWithRelay);
+    this.#rulesWithRelay = rulesWithRelay;
+    this.#rules = this.#withoutVrrpRelay(rulesWithRelay);
   }
 
-  async #tryWhole(whole: PacketRules): Promise<LvsError | undefined> {
+  async #tryWithRelay(rulesWithRelay: PacketRules): Promise<LvsError | undefined> {
     try {
       // The routes come first, because marked packets need them as soon as the rules exist.
-      this.#keepRoutes(whole);
-      await this.#commit(whole);
+      this.#keepRoutes(rulesWithRelay);
+      await this.#commit(rulesWithRelay);
       return undefined;
     } catch (error) {
       if (!isLvsError(error) || isContention(error)) throw error;
@@ -132,41 +141,47 @@ export class VrrpRelay {
 
   /**
    * Probes the other directors, and updates the relay rules and routes. Call it once a second.
-   * @param hasTurned whether this director has gained or lost VIPs
+   * @param hasRoleChanged whether this director has gained or lost VIPs
    * @throws LvsError
    */
-  reconcile({ neighbours, own, devices }: Ring, hasTurned: boolean, nowMs: number): void {
+  reconcile({ neighbours, own, devices }: VrrpRing, hasRoleChanged: boolean, nowMs: number): void {
     if (this.#rules === undefined || this.#rejection !== undefined) return;
-    const isAnswered = nowMs - this.#askedMs >= answerMs;
-    const isFirstAnswer = isAnswered && !this.#hasAsked && Number.isFinite(this.#askedMs);
-    this.#hasAsked ||= isFirstAnswer;
-    const hasChanged = isAnswered && (this.#readAnswers(neighbours, own, devices) || isFirstAnswer);
-    if (isAnswered || hasTurned) {
-      this.#askedMs = nowMs;
+    const hasReplyTimePassed = nowMs - this.#probedMs >= replyTimeoutMs;
+    const isFirstResult = hasReplyTimePassed && !this.#hasProbeResult && Number.isFinite(this.#probedMs);
+    this.#hasProbeResult ||= isFirstResult;
+    const hasChanged = hasReplyTimePassed && (this.#readReplies(neighbours, own, devices) || isFirstResult);
+    if (hasReplyTimePassed || hasRoleChanged) {
+      this.#probedMs = nowMs;
       this.#link.probeNeighbours(neighbours);
     }
-    if (hasChanged || nowMs - this.#keptMs >= keepMs) {
-      this.#keptMs = nowMs;
+    if (hasChanged || nowMs - this.#routesCheckedMs >= routeCheckMs) {
+      this.#routesCheckedMs = nowMs;
       this.#keepRoutes(this.#withVrrpRelay(this.#rules));
     }
     this.#keepRules();
   }
 
-  /** Leaves out the directors that have missed a `RollCall`. @throws LvsError */
-  followRollCall(state: 'Asking' | 'Ended', { neighbours, own, devices }: Ring, nowMs: number): void {
-    // The neighbour table is incomplete meanwhile, so `reconcile` must not read it.
-    this.#askedMs = nowMs;
+  /**
+   * Takes the directors that have not replied in a `RollCall`, the quick probe after a takeover, out of the ring. @throws
+   * LvsError
+   */
+  followRollCall(state: 'Asking' | 'Ended', { neighbours, own, devices }: VrrpRing, nowMs: number): void {
+    // The neighbour table is incomplete during a roll call, so `reconcile` must not read it.
+    this.#probedMs = nowMs;
     this.#hasLostDirector = false;
     if (state === 'Asking' || this.#rules === undefined) return;
-    const before = this.#answering;
-    this.#readAnswers(neighbours, own, devices);
-    this.#hasAsked = true;
-    this.#hasLostDirector = this.#answering < Math.max(1, before);
+    const before = this.#replyingCount;
+    this.#readReplies(neighbours, own, devices);
+    this.#hasProbeResult = true;
+    this.#hasLostDirector = this.#replyingCount < Math.max(1, before);
     this.#keepRoutes(this.#withVrrpRelay(this.#rules));
   }
 
-  /** Whether a director has died in the last takeover, and no other can continue its connections to this TCP port. */
-  isLost(vip: IpAddress, port: number): boolean {
+  /**
+   * Whether a director has died in the last takeover, and no other can continue its connections to this TCP port. That
+   * holds for relayed ports, unless the SNAT state of the VIP is synchronized (`sourceVips`).
+   */
+  hasLostConnections(vip: IpAddress, port: number): boolean {
     if (!this.#hasLostDirector) return false;
     const rules = rulesOfVip(this.rules, vip);
     return (
@@ -177,48 +192,51 @@ export class VrrpRelay {
 
   /** Removes the relay rules and routes once no VIP is shared. @throws LvsError */
   end(): void {
-    if (this.#passing === undefined || this.#writes.isBusy) return;
-    this.#passing = undefined;
+    if (this.#relayPath === undefined || this.#writes.isBusy) return;
+    this.#relayPath = undefined;
     this.#keepRules();
     this.#link.keepVrrpRelayRoutes(undefined);
   }
 
-  /** @returns whether something has changed */
-  #readAnswers(neighbours: readonly VipBinding[], own: IpAddress, devices: readonly string[]): boolean {
-    const answers = new Map(
+  /**
+   * Reads from the neighbour table which directors have replied, and chooses the next one in the ring.
+   * @returns whether the relay's rules or routes have to change
+   */
+  #readReplies(neighbours: readonly VipBinding[], own: IpAddress, devices: readonly string[]): boolean {
+    const replies = new Map(
       [...this.#link.listProbeReplies(neighbours)].map(([{ vip }, from]) => [vip, from]),
     );
-    for (const [ip, hardwareAddress] of answers) this.#hardwareAddresses.set(ip, hardwareAddress);
-    this.#answering = answers.size;
-    const next = nextDirector([...answers.keys()], own);
-    const nextAddress = next && answers.get(next);
+    for (const [ip, hardwareAddress] of replies) this.#hardwareAddresses.set(ip, hardwareAddress);
+    this.#replyingCount = replies.size;
+    const next = nextDirector([...replies.keys()], own);
+    const nextAddress = next && replies.get(next);
     const known = neighbours.flatMap(({ vip }) => this.#hardwareAddresses.get(vip) ?? []);
     // Until every director has replied once, those known to an earlier process are kept.
-    const earlier = known.length < neighbours.length ? (this.#passing?.directors ?? []) : [];
+    const earlier = known.length < neighbours.length ? (this.#relayPath?.directors ?? []) : [];
     const directors = [...new Set([...known, ...earlier])].toSorted();
     const device = neighbours[0]?.device;
     const clientDevices = devices.filter((name) => name !== device).toSorted();
-    const passing =
+    const relayPath =
       device === undefined || directors.length === 0 ? undefined : { device, directors, clientDevices };
-    const isSame = isEqualJson(passing, this.#passing);
-    if (isSame && nextAddress === this.#next) return false;
-    this.#next = nextAddress;
-    if (!isSame) this.#passing = passing;
+    const isSame = isEqualJson(relayPath, this.#relayPath);
+    if (isSame && nextAddress === this.#nextHardwareAddress) return false;
+    this.#nextHardwareAddress = nextAddress;
+    if (!isSame) this.#relayPath = relayPath;
     return true;
   }
 
-  #keepRoutes(whole: PacketRules): void {
+  #keepRoutes(rulesWithRelay: PacketRules): void {
     // `passing` is undefined if no service has connections to relay.
-    const { passing } = normalizePacketRules(whole);
+    const { passing } = normalizePacketRules(rulesWithRelay);
     this.#link.keepVrrpRelayRoutes(
       passing && {
         device: passing.device,
         clientDevices: passing.clientDevices ?? [],
-        next: this.#next,
+        next: this.#nextHardwareAddress,
         // An earlier process may have found the next director, and connections depend on it.
-        ...(this.#hasAsked ? {} : { keepsNext: true }),
-        ...(this.#whole?.hasLegacyMarks === true ? { hasLegacyMarks: true } : {}),
-        ...(hasTrait(whole, 'servedHere') ? { hasOwnClients: true } : {}),
+        ...(this.#hasProbeResult ? {} : { keepsNext: true }),
+        ...(this.#rulesWithRelay?.hasLegacyMarks === true ? { hasLegacyMarks: true } : {}),
+        ...(hasTrait(rulesWithRelay, 'servedHere') ? { hasOwnClients: true } : {}),
       },
     );
   }
@@ -228,24 +246,24 @@ export class VrrpRelay {
     const rules = this.#rules;
     if (rules === undefined) return;
     const desired = this.#withVrrpRelay(rules);
-    if (this.#whole !== undefined && isSamePacketRules(this.#whole, desired)) return;
+    if (this.#rulesWithRelay !== undefined && isSamePacketRules(this.#rulesWithRelay, desired)) return;
     this.#writes.repair(() => this.#write(rules));
   }
 
   #withVrrpRelay(rules: PacketRules): PacketRules {
-    const passing = this.#rejection === undefined ? this.#passing : undefined;
-    return passing === undefined
+    const relayPath = this.#rejection === undefined ? this.#relayPath : undefined;
+    return relayPath === undefined
       ? rules
-      : withHostWide(rules, { passing: { ...passing, pendingVips: this.pendingVips } });
+      : withHostWide(rules, { passing: { ...relayPath, pendingVips: this.pendingVips } });
   }
 
   /** Strips the relay rules. Equal input yields the same object, because the director detects changes by identity. */
-  #withoutVrrpRelay(whole: PacketRules): PacketRules {
-    if (whole.passing === undefined) return whole;
-    const known = this.#parts.get(whole);
+  #withoutVrrpRelay(rulesWithRelay: PacketRules): PacketRules {
+    if (rulesWithRelay.passing === undefined) return rulesWithRelay;
+    const known = this.#strippedRules.get(rulesWithRelay);
     if (known !== undefined) return known;
-    const rules = withHostWide(whole, { passing: undefined });
-    this.#parts.set(whole, rules);
+    const rules = withHostWide(rulesWithRelay, { passing: undefined });
+    this.#strippedRules.set(rulesWithRelay, rules);
     return rules;
   }
 }

@@ -1,17 +1,20 @@
 import type { TrackedScriptSpec } from '#api';
 import type { IpAddress } from '#base';
 import type { DirectorState, Fitness, Standing } from '../keepalived/priority.ts';
-import { FaultTimes, slackMs } from './fault-times.ts';
+import { FaultTimes, reconcileSlackMs } from './fault-times.ts';
 
 /** Whether this director can serve the clients of one virtual service. */
-export interface ServiceReach {
+export interface ServiceAvailability {
   readonly name: string;
   readonly vips: readonly IpAddress[];
   /** Whether it has no working real server. */
   readonly isLost: boolean;
   /** Whether clients get a response all the same, as from a sorry server. */
   readonly hasFallback: boolean;
-  /** Whether clients get any server at all. A lost service keeps silent servers in use on an isolated director. */
+  /**
+   * Whether any real server still gets clients. That can be so for a lost service, because an isolated director keeps
+   * using the servers that do not respond to its checks.
+   */
   readonly hasServerInUse: boolean;
   /** The interval of its health check, or 0 without one. */
   readonly intervalMs: number;
@@ -19,12 +22,13 @@ export interface ServiceReach {
   readonly detectionMs: number;
 }
 
+/** What a director observes about itself each second, as the input of `Candidacy`. */
 export interface CandidacyFacts {
   readonly canServe: boolean;
   readonly isDrained: boolean;
-  /** Whether keepalived is told that this director can serve. */
+  /** Whether the director renews the heartbeat file, which tells keepalived that it can serve. */
   readonly hasHeartbeat: boolean;
-  /** The interfaces with shared addresses that have no link, besides the VRRP interface. */
+  /** The interfaces with shared VIPs that have no link. The VRRP interface is not listed. */
   readonly deadLinks: readonly string[];
   /** Whether packets of clients have arrived in the last few seconds. */
   readonly hasClients: boolean;
@@ -32,46 +36,56 @@ export interface CandidacyFacts {
   readonly hasContact: boolean;
   /** Whether it is known that no other director replies. */
   readonly isAlone: boolean;
-  /** Whether this director or another one ranks last because of a cordon. @default neither */
+  /** Whose node is cordoned, this director's or only another's. A cordon lowers the priority. @default neither */
   readonly cordon?: 'Own' | 'Other' | undefined;
-  readonly services: readonly ServiceReach[];
-  /** The tracked scripts that fail. One with a `vip` affects only the instance of that address. @default none */
+  readonly services: readonly ServiceAvailability[];
+  /**
+   * The user's tracked scripts that fail. A script with a `vip` affects only the VRRP instance of that VIP. @default
+   * none
+   */
   readonly failingScripts?: readonly Pick<TrackedScriptSpec, 'vip' | 'weight'>[] | undefined;
 }
 
-/** What depends on one VRRP instance. */
+/** The VIPs and links that count for a director's health in one VRRP instance. */
 export interface InstanceScope {
+  /** Whether the services of this VIP count in the instance. */
   readonly covers: (vip: IpAddress) => boolean;
-  /** The links that keepalived tracks, each with a test for its addresses. */
+  /** The interfaces whose links keepalived tracks, each with the VIPs that are on it. */
   readonly links: ReadonlyMap<string, Pick<ReadonlySet<IpAddress>, 'has'>>;
 }
 
-export type Assessment = Fitness & Pick<DirectorState, 'hasHeartbeat' | 'links' | 'deadLinks'>;
+export type InstanceHealth = Fitness & Pick<DirectorState, 'hasHeartbeat' | 'links' | 'deadLinks'>;
 
-/** keepalived tests the heartbeat once a second, and counts the second failure. */
+/**
+ * The missing heartbeat, as a fault for `FaultTimes`. keepalived tests the heartbeat once a second, and lowers the
+ * priority at the second failure.
+ */
 const missingHeartbeat = { name: 'heartbeat', intervalMs: 1000 };
 
 /**
- * Decides how strongly this director competes for the VIPs.
+ * Assesses this director's health and role, from which `rankDirector` computes its VRRP priority.
  *
- * A real server that fails for all directors must move nothing, although they notice it at different times. The master
- * therefore admits a loss late and a recovery at once, and a backup does the opposite.
+ * A real server that fails for all directors must not move a VIP, although they notice the failure at different times.
+ * The master therefore counts a failure late and a recovery at once, and a backup does the opposite.
  */
 export class Candidacy {
-  /** A host that boots before its Ethernet port forwards becomes master of nothing. It has no contact. */
+  /**
+   * When another director or a client was first heard. A host that boots before its switch port forwards hears nobody
+   * and becomes VRRP master, so that role counts only after the first contact.
+   */
   #contactSinceMs: number | undefined;
-  #ableSinceMs: number | undefined;
+  #canServeSinceMs: number | undefined;
   readonly #lostServices = new FaultTimes();
   readonly #servicesWithoutServer = new FaultTimes();
   readonly #deadLinks = new FaultTimes();
-  readonly #heartbeat = new FaultTimes();
+  readonly #heartbeatFaults = new FaultTimes();
   #facts: CandidacyFacts | undefined;
   #nowMs = 0;
-  readonly #steadyMs: number;
+  readonly #preemptDelayMs: number;
 
   /** @param preemptDelaySeconds the time that a director gets to learn the open connections after a restart */
   constructor(preemptDelaySeconds = 60) {
-    this.#steadyMs = 1000 * preemptDelaySeconds;
+    this.#preemptDelayMs = 1000 * preemptDelaySeconds;
   }
 
   /** Whether this process has ever heard another director or a client. */
@@ -79,18 +93,20 @@ export class Candidacy {
     return this.#contactSinceMs !== undefined;
   }
 
-  /** Whether it has been able to serve, and to learn connections, for long enough to preempt. */
+  /**
+   * Whether this director has been able to serve for the whole preempt delay, so that it knows the open connections.
+   */
   get isSteady(): boolean {
-    return this.#ableSinceMs !== undefined && this.#nowMs - this.#ableSinceMs >= this.#steadyMs;
+    return this.#canServeSinceMs !== undefined && this.#nowMs - this.#canServeSinceMs >= this.#preemptDelayMs;
   }
 
-  /** Call it once a second. */
+  /** Records the current facts. Call it once a second. */
   observe(facts: CandidacyFacts, nowMs: number): void {
     this.#facts = facts;
     this.#nowMs = nowMs;
     if (facts.hasContact) this.#contactSinceMs ??= nowMs;
     const isAble = facts.canServe && this.hasContact && !facts.isAlone;
-    this.#ableSinceMs = isAble ? (this.#ableSinceMs ?? nowMs) : undefined;
+    this.#canServeSinceMs = isAble ? (this.#canServeSinceMs ?? nowMs) : undefined;
     const lost = facts.services.filter(({ isLost }) => isLost);
     this.#lostServices.observe(lost, nowMs);
     this.#servicesWithoutServer.observe(
@@ -101,28 +117,34 @@ export class Candidacy {
       facts.deadLinks.map((name) => ({ name, intervalMs: 0 })),
       nowMs,
     );
-    this.#heartbeat.observe(facts.hasHeartbeat ? [] : [missingHeartbeat], nowMs);
+    this.#heartbeatFaults.observe(facts.hasHeartbeat ? [] : [missingHeartbeat], nowMs);
   }
 
   /** Returns the health of this director in one VRRP instance. */
-  assess(isMaster: boolean, { covers, links }: InstanceScope): Assessment {
+  assess(isMaster: boolean, { covers, links }: InstanceScope): InstanceHealth {
     const {
-      services: all = [],
+      services: allServices = [],
       isDrained = false,
       canServe = false,
       failingScripts = [],
     } = this.#facts ?? {};
     const timing = isMaster && this.hasContact ? 'Late' : 'Early';
-    const isLost = ({ name }: ServiceReach): boolean => this.#lostServices.has(name, timing);
-    const isServed = (service: ServiceReach): boolean => !isLost(service) || service.hasFallback;
-    const services = all.filter(({ vips }) => vips.some(covers));
-    const unlinked = [...links].flatMap(([name, ips]) => (this.#deadLinks.has(name, timing) ? [ips] : []));
-    const reachable = services.filter(({ vips }) =>
-      vips.some((vip) => covers(vip) && !unlinked.some((ips) => ips.has(vip))),
+    const isLost = ({ name }: ServiceAvailability): boolean => this.#lostServices.has(name, timing);
+    const isServed = (service: ServiceAvailability): boolean => !isLost(service) || service.hasFallback;
+    const services = allServices.filter(({ vips }) => vips.some(covers));
+    const vipsOfDeadLinks = [...links].flatMap(([name, ips]) =>
+      this.#deadLinks.has(name, timing) ? [ips] : [],
     );
-    const isUnconfirmed = reachable.some(({ name }) => !this.#servicesWithoutServer.has(name, timing));
-    // The director makes up for what keepalived subtracts, and cannot see the moment at which that begins. So a master
-    // rather ranks too high for a moment, and a backup too low.
+    const reachableServices = services.filter(({ vips }) =>
+      vips.some((vip) => covers(vip) && !vipsOfDeadLinks.some((ips) => ips.has(vip))),
+    );
+    // A lost service may still have clients on servers that pass no check; see `Fitness.serves`.
+    const isUnconfirmed = reachableServices.some(
+      ({ name }) => !this.#servicesWithoutServer.has(name, timing),
+    );
+    // keepalived itself subtracts points for a missing heartbeat or a dead link. The director compensates for them in
+    // its own weight, but cannot see when keepalived begins to subtract. This timing lets a master rank too high for a
+    // moment and a backup too low, so that no VIP moves.
     const penaltyTiming = isMaster ? 'Early' : 'Late';
     return {
       lost: services.filter(isLost).length,
@@ -132,7 +154,7 @@ export class Candidacy {
           : services.filter((service) => !isLost(service) && this.#isUntested(service)).length,
       isAllLost: services.length > 0 && !services.some(isServed),
       serves:
-        services.length === 0 || reachable.some(isServed)
+        services.length === 0 || reachableServices.some(isServed)
           ? 'Somebody'
           : isUnconfirmed
             ? 'Unconfirmed'
@@ -140,23 +162,33 @@ export class Candidacy {
       isDrained,
       canServe,
       failingScripts: failingScripts.filter(({ vip }) => vip === undefined || covers(vip)).length,
-      hasHeartbeat: !this.#heartbeat.has(missingHeartbeat.name, penaltyTiming),
+      hasHeartbeat: !this.#heartbeatFaults.has(missingHeartbeat.name, penaltyTiming),
       links: links.size,
       deadLinks: [...links.keys()].filter((name) => this.#deadLinks.has(name, penaltyTiming)).toSorted(),
     };
   }
 
+  /**
+   * Returns the role that adds a few points to the priority, so that the VIPs stay on the master among equally healthy
+   * directors. `Busy` is a master with clients, and `Newcomer` is a backup that may not know the open connections yet.
+   */
   findStanding(isMaster: boolean, isPreferred = false): Standing {
     const { cordon, hasClients = false } = this.#facts ?? {};
     if (cordon === 'Own') return 'Cordoned';
-    // A busy and preferred master would tie with a healthier director that is cordoned.
+    // While another director is cordoned, a preferred master gets no point for being busy. With that point, it would
+    // tie with the cordoned director even if that one is healthier.
     if (isMaster && this.hasContact)
       return hasClients && !(isPreferred && cordon === 'Other') ? 'Busy' : 'Master';
     return this.isSteady ? 'Backup' : 'Newcomer';
   }
 
-  /** A director starts with the health that it had before, which must not win an election until checks confirm it. */
-  #isUntested({ detectionMs }: ServiceReach): boolean {
-    return detectionMs > 0 && this.#nowMs - (this.#contactSinceMs ?? this.#nowMs) < detectionMs + slackMs;
+  /**
+   * Whether the checks of a service have had too little time to find a failure. A director starts with the health
+   * results of its last run, which must not win an election until new checks confirm them.
+   */
+  #isUntested({ detectionMs }: ServiceAvailability): boolean {
+    return (
+      detectionMs > 0 && this.#nowMs - (this.#contactSinceMs ?? this.#nowMs) < detectionMs + reconcileSlackMs
+    );
   }
 }

@@ -11,9 +11,9 @@ import {
 import type { HostNetwork, VipBinding } from '#host-network';
 import { ReportExchange, type Peers } from '#peers';
 import { isInPool, type SharedGroup } from '../keepalived/address-groups.ts';
-import { Candidacy, type Assessment, type CandidacyFacts, type InstanceScope } from './candidacy.ts';
-import { NetworkPreference, type DistantPeer, type Entrant } from './network-preference.ts';
-import { PriorityExchange, type Bid } from './priority-exchange.ts';
+import { Candidacy, type InstanceHealth, type CandidacyFacts, type InstanceScope } from './candidacy.ts';
+import { NetworkPreference, type DistantPeer, type Candidate } from './network-preference.ts';
+import { PriorityExchange, type PriorityReport } from './priority-exchange.ts';
 import { readPeers, type AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
 import {
   computeHealth,
@@ -21,27 +21,28 @@ import {
   rankDirector,
   sumScriptWeights,
   type DirectorState,
-  type Handicap,
+  type UnfitReason,
   type Rank,
 } from '../keepalived/priority.ts';
 import type { SharedVips } from '../addresses/shared-vips.ts';
 import { isMasterOf, listAddresses, toBinding, type InstanceAddresses } from '../vrrp/vrrp-instances.ts';
 import type { RouterOptions, VrrpRouter } from '../vrrp/vrrp-router.ts';
 
+/** What the director tells `Election` about itself each second. */
 export interface ElectionFacts extends Omit<
   CandidacyFacts,
   'hasContact' | 'isAlone' | 'cordon' | 'hasHeartbeat' | 'deadLinks'
 > {
-  /** Why it cannot serve, unless it is drained. */
-  readonly handicap?: Handicap | undefined;
+  /** Why this director cannot serve. A drain is not among these reasons. */
+  readonly unfitReason?: UnfitReason | undefined;
   /** Whether the kernel knows open connections to shared VIPs. */
   readonly hasConnections: boolean;
   /** Whether an interface is up and has a carrier. */
   readonly hasLink: (device: string) => boolean;
-  /** With the subnets that the configuration adds. @default none */
+  /** The uplinks with their subnets, including the subnets that the configuration assigns to them. @default none */
   readonly uplinks?: readonly { readonly name: string; readonly subnets: readonly Cidr[] }[] | undefined;
-  /** The tracked scripts whose weight is added to the configured priority. Undefined without scripts. */
-  readonly weighingScripts?: readonly TrackedScriptSpec[] | undefined;
+  /** The user's tracked scripts whose weights are now added to the configured priority. Undefined without scripts. */
+  readonly weightedScripts?: readonly TrackedScriptSpec[] | undefined;
 }
 
 /** What this director knows about the election, besides which instances it is master of. */
@@ -52,51 +53,66 @@ export interface ElectionState {
   readonly unreachable: readonly AddressOnDevice[];
   /** Whether keepalived has listened for so long that it would be master if it heard no adverts. */
   readonly isDecided: boolean;
-  /** Whether tracked scripts keep this director out of every VRRP instance. */
+  /** Whether this director has left every VRRP instance, because tracked scripts with weight 0 fail. */
   readonly hasLeft: boolean;
   /** Whether a cordon of its node ranks this director last. */
   readonly isCordoned?: boolean;
-  /** The addresses that another director holds although no adverts arrive. This director leaves them alone. */
+  /**
+   * The addresses that another director holds although its VRRP adverts do not arrive. This director leaves them alone.
+   */
   readonly heldUnheard: readonly IpAddress[];
-  /** The addresses that it may hold outside its subnets, although another director is in theirs. @default none */
+  /**
+   * The VIPs that this director may get although it has no address in their subnet, while another director has one. @default
+   * none
+   */
   readonly distant?: readonly IpAddress[];
-  /** The other directors for which that is so. @default none */
+  /** The other directors that may get VIPs although they lack the subnet, which this director has. @default none */
   readonly distantPeers?: readonly DistantPeer[];
 }
 
-/** This director's part in one instance. */
-interface Entry extends InstanceAddresses, Entrant {
+/** This director's state in one VRRP instance, from which its priority there is computed. */
+interface InstanceState extends InstanceAddresses, Candidate {
   readonly isMaster: boolean;
-  readonly fitness: Assessment;
+  readonly fitness: InstanceHealth;
+  /** Why this director must not win the instance, if so. */
   readonly exclusion: DirectorState['exclusion'];
-  /** For the instance that compares configured priorities. */
-  readonly bid: (Bid & { readonly weight: number }) | undefined;
+  /**
+   * Set if the user has configured a priority. Directors compare those in a second VRRP instance without VIPs. This is
+   * the priority there, and the weight that keepalived adds for scripts.
+   */
+  readonly priorityReport: (PriorityReport & { readonly weight: number }) | undefined;
 }
 
-/** Above any configured priority. */
+/** Added for a node among a pool's `preferredNodes`, so that it ranks above any configured priority (at most 254). */
 const preferredNodeRank = 256;
 
 /** keepalived needs this long to start or reload, even on a busy host. */
 const startMs = 1500;
-/** The kernel needs three seconds to give up on a neighbour. */
+/** The pause between probes of the other directors. The kernel needs three seconds to give up on a neighbour. */
 const probeMs = 4000;
 /** How often the master checks for other directors, which is expensive with thousands of neighbours. */
 const peerCheckMs = 15_000;
 
 const toIpSet = (addresses: readonly AddressOnDevice[]) => new Set(addresses.map(({ ip }) => ip));
 
-/** keepalived tracks the links of these addresses, and leaves the election without that of the VRRP interface. */
+/**
+ * Groups addresses by the interfaces whose links keepalived tracks with a weight. The VRRP interface is left out,
+ * because keepalived leaves the election altogether when that one loses its link.
+ */
 function groupByLink(
   addresses: readonly AddressOnDevice[],
   { vrrpDevice }: { readonly vrrpDevice: string | undefined },
 ): InstanceScope['links'] {
   const tracked = addresses.filter(({ device }) => device !== vrrpDevice);
   return new Map(
-    [...Map.groupBy(tracked, ({ device }) => device)].map(([name, own]) => [name, toIpSet(own)]),
+    [...Map.groupBy(tracked, ({ device }) => device)].map(([name, onDevice]) => [name, toIpSet(onDevice)]),
   );
 }
 
-/** Sets this director's priorities, and reads from the host how the election stands. */
+/**
+ * Sets this director's VRRP priorities, and reads from the host's addresses in which instances it is the master.
+ * keepalived runs the election itself.
+ */
 export class Election {
   readonly #router: VrrpRouter;
   readonly #vips: SharedVips;
@@ -111,10 +127,13 @@ export class Election {
   #cordon: CandidacyFacts['cordon'];
   #probedMs = Number.NEGATIVE_INFINITY;
   #unreachable: readonly AddressOnDevice[] = [];
-  #peers: { readonly isAlone: boolean; readonly checkedMs: number };
+  #lastPeerCheck: { readonly isAlone: boolean; readonly checkedMs: number };
   /** The VRRP instances at the last `observeGroups`. */
   groups: readonly SharedGroup[] = [];
-  /** Why this director ranks where it does at the last `writeWeights`, in the instance in which it ranks lowest. */
+  /**
+   * Why this director has its priority, such as "drained", as of the last `writeWeights`. With several instances, it is
+   * the reason for the lowest priority.
+   */
   rankReason: string | undefined;
 
   constructor(
@@ -129,23 +148,26 @@ export class Election {
     this.#vips = vips;
     this.#link = link;
     this.#clock = clock;
-    this.#peers = { isAlone: false, checkedMs: clock.monotonicMs() };
+    this.#lastPeerCheck = { isAlone: false, checkedMs: clock.monotonicMs() };
     this.observeGroups();
   }
 
+  /** Whether this director is the master of any VRRP instance. */
   get isOwner(): boolean {
     return this.groups.some((group) => group.isOwner);
   }
 
-  /** The gateway addresses that this host currently holds. */
+  /** The addresses of `failover.gatewayAddresses` that this host currently holds. */
   get gatewayBindings(): readonly VipBinding[] {
     const { policy } = this.#router;
     if (!this.isOwner || policy.configuration.gatewayAddresses.length === 0) return [];
     return this.#router.observeHeld().filter(({ vip }) => policy.isGateway(vip));
   }
 
+  /** Whether this is a shared address of which this director is not the master. */
   isElsewhere(vip: IpAddress): boolean {
-    // Any shared address may be the gateway of intercepted clients.
+    // A service that intercepts whole networks has no VIP. Its clients may use any shared address as their gateway, so
+    // it is elsewhere only if this director holds none.
     if (isAnyDestination(vip)) return this.groups.length > 0 && !this.isOwner;
     if (this.#router.policy.isGateway(vip)) return !this.gatewayBindings.some((held) => held.vip === vip);
     return this.#vips.has(vip) && !this.groups.some((group) => group.isOwner && group.vips.includes(vip));
@@ -156,20 +178,24 @@ export class Election {
     return this.#candidacy.isSteady && this.#cordon !== 'Own';
   }
 
-  /** Whether keepalived should long have been listening for adverts. */
+  /** Whether the election has been undecided for too long, which means that keepalived does not listen for adverts. */
   get isOverdue(): boolean {
     const limitMs = Math.max(harmlessReasons.Electing.seconds * 1000, 2 * this.#electionMs);
     return this.#clock.monotonicMs() - (this.#undecidedSinceMs ?? Infinity) >= limitMs;
   }
 
+  /** The time after which a keepalived that starts and hears no adverts is master. */
   get #electionMs(): number {
     return startMs + 4 * this.#router.policy.configuration.advertMilliseconds;
   }
 
-  /** Call it once a second, after keepalived is configured. */
+  /**
+   * Updates the director's health and its wait to join instances. Call it once a second, after keepalived is
+   * configured.
+   */
   observe(facts: ElectionFacts, hasHeartbeat: boolean): ElectionState {
     const nowMs = this.#clock.monotonicMs();
-    const { instances, peers, joining, keepalived, policy } = this.#router;
+    const { instances, peers, joinGuard, keepalived, policy } = this.#router;
     const electionMs = this.#electionMs;
     const hasContact =
       this.#candidacy.hasContact || facts.hasClients || facts.hasConnections || this.#hearsPeer(nowMs);
@@ -178,7 +204,7 @@ export class Election {
     );
     const isListening = keepalived.isElecting && deadVrrpDevice === undefined && instances.length > 0;
     this.#listeningSinceMs = isListening ? (this.#listeningSinceMs ?? nowMs) : undefined;
-    const { isAlone } = this.#peers;
+    const { isAlone } = this.#lastPeerCheck;
     this.#cordon = policy.findCordon(peers.vrrpInterface);
     this.#followLinks(facts.hasLink);
     const deadLinks = [...new Set(this.#unreachable.map(({ device }) => device))];
@@ -190,17 +216,17 @@ export class Election {
     const isMaster = this.#observeMasters();
     for (const instance of instances) {
       const role = isMaster(instance.virtualRouterId) ? 'Master' : 'Backup';
-      joining.reconcile(
+      joinGuard.reconcile(
         instance,
-        isListening && !this.#isFaulty(instance, facts) ? role : undefined,
+        isListening && !this.#isInFaultState(instance, facts) ? role : undefined,
         electionMs,
         nowMs,
       );
     }
     const isDecided = nowMs - (this.#listeningSinceMs ?? nowMs) >= electionMs;
-    const isAwaited = !isDecided && deadVrrpDevice === undefined && instances.length > 0;
-    this.#undecidedSinceMs = isAwaited ? (this.#undecidedSinceMs ?? nowMs) : undefined;
-    const distant = instances.flatMap((instance) => this.#networks.listDistant(instance));
+    const isElectionPending = !isDecided && deadVrrpDevice === undefined && instances.length > 0;
+    this.#undecidedSinceMs = isElectionPending ? (this.#undecidedSinceMs ?? nowMs) : undefined;
+    const distant = instances.flatMap((instance) => this.#networks.listVipsOutsideSubnets(instance));
     const distantPeers = instances.flatMap((instance) => this.#networks.listDistantPeers(instance));
     return {
       ...(distant.length > 0 && { distant }),
@@ -208,23 +234,26 @@ export class Election {
       deadVrrpDevice,
       unreachable: this.#unreachable,
       isDecided,
-      hasLeft: instances.length > 0 && instances.every((instance) => this.#isFaulty(instance, facts)),
+      hasLeft: instances.length > 0 && instances.every((instance) => this.#isInFaultState(instance, facts)),
       isCordoned: this.#cordon === 'Own',
       heldUnheard: instances.flatMap(({ virtualRouterId: id, addresses }) =>
-        isMaster(id) ? addresses.map(({ ip }) => ip).filter((ip) => joining.isWithheld(id, ip)) : [],
+        isMaster(id) ? addresses.map(({ ip }) => ip).filter((ip) => joinGuard.isWithheld(id, ip)) : [],
       ),
     };
   }
 
-  /** @returns whether this director has gained or lost VIPs */
+  /**
+   * Reads from the host in which instances this director is the master, and updates `groups`.
+   * @returns whether this director has gained or lost VIPs
+   */
   observeGroups(): boolean {
     const { instances, configured } = this.#router;
-    const host = instances.length === 0 ? [] : this.#link.observeAddresses();
+    const hostAddresses = instances.length === 0 ? [] : this.#link.observeAddresses();
     const before = this.groups;
     this.groups = instances.map(({ virtualRouterId, addresses }) => {
-      const admitted = listAddresses(configured, virtualRouterId);
-      const isOwner = admitted.length > 0 && isMasterOf(virtualRouterId, host);
-      const ips = (isOwner ? admitted : addresses).map(({ ip }) => ip);
+      const configuredAddresses = listAddresses(configured, virtualRouterId);
+      const isOwner = configuredAddresses.length > 0 && isMasterOf(virtualRouterId, hostAddresses);
+      const ips = (isOwner ? configuredAddresses : addresses).map(({ ip }) => ip);
       return {
         virtualRouterId,
         vips: ips.filter((ip) => this.#vips.size === 0 || this.#vips.has(ip)),
@@ -235,28 +264,33 @@ export class Election {
   }
 
   /** Whether this director is a master and reaches no peer, according to the kernel's neighbour table. */
-  observeIsolation(nowMs: number): boolean {
-    if (!this.isOwner) this.#peers = { isAlone: false, checkedMs: nowMs };
-    else if (nowMs - this.#peers.checkedMs >= peerCheckMs) {
+  observeIsAlone(nowMs: number): boolean {
+    if (!this.isOwner) this.#lastPeerCheck = { isAlone: false, checkedMs: nowMs };
+    else if (nowMs - this.#lastPeerCheck.checkedMs >= peerCheckMs) {
       const { peers, neighbours } = this.#router;
       const isAlone = peers.vrrpInterface !== undefined && this.#link.listProbeReplies(neighbours).size === 0;
-      this.#peers = { isAlone, checkedMs: nowMs };
+      this.#lastPeerCheck = { isAlone, checkedMs: nowMs };
     }
-    return this.#peers.isAlone;
+    return this.#lastPeerCheck.isAlone;
   }
 
   /** Lists the shared VIPs of which this director is not the master. */
-  listLacking(): readonly IpAddress[] {
+  listVipsNotHeld(): readonly IpAddress[] {
     const held = new Set(this.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])));
     return this.#vips.all.map(({ ip }) => ip).filter((ip) => !held.has(ip));
   }
 
-  /** Lists the VIPs of the instances in which this director is a backup, as far as it has a link to probe them. */
+  /**
+   * Lists the VIPs of the instances in which this director is a backup. VIPs on a dead link are left out, because they
+   * cannot be probed.
+   */
   listHeldElsewhere(): readonly VipBinding[] {
-    const dead = new Set(this.#unreachable.map(({ device }) => device));
-    const owned = new Set(this.groups.flatMap((group) => (group.isOwner ? [group.virtualRouterId] : [])));
-    return listAddresses(this.#router.instances.filter(({ virtualRouterId }) => !owned.has(virtualRouterId)))
-      .filter(({ ip, device }) => this.#vips.has(ip) && !dead.has(device))
+    const deadDevices = new Set(this.#unreachable.map(({ device }) => device));
+    const masterIds = new Set(this.groups.flatMap((group) => (group.isOwner ? [group.virtualRouterId] : [])));
+    return listAddresses(
+      this.#router.instances.filter(({ virtualRouterId }) => !masterIds.has(virtualRouterId)),
+    )
+      .filter(({ ip, device }) => this.#vips.has(ip) && !deadDevices.has(device))
       .map(toBinding);
   }
 
@@ -264,42 +298,49 @@ export class Election {
   writeWeights(facts: ElectionFacts): undefined {
     const { instances, keepalived } = this.#router;
     const isMaster = this.#observeMasters();
-    const entries = instances.map((one) => this.#enter(one, isMaster, facts));
+    const states = instances.map((instance) => this.#assessInstance(instance, isMaster, facts));
     const { uplinks = [] } = facts;
-    const subnets = uplinks.flatMap((one) => one.subnets);
-    const linked = uplinks.flatMap((one) => (facts.hasLink(one.name) ? one.subnets : []));
-    this.#networks.tell(entries, subnets, linked);
+    const subnets = uplinks.flatMap((uplink) => uplink.subnets);
+    const subnetsWithLink = uplinks.flatMap((uplink) => (facts.hasLink(uplink.name) ? uplink.subnets : []));
+    this.#networks.publish(states, subnets, subnetsWithLink);
     let lowest: Rank | undefined;
-    for (const entry of entries) {
-      const rank = this.#rank(entry, facts);
+    for (const state of states) {
+      const rank = this.#rank(state, facts);
       if (rank.priority < (lowest?.priority ?? Infinity)) lowest = rank;
-      if (entry.bid !== undefined) keepalived.writeWeight(entry.bid.virtualRouterId, entry.bid.weight);
-      keepalived.writeWeight(entry.virtualRouterId, rank.weight);
+      if (state.priorityReport !== undefined)
+        keepalived.writeWeight(state.priorityReport.virtualRouterId, state.priorityReport.weight);
+      keepalived.writeWeight(state.virtualRouterId, rank.weight);
     }
     this.rankReason = lowest?.reason;
-    const bids = entries.flatMap(({ bid }) => bid ?? []);
-    if (facts.weighingScripts !== undefined) this.#priorities.announce(bids, this.#clock.monotonicMs());
+    const priorityReports = states.flatMap(({ priorityReport }) => priorityReport ?? []);
+    if (facts.weightedScripts !== undefined)
+      this.#priorities.announce(priorityReports, this.#clock.monotonicMs());
   }
 
-  #enter(instance: InstanceAddresses, isMasterIn: (id: number) => boolean, facts: ElectionFacts): Entry {
+  #assessInstance(
+    instance: InstanceAddresses,
+    isMasterIn: (id: number) => boolean,
+    facts: ElectionFacts,
+  ): InstanceState {
     const { virtualRouterId, addresses, preference } = instance;
     const covers = this.#coverageOf(instance);
-    // An instance that lacks some of its addresses must not be won.
+    // This director must not win an instance while keepalived's configuration lacks some of its addresses.
     const isJoining =
       listAddresses(this.#router.configured, virtualRouterId).length < Math.max(1, addresses.length);
-    const isFaulty = this.#isFaulty(instance, facts);
+    const isFaulty = this.#isInFaultState(instance, facts);
     const exclusion = isFaulty ? 'Fault' : isJoining ? 'Joining' : undefined;
     const isAble = facts.canServe && this.#listeningSinceMs !== undefined;
-    const added = sumScriptWeights(
-      (facts.weighingScripts ?? []).filter(({ vip }) => vip === undefined || covers(vip)),
+    const scriptWeight = sumScriptWeights(
+      (facts.weightedScripts ?? []).filter(({ vip }) => vip === undefined || covers(vip)),
     );
-    const priority = preference === undefined ? 0 : Math.max(1, Math.min(254, preference.priority + added));
-    const isOut = isFaulty || this.#cordon === 'Own';
-    const bid = preference && {
+    const priority =
+      preference === undefined ? 0 : Math.max(1, Math.min(254, preference.priority + scriptWeight));
+    const isExcluded = isFaulty || this.#cordon === 'Own';
+    const priorityReport = preference && {
       virtualRouterId: preference.virtualRouterId,
-      priority: isAble && !isOut ? priority : 0,
+      priority: isAble && !isExcluded ? priority : 0,
       isMaster: isMasterIn(preference.virtualRouterId),
-      weight: isOut ? faultWeight : added,
+      weight: isExcluded ? faultWeight : scriptWeight,
     };
     const isMaster = isMasterIn(virtualRouterId);
     const vrrpDevice = this.#router.peers.vrrpInterface?.device;
@@ -307,33 +348,48 @@ export class Election {
     const fitness = this.#candidacy.assess(isMaster, { covers, links });
     const rank = {
       health: computeHealth(fitness),
-      written: priority + (this.#isOnPreferredNode(instance) ? preferredNodeRank : 0),
+      configured: priority + (this.#isOnPreferredNode(instance) ? preferredNodeRank : 0),
     };
     const isCandidate = isAble && exclusion === undefined;
-    return { ...instance, isMaster, exclusion, bid, fitness, rank: isCandidate ? rank : undefined };
+    return {
+      ...instance,
+      isMaster,
+      exclusion,
+      priorityReport,
+      fitness,
+      rank: isCandidate ? rank : undefined,
+    };
   }
 
-  #rank(entry: Entry, { handicap }: ElectionFacts): Rank {
-    const { isMaster, isHome = false, exclusion, bid, fitness } = entry;
+  #rank(state: InstanceState, { unfitReason }: ElectionFacts): Rank {
+    const { isMaster, isPreferred = false, exclusion, priorityReport, fitness } = state;
     const hasBestPriority =
-      bid !== undefined && entry.preference?.preempts === true && this.#priorities.isWinning(bid);
-    const preference = isHome ? 'Home' : hasBestPriority ? 'Priority' : undefined;
-    const standing = this.#networks.yields(entry)
+      priorityReport !== undefined &&
+      state.preference?.preempts === true &&
+      this.#priorities.isWinning(priorityReport);
+    // `Home` means that an AddressPool prefers this director, and `Priority` that its configured priority is the
+    // highest.
+    const preference = isPreferred ? 'Home' : hasBestPriority ? 'Priority' : undefined;
+    // `Distant` ranks it below a director that has addresses in more subnets of the VIPs.
+    const standing = this.#networks.hasBetterConnectedPeer(state)
       ? 'Distant'
-      : this.#candidacy.findStanding(isMaster, isHome || (hasBestPriority && this.mayPreempt));
+      : this.#candidacy.findStanding(isMaster, isPreferred || (hasBestPriority && this.mayPreempt));
     return rankDirector({
       ...fitness,
       standing,
       exclusion,
-      handicap,
+      unfitReason,
       preference: this.mayPreempt ? preference : undefined,
     });
   }
 
-  /** `spread` also gives VIPs a home, but the user has not chosen that director. */
-  #isOnPreferredNode({ isHome = false, addresses }: InstanceAddresses): boolean {
+  /**
+   * Whether a pool's `preferredNodes` selects this director. A pool with `spread` prefers a director for each VIP too,
+   * but the user has not chosen it, so that does not count.
+   */
+  #isOnPreferredNode({ isPreferred = false, addresses }: InstanceAddresses): boolean {
     return (
-      isHome &&
+      isPreferred &&
       this.#router.policy.addressPools.some(
         (pool) =>
           pool.spec.announce?.l2?.preferredNodes !== undefined &&
@@ -342,30 +398,35 @@ export class Election {
     );
   }
 
-  /** Returns a test for whether a VIP depends on the instance. */
+  /** Returns a test for whether the services of a VIP count for this director's health in the instance. */
   #coverageOf({ addresses }: InstanceAddresses): (vip: IpAddress) => boolean {
     const ips = this.#caches.memo(toIpSet, addresses, {});
-    // Gateway addresses without VIPs carry the responses of routed services.
+    // An instance with only gateway addresses carries the responses of routed services, so every VIP counts in it.
     return addresses.some(({ ip }) => this.#vips.has(ip))
       ? (vip) => ips.has(vip) || isAnyDestination(vip)
       : () => true;
   }
 
-  #isFaulty(instance: InstanceAddresses, { failingScripts = [] }: ElectionFacts): boolean {
+  /**
+   * Whether a tracked script with weight 0 fails for this instance. As in keepalived, that puts it in the FAULT state.
+   */
+  #isInFaultState(instance: InstanceAddresses, { failingScripts = [] }: ElectionFacts): boolean {
     return failingScripts.some(
       ({ vip, weight }) => weight === 0 && (vip === undefined || this.#coverageOf(instance)(vip)),
     );
   }
 
+  /** Returns a test for whether this director is the master of an instance. */
   #observeMasters(): (virtualRouterId: number) => boolean {
-    // A keepalived that was killed leaves its addresses behind.
-    const host = this.#listeningSinceMs === undefined ? [] : this.#link.observeAddresses();
-    return (virtualRouterId) => isMasterOf(virtualRouterId, host);
+    // A keepalived that was killed leaves its addresses behind, so they show a master only while it runs.
+    const hostAddresses = this.#listeningSinceMs === undefined ? [] : this.#link.observeAddresses();
+    return (virtualRouterId) => isMasterOf(virtualRouterId, hostAddresses);
   }
 
+  /** Whether another director replies to ARP or neighbour solicitations. If none does, it probes them again. */
   #hearsPeer(nowMs: number): boolean {
     if (this.#router.instances.length === 0) return false;
-    // These are known before the cluster has been read.
+    // The peers come from keepalived's configuration, because that is available before the cluster has been read.
     const neighbours = readPeers(this.#router.keepalived.configuration ?? '').map(toBinding);
     if (this.#link.listProbeReplies(neighbours).size > 0) return true;
     if (nowMs - this.#probedMs >= probeMs) {
@@ -377,10 +438,12 @@ export class Election {
 
   /** Announces the addresses on a link that has come back, because they may have moved here in the meantime. */
   #followLinks(hasLink: ElectionFacts['hasLink']): void {
-    const revived = new Set(this.#unreachable.filter(({ device }) => hasLink(device)).map(({ ip }) => ip));
+    const vipsOnRestoredLinks = new Set(
+      this.#unreachable.filter(({ device }) => hasLink(device)).map(({ ip }) => ip),
+    );
     const all = listAddresses(this.#router.instances);
     this.#unreachable = all.filter(({ device }) => !hasLink(device));
-    if (revived.size > 0)
-      this.#link.announceVips(this.#router.observeHeld().filter(({ vip }) => revived.has(vip)));
+    if (vipsOnRestoredLinks.size > 0)
+      this.#link.announceVips(this.#router.observeHeld().filter(({ vip }) => vipsOnRestoredLinks.has(vip)));
   }
 }

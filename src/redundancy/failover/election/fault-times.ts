@@ -1,5 +1,5 @@
-/** Directors see the same change up to one check interval apart, plus this for their reconciles. */
-export const slackMs = 1500;
+/** Two directors notice the same change up to one check interval apart, plus this time for their reconciles. */
+export const reconcileSlackMs = 1500;
 
 interface Fault {
   readonly sinceMs: number;
@@ -8,7 +8,10 @@ interface Fault {
   readonly skewMs: number;
 }
 
-/** Remembers when faults began and ended, so that they can be counted late or early. */
+/**
+ * Remembers when faults began and ended, so that they can be counted late or early. A VRRP master counts late and a
+ * backup early, so a fault that hits both moves no VIP, whichever notices it first.
+ */
 export class FaultTimes {
   #faults = new Map<string, Fault>();
   #nowMs = 0;
@@ -20,11 +23,14 @@ export class FaultTimes {
     this.#faults = new Map([...before].filter(([, { lastMs, skewMs }]) => nowMs - lastMs < skewMs));
     for (const { name, intervalMs } of present) {
       const sinceMs = before.get(name)?.sinceMs ?? nowMs;
-      this.#faults.set(name, { sinceMs, lastMs: nowMs, skewMs: intervalMs + slackMs });
+      this.#faults.set(name, { sinceMs, lastMs: nowMs, skewMs: intervalMs + reconcileSlackMs });
     }
   }
 
-  /** `Late` counts a fault once it has lasted, until it ends. `Early` counts it at once, and a while after its end. */
+  /**
+   * Whether a fault counts now. With `Late`, it counts from `skewMs` after its start until its end. With `Early`, it
+   * counts from its start until `skewMs` after its end.
+   */
   has(name: string, timing: 'Late' | 'Early'): boolean {
     const fault = this.#faults.get(name);
     if (fault === undefined || timing === 'Early') return fault !== undefined;

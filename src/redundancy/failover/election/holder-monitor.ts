@@ -1,34 +1,38 @@
 /**
- * Finds the shared VIPs that no host holds. Adverts show a backup that there is a master, but not which VIPs it has: it
- * may lack a manifest, have rejected it, or be on another VLAN. So the backup probes the VIPs as a client would.
+ * Finds the shared VIPs that no host holds. VRRP adverts show a backup that there is a master, but not which VIPs the
+ * master has: it may lack a manifest, have rejected it, or be on another VLAN. So the backup probes the VIPs by ARP or
+ * neighbour solicitation, as a client would.
  *
- * The result only reports, and moves no VIP.
+ * The result is only reported, and moves no VIP.
  */
 import type { IpAddress } from '#base';
 import type { HostNetwork, VipBinding } from '#host-network';
 
 type ProbingLink = Pick<HostNetwork, 'probeDuplicates' | 'probeForVips' | 'listProbeReplies'>;
 
-interface Watched {
+interface WatchedVip {
   readonly binding: VipBinding;
   /** The number of probes in a row that got no reply. */
   misses: number;
   dueMs: number;
 }
 
-const answerMs = 900;
+const replyTimeoutMs = 900;
 const heldRecheckMs = 20_000;
 const unheldRecheckMs = 5000;
-/** A failover, or an edit that reaches the master a moment later, ends before this many probes. */
+/**
+ * A VIP counts as unheld after this many probes without a reply. A failover takes less time, and so does an edit that
+ * reaches the master a moment later.
+ */
 const missesUntilUnheld = 5;
-/** The replies must fit into the queue of the socket that listens for claims. */
+/** The replies to one round must fit into the receive queue of the socket for ARP and neighbour advertisements. */
 const probesPerRound = 64;
 
 export class HolderMonitor {
   readonly #link: ProbingLink;
-  #watched = new Map<IpAddress, Watched>();
-  readonly #pending = new Set<Watched>();
-  #askedMs = Number.NEGATIVE_INFINITY;
+  #watched = new Map<IpAddress, WatchedVip>();
+  readonly #pending = new Set<WatchedVip>();
+  #probedMs = Number.NEGATIVE_INFINITY;
 
   constructor(link: ProbingLink) {
     this.#link = link;
@@ -57,37 +61,41 @@ export class HolderMonitor {
     );
   }
 
-  /** Evaluates the last probes and sends the next. Call it once a second. @param claimed what other hosts have claimed */
+  /**
+   * Evaluates the last probes and sends the next. Call it once a second.
+   * @param claimed the addresses that other hosts have announced or replied for since the last call
+   */
   receive(claimed: Iterable<IpAddress>, nowMs: number): void {
     for (const vip of claimed) this.#noteHeld(vip, nowMs);
-    if (nowMs - this.#askedMs < answerMs) return;
-    this.#askedMs = nowMs;
-    for (const { vip } of this.#link.listProbeReplies(doubted(this.#pending)).keys())
+    if (nowMs - this.#probedMs < replyTimeoutMs) return;
+    this.#probedMs = nowMs;
+    for (const { vip } of this.#link.listProbeReplies(listWithMisses(this.#pending)).keys())
       this.#noteHeld(vip, nowMs);
-    for (const one of this.#pending)
-      one.dueMs = ++one.misses < missesUntilUnheld ? Number.NEGATIVE_INFINITY : nowMs + unheldRecheckMs;
+    for (const watched of this.#pending)
+      watched.dueMs =
+        ++watched.misses < missesUntilUnheld ? Number.NEGATIVE_INFINITY : nowMs + unheldRecheckMs;
     this.#pending.clear();
     const due = [...this.#watched.values()]
       .filter(({ dueMs }) => dueMs <= nowMs)
       .toSorted((a, b) => a.dueMs - b.dueMs || 0)
       .slice(0, probesPerRound);
-    for (const one of due) this.#pending.add(one);
-    // A probe without a sender leaves nothing in the neighbour table. Some switches drop it, so the kernel's own
-    // address resolution has the last word.
-    const trusted = due.flatMap(({ binding, misses }) => (misses === 0 ? [binding] : []));
-    if (trusted.length > 0) this.#link.probeDuplicates(trusted);
-    if (trusted.length < due.length) this.#link.probeForVips(doubted(due));
+    for (const watched of due) this.#pending.add(watched);
+    // The first probe is that of duplicate address detection, which has no sender address and so leaves nothing in the
+    // neighbour table. Some switches drop it, so after a miss the kernel resolves the VIP in the ordinary way.
+    const withoutMisses = due.flatMap(({ binding, misses }) => (misses === 0 ? [binding] : []));
+    if (withoutMisses.length > 0) this.#link.probeDuplicates(withoutMisses);
+    if (withoutMisses.length < due.length) this.#link.probeForVips(listWithMisses(due));
   }
 
   #noteHeld(vip: IpAddress, nowMs: number): void {
-    const one = this.#watched.get(vip);
-    if (one === undefined) return;
-    this.#pending.delete(one);
-    one.misses = 0;
-    one.dueMs = nowMs + heldRecheckMs;
+    const watched = this.#watched.get(vip);
+    if (watched === undefined) return;
+    this.#pending.delete(watched);
+    watched.misses = 0;
+    watched.dueMs = nowMs + heldRecheckMs;
   }
 }
 
-function doubted(watched: Iterable<Watched>): readonly VipBinding[] {
+function listWithMisses(watched: Iterable<WatchedVip>): readonly VipBinding[] {
   return [...watched].flatMap(({ binding, misses }) => (misses > 0 ? [binding] : []));
 }

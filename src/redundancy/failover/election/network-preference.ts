@@ -1,6 +1,10 @@
 /**
- * A director cannot tell a second subnet on its own LAN from a network that it lacks. So it ranks lower only beside an
- * equally healthy director that has an address in the subnet. If none has, all keep their priorities.
+ * Prefers the directors that have an address in the subnets of the VIPs. For that, directors report their subnets to
+ * each other.
+ *
+ * By itself, a director cannot tell whether a VIP outside its subnets is on its own LAN or on a network that it is not
+ * connected to. So it lowers its priority only if an equally healthy director has an address in that subnet. If none
+ * has, all keep their priorities.
  */
 import {
   Caches,
@@ -14,25 +18,32 @@ import {
 import type { ReportExchange } from '#peers';
 import type { AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
 
-/** What ranks above the network. Higher is better. */
-export interface Rank {
+/**
+ * The criteria that matter more than subnets. A director gives way only to one that is at least as good in both. Higher
+ * is better.
+ */
+export interface CandidateRank {
+  /** 0, or the negative points that faults cost (`computeHealth`). */
   readonly health: number;
-  /** From the priorities and preferences that the user has written. */
-  readonly written: number;
+  /** The priority that the user has configured, plus a bonus on a preferred node. */
+  readonly configured: number;
 }
 
-export interface Entrant {
+/** This director as a candidate in one VRRP instance. */
+export interface Candidate {
   readonly virtualRouterId: number;
   readonly addresses: readonly AddressOnDevice[];
   /** Undefined if this director cannot take the instance. */
-  readonly rank: Rank | undefined;
+  readonly rank: CandidateRank | undefined;
 }
 
 /**
- * `subnets` has `VRID CIDR VIP` for each own subnet with VIPs, `lacks` has `VRID CIDR` for each such subnet of another
- * director that the sender lacks, and `ranks` has `VRID HEALTH WRITTEN`.
+ * The lists of a report to the other directors, and the format of their lines:
+ * - `subnets`: `VRID CIDR VIP` for each subnet of the sender that contains VIPs, with one of those VIPs.
+ * - `lacks`: `VRID CIDR` for each subnet that another director has reported and the sender lacks.
+ * - `ranks`: `VRID HEALTH CONFIGURED`, the sender's `CandidateRank`.
  */
-type Names = 'subnets' | 'lacks' | 'ranks';
+type ReportList = 'subnets' | 'lacks' | 'ranks';
 
 /** Another director that may get VIPs, although it has no address in their subnet. */
 export interface DistantPeer {
@@ -40,71 +51,79 @@ export interface DistantPeer {
   readonly vips: readonly IpAddress[];
 }
 
-interface Peer {
+/** What another director has reported for one VRRP instance. */
+interface PeerReport {
   readonly director: IpAddress;
   readonly lacks: readonly Cidr[];
-  /** Its subnets with VIPs of the instance, and one of those. */
+  /** Its subnets that contain VIPs of the instance, each with one of those VIPs. */
   readonly subnets: readonly { readonly cidr: Cidr; readonly vip: IpAddress }[];
-  readonly rank: Rank | undefined;
+  readonly rank: CandidateRank | undefined;
 }
 
 export class NetworkPreference {
-  readonly #exchange: ReportExchange<Names> | undefined;
+  readonly #exchange: ReportExchange<ReportList> | undefined;
   readonly #caches = new Caches();
   #subnets: readonly Cidr[] = [];
 
-  constructor(exchange: ReportExchange<Names> | undefined) {
+  constructor(exchange: ReportExchange<ReportList> | undefined) {
     this.#exchange = exchange;
   }
 
   /**
-   * Call it once a second. A subnet without a link is not offered, but is no reason to yield either. keepalived tracks
-   * the link, and the others may have lost theirs too since their last report.
-   * @param subnets those of this director's uplinks
-   * @param linked those of them that have a link
+   * Reports this director's subnets and ranks to the others. Call it once a second.
+   *
+   * A subnet without a link is left out of the report, but this director does not give way because of it. keepalived
+   * already lowers the priority for the link, and the others may have lost theirs too since their last report.
+   * @param subnets the subnets of this director's uplinks
+   * @param subnetsWithLink those whose uplink has a link
    */
-  tell(entrants: readonly Entrant[], subnets: readonly Cidr[], linked = subnets): void {
+  publish(candidates: readonly Candidate[], subnets: readonly Cidr[], subnetsWithLink = subnets): void {
     this.#subnets = subnets;
     this.#exchange?.tell({
-      subnets: entrants.flatMap(({ virtualRouterId: id, addresses }) =>
-        this.#sort(addresses)
-          .near.filter(({ vip }) => linked.some((cidr) => isInCidr(vip, cidr)))
+      subnets: candidates.flatMap(({ virtualRouterId: id, addresses }) =>
+        this.#splitBySubnet(addresses)
+          .inside.filter(({ vip }) => subnetsWithLink.some((cidr) => isInCidr(vip, cidr)))
           .map(({ cidr, vip }) => `${id} ${formatCidr(cidr)} ${vip}`),
       ),
-      lacks: entrants.flatMap(({ virtualRouterId: id }) =>
+      lacks: candidates.flatMap(({ virtualRouterId: id }) =>
         this.#listPeers(id)
           .flatMap((peer) => peer.subnets)
           .flatMap(({ cidr, vip }) => (this.#hasSubnetOf(vip) ? [] : `${id} ${formatCidr(cidr)}`)),
       ),
-      ranks: entrants.flatMap(({ virtualRouterId: id, rank }) =>
-        rank === undefined ? [] : `${id} ${rank.health} ${rank.written}`,
+      ranks: candidates.flatMap(({ virtualRouterId: id, rank }) =>
+        rank === undefined ? [] : `${id} ${rank.health} ${rank.configured}`,
       ),
     });
   }
 
-  /** Whether another director ranks as high, and has the networks of this one and more. */
-  yields({ virtualRouterId, addresses, rank: own }: Entrant): boolean {
+  /**
+   * Whether another director ranks at least as high, has each subnet with VIPs that this one has, and has a further
+   * one.
+   */
+  hasBetterConnectedPeer({ virtualRouterId, addresses, rank: ownRank }: Candidate): boolean {
     return this.#listPeers(virtualRouterId).some(
       ({ subnets, rank }) =>
-        own !== undefined &&
+        ownRank !== undefined &&
         rank !== undefined &&
-        rank.health >= own.health &&
-        rank.written >= own.written &&
+        rank.health >= ownRank.health &&
+        rank.configured >= ownRank.configured &&
         subnets.some(({ vip }) => !this.#hasSubnetOf(vip)) &&
-        this.#sort(addresses).near.every(({ vip }) => subnets.some(({ cidr }) => isInCidr(vip, cidr))),
+        this.#splitBySubnet(addresses).inside.every(({ vip }) =>
+          subnets.some(({ cidr }) => isInCidr(vip, cidr)),
+        ),
     );
   }
 
   /** Lists the addresses that are in a subnet of another director, but in none of this one. */
-  listDistant({ virtualRouterId, addresses }: Omit<Entrant, 'rank'>): readonly IpAddress[] {
-    const { far } = this.#sort(addresses);
-    if (far.length === 0) return far;
+  listVipsOutsideSubnets({ virtualRouterId, addresses }: Omit<Candidate, 'rank'>): readonly IpAddress[] {
+    const { outside } = this.#splitBySubnet(addresses);
+    if (outside.length === 0) return outside;
     const subnets = this.#listPeers(virtualRouterId).flatMap((peer) => peer.subnets);
-    return far.filter((vip) => subnets.some(({ cidr }) => isInCidr(vip, cidr)));
+    return outside.filter((vip) => subnets.some(({ cidr }) => isInCidr(vip, cidr)));
   }
 
   /** Lists the other directors that lack the subnet of addresses which are in a subnet of this one. */
-  listDistantPeers({ virtualRouterId, addresses }: Omit<Entrant, 'rank'>): readonly DistantPeer[] {
+  listDistantPeers({ virtualRouterId, addresses }: Omit<Candidate, 'rank'>): readonly DistantPeer[] {
     return this.#listPeers(virtualRouterId).flatMap(({ director, lacks }) => {
       if (lacks.length === 0) return [];
       const vips = addresses
@@ -118,11 +137,11 @@ export class NetworkPreference {
     return this.#subnets.some((cidr) => isInCidr(vip, cidr));
   }
 
-  #sort(addresses: Entrant['addresses']): ReturnType<typeof sortBySubnet> {
-    return this.#caches.memo(sortBySubnet, addresses, { subnets: this.#subnets });
+  #splitBySubnet(addresses: Candidate['addresses']): ReturnType<typeof splitBySubnet> {
+    return this.#caches.memo(splitBySubnet, addresses, { subnets: this.#subnets });
   }
 
-  #listPeers(virtualRouterId: number): readonly Peer[] {
+  #listPeers(virtualRouterId: number): readonly PeerReport[] {
     const select = (lines: readonly string[] = []) =>
       lines.map((line) => line.split(' ')).filter(([id]) => id === String(virtualRouterId));
     return [...(this.#exchange?.read() ?? [])].map(([director, { subnets, lacks, ranks }]) => ({
@@ -132,26 +151,30 @@ export class NetworkPreference {
         const [cidr, vip] = [tryParseCidr(network), tryParseIpAddress(address)];
         return cidr === undefined || vip === undefined ? [] : { cidr, vip };
       }),
-      rank: select(ranks).map(([, health, written]) => ({
+      rank: select(ranks).map(([, health, configured]) => ({
         health: Number(health),
-        written: Number(written),
+        configured: Number(configured),
       }))[0],
     }));
   }
 }
 
-function sortBySubnet(
-  addresses: Entrant['addresses'],
+/**
+ * Splits VIPs by the host's subnets. `inside` has one VIP for each subnet that contains any, and `outside` has the VIPs
+ * that are in none.
+ */
+function splitBySubnet(
+  addresses: Candidate['addresses'],
   { subnets }: { readonly subnets: readonly Cidr[] },
-): { readonly near: Peer['subnets']; readonly far: readonly IpAddress[] } {
+): { readonly inside: PeerReport['subnets']; readonly outside: readonly IpAddress[] } {
   const groups = Map.groupBy(
     addresses.map(({ ip }) => ip),
     (ip) => subnets.find((cidr) => isInCidr(ip, cidr)),
   );
   return {
-    near: [...groups].flatMap(([cidr, [vip]]) =>
+    inside: [...groups].flatMap(([cidr, [vip]]) =>
       cidr === undefined || vip === undefined ? [] : { cidr, vip },
     ),
-    far: groups.get(undefined) ?? [],
+    outside: groups.get(undefined) ?? [],
   };
 }

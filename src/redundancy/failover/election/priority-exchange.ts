@@ -8,15 +8,16 @@
  */
 import { beatMs, messageTags, type Peers } from '#peers';
 
-export interface Bid {
+/** A director's configured priority in a VRRP instance without VIPs, whose master becomes the preferred director. */
+export interface PriorityReport {
   readonly virtualRouterId: number;
-  /** With the weights of scripts, or 0 if the director takes no part. */
+  /** Includes the weights of the user's tracked scripts. It is 0 if the director takes no part. */
   readonly priority: number;
   readonly isMaster: boolean;
 }
 
 const magic = Buffer.from(`${messageTags.priorities}\u0001`, 'latin1');
-const bidBytes = 3;
+const reportBytes = 3;
 
 export class PriorityExchange {
   readonly #peers: Pick<Peers, 'heard' | 'send'> | undefined;
@@ -26,32 +27,38 @@ export class PriorityExchange {
     this.#peers = peers;
   }
 
-  /** Sends the bids when they change, and once in each beat. */
-  announce(bids: readonly Bid[], nowMs: number): void {
+  /** Sends the reports when they change, and repeats them every `beatMs`. */
+  announce(reports: readonly PriorityReport[], nowMs: number): void {
     const bytes = Buffer.from([
       ...magic,
-      ...bids.flatMap((one) => [one.virtualRouterId, one.priority, Number(one.isMaster)]),
+      ...reports.flatMap((report) => [report.virtualRouterId, report.priority, Number(report.isMaster)]),
     ]);
-    if (bids.length === 0 || (this.#sent?.bytes.equals(bytes) === true && nowMs - this.#sent.atMs < beatMs))
+    if (
+      reports.length === 0 ||
+      (this.#sent?.bytes.equals(bytes) === true && nowMs - this.#sent.atMs < beatMs)
+    )
       return;
     this.#sent = { bytes, atMs: nowMs };
     this.#peers?.send(bytes);
   }
 
-  /** Whether this director is the master of the instance, or about to be. With a tie or a silent master, VRRP decides. */
-  isWinning({ virtualRouterId, priority, isMaster }: Bid): boolean {
+  /**
+   * Whether this director is the master of the instance, or is about to become it. If priorities tie or the master
+   * sends no reports, the current VRRP role stands.
+   */
+  isWinning({ virtualRouterId, priority, isMaster }: PriorityReport): boolean {
     const others = [...(this.#peers?.heard('priorities').values() ?? [])]
-      .flatMap(decodeBids)
+      .flatMap(decodeReports)
       .filter((other) => other.virtualRouterId === virtualRouterId);
     if (isMaster) return others.every((other) => other.isMaster || other.priority <= priority);
     return others.some((other) => other.isMaster) && others.every((other) => other.priority < priority);
   }
 }
 
-function decodeBids(bytes: Buffer): readonly Bid[] {
+function decodeReports(bytes: Buffer): readonly PriorityReport[] {
   if (!magic.equals(bytes.subarray(0, magic.length))) return [];
-  return Array.from({ length: Math.floor((bytes.length - magic.length) / bidBytes) }, (_, index) => {
-    const [virtualRouterId = 0, priority = 0, role] = bytes.subarray(magic.length + index * bidBytes);
+  return Array.from({ length: Math.floor((bytes.length - magic.length) / reportBytes) }, (_, index) => {
+    const [virtualRouterId = 0, priority = 0, role] = bytes.subarray(magic.length + index * reportBytes);
     return { virtualRouterId, priority, isMaster: role === 1 };
   });
 }

@@ -9,7 +9,10 @@ import type { RouterOptions, VrrpRouter } from '../vrrp/vrrp-router.ts';
 /** A keepalived that has just started needs this long to be elected routed master. */
 const electionMs = 5000;
 
-/** Follows the election of the routed master, the director that never withdraws the routed VIPs. */
+/**
+ * Follows the election of the routed master. Every director announces the routed VIPs and may withdraw them when it is
+ * unfit. The routed master is the one director that never does, so that some director always serves them.
+ */
 export class RoutedElection {
   readonly #router: VrrpRouter;
   readonly addresses: RoutedAddresses;
@@ -20,26 +23,33 @@ export class RoutedElection {
     this.addresses = new RoutedAddresses(link, router.keepalived.commandFiles, lifetimeSeconds);
   }
 
+  /** Whether another director has been the routed master for longer than this one would need to be elected. */
   hasOtherMaster(nowMs: number): boolean {
     return nowMs - (this.#otherMasterSinceMs ?? nowMs) >= electionMs;
   }
 
-  /** @returns undefined if none is elected */
-  findMaster(host: readonly ObservedAddress[]): 'This' | 'Other' | undefined {
+  /** @returns which director is the routed master, or undefined if no election runs */
+  findMaster(hostAddresses: readonly ObservedAddress[]): 'This' | 'Other' | undefined {
     const { electsRoutedMaster, keepalived, policy } = this.#router;
     if (!electsRoutedMaster || !keepalived.isRunning) return undefined;
-    return isMasterOf(routedMasterId(policy.configuration.virtualRouterId), host) ? 'This' : 'Other';
+    return isMasterOf(routedMasterId(policy.configuration.virtualRouterId), hostAddresses) ? 'This' : 'Other';
   }
 
-  /** Call it before keepalived is configured. */
+  /**
+   * Turns the election on or off, and writes the `ip` commands that keepalived runs when the routed master changes.
+   * Call it before keepalived is configured.
+   * @param vips the routed VIPs, or undefined if there are none
+   */
   prepare(vips: readonly IpAddress[] | undefined): void {
     const didElect = this.#router.electsRoutedMaster;
     this.#router.setRouted(vips !== undefined);
     const elects = this.#router.electsRoutedMaster;
-    // keepalived runs the commands once more when their instance ends, and would restore the last routed VIPs.
+    // When the election ends, the commands are emptied. keepalived runs them once more as it stops the instance, and
+    // would otherwise restore the last routed VIPs.
     if (vips === undefined ? didElect && !elects : elects) this.addresses.writeCommands(vips ?? []);
   }
 
+  /** Renews the lifetimes of the routed VIPs, which depend on who the routed master is. */
   reconcile(vips: readonly IpAddress[], master: 'This' | 'Other' | undefined, nowMs: number): void {
     this.#otherMasterSinceMs = master === 'Other' ? (this.#otherMasterSinceMs ?? nowMs) : undefined;
     this.addresses.reconcile(

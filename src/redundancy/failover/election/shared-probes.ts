@@ -14,7 +14,8 @@ type ProbeLink = Pick<
 
 /** The kind of host that holds an address. It is `Unknown` where directors cannot be told from foreign hosts. */
 type Holder = 'Director' | 'Unknown' | 'Foreign';
-type Claim = readonly [vip: IpAddress, hardwareAddress: string];
+/** An ARP packet or neighbour advertisement by which another host claims an address. */
+type AddressClaim = readonly [vip: IpAddress, hardwareAddress: string];
 
 interface ProbeOptions {
   readonly router: VrrpRouter;
@@ -26,8 +27,11 @@ interface ProbeOptions {
   readonly hasProxy: boolean;
 }
 
-/** Duplicate address detection among directors. It reports only foreign hosts; the rest concerns the election. */
-export class SharedProbes implements ProbeLink {
+/**
+ * Wraps the host's duplicate address detection for shared VIPs. Only foreign hosts are reported as conflicts. A reply
+ * from another director goes to the parts that check the election instead.
+ */
+export class SharedVipProbes implements ProbeLink {
   readonly #options: ProbeOptions;
   readonly #splitBrain: SplitBrainDetector;
   readonly holders: HolderMonitor;
@@ -38,12 +42,18 @@ export class SharedProbes implements ProbeLink {
     this.holders = new HolderMonitor(options.link);
   }
 
-  /** The other directors are probed too, so that their MAC addresses are known when the replies arrive. */
+  /**
+   * Probes for other holders of these VIPs. The other directors are probed too, so that their MAC addresses are known
+   * when the replies arrive.
+   */
   probeForVips(bindings: readonly VipBinding[]): void {
     this.#options.link.probeForVips([...bindings, ...this.#options.router.neighbours]);
   }
 
-  /** Replies from directors are omitted. Otherwise, one that starts later would never join for the master's VIPs. */
+  /**
+   * Returns the MAC address of each foreign host that has replied for a VIP. Replies from directors are left out.
+   * Otherwise, a director that starts later would take the master's VIPs for conflicts, and never join their election.
+   */
   listProbeReplies(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string> {
     const holders = this.#options.link.listProbeReplies(bindings);
     if (holders.size === 0) return holders;
@@ -51,7 +61,7 @@ export class SharedProbes implements ProbeLink {
     const foreign = new Map<VipBinding, string>();
     for (const [binding, holder] of holders) {
       if (recognize([binding.vip, holder], binding.device) === 'Foreign') foreign.set(binding, holder);
-      else this.#options.router.joining.noteHeld(binding.vip);
+      else this.#options.router.joinGuard.noteHeld(binding.vip);
     }
     return foreign;
   }
@@ -64,23 +74,26 @@ export class SharedProbes implements ProbeLink {
   }
 
   /**
-   * Each claim can be received only once, so this also passes it to the monitors, and ends the handover of its VIP.
-   * @returns the claims of foreign hosts
+   * The socket returns each address claim only once, so this also passes the claims to `HolderMonitor` and
+   * `SplitBrainDetector`, and ends the `Handover` of a claimed VIP.
+   * @returns the addresses that foreign hosts have claimed, each with the MAC address
    */
-  receiveAddressClaims(isOurs: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
+  receiveAddressClaims(isOwnVip: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
     const { router, vips, election, link, clock } = this.#options;
     const { handover, policy } = router;
     // Conflicts over a VIP on another director are that director's concern.
-    const isHere = (ip: IpAddress): boolean => isOurs(ip) && !election.isElsewhere(ip);
-    const isWatched = (ip: IpAddress): boolean => isHere(ip) || (election.isOwner && policy.isGateway(ip));
-    const heard = link.receiveAddressClaims(
+    const isHeldHere = (ip: IpAddress): boolean => isOwnVip(ip) && !election.isElsewhere(ip);
+    const isWatched = (ip: IpAddress): boolean =>
+      isHeldHere(ip) || (election.isOwner && policy.isGateway(ip));
+    const claims = link.receiveAddressClaims(
       (ip) => this.holders.has(ip) || isWatched(ip) || handover.has(ip),
     );
-    this.holders.receive(heard.keys(), clock.monotonicMs());
-    // A claim on a VIP in handover means that another director has been elected for it.
-    handover.end(handover.bindings.filter(({ vip }) => heard.has(vip) && vips.has(vip)));
-    const foreign = this.#findForeign([...heard].filter(([ip]) => isWatched(ip)));
-    return new Map(foreign.filter(([ip]) => isHere(ip)));
+    this.holders.receive(claims.keys(), clock.monotonicMs());
+    // During a handover to keepalived, this host keeps a copy of the VIP on `lo`. A claim shows that another director
+    // has been elected for the VIP, so the copy can go.
+    handover.end(handover.bindings.filter(({ vip }) => claims.has(vip) && vips.has(vip)));
+    const foreign = this.#findForeign([...claims].filter(([ip]) => isWatched(ip)));
+    return new Map(foreign.filter(([ip]) => isHeldHere(ip)));
   }
 
   /** Whether another director holds the same VIPs. Call it once a second. */
@@ -90,35 +103,40 @@ export class SharedProbes implements ProbeLink {
   }
 
   /** Passes the claims that may be a director's to the `SplitBrainDetector`. @returns those of foreign hosts */
-  #findForeign(claims: readonly Claim[]): readonly Claim[] {
+  #findForeign(claims: readonly AddressClaim[]): readonly AddressClaim[] {
     const { clock, hasProxy } = this.#options;
     const recognize = claims.length === 0 ? undefined : this.#recognizeDirectors();
+    // With proxy ARP, a router replies to the split brain probe too, and such a reply is ignored.
     const classified = claims
       .map((claim) => ({ vip: claim[0], hardwareAddress: claim[1], holder: recognize?.(claim) }))
       .filter(({ vip, holder }) => holder === 'Director' || !hasProxy || !this.#splitBrain.isProbed(vip));
-    const known = classified.filter(({ holder }) => holder === 'Foreign');
-    const found = this.#splitBrain.receive(
+    const knownForeign = classified.filter(({ holder }) => holder === 'Foreign');
+    const inferredForeign = this.#splitBrain.receive(
       classified
         .filter(({ holder }) => holder !== 'Foreign')
         .map(({ holder, ...claim }) => ({ ...claim, isDirector: holder === 'Director' })),
-      claims.length > 0 && this.canRecognize,
+      claims.length > 0 && this.canRecognizeDirectors,
       clock.monotonicMs(),
     );
-    return [...known, ...found].map(({ vip, hardwareAddress }) => [vip, hardwareAddress]);
+    return [...knownForeign, ...inferredForeign].map(({ vip, hardwareAddress }) => [vip, hardwareAddress]);
   }
 
-  /** A director counts as such only for shared addresses, and its MAC address is known only on the VRRP interface. */
-  #recognizeDirectors(): (claim: Claim, device?: string) => Holder {
+  /**
+   * Returns a function that tells which kind of host has made a claim. For an address that is not shared, every other
+   * host is foreign. The directors' MAC addresses are known only on the VRRP interface, so other interfaces give
+   * `Unknown`.
+   */
+  #recognizeDirectors(): (claim: AddressClaim, device?: string) => Holder {
     const { router, vips, link } = this.#options;
     const directors = new Set(link.listProbeReplies(router.neighbours).values());
     const devices = new Map(
       [...listAddresses(router.instances), ...vips.all].map(({ ip, device }) => [ip, device]),
     );
-    const own = this.#vrrpDevice;
+    const vrrpDevice = this.#vrrpDevice;
     return ([vip, hardwareAddress], device = devices.get(vip)) => {
       if (!router.policy.isShared(vip) && !router.policy.isGateway(vip)) return 'Foreign';
       if (directors.has(hardwareAddress)) return 'Director';
-      return device === own ? 'Foreign' : 'Unknown';
+      return device === vrrpDevice ? 'Foreign' : 'Unknown';
     };
   }
 
@@ -127,9 +145,9 @@ export class SharedProbes implements ProbeLink {
   }
 
   /** Whether this director holds an address on the VRRP interface, where it can recognise the other directors. */
-  get canRecognize(): boolean {
-    const own = this.#vrrpDevice;
-    return this.ownBindings.some(({ device }) => device === own);
+  get canRecognizeDirectors(): boolean {
+    const vrrpDevice = this.#vrrpDevice;
+    return this.ownBindings.some(({ device }) => device === vrrpDevice);
   }
 
   get #vrrpDevice(): string | undefined {

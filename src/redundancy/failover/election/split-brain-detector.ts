@@ -1,38 +1,43 @@
 import type { IpAddress } from '#base';
 import type { HostNetwork, VipBinding } from '#host-network';
 
-/** Two claims this far apart prove a conflict, rather than a VIP that is moving. */
-const provenMs = 5000;
-const askMs = 2000;
-const forgetMs = 5000;
-const probeMs = 5000;
+/** Two claims of an address this far apart prove a conflict, rather than a VIP that is moving. */
+const provenAfterMs = 5000;
+/** How often an address that another host has claimed is probed again. */
+const recheckIntervalMs = 2000;
+const forgetAfterMs = 5000;
+const probeIntervalMs = 5000;
 
-export interface Claim {
+/** An ARP packet or neighbour advertisement by which another host claims one of this director's addresses. */
+export interface AddressClaim {
   readonly vip: IpAddress;
   readonly hardwareAddress: string;
   /** False if the claim came in on an interface where the MAC addresses of directors are unknown. */
   readonly isDirector: boolean;
 }
 
-interface HeardClaim extends Claim {
+interface HeardClaim extends AddressClaim {
   readonly sinceMs: number;
   readonly lastMs: number;
   /** Whether this director has announced the address since. */
-  isAnswered?: true;
+  isReannounced?: true;
 }
 
 /**
- * Detects split brain, in which another director holds the same VIPs because the two miss each other's adverts. Each
- * announces its VIPs when it takes them, and replies to probes. Once a probe gets no reply, this one must announce them
- * again. That also repairs the neighbours' caches after a keepalived wakes from a hang and announces what it has lost.
+ * Detects split brain, in which another director holds the same VIPs because the two miss each other's VRRP adverts.
+ * Each director announces its VIPs when it takes them, and replies to probes for them.
  *
- * In a split brain, the other director takes all VIPs. A host that keeps claiming some is therefore a foreign host if
- * no director claims a VIP on the interface where directors can be recognised.
+ * When the other director no longer replies for a VIP, this one announces the VIP again to correct the neighbours'
+ * caches. That also helps after a keepalived wakes from a hang and announces VIPs that it has lost.
+ *
+ * Directors can be recognised by their MAC addresses only on the VRRP interface. In a split brain, the other director
+ * takes all VIPs, also those on that interface. So a host that keeps claiming VIPs on another interface is foreign,
+ * unless a director claims one on the VRRP interface too.
  */
 export class SplitBrainDetector {
   readonly #link: Pick<HostNetwork, 'probeDuplicates' | 'announceVips'>;
   readonly #claims = new Map<IpAddress, HeardClaim>();
-  #askedMs = Number.NEGATIVE_INFINITY;
+  #recheckedMs = Number.NEGATIVE_INFINITY;
   #probedMs = Number.NEGATIVE_INFINITY;
   #probed: readonly VipBinding[] = [];
   #listenedMs = Number.NEGATIVE_INFINITY;
@@ -43,16 +48,20 @@ export class SplitBrainDetector {
 
   /**
    * Records the claims of other hosts. Call it once a second, also without any.
-   * @param canRecognize whether this director has a VIP on the interface where directors can be recognised
+   * @param canRecognizeDirectors whether this director has a VIP on the VRRP interface
    * @returns the claims of foreign hosts
    */
-  receive(claims: readonly Claim[], canRecognize: boolean, nowMs: number): readonly Claim[] {
+  receive(
+    claims: readonly AddressClaim[],
+    canRecognizeDirectors: boolean,
+    nowMs: number,
+  ): readonly AddressClaim[] {
     this.#listenedMs = nowMs;
     for (const claim of claims) {
       const { sinceMs = nowMs } = this.#claims.get(claim.vip) ?? {};
       this.#claims.set(claim.vip, { ...claim, sinceMs, lastMs: nowMs });
     }
-    if (!canRecognize || [...this.#claims.values()].some(({ isDirector }) => isDirector)) return [];
+    if (!canRecognizeDirectors || [...this.#claims.values()].some(({ isDirector }) => isDirector)) return [];
     return claims.filter(({ vip }) => this.#isProven(vip));
   }
 
@@ -61,34 +70,35 @@ export class SplitBrainDetector {
    * @param own this director's VIPs, which are read lazily because that costs system calls
    */
   hasSplitBrain(
-    own: { readonly ownBindings: readonly VipBinding[]; readonly canRecognize: boolean },
+    own: { readonly ownBindings: readonly VipBinding[]; readonly canRecognizeDirectors: boolean },
     nowMs: number,
   ): boolean {
     if (this.#claims.size === 0) return false;
     const claimed = own.ownBindings.filter(({ vip }) => this.#claims.has(vip));
     const isOver = ({ vip }: VipBinding): boolean =>
-      nowMs - (this.#claims.get(vip)?.lastMs ?? nowMs) > forgetMs;
-    this.#announceFree(claimed);
-    const open = claimed.filter((binding) => !isOver(binding));
+      nowMs - (this.#claims.get(vip)?.lastMs ?? nowMs) > forgetAfterMs;
+    this.#announceUncontested(claimed);
+    const stillClaimed = claimed.filter((binding) => !isOver(binding));
     for (const vip of this.#claims.keys())
-      if (!open.some((binding) => binding.vip === vip)) this.#claims.delete(vip);
-    if (open.length > 0 && nowMs - this.#askedMs >= askMs) {
-      this.#askedMs = nowMs;
-      this.#link.probeDuplicates(open);
+      if (!stillClaimed.some((binding) => binding.vip === vip)) this.#claims.delete(vip);
+    if (stillClaimed.length > 0 && nowMs - this.#recheckedMs >= recheckIntervalMs) {
+      this.#recheckedMs = nowMs;
+      this.#link.probeDuplicates(stillClaimed);
     }
     return [...this.#claims.values()].some(
-      ({ vip, isDirector }) => this.#isProven(vip) && (isDirector || !own.canRecognize),
+      ({ vip, isDirector }) => this.#isProven(vip) && (isDirector || !own.canRecognizeDirectors),
     );
   }
 
   /**
-   * Probes one address on each interface. The director that became master last has heard no announcement, and would
-   * otherwise learn of the split brain only from the slow round through all VIPs. Call it once a second on a master.
+   * Probes one address on each interface. The director that became master last has missed the other's announcements.
+   * Without this probe, it would learn of the split brain only when the slow periodic check for address conflicts gets
+   * to a VIP. Call it once a second on a master.
    */
   probe(own: { readonly ownBindings: readonly VipBinding[] }, nowMs: number): void {
-    if (this.#claims.size > 0 || nowMs - this.#probedMs < probeMs) return;
+    if (this.#claims.size > 0 || nowMs - this.#probedMs < probeIntervalMs) return;
     this.#probedMs = nowMs;
-    this.#probed = [...new Map(own.ownBindings.map((one) => [one.device, one])).values()];
+    this.#probed = [...new Map(own.ownBindings.map((binding) => [binding.device, binding])).values()];
     this.#link.probeDuplicates(this.#probed);
   }
 
@@ -97,20 +107,21 @@ export class SplitBrainDetector {
     return this.#listenedMs <= this.#probedMs && this.#probed.some(({ vip }) => vip === ip);
   }
 
-  #announceFree(claimed: readonly VipBinding[]): void {
-    if (this.#listenedMs <= this.#askedMs) return;
-    const free: VipBinding[] = [];
+  /** Announces, once, each VIP for which the other host has not replied to the last probe. */
+  #announceUncontested(claimed: readonly VipBinding[]): void {
+    if (this.#listenedMs <= this.#recheckedMs) return;
+    const uncontested: VipBinding[] = [];
     for (const binding of claimed) {
       const claim = this.#claims.get(binding.vip);
-      if (claim === undefined || claim.isAnswered || claim.lastMs > this.#askedMs) continue;
-      claim.isAnswered = true;
-      free.push(binding);
+      if (claim === undefined || claim.isReannounced || claim.lastMs > this.#recheckedMs) continue;
+      claim.isReannounced = true;
+      uncontested.push(binding);
     }
-    if (free.length > 0) this.#link.announceVips(free);
+    if (uncontested.length > 0) this.#link.announceVips(uncontested);
   }
 
   #isProven(vip: IpAddress): boolean {
     const claim = this.#claims.get(vip);
-    return claim !== undefined && claim.lastMs - claim.sinceMs >= provenMs;
+    return claim !== undefined && claim.lastMs - claim.sinceMs >= provenAfterMs;
   }
 }

@@ -18,7 +18,7 @@ export interface Peer {
 /** Addresses that move together: one VRRP instance. */
 export interface AddressGroup {
   /** The preferred directors, which take the VIPs back by preemption. If empty, the VIPs stay where they are. */
-  readonly homes: readonly IpAddress[];
+  readonly preferredDirectors: readonly IpAddress[];
   /** The directors that may hold the VIPs, or undefined if all may. */
   readonly members?: readonly IpAddress[] | undefined;
   /** The VRID, which is unique to the group and the same on every director. */
@@ -27,8 +27,9 @@ export interface AddressGroup {
 }
 
 /**
- * A configured priority. Those in `priority.ts` have no room for it, so the directors compare it in a VRRP instance of
- * its own, which moves no VIP. The master of that instance is the preferred director.
+ * A priority that the user has configured. The priorities in `priority.ts` express health and have no room for it. So
+ * the directors compare it in a separate VRRP instance, which moves no VIP. The master of that instance is the
+ * preferred director.
  */
 export interface Preference {
   readonly virtualRouterId: number;
@@ -48,9 +49,9 @@ export interface SharedGroup {
   readonly isOwner: boolean;
 }
 
-const largestId = 255;
+const maxVrid = 255;
 
-const namedVips = 8;
+const maxNamedVips = 8;
 
 /**
  * Returns a function that maps an address to its group. Every director must reach the same VRIDs, so they depend only on
@@ -62,35 +63,45 @@ export function groupAddresses(
   settings: GroupSettings,
 ): (vip: IpAddress) => AddressGroup {
   const { virtualRouterId: firstId, instances = [] } = settings;
-  const taken = new Set([firstId, routedMasterId(firstId), ...instances.map((one) => one.virtualRouterId)]);
-  const take = (wanted: number): number | undefined => {
-    if (taken.size === largestId) return undefined;
+  const taken = new Set([
+    firstId,
+    routedMasterId(firstId),
+    ...instances.map((instance) => instance.virtualRouterId),
+  ]);
+  const takeFreeId = (wanted: number): number | undefined => {
+    if (taken.size === maxVrid) return undefined;
     let id = wanted;
-    while (taken.has(id)) id = (id % largestId) + 1;
+    while (taken.has(id)) id = (id % maxVrid) + 1;
     taken.add(id);
     return id;
   };
   const sorted = directors.toSorted((a, b) => compareIpAddresses(a.ip, b.ip));
-  const placements = pools.map((pool) => ({ pool, choices: choicesOf(pool, sorted) }));
-  const named = new Map(
-    placements.flatMap(({ choices }) => choices.map((choice) => [nameOf(choice), choice])),
+  const poolPlacements = pools.map((pool) => ({ pool, placements: listPlacements(pool, sorted) }));
+  const placementsByKey = new Map(
+    poolPlacements.flatMap(({ placements }) =>
+      placements.map((placement) => [placementKey(placement), placement]),
+    ),
   );
-  named.delete('');
-  const placed = new Map<string, AddressGroup>();
-  for (const [key, choice] of [...named].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
+  placementsByKey.delete('');
+  const poolGroups = new Map<string, AddressGroup>();
+  for (const [key, placement] of [...placementsByKey].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     // Adding or removing a group must not change the VRIDs of the others, because that would move their VIPs.
-    const virtualRouterId = take(checksum(key));
+    const virtualRouterId = takeFreeId(hashToVrid(key));
     // When the VRIDs run out, the remaining VIPs fall back to the default group.
-    if (virtualRouterId !== undefined) placed.set(key, { ...choice, virtualRouterId });
+    if (virtualRouterId !== undefined) poolGroups.set(key, { ...placement, virtualRouterId });
   }
   const configure = (instance: Omit<GroupSettings, 'instances' | 'gatewayAddresses'>): AddressGroup => {
     const { virtualRouterId, priority = settings.priority, preempt = settings.preempt ?? true } = instance;
-    const id = take(preferenceId(virtualRouterId));
-    if (priority === undefined || id === undefined) return { homes: [], virtualRouterId };
-    return { homes: [], virtualRouterId, preference: { virtualRouterId: id, priority, preempts: preempt } };
+    const id = takeFreeId(preferenceId(virtualRouterId));
+    if (priority === undefined || id === undefined) return { preferredDirectors: [], virtualRouterId };
+    return {
+      preferredDirectors: [],
+      virtualRouterId,
+      preference: { virtualRouterId: id, priority, preempts: preempt },
+    };
   };
-  const first = configure(settings);
-  const listed = new Map(
+  const defaultGroup = configure(settings);
+  const instanceGroups = new Map(
     instances
       .toSorted((a, b) => a.virtualRouterId - b.virtualRouterId)
       .flatMap((instance) => {
@@ -99,10 +110,14 @@ export function groupAddresses(
       }),
   );
   return (vip) => {
-    const { choices = [] } = placements.find(({ pool }) => isInPool(vip, pool)) ?? {};
-    const choice = choices[Number(ipToBigInt(vip) % BigInt(choices.length || 1))];
-    const isPlaced = choice !== undefined && !settings.gatewayAddresses.includes(vip);
-    return (isPlaced ? placed.get(nameOf(choice)) : undefined) ?? listed.get(vip) ?? first;
+    const { placements = [] } = poolPlacements.find(({ pool }) => isInPool(vip, pool)) ?? {};
+    const placement = placements[Number(ipToBigInt(vip) % BigInt(placements.length || 1))];
+    const isPlaced = placement !== undefined && !settings.gatewayAddresses.includes(vip);
+    return (
+      (isPlaced ? poolGroups.get(placementKey(placement)) : undefined) ??
+      instanceGroups.get(vip) ??
+      defaultGroup
+    );
   };
 }
 
@@ -114,20 +129,23 @@ export function isInPool(vip: IpAddress, { spec }: AddressPoolResource): boolean
 
 /** Formats VIPs for a message, such as `192.0.2.10, 192.0.2.11 and 3 more`. */
 export function formatVips(vips: readonly IpAddress[]): string {
-  const more = vips.length - namedVips;
-  const named = vips.slice(0, namedVips).join(', ');
+  const more = vips.length - maxNamedVips;
+  const named = vips.slice(0, maxNamedVips).join(', ');
   return more > 0 ? `${named} and ${more} more` : named;
 }
 
-type Choice = Pick<AddressGroup, 'homes' | 'members'>;
+/** Which directors are preferred and allowed for a group. */
+type Placement = Pick<AddressGroup, 'preferredDirectors' | 'members'>;
 
 /** Returns the key of a group. Groups with the same key are merged. */
-function nameOf({ homes, members }: Choice): string {
-  return members === undefined ? homes.join() : `${homes.join()} of ${members.join()}`;
+function placementKey({ preferredDirectors, members }: Placement): string {
+  return members === undefined
+    ? preferredDirectors.join()
+    : `${preferredDirectors.join()} of ${members.join()}`;
 }
 
 /** The groups to which the addresses of a pool can belong. */
-function choicesOf({ spec }: AddressPoolResource, directors: readonly Peer[]): readonly Choice[] {
+function listPlacements({ spec }: AddressPoolResource, directors: readonly Peer[]): readonly Placement[] {
   const { spread = false, preferredNodes, allowedNodes } = spec.announce?.l2 ?? {};
   const allowed = directors.filter(
     ({ labels }) => allowedNodes === undefined || matchesLabels(allowedNodes, labels),
@@ -136,14 +154,14 @@ function choicesOf({ spec }: AddressPoolResource, directors: readonly Peer[]): r
   const preferred = allowed
     .filter(({ labels }) => preferredNodes === undefined || matchesLabels(preferredNodes, labels))
     .map(({ ip }) => ip);
-  if (spread && preferred.length > 0) return preferred.map((ip) => ({ homes: [ip], members }));
-  if (preferredNodes !== undefined) return [{ homes: preferred, members }];
-  return members === undefined ? [] : [{ homes: [], members }];
+  if (spread && preferred.length > 0) return preferred.map((ip) => ({ preferredDirectors: [ip], members }));
+  if (preferredNodes !== undefined) return [{ preferredDirectors: preferred, members }];
+  return members === undefined ? [] : [{ preferredDirectors: [], members }];
 }
 
-/** Hashes a text to a VRID from 1 to `largestId`. */
-function checksum(text: string): number {
+/** Hashes a text to a VRID from 1 to `maxVrid`. */
+function hashToVrid(text: string): number {
   let sum = 0;
   for (const letter of text) sum = (sum * 31 + (letter.codePointAt(0) ?? 0)) % 65_521;
-  return (sum % largestId) + 1;
+  return (sum % maxVrid) + 1;
 }

@@ -12,13 +12,16 @@ import {
 import { withoutAdoptable, type ObservedAddress } from '#host-network/pure';
 import { isNeighbour, type AddressOnDevice, type FailoverConfiguration } from './keepalived-configuration.ts';
 
-/** Where one of `failover.gatewayAddresses` belongs on this host. */
+/**
+ * The interface of this host for one of `failover.gatewayAddresses`, the addresses that real servers use as their
+ * gateway and that move with the VIPs.
+ */
 export interface GatewayPlace {
   readonly ip: IpAddress;
   /** Undefined if keepalived does not get the address. */
   readonly device: string | undefined;
   /** What is wrong with the address and what to do, as the rest of a sentence about it. */
-  readonly flaw?: string;
+  readonly problem?: string;
 }
 
 export interface GatewayFacts {
@@ -35,7 +38,7 @@ type Settings = Pick<
 >;
 
 const linkLocal = parseCidr('fe80::/10');
-const outside =
+const outsideNetworkProblem =
   'is in no network of this host. Give an interface of this host an address in that network, or correct it';
 
 /** Finds the interface of each gateway address. */
@@ -44,11 +47,11 @@ export function placeGateways(settings: Settings, facts: GatewayFacts): readonly
   const addresses = withoutAdoptable(facts.addresses, settings);
   const places = [...new Set(gatewayAddresses)].map((ip): GatewayPlace => {
     const subnet = addresses.find((address) => isNeighbour(ip, address));
-    if (subnet === undefined) return { ip, device: undefined, flaw: outside };
-    const what = describeUnmovable(ip, subnet, directors, addresses);
-    return what === undefined
+    if (subnet === undefined) return { ip, device: undefined, problem: outsideNetworkProblem };
+    const fixedKind = describeUnmovable(ip, subnet, directors, addresses);
+    return fixedKind === undefined
       ? { ip, device: subnet.device }
-      : { ip, device: undefined, flaw: `is ${what}, so it cannot move. Choose an unused address` };
+      : { ip, device: undefined, problem: `is ${fixedKind}, so it cannot move. Choose an unused address` };
   });
   return places.map((place) =>
     place.device !== undefined && isInCidr(place.ip, linkLocal)
@@ -59,22 +62,24 @@ export function placeGateways(settings: Settings, facts: GatewayFacts): readonly
 
 /**
  * Returns the gateway addresses for keepalived.
- * @param hasVips whether they move with VIPs, which a host without the real servers' network must not take
- * @throws LvsError LVS_CONFIG_INVALID if they do, and one is in no network of this host
+ * @param hasVips whether the addresses move with VIPs. A host that is not in the real servers' network must not take
+ * those VIPs
+ * @throws LvsError LVS_CONFIG_INVALID if `hasVips` is true and a gateway address is in no network of this host
  */
 export function assignGatewayDevices(
   settings: Settings,
   facts: GatewayFacts,
   hasVips: boolean,
 ): readonly AddressOnDevice[] {
-  return placeGateways(settings, facts).flatMap(({ ip, device, flaw }) => {
-    if (flaw !== outside || !hasVips) return device === undefined ? [] : [{ ip, device }];
+  return placeGateways(settings, facts).flatMap(({ ip, device, problem }) => {
+    if (problem !== outsideNetworkProblem || !hasVips) return device === undefined ? [] : [{ ip, device }];
     throw new LvsError('LVS_CONFIG_INVALID', `The gateway address ${ip} is in no network of this host.`, {
       hint: 'Give an interface of this host an address in that network, or correct failover.gatewayAddresses.',
     });
   });
 }
 
+/** Returns what kind of address this is if it cannot move between hosts, such as "a loopback address". */
 function describeUnmovable(
   ip: IpAddress,
   subnet: ObservedAddress,
@@ -82,7 +87,7 @@ function describeUnmovable(
   addresses: readonly ObservedAddress[],
 ): string | undefined {
   if (subnet.device === 'lo') return 'a loopback address';
-  // keepalived adds its addresses without a subnet.
+  // An address with a subnet is the host's own, because keepalived adds its addresses as /32 or /128.
   const isOwn = addresses.some((address) => address.ip === ip && isNeighbour(ip, address));
   if (isOwn || directors.includes(ip)) return "a director's own address";
   const hostBits = ipBits(ipFamily(ip)) - subnet.prefixLength;
@@ -93,9 +98,9 @@ function describeUnmovable(
 }
 
 /**
- * Every interface is in fe80::/64, so a link-local address goes where the first other gateway address is, or else where
- * the real servers are. On another interface, it could take the address of the provider's router. If that leaves
- * a doubt, it stays where it is, because real servers may use it there.
+ * Chooses the interface of a link-local gateway address. Every interface is in fe80::/64, so it goes where the first
+ * other gateway address is, or else where the real servers are. On another interface, it could take the address of the
+ * provider's router. If the choice is ambiguous, the address stays where it is, because real servers may use it there.
  */
 function placeLinkLocal(
   { ip }: GatewayPlace,
@@ -104,7 +109,9 @@ function placeLinkLocal(
 ): GatewayPlace {
   const first = all.find((other) => other.device !== undefined && !isInCidr(other.ip, linkLocal));
   if (first !== undefined) return { ip, device: first.device };
-  const possible = [...new Set(addresses.filter((own) => isNeighbour(ip, own)).map(({ device }) => device))];
+  const possibleDevices = [
+    ...new Set(addresses.filter((own) => isNeighbour(ip, own)).map(({ device }) => device)),
+  ];
   const networks = addressPools
     .flatMap(({ spec }) => spec.realServerCIDRs)
     .filter(({ address }) => ipFamily(address) === 'IPv6');
@@ -114,27 +121,30 @@ function placeLinkLocal(
   const leadsToServers = (own: ObservedAddress): boolean =>
     networks.some((network) => isInCidr(own.ip, network) || isNeighbour(network.address, own));
   const [device, ...more] =
-    possible.length === 1 ? possible : new Set(subnets.filter(leadsToServers).map((own) => own.device));
-  const current = [...assigned, ...addresses].find((one) => one.ip === ip)?.device;
-  const isOnlyThere = (network: Cidr): boolean =>
+    possibleDevices.length === 1
+      ? possibleDevices
+      : new Set(subnets.filter(leadsToServers).map((own) => own.device));
+  const current = [...assigned, ...addresses].find((address) => address.ip === ip)?.device;
+  const isOnChosenDevice = (network: Cidr): boolean =>
     subnets.some(
       (own) =>
         own.device === device &&
         own.prefixLength <= network.prefixLength &&
         isNeighbour(network.address, own),
     );
-  // An interface that has lost its addresses for a moment may still be the right one.
+  // The address does not leave an interface that has no subnet, unless all server networks are on the new one. That
+  // interface may only have lost its addresses for a moment.
   const mayMove =
     (current ?? device) === device ||
     subnets.some((own) => own.device === current) ||
-    (networks.length > 0 && networks.every(isOnlyThere));
+    (networks.length > 0 && networks.every(isOnChosenDevice));
   if (device !== undefined && more.length === 0 && mayMove) return { ip, device };
   if (current !== undefined && !addresses.some((own) => own.device === current))
-    return { ip, device: undefined, flaw: outside };
+    return { ip, device: undefined, problem: outsideNetworkProblem };
   return {
     ip,
     device: current,
-    flaw:
+    problem:
       'is link-local and fits several interfaces, so it is not added unless this director already had it on one. ' +
       'Narrow the realServerCIDRs of the pools to the IPv6 subnet of one interface, or list an unused address of ' +
       "the real servers' subnet first",

@@ -16,9 +16,9 @@ import type { Preference } from './address-groups.ts';
 import {
   basePriority,
   computeLinkWeight,
-  homeWeight,
+  preferredWeight,
   joiningWeight,
-  silenceWeight,
+  noHeartbeatWeight,
   startingWeight,
 } from './priority.ts';
 
@@ -43,12 +43,15 @@ export interface VrrpInterface {
 export interface Instance {
   readonly virtualRouterId: number;
   /** Whether this director is preferred for the instance, and takes it back by preemption. */
-  readonly isHome: boolean;
+  readonly isPreferred: boolean;
   readonly preference?: Preference | undefined;
   readonly addresses: readonly AddressOnDevice[];
 }
 
-/** The files that keepalived's track scripts test. Each check passes until the file's mtime is reached. */
+/**
+ * The files by which the director signals to keepalived. It sets a file's mtime to a time in the future, and a track
+ * script passes until then. Such a file is called current.
+ */
 export interface HeartbeatFiles {
   /** Current while the director can serve. */
   readonly alive: string;
@@ -56,7 +59,9 @@ export interface HeartbeatFiles {
   readonly preempt: string;
   /** Current while the director is preferred as routed master, mostly because all its VIPs have healthy servers. */
   readonly healthy: string;
-  /** Followed by a VRID, the file that holds what is added to the priority in that instance. */
+  /**
+   * The path of an instance's weight file, without the VRID at its end. The file holds what is added to the priority.
+   */
   readonly weightPrefix: string;
 }
 
@@ -65,7 +70,10 @@ export interface RoutedMaster {
   readonly virtualRouterId: number;
   /** All other directors, in any network. */
   readonly others: readonly IpAddress[];
-  /** The batch files for ip(8): `keep` runs on the master, and `limit` on the backups. */
+  /**
+   * The batch files for ip(8). `keep` makes the routed VIPs permanent on the master, and `limit` gives them a lifetime
+   * on the backups.
+   */
   readonly commands: { readonly keep: string; readonly limit: string };
 }
 
@@ -74,14 +82,14 @@ export interface RoutedMaster {
  * addresses in adverts must be the same on every director. The instance therefore advertises only this one, and all
  * VIPs are "excluded" from the adverts (keepalived.conf(5)). Its presence on a host also identifies the master.
  */
-export function ownerAddress(virtualRouterId: number, family: IpFamily): IpAddress {
+export function placeholderAddress(virtualRouterId: number, family: IpFamily): IpAddress {
   return parseIpAddress(family === 'IPv4' ? `169.254.77.${virtualRouterId}` : `fe80::77:${virtualRouterId}`);
 }
 
 /**
- * Returns the address on `lo` whose loss makes keepalived resign, after which a master adds all addresses again. It
- * expires with the VIPs. The placeholder cannot serve for that, because a late renewal would make a backup look like
- * the master.
+ * Returns the watchdog address of an instance, which is on `lo` and expires together with the VIPs. keepalived tracks
+ * it and resigns when it is lost, after which the next master adds all addresses again. The placeholder cannot serve
+ * for that, because a late renewal would add it again and make a backup look like the master.
  */
 export function watchdogAddress(virtualRouterId: number): IpAddress {
   return parseIpAddress(`169.254.78.${virtualRouterId}`);
@@ -118,15 +126,15 @@ export function findVrrpInterface(
  * Validates a list of directors that a user has written.
  * @throws LvsError LVS_CONFIG_INVALID if another director is not in the same network
  */
-export function rejectStrangers(
+export function assertSameNetwork(
   directors: readonly IpAddress[],
   { device, ip, others }: VrrpInterface,
 ): void {
-  const stranger = directors.find((director) => director !== ip && !others.includes(director));
-  if (stranger === undefined) return;
+  const remoteDirector = directors.find((director) => director !== ip && !others.includes(director));
+  if (remoteDirector === undefined) return;
   throw new LvsError(
     'LVS_CONFIG_INVALID',
-    `The director ${stranger} is not in the network of ${device}, where this one has ${ip}.`,
+    `The director ${remoteDirector} is not in the network of ${device}, where this one has ${ip}.`,
     {
       hint: 'Directors that share virtual addresses have to be in one network, without a router between them.',
     },
@@ -140,7 +148,7 @@ export function isNeighbour(ip: IpAddress, { ip: other, prefixLength, family }: 
   );
 }
 
-/** @returns undefined if there is no other director */
+/** Returns the VRRP instance that elects the routed master, or undefined if there is no other director. */
 export function findRoutedMaster(
   { virtualRouterId }: FailoverConfiguration,
   { ip }: VrrpInterface,
@@ -169,8 +177,12 @@ export function formatKeepalivedConfiguration(
   { alive, preempt, healthy, weightPrefix }: HeartbeatFiles,
   routedMaster?: RoutedMaster,
 ): string {
+  // In the generated text, the script `home` is the bonus of a preferred director, and `whole` that of one whose VIPs
+  // all have healthy servers. The instance `keeper` elects the routed master.
   const blocks = [
-    ...(instances.some(({ isHome }) => isHome) ? [formatBonus('home', preempt, homeWeight)] : []),
+    ...(instances.some(({ isPreferred }) => isPreferred)
+      ? [formatBonus('home', preempt, preferredWeight)]
+      : []),
     ...instances.map((instance) => formatInstance(configuration, vrrpInterface, instance, weightPrefix)),
     ...instances.map((instance) => formatPreference(configuration, vrrpInterface, instance, weightPrefix)),
     ...(routedMaster === undefined
@@ -198,14 +210,15 @@ vrrp_script director {
   interval 1
   timeout 3
   fall 2
-  weight ${silenceWeight}
+  weight ${noHeartbeatWeight}
 }
 ${blocks.join('')}`;
 }
 
 /**
- * Formats a track script that raises the priority while the file is current. `fall 2` is needed because one check fails
- * when the clock is stepped forward.
+ * Formats a track script that raises the priority while the file's mtime is in the future. It compares the file with
+ * /proc/self/stat, whose mtime is the start of the script. `fall 2` is needed because one check fails when the clock is
+ * stepped forward.
  */
 function formatBonus(name: string, file: string, weight: number): string {
   return `vrrp_script ${name} {
@@ -220,35 +233,38 @@ function formatBonus(name: string, file: string, weight: number): string {
 }
 
 /**
- * By default, keepalived resigns when an address or its link is lost. Here the director restores the address, and a
- * link only costs priority.
+ * Formats an instance with VIPs. By default, keepalived resigns when an address or its link is lost. Here, the director
+ * restores a lost address (`no_track`), and a lost link only lowers the priority.
  */
 function formatInstance(
   configuration: FailoverConfiguration,
   vrrpInterface: VrrpInterface,
-  { virtualRouterId, isHome, addresses }: Instance,
+  { virtualRouterId, isPreferred, addresses }: Instance,
   weightPrefix: string,
 ): string {
   const links = new Set(
     addresses.map(({ device }) => device).filter((name) => name !== vrrpInterface.device),
   );
   const weighted = [...links].toSorted().map((name) => `${name} weight ${computeLinkWeight(links.size)}`);
-  const excluded = addresses.map((one) => `${formatAddress(one)} no_track`);
-  // Because of its scope, `readInstances` of no version takes this for a VIP.
+  const excluded = addresses.map((address) => `${formatAddress(address)} no_track`);
+  // The line ends in `scope host`, so `readInstances` does not take it for a VIP, in this or any earlier release.
   if (excluded.length > 0) excluded.push(`${watchdogAddress(virtualRouterId)}/32 dev lo scope host`);
   return `track_file weight-${virtualRouterId} {
   file ${weightPrefix}${virtualRouterId}
   init_file ${addresses.length === 0 ? joiningWeight : startingWeight} overwrite
 }
 vrrp_instance lvs-${virtualRouterId} {
-${formatElection(configuration, vrrpInterface, { virtualRouterId, scripts: isHome ? ['director', 'home'] : ['director'] })}\
+${formatElection(configuration, vrrpInterface, { virtualRouterId, scripts: isPreferred ? ['director', 'home'] : ['director'] })}\
 ${formatBlock('track_file', [`weight-${virtualRouterId} weight 1`])}\
 ${formatBlock('track_interface', weighted)}\
 ${formatBlock('virtual_ipaddress_excluded', excluded)}}
 `;
 }
 
-/** Formats the instance that elects the preferred director. With weight 0, one that cannot serve leaves it. */
+/**
+ * Formats the instance that elects the preferred director. It tracks the heartbeat with weight 0, so a director that
+ * cannot serve leaves this election altogether.
+ */
 function formatPreference(
   configuration: FailoverConfiguration,
   vrrpInterface: VrrpInterface,
@@ -267,18 +283,18 @@ ${formatBlock('track_file', [`weight-${id} weight 1`])}}
 `;
 }
 
-/** Formats the instance that elects the routed master. Its only address is the placeholder (`ownerAddress`). */
+/** Formats the instance that elects the routed master. Its only address is the placeholder (`placeholderAddress`). */
 function formatRoutedMaster(
   configuration: FailoverConfiguration,
   vrrpInterface: VrrpInterface,
   { virtualRouterId, others, commands }: RoutedMaster,
 ): string {
-  const notice = (file: string): string => `"/usr/sbin/ip -force -batch ${file}"`;
+  const notifyCommand = (file: string): string => `"/usr/sbin/ip -force -batch ${file}"`;
   return `vrrp_instance keeper {
 ${formatElection(configuration, vrrpInterface, { virtualRouterId, peers: others, scripts: ['director', 'whole'] })}\
-  notify_master ${notice(commands.keep)}
-  notify_backup ${notice(commands.limit)}
-  notify_stop ${notice(commands.limit)}
+  notify_master ${notifyCommand(commands.keep)}
+  notify_backup ${notifyCommand(commands.limit)}
+  notify_stop ${notifyCommand(commands.limit)}
 }
 `;
 }
@@ -317,12 +333,12 @@ ${formatLines(peers.map(formatPeer))}  }
   track_script {
 ${formatLines(scripts)}  }
   virtual_ipaddress {
-    ${ownerAddress(virtualRouterId, family)}/${ipBits(family)} dev lo${scope}
+    ${placeholderAddress(virtualRouterId, family)}/${ipBits(family)} dev lo${scope}
   }
 `;
 }
 
-/** VRRP version 3 counts centiseconds (RFC 5798, 5.2.7), and keepalived refuses other intervals. */
+/** VRRP version 3 counts centiseconds (RFC 5798, 5.2.7), and keepalived rejects other intervals. */
 export function roundAdvertMs(advertMilliseconds: number): number {
   return Math.round(advertMilliseconds / 10) * 10;
 }
@@ -340,14 +356,15 @@ function formatAddress({ ip, device }: AddressOnDevice): string {
 }
 
 /**
- * Whether two configurations differ only in VIPs whose family and interface both have. keepalived refuses a VIP only if
- * its interface is missing or, since 2.3, if it is listed twice. A repeated one therefore counts as another difference.
+ * Whether two configurations differ only in VIPs, and use the same pairs of IP family and interface. The new one then
+ * needs no test, because keepalived rejects a VIP only if its interface is missing or, since 2.3, if it is listed
+ * twice. A VIP that is listed twice therefore counts as a further difference.
  */
 export function differsOnlyInVips(before: string, after: string): boolean {
-  return outline(before) === outline(after);
+  return withoutVips(before) === withoutVips(after);
 }
 
-function outline(text: string): string {
+function withoutVips(text: string): string {
   const [vips, kinds] = [new Set<string>(), new Set<string>()];
   const rest = text.replaceAll(/^ +(\S+)(\/\d+ dev \S+) no_track\n/gm, (line, vip: string, kind: string) => {
     if (vips.has(vip)) return line;
@@ -367,7 +384,7 @@ export function readPeers(text: string): readonly AddressOnDevice[] {
 }
 
 /** Parses the instances and their addresses from a configuration that `formatKeepalivedConfiguration` wrote. */
-export function readInstances(text: string): readonly Omit<Instance, 'isHome'>[] {
+export function readInstances(text: string): readonly Omit<Instance, 'isPreferred'>[] {
   return text
     .split(/^vrrp_instance lvs-/m)
     .slice(1)

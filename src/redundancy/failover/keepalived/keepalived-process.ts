@@ -21,14 +21,14 @@ const restartMs = 5000;
  * for a restart to move no VIP, even on a busy host. The kernel keeps forwarding in the meantime, and misses only
  * configuration changes and real server failures.
  */
-const silenceMs = 13_000;
+const heartbeatTimeoutMs = 13_000;
 /** keepalived wakes several times a second. It counts as hung if it has not run for this many checks. */
-const idleChecks = 5;
+const checksUntilHung = 5;
 const hangCheckMs = 1000;
 /** The timeout of a configuration test, which normally takes a few milliseconds. */
-const checkMs = 5000;
+const testTimeoutMs = 5000;
 /** The log's size limit. If other directors are slow or down, keepalived logs several lines a second indefinitely. */
-const logBytes = 1024 * 1024;
+const maxLogBytes = 1024 * 1024;
 
 /** Start: the director starts the process. Wait: another container does. */
 export type KeepalivedStart = 'Start' | 'Wait';
@@ -42,16 +42,16 @@ export class KeepalivedProcess {
   readonly #daemon: Daemon;
   readonly #clock: Clock;
   readonly #mode: KeepalivedStart;
-  #loaded: string | undefined;
-  /** The pid of the process that has read `#loaded`. */
-  #informed: number | undefined;
+  #currentConfiguration: string | undefined;
+  /** The pid of the process that has read `#currentConfiguration`. */
+  #informedPid: number | undefined;
   #startedMs = Number.NEGATIVE_INFINITY;
   /** Whether keepalived has not been seen running since it was last started. */
   #isUnseen = false;
   /** The last log line of a keepalived that exited right after its start. */
-  #rejection: string | undefined;
+  #startFailure: string | undefined;
   /** keepalived's context switch count at the last check, and for how many checks it has been unchanged. */
-  #work: { readonly count: string; readonly checks: number; readonly atMs: number } | undefined;
+  #activity: { readonly count: string; readonly checks: number; readonly atMs: number } | undefined;
 
   constructor(stateDirectory: string, clock: Clock, mode: KeepalivedStart) {
     this.#folder = join(stateDirectory, 'failover');
@@ -63,15 +63,15 @@ export class KeepalivedProcess {
     });
     this.#clock = clock;
     this.#mode = mode;
-    this.#loaded = readText(this.#path('keepalived.conf'));
-    this.#informed = existsSync(this.#unreadMark) ? undefined : this.#pid;
+    this.#currentConfiguration = readText(this.#path('keepalived.conf'));
+    this.#informedPid = existsSync(this.#pendingReloadFile) ? undefined : this.#pid;
     // keepalived's container starts at the same time as the director.
     if (mode === 'Wait') this.#startedMs = clock.monotonicMs();
   }
 
   /** The configuration in force, or undefined if there is none. */
   get configuration(): string | undefined {
-    return this.#loaded;
+    return this.#currentConfiguration;
   }
 
   get commandFiles(): RoutedMaster['commands'] {
@@ -98,7 +98,7 @@ export class KeepalivedProcess {
 
   /** Whether keepalived has just been started and has not written its pid file yet. */
   get isStarting(): boolean {
-    return !this.isRunning && this.#rejection === undefined && this.#isJustStarted;
+    return !this.isRunning && this.#startFailure === undefined && this.#isJustStarted;
   }
 
   get #isJustStarted(): boolean {
@@ -108,7 +108,7 @@ export class KeepalivedProcess {
   /** Why keepalived exited, as far as is known. */
   get lastLogLine(): string {
     if (this.#mode === 'Wait') return 'the log of its container shows why.';
-    return this.#rejection ?? lastLine(this.#daemon.readLog().at(-1));
+    return this.#startFailure ?? lastLine(this.#daemon.readLog().at(-1));
   }
 
   /**
@@ -121,8 +121,8 @@ export class KeepalivedProcess {
     const pid = this.#pid;
     if (pid !== undefined) this.#noteRunning();
     else if (!this.#isJustStarted) this.removeStalePidFiles();
-    const isWritten = configuration === this.#loaded;
-    if (isWritten && (pid === undefined ? this.#mode === 'Wait' : pid === this.#informed)) return;
+    const isWritten = configuration === this.#currentConfiguration;
+    if (isWritten && (pid === undefined ? this.#mode === 'Wait' : pid === this.#informedPid)) return;
     // SIGHUP would terminate a process that has not set up its signal handling yet.
     if (pid !== undefined && !waitsForSignals(pid)) return;
     if (this.#mode === 'Start' && pid === undefined && this.#isJustStarted) return;
@@ -130,8 +130,8 @@ export class KeepalivedProcess {
     if (pid !== undefined) this.#daemon.signal(pid, 'SIGHUP');
     else if (this.#mode === 'Start') this.#withFiles(() => this.#start());
     else this.#startedMs = this.#clock.monotonicMs();
-    this.#informed = pid ?? this.#informed;
-    this.#withFiles(() => rmSync(this.#unreadMark, { force: true }));
+    this.#informedPid = pid ?? this.#informedPid;
+    this.#withFiles(() => rmSync(this.#pendingReloadFile, { force: true }));
   }
 
   /**
@@ -145,7 +145,8 @@ export class KeepalivedProcess {
     mayPreempt,
     hasHealthyServers,
   }: Record<'canServe' | 'mayPreempt' | 'hasHealthyServers', boolean>): void {
-    const until = (this.#clock.wallMs() + silenceMs) / 1000;
+    // Each file's mtime is set to the future, and keepalived's track scripts pass until that time.
+    const until = (this.#clock.wallMs() + heartbeatTimeoutMs) / 1000;
     const { alive, preempt, healthy } = this.heartbeatFiles;
     const heartbeat = [
       [alive, canServe],
@@ -154,10 +155,10 @@ export class KeepalivedProcess {
     ] as const;
     this.#withFiles(() => {
       this.#limitLog();
-      for (const [file, holds] of heartbeat) {
+      for (const [file, isCurrent] of heartbeat) {
         // Setting a file's mtime works even on a full disk.
         if (!existsSync(file)) writeFileSync(file, '', { mode: 0o600 });
-        utimesSync(file, holds ? until : 0, holds ? until : 0);
+        utimesSync(file, isCurrent ? until : 0, isCurrent ? until : 0);
       }
     });
   }
@@ -180,20 +181,20 @@ export class KeepalivedProcess {
    * VIPs. The next keepalived process removes them.
    * @returns an error to report if it was killed
    */
-  endHanging(): LvsError | undefined {
+  killIfHung(): LvsError | undefined {
     // The VRRP child process does the work, so it is the one to monitor.
     const child = this.#daemon.pidIn(this.#vrrpPidFile);
     const status = child === undefined ? undefined : readText(`/proc/${child}/status`);
     const count = /^voluntary_ctxt_switches:\s+(\d+)$/m.exec(status ?? '')?.[1];
     const atMs = this.#clock.monotonicMs();
-    const last = this.#work;
-    if (count === undefined) this.#work = undefined;
-    else if (last?.count !== count) this.#work = { count, checks: 0, atMs };
+    const last = this.#activity;
+    if (count === undefined) this.#activity = undefined;
+    else if (last?.count !== count) this.#activity = { count, checks: 0, atMs };
     // A pause of the director itself counts as one check only, because it observed nothing in that time.
-    else if (atMs - last.atMs >= hangCheckMs) this.#work = { count, checks: last.checks + 1, atMs };
-    if ((this.#work?.checks ?? 0) < idleChecks) return undefined;
+    else if (atMs - last.atMs >= hangCheckMs) this.#activity = { count, checks: last.checks + 1, atMs };
+    if ((this.#activity?.checks ?? 0) < checksUntilHung) return undefined;
     for (const pid of [this.#pid, child]) this.#daemon.signal(pid, 'SIGKILL');
-    this.#work = undefined;
+    this.#activity = undefined;
     this.#startedMs = Number.NEGATIVE_INFINITY;
     return new LvsError('LVS_FAILOVER_UNAVAILABLE', 'keepalived hung for 5 seconds and was terminated.', {
       hint: 'It is restarted. Check whether this host has free CPU time and memory.',
@@ -208,18 +209,18 @@ export class KeepalivedProcess {
     // keepalived's last notify command would otherwise restore VIPs that have been released since.
     for (const each of [keep, limit]) rmSync(each, { force: true });
     // A rename works on a full disk.
-    if (existsSync(file)) renameSync(file, this.#unreadMark);
-    this.#loaded = undefined;
+    if (existsSync(file)) renameSync(file, this.#pendingReloadFile);
+    this.#currentConfiguration = undefined;
     if (this.#mode === 'Start') this.#startedMs = Number.NEGATIVE_INFINITY;
     if (pid === undefined) {
       if (!this.#isJustStarted) this.removeStalePidFiles();
     } else if (this.#mode === 'Start') this.#daemon.signal(pid, 'SIGTERM');
-    else if (existsSync(this.#unreadMark)) {
+    else if (existsSync(this.#pendingReloadFile)) {
       if (!waitsForSignals(pid)) return;
       // Without a configuration, keepalived in its own container idles until it gets one.
       this.#daemon.signal(pid, 'SIGHUP');
     }
-    rmSync(this.#unreadMark, { force: true });
+    rmSync(this.#pendingReloadFile, { force: true });
   }
 
   /**
@@ -243,18 +244,20 @@ export class KeepalivedProcess {
 
   /**
    * Tests the configuration before installing it, because an error makes keepalived exit and remove the VIPs.
-   * @param mayTrust whether the last one still works. A further VIP then needs no test, for which its clients would wait.
+   * @param maySkipTest whether the last configuration still works. A change of only the VIPs then skips the test, which
+   * would delay their clients
    */
-  #write(configuration: string, mayTrust: boolean): void {
+  #write(configuration: string, maySkipTest: boolean): void {
     const next = this.#path('keepalived.conf.next');
     this.#withFiles(() => writeFileSync(next, configuration, { mode: 0o600 }));
-    if (!mayTrust || !differsOnlyInVips(this.#loaded ?? '', configuration)) testConfiguration(next);
+    if (!maySkipTest || !differsOnlyInVips(this.#currentConfiguration ?? '', configuration))
+      testConfiguration(next);
     this.#withFiles(() => {
-      writeFileSync(this.#unreadMark, '', { mode: 0o600 });
+      writeFileSync(this.#pendingReloadFile, '', { mode: 0o600 });
       renameSync(next, this.#path('keepalived.conf'));
     });
-    this.#informed = undefined;
-    this.#loaded = configuration;
+    this.#informedPid = undefined;
+    this.#currentConfiguration = configuration;
   }
 
   /** Turns file errors into an LvsError, because a full or read-only disk must not stop the director's reconciles. */
@@ -278,11 +281,14 @@ export class KeepalivedProcess {
   #limitLog(): void {
     const file = this.#daemon.logFile;
     const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
-    if (size > logBytes) truncateSync(file);
+    if (size > maxLogBytes) truncateSync(file);
   }
 
-  /** This file exists until keepalived has been told of a change, so that the next process knows what is owed. */
-  get #unreadMark(): string {
+  /**
+   * This file exists from a change of the configuration until keepalived has been signalled, so that the next director
+   * process knows that a reload is still due.
+   */
+  get #pendingReloadFile(): string {
     return this.#path('unread');
   }
 
@@ -296,19 +302,19 @@ export class KeepalivedProcess {
 
   #noteRunning(): void {
     this.#isUnseen = false;
-    this.#rejection = undefined;
+    this.#startFailure = undefined;
   }
 
   #start(): void {
     const program = findKeepalived();
-    if (this.#isUnseen) this.#rejection = lastLine(this.#daemon.readLog().at(-1));
+    if (this.#isUnseen) this.#startFailure = lastLine(this.#daemon.readLog().at(-1));
     this.#isUnseen = true;
     const files = [
       `--use-file=${this.#path('keepalived.conf')}`,
       `--pid=${this.#daemon.pidFile}`,
       `--vrrp_pid=${this.#vrrpPidFile}`,
     ];
-    this.#informed = this.#daemon.start(program, ['--vrrp', '--dont-fork', '--log-console', ...files]).pid;
+    this.#informedPid = this.#daemon.start(program, ['--vrrp', '--dont-fork', '--log-console', ...files]).pid;
     this.#startedMs = this.#clock.monotonicMs();
   }
 
@@ -323,7 +329,7 @@ function testConfiguration(file: string): void {
   const { status, stderr, stdout } = spawnSync(
     program,
     ['--vrrp', '--log-console', '--config-test', `--use-file=${file}`],
-    { encoding: 'utf8', timeout: checkMs },
+    { encoding: 'utf8', timeout: testTimeoutMs },
   );
   if (status === null)
     throw new LvsError(
@@ -352,7 +358,7 @@ export function findKeepalived(): string {
 
 /** Returns the version line, such as `Keepalived v2.2.7 (01/16,2022)`. */
 export function keepalivedVersion(program: string): string {
-  const { stderr, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8', timeout: checkMs });
+  const { stderr, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8', timeout: testTimeoutMs });
   return `${stderr ?? ''}${stdout ?? ''}`.split('\n').find((line) => line !== '') ?? 'an unknown version';
 }
 

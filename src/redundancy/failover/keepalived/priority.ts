@@ -1,49 +1,62 @@
 /**
  * The VRRP priority of a director. ARCHITECTURE.md has the ranking as a table, under "Who holds the VIP".
  *
- * Faults lower the priority instead of leaving the election, so a fault that all directors share takes no VIP down.
- * Uplinks share one instance, because NAT real servers have one gateway. A backup preempts a master with a lower
- * priority, so a changed number moves VIPs, also between the directors of two releases during an upgrade. The first
- * releases advertise 100, 110 if preferred, and 50 if they cannot serve.
+ * A director with a fault lowers its priority instead of leaving the election, so a fault that all directors share
+ * takes no VIP down. The VIPs of all uplinks share one instance, because NAT real servers have only one gateway.
+ *
+ * A backup preempts a master with a lower priority. So changing a number here moves VIPs during an upgrade, while
+ * directors of two releases compete. The first releases advertise 100, 110 if preferred, and 50 if they cannot serve.
  */
 import type { TrackedScriptSpec } from '#api';
 import { formatCount } from '#base';
 
 export const basePriority = 100;
 /** keepalived adds this while the director sends no heartbeat. */
-export const silenceWeight = -50;
-/** Enough for a steady backup to preempt a busy master. */
-export const homeWeight = 3;
-/** Applies from keepalived's start until the director writes a weight. The last one may be that of a master. */
+export const noHeartbeatWeight = -50;
+/** The bonus of a preferred director. It is enough for a backup (-1) to preempt a master with clients (+1). */
+export const preferredWeight = 3;
+/**
+ * Applies from keepalived's start until the director writes a weight. The weight that is left in the file may be that
+ * of a master, and must not count.
+ */
 export const startingWeight = -45;
-/** keepalived stops at priority 1. */
+/** Gives a director that waits to join the lowest priority, because keepalived does not go below 1. */
 export const joiningWeight = -200;
 /** keepalived goes to the FAULT state, and gives up the addresses. */
 export const faultWeight = -254;
 
 /**
- * Faults add up, so without these limits a director with several would rank below one that serves nobody. They apply
- * before the bonus of a preferred director.
+ * The limits of the priority by whom a director serves (`Fitness.serves`). Faults add up, so without them a director
+ * with several would rank below one that serves nobody. They apply before the bonus of a preferred director.
  */
 const minServingPriority = 22;
 const unconfirmedPriority = 21;
 const maxIdlePriority = 17;
 
-/** Larger than any difference that standing and preference make. */
+/**
+ * The points that each step of lost services or failing scripts costs. It is more than any difference that
+ * `standingWeights` and the bonus of a preferred director make.
+ */
 const lossStep = 7;
-/** A director without a heartbeat gets no preference. Its smaller steps keep it above one that has lost all. */
-const silentLossStep = 5;
+/**
+ * The step without a heartbeat. It can be smaller, because such a director gets no bonus, and that keeps it above a
+ * director that has lost all services.
+ */
+const noHeartbeatLossStep = 5;
 const maxLossSteps = 5;
 const allLostWeight = -84;
 const drainedWeight = -40;
 const allLinksWeight = -42;
 
 /**
- * How much a director knows about open connections. It keeps the VIPs on the master, and decides between two masters
- * that start to hear each other.
+ * The points for a director's standing, which is mostly how much it knows about the open connections. They keep the
+ * VIPs on the master among equally healthy directors, and decide between two masters that start to hear each other.
  */
 const standingWeights = {
-  /** It yields to a director that is in the subnets of more VIPs (`NetworkPreference`), even to a cordoned one. */
+  /**
+   * It lacks a subnet of the VIPs that another director has (`NetworkPreference`), and ranks below that one even if
+   * that is cordoned.
+   */
   Distant: -4,
   /** Its node is cordoned. It gets no bonus for a preference either. */
   Cordoned: -3,
@@ -57,16 +70,16 @@ const standingWeights = {
 
 export type Standing = keyof typeof standingWeights;
 
-const handicapWords = {
+const unfitReasonTexts = {
   Isolated: 'isolated',
   NetworkUnavailable: 'node network unavailable',
   StaleObjects: 'no current objects',
 } as const;
 
-const preferenceWords = { Home: 'preferred', Priority: 'highest available priority' } as const;
+const preferenceTexts = { Home: 'preferred', Priority: 'highest available priority' } as const;
 
 /** Why a director that is not drained stops its heartbeat. */
-export type Handicap = keyof typeof handicapWords;
+export type UnfitReason = keyof typeof unfitReasonTexts;
 
 export interface Fitness {
   /** The number of virtual services without a working real server here. */
@@ -81,7 +94,7 @@ export interface Fitness {
    */
   readonly serves: 'Somebody' | 'Unconfirmed' | 'Nobody';
   readonly isDrained: boolean;
-  /** False if it is drained, has a `Handicap`, or takes no part in the election. */
+  /** False if it is drained, has an `UnfitReason`, or takes no part in the election. */
   readonly canServe: boolean;
   /** The number of tracked scripts that fail. */
   readonly failingScripts: number;
@@ -92,12 +105,15 @@ export interface DirectorState extends Fitness {
   readonly standing: Standing;
   /** Why it must not win: a tracked script with weight 0 fails, or keepalived lacks some of the addresses. */
   readonly exclusion: 'Fault' | 'Joining' | undefined;
-  /** Why it is preferred. The director adds the bonus for a `Priority`, and keepalived that for a `Home`. */
+  /**
+   * Why it is preferred. `Priority`: it has the highest configured priority, and the director adds the bonus. `Home`:
+   * an AddressPool prefers it, and keepalived adds the bonus.
+   */
   readonly preference: 'Priority' | 'Home' | undefined;
-  readonly handicap: Handicap | undefined;
-  /** If false, keepalived adds `silenceWeight`. */
+  readonly unfitReason: UnfitReason | undefined;
+  /** If false, keepalived adds `noHeartbeatWeight`. */
   readonly hasHeartbeat: boolean;
-  /** The number of links that keepalived tracks, and the names of those for which it adds `computeLinkWeight`. */
+  /** The number of links that keepalived tracks. For each of `deadLinks`, it adds the weight of `computeLinkWeight`. */
   readonly links: number;
   readonly deadLinks: readonly string[];
 }
@@ -111,17 +127,21 @@ export interface Rank {
   readonly reason: string | undefined;
 }
 
+/**
+ * Computes the priority that keepalived should advertise, and the weight that gets it there together with the points
+ * that keepalived adds itself.
+ */
 export function rankDirector(state: DirectorState): Rank {
   const { exclusion, standing, preference, hasHeartbeat, links, deadLinks } = state;
   if (exclusion === 'Fault') return { weight: faultWeight, priority: 0, reason: 'a required script fails' };
   if (exclusion === 'Joining') return { weight: joiningWeight, priority: 1, reason: 'joining' };
-  const ofLinks = deadLinks.length === 0 ? 0 : deadLinks.length * computeLinkWeight(links);
-  const ofKeepalived = ofLinks + (hasHeartbeat ? 0 : silenceWeight);
-  const sum = basePriority + computeHealth(state) + standingWeights[standing] + ofKeepalived;
+  const linkPoints = deadLinks.length === 0 ? 0 : deadLinks.length * computeLinkWeight(links);
+  const keepalivedPoints = linkPoints + (hasHeartbeat ? 0 : noHeartbeatWeight);
+  const sum = basePriority + computeHealth(state) + standingWeights[standing] + keepalivedPoints;
   const hasBonus = preference !== undefined && standing !== 'Distant' && state.serves !== 'Unconfirmed';
-  const priority = limitPriority(sum, state) + (hasBonus ? homeWeight : 0);
+  const priority = limitPriority(sum, state) + (hasBonus ? preferredWeight : 0);
   return {
-    weight: priority - basePriority - ofKeepalived - (preference === 'Home' ? homeWeight : 0),
+    weight: priority - basePriority - keepalivedPoints - (preference === 'Home' ? preferredWeight : 0),
     priority: Math.max(1, priority),
     reason: explainRank(state),
   };
@@ -131,9 +151,9 @@ export function rankDirector(state: DirectorState): Rank {
 export function computeHealth(fitness: Fitness): number {
   const { isAllLost, isDrained, canServe, failingScripts } = fitness;
   const lost = fitness.lost + fitness.untested;
-  const ofServices = lost === 0 ? 0 : 1 + Math.ceil(Math.log2(lost));
-  const steps = Math.min(maxLossSteps, ofServices + failingScripts);
-  const loss = isAllLost ? allLostWeight : -steps * (canServe ? lossStep : silentLossStep);
+  const serviceSteps = lost === 0 ? 0 : 1 + Math.ceil(Math.log2(lost));
+  const steps = Math.min(maxLossSteps, serviceSteps + failingScripts);
+  const loss = isAllLost ? allLostWeight : -steps * (canServe ? lossStep : noHeartbeatLossStep);
   return loss + (isDrained ? drainedWeight : 0);
 }
 
@@ -145,24 +165,27 @@ function limitPriority(sum: number, { serves, isDrained }: Fitness): number {
 
 /** Names the faults, the worst first. A preference matters only among equally healthy directors. */
 function explainRank(state: DirectorState): string | undefined {
-  const { isDrained, handicap, deadLinks, isAllLost, serves, lost, untested, failingScripts, standing } =
+  const { isDrained, unfitReason, deadLinks, isAllLost, serves, lost, untested, failingScripts, standing } =
     state;
   if (isDrained) return 'drained';
-  const ofAll = serves === 'Unconfirmed' ? 'no server confirmed' : 'lost all servers';
+  const allLostText = serves === 'Unconfirmed' ? 'no server confirmed' : 'lost all servers';
   const faults = [
-    handicap && handicapWords[handicap],
+    unfitReason && unfitReasonTexts[unfitReason],
     deadLinks.length > 0 &&
       `no link on ${deadLinks.length > 2 ? `${deadLinks.length} interfaces` : deadLinks.join(' and ')}`,
-    isAllLost ? ofAll : lost > 0 && `lost ${formatCount(lost, 'service')}`,
+    isAllLost ? allLostText : lost > 0 && `lost ${formatCount(lost, 'service')}`,
     untested > 0 && 'first checks pending',
     failingScripts > 0 && formatCount(failingScripts, 'failing script'),
     standing === 'Distant' && 'lacks a subnet',
     standing === 'Cordoned' && 'cordoned',
   ].filter(Boolean);
-  return faults.length > 0 ? faults.join(', ') : state.preference && preferenceWords[state.preference];
+  return faults.length > 0 ? faults.join(', ') : state.preference && preferenceTexts[state.preference];
 }
 
-/** Returns the weight of each of so many links that an instance has besides its VRRP interface. */
+/**
+ * Returns the weight that keepalived adds for each dead link. @param links the number of links that the instance tracks
+ * besides its VRRP interface
+ */
 export function computeLinkWeight(links: number): number {
   return Math.min(-lossStep, Math.ceil(allLinksWeight / links));
 }

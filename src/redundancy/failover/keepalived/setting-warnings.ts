@@ -61,14 +61,17 @@ function warnOfSourceNat({ synchronizeSourceNAT }: FailoverConfiguration): reado
   return [{ where: 'failover.synchronizeSourceNAT', reason: 'SourceNatNotSynchronized', message }];
 }
 
-/** An address that another VRRP daemon held, or that an instance lists, is meant to have one master. */
+/**
+ * Warns of an address that the settings name for failover, but that is treated as routed because no uplink is known for
+ * it. An address that another VRRP daemon held, or that an instance lists, is meant to have one master.
+ */
 function warnOfRouted(
   { adoptAddresses = [], instances = [], interfaces = [] }: FailoverConfiguration,
   { addresses, addressPools }: SettingFacts,
 ): readonly SettingWarning[] {
   const named = new Set([
     ...adoptAddresses,
-    ...[...instances, ...interfaces].flatMap((one) => one.addresses),
+    ...[...instances, ...interfaces].flatMap((entry) => entry.addresses),
   ]);
   const announcing = addressPools.filter(({ spec }) => spec.announce !== undefined);
   const routed = addresses
@@ -88,8 +91,8 @@ function warnOfGateways(
 ): readonly SettingWarning[] {
   const where = 'failover.gatewayAddresses';
   const places = placeGateways(configuration, facts);
-  const warnings = places.flatMap(({ ip, flaw }): SettingWarning[] =>
-    flaw === undefined ? [] : [{ where, reason: 'GatewayUnusable', message: `${ip} ${flaw}.` }],
+  const warnings = places.flatMap(({ ip, problem }): SettingWarning[] =>
+    problem === undefined ? [] : [{ where, reason: 'GatewayUnusable', message: `${ip} ${problem}.` }],
   );
   const unbound = facts.lacksElection ? places.filter(({ device }) => device !== undefined) : [];
   if (unbound.length === 0) return warnings;

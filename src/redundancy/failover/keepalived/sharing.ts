@@ -4,7 +4,7 @@ import { groupAddresses, isInPool, type AddressGroup, type Peer } from './addres
 import type { AddressOnDevice, FailoverConfiguration, VrrpInterface } from './keepalived-configuration.ts';
 
 /** The directors that share VIPs, and the pools that decide which VIPs are shared. */
-export interface Sharing {
+export interface SharingInput {
   /** Each director of the cluster, this one included. Undefined without a cluster: the configuration lists them. */
   readonly directors: readonly Peer[] | undefined;
   readonly addressPools: readonly AddressPoolResource[];
@@ -12,8 +12,8 @@ export interface Sharing {
   readonly isComplete: boolean;
 }
 
-/** How a new `Sharing` affects the probes that a director sends before it binds a VIP. */
-export interface SharingChange {
+/** How a new `SharingInput` affects the probes that a director sends before it binds a VIP. */
+export interface SharedVipChange {
   /** The VIPs that are no longer shared, and that another director may still hold. */
   readonly released: readonly IpAddress[];
   readonly isNewlyShared: (vip: IpAddress) => boolean;
@@ -23,15 +23,18 @@ export interface SharingChange {
 export class SharingPolicy {
   readonly configuration: FailoverConfiguration;
   /** Undefined until the directors and pools have been read. */
-  readonly source: Sharing | undefined;
+  readonly source: SharingInput | undefined;
   readonly directors: readonly Peer[];
   readonly addressPools: readonly AddressPoolResource[];
   /** A director that is alone in its network binds the VIPs itself, so that its upgrade does not interrupt clients. */
   readonly isAlone: boolean;
-  /** The election asks for the instance of every VIP once a second. By the addresses of the directors, then by VIP. */
+  /**
+   * A cache of each VIP's group, because the election asks for all of them once a second. It is keyed by the addresses
+   * of the directors, then by VIP.
+   */
   readonly #groups = new Map<string, Map<IpAddress, AddressGroup>>();
 
-  constructor(configuration: FailoverConfiguration, source?: Sharing, isAlone = false) {
+  constructor(configuration: FailoverConfiguration, source?: SharingInput, isAlone = false) {
     this.configuration = configuration;
     this.source = source;
     this.directors = source?.directors ?? configuration.directors?.map((ip) => ({ ip, labels: {} })) ?? [];
@@ -58,13 +61,18 @@ export class SharingPolicy {
     return this.addressPools.some((pool) => pool.spec.announce?.[how] !== undefined && isInPool(vip, pool));
   }
 
-  /** Which director of a network a cordon ranks last. If all are cordoned, none is. */
-  findCordon(place: VrrpInterface | undefined): 'Own' | 'Other' | undefined {
-    if (place === undefined || this.configuration.moveOnCordon === false) return undefined;
-    const near = this.directors.filter(({ ip }) => ip === place.ip || place.others.includes(ip));
-    const cordoned = near.filter(({ isCordoned }) => isCordoned);
-    if (cordoned.length === 0 || cordoned.length === near.length) return undefined;
-    return cordoned.some(({ ip }) => ip === place.ip) ? 'Own' : 'Other';
+  /**
+   * Whether this director (`Own`) or only another one in its network is cordoned, and so gets a lower priority. If all
+   * are cordoned, the cordons count for nothing.
+   */
+  findCordon(vrrpInterface: VrrpInterface | undefined): 'Own' | 'Other' | undefined {
+    if (vrrpInterface === undefined || this.configuration.moveOnCordon === false) return undefined;
+    const sameNetwork = this.directors.filter(
+      ({ ip }) => ip === vrrpInterface.ip || vrrpInterface.others.includes(ip),
+    );
+    const cordoned = sameNetwork.filter(({ isCordoned }) => isCordoned);
+    if (cordoned.length === 0 || cordoned.length === sameNetwork.length) return undefined;
+    return cordoned.some(({ ip }) => ip === vrrpInterface.ip) ? 'Own' : 'Other';
   }
 
   isGateway(ip: IpAddress): boolean {
@@ -74,9 +82,9 @@ export class SharingPolicy {
   /** Returns a function that maps an address to its VRRP instance. @param directors those of one network */
   group(directors: readonly Peer[]): (ip: IpAddress) => AddressGroup {
     const groupOf = groupAddresses(this.addressPools, directors, this.configuration);
-    const among = directors.map(({ ip }) => ip).join();
-    const known = this.#groups.get(among) ?? new Map<IpAddress, AddressGroup>();
-    this.#groups.set(among, known);
+    const directorsKey = directors.map(({ ip }) => ip).join();
+    const known = this.#groups.get(directorsKey) ?? new Map<IpAddress, AddressGroup>();
+    this.#groups.set(directorsKey, known);
     return (ip) => {
       const group = known.get(ip) ?? groupOf(ip);
       known.set(ip, group);

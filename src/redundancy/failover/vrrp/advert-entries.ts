@@ -1,18 +1,18 @@
 /**
  * Keeps an established conntrack entry for the VRRP adverts of each other director. Adverts get no replies, so a full
- * table would evict their entry first, and both directors would become masters. They cannot bypass conntrack instead,
- * because a firewall that drops untracked packets may be loaded at any time. An established entry also passes a
- * stateful firewall whose reload has removed our rules.
+ * table would evict their entry first, and both directors would become masters. Adverts cannot bypass conntrack
+ * instead, because a firewall that drops untracked packets may be loaded at any time. An established entry also passes
+ * a stateful firewall whose reload has removed our rules.
  */
 import { attempt, ipFamily, type IpAddress, type LvsError } from '#base';
 import { isConntrackInUse, type HostNetwork, type PacketRules } from '#host-network';
 import type { VrrpRouter } from './vrrp-router.ts';
 
 const renewMs = 900;
-/** A kernel without ctnetlink looks for the module at each request. */
+/** The pause after a failure. It is long, because a kernel without ctnetlink looks for the module at each request. */
 const retryMs = 10_000;
 
-export class AdvertEntries {
+export class AdvertConntrackEntries {
   readonly #router: Pick<VrrpRouter, 'peers' | 'policy'>;
   readonly #link: Pick<HostNetwork, 'conntrack' | 'listFirewalls'>;
   #dueMs = Number.NEGATIVE_INFINITY;
@@ -37,7 +37,7 @@ export class AdvertEntries {
     this.#dueMs = nowMs + (this.failure === undefined ? renewMs : retryMs);
   }
 
-  /** Directors of other subnets count too, because they take part in electing the routed master. */
+  /** Directors of other subnets count too, because they take part in the VRRP election for routed VIPs. */
   #listPeers(own: IpAddress): ReadonlySet<IpAddress> {
     const { peers, policy } = this.#router;
     const all = [...peers.all, ...policy.directors.map(({ ip }) => ip)];

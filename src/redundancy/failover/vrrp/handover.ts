@@ -15,9 +15,9 @@ import type { AddressOnDevice } from '../keepalived/keepalived-configuration.ts'
 import { toBinding } from './vrrp-instances.ts';
 
 /** The handover timeout, which is longer than keepalived's start or its removal of addresses. */
-const longestMs = 10_000;
+const timeoutMs = 10_000;
 /** This wait is longer than another director needs to take over, or to reply to a probe. */
-const answerMs = 500;
+const replyWaitMs = 500;
 /** The master stops sharing a VIP this much later than the backups, which would otherwise take it over. */
 const lingerMs = 3000;
 
@@ -55,7 +55,7 @@ export class Handover {
     return this.#copies.has(vip);
   }
 
-  /** @param bindings addresses that this host has on an uplink */
+  /** Puts a copy of each address on the loopback device. @param bindings addresses that this host has on an uplink */
   begin(bindings: readonly VipBinding[]): void {
     if (bindings.length === 0) return;
     this.#link.bindVips(bindings.map(copyOf));
@@ -76,8 +76,9 @@ export class Handover {
   }
 
   /**
-   * Takes over what another program has left of the addresses that keepalived is about to get. keepalived would leave
-   * one with another prefix length or interface on this host after a failover.
+   * Replaces the addresses that another program has left on this host by copies on the loopback device, if keepalived
+   * is about to get them. keepalived would not remove an address with another prefix length or interface, so it would
+   * stay here after a failover.
    */
   adopt(adoptable: ReadonlySet<ObservedAddress>, incoming: readonly AddressOnDevice[]): void {
     const devices = new Map(incoming.map(({ ip, device }) => [ip, device]));
@@ -93,17 +94,17 @@ export class Handover {
   }
 
   /**
-   * Schedules the return of VIPs that keepalived still manages but that are no longer to be shared.
-   * @param own the VIPs for which this host is the master
+   * Schedules the return of VIPs from keepalived to the director, because they are no longer to be shared.
+   * @param heldVips the VIPs for which this host is the master
    * @returns the other VIPs, which keepalived can drop at once
    */
-  scheduleReturn(leaving: readonly IpAddress[], own: readonly VipBinding[]): readonly IpAddress[] {
-    const isOwn = new Set(own.map(({ vip }) => vip));
+  scheduleReturn(leaving: readonly IpAddress[], heldVips: readonly VipBinding[]): readonly IpAddress[] {
+    const heldIps = new Set(heldVips.map(({ vip }) => vip));
     const dueMs = this.#clock.monotonicMs() + lingerMs;
     this.#returnsAtMs = new Map(
-      leaving.filter((ip) => isOwn.has(ip)).map((ip) => [ip, this.#returnsAtMs.get(ip) ?? dueMs]),
+      leaving.filter((ip) => heldIps.has(ip)).map((ip) => [ip, this.#returnsAtMs.get(ip) ?? dueMs]),
     );
-    return leaving.filter((ip) => !isOwn.has(ip));
+    return leaving.filter((ip) => !heldIps.has(ip));
   }
 
   /** @returns the VIPs that keepalived must release now */
@@ -121,14 +122,15 @@ export class Handover {
    */
   finish(returning: readonly VipBinding[], isKeepalivedRunning: boolean): void {
     if (this.#copies.size === 0) return;
-    const isThere = this.#observe();
-    const isReturning = new Set(returning);
+    const isOnUplink = this.#observePresence();
+    const returningSet = new Set(returning);
     const elected = this.bindings.filter(
       (binding) =>
-        !isReturning.has(binding) && (isThere(binding) || (isKeepalivedRunning && this.#isOverdue(binding))),
+        !returningSet.has(binding) &&
+        (isOnUplink(binding) || (isKeepalivedRunning && this.#isOverdue(binding))),
     );
-    const bound = this.#link.bindVips(returning.filter((binding) => !isThere(binding)));
-    const kept = returning.filter((binding) => isThere(binding) && this.#isOverdue(binding));
+    const bound = this.#link.bindVips(returning.filter((binding) => !isOnUplink(binding)));
+    const kept = returning.filter((binding) => isOnUplink(binding) && this.#isOverdue(binding));
     this.#link.setVipLifetime(kept, undefined);
     this.end([...elected, ...bound.map(({ binding }) => binding), ...kept]);
   }
@@ -138,19 +140,19 @@ export class Handover {
    * second. If another director still runs keepalived, it takes over when this keepalived exits, and keeps the VIPs.
    */
   takeFromKeepalived(bindings: readonly VipBinding[], stopKeepalived: () => void): void {
-    const own = bindings.filter(this.#observe());
-    this.begin(own);
-    // The first call starts to listen.
-    if (own.length > 0) this.#link.receiveAddressClaims(() => false);
+    const heldVips = bindings.filter(this.#observePresence());
+    this.begin(heldVips);
+    // The first call of `receiveAddressClaims` starts to listen for other hosts that announce an address.
+    if (heldVips.length > 0) this.#link.receiveAddressClaims(() => false);
     stopKeepalived();
-    if (own.length === 0) return;
-    this.#awaitRemoval(own);
-    block(answerMs);
-    this.#link.probeDuplicates(own);
-    block(answerMs);
+    if (heldVips.length === 0) return;
+    this.#awaitRemoval(heldVips);
+    block(replyWaitMs);
+    this.#link.probeDuplicates(heldVips);
+    block(replyWaitMs);
     const claims = this.#link.receiveAddressClaims((ip) => this.has(ip));
-    this.#link.bindVips(own.filter(({ vip }) => !claims.has(vip)));
-    this.end(own);
+    this.#link.bindVips(heldVips.filter(({ vip }) => !claims.has(vip)));
+    this.end(heldVips);
   }
 
   /**
@@ -163,24 +165,25 @@ export class Handover {
     stopKeepalived: () => void,
     seconds: number,
   ): readonly IpAddress[] {
-    const own = bindings.filter(this.#observe());
-    this.#link.setVipLifetime(own.map(copyOf), seconds);
+    const heldVips = bindings.filter(this.#observePresence());
+    this.#link.setVipLifetime(heldVips.map(copyOf), seconds);
     stopKeepalived();
-    this.#awaitRemoval(own);
-    return own.map(({ vip }) => vip);
+    this.#awaitRemoval(heldVips);
+    return heldVips.map(({ vip }) => vip);
   }
 
   #awaitRemoval(bindings: readonly VipBinding[]): void {
-    for (let waitedMs = 0; waitedMs < longestMs && bindings.some(this.#observe()); waitedMs += 50) block(50);
+    for (let waitedMs = 0; waitedMs < timeoutMs && bindings.some(this.#observePresence()); waitedMs += 50)
+      block(50);
   }
 
   #isOverdue({ vip }: VipBinding): boolean {
-    return this.#clock.monotonicMs() - (this.#copies.get(vip)?.sinceMs ?? 0) >= longestMs + this.#electionMs;
+    return this.#clock.monotonicMs() - (this.#copies.get(vip)?.sinceMs ?? 0) >= timeoutMs + this.#electionMs;
   }
 
-  #observe(): (binding: VipBinding) => boolean {
-    const there = new Set(this.#link.observeAddresses().map(({ ip, device }) => `${ip} ${device}`));
-    return ({ vip, device }) => there.has(`${vip} ${device}`);
+  #observePresence(): (binding: VipBinding) => boolean {
+    const observed = new Set(this.#link.observeAddresses().map(({ ip, device }) => `${ip} ${device}`));
+    return ({ vip, device }) => observed.has(`${vip} ${device}`);
   }
 }
 

@@ -3,20 +3,21 @@ import type { HostNetwork } from '#host-network';
 import type { AddressOnDevice, Instance } from '../keepalived/keepalived-configuration.ts';
 import { toBinding } from './vrrp-instances.ts';
 
+/** The wait of one VRRP instance for addresses that another director holds. */
 interface Wait {
   /** The withheld addresses, each with the number of probes in a row that got no reply. */
   readonly misses: Map<IpAddress, number>;
   vrrpBackupSinceMs: number | undefined;
-  askedMs: number | undefined;
+  probedMs: number | undefined;
 }
 
-const answerMs = 900;
+const replyTimeoutMs = 900;
 const missesUntilFree = 2;
 
 /**
- * Keeps a director that joins from taking addresses that another director holds. That one may not send adverts here
- * yet: its list lacks this director, it runs without failover, or a firewall is in the way. keepalived would then become
- * master too.
+ * Keeps a director that joins from taking addresses that another director holds. The holder may not send VRRP adverts
+ * to this director yet: its list of peers lacks this one, it runs without failover, or a firewall is in the way.
+ * keepalived would then become master here too.
  *
  * The instance therefore starts without these addresses, and with the lowest priority. It gets them once it has stayed
  * a backup, which proves that adverts arrive, or once their holder stops replying.
@@ -45,9 +46,10 @@ export class JoinGuard {
   }
 
   /**
-   * Returns the instances as keepalived may have them now.
+   * Returns the instances without the addresses that must be withheld from keepalived for now.
    * @param isJoining whether this director has no address of the instance yet
-   * @param gateways addresses that are not probed before they are shared, and may be held too
+   * @param gateways the gateway addresses. They are not probed before they are shared, so they are withheld together
+   * with any held VIP of their instance
    */
   admit(
     instances: readonly Instance[],
@@ -62,7 +64,7 @@ export class JoinGuard {
         this.#held.size === 0 ? [] : addresses.map(({ ip }) => ip).filter((ip) => this.#held.delete(ip));
       if (held.length > 0 && !this.isWaiting(virtualRouterId) && isJoining(instance)) {
         const misses = new Map(addresses.flatMap(({ ip }) => (gateways.includes(ip) ? [[ip, 0]] : [])));
-        this.#waits.set(virtualRouterId, { misses, vrrpBackupSinceMs: undefined, askedMs: undefined });
+        this.#waits.set(virtualRouterId, { misses, vrrpBackupSinceMs: undefined, probedMs: undefined });
       }
       const wait = this.#waits.get(virtualRouterId);
       if (wait === undefined) return instance;
@@ -85,22 +87,22 @@ export class JoinGuard {
     const wait = this.#waits.get(virtualRouterId);
     if (wait === undefined) return;
     wait.vrrpBackupSinceMs = role === 'Backup' ? (wait.vrrpBackupSinceMs ?? nowMs) : undefined;
-    if (role !== 'Master') wait.askedMs = undefined;
-    else if (nowMs - (wait.askedMs ?? -Infinity) >= answerMs) {
+    if (role !== 'Master') wait.probedMs = undefined;
+    else if (nowMs - (wait.probedMs ?? -Infinity) >= replyTimeoutMs) {
       this.#probe(wait, addresses);
-      wait.askedMs = nowMs;
+      wait.probedMs = nowMs;
     }
     if (wait.misses.size === 0 || nowMs - (wait.vrrpBackupSinceMs ?? nowMs) >= electionMs)
       this.#waits.delete(virtualRouterId);
   }
 
-  #probe({ misses, askedMs }: Wait, addresses: readonly AddressOnDevice[]): void {
+  #probe({ misses, probedMs }: Wait, addresses: readonly AddressOnDevice[]): void {
     const bindings = addresses.filter(({ ip }) => misses.has(ip)).map(toBinding);
-    const answers = askedMs === undefined ? undefined : this.#link.listProbeReplies(bindings);
+    const replies = probedMs === undefined ? undefined : this.#link.listProbeReplies(bindings);
     const before = new Map(misses);
     misses.clear();
     for (const binding of bindings) {
-      const count = answers?.has(binding) === false ? (before.get(binding.vip) ?? 0) + 1 : 0;
+      const count = replies?.has(binding) === false ? (before.get(binding.vip) ?? 0) + 1 : 0;
       if (count < missesUntilFree) misses.set(binding.vip, count);
     }
     this.#link.probeForVips(bindings);

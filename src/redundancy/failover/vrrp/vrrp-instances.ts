@@ -1,14 +1,17 @@
 import type { ObservedAddress, VipBinding } from '#host-network/pure';
 import {
-  ownerAddress,
+  placeholderAddress,
   type AddressOnDevice,
   type Instance,
   type VrrpInterface,
 } from '../keepalived/keepalived-configuration.ts';
 import type { SharingPolicy } from '../keepalived/sharing.ts';
 
-/** An instance as it is known after a restart. Its preference is missing until the first reconcile. */
-export type InstanceAddresses = Omit<Instance, 'isHome'> & { readonly isHome?: boolean };
+/**
+ * An instance, which may have been read back from keepalived's configuration after a restart. Whether this director is
+ * preferred is then unknown until the first reconcile.
+ */
+export type InstanceAddresses = Omit<Instance, 'isPreferred'> & { readonly isPreferred?: boolean };
 
 /** Computes the VRRP instances of one director. */
 export function computeInstances(
@@ -22,11 +25,11 @@ export function computeInstances(
   // A VIP that is also a gateway address must not be listed twice.
   const rest = vips.filter(({ ip }) => !gateways.some((gateway) => gateway.ip === ip));
   for (const address of [...gateways, ...rest]) {
-    const { virtualRouterId, homes, members, preference } = groupOf(address.ip);
+    const { virtualRouterId, preferredDirectors, members, preference } = groupOf(address.ip);
     if (members?.includes(own) === false) continue;
     const instance = instances.get(virtualRouterId) ?? {
       virtualRouterId,
-      isHome: homes.includes(own),
+      isPreferred: preferredDirectors.includes(own),
       preference,
       addresses: [],
     };
@@ -36,26 +39,33 @@ export function computeInstances(
   return [...instances.values()].toSorted((a, b) => a.virtualRouterId - b.virtualRouterId);
 }
 
-/** Whether this host is the master of the VRRP instance, as shown by its placeholder address. */
-export function isMasterOf(virtualRouterId: number, host: readonly ObservedAddress[]): boolean {
-  const marks = (['IPv4', 'IPv6'] as const).map((family) => ownerAddress(virtualRouterId, family));
-  return host.some(({ ip }) => marks.includes(ip));
+/**
+ * Whether this host is the master of the VRRP instance. keepalived adds the instance's placeholder address only on the
+ * master.
+ */
+export function isMasterOf(virtualRouterId: number, hostAddresses: readonly ObservedAddress[]): boolean {
+  const placeholders = (['IPv4', 'IPv6'] as const).map((family) =>
+    placeholderAddress(virtualRouterId, family),
+  );
+  return hostAddresses.some(({ ip }) => placeholders.includes(ip));
 }
 
 /** Lists the addresses that keepalived has put on this host. */
 export function listHeld(
   instances: readonly InstanceAddresses[],
-  host: readonly ObservedAddress[],
+  hostAddresses: readonly ObservedAddress[],
 ): readonly VipBinding[] {
-  const present = new Set(host.map(({ ip, device }) => `${ip} ${device}`));
-  return listAddresses(instances.filter(({ virtualRouterId }) => isMasterOf(virtualRouterId, host)))
+  const present = new Set(hostAddresses.map(({ ip, device }) => `${ip} ${device}`));
+  return listAddresses(instances.filter(({ virtualRouterId }) => isMasterOf(virtualRouterId, hostAddresses)))
     .filter(({ ip, device }) => present.has(`${ip} ${device}`))
     .map(toBinding);
 }
 
 /** Lists the addresses of all instances, or of the one with this VRID. */
 export function listAddresses(instances: readonly InstanceAddresses[], id?: number): AddressOnDevice[] {
-  const lists = instances.map((one) => (id === undefined || one.virtualRouterId === id ? one.addresses : []));
+  const lists = instances.map((instance) =>
+    id === undefined || instance.virtualRouterId === id ? instance.addresses : [],
+  );
   // Unlike `flatMap`, this copies thousands of addresses as one block.
   return ([] as AddressOnDevice[]).concat(...lists);
 }

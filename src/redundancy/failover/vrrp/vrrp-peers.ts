@@ -4,14 +4,15 @@ import type { Peer } from '../keepalived/address-groups.ts';
 import { findVrrpInterface, type VrrpInterface } from '../keepalived/keepalived-configuration.ts';
 
 /**
- * The VRRP interface and the unicast peers. A director that was removed from the list stays a peer for a while. It may
- * still run: without adverts it would become a second master, and if it is the master, so would this director.
+ * The VRRP interface and the unicast peers. A director that was removed from the list stays a peer for a while, because
+ * it may still run. As a backup, it would miss our adverts and become a second master. As the master, its adverts would
+ * be ignored here, and this director would become one.
  */
 export class VrrpPeers {
   readonly #graceMs: number;
-  /** Each peer, with the time at which it left the list. */
+  /** Each peer, with the time at which it left the list, or undefined while it is listed. */
   #peers: ReadonlyMap<IpAddress, number | undefined>;
-  #misses = 0;
+  #updatesWithoutAddress = 0;
   /** Undefined before the first successful `update`. */
   vrrpInterface: VrrpInterface | undefined;
 
@@ -26,19 +27,22 @@ export class VrrpPeers {
     return [...this.#peers.keys()];
   }
 
-  /** One miss is tolerated, because network managers briefly remove an address when they change it. */
+  /**
+   * Whether this host lacks its director address. One update without it is tolerated, because network managers briefly
+   * remove an address when they change it.
+   */
   get hasLostOwnAddress(): boolean {
-    return this.#misses > 1;
+    return this.#updatesWithoutAddress > 1;
   }
 
   /** @returns the interface with the former peers among `others`, or an error if this host is not a director */
   update(
     directors: readonly Peer[],
-    host: readonly ObservedAddress[],
+    hostAddresses: readonly ObservedAddress[],
     nowMs: number,
   ): VrrpInterface | LvsError {
-    const found = locate(directors, host);
-    this.#misses = found instanceof LvsError ? this.#misses + 1 : 0;
+    const found = tryFindVrrpInterface(directors, hostAddresses);
+    this.#updatesWithoutAddress = found instanceof LvsError ? this.#updatesWithoutAddress + 1 : 0;
     if (found instanceof LvsError) return found;
     const { ip: own, others } = found;
     const former = [...this.#peers]
@@ -52,10 +56,10 @@ export class VrrpPeers {
 }
 
 /** Finds this host among the directors. */
-export function locate(
+export function tryFindVrrpInterface(
   directors: readonly Peer[],
-  host: readonly ObservedAddress[],
+  hostAddresses: readonly ObservedAddress[],
 ): VrrpInterface | LvsError {
   const ips = directors.map(({ ip }) => ip);
-  return attempt(() => findVrrpInterface(ips, host));
+  return attempt(() => findVrrpInterface(ips, hostAddresses));
 }

@@ -9,7 +9,7 @@ import {
   hasRoutedMaster,
   readInstances,
   readPeers,
-  rejectStrangers,
+  assertSameNetwork,
   type AddressOnDevice,
   type FailoverConfiguration,
 } from '../keepalived/keepalived-configuration.ts';
@@ -22,9 +22,12 @@ import {
   toBinding,
   type InstanceAddresses,
 } from './vrrp-instances.ts';
-import { locate, VrrpPeers } from './vrrp-peers.ts';
+import { tryFindVrrpInterface, VrrpPeers } from './vrrp-peers.ts';
 
-/** How long a removed director stays a VRRP peer. From files, that is the time to restart the others and clean it up. */
+/**
+ * How long a removed director stays a VRRP peer. Without a cluster, this is the time that an administrator has to
+ * restart the other directors and clean up the removed one.
+ */
 const formerPeerMs = { cluster: 30_000, files: 3_600_000 };
 
 export interface RouterOptions {
@@ -51,8 +54,8 @@ export class VrrpRouter {
   readonly keepalived: KeepalivedProcess;
   readonly peers: VrrpPeers;
   readonly handover: Handover;
-  readonly joining: JoinGuard;
-  /** Both are called each second, and handle every VIP. */
+  readonly joinGuard: JoinGuard;
+  /** These two functions are memoized, because they are called each second and handle every VIP. */
   readonly #computeInstances = rememberLast(computeInstances, isEqualJson);
   readonly #format = rememberLast(formatKeepalivedConfiguration, isEqualJson);
   policy: SharingPolicy;
@@ -73,7 +76,7 @@ export class VrrpRouter {
     this.keepalived = keepalived;
     this.peers = new VrrpPeers(peers, graceMs);
     this.handover = new Handover(link, clock, 4 * configuration.advertMilliseconds);
-    this.joining = new JoinGuard(link);
+    this.joinGuard = new JoinGuard(link);
     this.policy = new SharingPolicy(configuration);
     this.#hasRouted = hasRoutedMaster(before);
     this.#instances = { desired: instances, configured: instances };
@@ -83,7 +86,7 @@ export class VrrpRouter {
     return this.#instances.desired;
   }
 
-  /** The instances as keepalived has them: without the addresses that `joining` withholds. */
+  /** The instances as keepalived has them: without the addresses that `joinGuard` withholds. */
   get configured(): readonly InstanceAddresses[] {
     return this.#instances.configured;
   }
@@ -96,7 +99,8 @@ export class VrrpRouter {
   /** Records whether there are routed VIPs. Until the cluster has been read, those of an earlier process count too. */
   setRouted(hasRouted: boolean): void {
     const { configuration, addressPools } = this.policy;
-    // Intercepted networks are routed here too. The pool decides, so that no tenant can remove the clients' gateway.
+    // Clients of intercepted networks reach the directors through the gateway addresses, which need an election. The
+    // pool decides this and not the services, so that no tenant can remove the clients' gateway.
     const isGateway =
       configuration.gatewayAddresses.length > 0 &&
       addressPools.some(({ spec }) => spec.intercept !== undefined);
@@ -108,10 +112,14 @@ export class VrrpRouter {
     return listHeld(this.instances, this.#options.link.observeAddresses());
   }
 
-  /** The other directors of its network, and the interface that leads there. `configure` reports why there is none. */
+  /**
+   * The other directors of this host's network, each with the interface that leads to it. It is empty if this host is
+   * not among the directors, which `configure` reports.
+   */
   get neighbours(): readonly VipBinding[] {
     const found =
-      this.peers.vrrpInterface ?? locate(this.policy.directors, this.#options.link.observeAddresses());
+      this.peers.vrrpInterface ??
+      tryFindVrrpInterface(this.policy.directors, this.#options.link.observeAddresses());
     return found instanceof LvsError ? [] : found.others.map((ip) => toBinding({ ip, device: found.device }));
   }
 
@@ -128,17 +136,17 @@ export class VrrpRouter {
   #rewrite(vips: readonly AddressOnDevice[]): void {
     const { keepalived, policy, handover } = this;
     const { configuration, link, clock } = this.#options;
-    const host = link.observeAddresses();
-    const vrrpInterface = this.peers.update(policy.directors, host, clock.monotonicMs());
+    const hostAddresses = link.observeAddresses();
+    const vrrpInterface = this.peers.update(policy.directors, hostAddresses, clock.monotonicMs());
     // Without this host's own address, keepalived would receive no adverts and take the VIPs.
     if (this.peers.hasLostOwnAddress) keepalived.stop();
     if (vrrpInterface instanceof LvsError) throw vrrpInterface;
     const directors = policy.directors.map(({ ip }) => ip);
     // Only shared VIPs need one network. Routed VIPs can reach directors in any network.
     const hasVips = vips.length > 0;
-    if (policy.source?.directors === undefined && hasVips) rejectStrangers(directors, vrrpInterface);
+    if (policy.source?.directors === undefined && hasVips) assertSameNetwork(directors, vrrpInterface);
     const facts = {
-      addresses: host,
+      addresses: hostAddresses,
       addressPools: policy.addressPools,
       assigned: listAddresses(this.instances),
     };
@@ -151,7 +159,7 @@ export class VrrpRouter {
             assignGatewayDevices(configuration, facts, hasVips),
           )
         : [];
-    const adoptable = findAdoptable(host, configuration);
+    const adoptable = findAdoptable(hostAddresses, configuration);
     if (adoptable.size > 0) {
       const known = new Set(listAddresses(this.configured).map(({ ip }) => ip));
       handover.adopt(
@@ -162,22 +170,23 @@ export class VrrpRouter {
     const isJoining = ({ virtualRouterId, addresses }: InstanceAddresses): boolean =>
       listAddresses(this.configured, virtualRouterId).length === 0 &&
       !addresses.some(({ ip }) => handover.has(ip));
-    const configured = this.joining.admit(desired, isJoining, configuration.gatewayAddresses);
+    const configured = this.joinGuard.admit(desired, isJoining, configuration.gatewayAddresses);
     const { heartbeatFiles, commandFiles } = keepalived;
     const routedMaster = this.#hasRouted
       ? findRoutedMaster(configuration, vrrpInterface, directors, commandFiles)
       : undefined;
     const text = this.#format(configuration, vrrpInterface, configured, heartbeatFiles, routedMaster);
     const indexes = this.#formatIndexes([vrrpInterface, ...listAddresses(configured)]);
-    // keepalived would reject a reload while an interface is missing, so the comment stays.
+    // While an interface is missing, the old comment stays. Changing it would cause a reload, which keepalived would
+    // reject.
     const comment = indexes ?? /^# Interfaces: .*\n/m.exec(keepalived.configuration ?? '')?.[0] ?? '';
     keepalived.ensure(text + comment, indexes !== undefined);
     this.#instances = { desired, configured };
   }
 
   /**
-   * Returns a comment that causes a reload when an interface was made anew, because keepalived can stay in its fault
-   * state then.
+   * Returns a comment for keepalived.conf with the index of each interface. It changes when an interface is created
+   * again, and so causes a reload. Without one, keepalived can stay in its fault state.
    * @returns undefined if an interface is missing
    */
   #formatIndexes(addresses: readonly AddressOnDevice[]): string | undefined {

@@ -173,7 +173,7 @@ it('a master that restarts with stale objects keeps its VIPs', async (t) => {
 it('tracked scripts reach the election', async (t) => {
   const [failing, weighing] = [[{ script: 'plain' }], [{ script: 'weighted', weight: -60 }]];
   const { ability } = await start(t, { scripts: { failing, weighing } }).pass();
-  assert.deepEqual([ability.failingScripts, ability.weighingScripts], [failing, weighing]);
+  assert.deepEqual([ability.failingScripts, ability.weightedScripts], [failing, weighing]);
 });
 
 it('an idle loop publishes a change of the election', async (t) => {

@@ -38,7 +38,7 @@ function declare(realServers: readonly RealServerResource[], spec: object = {}):
 /** A director whose kernel has what it was last asked for, and counts what the test says. */
 class Director {
   readonly options: WeightLoopOptions;
-  readonly failover = { isOwner: false, isLastWithRouted: false };
+  readonly failover = { isOwner: false, mustKeepRoutedVips: false };
   readonly listeners = new Map<string, (bytes: Buffer, from: IpAddress) => void>();
   readonly #time: FakeTime;
   #loop: WeightLoop | undefined;
@@ -339,7 +339,7 @@ describe('two standalone directors', () => {
       Director,
     ];
     [master.peer, other.peer] = [other, master];
-    master.failover.isOwner = master.failover.isLastWithRouted = true;
+    master.failover.isOwner = master.failover.mustKeepRoutedVips = true;
     master.active = { [a]: 2, [b]: 2, [c]: 20 };
     return { time, master, other };
   }

@@ -21,7 +21,7 @@ function countHomes(l2: unknown, of: readonly Peer[] = directors): Record<string
   const groupOf = groupAddresses([pool('p', '192.0.2.0/24', l2)], of, settings);
   const counts: Record<string, number> = {};
   for (const vip of vips) {
-    const homes = groupOf(vip).homes.join() || 'none';
+    const homes = groupOf(vip).preferredDirectors.join() || 'none';
     counts[homes] = (counts[homes] ?? 0) + 1;
   }
   return counts;
@@ -45,8 +45,8 @@ describe('shared addresses', () => {
   it('can be kept from directors without a label, which is a group of its own', () => {
     const allowedNodes = { matchLabels: { rack: 'a' } };
     const groupOf = groupAddresses([pool('p', '192.0.2.0/24', { allowedNodes })], directors, settings);
-    const { homes, members, virtualRouterId } = groupOf(vips[0] ?? assert.fail());
-    assert.deepEqual([homes, members], [[], ['192.0.2.3', '192.0.2.4']]);
+    const { preferredDirectors, members, virtualRouterId } = groupOf(vips[0] ?? assert.fail());
+    assert.deepEqual([preferredDirectors, members], [[], ['192.0.2.3', '192.0.2.4']]);
     assert.notEqual(virtualRouterId, 77);
     assert.deepEqual(countHomes({ allowedNodes, spread: true }), { '192.0.2.3': 3, '192.0.2.4': 3 });
     const nobody = { matchLabels: { rack: 'b' } };
@@ -70,8 +70,8 @@ describe('the number of a group', () => {
   const numbers = (of: readonly Peer[], pools = [pool('p', '192.0.2.0/24', { spread: true })]) =>
     new Map<IpAddress, number>(
       vips.map((vip) => {
-        const { homes, virtualRouterId } = groupAddresses(pools, of, settings)(vip);
-        return [homes[0] ?? vip, virtualRouterId];
+        const { preferredDirectors, virtualRouterId } = groupAddresses(pools, of, settings)(vip);
+        return [preferredDirectors[0] ?? vip, virtualRouterId];
       }),
     );
 
@@ -119,8 +119,8 @@ describe('configured instances', () => {
 
   it('have no preference by default', () => {
     assert.deepEqual([first, second].map(groupsWith({})), [
-      { homes: [], virtualRouterId: 77 },
-      { homes: [], virtualRouterId: 205 },
+      { preferredDirectors: [], virtualRouterId: 77 },
+      { preferredDirectors: [], virtualRouterId: 205 },
     ]);
   });
 
@@ -142,7 +142,7 @@ describe('configured instances', () => {
 
   it('yield to a pool that places its VIPs, but keep their gateway addresses', () => {
     assert.deepEqual(
-      [groupsWith({})(placed).homes.length, groupsWith({})(gateway).virtualRouterId],
+      [groupsWith({})(placed).preferredDirectors.length, groupsWith({})(gateway).virtualRouterId],
       [1, 205],
     );
   });

@@ -3,9 +3,9 @@ import { describe, it } from 'node:test';
 import { Candidacy } from '../../../../src/redundancy/failover/election/candidacy.ts';
 import {
   basePriority,
-  homeWeight,
+  preferredWeight,
   rankDirector,
-  silenceWeight,
+  noHeartbeatWeight,
 } from '../../../../src/redundancy/failover/keepalived/priority.ts';
 
 /** What version 0.1.0 advertises. */
@@ -61,7 +61,7 @@ describe('the priority of a director', () => {
       const worse = new Candidacy();
       for (let second = 0; second < 70; second++)
         worse.observe({ ...sound, ...own, cordon: 'Other', services: services(4, lost + 1) }, 1000 * second);
-      assert.ok(backup(own) > basePriority + homeWeight + weigh(worse, true, true));
+      assert.ok(backup(own) > basePriority + preferredWeight + weigh(worse, true, true));
     }
   });
 
@@ -88,7 +88,7 @@ describe('the priority of a director', () => {
       [200, 9, 8],
       [200, 200, 199],
     ]) {
-      const own = master({ services: services(count, lost), hasClients: true }) + homeWeight;
+      const own = master({ services: services(count, lost), hasClients: true }) + preferredWeight;
       assert.ok(own < backup({ services: services(count, lostOnBackup) }, 20), `${lost} of ${count}`);
     }
   });
@@ -123,17 +123,17 @@ describe('the priority of a director', () => {
       [isSteadyAt(0, true), isSteadyAt(100, false), isSteadyAt(160, false)],
       [false, false, true],
     );
-    assert.ok(backup() + homeWeight > master({ hasClients: true }));
+    assert.ok(backup() + preferredWeight > master({ hasClients: true }));
   });
 
   it('ranks isolated directors by their losses, and all above one that gives no response', () => {
-    const silentMaster = master({ services: services(20, 20), hasClients: true }) + homeWeight;
+    const silentMaster = master({ services: services(20, 20), hasClients: true }) + preferredWeight;
     const isolated = (lost) => ({ services: services(20, lost, { hasFallback: true }), canServe: false });
     for (const lost of [1, 2, 4, 8]) {
       const worse = master({ ...isolated(lost + 1), hasClients: true });
       assert.ok(backup({ ...isolated(lost), cordon: 'Own' }) > worse, `${lost} lost`);
     }
-    assert.ok(backup({ ...isolated(20), cordon: 'Own' }) + silenceWeight > silentMaster);
+    assert.ok(backup({ ...isolated(20), cordon: 'Own' }) + noHeartbeatWeight > silentMaster);
   });
 
   it('fits between those of the last release', () => {

@@ -63,7 +63,7 @@ export function openDirector(first: State) {
   const preference = { virtualRouterId: preferenceId, priority: 150, preempts: true };
   const instance = {
     virtualRouterId: instanceId,
-    isHome: first.place.startsWith('home'),
+    isPreferred: first.place.startsWith('home'),
     addresses,
     ...(first.place === 'priority' && { preference }),
   };
@@ -75,7 +75,7 @@ export function openDirector(first: State) {
     instances: [instance],
     configured: [first.process === 'joining' ? { ...instance, addresses: [] } : instance],
     peers: { vrrpInterface },
-    joining: { reconcile() {}, isWithheld: () => false },
+    joinGuard: { reconcile() {}, isWithheld: () => false },
     keepalived: { isElecting: true, writeWeight: (id, weight) => weights.set(id, weight) },
     policy: { configuration, addressPools: [], findCordon: () => cordon },
     observeHeld: () => [],
@@ -120,7 +120,7 @@ const ownSubnets = [parseCidr('192.0.2.0/24')];
 function describeFacts({ role, servers, scripts, links, process }: State, addresses) {
   return {
     canServe: process !== 'isolated' && process !== 'drained',
-    handicap: process === 'isolated' ? 'Isolated' : undefined,
+    unfitReason: process === 'isolated' ? 'Isolated' : undefined,
     isDrained: process === 'drained',
     hasClients: role === 'busy master',
     hasConnections: true,

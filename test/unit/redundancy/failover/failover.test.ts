@@ -72,7 +72,7 @@ describe('a director that shares addresses', () => {
     const directors = ['192.0.2.2', '192.0.3.2'].map((text) => ({ ip: ip(text), labels: {} }));
     const isLastOf = (count: number): boolean => {
       failover.vips.follow({ directors: directors.slice(0, count), addressPools: [], isComplete: true });
-      return failover.isLastWithRouted;
+      return failover.mustKeepRoutedVips;
     };
     assert.deepEqual([isLastOf(1), isLastOf(2)], [true, false]);
   });

@@ -54,7 +54,7 @@ describe('a gateway address', () => {
         places.flatMap(({ device }) => device ?? []),
         devices,
       );
-      assert.match(places.map(({ flaw }) => flaw).join(''), warning);
+      assert.match(places.map(({ problem }) => problem).join(''), warning);
     });
 
   it('that is link-local and alone goes to the one interface with IPv6 real servers', () => {

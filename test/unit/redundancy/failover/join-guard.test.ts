@@ -5,7 +5,7 @@ import { VrrpPeers } from '../../../../src/redundancy/failover/vrrp/vrrp-peers.t
 
 const [held, free, gateway] = ['192.0.2.10', '192.0.2.11', '198.51.100.254'];
 const addresses = [held, free, gateway].map((ip) => ({ ip, device: 'eth0' }));
-const instance = { virtualRouterId: 77, isHome: false, addresses };
+const instance = { virtualRouterId: 77, isPreferred: false, addresses };
 
 function join(isJoining = true) {
   const replying = new Set([held, gateway]);

@@ -6,7 +6,7 @@ import {
   formatKeepalivedConfiguration,
   readInstances,
   readPeers,
-  rejectStrangers,
+  assertSameNetwork,
 } from '../../../../src/redundancy/failover/keepalived/keepalived-configuration.ts';
 import type { ObservedAddress } from '#host-network';
 
@@ -43,8 +43,8 @@ describe('the place of a director among the others', () => {
     const all = [...directors, ip('203.0.113.3')];
     const vrrpInterface = findVrrpInterface(all, host);
     assert.deepEqual(vrrpInterface.others, ['192.0.2.3']);
-    rejectStrangers(directors, vrrpInterface);
-    assert.throws(() => rejectStrangers(all, vrrpInterface), /203\.0\.113\.3 is not in/);
+    assertSameNetwork(directors, vrrpInterface);
+    assert.throws(() => assertSameNetwork(all, vrrpInterface), /203\.0\.113\.3 is not in/);
   });
 });
 
@@ -62,8 +62,8 @@ describe('a keepalived configuration', () => {
     { ip: ip('2001:db8::10'), device: 'eth0.7' },
   ];
   const instances = [
-    { virtualRouterId: 7, isHome: true, addresses: addresses.slice(1) },
-    { virtualRouterId: 77, isHome: false, addresses },
+    { virtualRouterId: 7, isPreferred: true, addresses: addresses.slice(1) },
+    { virtualRouterId: 77, isPreferred: false, addresses },
   ];
   const vrrpInterface = findVrrpInterface(directors, host);
   const heartbeatFiles = {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { LvsError } from '#base';
 import { AddressLifetimes } from '../../../../src/redundancy/failover/addresses/address-lifetimes.ts';
-import { ownerAddress } from '../../../../src/redundancy/failover/keepalived/keepalived-configuration.ts';
+import { placeholderAddress } from '../../../../src/redundancy/failover/keepalived/keepalived-configuration.ts';
 
 const refusal = new LvsError('LVS_KERNEL_REFUSED', 'ENOBUFS');
 const vip = { ip: '192.0.2.10', device: 'eth0', family: 'IPv4', prefixLength: 32 };
@@ -11,7 +11,7 @@ function master() {
   const kernel = {
     refuses: true,
     done: [] as string[],
-    addresses: [vip, { ip: ownerAddress(1, 'IPv4'), device: 'lo' }],
+    addresses: [vip, { ip: placeholderAddress(1, 'IPv4'), device: 'lo' }],
   };
   const request = (name: string) => () => {
     if (kernel.refuses) throw refusal;

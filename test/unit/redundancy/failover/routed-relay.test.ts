@@ -6,7 +6,7 @@ import {
   RoutedRelay,
   type RoutedRelayOptions,
 } from '../../../../src/redundancy/failover/connections/routed-relay.ts';
-import { Takeover } from '../../../../src/redundancy/failover/connections/takeover.ts';
+import { TakeoverWindow } from '../../../../src/redundancy/failover/connections/takeover.ts';
 import { emptyPacketRules, normalizePacketRules, type RingRoute } from '#host-network';
 
 const vip = ip('203.0.113.1');
@@ -28,7 +28,7 @@ class FakeDirector {
   sysctls: Record<string, string> = {};
   defaultDevices = ['eth0'];
   firewalls: string[] = [];
-  isEmpty = false;
+  isDrainComplete = false;
   lacksModules = false;
   isMember = false;
   ringTable: object = { isAvailable: false, remove: () => {} };
@@ -49,7 +49,7 @@ class FakeDirector {
       this.problem = relay.reconcile(place, [first, own, third], {
         uplinks: [],
         defaultDevices: this.defaultDevices,
-        isEmpty: this.isEmpty,
+        isDrainComplete: this.isDrainComplete,
         countConnections: () => this.connections,
       });
       await setImmediate();
@@ -175,7 +175,7 @@ describe('the ring of directors', () => {
     const director = directorWith();
     await director.run(2);
     assert.equal(director.isMember, true);
-    director.isEmpty = true;
+    director.isDrainComplete = true;
     await director.run(1);
     assert.equal(director.isMember, false);
   });
@@ -196,7 +196,7 @@ describe('the ring of directors', () => {
 describe('a takeover', () => {
   const readHeld = () => [vip];
   const countPendingSeconds = (restartSeconds: number, elsewhere = [vip]): number => {
-    const takeover = new Takeover();
+    const takeover = new TakeoverWindow();
     takeover.follow({ held: [], elsewhere }, () => false, -1000);
     let second = 0;
     for (; takeover.isPending(readHeld, 1000 * second); second++) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
 import { defaultFailover, type AddressPoolResource } from '#api';
 import { ipFamily, parseIpAddress } from '#base';
-import { ownerAddress } from '../../../../src/redundancy/failover/keepalived/keepalived-configuration.ts';
+import { placeholderAddress } from '../../../../src/redundancy/failover/keepalived/keepalived-configuration.ts';
 import type { KeepalivedProcess } from '../../../../src/redundancy/failover/keepalived/keepalived-process.ts';
 import { SharedVips } from '../../../../src/redundancy/failover/addresses/shared-vips.ts';
 import { VrrpRouter } from '../../../../src/redundancy/failover/vrrp/vrrp-router.ts';
@@ -86,7 +86,11 @@ function open(): SharedVips {
 const isOnHost = (): boolean => host.some((one) => one.ip === vip);
 const devices = (): string => host.flatMap((one) => (one.ip === vip ? [one.device] : [])).join();
 const elect = (): void => {
-  host = [...host, address(vip, 32), address(ownerAddress(defaultFailover().virtualRouterId, 'IPv4'), 32)];
+  host = [
+    ...host,
+    address(vip, 32),
+    address(placeholderAddress(defaultFailover().virtualRouterId, 'IPv4'), 32),
+  ];
 };
 const isSeen = (): boolean => shared.observeAddresses().some((one) => one.ip === vip);
 

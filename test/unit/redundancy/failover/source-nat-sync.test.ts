@@ -15,7 +15,7 @@ const own = {
   isReplica: false,
   state: 'Established',
 };
-const nothing = { young: [], others: [] };
+const nothing = { newlyEstablished: [], others: [] };
 const many = (length: number) => Array.from({ length }, (_, at) => ({ ...own, sourcePort: 1024 + at }));
 
 /** @param allEntries the size of the conntrack table, with the entries of other programs */
@@ -34,9 +34,12 @@ function setUp(allEntries = 0) {
   const collect = async (...held: string[]) => {
     world.nowMs += 1000;
     let news;
-    await sync.collect(new Set(held), ({ young, others }) => {
-      world.largestBatch = Math.max(world.largestBatch, young.length + others.length);
-      news = { young: [...(news?.young ?? []), ...young], others: [...(news?.others ?? []), ...others] };
+    await sync.collect(new Set(held), ({ newlyEstablished, others }) => {
+      world.largestBatch = Math.max(world.largestBatch, newlyEstablished.length + others.length);
+      news = {
+        newlyEstablished: [...(news?.newlyEstablished ?? []), ...newlyEstablished],
+        others: [...(news?.others ?? []), ...others],
+      };
     });
     return news;
   };
@@ -48,15 +51,17 @@ describe('SNAT state', () => {
     const { world, collect } = setUp();
     await collect();
     world.table = [own, { ...own, clientPort: 1, isReplica: true }];
-    assert.deepEqual(await collect(), { young: [own], others: [] });
-    for (let round = 0; round < 2; round++) assert.deepEqual(await collect(), { young: [], others: [own] });
+    assert.deepEqual(await collect(), { newlyEstablished: [own], others: [] });
+    for (let round = 0; round < 2; round++)
+      assert.deepEqual(await collect(), { newlyEstablished: [], others: [own] });
     for (let round = 0; round < 30; round++) assert.deepEqual(await collect(), nothing);
   });
 
   it('is sent at the start if its VIP has moved away, because the last process may have missed it', async () => {
     const { world, collect } = setUp();
     world.table = [own, { ...own, sourcePort: 3002, isReplica: true }];
-    for (let round = 0; round < 2; round++) assert.deepEqual(await collect(), { young: [], others: [own] });
+    for (let round = 0; round < 2; round++)
+      assert.deepEqual(await collect(), { newlyEstablished: [], others: [own] });
     assert.deepEqual(await collect(), nothing);
   });
 
@@ -68,7 +73,7 @@ describe('SNAT state', () => {
       { ...own, clientPort: 65_535 },
       { ...own, rip: '198.51.100.12' },
     ];
-    assert.deepEqual((await collect()).young, world.table);
+    assert.deepEqual((await collect()).newlyEstablished, world.table);
   });
 
   it('is repeated by the master at its start and every 30 reads, replicas included', async () => {
@@ -77,7 +82,7 @@ describe('SNAT state', () => {
     const rounds = [];
     while (rounds.length < 31) rounds.push(await collect(vip));
     assert.deepEqual(
-      rounds.flatMap(({ young }) => young),
+      rounds.flatMap(({ newlyEstablished: young }) => young),
       [],
     );
     assert.deepEqual(
@@ -101,9 +106,9 @@ describe('SNAT state', () => {
     await collect(vip);
     sync.repeatAll(true);
     sync.repeatAll();
-    assert.deepEqual(await collect(vip), { young: world.table, others: [] });
+    assert.deepEqual(await collect(vip), { newlyEstablished: world.table, others: [] });
     assert.equal(world.largestBatch, 300);
-    assert.deepEqual((await collect(vip)).young, []);
+    assert.deepEqual((await collect(vip)).newlyEstablished, []);
   });
 
   it('is read less often if the table is large', async () => {
@@ -131,7 +136,7 @@ describe('SNAT state', () => {
     await running;
     assert.equal(sync.isHandingOver(vip), true);
     world.table = [own];
-    assert.deepEqual(await collect(), { young: [own], others: [] });
+    assert.deepEqual(await collect(), { newlyEstablished: [own], others: [] });
     assert.equal(sync.isHandingOver(vip), false);
   });
 

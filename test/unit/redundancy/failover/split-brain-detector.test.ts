@@ -7,7 +7,7 @@ import type { VipBinding } from '#host-network';
 const vip = parseIpAddress('192.0.2.10');
 const own = {
   ownBindings: [{ vip, device: 'eth0', announce: true }] as readonly VipBinding[],
-  canRecognize: true,
+  canRecognizeDirectors: true,
 };
 const byDirector = { vip, hardwareAddress: '02:00:00:00:00:02', isDirector: true };
 const byOther = { ...byDirector, isDirector: false };
@@ -71,6 +71,6 @@ it('a host that goes on claiming an address where directors are not known is a s
   assert.deepEqual(watch.receive([byOther], true, 5000), [byOther]);
   assert.equal(watch.hasSplitBrain(own, 5000), false);
   assert.deepEqual(watch.receive([byOther], false, 5000), [], 'no director would be known here');
-  assert.equal(watch.hasSplitBrain({ ...own, canRecognize: false }, 5000), true);
+  assert.equal(watch.hasSplitBrain({ ...own, canRecognizeDirectors: false }, 5000), true);
   assert.deepEqual(watch.receive([byOther, other], true, 6000), []);
 });

@@ -24,7 +24,7 @@ it('a director greets the others on time while a large table waits to be sent', 
     syncId: 7,
     members: { own: '192.0.2.1', others: [], syncSources: [] },
     peers: new Peers({ stateDirectory: '/nonexistent', readKeys: () => ({ keys: [] }) }),
-    sourceNat: { collect: () => ({ young, others: [] }) },
+    sourceNat: { collect: () => ({ newlyEstablished: young, others: [] }) },
     readIdleSeconds: () => 900,
     clock: { monotonicMs: () => nowMs },
   });

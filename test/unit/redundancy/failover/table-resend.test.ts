@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { describe, it } from 'node:test';
 import { readConnectionTable, readTableEntry } from '#ipvs';
-import { TableResend } from '../../../../src/redundancy/failover/connections/table-resend.ts';
+import { ConnectionTableReader } from '../../../../src/redundancy/failover/connections/table-resend.ts';
 
 const line = 'TCP C00002C8 A1B2 C0000296 0050 C633640B 0050 ESTABLISHED     899\n';
 
@@ -14,7 +14,11 @@ describe('the connections for a director that has appeared', () => {
     sizes: number[] = [],
   ) {
     const seen = { nowMs: 0, connections: 0 };
-    const resend = new TableResend({ monotonicMs: () => seen.nowMs }, open, () => sizes.shift() ?? 4096);
+    const resend = new ConnectionTableReader(
+      { monotonicMs: () => seen.nowMs },
+      open,
+      () => sizes.shift() ?? 4096,
+    );
     await resend.read(() => {
       seen.nowMs += eachMs;
       seen.connections++;
