@@ -90,7 +90,7 @@ function startWatch(): EvidenceWatch {
       const ring = openRing();
       return { ...ring, setFilter: (program) => ring.setFilter((filter = program)) };
     },
-    conntrackLimit: { keep: () => undefined },
+    conntrackLimit: { raiseIfLow: () => undefined },
     files: openConnectionFiles(),
     clock: systemClock,
     timers: {

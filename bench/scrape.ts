@@ -9,7 +9,7 @@ import { Worker, isMainThread, parentPort, workerData } from 'node:worker_thread
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseIpAddress } from '#base';
-import type { HealthNumbers } from '../src/director/health/director-health.ts';
+import type { HealthStats } from '../src/director/health/director-health.ts';
 import {
   ownMetrics,
   provideDirectorMetrics,
@@ -135,7 +135,7 @@ function directorAt(services: number, realServers: number): DirectorReadings {
       ),
     }),
   );
-  const health: HealthNumbers = {
+  const health: HealthStats = {
     memory: world.memory,
     transitions: new TransitionCounter().counts,
     totals: [],

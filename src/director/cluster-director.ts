@@ -10,7 +10,7 @@ import {
 import { CheckReferences } from './health/check-references.ts';
 import { referencesOfCluster } from './health/reference-store.ts';
 import { cleanUpLocked } from './loop/clean-up.ts';
-import { HealthAdvice } from './source/cluster-health.ts';
+import { WatchProblemLog } from './source/cluster-health.ts';
 import { clusterKindList, watchClusterKinds, type ClusterKinds } from './source/cluster-kinds.ts';
 import type { DirectorMetrics } from './endpoint/director-metrics.ts';
 import { DirectorObject } from './status/director-object.ts';
@@ -26,7 +26,7 @@ import { LastGoodStore } from './state/last-good.ts';
 import { readLedgerOnly } from './state/ledger.ts';
 import { ControllerMonitor } from './source/controller-monitor.ts';
 import { watchOwnDirector } from './source/own-director.ts';
-import { askForOwnNode } from './source/own-node.ts';
+import { fetchNodeRole } from './source/own-node.ts';
 import { PeerSecret, type SecretName } from './source/peer-secret.ts';
 import { openActiveDirector, type DirectorOptions, type ActiveDirector } from './loop/active-director.ts';
 
@@ -51,10 +51,10 @@ type State =
 /** Name of the queue that writes the Director, in metrics. */
 const directorQueue = 'director';
 /** How long startup waits for the API server. After that, the director serves the last good state. */
-const startPatienceMs = 2000;
+const startTimeoutMs = 2000;
 /** How long shutdown waits for a response from the API server. */
-const stopPatienceMs = 1500;
-const askTimeoutMs = 5000;
+const stopTimeoutMs = 1500;
+const requestTimeoutMs = 5000;
 /** The retry delay for requests that got no response and for cleanups that did not finish. */
 const retryMs = 10_000;
 
@@ -67,7 +67,7 @@ export class ClusterDirector {
   readonly #options: ClusterDirectorOptions;
   readonly #kinds: ClusterKinds;
   readonly #source: KubeSource;
-  readonly #object: DirectorObject;
+  readonly #directorObject: DirectorObject;
   #peerSecret: PeerSecret | undefined;
   #state: State = { kind: 'idle' };
   /** The state transition in progress. The next one waits for it. */
@@ -81,35 +81,35 @@ export class ClusterDirector {
   constructor(options: ClusterDirectorOptions) {
     this.#options = options;
     const { connection, nodeName, clock, timers, logger } = options;
-    const remembered = new LastGoodStore(options.stateDirectory, logger).load();
-    const advice = new HealthAdvice(logger);
+    const lastGood = new LastGoodStore(options.stateDirectory, logger).load();
+    const watchHealthLog = new WatchProblemLog(logger);
     const controllerMonitor = new ControllerMonitor(clock);
     this.#kinds = watchClusterKinds({
       connection,
       logger,
-      remembered,
+      lastGood,
       onVirtualService: (object) => controllerMonitor.note(object),
       onHealth: (type, health) => {
-        advice.report(type, health);
+        watchHealthLog.report(type, health);
         this.#source.noteHealth();
       },
     });
-    const own = watchOwnDirector({
+    const ownDirector = watchOwnDirector({
       connection,
       nodeName,
       logger,
       onHealth: (health) => {
-        advice.report(own.type, health);
+        watchHealthLog.report(ownDirector.type, health);
         this.#source.noteHealth();
-        this.#object.noteHealth(health);
+        this.#directorObject.noteHealth(health);
       },
-      wasThere: readLedgerOnly(options.stateDirectory).ledger.maintenance !== undefined,
+      existedBefore: readLedgerOnly(options.stateDirectory).ledger.maintenance !== undefined,
     });
     this.#source = new KubeSource({
       kinds: this.#kinds,
       controllerMonitor,
-      ownDirector: own,
-      remembered,
+      ownDirector,
+      lastGood,
       description: `cluster, as node ${nodeName}`,
       clock,
       timers,
@@ -117,15 +117,15 @@ export class ClusterDirector {
         if (this.#state.kind === 'active') this.#state.director.wake();
       },
     });
-    this.#object = new DirectorObject({
+    this.#directorObject = new DirectorObject({
       connection,
       nodeName,
       logger,
-      own,
+      ownDirector,
       onWork: observeWork(options.metrics, directorQueue),
     });
-    provideWatchMetrics(options.metrics, { ...this.#kinds, ownDirector: own }, clock);
-    provideQueueMetrics(options.metrics, { [directorQueue]: () => this.#object.queue });
+    provideWatchMetrics(options.metrics, { ...this.#kinds, ownDirector }, clock);
+    provideQueueMetrics(options.metrics, { [directorQueue]: () => this.#directorObject.queue });
     this.#kinds.nodes.store.subscribe((change) => {
       if (change.kind === 'listed' || ('key' in change && change.key === nodeName)) this.#watchLabel();
     });
@@ -135,14 +135,14 @@ export class ClusterDirector {
   async start(): Promise<void> {
     const { connection, nodeName, logger } = this.#options;
     for (const kind of clusterKindList(this.#kinds)) kind.start();
-    this.#object.start();
+    this.#directorObject.start();
     void connection.serverAddress().then(
       (address) => this.#source.setServerAddresses(address === undefined ? [] : [address]),
       (error: unknown) => logger.error('the credentials for the API server cannot be read', { error }),
     );
     const [role] = await Promise.all([
-      askForOwnNode(connection, nodeName, startPatienceMs),
-      this.#source.whenComplete(startPatienceMs),
+      fetchNodeRole(connection, nodeName, startTimeoutMs),
+      this.#source.whenComplete(startTimeoutMs),
     ]);
     if (role === 'NotFound') {
       logger.warn('there is no Node of this name; the director serves anyway', { node: nodeName });
@@ -152,7 +152,7 @@ export class ClusterDirector {
         reason: this.#source.current().condition.message,
       });
     }
-    await this.#change(() => (role === 'NoDirector' ? this.#retire() : this.#serve()));
+    await this.#enqueueTransition(() => (role === 'NoDirector' ? this.#retire() : this.#serve()));
     this.#watchLabel();
   }
 
@@ -175,9 +175,9 @@ export class ClusterDirector {
    */
   async stop(): Promise<void> {
     this.#isStopping = true;
-    await this.#change(async () => {
+    await this.#enqueueTransition(async () => {
       if (this.#state.kind !== 'active') return;
-      const role = await askForOwnNode(this.#options.connection, this.#options.nodeName, stopPatienceMs);
+      const role = await fetchNodeRole(this.#options.connection, this.#options.nodeName, stopTimeoutMs);
       if (role === 'NoDirector') await this.#retire();
       else await this.#state.director.stop();
     });
@@ -190,14 +190,14 @@ export class ClusterDirector {
     this.#peerSecret?.close();
     this.#source.close();
     await Promise.all([
-      this.#object.stop(stopPatienceMs),
+      this.#directorObject.stop(stopTimeoutMs),
       ...clusterKindList(this.#kinds).map((kind) => kind.stop()),
     ]);
     await this.#options.connection.close();
   }
 
   /** Serializes state transitions. A failed transition does not block the next one. */
-  #change(step: () => Promise<void>): Promise<void> {
+  #enqueueTransition(step: () => Promise<void>): Promise<void> {
     const done = this.#transition.then(step);
     this.#transition = done.catch(() => {});
     return done;
@@ -213,7 +213,7 @@ export class ClusterDirector {
     if (node === undefined || isDone || this.#state.kind === 'idle' || this.#isStopping) return;
     this.#cancelRetry?.();
     this.#cancelRetry = undefined;
-    void this.#change(() => this.#followLabel()).catch((error: unknown) => {
+    void this.#enqueueTransition(() => this.#followLabel()).catch((error: unknown) => {
       this.#options.logger.error('the new label of this node could not be acted on yet; trying again', {
         error,
       });
@@ -223,7 +223,7 @@ export class ClusterDirector {
 
   async #followLabel(): Promise<void> {
     if (this.#isStopping) return;
-    const role = await askForOwnNode(this.#options.connection, this.#options.nodeName, askTimeoutMs);
+    const role = await fetchNodeRole(this.#options.connection, this.#options.nodeName, requestTimeoutMs);
     if (role === 'NoDirector') await this.#retire();
     else if (role === 'Director' && this.#state.kind === 'retired') await this.#serve();
     else if (role === 'Unknown') this.#retryLater();
@@ -258,8 +258,8 @@ export class ClusterDirector {
       secrets,
       readKeys: secret && (() => secret.read()),
       reporting: {
-        publish: (...found) => this.#reportReconcile(...found),
-        answersForObjects: false,
+        publish: (...report) => this.#reportReconcile(...report),
+        rejectionsAffectReady: false,
       },
     });
     this.#identity = { version, nodeName, kernel: director.kernel, schedulers: [], endpoint };
@@ -308,13 +308,13 @@ export class ClusterDirector {
   }
 
   #reportReconcile(
-    pass: ReportInput['pass'],
+    reconcile: ReportInput['reconcile'],
     conditions: ReportInput['conditions'],
     peerProblems: ReportInput['peerProblems'],
   ): void {
     if (this.#identity === undefined) return;
     const { programmedThrough, ...report } = computeDirectorReport({
-      pass,
+      reconcile,
       conditions,
       peerProblems,
       identity: this.#identity,
@@ -327,6 +327,6 @@ export class ClusterDirector {
 
   #publish(report: DirectorReport): void {
     this.#report = report;
-    this.#object.publish(report);
+    this.#directorObject.publish(report);
   }
 }

@@ -7,7 +7,7 @@
  * and one rejected change never blocks another. All decisions are left to the pure functions of `plan`.
  */
 export { describeHashRemedy, nearlyFullShare } from './evidence/capacity.ts';
-export { fittingConntrackLimit } from './host/conntrack-limit.ts';
+export { recommendConntrackLimit } from './host/conntrack-limit.ts';
 export { computeUplinks } from './host/facts.ts';
 export { backendOf } from './host/open-host.ts';
 export { findSettingProblems } from './host/settings-monitor.ts';

@@ -14,7 +14,7 @@ import type { DirectorOptions } from './loop/active-director.ts';
 export interface RunClusterDirectorOptions extends DirectorOptions {
   readonly nodeName: string;
   readonly credentials: Pick<ConnectClusterOptions, 'kubeconfig' | 'service'>;
-  /** Holds the key for the messages between directors. @default the key file is read */
+  /** The Secret with the key that authenticates the messages between directors. @default the key comes from a file */
   readonly peerSecret?: SecretName | undefined;
   /** 0 ≤ random() < 1 */
   readonly random: () => number;
@@ -25,8 +25,8 @@ export interface RunClusterDirectorOptions extends DirectorOptions {
  * @throws LvsError when another director runs here, there are no credentials, the state directory is not writable, or
  * this kernel cannot be used. Nothing is left open in that case.
  */
-export async function runClusterDirector(given: RunClusterDirectorOptions): Promise<RunningDirector> {
-  if (given.configuration.scripts !== undefined)
+export async function runClusterDirector(givenOptions: RunClusterDirectorOptions): Promise<RunningDirector> {
+  if (givenOptions.configuration.scripts !== undefined)
     throw new LvsError(
       'LVS_CONFIG_INVALID',
       'The director configuration has scripts, and this director is in a cluster.',
@@ -34,7 +34,7 @@ export async function runClusterDirector(given: RunClusterDirectorOptions): Prom
         hint: 'Remove scripts, hooks and trackedScripts. Only a director that runs from files runs programs.',
       },
     );
-  if (given.configuration.virtualRouting !== undefined)
+  if (givenOptions.configuration.virtualRouting !== undefined)
     throw new LvsError(
       'LVS_CONFIG_INVALID',
       'The director configuration has virtualRouting, and this director is in a cluster.',
@@ -43,8 +43,8 @@ export async function runClusterDirector(given: RunClusterDirectorOptions): Prom
       },
     );
   // In a cluster, the list of directors comes from the Nodes.
-  const { directors: _, ...failover } = given.configuration.failover ?? defaultFailover();
-  const options = { ...given, configuration: { ...given.configuration, failover } };
+  const { directors: _, ...failover } = givenOptions.configuration.failover ?? defaultFailover();
+  const options = { ...givenOptions, configuration: { ...givenOptions.configuration, failover } };
   const { credentials, clock, timers, random, version } = options;
   const metrics = new Metrics({ ...ownMetrics, ...clusterMetrics });
   const connection = connectCluster({
@@ -57,15 +57,15 @@ export async function runClusterDirector(given: RunClusterDirectorOptions): Prom
   });
   const lock = await acquireDirectorLock(options);
   const { listen, nodeName } = options;
-  const guard = listen && makeGuard(listen, nodeName, clock, connection.client.transport);
+  const endpointSecurity = listen && makeGuard(listen, nodeName, clock, connection.client.transport);
   const director = new ClusterDirector({
     ...options,
     connection,
     metrics,
     endpoint:
-      listen === undefined || guard === undefined
+      listen === undefined || endpointSecurity === undefined
         ? undefined
-        : { port: listen.port, certificateSHA256: guard.certificate.sha256 },
+        : { port: listen.port, certificateSHA256: endpointSecurity.certificate.sha256 },
   });
   const endpoint =
     listen === undefined
@@ -73,7 +73,7 @@ export async function runClusterDirector(given: RunClusterDirectorOptions): Prom
       : await openDirectorEndpoint({
           ...options,
           listen,
-          guard,
+          guard: endpointSecurity,
           metrics,
           director: () => director.active,
           isReady: () => director.isReady,

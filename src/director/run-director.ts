@@ -23,7 +23,9 @@ import { listUnserved, warnOfSuccessors } from './status/successors.ts';
 
 export interface RunDirectorOptions extends DirectorOptions {
   readonly manifestFolder: string;
-  /** The file of `configuration`, whose edits get a warning. */
+  /**
+   * The path from which `configuration` was read. An edit of this file causes a warning, because it needs a restart.
+   */
   readonly configurationFile?: string | undefined;
 }
 
@@ -32,9 +34,12 @@ export interface RunningDirector {
   reload(): void;
   /** Yields the JSON text of `DirectorStats` in parts. @returns undefined if the node is not a director */
   writeStats(query: StatsQuery): AsyncIterable<string> | undefined;
-  /** The same for a `ConnectionList`. */
+  /** Yields the JSON text of a `ConnectionList` in parts. @returns undefined if the node is not a director */
   writeConnections(query: ConnectionQuery): AsyncIterable<string> | undefined;
-  /** Takes the place of the Director object. Absent in a cluster. */
+  /**
+   * What a standalone director offers instead of the Director object that it would have in a cluster. Absent in a
+   * cluster.
+   */
   readonly local?: {
     /** Begins a maintenance, or ends it with undefined. The ledger keeps it for later processes. */
     setMaintenance(maintenance: DirectorMaintenance | undefined): void;
@@ -99,7 +104,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
       onChange: () => active?.wake(),
     });
     let watches: StandaloneWatches = {};
-    const opened = openActiveDirector({
+    const director = openActiveDirector({
       ...options,
       source,
       lastGood,
@@ -115,37 +120,37 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
         }),
       },
     });
-    active = opened;
-    source.watch(() => opened.wake());
+    active = director;
+    source.watch(() => director.wake());
     source.refresh();
-    await opened.start();
-    const peers = watchPeers(options, source, opened);
-    watches = openWatches(options, opened, drainedServers);
+    await director.start();
+    const peers = watchPeers(options, source, director);
+    watches = openWatches(options, director, drainedServers);
     return {
       reload: () => {
         watches.edits?.check();
         source.refresh();
-        opened.wake();
+        director.wake();
       },
-      writeConnections: (query) => opened.writeConnections(hostname(), query),
-      writeStats: (query) => opened.writeStats(hostname(), query),
+      writeConnections: (query) => director.writeConnections(hostname(), query),
+      writeStats: (query) => director.writeStats(hostname(), query),
       local: {
         setMaintenance: (maintenance) => {
           source.ownDirector = { generation: undefined, maintenance };
           peers?.announce();
-          opened.wake();
+          director.wake();
         },
-        conditions: () => opened.snapshot().conditions,
-        warnBeforeDrain: () => warnBeforeDrain(opened, peers, watches.roles),
-        hasSuccessor: () => peers?.hasSuccessor === true && hasMovableVips(opened),
-        explainWeights: (key) => opened.explainWeights(key),
+        conditions: () => director.snapshot().conditions,
+        warnBeforeDrain: () => warnBeforeDrain(director, peers, watches.roles),
+        hasSuccessor: () => peers?.hasSuccessor === true && hasMovableVips(director),
+        explainWeights: (key) => director.explainWeights(key),
       },
       stop: async () => {
         peers?.close();
         watches.roles?.close();
         watches.edits?.close();
         source.close();
-        await opened.stop();
+        await director.stop();
         await close();
       },
     };
@@ -166,7 +171,7 @@ export function requireDirectors({ failover }: DirectorConfiguration): readonly 
   });
 }
 
-/** They only add to the status. */
+/** Watch the other directors and the configuration file. Their results appear only in the status. */
 interface StandaloneWatches {
   readonly roles?: PeerRoles | undefined;
   readonly edits?: ConfigurationMonitor | undefined;
@@ -175,7 +180,7 @@ interface StandaloneWatches {
 function openWatches(
   options: RunDirectorOptions,
   director: ActiveDirector,
-  drained: DrainedServers,
+  drainedServers: DrainedServers,
 ): StandaloneWatches {
   const { configuration, configurationFile: file, version } = options;
   const directors = configuration.failover?.directors;
@@ -193,16 +198,16 @@ function openWatches(
       role,
       ...(rankReason !== undefined && { rankReason }),
       addresses,
-      drainedServers: drained.addresses,
+      drainedServers: drainedServers.addresses,
       ...(unserved.length > 0 && { unserved }),
     };
   };
-  const findOwn = (): IpAddress | undefined =>
+  const findOwnAddress = (): IpAddress | undefined =>
     director.snapshot().lastReconcile?.host.addresses.find(({ ip }) => directors?.includes(ip))?.ip;
   return {
     roles:
       directors &&
-      new PeerRoles({ ...options, directors, peers: director.peers, describeSelf, findOwn, onChange }),
+      new PeerRoles({ ...options, directors, peers: director.peers, describeSelf, findOwnAddress, onChange }),
     edits: file === undefined ? undefined : new ConfigurationMonitor({ ...options, file, onChange }),
   };
 }
@@ -213,7 +218,7 @@ function warnBeforeDrain(
   roles?: PeerRoles,
 ): readonly string[] {
   return [
-    ...(peers?.listOtherManifests() ?? []).map(({ reason, message }) => `${reason}: ${message}`),
+    ...(peers?.listManifestDifferences() ?? []).map(({ reason, message }) => `${reason}: ${message}`),
     ...warnOfSuccessors(roles?.current.peers ?? [], director.snapshot().lastReconcile),
   ];
 }
@@ -241,8 +246,9 @@ function watchPeers(
     version,
     timers,
     settings: failover,
-    read: () => source.written,
-    // A drain counts before a reconcile applies it, so that the next drain on another director knows of it.
+    read: () => source.declaredResources,
+    // A requested drain counts at once, before a reconcile applies it. A user who drains another director next then
+    // learns that this one cannot take over.
     canTakeOver: () => source.ownDirector?.maintenance?.drain !== true && canTakeOver(director),
     onChange: (problems) => {
       source.setPeerProblems(problems);

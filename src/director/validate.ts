@@ -24,7 +24,7 @@ import { describeProblem, type FolderProblem } from './source/manifest-source.ts
 
 export interface Validation {
   readonly problems: readonly FolderProblem[];
-  /** How many more problems there are. */
+  /** The number of further problems, which were left out of the list. */
   readonly omitted: Counts;
   /** A summary such as `12 objects in 3 files`. */
   readonly summary: string;
@@ -35,49 +35,57 @@ export interface Validation {
 /**
  * Checks manifests one by one and together, without a kernel. Problems that depend on the host (its own addresses,
  * missing schedulers, the MTU of its uplink) are not found here.
- * @param given the configuration of `--config`. Without it, a single DirectorConfiguration among the manifests applies.
- * @param ofHost returns the configuration that applies without both
+ * @param explicitConfiguration that of `--config`. Without it, a single DirectorConfiguration among the manifests
+ * applies.
+ * @param readHostConfiguration returns the configuration that applies if there is neither
  * @throws LvsError LVS_MANIFEST_FOLDER when a folder is missing or empty.
  */
 export function validateManifests(
   paths: readonly string[],
-  given: DirectorConfiguration | undefined,
-  ofHost?: () => DirectorConfiguration | undefined,
+  explicitConfiguration: DirectorConfiguration | undefined,
+  readHostConfiguration?: () => DirectorConfiguration | undefined,
 ): Validation {
   const reading = readManifestPaths(paths);
-  const written = reading.configurations;
-  const known = given ?? (written.length > 1 ? undefined : (written[0]?.value ?? ofHost?.()));
+  const manifestConfigurations = reading.configurations;
+  const knownConfiguration =
+    explicitConfiguration ??
+    (manifestConfigurations.length > 1
+      ? undefined
+      : (manifestConfigurations[0]?.value ?? readHostConfiguration?.()));
   const desired = planWithoutHost(
     groupResources(reading.objects.values(), reading.brokenObjects.values()),
-    known,
+    knownConfiguration,
   );
-  const refusals = listRejections(desired, reading, known);
-  refusals.addOmitted(reading.omitted);
-  const objects = formatCount(reading.objects.size + written.length, 'object');
+  const rejections = listRejections(desired, reading, knownConfiguration);
+  rejections.addOmitted(reading.omitted);
+  const objects = formatCount(reading.objects.size + manifestConfigurations.length, 'object');
   return {
     problems: [
       ...[...reading.problems, ...reading.notices].map(describeProblem),
-      ...refusals.listed,
-      ...(given === undefined ? [] : findSettingProblems(given)),
-      ...written
-        .filter(({ value }) => !isEqualJson(value, given))
+      ...rejections.listed,
+      ...(explicitConfiguration === undefined ? [] : findSettingProblems(explicitConfiguration)),
+      ...manifestConfigurations
+        .filter(({ value }) => !isEqualJson(value, explicitConfiguration))
         .flatMap(({ position, value }) =>
           findSettingProblems(value).map((problem) => ({ ...problem, where: formatPosition(position) })),
         ),
-    ].toSorted(byPlace),
-    omitted: refusals.omitted,
+    ].toSorted(byLocation),
+    omitted: rejections.omitted,
     summary: `${objects} in ${formatCount(reading.files.length, 'file')}`,
     reading,
   };
 }
 
-/** @param known the director's configuration, if it is known */
+/**
+ * Computes the desired state as if for a host without addresses or uplinks.
+ * @param knownConfiguration the director's configuration, or undefined if it is not known
+ */
 export function planWithoutHost(
   resources: GroupedResources,
-  known: DirectorConfiguration | undefined,
+  knownConfiguration: DirectorConfiguration | undefined,
   allocations: Allocations = emptyLedger.allocations,
 ): DesiredState {
-  const configuration = known ?? defaultDirectorConfiguration();
+  const configuration = knownConfiguration ?? defaultDirectorConfiguration();
   return computeDesiredState({
     ...resources,
     facts: {
@@ -87,7 +95,7 @@ export function planWithoutHost(
       reservedCidrs: configuration.reservedCIDRs,
       hasPacketRules: configuration.netfilter !== 'Off',
       hasPrometheus: configuration.prometheus !== undefined,
-      scripts: known && (known.scripts ?? []).map(({ name }) => name),
+      scripts: knownConfiguration && (knownConfiguration.scripts ?? []).map(({ name }) => name),
       failover: describeFailover(configuration),
     },
     allocations,
@@ -97,23 +105,27 @@ export function planWithoutHost(
 function listRejections(
   desired: DesiredState,
   reading: ManifestReading,
-  known: DirectorConfiguration | undefined,
+  knownConfiguration: DirectorConfiguration | undefined,
 ): Shortlist<FolderProblem> {
   const list = new Shortlist<FolderProblem>();
   const hasSync =
-    known !== undefined &&
-    describeFailover(known) !== undefined &&
-    known.failover?.synchronizeConnections === true;
+    knownConfiguration !== undefined &&
+    describeFailover(knownConfiguration) !== undefined &&
+    knownConfiguration.failover?.synchronizeConnections === true;
   const problems = [
     ...desired.rejections,
-    ...(hasSync ? listMixedFamilies(desired) : []).map((one) => ({ ...one, severity: 'warning' as const })),
-    ...[...listSharedServers(desired), ...listChecksOfSeveralPorts(desired)].map((one) => ({
-      ...one,
+    ...(hasSync ? listMixedFamilies(desired) : []).map((problem) => ({
+      ...problem,
+      severity: 'warning' as const,
+    })),
+    ...[...listSharedServers(desired), ...listChecksOfSeveralPorts(desired)].map((problem) => ({
+      ...problem,
       severity: 'note' as const,
     })),
   ];
   for (const { object, path, severity, reason, message } of problems) {
-    // The VirtualService has its own message, and one mistake should give one.
+    // A RealServer of a rejected VirtualService is not reported. The VirtualService has its own message, and one
+    // mistake should give only one message.
     if (reason === 'VirtualServiceNotAccepted') continue;
     const name = formatObjectRef(object);
     const found = reading.objects.get(name);
@@ -128,6 +140,6 @@ function listRejections(
   return list;
 }
 
-function byPlace(a: FolderProblem, b: FolderProblem): number {
+function byLocation(a: FolderProblem, b: FolderProblem): number {
   return a.where.localeCompare(b.where, 'en', { numeric: true });
 }

@@ -24,7 +24,7 @@ import { DirectorObject } from '../../src/director/status/director-object.ts';
 import { watchOwnDirector } from '../../src/director/source/own-director.ts';
 import { withdrawDirectors } from '#controller';
 import { retiredReport } from '../../src/director/status/director-report.ts';
-import { askForOwnNode } from '../../src/director/source/own-node.ts';
+import { fetchNodeRole } from '../../src/director/source/own-node.ts';
 import { PeerSecret } from '../../src/director/source/peer-secret.ts';
 import { AccessReview, directorAudience } from '../../src/lib/http-server/access-review.ts';
 import { systemTimers } from '#kube';
@@ -253,16 +253,22 @@ onRealServer(
       const connection = connectAs(await server.kubeconfigOf({ ...directorAccount, nodeName }));
       const logger = new RecordingLogger();
       const kinds = clusterKindList(
-        watchClusterKinds({ connection, logger, remembered: noLastGood, onHealth: () => {} }),
+        watchClusterKinds({ connection, logger, lastGood: noLastGood, onHealth: () => {} }),
       );
       for (const kind of kinds) kind.start();
       await until('every kind is followed', async () =>
         Promise.resolve(kinds.every(({ store }) => store.state.kind === 'synced')),
       );
-      assert.equal(await askForOwnNode(connection, nodeName, 120_000), 'Director');
+      assert.equal(await fetchNodeRole(connection, nodeName, 120_000), 'Director');
       await rig.remove(directorType, nodeName);
-      const watched = watchOwnDirector({ connection, nodeName, logger, onHealth: () => {}, wasThere: false });
-      const own = new DirectorObject({ connection, nodeName, logger, own: watched });
+      const watched = watchOwnDirector({
+        connection,
+        nodeName,
+        logger,
+        onHealth: () => {},
+        existedBefore: false,
+      });
+      const own = new DirectorObject({ connection, nodeName, logger, ownDirector: watched });
       const kernel = { release: '6.1', ipvsVersion: '1.2.1', connectionTableSize: 4096 };
       const identity = { version: '0.0.0', nodeName, kernel, schedulers: ['wlc'], endpoint: undefined };
       own.start();
@@ -324,7 +330,7 @@ onRealServer(
         clientCertificate: { name: 'client' },
       };
       const object = { kind: 'VirtualService', namespace, name: 'web' } as const;
-      references.want([{ object, namespace, references: refers }]);
+      references.setUses([{ object, namespace, references: refers }]);
       await until('both are refused', async () => Promise.resolve(references.problems.length === 2));
       assert.deepEqual(
         references.problems.map(({ reason }) => reason),

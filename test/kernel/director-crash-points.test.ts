@@ -113,7 +113,7 @@ class Life {
   /** Passes until the drains are through. @returns whether it lived to see the end. */
   async live(): Promise<boolean> {
     try {
-      for (let pass = 0; pass < 3; pass++) await this.#agent.pass();
+      for (let pass = 0; pass < 3; pass++) await this.#agent.reconcile();
       return true;
     } catch (error) {
       if (!this.budget.isDead) throw error;

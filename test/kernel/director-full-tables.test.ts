@@ -113,7 +113,7 @@ suite('kernel tables', () => {
         { sysctlRoot: '/proc/sys', sysctls: 'Manage' },
         new RecordingLogger(),
         fitting,
-      ).keep();
+      ).raiseIfLow();
       return [limitFile, limitFile.replace('max', 'buckets')].map((path) =>
         Number(readFileSync(path, 'utf8')),
       );

@@ -120,7 +120,7 @@ async function refuseClient(site: Site, host: Machine, { vip, port }: Target, { 
   const handshake = { protocol: 'TCP' };
   server.entries.push(handshake);
   const hadOthers = host.ipvs.schedule(service).some((one) => one !== server);
-  const isHidden = await process?.health.mayHide(source);
+  const isHidden = await process?.health.canDropReset(source);
   server.entries = server.entries.filter((one) => one !== handshake);
   if (!isHidden) return undefined;
   await new Promise((resolve) => clock.after(50, resolve));

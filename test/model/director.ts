@@ -24,7 +24,7 @@ export interface DirectorOptions {
   readonly machine: Machine;
   readonly stateDirectory: string;
   readonly peers: object;
-  readonly openSource: (options: { remembered: object; onChange: () => void }) => object;
+  readonly openSource: (options: { lastGood: object; onChange: () => void }) => object;
   /** What a health check finds at an address, and what a connection to the port of the clients finds. */
   readonly probe: (ip: string) => Condition;
   readonly reach: (ip: string) => Condition;
@@ -60,7 +60,7 @@ export class DirectorProcess {
     };
     const keepLedger = (ledger) => void (files.ledger = ledger);
     this.#machine = machine;
-    this.source = openSource({ remembered: lastGood.load(), onChange: () => this.#agent.wake() });
+    this.source = openSource({ lastGood: lastGood.load(), onChange: () => this.#agent.wake() });
     this.prober = new ModelProber(probe, { logger, onCheckStates: () => this.#agent.wake('health') });
     this.health = new DirectorHealth({
       checkStates: this.prober.checker,
@@ -93,9 +93,9 @@ export class DirectorProcess {
       statusReporter: new StatusReporter({
         clock,
         kernel,
-        answersForObjects: !world.isCluster,
+        rejectionsAffectReady: !world.isCluster,
         write: (status) => Boolean((this.status = status)),
-        publish: (pass, conditions) => (this.#published = { pass, conditions }),
+        publish: (pass, conditions) => (this.#published = { reconcile: pass, conditions }),
       }),
     });
   }

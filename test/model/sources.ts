@@ -129,7 +129,7 @@ export class Cluster {
       });
       if (!isEqualJson(node, this.#kinds.nodes.get(name)?.object)) this.#put('nodes', name, node);
       const own = [...this.#watchers].filter((one) => one.name === name);
-      if (director) this.#put('ownDirector', name, { own: maintenanceOf(world, number) }, own);
+      if (director) this.#put('ownDirector', name, { spec: maintenanceOf(world, number) }, own);
     }
     const nodes = [...this.#kinds.nodes.values()].map(({ object }) => object);
     this.facts = computeClusterFacts({ nodes, serviceCidrs: [], apiServerSlices: [] });

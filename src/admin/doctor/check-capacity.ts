@@ -1,4 +1,4 @@
-import { describeHashRemedy, fittingConntrackLimit, nearlyFullShare } from '#director';
+import { describeHashRemedy, recommendConntrackLimit, nearlyFullShare } from '#director';
 import { countSourcePorts } from '#host-network';
 import { IpvsClient, readHashBits, recommendedHashBits } from '#ipvs';
 import { loadLibc } from '#netlink';
@@ -32,7 +32,7 @@ function checkConntrack({ configuration }: Subject): Outcome {
   const { entries, limit } = reading;
   if (limit === 0) return ok(`conntrack has ${entries} entries, and no limit.`);
   const message = `conntrack has ${entries} of ${limit} entries.`;
-  const fitting = fittingConntrackLimit();
+  const fitting = recommendConntrackLimit();
   const remedy = `Run "sysctl net.netfilter.nf_conntrack_max=${Math.max(fitting, 2 * limit)}", and make that permanent.`;
   if (entries >= nearlyFullShare * limit)
     return warning(`${message} New connections fail when it is full.`, remedy);

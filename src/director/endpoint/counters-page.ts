@@ -27,7 +27,7 @@ export interface CountersDocument {
   readonly monotonicMs: number;
   /** Changes whenever the counters may have been reset to 0. */
   readonly bootId: string;
-  /** Directors with the same text copy each other's connections, which must be counted once. */
+  /** Directors with the same value synchronise their connections, so the controller must count those only once. */
   readonly syncGroup?: string;
   readonly services: readonly {
     /** `namespace/name` */

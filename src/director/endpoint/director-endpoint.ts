@@ -29,7 +29,7 @@ export interface DirectorEndpointOptions {
 }
 
 /** The liveness probe fails, so that Kubernetes restarts the director, if no reconcile has finished for this long. */
-const longestReconcileMs = 60_000;
+const maxReconcileMs = 60_000;
 
 /** Opens `/healthz`, `/readyz`, `/metrics` and `/v1/counters`. */
 export function openDirectorEndpoint(options: DirectorEndpointOptions): Promise<Endpoint> {
@@ -38,14 +38,15 @@ export function openDirectorEndpoint(options: DirectorEndpointOptions): Promise<
   const readiness = (): readonly HealthCheck[] => [
     { name: 'first-pass', problem: isReady() ? undefined : 'the first full reconcile has not finished yet' },
     checkMaintenance(director()),
-    ...ifFailing('fitness', director()?.verdict?.unfit?.message),
+    ...ifFailing('fitness', director()?.fitness?.unfit?.message),
   ];
   return openProcessEndpoint({
     ...options,
     guard,
-    liveness: () => [checkPasses(options)],
-    // A router that probes a service has a static route, and needs no session.
-    readiness: () => [...readiness(), ...ifFailing('bgp', director()?.verdict?.unrouted)],
+    liveness: () => [checkReconcileProgress(options)],
+    // Only the director's own readiness depends on BGP. A router that probes the readiness of one service uses a static
+    // route, and needs no BGP session.
+    readiness: () => [...readiness(), ...ifFailing('bgp', director()?.fitness?.unrouted)],
     readinessOf: (object) => [...readiness(), checkRealServers(director(), object)],
     pages: [['/v1/counters', countersPage(nodeName, () => director()?.readCounters())]],
   });
@@ -71,30 +72,31 @@ function checkMaintenance(director: DirectorReadings | undefined): HealthCheck {
  */
 function checkRealServers(director: DirectorReadings | undefined, object: string): HealthCheck {
   const name = 'real-servers';
-  const pass = director?.snapshot().lastReconcile;
+  const lastReconcile = director?.snapshot().lastReconcile;
   const service = `VirtualService ${object}`;
-  const owned = [...(pass?.desired.services.values() ?? [])].filter(
+  const ipvsServices = [...(lastReconcile?.desired.services.values() ?? [])].filter(
     ({ owner, isForProbes }) => isForProbes !== true && formatObjectRef(owner) === service,
   );
-  if (pass === undefined || owned.length === 0) return { name, problem: 'this director does not serve it' };
-  if (pass.health.memory.isolation !== undefined)
+  if (lastReconcile === undefined || ipvsServices.length === 0)
+    return { name, problem: 'this director does not serve it' };
+  if (lastReconcile.health.memory.isolation !== undefined)
     return { name, problem: 'this director has probably lost its network' };
-  const isWithout = owned.some(({ realServers }) =>
+  const lacksServers = ipvsServices.some(({ realServers }) =>
     [...realServers.values()].every(({ config }) => config.weight === 0),
   );
-  return { name, problem: isWithout ? 'no real server takes new clients here' : undefined };
+  return { name, problem: lacksServers ? 'no real server takes new clients here' : undefined };
 }
 
 /**
  * Fails the liveness probe only if a reconcile hangs. A failed reconcile is reported in the `Programmed` condition
  * instead, because a restart would not help.
  */
-function checkPasses({ director, clock, configuration }: DirectorEndpointOptions): HealthCheck {
+function checkReconcileProgress({ director, clock, configuration }: DirectorEndpointOptions): HealthCheck {
   const lastMs = director()?.lastReconcileMs;
   const sinceMs = lastMs === undefined ? 0 : clock.monotonicMs() - lastMs;
-  const mostMs = longestReconcileMs + 2 * configuration.driftCheckSeconds * 1000;
+  const maxMs = maxReconcileMs + 2 * configuration.driftCheckSeconds * 1000;
   return {
     name: 'passes',
-    problem: sinceMs < mostMs ? undefined : `no reconcile has finished for ${Math.round(sinceMs / 1000)} s`,
+    problem: sinceMs < maxMs ? undefined : `no reconcile has finished for ${Math.round(sinceMs / 1000)} s`,
   };
 }

@@ -56,7 +56,7 @@ function provideReconcile(metrics: DirectorMetrics, director: DirectorMetricsSou
   metrics.prepare(() => {
     snapshot = director()?.snapshot();
   });
-  const ofReconcile = (value: (pass: ReconcileResult) => number) => (): number | undefined =>
+  const ofReconcile = (value: (reconcile: ReconcileResult) => number) => (): number | undefined =>
     snapshot?.lastReconcile === undefined ? undefined : value(snapshot.lastReconcile);
   metrics.provide('lvs_director_condition', () =>
     (snapshot?.conditions ?? []).map(({ type, status }) => [{ type }, status === 'True' ? 1 : 0]),
@@ -101,7 +101,7 @@ function provideReconcile(metrics: DirectorMetrics, director: DirectorMetricsSou
   metrics.provide('lvs_director_contested_vips', () =>
     snapshot?.lastReconcile === undefined
       ? []
-      : countBy('state', ['bound', 'left'], listContested(snapshot.lastReconcile)),
+      : countBy('state', ['bound', 'left'], listAddressConflicts(snapshot.lastReconcile)),
   );
   metrics.provide('lvs_director_drains', () =>
     countBy('reason', drainReasons, snapshot?.lastReconcile?.ledger.drains ?? []),
@@ -150,8 +150,11 @@ function provideEvidence(metrics: DirectorMetrics, director: DirectorMetricsSour
   metrics.provideValue('lvs_director_source_ports_used_ratio', () => evidence()?.capacity.sourcePortShare);
 }
 
-/** Lists the conflicting addresses that are VIPs of a VirtualService or gateway addresses. */
-function listContested({
+/**
+ * Lists the VIPs and gateway addresses that another host also uses. The state is `bound` if this director keeps the
+ * address, and `left` if it leaves it to the other host.
+ */
+function listAddressConflicts({
   contested,
   desired,
   failover,
@@ -168,10 +171,10 @@ const drainReasons = ['Removed', 'Drained', 'ServiceRemoved'];
 function countBy<Name extends string>(
   name: Name,
   known: readonly string[],
-  things: readonly Readonly<Record<Name, string>>[],
+  items: readonly Readonly<Record<Name, string>>[],
 ) {
   const counts = new Map(known.map((kind) => [kind, 0]));
-  for (const thing of things) counts.set(thing[name], (counts.get(thing[name]) ?? 0) + 1);
+  for (const item of items) counts.set(item[name], (counts.get(item[name]) ?? 0) + 1);
   return [...counts].map(([kind, count]) => [{ [name]: kind } as Record<Name, string>, count] as const);
 }
 
@@ -224,7 +227,7 @@ function provideTraffic(
     ({ services, realServers } = labelled);
   });
   metrics.provide('lvs_director_shared_connections', () =>
-    countShared(
+    countByVrrpInstance(
       director()?.snapshot().lastReconcile,
       services.map(({ service }) => service),
     ),
@@ -270,13 +273,13 @@ function provideTraffic(
 }
 
 /** Counts active connections per VRRP instance, including those synchronized from another director. */
-function countShared(
-  pass: ReconcileResult | undefined,
+function countByVrrpInstance(
+  reconcile: ReconcileResult | undefined,
   services: readonly ServiceTraffic[],
 ): (readonly [{ readonly network: string; readonly virtual_router: string }, number])[] {
-  const { network, groups = [] } = pass?.failover ?? {};
-  if (pass === undefined || network === undefined) return [];
-  const vipsOfMark = vipsByMark(pass.desired.allocations.marks);
+  const { network, groups = [] } = reconcile?.failover ?? {};
+  if (reconcile === undefined || network === undefined) return [];
+  const vipsOfMark = vipsByMark(reconcile.desired.allocations.marks);
   const connections = new Map<IpAddress, number>();
   for (const { key, realServers } of services) {
     const [vip] = key.kind === 'address' ? [key.vip] : (vipsOfMark.get(key.mark) ?? []);

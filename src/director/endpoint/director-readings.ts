@@ -1,6 +1,6 @@
 import type { Problem } from '#base';
-import type { Verdict } from '../fitness/verdict.ts';
-import type { HealthNumbers } from '../health/director-health.ts';
+import type { FitnessDecision } from '../fitness/fitness-decision.ts';
+import type { HealthStats } from '../health/director-health.ts';
 import type { HostCounters, KernelFacts } from '../host/host-state.ts';
 import type { DirectorCondition } from '../status/director-status.ts';
 import type { Maintenance } from '../state/maintenance.ts';
@@ -17,11 +17,11 @@ export interface DirectorReadings {
   readonly hasReconciledFully: boolean;
   /** The current maintenance, or undefined if the director accepts new clients. */
   readonly maintenance: Maintenance | undefined;
-  /** Undefined before the first reconcile. */
-  readonly verdict: Verdict | undefined;
+  /** The decision on this director's fitness, or undefined before the first reconcile. */
+  readonly fitness: FitnessDecision | undefined;
   snapshot(): DirectorSnapshot;
   /** Returns the current figures of probes, check states and the prober. */
-  readHealth(): HealthNumbers;
+  readHealth(): HealthStats;
   /**
    * Reads the kernel's traffic counters.
    * @throws LvsError when they cannot be read

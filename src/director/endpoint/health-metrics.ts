@@ -14,7 +14,7 @@ import {
   type ServiceLabel,
 } from '#metrics';
 import { formatEntry, type ServerHealth, type ServiceHealth } from '#plan';
-import type { HealthNumbers } from '../health/director-health.ts';
+import type { HealthStats } from '../health/director-health.ts';
 import { TransitionCounter } from '../health/transition-counter.ts';
 
 /** Types of health checks that send probes. */
@@ -27,23 +27,23 @@ type HealthMetrics = Metrics<typeof healthMetrics>;
  * until the director exits, even for checks that were removed.
  * @param read returns undefined if this node is not a director
  */
-export function provideHealthMetrics(metrics: HealthMetrics, read: () => HealthNumbers | undefined): void {
-  let numbers: HealthNumbers | undefined;
+export function provideHealthMetrics(metrics: HealthMetrics, read: () => HealthStats | undefined): void {
+  let stats: HealthStats | undefined;
   metrics.prepare(() => {
-    numbers = read();
+    stats = read();
   });
-  provideProbes(metrics, () => numbers);
-  provideProber(metrics, () => numbers);
-  provideServices(metrics, () => numbers);
-  provideServers(metrics, () => numbers);
+  provideProbes(metrics, () => stats);
+  provideProber(metrics, () => stats);
+  provideServices(metrics, () => stats);
+  provideServers(metrics, () => stats);
 }
 
 const noTransitions = new TransitionCounter().counts;
 
-type Numbers = () => HealthNumbers | undefined;
+type ReadStats = () => HealthStats | undefined;
 
-function provideProbes(metrics: HealthMetrics, numbers: Numbers): void {
-  const totals = (): readonly ProbeTotals[] => numbers()?.totals ?? [];
+function provideProbes(metrics: HealthMetrics, readStats: ReadStats): void {
+  const totals = (): readonly ProbeTotals[] => readStats()?.totals ?? [];
   metrics.provide('lvs_director_probes_total', () => countProbes(totals()));
   metrics.provide('lvs_director_probe_failures_total', () =>
     countReasons(Object.keys(failureReasons), totals()),
@@ -51,12 +51,16 @@ function provideProbes(metrics: HealthMetrics, numbers: Numbers): void {
   metrics.provide('lvs_director_probes_void_total', () => countReasons(Object.keys(voidReasons), totals()));
   metrics.provideSeries('lvs_director_probe_duration_seconds', () => latencies(totals()));
   metrics.provide('lvs_director_health_transitions_total', function* () {
-    const { up, down } = numbers()?.transitions ?? noTransitions;
+    const { up, down } = readStats()?.transitions ?? noTransitions;
     for (const [reason, count] of Object.entries(up)) yield [{ state: 'up', reason }, count];
     for (const [reason, count] of Object.entries(down)) yield [{ state: 'down', reason }, count];
   });
 }
 
+/**
+ * Counts probes by check type and outcome. A probe is `void` if it says nothing about its server, because it failed for
+ * a cause on this host.
+ */
 function* countProbes(totals: readonly ProbeTotals[]) {
   for (const check of probedChecks) {
     const counts = { passed: 0, failed: 0, void: 0 };
@@ -79,8 +83,8 @@ function* latencies(totals: readonly ProbeTotals[]): Series<'check'> {
   }
 }
 
-function provideProber(metrics: HealthMetrics, numbers: Numbers): void {
-  const prober = () => numbers()?.prober;
+function provideProber(metrics: HealthMetrics, readStats: ReadStats): void {
+  const prober = () => readStats()?.prober;
   const seconds = (ms: number | undefined) => (ms === undefined ? undefined : ms / 1000);
   metrics.provideValue('lvs_director_prober_probes', () => prober()?.probes);
   metrics.provideValue('lvs_director_prober_overdue_probes', () => prober()?.overdue);
@@ -97,12 +101,17 @@ function provideProber(metrics: HealthMetrics, numbers: Numbers): void {
   );
 }
 
+/**
+ * The values of the label `state`. `new`: no probe has decided yet. `flapping`: passes, but is kept out after repeated
+ * failures. `held`: fails, but is kept up, as while this director is isolated. `standby`: is expected to fail, like a
+ * database replica.
+ */
 const states = ['up', 'down', 'new', 'flapping', 'held', 'standby'] as const;
 type ServerState = (typeof states)[number];
 
-function provideServices(metrics: HealthMetrics, numbers: Numbers): void {
+function provideServices(metrics: HealthMetrics, readStats: ReadStats): void {
   const ofServices = function* (value: (health: ServiceHealth) => boolean): Series<ServiceLabel> {
-    for (const [key, health] of numbers()?.memory.services ?? [])
+    for (const [key, health] of readStats()?.memory.services ?? [])
       yield [serviceLabels(health.base.owner, key), value(health) ? 1 : 0];
   };
   metrics.provideSeries('lvs_director_virtual_service_quorum_lost', () =>
@@ -115,7 +124,7 @@ function provideServices(metrics: HealthMetrics, numbers: Numbers): void {
     ofServices(({ isPanicking }) => isPanicking),
   );
   metrics.provideSeries('lvs_director_virtual_service_checked_real_servers', function* () {
-    for (const [key, health] of numbers()?.memory.services ?? []) {
+    for (const [key, health] of readStats()?.memory.services ?? []) {
       const text = serviceLabels(health.base.owner, key);
       const counts = countStates(health);
       const hasStandbys = health.base.policy.expectedUp !== undefined;
@@ -129,9 +138,9 @@ function provideServices(metrics: HealthMetrics, numbers: Numbers): void {
 function countStates({ base, servers, standbys }: ServiceHealth): Readonly<Record<ServerState, number>> {
   const counts = { up: 0, down: 0, new: 0, flapping: 0, held: 0, standby: 0 };
   for (const [key, server] of base.realServers) {
-    const known = servers.get(key);
-    if (known?.checkState === undefined || server.isSorry || server.config.weight === 0) continue;
-    counts[standbys.has(key) ? 'standby' : stateOf(known, known.checkState)]++;
+    const health = servers.get(key);
+    if (health?.checkState === undefined || server.isSorry || server.config.weight === 0) continue;
+    counts[standbys.has(key) ? 'standby' : stateOf(health, health.checkState)]++;
   }
   return counts;
 }
@@ -149,41 +158,41 @@ interface LabelledServer {
   /** Builds the labels lazily, because most servers have no certificate and need none. */
   readonly text: () => LabelText<RealServerLabel>;
   readonly entry: string;
-  readonly known: ServerHealth;
+  readonly health: ServerHealth;
 }
 
-function* listServers(numbers: HealthNumbers | undefined): Generator<LabelledServer> {
-  for (const [key, { base, servers }] of numbers?.memory.services ?? []) {
+function* listServers(stats: HealthStats | undefined): Generator<LabelledServer> {
+  for (const [key, { base, servers }] of stats?.memory.services ?? []) {
     const ofService = serviceLabels(base.owner, key);
     for (const [serverKey, { check }] of base.realServers) {
-      const known = servers.get(serverKey);
-      if (check === undefined || known === undefined) continue;
+      const health = servers.get(serverKey);
+      if (check === undefined || health === undefined) continue;
       const text = () => withLabels(ofService, { real_server: serverKey });
-      yield { text, entry: formatEntry(key, serverKey), known };
+      yield { text, entry: formatEntry(key, serverKey), health };
     }
   }
 }
 
-function provideServers(metrics: HealthMetrics, numbers: Numbers): void {
+function provideServers(metrics: HealthMetrics, readStats: ReadStats): void {
   metrics.provideSeries('lvs_director_real_server_up', function* () {
-    for (const { text, known } of listServers(numbers())) yield [text(), known.isUp ? 1 : 0];
+    for (const { text, health } of listServers(readStats())) yield [text(), health.isUp ? 1 : 0];
   });
   metrics.provideSeries('lvs_director_real_server_refusing', function* () {
-    for (const [key, { owner, realServers }] of numbers()?.refusing ?? [])
+    for (const [key, { owner, realServers }] of readStats()?.refusing ?? [])
       for (const [name, { refusal }] of realServers)
         if (refusal !== undefined) yield [withLabels(serviceLabels(owner, key), { real_server: name }), 1];
   });
   metrics.provideSeries('lvs_director_real_server_probe_age_seconds', function* () {
-    const now = numbers();
-    for (const { text, entry } of listServers(now)) {
-      const record = now?.recordOf(entry);
+    const stats = readStats();
+    for (const { text, entry } of listServers(stats)) {
+      const record = stats?.recordOf(entry);
       if (record !== undefined) yield [text(), Math.round(record.ageMs) / 1000];
     }
   });
   metrics.provideSeries('lvs_director_real_server_certificate_expiry_timestamp_seconds', function* () {
-    const now = numbers();
-    for (const { text, entry } of listServers(now)) {
-      const endsMs = now?.recordOf(entry)?.certificateEndsMs;
+    const stats = readStats();
+    for (const { text, entry } of listServers(stats)) {
+      const endsMs = stats?.recordOf(entry)?.certificateEndsMs;
       if (endsMs !== undefined) yield [text(), Math.round(endsMs / 1000)];
     }
   });

@@ -17,20 +17,21 @@ export function listReportTargets(desired: DesiredState | undefined): readonly R
 }
 
 function computeTargets({ services, accepted }: DesiredState): readonly ReportTarget[] {
-  const asked = new Map<string, EndpointMetricsSpec>();
+  const endpointsByService = new Map<string, EndpointMetricsSpec>();
   for (const resource of accepted.virtualServices) {
     const metrics = metricsOf(resource.spec.weightPolicy);
     if (metrics?.source !== 'Endpoint' || metrics.endpoint === undefined) continue;
-    // Only an object from an earlier release can name a control port. The plan reports a warning for it.
+    // The ports in `controlPorts` must not be polled. Validation rejects them, so only an object from an earlier
+    // release can name one, and the plan reports a warning for it.
     if (controlPorts.includes(metrics.endpoint.port)) continue;
     const { namespace = 'default', name } = objectRefOf(resource);
-    asked.set(objectKey({ namespace, name }), metrics.endpoint);
+    endpointsByService.set(objectKey({ namespace, name }), metrics.endpoint);
   }
-  if (asked.size === 0) return none;
+  if (endpointsByService.size === 0) return none;
   const targets = new Map<string, ReportTarget>();
   for (const { owner, isForProbes, realServers } of services.values()) {
     const virtualService = objectKey({ namespace: owner.namespace ?? 'default', name: owner.name });
-    const endpoint = asked.get(virtualService);
+    const endpoint = endpointsByService.get(virtualService);
     if (endpoint === undefined || isForProbes === true) continue;
     for (const { key, intent, isSorry, refuses } of realServers.values()) {
       if (intent !== 'Serving' || isSorry || refuses) continue;

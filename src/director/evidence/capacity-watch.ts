@@ -10,13 +10,16 @@ import type { ServiceIndex } from './service-index.ts';
 export interface CapacityWatchOptions {
   readonly traffic: Pick<HostTraffic, 'observeRealServerStats' | 'readConnections'>;
   readonly files: Pick<ConnectionFiles, 'readStats'>;
-  readonly conntrackLimit: Pick<ConntrackLimit, 'keep'>;
+  readonly conntrackLimit: Pick<ConntrackLimit, 'raiseIfLow'>;
 }
 
-/** Counting connections reads all real servers. */
-const countMs = 30_000;
+/** How often connections are counted. It is done rarely, because it reads all real servers. */
+const countIntervalMs = 30_000;
 
-/** Follows how full the kernel's tables are, and has the conntrack limit raised before that is needed. */
+/**
+ * Tracks how full the kernel's tables are (conntrack, the IPVS hash table, SNAT source ports), and raises the conntrack
+ * limit before it is reached.
+ */
 export class CapacityWatch {
   readonly #options: CapacityWatchOptions;
   #counted: Pick<TableUse, 'connections' | 'hashBits' | 'sourcePorts'> = {
@@ -33,10 +36,11 @@ export class CapacityWatch {
   /** @throws LvsError when the kernel cannot be read */
   read(index: ServiceIndex, conntrack: ConntrackReading | undefined, nowMs: number): Evidence['capacity'] {
     const { traffic, files, conntrackLimit } = this.#options;
-    const missedLimit =
-      conntrack !== undefined && index.desired.services.size > 0 ? conntrackLimit.keep() : undefined;
-    const most = Math.max(this.#counted.connections, readTotalConnections(files.readStats() ?? ''));
-    if (most >= fewConnections && nowMs - this.#countedMs >= countMs) {
+    const recommendedLimit =
+      conntrack !== undefined && index.desired.services.size > 0 ? conntrackLimit.raiseIfLow() : undefined;
+    // An upper bound: there cannot be more open connections than IPVS has accepted in total.
+    const maxConnections = Math.max(this.#counted.connections, readTotalConnections(files.readStats() ?? ''));
+    if (maxConnections >= fewConnections && nowMs - this.#countedMs >= countIntervalMs) {
       this.#countedMs = nowMs;
       const counts = traffic.readConnections() ?? new Map<string, never>();
       this.#counted = {
@@ -46,7 +50,7 @@ export class CapacityWatch {
       };
     }
     return {
-      shortages: findShortages({ ...this.#counted, conntrack, missedLimit }),
+      shortages: findShortages({ ...this.#counted, conntrack, recommendedLimit }),
       sourcePortShare: this.#counted.sourcePorts?.share ?? 0,
     };
   }

@@ -7,11 +7,11 @@ import type { ServiceIndex } from './service-index.ts';
 /** A kernel table that is running out. */
 export interface Shortage {
   readonly reason: 'SourcePortsLow' | 'ConntrackNearlyFull' | 'ConntrackLimitLow' | 'HashTableSmall';
-  /** Has no figures that move with the traffic, so that it changes only when the shortage does. */
+  /** It contains no figures that vary with the traffic, so that it changes only when the shortage does. */
   readonly message: string;
 }
 
-/** The port of a real server that has used most of its SNAT source ports. */
+/** How many of the SNAT source ports towards one real server are in use. */
 export interface SourcePortUse {
   readonly realServer: string;
   /** From 0 to 1, in hundredths. */
@@ -21,13 +21,13 @@ export interface SourcePortUse {
 export interface TableUse {
   readonly conntrack: ConntrackReading | undefined;
   /** The conntrack limit that would suit this host, if the actual one is lower. */
-  readonly missedLimit: number | undefined;
+  readonly recommendedLimit: number | undefined;
   readonly sourcePorts: SourcePortUse | undefined;
   readonly connections: number;
   readonly hashBits: number | undefined;
 }
 
-/** The alerts use the same thresholds. */
+/** The share from which a table counts as nearly full. The Prometheus alerts use the same threshold. */
 export const nearlyFullShare = 0.8;
 const connectionsPerBucket = 8;
 /** Fewer connections than this use less than a hundredth of the source ports. */
@@ -36,7 +36,7 @@ export const fewConnections = 600;
 /** Lists the shortages, the most urgent first. */
 export function findShortages({
   conntrack,
-  missedLimit,
+  recommendedLimit,
   sourcePorts,
   connections,
   hashBits,
@@ -60,12 +60,12 @@ export function findShortages({
         `The conntrack table has used over 80 % of its ${conntrack.limit} entries, and new connections fail when it ` +
         'is full. Raise net.netfilter.nf_conntrack_max.',
     });
-  if (missedLimit !== undefined)
+  if (recommendedLimit !== undefined)
     found.push({
       reason: 'ConntrackLimitLow',
       message:
         "The conntrack limit is low for this host's memory, and the director may not raise it. Set " +
-        `net.netfilter.nf_conntrack_max to ${missedLimit}.`,
+        `net.netfilter.nf_conntrack_max to ${recommendedLimit}.`,
     });
   if (hashBits !== undefined && connections > connectionsPerBucket * 2 ** hashBits)
     found.push({
@@ -82,9 +82,9 @@ export function describeHashRemedy(bits: number): string {
 }
 
 /**
- * Finds the real server with the least source ports left. Each connection has its port for as long as IPVS knows it. A
- * service with several ports counts as if they were one, which errs on the safe side.
- * @param counts by `procServiceName`. Only busy services are read.
+ * Finds the real server with the fewest SNAT source ports left. A connection occupies its port for as long as it is in
+ * the IPVS table. A service with several ports counts as if they were one, which errs on the safe side.
+ * @param counts connection counts by `procServiceName`. Only the servers of services with many connections are read.
  */
 export function findBusiestSourcePorts(
   index: ServiceIndex,

@@ -3,7 +3,7 @@ import type { IpFamily } from '#base';
 import type { KernelForwardingMethod } from '#ipvs';
 
 /** What a director has observed of a real server that fails its clients. */
-export interface Facts {
+export interface FaultFacts {
   readonly reason: ClientFault;
   readonly method: KernelForwardingMethod | 'SNAT';
   readonly family: IpFamily;
@@ -11,23 +11,25 @@ export interface Facts {
   readonly isOnePacket: boolean;
   /** Whether the service has destination networks instead of VIPs. */
   readonly isForNetworks: boolean;
-  /** What the director's own connections to the server's address and the service's port get. */
+  /** The result when the director itself connects to the server's own address, at the service's port. */
   readonly port: 'open' | 'closed' | 'silent' | undefined;
   /** Whether it is on a local network, and does not reply to ARP or neighbour discovery. */
   readonly isUnresolved: boolean;
-  readonly isHeldHere: boolean;
+  /** Whether the server's replies reach the director, and do not leave it towards the client. */
+  readonly areRepliesStuck: boolean;
+  /** Whether TCP clients are refused by ICMP errors, which points to a firewall and not to a closed port. */
   readonly isFiltered: boolean;
 }
 
 /** Names a cause only if it was observed. Otherwise it lists what to check, by the symptom and the method alone. */
-export function describeCauses(facts: Facts): string {
+export function describeCauses(facts: FaultFacts): string {
   return (
     findObservedCause(facts) ??
-    `${facts.port === undefined ? '' : ownConnections[facts.port]}Check ${listChecks(facts)}.`
+    `${facts.port === undefined ? '' : probeSentences[facts.port]}Check ${listChecks(facts)}.`
   );
 }
 
-const ownConnections = {
+const probeSentences = {
   open: "The director's own connection to that port succeeds. ",
   closed: "The director's own connection to that port is refused. ",
   silent: "The director's own connection to that port gets no reply. ",
@@ -40,15 +42,15 @@ function findObservedCause({
   isOnePacket,
   isUnresolved,
   isFiltered,
-  isHeldHere,
-}: Facts): string | undefined {
+  areRepliesStuck,
+}: FaultFacts): string | undefined {
   if (reason === 'NoResponse' && isOnePacket)
     return 'onePacket keeps IPVS from translating responses. Turn it off.';
   if (isUnresolved)
     return `The server does not reply to ${family === 'IPv4' ? 'ARP' : 'neighbour discovery'}. Check its power, link and firewall.`;
   if (reason === 'ConnectionsRefused' && isFiltered)
     return "The refusals are ICMP errors, which a closed port does not send. Check the server's firewall and the routers before it.";
-  if (isHeldHere && (reason === 'NoResponse' || reason === 'HandshakeIncomplete'))
+  if (areRepliesStuck && (reason === 'NoResponse' || reason === 'HandshakeIncomplete'))
     return (
       'The responses reach this director and do not leave it. Check its route to the clients, its firewall and its reverse path filter.' +
       (method === 'SNAT'
@@ -58,7 +60,7 @@ function findObservedCause({
   return undefined;
 }
 
-function listChecks({ reason, method, isForNetworks, isPod }: Facts): string {
+function listChecks({ reason, method, isForNetworks, isPod }: FaultFacts): string {
   if (reason === 'ResponsesStalled') return 'the MTUs on the path to the clients, and that ICMP errors pass';
   if (reason === 'EmptyResponses')
     return "the application's log, any proxy in front of it, and the MTUs on the path";

@@ -2,52 +2,68 @@ import { formatObjectRef } from '#api';
 import type { IpAddress } from '#base';
 import { serviceFlags } from '#ipvs';
 import type { DesiredRealServer, DesiredVirtualService } from '#plan';
-import { describeFaults, mostNamed, type Evidence, type Proof, type ServerFault } from './evidence.ts';
-import type { Facts } from './causes.ts';
+import {
+  describeFaults,
+  maxNamedInMessage,
+  type Evidence,
+  type Proof,
+  type ServerFault,
+} from './evidence.ts';
+import type { FaultFacts } from './causes.ts';
 import type { Finding } from './findings.ts';
 import { familyOf, getsClients, type ServiceIndex } from './service-index.ts';
 import type { TrafficWatch } from './traffic-watch.ts';
 import type { VipProber } from './vip-prober.ts';
 
-export interface Witnesses {
+/** The observations from which `collectEvidence` finds out whether clients are served. */
+export interface EvidenceSources {
   readonly index: ServiceIndex;
-  readonly traffic: Pick<TrafficWatch, 'recordOf' | 'obstacle'>;
+  readonly traffic: Pick<TrafficWatch, 'recordOf' | 'samplingProblem'>;
   readonly prober: Pick<VipProber, 'resultOf' | 'portOf' | 'standInOf'>;
   readonly listNeighbours: () => readonly { readonly ip: IpAddress; readonly linkIndex: number }[];
   readonly isUnresolved: (rip: IpAddress) => boolean;
-  /** The services with a server that is out because it refuses connections. @default none */
+  /** The services in which a server has weight 0 because it refuses connections. @default none */
   readonly refusing?: ReadonlyMap<string, unknown> | undefined;
   /** The faults that are reported now, by service. */
   readonly reported: ReadonlyMap<string, readonly ServerFault[]>;
 }
 
-/** For this long, served clients outweigh a failed probe, which a firewall of the server may have dropped. */
-const servedMs = 60_000;
-/** So many servers of a service get a stand-in for its clients. */
-const mostStandIns = 3;
+/**
+ * A failed probe through the VIP is ignored for this long after a client was served, because the server's firewall may
+ * drop only the probe.
+ */
+const recentlyServedMs = 60_000;
+/**
+ * A stand-in is a probe that imitates a client, by connecting from the VIP. At most this many servers of a service get
+ * one.
+ */
+const maxStandIns = 3;
 
-/** Joins what traffic and probes show. */
+/**
+ * Combines sampled traffic and probes into the faults of real servers, and into proofs that VirtualServices serve their
+ * clients.
+ */
 export function collectEvidence(
-  witnesses: Witnesses,
+  sources: EvidenceSources,
   nowMs: number,
 ): Omit<Evidence, 'capacity' | 'full' | 'isConntrackFull'> {
-  const { services, vipProbes = [] } = witnesses.index.desired;
-  const { obstacle } = witnesses.traffic;
+  const { services, vipProbes = [] } = sources.index.desired;
+  const { samplingProblem } = sources.traffic;
   const probed = new Set(vipProbes.map(({ service }) => service));
   const proofs = new Map<string, Proof>();
   const servers: ServerFault[] = [];
   const unreached: string[] = [];
   for (const [key, service] of services) {
     if (service.isForProbes === true) continue;
-    const record = witnesses.traffic.recordOf(key);
+    const record = sources.traffic.recordOf(key);
     if ((record?.findings.size ?? 0) > 0 || probed.has(key))
-      servers.push(...listFaults(key, service, witnesses, nowMs));
-    if (witnesses.refusing?.has(key) === true) servers.push(...listTakenOut(key, service, witnesses));
+      servers.push(...listFaults(key, service, sources, nowMs));
+    if (sources.refusing?.has(key) === true) servers.push(...listRefusingFaults(key, service, sources));
     if (record?.isUnreached === true && [...service.realServers.values()].some(getsClients))
-      unreached.push(service.key.kind === 'address' ? key : witnesses.index.describeAddresses(service));
+      unreached.push(service.key.kind === 'address' ? key : sources.index.describeAddresses(service));
     const proof =
-      record?.servedAtMs === undefined || obstacle !== undefined
-        ? proveByProbe(key, service, witnesses)
+      record?.servedAtMs === undefined || samplingProblem !== undefined
+        ? proveByProbe(key, service, sources)
         : 'Traffic';
     if (proof === undefined) continue;
     const owner = formatObjectRef(service.owner);
@@ -57,15 +73,15 @@ export function collectEvidence(
     servers,
     services: describeFaults(servers),
     proofs,
-    unreached: unreached.slice(0, mostNamed),
-    obstacle,
+    unreached: unreached.slice(0, maxNamedInMessage),
+    samplingProblem,
   };
 }
 
 function proveByProbe(
   key: string,
   { realServers }: DesiredVirtualService,
-  { prober }: Witnesses,
+  { prober }: EvidenceSources,
 ): Proof | undefined {
   for (const [name, server] of realServers) {
     if (server.config.forwarding === 'NAT' || !getsClients(server)) continue;
@@ -77,34 +93,35 @@ function proveByProbe(
 function listFaults(
   key: string,
   service: DesiredVirtualService,
-  witnesses: Witnesses,
+  sources: EvidenceSources,
   nowMs: number,
 ): readonly ServerFault[] {
-  const { index, traffic, prober, reported } = witnesses;
+  const { index, traffic, prober, reported } = sources;
   const { findings, servedAtMs = -Infinity, hasLostClients = false } = traffic.recordOf(key) ?? {};
   const serving = [...service.realServers].filter(([, server]) => getsClients(server));
-  const areStandInsLost = serving
-    .slice(0, mostStandIns)
+  const doStandInsFail = serving
+    .slice(0, maxStandIns)
     .every(([name]) => (prober.standInOf(key, name) ?? 'open') !== 'open');
-  const faults = serving.flatMap(([realServer, server], at) => {
+  const faults = serving.flatMap(([realServer, server], position) => {
     const finding = findings?.get(realServer);
     const isProbeFailed = (prober.resultOf(key, realServer) ?? 'open') !== 'open';
     const reason =
-      finding?.fault ?? (isProbeFailed && nowMs - servedAtMs > servedMs ? 'VipProbeFailed' : undefined);
+      finding?.fault ??
+      (isProbeFailed && nowMs - servedAtMs > recentlyServedMs ? 'VipProbeFailed' : undefined);
     if (reason === undefined || service.ignoredClientFaults?.includes(reason)) return [];
-    const facts: Facts = { reason, ...gatherFacts({ key, service, realServer, server }, witnesses) };
+    const facts: FaultFacts = { reason, ...gatherFacts({ key, service, realServer, server }, sources) };
     const isConfirmed =
       isProbeFailed ||
       (!index.hasPortRange(service) &&
-        isNatFaultConfirmed(facts, { hasLostClients, areStandInsLost, servedAtMs }));
-    const needsStandIn = hasLostClients && facts.method === 'NAT' && at < mostStandIns;
-    const before = reported.get(key)?.find((one) => one.realServer === realServer)?.extent;
+        isNatFaultConfirmed(facts, { hasLostClients, doStandInsFail, servedAtMs }));
+    const needsStandIn = hasLostClients && facts.method === 'NAT' && position < maxStandIns;
+    const before = reported.get(key)?.find((fault) => fault.realServer === realServer)?.extent;
     return [
       {
         realServer,
         facts,
-        extent: finding && steadyExtent(before, finding),
-        standIn: needsStandIn ? planStandIn(service, server, witnesses) : undefined,
+        extent: finding && stabiliseExtent(before, finding),
+        standIn: needsStandIn ? planStandIn(service, server, sources) : undefined,
         isCertain: isConfirmed && (finding?.share ?? 1) === 1,
       },
     ];
@@ -123,18 +140,21 @@ function listFaults(
   }));
 }
 
-/** Reports the servers that have long been out for their refusals. Traffic cannot, because they get no clients. */
-function listTakenOut(
+/**
+ * Reports the servers that have had weight 0 for a while because they refuse connections. Sampled traffic cannot show
+ * that fault, because they get no clients.
+ */
+function listRefusingFaults(
   key: string,
   service: DesiredVirtualService,
-  witnesses: Witnesses,
+  sources: EvidenceSources,
 ): readonly ServerFault[] {
   const reason = 'ConnectionsRefused';
   const common = { object: service.owner, service: key, place: key, reason, isOutage: false } as const;
   return [...service.realServers].flatMap(([realServer, server]) => {
     if (server.refusal !== 'Lasting') return [];
     const facts = {
-      ...gatherFacts({ key, service, realServer, server }, witnesses),
+      ...gatherFacts({ key, service, realServer, server }, sources),
       reason,
       port: 'closed',
     } as const;
@@ -143,13 +163,14 @@ function listTakenOut(
 }
 
 /**
- * Plans a connection from the VIP to a NAT server. Its reply needs the server's route to other networks, like that to a
- * client. It counts only on the server's interface, because a wrong gateway would deliver it to the uplink.
+ * Plans a stand-in: a probe from the VIP to a NAT server. Like a reply to a client, its reply needs the server's route
+ * to other networks. The reply counts only if it arrives on the interface that leads to the server, because a wrong
+ * gateway would deliver it to the uplink.
  */
 function planStandIn(
   service: DesiredVirtualService,
   { key: { rip, port } }: DesiredRealServer,
-  { index, listNeighbours }: Witnesses,
+  { index, listNeighbours }: EvidenceSources,
 ): ServerFault['standIn'] {
   const [listener] = index.listenersOf(service);
   if (listener?.vip === undefined || index.protocolOf(service) === 'SCTP' || index.hasPortRange(service))
@@ -164,17 +185,19 @@ function planStandIn(
 }
 
 /**
- * A server may ban any number of clients, also after it has served them, and a firewall may admit only clients. So
- * neither their failures nor those of the director prove an outage, but both together do.
+ * Whether the director's own probes confirm that a NAT server fails all clients. Failing clients alone prove no outage,
+ * because a server may ban any number of them, even after it has served them. Failing probes alone prove none, because
+ * a firewall may admit only clients. Both together do.
  */
 function isNatFaultConfirmed(
-  { reason, method, port, isFiltered }: Facts,
-  seen: { readonly hasLostClients: boolean; readonly areStandInsLost: boolean; readonly servedAtMs: number },
+  { reason, method, port, isFiltered }: FaultFacts,
+  seen: { readonly hasLostClients: boolean; readonly doStandInsFail: boolean; readonly servedAtMs: number },
 ): boolean {
   if (reason !== 'ConnectionsRefused' && reason !== 'NoResponse') return false;
-  // Behind SNAT a server cannot tell clients from the director, and a stranger cannot make it refuse them.
+  // Behind SNAT, a server cannot tell clients from the director, so the director's own connection is a fair test. An
+  // attacker cannot make that one fail.
   if (method === 'SNAT') return reason === 'NoResponse' ? port === 'silent' : port !== 'open';
-  if (seen.hasLostClients && seen.areStandInsLost) return true;
+  if (seen.hasLostClients && seen.doStandInsFail) return true;
   return reason === 'ConnectionsRefused' && port === 'closed' && !isFiltered && seen.servedAtMs === -Infinity;
 }
 
@@ -190,9 +213,10 @@ function gatherFacts(
     readonly realServer: string;
     readonly server: DesiredRealServer;
   },
-  { index, traffic, prober, isUnresolved }: Witnesses,
-): Omit<Facts, 'reason'> {
-  const { isHeldHere = false, isFiltered = false } = traffic.recordOf(key)?.findings.get(realServer) ?? {};
+  { index, traffic, prober, isUnresolved }: EvidenceSources,
+): Omit<FaultFacts, 'reason'> {
+  const { areRepliesStuck = false, isFiltered = false } =
+    traffic.recordOf(key)?.findings.get(realServer) ?? {};
   const { forwarding } = server.config;
   return {
     method: forwarding === 'NAT' && index.hasSourceNat(service) ? 'SNAT' : forwarding,
@@ -204,13 +228,13 @@ function gatherFacts(
       prober.portOf(key, realServer) ??
       (server.check?.probe.target.port === server.key.port ? 'open' : undefined),
     isUnresolved: isUnresolved(server.key.rip),
-    isHeldHere,
+    areRepliesStuck,
     isFiltered,
   };
 }
 
 /** Keeps the reported figures while they are roughly right, because each change is written to the API server. */
-function steadyExtent(
+function stabiliseExtent(
   before: ServerFault['extent'],
   { share, clients, clientCount, mayBeBan }: Finding,
 ): ServerFault['extent'] {

@@ -1,13 +1,19 @@
 import type { IpFamily } from '#base';
-import { findPartialRun, findTotalRun, leastShare, listFailed, type Trial } from './failing-run.ts';
+import {
+  findPartialFailure,
+  findTotalFailure,
+  minFailureShare,
+  listFailed,
+  type Trial,
+} from './failing-run.ts';
 import { findingMs, type Finding } from './findings.ts';
-import type { Growth } from './server-counters.ts';
+import type { CounterGrowth } from './server-counters.ts';
 
-/** Of IP and UDP, and likewise of IP and ICMP. */
+/** The size of the IP and UDP headers together. IP and ICMP headers have the same size. */
 const headerBytes = { IPv4: 28, IPv6: 48 } as const;
 /** SIP, IPsec and others keep NAT open with datagrams of up to this size, which get no response. */
 const keepAliveBytes = 4;
-const mostTrials = 8;
+const maxTrialsPerReading = 8;
 const windowMs = 30_000;
 
 /** What the counters of IPVS show about the NAT servers of a UDP service, which has no handshakes to sample. */
@@ -15,39 +21,45 @@ export class DatagramRecord {
   readonly findings = new Map<string, Finding>();
   servedAtMs: number | undefined;
   readonly #trials = new Map<string, readonly Trial[]>();
-  #leastRequestBytes = Infinity;
+  /** The smallest average payload of requests that have got responses. Shorter datagrams may be keep-alives. */
+  #minRequestBytes = Infinity;
 
-  /** @param service `responds` is whether its port or check shows that every request gets a response */
+  /**
+   * Evaluates how much the IPVS counters of one server have grown since the last reading.
+   * @param service its `responds` is whether the port or the health check shows that every request gets a response
+   */
   add(
     server: string,
-    growth: Growth,
+    growth: CounterGrowth,
     service: { readonly family: IpFamily; readonly responds: boolean },
     nowMs: number,
   ): void {
     const { connections, packetsIn, packetsOut, bytesIn, bytesOut } = growth;
     if (packetsIn === 0) return;
     const requestBytes = bytesIn / packetsIn - headerBytes[service.family];
-    // IPVS counts ICMP errors as responses. They quote the datagram.
+    // IPVS counts ICMP errors as responses. An error quotes the datagram, so it is larger than that by exactly its own
+    // headers.
     const isError = Math.abs(bytesOut / packetsOut - bytesIn / packetsIn - headerBytes[service.family]) < 1;
     if (!isError && packetsOut * 2 >= packetsIn) this.servedAtMs = nowMs;
     if (!isError && packetsOut >= packetsIn)
-      this.#leastRequestBytes = Math.min(this.#leastRequestBytes, requestBytes);
+      this.#minRequestBytes = Math.min(this.#minRequestBytes, requestBytes);
     const isRequest =
       requestBytes > keepAliveBytes
-        ? service.responds || requestBytes >= 0.9 * this.#leastRequestBytes
-        : requestBytes === this.#leastRequestBytes;
-    // Keep-alives use the flow that they keep alive.
-    const asked = service.responds ? packetsIn : connections;
-    const share = isRequest && asked > packetsOut ? 1 - packetsOut / asked : 0;
-    if (share < leastShare / 2) {
+        ? service.responds || requestBytes >= 0.9 * this.#minRequestBytes
+        : requestBytes === this.#minRequestBytes;
+    // Unless every datagram gets a response, only new flows count as requests. That leaves out keep-alives, which use
+    // an existing flow.
+    const requests = service.responds ? packetsIn : connections;
+    const failedShare = isRequest && requests > packetsOut ? 1 - packetsOut / requests : 0;
+    if (failedShare < minFailureShare / 2) {
       if (packetsOut === 0) return;
       this.#trials.delete(server);
       this.findings.delete(server);
       return;
     }
-    const count = Math.min(asked, mostTrials);
+    const count = Math.min(requests, maxTrialsPerReading);
     const added = Array.from({ length: count }, (_, at): Trial => ({
-      outcome: at < (1 - share) * count ? 'served' : 'NoResponse',
+      outcome: at < (1 - failedShare) * count ? 'served' : 'NoResponse',
       atMs: nowMs,
     }));
     const trials = [
@@ -55,11 +67,13 @@ export class DatagramRecord {
       ...added,
     ];
     this.#trials.set(server, trials);
-    const run = findTotalRun(trials) ?? (service.responds ? findPartialRun(trials, leastShare) : undefined);
+    const run =
+      findTotalFailure(trials) ??
+      (service.responds ? findPartialFailure(trials, minFailureShare) : undefined);
     if (run === undefined) return;
-    const unknown = { clients: [], clientCount: undefined, isHeldHere: false };
+    const unknownDetails = { clients: [], clientCount: undefined, areRepliesStuck: false };
     this.findings.set(server, {
-      ...unknown,
+      ...unknownDetails,
       fault: 'NoResponse',
       share: listFailed(run).length === run.length ? 1 : listFailed(trials).length / trials.length,
       lastMs: nowMs,

@@ -7,7 +7,7 @@ import type { HostState } from '../host/host-state.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
 import { CapacityWatch, type CapacityWatchOptions } from './capacity-watch.ts';
 import { collectEvidence } from './collect-evidence.ts';
-import { conntrackFullMessage, describeObstacle, noEvidence, type Evidence } from './evidence.ts';
+import { conntrackFullMessage, describeSamplingProblem, noEvidence, type Evidence } from './evidence.ts';
 import { FullServers } from './full-servers.ts';
 import { ServiceIndex } from './service-index.ts';
 import { TrafficWatch, type TrafficWatchOptions } from './traffic-watch.ts';
@@ -37,15 +37,18 @@ const intervalMs = 5000;
 /** conntrack counts as full until it has dropped nothing for this long. */
 const fullMs = 20_000;
 
-/** Finds out whether clients are served, apart from the reconcile loop, which never reads the result. */
+/**
+ * Finds out whether clients are served. It runs on its own timer, and only the status reads its result, never the
+ * reconcile loop.
+ */
 export class EvidenceWatch {
   readonly #options: EvidenceWatchOptions;
   readonly #traffic: TrafficWatch;
   readonly #prober: VipProber;
-  readonly #tables: CapacityWatch;
-  readonly #full = new FullServers();
+  readonly #capacityWatch: CapacityWatch;
+  readonly #fullServers = new FullServers();
   #capacity = noEvidence.capacity;
-  #services: ServiceIndex | undefined;
+  #serviceIndex: ServiceIndex | undefined;
   #evidence = noEvidence;
   #conntrack: ConntrackReading | undefined;
   #fullUntilMs = -Infinity;
@@ -56,8 +59,8 @@ export class EvidenceWatch {
     this.#options = options;
     const { timers, logger } = options;
     this.#traffic = new TrafficWatch(options);
-    this.#tables = new CapacityWatch(options);
-    const onCheckStates = (): void => this.#guard(() => this.#publish());
+    this.#capacityWatch = new CapacityWatch(options);
+    const onCheckStates = (): void => this.#logErrors(() => this.#publish());
     this.#prober = new VipProber(
       new Checker({ timers, logger, onCheckStates, nowMs: sharedNowMs, startWorker: startProbeWorker }),
     );
@@ -76,12 +79,15 @@ export class EvidenceWatch {
 
   #schedule(delayMs: number): void {
     this.#cancel = this.#options.timers.after(delayMs, () =>
-      this.#schedule(this.#guard(() => this.#read()) ?? 1000),
+      this.#schedule(this.#logErrors(() => this.#read()) ?? 1000),
     );
   }
 
-  /** The reconcile reports a kernel that cannot be read, and a report must never end the director. */
-  #guard<T>(work: () => T): T | undefined {
+  /**
+   * Logs errors instead of throwing them, because mere reporting must never end the director. If the kernel cannot be
+   * read, the reconcile loop reports that.
+   */
+  #logErrors<T>(work: () => T): T | undefined {
     try {
       return work();
     } catch (error) {
@@ -97,26 +103,27 @@ export class EvidenceWatch {
     const { desired, host } = current;
     const nowMs = this.#options.clock.monotonicMs();
     const isDue = nowMs - this.#readMs >= intervalMs;
-    // Weights change often, and only a new service is urgent.
+    // The index is rebuilt at once only if the number of services has changed. Other changes, such as the frequent ones
+    // of weights, wait for the next interval.
     if (
-      this.#services?.desired.services.size !== desired.services.size ||
-      (isDue && this.#services.desired !== desired)
+      this.#serviceIndex?.desired.services.size !== desired.services.size ||
+      (isDue && this.#serviceIndex.desired !== desired)
     )
-      this.#services = new ServiceIndex(
+      this.#serviceIndex = new ServiceIndex(
         desired,
         host.addresses.map(({ ip }) => ip),
       );
-    const { pauseMs, hasNews } = this.#traffic.sample(this.#services, nowMs);
+    const { pauseMs, mayHaveChanged } = this.#traffic.sample(this.#serviceIndex, nowMs);
     if (isDue) {
       this.#readMs = nowMs;
       const conntrack = readConntrack();
       if (isDropping(this.#conntrack, conntrack)) this.#fullUntilMs = nowMs + fullMs;
       this.#conntrack = conntrack;
-      this.#capacity = this.#tables.read(this.#services, conntrack, nowMs);
-      this.#traffic.readCounters(this.#services, nowMs);
-      this.#full.read(this.#services, this.#options.traffic);
+      this.#capacity = this.#capacityWatch.read(this.#serviceIndex, conntrack, nowMs);
+      this.#traffic.readCounters(this.#serviceIndex, nowMs);
+      this.#fullServers.read(this.#serviceIndex, this.#options.traffic);
     }
-    if (isDue || hasNews) {
+    if (isDue || mayHaveChanged) {
       this.#publish();
       this.#prober.update(desired, host.table, this.#evidence.servers);
     }
@@ -124,14 +131,14 @@ export class EvidenceWatch {
   }
 
   #publish(): void {
-    if (this.#services === undefined) return;
+    if (this.#serviceIndex === undefined) return;
     const nowMs = this.#options.clock.monotonicMs();
     const before = this.#evidence;
     let unresolved: ReadonlySet<IpAddress> | undefined;
     let neighbours: ReturnType<HostTraffic['observeNeighbours']> | undefined;
     const found = collectEvidence(
       {
-        index: this.#services,
+        index: this.#serviceIndex,
         traffic: this.#traffic,
         prober: this.#prober,
         isUnresolved: (rip) => (unresolved ??= new Set(this.#options.traffic.listUnresolved())).has(rip),
@@ -143,12 +150,12 @@ export class EvidenceWatch {
     );
     const services = new Map([
       ...found.services,
-      ...[...this.#full.faults].filter(([key]) => !found.services.has(key)),
+      ...[...this.#fullServers.faults].filter(([key]) => !found.services.has(key)),
     ]);
     const after = {
       ...found,
       services,
-      full: this.#full.entries,
+      full: this.#fullServers.entries,
       capacity: this.#capacity,
       isConntrackFull: nowMs < this.#fullUntilMs,
     };
@@ -160,7 +167,11 @@ export class EvidenceWatch {
 }
 
 function isSameEvidence(a: Evidence, b: Evidence): boolean {
-  const toJson = (one: Evidence) => ({ ...one, services: [...one.services], proofs: undefined });
+  const toJson = (evidence: Evidence) => ({
+    ...evidence,
+    services: [...evidence.services],
+    proofs: undefined,
+  });
   return isSameMap(a.proofs, b.proofs) && isEqualJson(toJson(a), toJson(b));
 }
 
@@ -169,12 +180,12 @@ function logEvidence(
   after: Evidence,
   { logger, transitionLog }: EvidenceWatchOptions,
 ): void {
-  if (after.obstacle !== undefined && after.obstacle !== before.obstacle)
-    logger.warn(describeObstacle(after.obstacle));
+  if (after.samplingProblem !== undefined && after.samplingProblem !== before.samplingProblem)
+    logger.warn(describeSamplingProblem(after.samplingProblem));
   if (after.isConntrackFull && !before.isConntrackFull) logger.warn(conntrackFullMessage);
   if (before.isConntrackFull && !after.isConntrackFull) logger.info('conntrack drops no more connections');
   for (const { reason, message } of after.capacity.shortages)
-    if (!before.capacity.shortages.some((one) => one.reason === reason)) logger.warn(message);
+    if (!before.capacity.shortages.some((shortage) => shortage.reason === reason)) logger.warn(message);
   for (const [object, { service, reason, message }] of after.services)
     if (before.services.get(object)?.message !== message)
       transitionLog.write('warn', 'clients are not served', {

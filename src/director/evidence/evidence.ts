@@ -2,7 +2,7 @@ import { formatObjectRef, type ClientFault, type ObjectRef } from '#api';
 import { formatCount } from '#base';
 import type { Target } from '#health/pure';
 import type { Shortage } from './capacity.ts';
-import { describeCauses, type Facts } from './causes.ts';
+import { describeCauses, type FaultFacts } from './causes.ts';
 import type { Finding } from './findings.ts';
 
 /** A real server that gets new connections and does not serve them. */
@@ -14,14 +14,20 @@ export interface ServerFault {
   /** What clients connect to: the key of the service, or its VIPs if that is a firewall mark. */
   readonly place: string;
   readonly reason: ClientFault;
-  readonly facts: Facts;
-  /** Undefined if no client is seen to fail. */
+  readonly facts: FaultFacts;
+  /** How many connections and which clients fail, or undefined if no client is seen to fail. */
   readonly extent: Pick<Finding, 'share' | 'clients' | 'clientCount' | 'mayBeBan'> | undefined;
-  /** The connection that tells a ban of some clients from a failure of all. */
+  /**
+   * The target of a probe that imitates a client, by connecting from the VIP. It shows whether the server bans only
+   * some clients, or fails all.
+   */
   readonly standIn: Target | undefined;
-  /** Whether it gets no new clients because of its refusals. @default false */
+  /** Whether the server has weight 0 because it refuses connections. @default false */
   readonly isOut?: boolean;
-  /** Whether no stranger can have caused this evidence, and no other server of the service serves. */
+  /**
+   * Whether no server of the service serves, and the director's own probes confirm it, so that forged packets cannot be
+   * the cause.
+   */
   readonly isOutage: boolean;
 }
 
@@ -52,12 +58,12 @@ export interface Evidence {
   /** A few services whose clients arrive at this host, and do not get as far as IPVS. */
   readonly unreached: readonly string[];
   /** Why the director cannot tell whether clients are served. */
-  readonly obstacle: string | undefined;
+  readonly samplingProblem: string | undefined;
   /** Whether conntrack drops packets because its table is full. IPVS never sees them. */
   readonly isConntrackFull: boolean;
   readonly capacity: {
     readonly shortages: readonly Shortage[];
-    /** The used share of SNAT's source ports, for the real server that has fewest left. */
+    /** The used share of the SNAT source ports, for the real server that has the fewest left. */
     readonly sourcePortShare: number;
   };
 }
@@ -68,29 +74,31 @@ export const noEvidence: Evidence = {
   services: new Map(),
   proofs: new Map(),
   unreached: [],
-  obstacle: undefined,
+  samplingProblem: undefined,
   isConntrackFull: false,
   capacity: { shortages: [], sourcePortShare: 0 },
 };
 
-export const mostNamed = 3;
+export const maxNamedInMessage = 3;
 
-/** Sums the faults of servers up for each VirtualService. */
+/** Summarises the faults of real servers as one fault for each VirtualService. */
 export function describeFaults(servers: readonly ServerFault[]): Evidence['services'] {
   const rank = ({ isOutage, isOut, extent }: ServerFault): number =>
     2 * Number(isOutage) + Number(isOut !== true) - 2 * Number(extent?.mayBeBan === true);
   const worstFirst = servers.toSorted((a, b) => rank(b) - rank(a));
   const faults = new Map<string, ServiceFault>();
-  for (const [key, own] of Map.groupBy(worstFirst, ({ object }) => formatObjectRef(object))) {
-    const [worst] = own;
+  for (const [key, serviceFaults] of Map.groupBy(worstFirst, ({ object }) => formatObjectRef(object))) {
+    const [worst] = serviceFaults;
     if (worst === undefined) continue;
     const { object, service, reason, facts, isOutage } = worst;
-    const alike = own.filter(
-      (one) => one.service === service && one.reason === reason && one.facts.method === facts.method,
+    const similarFaults = serviceFaults.filter(
+      (fault) => fault.service === service && fault.reason === reason && fault.facts.method === facts.method,
     );
-    const names = alike.slice(0, mostNamed).map(({ realServer }) => realServer.replace(/:0$/, ''));
-    const more = alike.length > mostNamed ? ' and others' : '';
-    const subject = `real server${alike.length === 1 ? '' : 's'} ${names.join(', ')}${more}`;
+    const names = similarFaults
+      .slice(0, maxNamedInMessage)
+      .map(({ realServer }) => realServer.replace(/:0$/, ''));
+    const more = similarFaults.length > maxNamedInMessage ? ' and others' : '';
+    const subject = `real server${similarFaults.length === 1 ? '' : 's'} ${names.join(', ')}${more}`;
     const message = [describeSymptom(worst, subject), ...describeExtent(worst), describeCauses(facts)].join(
       ' ',
     );
@@ -132,13 +140,13 @@ function describeExtent({ extent }: ServerFault): readonly string[] {
   const percent = share === 1 ? '100' : `about ${Math.min(90, 10 * Math.round(10 * share))}`;
   const from = clientCount === undefined ? '' : `, from ${formatCount(clientCount, 'client')}`;
   const named = clients.length === 0 ? '' : ` (${clients.join(', ')})`;
-  const doubt =
+  const caveat =
     mayBeBan === true ? ['That address may be banned, or a proxy with many clients behind it.'] : [];
-  return [`That affects ${percent} % of the sampled new connections${from}${named}.`, ...doubt];
+  return [`That affects ${percent} % of the sampled new connections${from}${named}.`, ...caveat];
 }
 
-export function describeObstacle(obstacle: string): string {
-  return `This director cannot tell whether clients are served. ${obstacle}`;
+export function describeSamplingProblem(problem: string): string {
+  return `This director cannot tell whether clients are served. ${problem}`;
 }
 
 export const conntrackFullMessage =

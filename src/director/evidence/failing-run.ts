@@ -1,24 +1,38 @@
 import { isFault, type Outcome } from './outcome.ts';
 
+/**
+ * The outcome of one connection or request to a real server. This file decides when a series of them (a run) has enough
+ * failures to report the server, and when the server has recovered.
+ */
 export interface Trial {
   readonly outcome: Outcome;
   /** Monotonic. */
   readonly atMs: number;
 }
 
-/** Failures must outlast a port scan, the restart of a server and a failover. */
-const leastSpanMs = 9000;
-/** Without its longest gap, so that a stray failure does not prolong a short outage. */
-const leastDenseSpanMs = 6000;
-const leastInRow = 3;
-const leastAmongOthers = 5;
-/** A report needs this share of failures, and then lasts down to half of it. */
-export const leastShare = 0.25;
-/** Successes end a fault once they would be this unlikely while it lasts. */
+/**
+ * Failures are reported only if they span this time, so that a port scan, the restart of a server or a failover causes
+ * no report.
+ */
+const minSpanMs = 9000;
+/**
+ * The minimum span of the failures without their longest gap, so that one isolated failure does not make a short outage
+ * look long.
+ */
+const minDenseSpanMs = 6000;
+const minInRow = 3;
+/** The failures that a report needs if other trials succeed in between. */
+const minMixedFailures = 5;
+/** A report begins at this share of failures, and lasts until the share falls below half of it. */
+export const minFailureShare = 0.25;
+/** A series of successes ends a fault once it would be less likely than this if the fault still lasted. */
 const recoveryChance = 0.00002;
-const leastRecoveryMs = 3000;
+const minRecoveryMs = 3000;
 
-/** Failures are known later than successes, so nothing counts from the first pending trial on. */
+/**
+ * Returns the trials with a known outcome, in order of time. The list ends before the first pending trial, because
+ * failures become known later than successes, and the rest would look too good.
+ */
 export function listSettled<T extends Trial>(trials: readonly T[]): readonly T[] {
   const sorted = trials.filter(({ outcome }) => outcome !== 'unclear').toSorted((a, b) => a.atMs - b.atMs);
   const pending = sorted.findIndex(({ outcome }) => outcome === 'pending');
@@ -35,20 +49,20 @@ function spanOf(trials: readonly Trial[]): number {
 
 function isLasting(failed: readonly Trial[]): boolean {
   const gapMs = failed.reduce(
-    (most, { atMs }, at) => Math.max(most, atMs - (failed[at - 1]?.atMs ?? atMs)),
+    (maxGapMs, { atMs }, at) => Math.max(maxGapMs, atMs - (failed[at - 1]?.atMs ?? atMs)),
     0,
   );
-  return spanOf(failed) >= Math.max(leastSpanMs, leastDenseSpanMs + gapMs);
+  return spanOf(failed) >= Math.max(minSpanMs, minDenseSpanMs + gapMs);
 }
 
 /** Returns the failures since the last success, if they are enough for a report. */
-export function findTotalRun<T extends Trial>(settled: readonly T[]): readonly T[] | undefined {
+export function findTotalFailure<T extends Trial>(settled: readonly T[]): readonly T[] | undefined {
   const run = settled.slice(settled.findLastIndex(({ outcome }) => outcome === 'served') + 1);
-  return run.length >= leastInRow && spanOf(run) >= leastSpanMs ? run : undefined;
+  return run.length >= minInRow && spanOf(run) >= minSpanMs ? run : undefined;
 }
 
 /** Returns the trials since failures began to exceed `share` (Page's CUSUM), if they are enough for a report. */
-export function findPartialRun<T extends Trial>(
+export function findPartialFailure<T extends Trial>(
   settled: readonly T[],
   share: number,
 ): readonly T[] | undefined {
@@ -59,16 +73,21 @@ export function findPartialRun<T extends Trial>(
   }
   const run = settled.slice(start);
   const failed = listFailed(run);
-  const during = run.findLastIndex(({ outcome }) => isFault(outcome)) + 1;
-  const isEnough = failed.length >= Math.max(leastAmongOthers, share * run.length);
-  return isEnough && isLasting(failed) && !hasRecovered(run, failed.length / during) ? run : undefined;
+  const trialsDuringFault = run.findLastIndex(({ outcome }) => isFault(outcome)) + 1;
+  const isEnough = failed.length >= Math.max(minMixedFailures, share * run.length);
+  return isEnough && isLasting(failed) && !hasRecovered(run, failed.length / trialsDuringFault)
+    ? run
+    : undefined;
 }
 
-/** @param share of the trials that failed during the fault */
+/**
+ * Whether enough trials have succeeded since the last failure to end a fault.
+ * @param share the share of trials that failed during the fault
+ */
 export function hasRecovered(settled: readonly Trial[], share: number): boolean {
-  const since = settled.slice(settled.findLastIndex(({ outcome }) => isFault(outcome)) + 1);
-  if (since.length > 0 && since.length === settled.length) return true;
-  if (share === 1) return since.length >= leastInRow;
+  const successes = settled.slice(settled.findLastIndex(({ outcome }) => isFault(outcome)) + 1);
+  if (successes.length > 0 && successes.length === settled.length) return true;
+  if (share === 1) return successes.length >= minInRow;
   // A small sample may overstate the share.
-  return spanOf(since) >= leastRecoveryMs && Math.max(0.5, 1 - share) ** since.length < recoveryChance;
+  return spanOf(successes) >= minRecoveryMs && Math.max(0.5, 1 - share) ** successes.length < recoveryChance;
 }

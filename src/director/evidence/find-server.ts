@@ -2,10 +2,11 @@ import type { IpAddress } from '#base';
 import type { Flow } from '#capture';
 import { formatAddressAndPort } from '#ipvs';
 import type { DesiredVirtualService } from '#plan';
-import type { Growth } from './server-counters.ts';
+import type { CounterGrowth } from './server-counters.ts';
 import type { Sample } from './service-record.ts';
 
-export interface Surroundings {
+/** Looks up the addresses of this host and of its neighbours. */
+export interface HostAddresses {
   isOwn(ip: IpAddress): boolean;
   /** Lists the neighbours with this MAC address. */
   neighboursAt(mac: number): readonly IpAddress[];
@@ -15,7 +16,7 @@ export interface Surroundings {
 export function findServer(
   flow: Flow,
   { realServers }: DesiredVirtualService,
-  host: Surroundings,
+  host: HostAddresses,
 ): string | undefined {
   const { forwardedTo: to } = flow;
   if (to === undefined) {
@@ -32,35 +33,38 @@ export function findServer(
   return undefined;
 }
 
-export function isUnplaced({ flow, server }: Sample): boolean {
+/** Whether the real server of a connection is still unknown, although its outgoing packets were captured. */
+export function lacksServer({ flow, server }: Sample): boolean {
   return flow.isForwardingSeen && server === undefined;
 }
 
-/** Two readings of the counters. */
+/** The time of two readings of the IPVS counters. */
 const recentMs = 10_000;
 
 /**
- * A SYN that was not seen to leave has met the director's firewall, or has a server that cannot be reached. This gives
- * such connections to the servers for which IPVS has counted some while none was seen.
+ * Guesses the real server of connections whose SYN was not seen to leave this host. Such a SYN was dropped by the
+ * director's firewall, or its server cannot be reached. The connections are assigned to the servers whose IPVS counters
+ * have grown although no sampled connection went to them.
  */
-export function placeByCounters(
+export function assignByCounters(
   samples: readonly Sample[],
-  growth: ReadonlyMap<string, Growth>,
+  growth: ReadonlyMap<string, CounterGrowth>,
   nowMs: number,
 ): ReadonlyMap<Sample, string> {
   const recent = samples.filter(({ flow }) => nowMs - flow.startMs < recentMs);
-  const seen = new Set(
+  const seenServers = new Set(
     recent
       .filter(({ flow }) => flow.forwardedTo !== undefined || flow.isEstablished)
       .map(({ server }) => server),
   );
-  const unplaced = recent.filter(isUnplaced);
-  const weight = unplaced[0]?.flow.weight ?? 1;
-  const placed = new Map<Sample, string>();
+  const unassigned = recent.filter(lacksServer);
+  const weight = unassigned[0]?.flow.weight ?? 1;
+  const assigned = new Map<Sample, string>();
   for (const [server, { connections }] of growth) {
-    // A thinned sample may lack a server by chance.
-    if (seen.has(server) || (weight > 1 && connections < 4 * weight)) continue;
-    for (const sample of unplaced.splice(0, connections / weight)) placed.set(sample, server);
+    // If only one in `weight` connections is sampled, a server with few connections may be missing from the sample by
+    // chance.
+    if (seenServers.has(server) || (weight > 1 && connections < 4 * weight)) continue;
+    for (const sample of unassigned.splice(0, connections / weight)) assigned.set(sample, server);
   }
-  return placed;
+  return assigned;
 }

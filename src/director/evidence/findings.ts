@@ -1,27 +1,27 @@
 import { formatCidr, ipFamily, maskAddress, type IpAddress } from '#base';
 import type { Flow } from '#capture';
 import {
-  findPartialRun,
-  findTotalRun,
+  findPartialFailure,
+  findTotalFailure,
   hasRecovered,
-  leastShare,
+  minFailureShare,
   listFailed,
   listSettled,
   type Trial,
 } from './failing-run.ts';
 import { handshakeMs, isFault, type TrafficFault } from './outcome.ts';
 
-/** One stage of one sampled connection. */
+/** The outcome of one stage of a sampled connection: its handshake, the server's response, or the delivery of that. */
 export interface Attempt extends Trial {
   readonly flow: Flow;
   /** By `formatRealServerKey`. */
   readonly server: string | undefined;
 }
 
-/** What traffic shows against one real server. Times are monotonic. */
+/** A fault of one real server that sampled traffic shows. Times are monotonic. */
 export interface Finding {
   readonly fault: TrafficFault;
-  /** Of its sampled new connections. */
+  /** The share of the server's sampled new connections that fail. */
   readonly share: number;
   /** The clients that fail, as an address or as networks; empty if they have nothing in common. */
   readonly clients: readonly string[];
@@ -29,7 +29,7 @@ export interface Finding {
   /** Whether only one address fails, on every server, while others are served. */
   readonly mayBeBan?: boolean | undefined;
   /** Whether the server's replies reach the director and do not leave it. */
-  readonly isHeldHere: boolean;
+  readonly areRepliesStuck: boolean;
   /** Whether TCP clients get ICMP errors, which a closed port never sends. */
   readonly isFiltered?: boolean;
   readonly lastMs: number;
@@ -39,76 +39,99 @@ export type Findings = ReadonlyMap<string, Finding>;
 
 /** How long a finding lasts without another failure. */
 export const findingMs = 60_000;
-/** A server that fails half of its clients hardly ever fails this many in a row. */
-const leastAfterPartial = 16;
-/** More lone SYNs than this in a sample, without one client among them, are a flood. */
+/**
+ * A partial fault becomes a total one only after this many failures in a row. A server that fails half of its clients
+ * hardly ever has so many by chance.
+ */
+const minInRowAfterPartial = 16;
+/**
+ * A lone SYN is one from an unknown address that fails and is not repeated. If a sample has this many, they are a SYN
+ * flood, and do not count even though nobody is served.
+ */
 const floodAttempts = 500;
-/** Clients return to their port. A scanner tries each once or twice. */
-const leastOnPort = 3;
-/** The share of all connections at which the failures of one address are reported, and down to which that lasts. */
-const mainShare = { first: 0.85, lasting: 0.6 };
+/**
+ * Failures on a port count only after this many attempts. Clients return to their port, whereas a scanner tries each
+ * once or twice.
+ */
+const minAttemptsPerPort = 3;
+/**
+ * The failures of a single client address are reported once they are the share `first` of all connections, and until
+ * they fall below `lasting`.
+ */
+const mainClientShare = { first: 0.85, lasting: 0.6 };
 
 /**
- * Leaves out failures that say nothing about a server: scans of closed ports, and SYNs from unknown addresses that are
- * sent only once. Such SYNs count if nobody is served, or if another server hardly has any, because a flood hits all.
+ * Leaves out failures that say nothing about a server: scans of closed ports, and lone SYNs, which come from unknown
+ * addresses and are not repeated. Lone SYNs do count if nobody is served, or if one server has hardly any, because a
+ * flood would hit all servers alike.
  */
 export function ignoreScansAndLoneSyns(
   attempts: readonly Attempt[],
   isKnown: (client: IpAddress) => boolean,
 ): readonly Attempt[] {
   const byPort = Map.groupBy(attempts, ({ flow }) => flow.port);
-  const unscanned = attempts.filter(
-    ({ outcome, flow }) => !isFault(outcome) || (byPort.get(flow.port)?.length ?? 0) >= leastOnPort,
+  const withoutScans = attempts.filter(
+    ({ outcome, flow }) => !isFault(outcome) || (byPort.get(flow.port)?.length ?? 0) >= minAttemptsPerPort,
   );
   const isLone = ({ outcome, flow }: Attempt): boolean =>
     isFault(outcome) && outcome !== 'ConnectionsRefused' && !flow.isSynRepeated && !isKnown(flow.client);
-  const lone = unscanned.filter(isLone);
-  const since = listSettled(unscanned).filter(({ atMs }) => atMs >= (lone[0]?.atMs ?? Infinity));
-  const isNobodyServed = lone.length < floodAttempts && since.every(({ outcome }) => isFault(outcome));
-  const isOneSpared =
+  const lone = withoutScans.filter(isLone);
+  const sinceFirstLone = listSettled(withoutScans).filter(({ atMs }) => atMs >= (lone[0]?.atMs ?? Infinity));
+  const isNobodyServed =
+    lone.length < floodAttempts && sinceFirstLone.every(({ outcome }) => isFault(outcome));
+  const hasUnaffectedServer =
     new Set(lone.map(({ flow }) => flow.client)).size > 1 &&
-    [...Map.groupBy(since, ({ server }) => server).values()].some(
-      (own) => own.length >= 8 && own.filter(isLone).length / own.length < lone.length / since.length / 8,
+    [...Map.groupBy(sinceFirstLone, ({ server }) => server).values()].some(
+      (ofServer) =>
+        ofServer.length >= 8 &&
+        ofServer.filter(isLone).length / ofServer.length < lone.length / sinceFirstLone.length / 8,
     );
-  return isNobodyServed || isOneSpared ? unscanned : unscanned.filter((one) => !isLone(one));
+  return isNobodyServed || hasUnaffectedServer
+    ? withoutScans
+    : withoutScans.filter((attempt) => !isLone(attempt));
 }
 
 /** Finds the servers that fail at one stage of their connections. */
 export function updateFindings(before: Findings, attempts: readonly Attempt[], nowMs: number): Findings {
-  const placed = attempts.filter(({ server }) => server !== undefined);
-  const byServer = Map.groupBy(placed, ({ server = '' }) => server);
-  // While no server serves, their failures add up, because few clients give each of many servers very few.
-  const pooled = Map.groupBy(findTotalRun(listSettled(placed)) ?? [], ({ server }) => server);
+  const assigned = attempts.filter(({ server }) => server !== undefined);
+  const byServer = Map.groupBy(assigned, ({ server = '' }) => server);
+  // While no server serves, the failures of all servers are counted together. With few clients and many servers, no
+  // single server would have enough.
+  const pooled = Map.groupBy(findTotalFailure(listSettled(assigned)) ?? [], ({ server }) => server);
   const findings = new Map([...before].filter(([, { lastMs }]) => nowMs - lastMs <= findingMs));
-  for (const [server, own] of byServer) {
-    const settled = listSettled(own);
+  for (const [server, serverAttempts] of byServer) {
+    const settled = listSettled(serverAttempts);
     const old = findings.get(server);
     if (old !== undefined && hasRecovered(settled, old.share)) {
       findings.delete(server);
       continue;
     }
-    const share = old === undefined ? leastShare : leastShare / 2;
-    // Connections whose ACK would be missed must not outvote those that are seen whole.
-    const whole = settled.filter(({ flow }) => flow.plainSeenMs >= handshakeMs);
-    const inRow = findTotalRun(settled) ?? pooled.get(server);
+    const share = old === undefined ? minFailureShare : minFailureShare / 2;
+    // The sample can lack a client's ACK, and such a connection counts as served. So the fully observed connections are
+    // tested first, where those cannot outnumber them.
+    const fullyObserved = settled.filter(({ flow }) => flow.plainSeenMs >= handshakeMs);
+    const inRow = findTotalFailure(settled) ?? pooled.get(server);
     const isByChance =
       old !== undefined &&
       old.share < 1 &&
-      (inRow?.length ?? 0) < Math.min(leastAfterPartial, settled.length);
+      (inRow?.length ?? 0) < Math.min(minInRowAfterPartial, settled.length);
     const run =
-      (isByChance ? undefined : inRow) ?? findPartialRun(whole, share) ?? findPartialRun(settled, share);
+      (isByChance ? undefined : inRow) ??
+      findPartialFailure(fullyObserved, share) ??
+      findPartialFailure(settled, share);
     const finding =
-      run && (isOfServer(run, placed, share) ? describeRun(run) : describeMainClient(run, placed, old));
-    const isGoingOn = inRow !== undefined && finding?.lastMs !== old?.lastMs;
-    if (finding !== undefined && (isGoingOn || !isEnding(old, settled))) findings.set(server, finding);
+      run &&
+      (isServerAtFault(run, assigned, share) ? describeRun(run) : describeMainClient(run, assigned, old));
+    const isOngoing = inRow !== undefined && finding?.lastMs !== old?.lastMs;
+    if (finding !== undefined && (isOngoing || !isEnding(old, settled))) findings.set(server, finding);
     else if (run !== undefined && finding === undefined) findings.delete(server);
   }
   return findings;
 }
 
 /**
- * The first successes after a total failure are its end, and no new share. They mix with the failures of clients that
- * came before the repair, and give up after it.
+ * Whether a total failure is ending, so that its first successes must not be read as a partial failure. They mix with
+ * the failures of clients that connected before the repair, and give up after it.
  */
 function isEnding(old: Finding | undefined, settled: readonly Attempt[]): boolean {
   return (
@@ -116,37 +139,48 @@ function isEnding(old: Finding | undefined, settled: readonly Attempt[]): boolea
   );
 }
 
-/** Each client has one vote, however often it retries. One that fails everywhere while others are served is banned. */
-function isOfServer(run: readonly Attempt[], ofService: readonly Attempt[], share: number): boolean {
+/**
+ * Whether the failures are the server's fault, and not that of one client. Each client address counts once, however
+ * often it retries. A client that fails on every server while others are served is probably banned.
+ */
+function isServerAtFault(
+  run: readonly Attempt[],
+  serviceAttempts: readonly Attempt[],
+  share: number,
+): boolean {
   const byClient = [...Map.groupBy(run, ({ flow }) => flow.client).values()];
-  const votes = byClient.reduce((sum, own) => sum + listFailed(own).length / own.length, 0);
+  const votes = byClient.reduce((sum, ofClient) => sum + listFailed(ofClient).length / ofClient.length, 0);
   if (votes < share * byClient.length) return false;
   const [first, ...failed] = listFailed(run);
   if (first === undefined || failed.some(({ flow }) => flow.client !== first.flow.client)) return true;
-  const since = ofService.filter(({ atMs }) => atMs > first.atMs);
-  const own = since.filter(({ flow }) => flow.client === first.flow.client);
-  if (own.some(({ outcome }) => outcome === 'served')) return true;
-  const refusing = new Set(listFailed(own).map(({ server }) => server));
+  const laterAttempts = serviceAttempts.filter(({ atMs }) => atMs > first.atMs);
+  const ofClient = laterAttempts.filter(({ flow }) => flow.client === first.flow.client);
+  if (ofClient.some(({ outcome }) => outcome === 'served')) return true;
+  const failingServers = new Set(listFailed(ofClient).map(({ server }) => server));
   return (
     byClient.length === 1 &&
-    !since.some(({ outcome, server }) => outcome === 'served' && refusing.has(server))
+    !laterAttempts.some(({ outcome, server }) => outcome === 'served' && failingServers.has(server))
   );
 }
 
-/** An address that makes nearly all connections may be a proxy, so its failures count although it has one vote. */
+/**
+ * Reports the failures of a single address if it makes nearly all connections. It may be a proxy with many clients
+ * behind it.
+ */
 function describeMainClient(
   run: readonly Attempt[],
-  ofService: readonly Attempt[],
+  serviceAttempts: readonly Attempt[],
   old: Finding | undefined,
 ): Finding | undefined {
   const finding = describeRun(run);
   const [first] = listFailed(run);
   if (first === undefined || finding?.clientCount !== 1) return undefined;
-  const since = listSettled(ofService).filter(({ atMs }) => atMs >= first.atMs);
+  const laterAttempts = listSettled(serviceAttempts).filter(({ atMs }) => atMs >= first.atMs);
   const share =
-    listFailed(since).filter(({ flow }) => flow.client === first.flow.client).length / since.length;
-  const least = old?.mayBeBan === true ? mainShare.lasting : mainShare.first;
-  return share >= least && share < 1 ? { ...finding, share, mayBeBan: true } : undefined;
+    listFailed(laterAttempts).filter(({ flow }) => flow.client === first.flow.client).length /
+    laterAttempts.length;
+  const minShare = old?.mayBeBan === true ? mainClientShare.lasting : mainClientShare.first;
+  return share >= minShare && share < 1 ? { ...finding, share, mayBeBan: true } : undefined;
 }
 
 function describeRun(run: readonly Attempt[]): Finding | undefined {
@@ -168,7 +202,7 @@ function describeRun(run: readonly Attempt[]): Finding | undefined {
     share: failed.length / run.filter(({ atMs }) => atMs <= lastMs).length,
     clients: nameClients(clients, served),
     clientCount: clients.length,
-    isHeldHere: isMostly(({ reply }) => reply === 'arrived'),
+    areRepliesStuck: isMostly(({ reply }) => reply === 'arrived'),
     isFiltered: refused.some(({ flow }) => flow.hasError && flow.protocol === 'TCP'),
     lastMs,
   };
@@ -178,7 +212,7 @@ const prefixLengths = {
   IPv4: [24, 16, 8, 25, 26, 27, 28, 29, 30, 32],
   IPv6: [64, 48, 32, 112, 120, 128],
 } as const;
-const mostNetworks = 4;
+const maxNetworks = 4;
 
 /** Finds a few networks that have nearly all failing clients, and none that is served. */
 function nameClients(failing: readonly IpAddress[], served: readonly IpAddress[]): readonly string[] {
@@ -186,16 +220,16 @@ function nameClients(failing: readonly IpAddress[], served: readonly IpAddress[]
   if (first === undefined) return [];
   if (failing.length === 1) return served.includes(first) ? [] : [first];
   if (served.length === 0) return [];
-  const [bad, good] = [failing.slice(-100), served.slice(-100)];
+  const [recentFailing, recentServed] = [failing.slice(-100), served.slice(-100)];
   for (const prefixLength of prefixLengths[ipFamily(first)]) {
     const networkOf = (ip: IpAddress): string =>
       formatCidr({ address: maskAddress(ip, prefixLength), prefixLength });
-    const spared = new Set(good.map(networkOf));
-    const largest = [...Map.groupBy(bad, networkOf)]
-      .filter(([network]) => !spared.has(network))
+    const servedNetworks = new Set(recentServed.map(networkOf));
+    const largest = [...Map.groupBy(recentFailing, networkOf)]
+      .filter(([network]) => !servedNetworks.has(network))
       .toSorted(([, a], [, b]) => b.length - a.length)
-      .slice(0, mostNetworks);
-    if (largest.flatMap(([, members]) => members).length >= 0.9 * bad.length)
+      .slice(0, maxNetworks);
+    if (largest.flatMap(([, members]) => members).length >= 0.9 * recentFailing.length)
       return largest.map(([network]) => network).toSorted();
   }
   return [];

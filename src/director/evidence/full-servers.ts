@@ -6,7 +6,10 @@ import type { HostTraffic } from '../host/host-traffic.ts';
 import type { ServiceFault } from './evidence.ts';
 import { getsClients, type ServiceIndex } from './service-index.ts';
 
-/** Follows the kernel's overload flag, which it does not show (ip_vs_bind_dest, ip_vs_unbind_dest). */
+/**
+ * Reproduces the kernel's overload flag of a real server, which the kernel does not expose (ip_vs_bind_dest,
+ * ip_vs_unbind_dest).
+ */
 export function isFull({ config, connections }: ObservedRealServer, wasFull: boolean): boolean {
   const { upperThreshold, lowerThreshold } = config;
   const limit = wasFull ? lowerThreshold || 0.75 * upperThreshold : upperThreshold;
@@ -38,7 +41,7 @@ export class FullServers {
       const message =
         `All real servers of ${place} are full, so new clients are refused. Their upperThreshold also counts closed ` +
         'connections for two minutes, and idle UDP flows for five. Raise or remove it, or add servers.';
-      // Any stranger can fill them, so it is no outage.
+      // Anybody can fill the servers by opening connections, so this does not count as an outage.
       const fault = {
         object: service.owner,
         service: key,

@@ -3,13 +3,19 @@ import type { Flow } from '#capture';
 
 export type TrafficFault = Exclude<ClientFault, 'VipProbeFailed'>;
 
-/** `pending` will still change, and `unclear` says nothing about the server. */
+/**
+ * The result of one stage of a sampled connection. `pending` will still change, and `unclear` says nothing about the
+ * server.
+ *
+ * A flow's `controlSeenMs` and `plainSeenMs` tell for how long after its SYN the capture was complete: for SYN, FIN and
+ * RST, and for all other packets. After that time, a missing packet proves nothing.
+ */
 export type Outcome = TrafficFault | 'served' | 'pending' | 'unclear';
 
-/** A client repeats a lost SYN after a second. */
+/** The time that a handshake gets before it counts as failed. A client repeats a lost SYN after a second. */
 export const handshakeMs = 2500;
 /** A client that leaves sooner has not waited for a response. */
-const patienceMs = 700;
+const minClientWaitMs = 700;
 /** The time for the last packets of a connection. */
 const closingMs = 1500;
 
@@ -17,12 +23,12 @@ export function isFault(outcome: Outcome): outcome is TrafficFault {
   return outcome !== 'served' && outcome !== 'pending' && outcome !== 'unclear';
 }
 
-/** @param isNat whether responses pass the director */
-export function judgeHandshake(flow: Flow, isNat: boolean, nowMs: number): Outcome {
+/** Classifies whether the handshake of a connection has completed. @param isNat whether replies pass the director */
+export function classifyHandshake(flow: Flow, isNat: boolean, nowMs: number): Outcome {
   const { reply, isSynRepeated } = flow;
   if (flow.controlSeenMs < handshakeMs) return 'unclear';
   if (flow.isEstablished) return 'served';
-  // Scanners and some monitors reset the SYN-ACK.
+  // Scanners and some monitors reset the SYN-ACK, or send a bare SYN, which lacks the usual TCP options.
   if (flow.isResetByClient || (flow.isBare && !isSynRepeated)) return 'unclear';
   if (reply === 'refused' && isNat && flow.forwardedTo !== undefined) return 'ConnectionsRefused';
   if (nowMs - flow.startMs < handshakeMs) return 'pending';
@@ -33,7 +39,10 @@ export function judgeHandshake(flow: Flow, isNat: boolean, nowMs: number): Outco
   return reply === 'passed' ? 'unclear' : 'HandshakeIncomplete';
 }
 
-/** A single acknowledged byte may be a FIN that was not seen. */
+/**
+ * Whether the client has acknowledged data from the server. A single acknowledged byte may be a FIN that the capture
+ * has missed.
+ */
 export function hasResponse({ protocol, receivedBytes, responseBytes, hasServerFin }: Flow): boolean {
   return protocol === 'TCP' && receivedBytes > (hasServerFin || responseBytes === 0 ? 1 : 0);
 }
@@ -44,24 +53,27 @@ export function endOf({ startMs, clientEndMs, serverEndMs }: Flow): number {
 }
 
 /**
- * Judges whether a NAT server responds at all. A long poll that its client abandons looks like a hung server.
- * @param leastRequestBytes the shortest request that gets a response
+ * Classifies whether a NAT server responds at all. A long poll that its client abandons looks like a hung server.
+ * @param minRequestBytes the size of the shortest request that is known to get a response
  */
-export function judgeResponse(flow: Flow, leastRequestBytes: number, nowMs: number): Outcome {
+export function classifyResponse(flow: Flow, minRequestBytes: number, nowMs: number): Outcome {
   const { clientEndMs = Infinity, serverEndMs = Infinity } = flow;
   if (hasResponse(flow)) return 'served';
   if (!isEndSeen(flow) || flow.responseBytes > 1) return 'unclear';
   if (nowMs - endOf(flow) < closingMs) return 'pending';
   const isHung = flow.isForwardingSeen && serverEndMs === Infinity && !flow.isResetByClient;
-  // Without outgoing packets, a server that has closed first looks like a client that has not waited.
+  // If outgoing packets were not captured, a server that has closed first looks like a client that has not waited.
   const hasWaited =
-    clientEndMs - flow.askedMs >= patienceMs || flow.isEndedByServer || !flow.isForwardingSeen;
-  if (hasWaited && (isHung || flow.requestBytes >= leastRequestBytes)) return 'EmptyResponses';
-  return leastRequestBytes === Infinity ? 'served' : 'unclear';
+    clientEndMs - flow.askedMs >= minClientWaitMs || flow.isEndedByServer || !flow.isForwardingSeen;
+  if (hasWaited && (isHung || flow.requestBytes >= minRequestBytes)) return 'EmptyResponses';
+  return minRequestBytes === Infinity ? 'served' : 'unclear';
 }
 
-/** Judges whether all that a NAT server has sent arrives. A client that leaves a working stream resets what follows. */
-export function judgeDelivery(flow: Flow, nowMs: number): Outcome {
+/**
+ * Classifies whether all data that a NAT server has sent reaches the client. A client that abandons a working stream
+ * replies to further data with a reset, so a reset counts as served.
+ */
+export function classifyDelivery(flow: Flow, nowMs: number): Outcome {
   const { clientEndMs = Infinity } = flow;
   if (!isEndSeen(flow) || clientEndMs + closingMs > flow.plainSeenMs) return 'unclear';
   if (flow.isResetByClient || flow.responseBytes <= flow.receivedBytes + 1) return 'served';

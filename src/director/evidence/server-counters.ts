@@ -3,14 +3,14 @@ import type { DesiredVirtualService } from '#plan';
 import type { HostTraffic } from '../host/host-traffic.ts';
 
 /** The growth of the IPVS counters between two readings. */
-export type Growth = Readonly<
+export type CounterGrowth = Readonly<
   Record<'connections' | 'packetsIn' | 'packetsOut' | 'bytesIn' | 'bytesOut', number>
 >;
 
 interface Reading {
   readonly atMs: number;
   readonly servers: ReadonlyMap<string, ObservedRealServer>;
-  readonly growth: ReadonlyMap<string, Growth>;
+  readonly growth: ReadonlyMap<string, CounterGrowth>;
 }
 
 /** Reading a service costs about as much as this many of its real servers. */
@@ -28,11 +28,16 @@ export class ServerCounters {
   }
 
   /** By `formatRealServerKey`. */
-  growthOf(service: string): ReadonlyMap<string, Growth> {
+  growthOf(service: string): ReadonlyMap<string, CounterGrowth> {
     return this.#readings.get(service)?.growth ?? new Map<string, never>();
   }
 
-  /** Forgets all other services. @returns the services that had their turn @throws LvsError */
+  /**
+   * Reads the counters of as many services as `readingCost` allows, beginning with those that were read longest ago.
+   * Services that are not passed are forgotten.
+   * @returns the services that were read
+   * @throws LvsError when the kernel cannot be read
+   */
   read(
     services: ReadonlyMap<string, DesiredVirtualService>,
     nowMs: number,
@@ -45,7 +50,7 @@ export class ServerCounters {
       if (cost >= readingCost) return due.slice(0, at);
       cost += serviceCost + service.realServers.size;
       const servers = this.#traffic.observeRealServerStats(service.key);
-      const growth = new Map<string, Growth>();
+      const growth = new Map<string, CounterGrowth>();
       for (const [name, { stats }] of servers) {
         const before = this.#readings.get(key)?.servers.get(name)?.stats;
         // The counters can be reset.
@@ -57,8 +62,8 @@ export class ServerCounters {
   }
 }
 
-function subtract(after: TrafficStats, before: TrafficStats): Growth {
-  const grown = (name: keyof Growth): number => Number(after[name] - before[name]);
+function subtract(after: TrafficStats, before: TrafficStats): CounterGrowth {
+  const grown = (name: keyof CounterGrowth): number => Number(after[name] - before[name]);
   return {
     connections: grown('connections'),
     packetsIn: grown('packetsIn'),

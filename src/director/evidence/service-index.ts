@@ -3,8 +3,9 @@ import type { Flow, Interest } from '#capture';
 import { formatVirtualServiceKey, type Protocol } from '#ipvs';
 import type { DesiredRealServer, DesiredState, DesiredVirtualService, MarkAllocation } from '#plan';
 
+/** A service that takes the traffic to whole networks, and has a firewall mark instead of a VIP. */
 type Interception = DesiredState['acceptedServices']['interceptions'][number];
-type Ends = Pick<Flow, 'client' | 'vip' | 'port'> & { readonly protocol: Protocol };
+type ConnectionTuple = Pick<Flow, 'client' | 'vip' | 'port'> & { readonly protocol: Protocol };
 
 /** Finds the IPVS services and real servers of a desired state that traffic belongs to. */
 export class ServiceIndex {
@@ -22,6 +23,7 @@ export class ServiceIndex {
     this.#marksOfNumber = Map.groupBy(marks, ({ mark }) => mark);
   }
 
+  /** What the packet sampler must capture: the ports of all services, and the UDP ports of GUE tunnels. */
   get scope(): Interest['scope'] {
     if (this.#scope !== undefined) return this.#scope;
     const services = [...this.desired.services.values()].filter(({ isForProbes }) => isForProbes !== true);
@@ -36,7 +38,7 @@ export class ServiceIndex {
     return this.#scope;
   }
 
-  /** Returns undefined if the service has several. */
+  /** Returns the protocol of a service, or undefined if it has several. */
   protocolOf(service: DesiredVirtualService): Protocol | undefined {
     if (service.key.kind === 'address') return service.key.protocol;
     const [first, ...others] = new Set(this.#claimsOf(service).map(({ protocol }) => protocol));
@@ -93,8 +95,8 @@ export class ServiceIndex {
   }
 
   /** Returns the key that the service of a connection would have. */
-  serviceOf(ends: Ends): string {
-    const { protocol, vip, port } = ends;
+  serviceOf(tuple: ConnectionTuple): string {
+    const { protocol, vip, port } = tuple;
     const marked = this.#marksOfVip
       .get(vip)
       ?.filter(({ claims }) =>
@@ -104,19 +106,23 @@ export class ServiceIndex {
       .find((key) => this.desired.services.has(key));
     const key = marked ?? formatVirtualServiceKey({ kind: 'address', protocol, vip, port });
     if (this.desired.services.has(key) || this.ownAddresses.has(vip)) return key;
-    const interception = this.desired.acceptedServices.interceptions.find((one) => intercepts(one, ends));
+    const interception = this.desired.acceptedServices.interceptions.find((candidate) =>
+      intercepts(candidate, tuple),
+    );
     return interception === undefined ? key : formatVirtualServiceKey({ ...interception, kind: 'mark' });
   }
 }
 
-function intercepts(one: Interception, { protocol, client, vip, port }: Ends): boolean {
+function intercepts(interception: Interception, { protocol, client, vip, port }: ConnectionTuple): boolean {
   const has = (cidrs: readonly Cidr[], ip: IpAddress): boolean => cidrs.some((cidr) => isInCidr(ip, cidr));
   return (
-    one.ports.some((span) => span.protocol === protocol && span.port <= port && port <= span.endPort) &&
-    has(one.sources, client) &&
-    has(one.destinations, vip) &&
-    !has(one.exemptSources, client) &&
-    !has(one.exemptDestinations, vip)
+    interception.ports.some(
+      (span) => span.protocol === protocol && span.port <= port && port <= span.endPort,
+    ) &&
+    has(interception.sources, client) &&
+    has(interception.destinations, vip) &&
+    !has(interception.exemptSources, client) &&
+    !has(interception.exemptDestinations, vip)
   );
 }
 

@@ -1,14 +1,14 @@
 import type { IpAddress } from '#base';
 import type { Flow } from '#capture';
-import { leastShare, listFailed } from './failing-run.ts';
+import { minFailureShare, listFailed } from './failing-run.ts';
 import { ignoreScansAndLoneSyns, updateFindings, type Attempt, type Findings } from './findings.ts';
 import {
   endOf,
   hasResponse,
   isFault,
-  judgeDelivery,
-  judgeHandshake,
-  judgeResponse,
+  classifyDelivery,
+  classifyHandshake,
+  classifyResponse,
   type Outcome,
 } from './outcome.ts';
 
@@ -24,10 +24,15 @@ const windowMs = 30_000;
 const waitingMs = 90_000;
 /** A SYN may wait this long for the server's MAC address. */
 const forwardingMs = 3000;
-const mostRemembered = 64;
-/** A service has lost its clients if this many former ones fail, or three quarters of all. */
-const enoughFormer = 8;
-/** Failures of this time can start a suspicion, which lasts long enough for a finding. */
+const maxRememberedClients = 64;
+/**
+ * A service has lost its clients if this many of those that it has served before fail now, or three quarters of them.
+ */
+const minLostClients = 8;
+/**
+ * An unusual share of failures within `recentMs` makes a service suspect for `suspicionMs`. More of its connections are
+ * then sampled, for long enough to confirm a fault.
+ */
 const recentMs = 12_000;
 const suspicionMs = 30_000;
 
@@ -41,57 +46,66 @@ export class ServiceRecord {
   servedAtMs: number | undefined;
   /** Whether the clients that it has served before fail now. */
   hasLostClients = false;
-  /** The endpoints of failures that deserve a closer look. */
+  /** The destinations (hashes of VIP and port) with failures, of which the sampler should capture more connections. */
   suspects: readonly number[] = [];
   readonly #byStage = new Map<Stage, Findings>();
-  /** What began before the end of a server's last fault cannot start another. */
+  /** When the last fault of each server ended. Connections that began before then cannot count towards a new fault. */
   readonly #recoveredMs = new Map<string | undefined, number>();
   readonly #servedClients = new Set<IpAddress>();
-  #leastRequestBytes: number | undefined;
-  #judgedMs = -Infinity;
+  #minRequestBytes: number | undefined;
+  #evaluatedMs = -Infinity;
   #suspectUntilMs = -Infinity;
-  /** The share of failures at which the last suspicion came to nothing. */
+  /**
+   * The share of failures that is normal for this service: that at which the last suspicion ended without a finding.
+   */
   #usualShare = 0;
 
-  /** @param service `responds` is whether its port or check shows that it responds to requests */
-  judge(service: { readonly servers: number; readonly responds: boolean }, nowMs: number): void {
-    this.#judgedMs = nowMs;
-    for (const sample of this.samples) this.#learn(sample);
-    const leastBytes = this.#leastRequestBytes ?? (service.responds ? 1 : Infinity);
+  /**
+   * Updates the findings from the samples.
+   * @param service its `responds` is whether the port or the health check shows that requests get responses
+   */
+  evaluate(service: { readonly servers: number; readonly responds: boolean }, nowMs: number): void {
+    this.#evaluatedMs = nowMs;
+    for (const sample of this.samples) this.#recordServed(sample);
+    const minBytes = this.#minRequestBytes ?? (service.responds ? 1 : Infinity);
     let failed: readonly Attempt[] = [];
     for (const stage of stages) {
       if (
         !this.#byStage.has(stage) &&
-        !this.samples.some((one) => isFault(judge(stage, one, leastBytes, nowMs)))
+        !this.samples.some((sample) => isFault(classifyStage(stage, sample, minBytes, nowMs)))
       )
         continue;
       const attempts = this.samples
         .filter(({ flow, server }) => flow.startMs >= (this.#recoveredMs.get(server) ?? -Infinity))
-        .map((one) => ({
-          flow: one.flow,
-          server: one.server,
-          outcome: judge(stage, one, leastBytes, nowMs),
-          atMs: stage === 'handshake' ? one.flow.startMs : endOf(one.flow),
+        .map((sample) => ({
+          flow: sample.flow,
+          server: sample.server,
+          outcome: classifyStage(stage, sample, minBytes, nowMs),
+          atMs: stage === 'handshake' ? sample.flow.startMs : endOf(sample.flow),
         }));
-      this.#judgeStage(stage, attempts, nowMs);
+      this.#evaluateStage(stage, attempts, nowMs);
       failed = failed.concat(listFailed(attempts));
     }
     const hasEarlierFailures = this.findings.size > 0 || this.suspects.length > 0 || this.#usualShare > 0;
     if (failed.length === 0 && !hasEarlierFailures) return;
     this.findings = new Map(stages.flatMap((stage) => [...(this.#byStage.get(stage) ?? [])]));
-    const lost = new Set(
+    const lostClients = new Set(
       failed
         .filter(({ atMs, server }) => server !== undefined && atMs > (this.servedAtMs ?? Infinity))
         .map(({ flow }) => flow.client),
     );
     const isEnough =
-      [...lost].filter((client) => this.#servedClients.has(client)).length >=
-      Math.min(enoughFormer, 0.75 * this.#servedClients.size);
-    this.hasLostClients = this.findings.size > 0 && (this.hasLostClients || (lost.size > 0 && isEnough));
-    this.#suspect(failed, service.servers, nowMs);
+      [...lostClients].filter((client) => this.#servedClients.has(client)).length >=
+      Math.min(minLostClients, 0.75 * this.#servedClients.size);
+    this.hasLostClients =
+      this.findings.size > 0 && (this.hasLostClients || (lostClients.size > 0 && isEnough));
+    this.#updateSuspects(failed, service.servers, nowMs);
   }
 
-  /** Whether no recent connection got as far as IPVS. Once it has served, strangers do not count, who may be banned. */
+  /**
+   * Whether recent connections arrive at this host, and none gets as far as IPVS. Once the service has served, only
+   * clients that it has served count, because a firewall may ban the others.
+   */
   get isUnreached(): boolean {
     const recent = this.samples.slice(
       this.samples.findLastIndex(
@@ -101,13 +115,13 @@ export class ServiceRecord {
     return recent.some(
       ({ flow }) =>
         flow.isForwardingSeen &&
-        flow.startMs < this.#judgedMs - forwardingMs &&
+        flow.startMs < this.#evaluatedMs - forwardingMs &&
         (this.servedAtMs === undefined || this.#servedClients.has(flow.client)),
     );
   }
 
   /** Forgets the failures of a server that is out of service, so that it returns without them. */
-  acquit(server: string, nowMs: number): void {
+  forgetFailures(server: string, nowMs: number): void {
     this.#recoveredMs.set(server, nowMs);
     for (const [stage, findings] of this.#byStage)
       this.#byStage.set(stage, new Map([...findings].filter(([name]) => name !== server)));
@@ -126,20 +140,20 @@ export class ServiceRecord {
       if (nowMs - atMs > waitingMs) this.#recoveredMs.delete(server);
   }
 
-  #learn({ flow, server }: Sample): void {
+  #recordServed({ flow, server }: Sample): void {
     if (!flow.isEstablished || (flow.isForwardingSeen && server === undefined)) return;
     if (flow.plainSeenMs > 0 && hasResponse(flow))
-      this.#leastRequestBytes = Math.min(this.#leastRequestBytes ?? Infinity, flow.requestBytes);
+      this.#minRequestBytes = Math.min(this.#minRequestBytes ?? Infinity, flow.requestBytes);
     if (flow.startMs <= (this.servedAtMs ?? -Infinity)) return;
     this.servedAtMs = flow.startMs;
     this.hasLostClients = false;
     this.#servedClients.add(flow.client);
-    if (this.#servedClients.size <= mostRemembered) return;
+    if (this.#servedClients.size <= maxRememberedClients) return;
     const [oldest = flow.client] = this.#servedClients;
     this.#servedClients.delete(oldest);
   }
 
-  #judgeStage(stage: Stage, attempts: readonly Attempt[], nowMs: number): void {
+  #evaluateStage(stage: Stage, attempts: readonly Attempt[], nowMs: number): void {
     const before = this.#byStage.get(stage) ?? new Map<string, never>();
     const counted =
       stage === 'handshake'
@@ -151,22 +165,29 @@ export class ServiceRecord {
     else this.#byStage.delete(stage);
   }
 
-  #suspect(failed: readonly Attempt[], servers: number, nowMs: number): void {
+  #updateSuspects(failed: readonly Attempt[], servers: number, nowMs: number): void {
     const recent = failed.filter(({ atMs }) => nowMs - atMs < recentMs);
     const share =
       recent.length / Math.max(1, this.samples.filter(({ flow }) => nowMs - flow.startMs < recentMs).length);
     if (this.findings.size === 0 && nowMs < this.#suspectUntilMs) return;
     const isOver = this.findings.size === 0 && this.suspects.length > 0;
     this.#usualShare = isOver ? share : Math.min(this.#usualShare, 2 * share);
-    const isUnusual = share > this.#usualShare + leastShare / 2 / servers;
+    const isUnusual = share > this.#usualShare + minFailureShare / 2 / servers;
     if (isUnusual && this.findings.size === 0) this.#suspectUntilMs = nowMs + suspicionMs;
     const endpoints = new Set([...failed.slice(-2).map(({ flow }) => flow.endpoint), ...this.suspects]);
     this.suspects = isUnusual || this.findings.size > 0 ? [...endpoints].slice(0, 2) : [];
   }
 }
 
-function judge(stage: Stage, { flow, isNat }: Sample, leastRequestBytes: number, nowMs: number): Outcome {
-  if (stage === 'handshake') return judgeHandshake(flow, isNat, nowMs);
+function classifyStage(
+  stage: Stage,
+  { flow, isNat }: Sample,
+  minRequestBytes: number,
+  nowMs: number,
+): Outcome {
+  if (stage === 'handshake') return classifyHandshake(flow, isNat, nowMs);
   if (!isNat) return 'unclear';
-  return stage === 'response' ? judgeResponse(flow, leastRequestBytes, nowMs) : judgeDelivery(flow, nowMs);
+  return stage === 'response'
+    ? classifyResponse(flow, minRequestBytes, nowMs)
+    : classifyDelivery(flow, nowMs);
 }

@@ -5,7 +5,7 @@ import type { ConnectionFiles } from '../host/connection-files.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
 import type { LoadLevel, PacketLoad } from '../host/packet-load.ts';
 import { DatagramRecord } from './datagram-record.ts';
-import { findServer, isUnplaced, placeByCounters, type Surroundings } from './find-server.ts';
+import { findServer, lacksServer, assignByCounters, type HostAddresses } from './find-server.ts';
 import type { Findings } from './findings.ts';
 import { ServerCounters } from './server-counters.ts';
 import { familyOf, getsClients, isKnownToRespond, type ServiceIndex } from './service-index.ts';
@@ -24,10 +24,13 @@ export interface TrafficRecord {
   readonly isUnreached?: boolean;
 }
 
-const judgeMs = 2400;
-/** What the host's load rules out is still sampled on suspicion, and during a survey. */
-const surveyMs = 5000;
-const surveyEveryMs = 60_000;
+const evaluationIntervalMs = 2400;
+/**
+ * A busy host skips outgoing packets, and a saturated one samples nothing. Sampling is still complete while a service
+ * is suspected of a fault, and for `fullSamplingMs` in every `fullSamplingEveryMs`.
+ */
+const fullSamplingMs = 5000;
+const fullSamplingEveryMs = 60_000;
 
 /** Keeps a record of each service, from a sample of its connections and from the counters of IPVS. */
 export class TrafficWatch {
@@ -37,19 +40,21 @@ export class TrafficWatch {
   readonly #records = new Map<string, ServiceRecord>();
   readonly #datagrams = new Map<string, DatagramRecord>();
   #index: ServiceIndex | undefined;
+  /** The destinations of suspected faults, of which more connections are sampled. */
   #focus: readonly number[] = [];
-  #judgedMs = -Infinity;
-  #admittedMs = -Infinity;
+  #evaluatedMs = -Infinity;
+  #lastConnectionMs = -Infinity;
   #totals: string | undefined;
   #load: LoadLevel = 'quiet';
 
   constructor(options: TrafficWatchOptions) {
     this.#options = options;
     this.counters = new ServerCounters(options.traffic);
-    this.#sampler = new ConnectionSampler(options, (flow) => this.#admit(flow));
+    this.#sampler = new ConnectionSampler(options, (flow) => this.#addSample(flow));
   }
 
-  get obstacle(): string | undefined {
+  /** Why connections cannot be sampled on this host, if so. */
+  get samplingProblem(): string | undefined {
     return this.#sampler.obstacle;
   }
 
@@ -58,17 +63,18 @@ export class TrafficWatch {
   }
 
   /** @returns the time until the next call, and whether findings may have changed @throws LvsError */
-  sample(index: ServiceIndex, nowMs: number): { readonly pauseMs: number; readonly hasNews: boolean } {
+  sample(index: ServiceIndex, nowMs: number): { readonly pauseMs: number; readonly mayHaveChanged: boolean } {
     this.#index = index;
-    const isThorough = this.#focus.length > 0 || nowMs % surveyEveryMs < surveyMs;
-    const hasOutgoing = nowMs - this.#admittedMs < surveyEveryMs && (isThorough || this.#load === 'quiet');
+    const isThorough = this.#focus.length > 0 || nowMs % fullSamplingEveryMs < fullSamplingMs;
+    const hasOutgoing =
+      nowMs - this.#lastConnectionMs < fullSamplingEveryMs && (isThorough || this.#load === 'quiet');
     const scope = isThorough || this.#load !== 'saturated' ? index.scope : { listeners: [], guePorts: [] };
     const pauseMs = this.#sampler.read({ scope, focus: this.#focus, hasOutgoing });
-    if (nowMs + pauseMs - this.#judgedMs < judgeMs) return { pauseMs, hasNews: false };
-    this.#judgedMs = nowMs;
+    if (nowMs + pauseMs - this.#evaluatedMs < evaluationIntervalMs) return { pauseMs, mayHaveChanged: false };
+    this.#evaluatedMs = nowMs;
     const hadFocus = this.#focus.length > 0;
-    this.#judge(index, nowMs);
-    return { pauseMs: !hadFocus && this.#focus.length > 0 ? 0 : pauseMs, hasNews: hadFocus };
+    this.#evaluate(index, nowMs);
+    return { pauseMs: !hadFocus && this.#focus.length > 0 ? 0 : pauseMs, mayHaveChanged: hadFocus };
   }
 
   /** @throws LvsError when the kernel cannot be read */
@@ -92,8 +98,8 @@ export class TrafficWatch {
       const samples = this.#records.get(key)?.samples;
       if (samples === undefined) this.#countDatagrams(key, service, index, nowMs);
       else {
-        this.#place(samples, service, this.#lookAround(index));
-        for (const [sample, server] of placeByCounters(samples, this.counters.growthOf(key), nowMs))
+        this.#assignServers(samples, service, this.#readHostAddresses(index));
+        for (const [sample, server] of assignByCounters(samples, this.counters.growthOf(key), nowMs))
           assign(sample, server, service);
       }
     }
@@ -103,29 +109,30 @@ export class TrafficWatch {
     this.#sampler.close();
   }
 
-  #admit(flow: Flow): boolean {
+  #addSample(flow: Flow): boolean {
     const key = this.#index?.serviceOf(flow);
     const [first] = this.#index?.desired.services.get(key ?? '')?.realServers.values() ?? [];
-    // Our probes return to this host on the path to its own pods.
+    // Connections from this host are no clients. They are our own probes, which return to it on their way to a pod on
+    // this node.
     if (key === undefined || first === undefined || this.#index?.ownAddresses.has(flow.client)) return false;
     let record = this.#records.get(key);
     if (record === undefined) this.#records.set(key, (record = new ServiceRecord()));
-    this.#admittedMs = flow.startMs;
+    this.#lastConnectionMs = flow.startMs;
     record.samples.push({ flow, server: undefined, isNat: first.config.forwarding === 'NAT' });
     return true;
   }
 
-  #judge(index: ServiceIndex, nowMs: number): void {
-    const host = this.#lookAround(index);
+  #evaluate(index: ServiceIndex, nowMs: number): void {
+    const host = this.#readHostAddresses(index);
     for (const [key, record] of this.#records) {
       const service = index.desired.services.get(key);
       record.expire(service === undefined ? Infinity : nowMs, (flow) => this.#sampler.forget(flow));
       if (service === undefined) this.#records.delete(key);
       else {
-        this.#place(record.samples, service, host);
+        this.#assignServers(record.samples, service, host);
         for (const server of record.findings.keys())
-          if (!getsClients(service.realServers.get(server))) record.acquit(server, nowMs);
-        record.judge(
+          if (!getsClients(service.realServers.get(server))) record.forgetFailures(server, nowMs);
+        record.evaluate(
           { servers: service.realServers.size, responds: isKnownToRespond(service, 'TCP') },
           nowMs,
         );
@@ -138,12 +145,12 @@ export class TrafficWatch {
       .flatMap(({ suspects }) => suspects);
   }
 
-  #place(samples: readonly Sample[], service: DesiredVirtualService, host: Surroundings): void {
+  #assignServers(samples: readonly Sample[], service: DesiredVirtualService, host: HostAddresses): void {
     for (const sample of samples)
-      if (isUnplaced(sample)) assign(sample, findServer(sample.flow, service, host), service);
+      if (lacksServer(sample)) assign(sample, findServer(sample.flow, service, host), service);
   }
 
-  #lookAround({ ownAddresses }: ServiceIndex): Surroundings {
+  #readHostAddresses({ ownAddresses }: ServiceIndex): HostAddresses {
     let byMac: ReadonlyMap<number, readonly { readonly ip: IpAddress }[]> | undefined;
     return {
       isOwn: (ip) => ownAddresses.has(ip),
@@ -161,7 +168,7 @@ export class TrafficWatch {
     this.#datagrams.set(key, record);
     const facts = { family: familyOf(service), responds: isKnownToRespond(service, 'UDP') };
     for (const [server, growth] of this.counters.growthOf(key))
-      // Most ports of a range are silent on purpose.
+      // Most ports of a port range never respond, on purpose. So a range counts only if its server has sent something.
       if (
         service.realServers.get(server)?.config.forwarding === 'NAT' &&
         (growth.packetsOut > 0 || !index.hasPortRange(service))

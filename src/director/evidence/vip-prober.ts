@@ -5,15 +5,22 @@ import { formatEntry, hasProbeRoute, type DesiredState } from '#plan';
 import type { ServerFault } from './evidence.ts';
 import { getsClients } from './service-index.ts';
 
-const slowMs = 60_000;
-/** Another interval makes a probe run once at once. */
-const doubtedMs = slowMs - 1000;
-/** While a probe fails, so that both the fault and its repair show soon. */
-const fastMs = 4000;
+/** The interval of a probe through the VIP while it passes. */
+const passingIntervalMs = 60_000;
+/**
+ * The interval while traffic shows a fault of the server. It differs only so that the probe counts as changed, which
+ * makes it run at once.
+ */
+const suspectIntervalMs = passingIntervalMs - 1000;
+/** The interval while a probe fails, so that both the fault and its repair show soon. */
+const failingIntervalMs = 4000;
 const policy = { successThreshold: 1, failureThreshold: 3 };
 
-/** Any other failure shows that the server has the VIP, and may come from the VIP as host name. */
-const unreached: ReadonlySet<FailureReason | undefined> = new Set<FailureReason>([
+/**
+ * The failures that mean that a probe has not reached the server through the VIP. Any other, such as a bad HTTP status,
+ * shows that the server has the VIP. It may only dislike the VIP as a host name.
+ */
+const unreachedReasons: ReadonlySet<FailureReason | undefined> = new Set<FailureReason>([
   'ConnectTimeout',
   'AnswerTimeout',
   'ConnectionRefused',
@@ -24,8 +31,8 @@ type ProbeChecker = Pick<Checker, 'setChecks' | 'stateOf' | 'close'>;
 
 type Reply = 'open' | 'closed' | 'silent';
 
-const mostPortProbes = 64;
-const beginning = { kind: 'new', initialState: 'Up' } as const;
+const maxPortProbes = 64;
+const initialCheckState = { kind: 'new', initialState: 'Up' } as const;
 
 /**
  * Sends the health checks of DR and TUN servers through their VIPs, and connects to the ports of servers whose clients
@@ -39,37 +46,40 @@ export class VipProber {
     this.#checker = checker;
   }
 
-  /** @param desired with health applied, because a server that is down needs no second opinion */
-  update(desired: DesiredState, table: IpvsTable, doubted: readonly ServerFault[]): void {
-    const doubtedIds = new Set(doubted.map(({ service, realServer }) => formatEntry(service, realServer)));
-    const checks = (desired.vipProbes ?? []).flatMap((one): readonly Check[] => {
-      const server = desired.services.get(one.service)?.realServers.get(one.realServer);
-      if (!getsClients(server) || !hasProbeRoute(one, table)) return [];
-      const id = formatEntry(one.service, one.realServer);
-      const passingMs = doubtedIds.has(id) ? doubtedMs : slowMs;
-      const leastMs = isFailing(this.#checker.stateOf(id)) ? fastMs : passingMs;
+  /**
+   * Sets the probes to run. @param desired with health checks applied, because a server that is down needs no further
+   * probe
+   */
+  update(desired: DesiredState, table: IpvsTable, faults: readonly ServerFault[]): void {
+    const suspectIds = new Set(faults.map(({ service, realServer }) => formatEntry(service, realServer)));
+    const checks = (desired.vipProbes ?? []).flatMap((vipProbe): readonly Check[] => {
+      const server = desired.services.get(vipProbe.service)?.realServers.get(vipProbe.realServer);
+      if (!getsClients(server) || !hasProbeRoute(vipProbe, table)) return [];
+      const id = formatEntry(vipProbe.service, vipProbe.realServer);
+      const passingMs = suspectIds.has(id) ? suspectIntervalMs : passingIntervalMs;
+      const minIntervalMs = isFailing(this.#checker.stateOf(id)) ? failingIntervalMs : passingMs;
       const probe: Probe = {
-        ...one.probe,
-        intervalMs: Math.max(leastMs, one.probe.intervalMs),
+        ...vipProbe.probe,
+        intervalMs: Math.max(minIntervalMs, vipProbe.probe.intervalMs),
       };
-      return [{ id, probe, tenant: server.owner.namespace, policy, beginning }];
+      return [{ id, probe, tenant: server.owner.namespace, policy, beginning: initialCheckState }];
     });
-    checks.push(...listPortChecks(doubted, desired));
+    checks.push(...listPortChecks(faults, desired));
     if (checks.length > 0 || !this.#isIdle) this.#checker.setChecks(checks);
     this.#isIdle = checks.length === 0;
   }
 
-  /** Returns undefined while the probe proves nothing. */
+  /** Returns the result of the probe through the VIP, or undefined while it proves nothing. */
   resultOf(service: string, realServer: string): Reply | undefined {
     return replyOf(this.#checker.stateOf(formatEntry(service, realServer)));
   }
 
-  /** The same for a connection to the server's own address. */
+  /** Returns the result of a TCP connection to the server's own address. */
   portOf(service: string, realServer: string): Reply | undefined {
     return replyOf(this.#checker.stateOf(checkId('port', service, realServer)));
   }
 
-  /** The same for the `standIn` of a fault. */
+  /** Returns the result of the stand-in: a TCP connection from the VIP to a NAT server, which imitates a client. */
   standInOf(service: string, realServer: string): Reply | undefined {
     return replyOf(this.#checker.stateOf(checkId('stand-in', service, realServer)));
   }
@@ -83,7 +93,7 @@ function checkId(kind: 'port' | 'stand-in', service: string, realServer: string)
   return `${kind} of ${formatEntry(service, realServer)}`;
 }
 
-/** A health check of the same port makes a connection to it unnecessary. */
+/** Returns the port to probe for a fault. Returns undefined if the server's health check already probes that port. */
 function findPort({ service, realServer }: ServerFault, { services }: DesiredState): Target | undefined {
   const { key, realServers } = services.get(service) ?? {};
   const server = realServers?.get(realServer);
@@ -92,24 +102,29 @@ function findPort({ service, realServer }: ServerFault, { services }: DesiredSta
   return server.check?.probe.target.port === port ? undefined : { ip: rip, port };
 }
 
-function listPortChecks(doubted: readonly ServerFault[], desired: DesiredState): readonly Check[] {
-  const common = { policy: { ...policy, failureThreshold: 1 }, beginning };
+function listPortChecks(faults: readonly ServerFault[], desired: DesiredState): readonly Check[] {
+  const common = { policy: { ...policy, failureThreshold: 1 }, beginning: initialCheckState };
   return (['stand-in', 'port'] as const).flatMap((kind) =>
-    doubted
-      .flatMap((one) => {
-        const target = kind === 'port' ? findPort(one, desired) : one.standIn;
+    faults
+      .flatMap((fault) => {
+        const target = kind === 'port' ? findPort(fault, desired) : fault.standIn;
         if (target === undefined) return [];
         const probe: Probe = {
           target,
           spec: { type: 'tcp', settings: {} },
-          intervalMs: fastMs,
+          intervalMs: failingIntervalMs,
           timeoutMs: 2000,
         };
         return [
-          { ...common, id: checkId(kind, one.service, one.realServer), probe, tenant: one.object.namespace },
+          {
+            ...common,
+            id: checkId(kind, fault.service, fault.realServer),
+            probe,
+            tenant: fault.object.namespace,
+          },
         ];
       })
-      .slice(0, mostPortProbes),
+      .slice(0, maxPortProbes),
   );
 }
 
@@ -121,5 +136,5 @@ function replyOf(checkState: CheckState | undefined): Reply | undefined {
 }
 
 function isFailing(checkState: CheckState | undefined): boolean {
-  return unreached.has(checkState?.reason);
+  return unreachedReasons.has(checkState?.reason);
 }

@@ -16,7 +16,13 @@ import {
 import type { Host } from '../host/host.ts';
 import type { DesiredView } from '../source/desired-source.ts';
 import { routeCheckMs, ServerRoutes } from './server-routes.ts';
-import { judgeFitness, type Fitness, type FitnessFacts, type HostFault, type Verdict } from './verdict.ts';
+import {
+  decideFitness,
+  type Fitness,
+  type FitnessFacts,
+  type HostFault,
+  type FitnessDecision,
+} from './fitness-decision.ts';
 
 export interface FitnessOptions {
   readonly host: Host;
@@ -30,7 +36,7 @@ export interface FitnessOptions {
   readonly bgp?: { readonly state: BgpState | undefined } | undefined;
 }
 
-interface Situation {
+interface FitnessInput {
   readonly view: DesiredView;
   readonly declared: DesiredState;
   /** The desired state after health checks. */
@@ -39,10 +45,12 @@ interface Situation {
   readonly isDrained: boolean;
 }
 
-/** A new process has heard the others and the result of the election after this long. */
-const startMs = 20_000;
+/**
+ * After this long, a new process has received the reports of the other directors and the result of the VRRP election.
+ */
+const startupMs = 20_000;
 
-/** Collects the facts for `judgeFitness`, and exchanges them with the other directors. */
+/** Collects the facts for `decideFitness`, and exchanges them with the other directors. */
 export class FitnessMonitor {
   readonly #options: FitnessOptions;
   readonly #caches: Caches;
@@ -51,9 +59,9 @@ export class FitnessMonitor {
   readonly #exchange: ReportExchange<'roles' | Exclude<keyof Fitness, `is${string}`>> | undefined;
   #startedMs: number | undefined;
   #hasReadAll = false;
-  #verdict: Verdict | undefined;
+  #decision: FitnessDecision | undefined;
   #logged = '';
-  /** The services without a route to any server, at the last verdict. */
+  /** The services without a route to any server, as of the last `evaluate`. */
   unrouted: ReadonlyMap<string, true> = emptyMap;
 
   constructor(options: FitnessOptions, caches: Caches) {
@@ -64,39 +72,40 @@ export class FitnessMonitor {
     this.#exchange = peers && new ReportExchange(peers, 'fitness', clock);
   }
 
-  judge(situation: Situation): Verdict {
-    const { view, declared, effective, health, isDrained } = situation;
+  evaluate(input: FitnessInput): FitnessDecision {
+    const { view, declared, effective, health, isDrained } = input;
     const { host, configuration, clock, peers, bgp } = this.#options;
     const nowMs = clock.monotonicMs();
-    const isStarting = nowMs - (this.#startedMs ??= nowMs) < startMs;
-    const ofCluster = view.cluster?.facts.peers?.map(({ ip }) => ip);
-    if (ofCluster !== undefined) peers?.followCluster(ofCluster);
+    const isStarting = nowMs - (this.#startedMs ??= nowMs) < startupMs;
+    const clusterDirectors = view.cluster?.facts.peers?.map(({ ip }) => ip);
+    if (clusterDirectors !== undefined) peers?.followCluster(clusterDirectors);
     const directors =
-      declared.vips.length === 0 ? [] : (ofCluster ?? configuration.failover?.directors ?? []);
+      declared.vips.length === 0 ? [] : (clusterDirectors ?? configuration.failover?.directors ?? []);
     const hasOthers = directors.length > 1;
     this.unrouted = hasOthers ? this.#routes.check(effective, nowMs) : emptyMap;
-    const own = this.#describeSelf(situation);
-    const others = hasOthers ? this.#exchangeReports({ ...own, isDrained }) : [];
+    const ownFitness = this.#describeSelf(input);
+    const peerFitness = hasOthers ? this.#exchangeReports({ ...ownFitness, isDrained }) : [];
     const hasBgp = bgp !== undefined && (view.resources.bgpPeers?.length ?? 0) > 0;
     const facts: FitnessFacts = {
-      own,
-      others,
-      hasSilent: others.length < directors.length - 1,
+      own: ownFitness,
+      others: peerFitness,
+      hasSilent: peerFitness.length < directors.length - 1,
       hasOtherMaster: host.failover?.hasOtherRoutedMaster === true,
       isDrained,
       isIsolated: health.isolation !== undefined,
       isCutOff: isCutOff(bgp?.state),
-      isJoining: isStarting && own.faults.length > 0 && hasRoutedVips(declared) && !this.#isAnnouncing(),
+      isJoining:
+        isStarting && ownFitness.faults.length > 0 && hasRoutedVips(declared) && !this.#isAnnouncing(),
       isBgpUnread: isStarting && hasOthers && hasBgp && bgp.state === undefined,
-      skewMsOf: (vip) => this.#skewMsOf(vip, situation),
+      skewMsOf: (vip) => this.#skewMsOf(vip, input),
       nowMs,
     };
-    this.#verdict = judgeFitness(facts, this.#verdict);
-    if (!isDrained) this.#log(this.#verdict);
-    return this.#verdict;
+    this.#decision = decideFitness(facts, this.#decision);
+    if (!isDrained) this.#log(this.#decision);
+    return this.#decision;
   }
 
-  #describeSelf({ view, declared, effective, health, isDrained }: Situation): FitnessFacts['own'] {
+  #describeSelf({ view, declared, effective, health, isDrained }: FitnessInput): FitnessFacts['own'] {
     const { host, nodeName = '', bgp } = this.#options;
     const { isOwner = false, mustKeepRoutedVips = false } = host.failover ?? {};
     const caches = this.#caches;
@@ -115,7 +124,7 @@ export class FitnessMonitor {
       faults,
       lostVips: [...findLostVips(declared, effective, caches, unreached)],
       fallbackVips: [
-        ...findLostVips(declared, effective, this.#fallbackCaches, caches.map(ifFallback, health.services)),
+        ...findLostVips(declared, effective, this.#fallbackCaches, caches.map(ifNoServerUp, health.services)),
       ],
       announced: bgp?.state?.announced ?? [],
       interrupted: isRouted ? (bgp?.state?.interrupted ?? []) : [],
@@ -150,15 +159,19 @@ export class FitnessMonitor {
     return addresses.some((address) => address.device === routedVipDevice && isOwnAddress(address, false));
   }
 
-  #skewMsOf(vip: IpAddress | undefined, { declared, health }: Situation): number {
+  /**
+   * Returns how much later than this director another one may notice a failure: of the servers of a VIP, or without a
+   * VIP, of the network.
+   */
+  #skewMsOf(vip: IpAddress | undefined, { declared, health }: FitnessInput): number {
     if (vip === undefined && health.isolation === undefined) return 0;
     const intervals = this.#caches.memo(listCheckIntervals, declared, {});
-    // Isolation begins when half of the services fail.
+    // A director counts as isolated when half of its services fail, so the median check interval applies.
     if (vip === undefined) return [...intervals.values()].toSorted((a, b) => a - b)[intervals.size >> 1] ?? 0;
     return Math.max(intervals.get(vip) ?? 0, this.unrouted.size === 0 ? 0 : routeCheckMs(declared));
   }
 
-  #log({ withdrawn, unfit }: Verdict): void {
+  #log({ withdrawn, unfit }: FitnessDecision): void {
     const { logger } = this.#options;
     const vips = withdrawn === 'All' ? [] : [...withdrawn];
     const reason =
@@ -171,4 +184,4 @@ export class FitnessMonitor {
 }
 
 const either = (a?: true, b?: true) => a ?? b;
-const ifFallback = ({ counts }: ServiceHealth) => counts.up === 0 || undefined;
+const ifNoServerUp = ({ counts }: ServiceHealth) => counts.up === 0 || undefined;

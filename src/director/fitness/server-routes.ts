@@ -1,11 +1,14 @@
 import { emptyMap, withEdits, type IpAddress } from '#base';
 import type { DesiredState, DesiredVirtualService } from '#plan';
 
-/** A service usually costs one lookup, because its first server has a route. */
+/** The limit on route lookups in each turn. A service usually costs one, because its first server has a route. */
 const lookupsPerTurn = 200;
 const turnMs = 900;
 
-/** Finds the services for whose servers the kernel has no route. It asks for some each second, and sends no packet. */
+/**
+ * Finds the services for whose servers the kernel has no route. Each second, it looks up the routes of a batch of
+ * services. It sends no packet.
+ */
 export class ServerRoutes {
   readonly #hasRoute: (ip: IpAddress) => boolean;
   #unrouted: ReadonlyMap<string, true> = emptyMap;
@@ -16,7 +19,7 @@ export class ServerRoutes {
     this.#hasRoute = hasRoute;
   }
 
-  /** @returns their keys, in a map that keeps its identity while unchanged */
+  /** @returns the keys of the services without a route, in a map that keeps its identity while unchanged */
   check({ services }: Pick<DesiredState, 'services'>, nowMs: number): ReadonlyMap<string, true> {
     if (nowMs - this.#turnedMs < turnMs) return this.#unrouted;
     this.#turnedMs = nowMs;
@@ -44,7 +47,7 @@ export class ServerRoutes {
   }
 }
 
-/** How long a look at all services takes. */
+/** How long `ServerRoutes` takes to check all services once. */
 export function routeCheckMs({ services }: Pick<DesiredState, 'services'>): number {
   return 1000 * Math.ceil(services.size / lookupsPerTurn);
 }

@@ -1,7 +1,7 @@
 import { formatObjectRef, type ObjectRef } from '#api';
 import { isEqualJson, type Logger, type Timers } from '#base';
 import { tlsReferences, type ProbeSpec, type TlsReferences } from '#health/pure';
-import { readPart, type ReferencedContent, type ReferredKind } from './referenced-object.ts';
+import { readContent, type ReferencedContent, type ReferredKind } from './referenced-object.ts';
 import type { ReferenceStore } from './reference-store.ts';
 
 export interface CheckReferencesOptions {
@@ -39,7 +39,8 @@ interface Reference {
   readonly key: string;
 }
 
-type Trouble = Pick<ReferenceProblem, 'reason'> & { readonly text: string };
+/** Why an object, or one key of it, cannot be used. `text` is a clause for use in a message. */
+type ReadFailure = Pick<ReferenceProblem, 'reason'> & { readonly text: string };
 
 /** The cached state of one Secret or ConfigMap. */
 interface ReferencedObject {
@@ -49,12 +50,12 @@ interface ReferencedObject {
   /** The keys that checks refer to. */
   keys: ReadonlySet<string>;
   /** The last readable value of each key. Its revision changes with it. */
-  readonly parts: Map<string, { readonly content: ReferencedContent; readonly revision: number }>;
+  readonly values: Map<string, { readonly content: ReferencedContent; readonly revision: number }>;
   /** A problem with the whole object. */
-  trouble: Trouble | undefined;
-  readonly partTroubles: Map<string, Trouble>;
-  /** Whether the store has responded, with the object or with an error. */
-  isAnswered: boolean;
+  failure: ReadFailure | undefined;
+  readonly keyFailures: Map<string, ReadFailure>;
+  /** Whether a read has had a result yet: the object, or a failure. */
+  hasResult: boolean;
   cancel: () => void;
 }
 
@@ -78,7 +79,7 @@ export class CheckReferences {
   #version = 0;
   #lastRevision = 0;
   #isClosed = false;
-  readonly #filled = new WeakMap<ProbeSpec, ProbeSpec>();
+  readonly #filledSpecs = new WeakMap<ProbeSpec, ProbeSpec>();
 
   constructor(options: CheckReferencesOptions) {
     this.#options = options;
@@ -95,7 +96,7 @@ export class CheckReferences {
   }
 
   /** Sets all references in use. New objects are read at once, unused ones are dropped. */
-  want(uses: readonly ReferenceUse[]): void {
+  setUses(uses: readonly ReferenceUse[]): void {
     this.#uses = uses;
     const desired = new Map<string, { reference: Reference; keys: Set<string> }>();
     for (const use of uses) {
@@ -107,7 +108,7 @@ export class CheckReferences {
       }
     }
     for (const [id, referenced] of this.#objects) if (!desired.has(id)) this.#drop(id, referenced);
-    for (const [id, { reference, keys }] of desired) this.#hold(id, reference, keys);
+    for (const [id, { reference, keys }] of desired) this.#track(id, reference, keys);
     this.#updateProblems();
   }
 
@@ -118,13 +119,13 @@ export class CheckReferences {
     if (tls === undefined || references === undefined) return spec;
     const found = referencesOf({ namespace, references }).map((reference) => ({
       reference,
-      part: this.#objects.get(idOf(reference))?.parts.get(reference.key),
+      part: this.#objects.get(idOf(reference))?.values.get(reference.key),
     }));
     if (found.some(({ part }) => part === undefined)) return spec;
     const revision = found
       .map(({ reference, part }) => `${idOf(reference)} ${reference.key} ${part?.revision ?? 0}`)
       .join(', ');
-    const last = this.#filled.get(spec);
+    const last = this.#filledSpecs.get(spec);
     if (last !== undefined && last.tls?.fetched?.revision === revision) return last;
     const contents = found.flatMap(({ part }) => (part === undefined ? [] : [part.content]));
     const caCertificates = contents.find((content) => content.kind === 'authorities');
@@ -135,7 +136,7 @@ export class CheckReferences {
       clientCertificate: certificate && { certificate: certificate.certificate, key: certificate.key },
     };
     const filled = { ...spec, tls: { ...tls, fetched } };
-    this.#filled.set(spec, filled);
+    this.#filledSpecs.set(spec, filled);
     return filled;
   }
 
@@ -145,13 +146,13 @@ export class CheckReferences {
     for (const [id, referenced] of this.#objects) this.#drop(id, referenced);
   }
 
-  #hold(id: string, reference: Reference, keys: ReadonlySet<string>): void {
+  #track(id: string, reference: Reference, keys: ReadonlySet<string>): void {
     const known = this.#objects.get(id);
     if (known !== undefined) {
-      const hasNews = [...keys].some((key) => !known.keys.has(key));
+      const hasNewKeys = [...keys].some((key) => !known.keys.has(key));
       known.keys = keys;
-      for (const key of known.parts.keys()) if (!keys.has(key)) known.parts.delete(key);
-      if (hasNews) this.#schedule(known, 0);
+      for (const key of known.values.keys()) if (!keys.has(key)) known.values.delete(key);
+      if (hasNewKeys) this.#schedule(known, 0);
       return;
     }
     const { kind, namespace, name } = reference;
@@ -160,10 +161,10 @@ export class CheckReferences {
       namespace,
       name,
       keys,
-      parts: new Map(),
-      trouble: undefined,
-      partTroubles: new Map(),
-      isAnswered: false,
+      values: new Map(),
+      failure: undefined,
+      keyFailures: new Map(),
+      hasResult: false,
       cancel: () => {},
     };
     this.#objects.set(id, referenced);
@@ -172,7 +173,7 @@ export class CheckReferences {
 
   #drop(id: string, referenced: ReferencedObject): void {
     referenced.cancel();
-    referenced.parts.clear();
+    referenced.values.clear();
     this.#objects.delete(id);
   }
 
@@ -189,66 +190,69 @@ export class CheckReferences {
       .get(referenced, referenced.keys)
       .catch((error: unknown) => ({ error }));
     if (this.#objects.get(idOf(referenced)) !== referenced) return;
-    const hasChanged = 'error' in found ? this.#miss(referenced, found.error) : this.#take(referenced, found);
-    const isWell = referenced.trouble === undefined && referenced.partTroubles.size === 0;
-    this.#schedule(referenced, isWell ? refreshMs : retryMs);
+    const hasChanged =
+      'error' in found ? this.#recordError(referenced, found.error) : this.#storeObject(referenced, found);
+    const isUsable = referenced.failure === undefined && referenced.keyFailures.size === 0;
+    this.#schedule(referenced, isUsable ? refreshMs : retryMs);
     if (!hasChanged) return;
     this.#updateProblems();
     this.#options.onChange();
   }
 
   /** Stores a fetched object. @returns whether anything changed */
-  #take(referenced: ReferencedObject, object: Parameters<typeof readPart>[1]): boolean {
-    let hasChanged = referenced.trouble !== undefined || !referenced.isAnswered;
-    referenced.isAnswered = true;
-    referenced.trouble = undefined;
-    const before = [...referenced.partTroubles.values()].map(({ text }) => text).join();
-    referenced.partTroubles.clear();
+  #storeObject(referenced: ReferencedObject, object: Parameters<typeof readContent>[1]): boolean {
+    let hasChanged = referenced.failure !== undefined || !referenced.hasResult;
+    referenced.hasResult = true;
+    referenced.failure = undefined;
+    const before = [...referenced.keyFailures.values()].map(({ text }) => text).join();
+    referenced.keyFailures.clear();
     for (const key of referenced.keys) {
-      const reading = readPart(referenced.kind, object, key);
+      const reading = readContent(referenced.kind, object, key);
       if (!reading.ok) {
         const text = `${this.#options.store.nameOf(referenced)} ${reading.why}`;
-        referenced.partTroubles.set(key, { reason: 'CheckReferenceUnusable', text });
+        referenced.keyFailures.set(key, { reason: 'CheckReferenceUnusable', text });
         continue;
       }
-      const last = referenced.parts.get(key);
+      const last = referenced.values.get(key);
       if (last !== undefined && isEqualJson(last.content, reading.content)) continue;
-      referenced.parts.set(key, { content: reading.content, revision: ++this.#lastRevision });
+      referenced.values.set(key, { content: reading.content, revision: ++this.#lastRevision });
       hasChanged = true;
     }
-    return hasChanged || before !== [...referenced.partTroubles.values()].map(({ text }) => text).join();
+    return hasChanged || before !== [...referenced.keyFailures.values()].map(({ text }) => text).join();
   }
 
   /** Records a failed request. @returns whether anything changed */
-  #miss(referenced: ReferencedObject, error: unknown): boolean {
-    const before = referenced.trouble?.reason;
-    const hadParts = referenced.parts.size > 0;
+  #recordError(referenced: ReferencedObject, error: unknown): boolean {
+    const before = referenced.failure?.reason;
+    const hadValues = referenced.values.size > 0;
     const { store } = this.#options;
-    const trouble = store.explain(error, referenced);
-    if (trouble !== undefined) {
-      referenced.trouble = trouble;
-      referenced.parts.clear();
-    } else if (!hadParts) {
-      const text = `${store.nameOf(referenced)} could not be read yet, as ${store.silence}`;
-      referenced.trouble = { reason: 'CheckReferenceUnread', text };
+    const failure = store.explain(error, referenced);
+    if (failure !== undefined) {
+      referenced.failure = failure;
+      referenced.values.clear();
+    } else if (!hadValues) {
+      const text = `${store.nameOf(referenced)} could not be read yet, as ${store.unavailableReason}`;
+      referenced.failure = { reason: 'CheckReferenceUnread', text };
     }
-    referenced.isAnswered ||= referenced.trouble !== undefined;
-    return before !== referenced.trouble?.reason || (hadParts && referenced.parts.size === 0);
+    referenced.hasResult ||= referenced.failure !== undefined;
+    return before !== referenced.failure?.reason || (hadValues && referenced.values.size === 0);
   }
 
   #updateProblems(): void {
     this.#version++;
     const before = this.#problems;
-    const known = new Set(before.map(({ object, message }) => `${formatObjectRef(object)} ${message}`));
+    const reportedBefore = new Set(
+      before.map(({ object, message }) => `${formatObjectRef(object)} ${message}`),
+    );
     const problems = this.#uses.flatMap((use) => this.#problemsOf(use));
     const isSame =
       problems.length === before.length &&
-      problems.every(({ object, message }) => known.has(`${formatObjectRef(object)} ${message}`));
+      problems.every(({ object, message }) => reportedBefore.has(`${formatObjectRef(object)} ${message}`));
     if (isSame) return;
     this.#problems = problems;
     for (const { object, reason, message } of problems) {
       const name = formatObjectRef(object);
-      if (!known.has(`${name} ${message}`))
+      if (!reportedBefore.has(`${name} ${message}`))
         this.#options.logger.warn('a health check cannot run', { object: name, reason, detail: message });
     }
   }
@@ -256,14 +260,14 @@ export class CheckReferences {
   #problemsOf(use: ReferenceUse): readonly ReferenceProblem[] {
     return referencesOf(use).flatMap((reference) => {
       const referenced = this.#objects.get(idOf(reference));
-      const trouble = referenced?.trouble ?? referenced?.partTroubles.get(reference.key);
-      if (trouble === undefined) return [];
+      const failure = referenced?.failure ?? referenced?.keyFailures.get(reference.key);
+      if (failure === undefined) return [];
       const consequence =
-        referenced?.parts.has(reference.key) === true
+        referenced?.values.has(reference.key) === true
           ? 'The previous version is used'
           : 'Its real servers are not probed, and keep their state';
-      const message = `healthCheck: ${reference.field}: ${trouble.text} (docs/guides/health-checks.md). ${consequence}.`;
-      return [{ object: use.object, reason: trouble.reason, message }];
+      const message = `healthCheck: ${reference.field}: ${failure.text} (docs/guides/health-checks.md). ${consequence}.`;
+      return [{ object: use.object, reason: failure.reason, message }];
     });
   }
 }

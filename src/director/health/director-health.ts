@@ -61,7 +61,7 @@ export interface StateWithHealth {
 /** The health data for the status. The object keeps its identity while nothing changes. */
 export interface HealthState {
   readonly memory: HealthMemory;
-  /** The services with a server that is out because it refuses connections. */
+  /** The services in which a server has weight 0 because it refuses connections. */
   readonly refusing: DesiredState['services'];
   /** Whether health checks run late, because the prober hangs or lacks CPU time. Their results are then stale. */
   readonly isProberLate: boolean;
@@ -79,17 +79,19 @@ export const noHealth: HealthState = {
   clockOffsetMs: 0,
 };
 
-/** The part of a `Checker` that this class needs. */
+/** The part of a `Checker` that `DirectorHealth` needs. */
 export interface HealthChecker extends Pick<
   Checker,
   'setChecks' | 'stateOf' | 'recordOf' | 'totals' | 'proberHealth' | 'close'
 > {
-  /** @returns undefined if any check state may have changed */
+  /**
+   * Returns the ids of the checks whose state has changed since the last call, or undefined if any may have changed.
+   */
   takeChanged(): readonly string[] | undefined;
 }
 
 /** The figures for the metrics, as of the last reconcile and the prober's last report. */
-export interface HealthNumbers extends Pick<HealthState, 'memory' | 'refusing'> {
+export interface HealthStats extends Pick<HealthState, 'memory' | 'refusing'> {
   readonly transitions: TransitionCounts;
   readonly totals: readonly ProbeTotals[];
   readonly prober: ProberHealth;
@@ -104,16 +106,18 @@ export interface DirectorHealthOptions {
   readonly wallMs: () => number;
   /** Resolves references to Secrets and ConfigMaps. Without it, they are not resolved. */
   readonly references?: CheckReferences | undefined;
-  /** @default servers that refuse connections stay in use */
-  readonly refusing?: Pick<RefusingServers, 'apply' | 'mayHide' | 'close'> | undefined;
-  /** Whether most servers were silent when the previous process ended. @default false */
+  /** Gives weight 0 to NAT servers that refuse connections. @default such servers stay in use */
+  readonly refusing?: Pick<RefusingServers, 'apply' | 'canDropReset' | 'close'> | undefined;
+  /** Whether this director was isolated (most servers did not reply) when the previous process ended. @default false */
   readonly wasIsolated?: boolean | undefined;
 }
 
 type Table = Pick<IpvsTable, 'get' | 'entries'>;
 
-interface Unasked {
+/** A check that cannot run yet, because a Secret or ConfigMap that it refers to has not been read. */
+interface UnresolvedCheck {
   readonly check: CheckedServer['check'];
+  /** The state in which the check starts once it can run. */
   readonly beginning: Beginning;
 }
 
@@ -133,12 +137,15 @@ export class DirectorHealth {
    * The check states of servers that cannot be probed yet because the kernel lacks the route for the probe, keyed by
    * `formatEntry`.
    */
-  readonly #waiting = new Map<string, CheckState>();
+  readonly #awaitingRoute = new Map<string, CheckState>();
   #uses: ReadonlyMap<string, readonly ReferenceUse[]> = emptyMap;
   #referencesVersion = 0;
-  readonly #filled = new WeakMap<Probe, Probe>();
-  /** The initial state of checks that could not run yet, as of when they were added, keyed by `formatEntry`. */
-  readonly #unasked = new Map<string, Unasked>();
+  readonly #filledProbes = new WeakMap<Probe, Probe>();
+  /**
+   * The checks that still wait for a Secret or ConfigMap, keyed by `formatEntry`. Each keeps the initial state that it
+   * had when it was added.
+   */
+  readonly #unresolvedChecks = new Map<string, UnresolvedCheck>();
   readonly #transitions = new TransitionCounter();
 
   constructor(options: DirectorHealthOptions) {
@@ -151,7 +158,7 @@ export class DirectorHealth {
   }
 
   readonly #stateOf: HealthView['stateOf'] = (entry) =>
-    this.#waiting.get(entry) ?? this.#options.checkStates.stateOf(entry);
+    this.#awaitingRoute.get(entry) ?? this.#options.checkStates.stateOf(entry);
 
   /**
    * Applies the results of health checks to a desired state.
@@ -166,8 +173,8 @@ export class DirectorHealth {
   ): StateWithHealth {
     const { checkStates, nowMs, wallMs } = this.#options;
     const wasIsolated = this.#options.wasIsolated === true && this.#services === undefined;
-    const reported = checkStates.takeChanged()?.map(serviceOfEntry);
-    const asked = this.#updateChecks(desired, table, caches);
+    const servicesWithResults = checkStates.takeChanged()?.map(serviceOfEntry);
+    const servicesWithEdits = this.#updateChecks(desired, table, caches);
     const now = nowMs();
     const view: HealthView = {
       stateOf: this.#stateOf,
@@ -175,20 +182,20 @@ export class DirectorHealth {
       isUplinkDown,
       wasIsolated,
     };
-    const changed = reported && new Set([...reported, ...asked]);
-    const answer = applyHealth({ desired, view, memory: this.#state.memory, changed, nowMs: now }, caches);
-    const { memory } = answer;
+    const changed = servicesWithResults && new Set([...servicesWithResults, ...servicesWithEdits]);
+    const result = applyHealth({ desired, view, memory: this.#state.memory, changed, nowMs: now }, caches);
+    const { memory } = result;
     const isProberLate = this.#isProberLate(now);
     this.#transitions.compare(this.#state.memory, memory);
     const problems = this.#options.references?.problems ?? noHealth.problems;
-    const { desired: effective = answer.desired, refusing = emptyMap } =
-      this.#options.refusing?.apply(answer.desired, caches) ?? {};
+    const { desired: effective = result.desired, refusing = emptyMap } =
+      this.#options.refusing?.apply(result.desired, caches) ?? {};
     const next = { ...this.#state, memory, refusing, isProberLate, problems };
     if (!isSameInputs(this.#state, next)) this.#state = { ...next, clockOffsetMs: wallMs() - now };
     return {
       desired: effective,
       health: this.#state,
-      wakeInMs: answer.wakeAtMs === undefined ? undefined : Math.max(0, answer.wakeAtMs - now),
+      wakeInMs: result.wakeAtMs === undefined ? undefined : Math.max(0, result.wakeAtMs - now),
     };
   }
 
@@ -199,7 +206,7 @@ export class DirectorHealth {
     return this.#lateness.isLate;
   }
 
-  numbers(): HealthNumbers {
+  readStats(): HealthStats {
     const { checkStates } = this.#options;
     return {
       memory: this.#state.memory,
@@ -211,9 +218,9 @@ export class DirectorHealth {
     };
   }
 
-  /** See `RefusingServers.mayHide`. */
-  readonly mayHide = (source: Target): Promise<boolean> =>
-    this.#options.refusing?.mayHide(source) ?? Promise.resolve(false);
+  /** Whether a server's TCP reset may be dropped, so that the client repeats its SYN and gets another server. */
+  readonly canDropReset = (source: Target): Promise<boolean> =>
+    this.#options.refusing?.canDropReset(source) ?? Promise.resolve(false);
 
   async close(): Promise<void> {
     this.#options.refusing?.close();
@@ -231,28 +238,33 @@ export class DirectorHealth {
     );
     const keys = new Set([
       ...edited.map(({ key }) => key),
-      ...[...this.#waiting.keys()].map(serviceOfEntry),
-      ...this.#followReferences(caches.map(usesOf, services)),
+      ...[...this.#awaitingRoute.keys()].map(serviceOfEntry),
+      ...this.#followReferences(caches.map(listReferenceUses, services)),
     ]);
     if (keys.size === 0) return keys;
     const listIn = (map: typeof last) => [...keys].flatMap((key) => listCheckedServers(key, map?.get(key)));
-    const checked = new Map(listIn(services).map((one) => [one.entry, one]));
-    const gone = listIn(last).flatMap(({ entry }) => (checked.has(entry) ? [] : entry));
-    const removed = listIn(last).filter(({ serviceKey }) => !services.has(serviceKey));
-    const former = describeFormerHealth(removed, this.#stateOf);
-    for (const entry of gone) {
-      this.#waiting.delete(entry);
-      this.#unasked.delete(entry);
+    const checked = new Map(listIn(services).map((server) => [server.entry, server]));
+    const goneEntries = listIn(last).flatMap(({ entry }) => (checked.has(entry) ? [] : entry));
+    const serversOfRemovedServices = listIn(last).filter(({ serviceKey }) => !services.has(serviceKey));
+    // A change of `portGrouping` replaces the IPVS services. Their servers then start as healthy as they were.
+    const inheritedStates = describeFormerHealth(serversOfRemovedServices, this.#stateOf);
+    for (const entry of goneEntries) {
+      this.#awaitingRoute.delete(entry);
+      this.#unresolvedChecks.delete(entry);
     }
     const { wasIsolated } = this.#options;
     const isFirst = last === undefined;
     const moving = new Set(isFirst ? listMovingServers(table, desired) : []);
-    const all = describeChecks([...checked.values()], table, isFirst, { former, moving, wasIsolated });
-    const checks = all.flatMap((described) => {
-      const [one, check] = [checked.get(described.id), this.#unlessWaiting(described, table)];
-      return one === undefined || check === undefined ? [] : this.#fill(check, one);
+    const describedChecks = describeChecks([...checked.values()], table, isFirst, {
+      former: inheritedStates,
+      moving,
+      wasIsolated,
     });
-    this.#options.checkStates.setChecks(checks, [...gone, ...this.#waiting.keys()]);
+    const checks = describedChecks.flatMap((described) => {
+      const [server, check] = [checked.get(described.id), this.#deferWithoutRoute(described, table)];
+      return server === undefined || check === undefined ? [] : this.#resolveReferences(check, server);
+    });
+    this.#options.checkStates.setChecks(checks, [...goneEntries, ...this.#awaitingRoute.keys()]);
     return keys;
   }
 
@@ -260,41 +272,44 @@ export class DirectorHealth {
   #followReferences(uses: ReadonlyMap<string, readonly ReferenceUse[]>): Iterable<string> {
     const { references } = this.#options;
     if (references === undefined) return [];
-    const hasNews = this.#referencesVersion !== references.version;
-    if (uses !== this.#uses) references.want(distinct([...uses.values()].flat()));
+    const haveContentsChanged = this.#referencesVersion !== references.version;
+    if (uses !== this.#uses) references.setUses(distinct([...uses.values()].flat()));
     this.#uses = uses;
     this.#referencesVersion = references.version;
-    return hasNews ? uses.keys() : [];
+    return haveContentsChanged ? uses.keys() : [];
   }
 
   /**
-   * While a probe has no route in the kernel, its server keeps its last or initial check state, and the check later
-   * resumes from that.
+   * Returns undefined while the kernel lacks the route for the check's probe. The server meanwhile keeps its last or
+   * initial check state, and the check later resumes from that state.
    */
-  #unlessWaiting(check: Check, table: Table): Check | undefined {
+  #deferWithoutRoute(check: Check, table: Table): Check | undefined {
     const { checkStates, nowMs } = this.#options;
-    const held = this.#waiting.get(check.id);
+    const savedState = this.#awaitingRoute.get(check.id);
     if (!hasProbeRoute(check, table)) {
-      this.#waiting.set(
+      this.#awaitingRoute.set(
         check.id,
-        held ?? checkStates.stateOf(check.id) ?? firstCheckState(check.beginning, nowMs()),
+        savedState ?? checkStates.stateOf(check.id) ?? firstCheckState(check.beginning, nowMs()),
       );
       return undefined;
     }
-    this.#waiting.delete(check.id);
-    return held === undefined ? check : { ...check, beginning: beginningFrom(held) };
+    this.#awaitingRoute.delete(check.id);
+    return savedState === undefined ? check : { ...check, beginning: beginningFrom(savedState) };
   }
 
-  /** Adds the contents of references. Most checks have none and stay unchanged. */
-  #fill(check: Check, one: CheckedServer): Check {
+  /**
+   * Adds the certificates from the Secrets and ConfigMaps that a check refers to. Most checks refer to none and stay
+   * unchanged.
+   */
+  #resolveReferences(check: Check, server: CheckedServer): Check {
     const { references } = this.#options;
-    const before = this.#unasked.get(check.id);
-    this.#unasked.delete(check.id);
+    const before = this.#unresolvedChecks.get(check.id);
+    this.#unresolvedChecks.delete(check.id);
     if (references === undefined || tlsReferences(check.probe.spec.tls) === undefined) return check;
-    const probe = this.#fillProbe(check.probe, one, references);
+    const probe = this.#fillProbe(check.probe, server, references);
     const beginning =
-      before !== undefined && isEqualJson(before.check, one.check) ? before.beginning : check.beginning;
-    if (probe === check.probe) this.#unasked.set(check.id, { check: one.check, beginning });
+      before !== undefined && isEqualJson(before.check, server.check) ? before.beginning : check.beginning;
+    if (probe === check.probe) this.#unresolvedChecks.set(check.id, { check: server.check, beginning });
     return { ...check, probe, beginning };
   }
 
@@ -302,15 +317,16 @@ export class DirectorHealth {
   #fillProbe(probe: Probe, { server }: CheckedServer, references: CheckReferences): Probe {
     const spec = references.fill(probe.spec, namespaceOf(server.owner));
     if (spec === probe.spec) return probe;
-    const last = this.#filled.get(probe);
+    const last = this.#filledProbes.get(probe);
     if (last?.spec === spec) return last;
     const filled = { ...probe, spec };
-    this.#filled.set(probe, filled);
+    this.#filledProbes.set(probe, filled);
     return filled;
   }
 }
 
-function usesOf(
+/** Lists the references to Secrets and ConfigMaps in the checks of a service. Returns undefined if there are none. */
+function listReferenceUses(
   { owner: object, realServers }: DesiredVirtualService,
   _key: string,
   _inputs: object,
@@ -331,21 +347,21 @@ function namespaceOf({ namespace }: ObjectRef): string {
   return namespace ?? 'default';
 }
 
-/** Returns fixed check states, without a prober. */
-export function knownStates(stateOf: (entry: string) => CheckState | undefined): HealthChecker {
-  const punctuality = { delayMs: 0, missed: 0, heldUpMs: 0 };
+/** Returns a checker that reports the given check states and sends no probes. */
+export function createFixedChecker(stateOf: (entry: string) => CheckState | undefined): HealthChecker {
+  const timing = { delayMs: 0, missed: 0, heldUpMs: 0 };
   return {
     stateOf,
     takeChanged: () => undefined,
     setChecks: () => {},
     recordOf: () => undefined,
     totals: () => [],
-    proberHealth: () => ({ probes: 0, overdue: 0, oldestAgeMs: 0, restarts: 0, punctuality }),
+    proberHealth: () => ({ probes: 0, overdue: 0, oldestAgeMs: 0, restarts: 0, punctuality: timing }),
     close: async () => {},
   };
 }
 
-export function connectWith(timers: Timers): RefusingServersOptions['connect'] {
+export function createTcpProbe(timers: Timers): RefusingServersOptions['connect'] {
   return (target, timeoutMs) => probeOnce({ type: 'tcp', settings: {} }, target, timeoutMs, timers);
 }
 
@@ -366,7 +382,7 @@ export function openDirectorHealth(options: {
     refusing: new RefusingServers({
       ...options,
       nowMs: sharedNowMs,
-      connect: connectWith(timers),
+      connect: createTcpProbe(timers),
       onChange: options.onCheckStates,
     }),
     checkStates: checker,

@@ -1,26 +1,29 @@
-/** The health stage of `plan`, which cannot know what the director's probes have found. */
+/**
+ * Applies health checks for the command `plan`, which cannot know what the probes of the running director have found.
+ */
 import { emptyMap } from '#base';
 import { firstCheckState, type CheckState } from '#health/pure';
 import type { IpvsTable, RealServerKey } from '#ipvs';
 import { formatEntry, isNatServer, mayAvoidRefusing, takeOutRefusing, type DesiredState } from '#plan';
-import { mostAtOnce, probeMs, toReply, type ClosedPortsOptions } from './closed-ports.ts';
-import { DirectorHealth, knownStates } from './director-health.ts';
+import { maxProbedPorts, portProbeMs, toReply, type ClosedPortsOptions } from './closed-ports.ts';
+import { DirectorHealth, createFixedChecker } from './director-health.ts';
 
-/** The names of servers, by `formatEntry`. */
-type Refusing = ReadonlyMap<string, string>;
+/** The servers whose port is closed. It maps `formatEntry` (service and server) to the key of the server alone. */
+type RefusingEntries = ReadonlyMap<string, string>;
 
 /**
- * As in a director's first reconcile, the weights in the kernel are the only evidence of health.
- * @param refusing the servers that count as healthy, but keep their weight of 0
+ * Returns a `DirectorHealth` that sends no probes. As in a director's first reconcile, it infers each server's health
+ * from its weight in the kernel.
+ * @param refusing the servers with a closed port, which count as healthy but keep their weight of 0
  */
-export function previewHealth(nowMs: () => number, refusing: Refusing = emptyMap): DirectorHealth {
+export function previewHealth(nowMs: () => number, refusing: RefusingEntries = emptyMap): DirectorHealth {
   const checkStates = new Map<string, CheckState>();
   const refusals = new Map([...refusing.values()].map((name) => [name, 'New'] as const));
   return new DirectorHealth({
     nowMs,
     wallMs: nowMs,
     checkStates: {
-      ...knownStates((entry) => checkStates.get(entry)),
+      ...createFixedChecker((entry) => checkStates.get(entry)),
       setChecks: (checks) => {
         for (const { id, beginning } of checks)
           checkStates.set(
@@ -31,18 +34,22 @@ export function previewHealth(nowMs: () => number, refusing: Refusing = emptyMap
     },
     refusing: {
       apply: (desired, caches) => takeOutRefusing(desired, { refusals, hasDroppedResets: false }, caches),
-      mayHide: () => Promise.resolve(false),
+      canDropReset: () => Promise.resolve(false),
       close: () => {},
     },
   });
 }
 
-/** Finds the servers that a director may have taken out: others have more than their weight of 0, and their port is closed. */
-export async function findRefusing(
+/**
+ * Finds the NAT servers that a running director has probably set to weight 0 because they refuse connections. Such a
+ * server has weight 0 in the kernel although it is declared with more, another server of its service has a higher
+ * weight, and a probe finds its port closed.
+ */
+export async function findRefusingServers(
   declared: DesiredState,
   table: Pick<IpvsTable, 'get'>,
   connect: ClosedPortsOptions['connect'],
-): Promise<Refusing> {
+): Promise<RefusingEntries> {
   const entries = new Map<string, string>();
   const servers = new Map<string, RealServerKey>();
   for (const [key, service] of declared.services) {
@@ -58,8 +65,8 @@ export async function findRefusing(
   }
   const closed = new Set<string>();
   await Promise.all(
-    [...servers].slice(0, mostAtOnce).map(async ([name, { rip, port }]) => {
-      if (toReply(await connect({ ip: rip, port }, probeMs)) === 'Refused') closed.add(name);
+    [...servers].slice(0, maxProbedPorts).map(async ([name, { rip, port }]) => {
+      if (toReply(await connect({ ip: rip, port }, portProbeMs)) === 'Refused') closed.add(name);
     }),
   );
   return new Map([...entries].filter(([, name]) => closed.has(name)));

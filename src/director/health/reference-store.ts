@@ -12,7 +12,7 @@ export interface ReferredName {
 }
 
 /** Why an object cannot be used. `text` is a clause for use in a message. */
-export interface ReferenceTrouble {
+export interface ReferenceFailure {
   readonly reason: 'CheckReferenceDenied' | 'CheckReferenceNotFound';
   readonly text: string;
 }
@@ -24,12 +24,12 @@ export interface ReferenceStore {
   /** Returns the object's name for messages. */
   nameOf(object: ReferredName): string;
   /** Interprets an error from `get`. Returns undefined if it is inconclusive, so the object may still exist. */
-  explain(error: unknown, object: ReferredName): ReferenceTrouble | undefined;
+  explain(error: unknown, object: ReferredName): ReferenceFailure | undefined;
   /** The reason that messages give after an inconclusive error. */
-  readonly silence: string;
+  readonly unavailableReason: string;
 }
 
-const askTimeoutMs = 5000;
+const requestTimeoutMs = 5000;
 const types = { ConfigMap: configMapType, Secret: secretType } as const;
 
 /** Returns a store that reads Secrets and ConfigMaps from the API server. */
@@ -37,7 +37,7 @@ export function referencesOfCluster(client: Pick<KubeClient, 'get'>): ReferenceS
   const nameOf = ({ kind, name }: ReferredName): string => `${kind} ${name}`;
   return {
     get: ({ kind, namespace, name }) =>
-      client.get(types[kind], { namespace, name }, { timeoutMs: askTimeoutMs }),
+      client.get(types[kind], { namespace, name }, { timeoutMs: requestTimeoutMs }),
     nameOf,
     explain: (error, object) => {
       const { namespace } = object;
@@ -51,7 +51,7 @@ export function referencesOfCluster(client: Pick<KubeClient, 'get'>): ReferenceS
       const text = `there is no ${nameOf(object)} in namespace ${namespace}`;
       return { reason: 'CheckReferenceNotFound', text };
     },
-    silence: 'the API server does not respond',
+    unavailableReason: 'the API server does not respond',
   };
 }
 
@@ -68,7 +68,7 @@ export function referencesOfFolder(root: string): ReferenceStore {
       const isSecret = object.kind === 'Secret';
       const data: Record<string, string> = {};
       for (const key of isSecret ? ['tls.crt', 'tls.key', ...[...keys].filter(Boolean)] : keys) {
-        const content = await readIfThere(join(folder, key));
+        const content = await readIfExists(join(folder, key));
         if (content !== undefined) data[key] = content.toString(isSecret ? 'base64' : 'utf8');
       }
       return { metadata: { name: object.name }, data, ...(isSecret ? { type: 'kubernetes.io/tls' } : {}) };
@@ -82,11 +82,11 @@ export function referencesOfFolder(root: string): ReferenceStore {
         ? { reason: 'CheckReferenceDenied', text: `this director may not read ${pathOf(object)}` }
         : undefined;
     },
-    silence: 'reading it fails',
+    unavailableReason: 'reading it fails',
   };
 }
 
-async function readIfThere(path: string): Promise<Buffer | undefined> {
+async function readIfExists(path: string): Promise<Buffer | undefined> {
   try {
     return await readFile(path);
   } catch (error) {

@@ -7,38 +7,38 @@ export type ReferencedContent =
   | { readonly kind: 'certificate'; readonly certificate: string; readonly key: string };
 
 /**
- * The value of one key of an object. `why` continues a sentence that begins with the object's name, and contains
- * nothing of the value.
+ * The result of reading one key of a Secret or ConfigMap. `why` continues a sentence that begins with the object's
+ * name, and never quotes the value, which may be secret.
  */
-export type PartReading =
+export type ContentResult =
   { readonly ok: true; readonly content: ReferencedContent } | { readonly ok: false; readonly why: string };
 
 export type ReferredKind = 'ConfigMap' | 'Secret';
 
-/** The same limit as for `caBundle`. */
-const longestBundle = 262_144;
+/** The same size limit as for the inline field `caBundle` of a health check. */
+const maxBundleLength = 262_144;
 const tlsSecretType = 'kubernetes.io/tls';
 
 /**
  * Reads the value that a check needs from a Secret or ConfigMap.
  * @param key the key in a ConfigMap; a Secret has fixed keys
  */
-export function readPart(kind: ReferredKind, object: KubeObject, key: string): PartReading {
+export function readContent(kind: ReferredKind, object: KubeObject, key: string): ContentResult {
   return kind === 'ConfigMap' ? readCaCertificates(object, key) : readCertificate(object);
 }
 
-function readCaCertificates(object: KubeObject, key: string): PartReading {
+function readCaCertificates(object: KubeObject, key: string): ContentResult {
   const pem = entryOf(object, key);
   if (pem === undefined) return { ok: false, why: `has no entry ${key}` };
-  if (pem.length > longestBundle)
-    return { ok: false, why: `holds more than ${longestBundle} characters in its entry ${key}` };
+  if (pem.length > maxBundleLength)
+    return { ok: false, why: `holds more than ${maxBundleLength} characters in its entry ${key}` };
   const why = validateCaCertificates(pem);
   return why === undefined
     ? { ok: true, content: { kind: 'authorities', pem } }
     : { ok: false, why: `${why} in its entry ${key}` };
 }
 
-function readCertificate(object: KubeObject): PartReading {
+function readCertificate(object: KubeObject): ContentResult {
   if (object['type'] !== tlsSecretType) return { ok: false, why: `is not of type ${tlsSecretType}` };
   const certificate = decode(entryOf(object, 'tls.crt'));
   const key = decode(entryOf(object, 'tls.key'));

@@ -1,9 +1,10 @@
 /**
- * Lets a client pass over a NAT server whose port is closed. If the server's reset is dropped, the client repeats its
- * SYN after a second, and IPVS schedules it anew, provided that the server has weight 0 and `expire_nodest_conn` is 1.
+ * Moves a client to another server when its NAT server has a closed port. The director drops the server's TCP reset, so
+ * the client repeats its SYN after a second. IPVS then schedules the SYN anew, provided that the server has weight 0
+ * and `expire_nodest_conn` is 1.
  *
- * A server is taken out only if it refuses the director's own connection, and another server of its service accepts one.
- * A reset proves nothing, because anybody can cause or forge it.
+ * A server is taken out, which means set to weight 0, only if it refuses the director's own connection and another
+ * server of its service accepts one. A reset alone proves nothing, because anybody can cause or forge it.
  */
 import { inParts, isLvsError, type Caches, type IpAddress, type Timers } from '#base';
 import type { Target } from '#health/pure';
@@ -19,7 +20,7 @@ import {
 } from '#plan';
 import type { HostState } from '../host/host-state.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
-import { ClosedPorts, mostAtOnce, type ClosedPortsOptions, type Reply } from './closed-ports.ts';
+import { ClosedPorts, maxProbedPorts, type ClosedPortsOptions, type PortReply } from './closed-ports.ts';
 
 export interface RefusingServersOptions extends Pick<ClosedPortsOptions, 'nowMs' | 'connect'> {
   readonly timers: Timers;
@@ -31,66 +32,75 @@ export interface RefusingServersOptions extends Pick<ClosedPortsOptions, 'nowMs'
 }
 
 /**
- * The verdict on a server's resets holds for this long. It ends before a client repeats its SYN, so a client that IPVS
- * does not schedule, or cannot move, gets its second refusal.
+ * The decision whether to drop a server's resets is cached for this long. It expires before a client repeats its SYN.
+ * So if IPVS sends the repeated SYN to the same server, the second reset reaches the client.
  */
-const verdictMs = 800;
-/** Some clients repeat their SYN only after three seconds. */
-const repeatMs = 4000;
+const decisionMs = 800;
+/** How long to expect a repeated SYN after a dropped reset. Some clients repeat it only after three seconds. */
+const synRetryMs = 4000;
 const serversProbedAtOnce = 8;
 
-/** Tells for each reset whether all clients that may have caused it can move. Undefined if none can. */
-type Verdict = (() => boolean) | undefined;
+/**
+ * The decision about the resets of one server. The function is called for each reset, and returns whether every client
+ * that the reset may be for can move to another server. Undefined means that no reset is dropped.
+ */
+type DropDecision = (() => boolean) | undefined;
 
 export class RefusingServers {
   readonly #options: RefusingServersOptions;
-  /** Before any server was taken out. */
+  /** The desired state of the last `apply`, before any server was taken out. */
   #desired: DesiredState | undefined;
   readonly #closedPorts: ClosedPorts;
-  readonly #verdicts = new Map<string, Promise<Verdict>>();
-  #cancelRepeat: (() => void) | undefined;
-  readonly #cancels = new Set<() => void>();
+  readonly #decisions = new Map<string, Promise<DropDecision>>();
+  /**
+   * Set while a client whose reset was dropped may still repeat its SYN. Calling it cancels the timer for that wait.
+   */
+  #cancelRetryWait: (() => void) | undefined;
+  readonly #timerCancellers = new Set<() => void>();
   #isClosed = false;
 
   constructor(options: RefusingServersOptions) {
     this.#options = options;
     this.#closedPorts = new ClosedPorts({
       ...options,
-      after: (delayMs, act) => this.#after(delayMs, act),
+      after: (delayMs, callback) => this.#after(delayMs, callback),
       isNeeded: (server) => {
         const desired = this.#desired;
         return (
-          desired !== undefined && listServices(server, desired).some((one) => mayAvoidRefusing(one, desired))
+          desired !== undefined &&
+          listServices(server, desired).some((service) => mayAvoidRefusing(service, desired))
         );
       },
       onChange: (name, refusal) => {
-        if (refusal === undefined) this.#verdicts.delete(name);
+        if (refusal === undefined) this.#decisions.delete(name);
         if (!this.#isClosed) options.onChange();
       },
     });
   }
 
-  /** @param desired with the results of health checks applied */
+  /**
+   * Returns the desired state with weight 0 for the servers whose port is closed.
+   * @param desired with the results of health checks applied
+   */
   apply(desired: DesiredState, caches: Caches): WithoutRefusing {
     this.#desired = desired;
-    const hasHiddenRefusals = this.#cancelRepeat !== undefined;
-    return takeOutRefusing(
-      desired,
-      { refusals: this.#closedPorts.refusals, hasDroppedResets: hasHiddenRefusals },
-      caches,
-    );
+    const hasDroppedResets = this.#cancelRetryWait !== undefined;
+    return takeOutRefusing(desired, { refusals: this.#closedPorts.refusals, hasDroppedResets }, caches);
   }
 
-  /** @param source of a reset that answers a SYN. For a server on this host, IPVS has already put the VIP there. */
-  async mayHide(source: Target): Promise<boolean> {
+  /**
+   * Decides whether a TCP reset that replies to a SYN may be dropped.
+   * @param source the reset's source address. For a server on this host, IPVS has already replaced it with the VIP.
+   */
+  async canDropReset(source: Target): Promise<boolean> {
     const name = formatRealServerKey({ rip: source.ip, port: source.port });
-    if (!this.#verdicts.has(name) && this.#verdicts.size < mostAtOnce) {
-      const verdict = this.#judge(source);
-      this.#verdicts.set(name, verdict);
-      this.#after(verdictMs, () => this.#verdicts.get(name) === verdict && this.#verdicts.delete(name));
+    if (!this.#decisions.has(name) && this.#decisions.size < maxProbedPorts) {
+      const decision = this.#decide(source);
+      this.#decisions.set(name, decision);
+      this.#after(decisionMs, () => this.#decisions.get(name) === decision && this.#decisions.delete(name));
     }
     try {
-      return (await this.#verdicts.get(name))?.() ?? false;
+      return (await this.#decisions.get(name))?.() ?? false;
     } catch (error) {
       // If the kernel cannot be read, the next reconcile reports that.
       if (isLvsError(error)) return false;
@@ -100,106 +110,130 @@ export class RefusingServers {
 
   close(): void {
     this.#isClosed = true;
-    for (const stop of this.#cancels) stop();
+    for (const stop of this.#timerCancellers) stop();
   }
 
-  async #judge({ ip, port }: Target): Promise<Verdict> {
+  /** Probes the server that has sent a reset, takes it out if its port is closed, and decides about its resets. */
+  async #decide({ ip, port }: Target): Promise<DropDecision> {
     const { host, onChange } = this.#options;
     const { addresses, packetRules } = host.state;
-    const isOwnAddress = (address: IpAddress): boolean => addresses.some((one) => one.ip === address);
+    const isOwnAddress = (address: IpAddress): boolean =>
+      addresses.some((hostAddress) => hostAddress.ip === address);
     const desired = this.#desired;
     if (desired === undefined) return undefined;
-    const own = desired.services.get(
+    // If the source is the VIP and port of a service, the reset comes from that service's server on this host.
+    const serviceAtSource = desired.services.get(
       formatVirtualServiceKey({ kind: 'address', protocol: 'TCP', vip: ip, port }),
     );
-    const server = own ? listWeighted(own).find(({ rip }) => isOwnAddress(rip)) : { rip: ip, port };
+    const server = serviceAtSource
+      ? listWeightedNatServers(serviceAtSource).find(({ rip }) => isOwnAddress(rip))
+      : { rip: ip, port };
     if (server === undefined) return undefined;
-    const services = own ? [own] : listServices(server, desired);
+    const services = serviceAtSource ? [serviceAtSource] : listServices(server, desired);
     const takingOut = this.#takeOutIfClosed(
       server,
-      services.filter((one) => mayAvoidRefusing(one, desired)),
+      services.filter((service) => mayAvoidRefusing(service, desired)),
     );
-    // A reset does not name its service. It can belong to any that has a connection, because IPVS counts a handshake
-    // as active (tcp_state_active), and as inactive once it has seen the reset.
+    // A reset does not show which service it belongs to. It may be any service that has a connection to the server,
+    // active or inactive: IPVS counts a handshake as active (tcp_state_active), and as inactive once it has seen the
+    // reset.
     const isIdle = ({ key }: DesiredVirtualService): boolean =>
-      nameServer(server).every((name) => {
+      listServerKeys(server).every((name) => {
         const counts = host.traffic.observeRealServerStats(key).get(name)?.connections;
         return counts === undefined || counts.active + counts.inactive === 0;
       });
-    const isSafe =
-      services.every((one) => mayAvoidRefusing(one, desired) || isIdle(one)) &&
+    // Resets are dropped only if every service with connections to the server may take it out, and this host holds one
+    // of the VIPs. With FTP on this host, `expire_nodest_conn` stays 0, so a repeated SYN would get the same server.
+    const isSafeToDrop =
+      services.every((service) => mayAvoidRefusing(service, desired) || isIdle(service)) &&
       services.some(({ key }) => key.kind === 'address' && isOwnAddress(key.vip)) &&
       packetRules !== undefined &&
       !hasTrait(packetRules, 'ftp');
-    const movable = isSafe ? await takingOut : [];
-    if (movable.length === 0) return undefined;
-    this.#cancelRepeat?.();
-    this.#cancelRepeat = this.#after(verdictMs + repeatMs, () => {
-      this.#cancelRepeat = undefined;
+    const movableServices = isSafeToDrop ? await takingOut : [];
+    if (movableServices.length === 0) return undefined;
+    this.#cancelRetryWait?.();
+    this.#cancelRetryWait = this.#after(decisionMs + synRetryMs, () => {
+      this.#cancelRetryWait = undefined;
       onChange();
     });
     onChange();
-    return () => services.every((one) => (movable.includes(one) && this.#hasOpenServer(one)) || isIdle(one));
+    return () =>
+      services.every(
+        (service) => (movableServices.includes(service) && this.#hasOpenServer(service)) || isIdle(service),
+      );
   }
 
-  /** Tests the present servers, because an edit or a failure may have taken the others since the verdict. */
+  /**
+   * Whether the service has a server whose port is not known to be closed. It reads the latest desired state, because
+   * an edit or a failed check may have removed the other servers since the decision was cached.
+   */
   #hasOpenServer({ key }: DesiredVirtualService): boolean {
     const service = this.#desired?.services.get(formatVirtualServiceKey(key));
-    return service !== undefined && !listWeighted(service).every(this.#closedPorts.has);
+    return service !== undefined && !listWeightedNatServers(service).every(this.#closedPorts.has);
   }
 
-  /** @returns the services that have just lost the server, and have one that works */
+  /**
+   * Probes the server, and takes it out if it refuses the connection.
+   * @returns the services that have just lost this server, and have another one that accepts connections
+   */
   async #takeOutIfClosed(
     server: RealServerKey,
     services: readonly DesiredVirtualService[],
   ): Promise<readonly DesiredVirtualService[]> {
     const closedPorts = this.#closedPorts;
-    // A server that has long been out is probed only for services whose servers are all out, because only they use it.
-    const affected = closedPorts.hasBeenClosedFor(server, verdictMs)
-      ? services.filter((one) => listWeighted(one).every(closedPorts.has))
+    // A server that has been out for a while gets clients only from a service whose servers are all out. Only such
+    // services can have caused the reset, so the others are skipped.
+    const affected = closedPorts.hasBeenClosedFor(server, decisionMs)
+      ? services.filter((service) => listWeightedNatServers(service).every(closedPorts.has))
       : services;
     if (affected.length === 0 || (await closedPorts.probe(server)) !== 'Refused') return [];
-    const found = await Promise.all(affected.map((service) => this.#probeOthers(service, server)));
-    return affected.filter((_, index) => found[index] === true && closedPorts.has(server));
+    const hasAlternative = await Promise.all(affected.map((service) => this.#probeOthers(service, server)));
+    return affected.filter((_, index) => hasAlternative[index] === true && closedPorts.has(server));
   }
 
-  /** @returns whether a server accepts connections. If one does, all that have refused are taken out. */
-  async #probeOthers(service: DesiredVirtualService, refusing: RealServerKey): Promise<boolean> {
+  /**
+   * Probes the servers of a service until one accepts a connection. If one does, all that have refused are taken out.
+   * @returns whether a server has accepted
+   */
+  async #probeOthers(service: DesiredVirtualService, refusingServer: RealServerKey): Promise<boolean> {
     const closedPorts = this.#closedPorts;
     const { has: isOut } = closedPorts;
-    const servers = listWeighted(service).toSorted((a, b) => Number(isOut(a)) - Number(isOut(b)));
-    const replies = new Map<RealServerKey, Promise<Reply>>();
-    let isFound = false;
+    const servers = listWeightedNatServers(service).toSorted((a, b) => Number(isOut(a)) - Number(isOut(b)));
+    const replies = new Map<RealServerKey, Promise<PortReply>>();
+    let hasAccepted = false;
     for (const part of inParts(servers, serversProbedAtOnce)) {
-      for (const one of part) replies.set(one, closedPorts.probe(one));
-      isFound = await isAnyAccepted([...replies.values()]);
-      if (isFound) break;
+      for (const server of part) replies.set(server, closedPorts.probe(server));
+      hasAccepted = await isAnyAccepted([...replies.values()]);
+      if (hasAccepted) break;
     }
-    // If none accepts, the server is still marked where others are out. Once all are, all get clients again, so that one
-    // that rejects only the director can serve.
-    if (!isFound && !servers.some(isOut)) return false;
-    closedPorts.add(refusing, { hasRefusedClient: true });
+    // If no server accepts, the refusing ones are still marked as closed, provided that another is already out. Once
+    // all are marked, all get clients again. That lets a server work that refuses only the director and not its
+    // clients.
+    if (!hasAccepted && !servers.some(isOut)) return false;
+    closedPorts.add(refusingServer, { hasRefusedClient: true });
     for (const [server, reply] of replies)
-      void reply.then((is) => is === 'Refused' && closedPorts.add(server, { hasRefusedClient: false }));
-    return isFound;
+      void reply.then(
+        (result) => result === 'Refused' && closedPorts.add(server, { hasRefusedClient: false }),
+      );
+    return hasAccepted;
   }
 
-  #after(delayMs: number, act: () => void): () => void {
-    const cancel = (): void => void (this.#cancels.delete(stop) && stop());
-    const stop = this.#options.timers.after(delayMs, () => this.#cancels.delete(stop) && act());
-    this.#cancels.add(stop);
+  #after(delayMs: number, callback: () => void): () => void {
+    const cancel = (): void => void (this.#timerCancellers.delete(stop) && stop());
+    const stop = this.#options.timers.after(delayMs, () => this.#timerCancellers.delete(stop) && callback());
+    this.#timerCancellers.add(stop);
     if (this.#isClosed) cancel();
     return cancel;
   }
 }
 
-/** A server of a firewall mark has port 0. */
-const nameServer = (server: RealServerKey): readonly string[] =>
+/** Lists the keys that a server can have in a service. In a service with a firewall mark, its port is 0. */
+const listServerKeys = (server: RealServerKey): readonly string[] =>
   [server, { ...server, port: 0 }].map(formatRealServerKey);
 
 /** Lists the services that can send clients to a port of a server. */
 function listServices(server: RealServerKey, { services }: DesiredState): readonly DesiredVirtualService[] {
-  const names = nameServer(server);
+  const names = listServerKeys(server);
   return [...services.values()].filter(
     ({ key, realServers }) =>
       (key.kind === 'mark' || key.protocol === 'TCP') &&
@@ -207,16 +241,16 @@ function listServices(server: RealServerKey, { services }: DesiredState): readon
   );
 }
 
-function listWeighted({ realServers }: DesiredVirtualService): readonly RealServerKey[] {
-  return [...realServers.values()].flatMap((one) =>
-    one.config.weight > 0 && isNatServer(one) ? one.key : [],
+function listWeightedNatServers({ realServers }: DesiredVirtualService): readonly RealServerKey[] {
+  return [...realServers.values()].flatMap((server) =>
+    server.config.weight > 0 && isNatServer(server) ? server.key : [],
   );
 }
 
-/** It does not wait for silent servers once one has accepted. */
-function isAnyAccepted(replies: readonly Promise<Reply>[]): Promise<boolean> {
+/** Resolves as soon as one probe is accepted, without waiting for the servers that do not reply. */
+function isAnyAccepted(replies: readonly Promise<PortReply>[]): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
-  const seen = replies.map((reply) => reply.then((is) => is === 'Accepted' && resolve(true)));
+  const seen = replies.map((reply) => reply.then((result) => result === 'Accepted' && resolve(true)));
   void Promise.all(seen).then(() => resolve(false));
   return promise;
 }

@@ -19,8 +19,8 @@ export class TransitionCounter {
   readonly #down: Record<DownReason, number>;
 
   constructor() {
-    const none = Object.keys(failureReasons).map((reason) => [reason, 0] as const);
-    this.#down = { ...(Object.fromEntries(none) as Record<FailureReason, number>), NotAskedYet: 0 };
+    const zeroCounts = Object.keys(failureReasons).map((reason) => [reason, 0] as const);
+    this.#down = { ...(Object.fromEntries(zeroCounts) as Record<FailureReason, number>), NotAskedYet: 0 };
   }
 
   get counts(): TransitionCounts {

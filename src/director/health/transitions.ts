@@ -15,7 +15,7 @@ import {
 } from '#plan';
 import type { TransitionKeys } from '#runtime';
 
-/** A change of a server or service, as an event and as a line of the log. */
+/** A change in the state of a real server or service, which is reported as a Kubernetes event and in the log. */
 export interface Transition {
   /** The VirtualService, unless it was deleted before this process started. */
   readonly owner: ObjectRef | undefined;
@@ -23,20 +23,29 @@ export interface Transition {
   readonly reason: string;
   /** The text of the event, or undefined if only the log has the transition. */
   readonly message: string | undefined;
+  /** The message of the log line. */
   readonly line: string;
+  /** The structured fields of the log line. */
   readonly keys: TransitionKeys;
 }
 
-/** An L7 switch opens a new port only with its next reload, so its first probes are expected to fail. */
-const opening = { type: 'Normal', message: undefined } as const;
+/**
+ * Overrides for the transitions of an L7 switch (an HAProxy pod) on a new port: they are logged, but are no warning and
+ * no event. The switch opens a new port only with its next reload, so its first probes are expected to fail.
+ */
+const expectedFailure = { type: 'Normal', message: undefined } as const;
 
 /** Finds the transitions of servers and quorums from one reconcile to the next. */
 export class HealthTransitions {
   #last: HealthMemory = noHealthMemory;
-  /** The services with a reported loss of quorum. A new service lacks its quorum too, until it is probed. */
+  /**
+   * The services whose loss of quorum has been reported. `isQuorumMet` alone does not show that, because a new service
+   * also lacks its quorum until it is probed.
+   */
   readonly #withoutQuorum = new Set<string>();
 
-  *take(memory: HealthMemory): Generator<Transition> {
+  // Yields the transitions since the last call.
+  *update(memory: HealthMemory): Generator<Transition> {
     const before = this.#last.services;
     const { services } = memory;
     this.#last = memory;
@@ -55,21 +64,21 @@ export class HealthTransitions {
     health: ServiceHealth,
   ): Generator<Transition> {
     const isLost = !health.isQuorumMet;
-    const isNews = isLost !== this.#withoutQuorum.has(key);
-    const isPanicNews = health.isPanicking !== (last?.isPanicking === true && isProbed(last));
-    if (isPanicNews && (!health.isPanicking || isProbed(health)))
+    const hasQuorumChanged = isLost !== this.#withoutQuorum.has(key);
+    const hasPanicChanged = health.isPanicking !== (last?.isPanicking === true && isProbed(last));
+    if (hasPanicChanged && (!health.isPanicking || isProbed(health)))
       yield describeService(key, health, health.isPanicking ? 'HealthIgnored' : 'HealthHeeded');
-    if (!isNews || (isLost && last?.isQuorumMet !== true && !isProbed(health))) return;
+    if (!hasQuorumChanged || (isLost && last?.isQuorumMet !== true && !isProbed(health))) return;
     if (isLost) this.#withoutQuorum.add(key);
     else this.#withoutQuorum.delete(key);
     const transition = describeService(key, health, isLost ? 'QuorumLost' : 'QuorumRegained');
     const servers = [...health.base.realServers.values()];
-    const isOpening = last?.isQuorumMet !== true && servers.some(({ owner }) => isSwitchServer(owner));
-    yield isOpening ? { ...transition, ...opening } : transition;
+    const isSwitchStarting = last?.isQuorumMet !== true && servers.some(({ owner }) => isSwitchServer(owner));
+    yield isSwitchStarting ? { ...transition, ...expectedFailure } : transition;
   }
 }
 
-/** Finds the servers that were taken out for their refusals, and those that are back. */
+/** Finds the servers that have got weight 0 because they refuse connections, and those that have their weight back. */
 export function* compareRefusing(
   before: DesiredState['services'] | undefined,
   after: DesiredState['services'],
@@ -78,7 +87,9 @@ export function* compareRefusing(
   for (const { key: ipvsService, was, is } of listEdits(before, after)) {
     const { owner, realServers = [] } = services.get(ipvsService) ?? {};
     for (const [realServer, { config }] of realServers) {
-      const [wasOut, isOut] = [was, is].map((one) => one?.realServers.get(realServer)?.refusal !== undefined);
+      const [wasOut, isOut] = [was, is].map(
+        (service) => service?.realServers.get(realServer)?.refusal !== undefined,
+      );
       if (wasOut === isOut || (wasOut && config.weight === 0)) continue;
       const [type, reason, line, cause] = refusalTransitions[isOut ? 'out' : 'back'];
       const message = `${realServer} ${line}: ${cause}.`;
@@ -127,13 +138,13 @@ function* compareServers(
       state === 'Up'
         ? describeUp(server)
         : describeDown(server, health, base.policy.expectedUp !== undefined);
-    // The first success of a new server would crowd out the other events.
+    // A server that comes up for the first time is only logged, because such events would crowd out the others.
     const isEvent = state === 'Down' || was?.checkState?.isProven === true;
     const message = isEvent ? `${realServer} is ${state.toLowerCase()}: ${cause}.` : undefined;
     const reason = state === 'Down' ? health.checkState?.reason : undefined;
     const keys = { ipvsService, realServer, cause, ...(reason !== undefined && { reason }) };
-    const isOpening = was?.isUp !== true && state === 'Down' && isSwitchServer(server.owner);
-    yield { ...transition, owner: base.owner, message, keys, ...(isOpening && opening) };
+    const isSwitchStarting = was?.isUp !== true && state === 'Down' && isSwitchServer(server.owner);
+    yield { ...transition, owner: base.owner, message, keys, ...(isSwitchStarting && expectedFailure) };
   }
 }
 
@@ -150,7 +161,8 @@ function describeDown(
   health: ServerHealth,
   hasStandbys: boolean,
 ): ServerTransition {
-  // A pod that terminates is expected to fail, and so is a primary that becomes a replica.
+  // Two failures are expected, and are no warning: that of a terminating pod, and that of a database primary that has
+  // become a replica, which declines the check.
   const isLeaving = server.intent !== 'Serving' && server.intent !== 'Drained' && !server.isSorry;
   const isExpected = isLeaving || (hasStandbys && isDeclined(health.checkState?.reason));
   const cause = describeFailure(server, health) ?? 'it has failed too often';
@@ -181,7 +193,7 @@ function describeService(
   return { owner: base.owner, type, reason, message, line, keys: { ipvsService, cause } };
 }
 
-/** By the reason of a drain, without a full stop. */
+/** The text for each reason of a drain, as a clause without a full stop. */
 export const drainCauses: Readonly<Record<string, string>> = {
   Removed: 'its object or endpoint is gone',
   Drained: 'it is drained',

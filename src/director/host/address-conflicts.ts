@@ -7,25 +7,29 @@ import { answerMs, repeatMs } from '#restart';
 /** An address in use by another host is probed again after this time. */
 const recheckMs = 10_000;
 /**
- * The first of these probes comes sooner, because a load balancer that we replace may be about to let go. A director that
- * holds a VIP when it becomes shared gets the same head start in the VRRP election.
+ * After the first reply from another host, the next probe comes this soon, because a load balancer that we replace may
+ * be about to release the address. The same applies when a VIP becomes shared, which gives the director that holds it a
+ * head start in the VRRP election.
  */
 const headStartMs = 2000;
 /**
  * A host that takes one of our VIPs may not announce it: Linux does not when a user adds an address. Each VIP is
  * therefore probed at this interval, with at most `probesPerCheck` probes per drift check.
  */
-const rivalsEveryMs = 30_000;
+const duplicateCheckMs = 30_000;
 const probesPerCheck = 256;
-/** Another host's claim is reported for this long after it was last seen. */
-const claimMs = 60_000;
+/**
+ * When another host announces one of our bound VIPs, that conflict is reported for this long after it was last seen.
+ */
+const conflictMs = 60_000;
 
-interface Inquiry {
+interface PendingProbe {
   readonly binding: VipBinding;
-  readonly askedMs: number;
+  readonly sentMs: number;
   readonly isRepeated: boolean;
 }
 
+/** Another host that has replied for an address, or has announced it. */
 interface Holder {
   readonly binding: VipBinding;
   readonly hardwareAddress: string;
@@ -33,39 +37,42 @@ interface Holder {
 }
 
 /**
- * Detects duplicate addresses: it probes a VIP before binding it, and listens for claims while it is bound. An on-link
- * VIP is bound only if no other host replies for it. A VIP that this process has bound before is not probed again, so
- * that a repair is immediate. All times are monotonic, in milliseconds.
+ * Detects duplicate addresses: it probes a VIP before binding it, and listens for announcements of other hosts while it
+ * is bound. An on-link VIP is bound only if no other host replies for it. A VIP that this process has bound before is
+ * not probed again, so that a repair is immediate. All times are monotonic, in milliseconds.
  */
 export class AddressConflicts {
   readonly #link: Pick<
     HostNetwork,
     'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'
   >;
-  readonly #isAsking: boolean;
+  readonly #isProbing: boolean;
   readonly #observeNeighbours: HostNetwork['routes']['listAllNeighbours'];
-  readonly #inquiries = new Map<string, Inquiry>();
+  readonly #pendingProbes = new Map<string, PendingProbe>();
   readonly #bound = new Map<IpAddress, VipBinding>();
   /** Addresses that another host held, and that a new probe found free. */
   #freed: ReadonlySet<IpAddress> = new Set();
   #awaited: readonly IpAddress[] = [];
-  #rivalsAskedMs = Number.NEGATIVE_INFINITY;
+  #lastDuplicateCheckMs = Number.NEGATIVE_INFINITY;
   /** Bound VIPs that remain to be probed in the current round. */
-  #unasked: readonly VipBinding[] = [];
+  #unprobed: readonly VipBinding[] = [];
   #changes = 0;
   #addressesOfOthers: readonly IpAddress[] = [];
-  #taken: ReadonlyMap<IpAddress, Holder> = new Map();
-  #claims: ReadonlyMap<IpAddress, Holder> = new Map();
+  #heldByOthers: ReadonlyMap<IpAddress, Holder> = new Map();
+  /** The VIPs that this director has bound, and that another host has announced too. */
+  #announcedByOthers: ReadonlyMap<IpAddress, Holder> = new Map();
 
-  /** @param isAsking if false, VIPs are bound without a probe, and are probed only after another host claims them */
+  /**
+   * @param isProbing if false, VIPs are bound without a probe, and are probed only after another host announces them
+   */
   constructor(
     link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'>,
-    isAsking = true,
+    isProbing = true,
     observeNeighbours: HostNetwork['routes']['listAllNeighbours'] = () => [],
   ) {
     this.#observeNeighbours = observeNeighbours;
     this.#link = link;
-    this.#isAsking = isAsking;
+    this.#isProbing = isProbing;
   }
 
   /** A counter that increases whenever `addressesOfOthers` or `contested` changes. */
@@ -78,16 +85,16 @@ export class AddressConflicts {
     return this.#addressesOfOthers;
   }
 
-  /** The `addressesOfOthers`, plus the VIPs that this director holds and another host claims. */
+  /** The `addressesOfOthers`, plus the VIPs that this director holds and another host announces too. */
   get contested(): readonly ContestedVip[] {
-    if (this.#taken.size + this.#claims.size === 0) return [];
+    if (this.#heldByOthers.size + this.#announcedByOthers.size === 0) return [];
     const hosts = Map.groupBy(this.#observeNeighbours(), ({ hardwareAddress }) => hardwareAddress);
     const describe = (holders: ReadonlyMap<IpAddress, Holder>, isHeld: boolean): readonly ContestedVip[] =>
       [...holders].map(([ip, { hardwareAddress }]) => {
-        const neighbours = hosts.get(hardwareAddress)?.map((one) => one.ip);
+        const neighbours = hosts.get(hardwareAddress)?.map((neighbour) => neighbour.ip);
         return { ip, hardwareAddress, isHeld, ...(neighbours && { neighbours }) };
       });
-    return [...describe(this.#taken, false), ...describe(this.#claims, true)];
+    return [...describe(this.#heldByOthers, false), ...describe(this.#announcedByOthers, true)];
   }
 
   /** Addresses that the last `select` withheld to give other hosts time to reply. */
@@ -98,8 +105,8 @@ export class AddressConflicts {
   /**
    * Returns the changes that may be applied now. A binding is withheld while its probe is pending, and `wakeAfterMs`
    * tells when to call again. If another host replies, the binding is dropped and its address appears in `contested`.
-   * @param listStarting returns the VIPs that would refuse clients for a moment. Their probes stay pending, because
-   * binding ends the path through a load balancer that we replace.
+   * @param listStarting returns the VIPs whose servers are not ready yet. They are not bound yet, because that would
+   * take the clients from a load balancer that we replace, and refuse them.
    */
   select(
     changes: readonly Change[],
@@ -110,24 +117,25 @@ export class AddressConflicts {
       change.type === 'bindVip' && this.#needsProbe(change.binding) ? [change.binding] : [],
     );
     this.#awaited = [];
-    if (desired.length === 0 || !this.#isAsking) return { changes, wakeAfterMs: undefined };
+    if (desired.length === 0 || !this.#isProbing) return { changes, wakeAfterMs: undefined };
     const freed = this.#freed;
     this.#freed = new Set();
-    const free = this.#inquire(
-      desired.filter(({ vip }) => !this.#taken.has(vip) && !freed.has(vip)),
+    const free = this.#probe(
+      desired.filter(({ vip }) => !this.#heldByOthers.has(vip) && !freed.has(vip)),
       nowMs,
       listStarting?.(),
     );
     this.#awaited = desired.flatMap(({ vip }) =>
-      this.#inquiries.has(vip) && !this.#taken.has(vip) ? [vip] : [],
+      this.#pendingProbes.has(vip) && !this.#heldByOthers.has(vip) ? [vip] : [],
     );
-    const isFirst = new Set(desired);
-    const isWithheld = new Set(desired.filter(({ vip }) => !free.has(vip) && !freed.has(vip)));
+    const firstBindings = new Set(desired);
+    const withheld = new Set(desired.filter(({ vip }) => !free.has(vip) && !freed.has(vip)));
     return {
       changes: changes.flatMap((change) => {
-        if (change.type !== 'bindVip' || !isFirst.has(change.binding)) return change;
-        // The VIP was desired in the last reconcile too, but it was this probe that kept it off the host.
-        return isWithheld.has(change.binding) ? [] : { ...change, isRepair: false };
+        if (change.type !== 'bindVip' || !firstBindings.has(change.binding)) return change;
+        // This is no repair of drift: the VIP was desired in the last reconcile too, but its probe kept it off the
+        // host.
+        return withheld.has(change.binding) ? [] : { ...change, isRepair: false };
       }),
       wakeAfterMs: this.#awaited.length > 0 ? this.#nextStepInMs(nowMs) : undefined,
     };
@@ -143,8 +151,11 @@ export class AddressConflicts {
   followSharing({ released, isNewlyShared }: SharedVipChange, nowMs: number): void {
     for (const vip of released) this.#bound.delete(vip);
     const heardMs = nowMs + headStartMs - recheckMs;
-    this.#taken = new Map(
-      [...this.#taken].map(([ip, holder]) => [ip, isNewlyShared(ip) ? { ...holder, heardMs } : holder]),
+    this.#heldByOthers = new Map(
+      [...this.#heldByOthers].map(([ip, holder]) => [
+        ip,
+        isNewlyShared(ip) ? { ...holder, heardMs } : holder,
+      ]),
     );
   }
 
@@ -166,31 +177,36 @@ export class AddressConflicts {
     }
   }
 
-  /** Collects the claims of other hosts, and probes again for addresses that were in use. Call it once a second. */
+  /**
+   * Collects the announcements of other hosts, and probes again for addresses that were in use. Call it once a second.
+   */
   check(nowMs: number): void {
     const heard = this.#link.receiveAddressClaims((ip) => this.#bound.get(ip)?.announce === true);
-    const claims = new Map(
-      [...this.#claims].filter(([ip, { heardMs }]) => this.#bound.has(ip) && nowMs - heardMs < claimMs),
+    const conflicts = new Map(
+      [...this.#announcedByOthers].filter(
+        ([ip, { heardMs }]) => this.#bound.has(ip) && nowMs - heardMs < conflictMs,
+      ),
     );
     for (const [ip, hardwareAddress] of heard) {
       const binding = this.#bound.get(ip);
-      if (binding !== undefined) claims.set(ip, { binding, hardwareAddress, heardMs: nowMs });
+      if (binding !== undefined) conflicts.set(ip, { binding, hardwareAddress, heardMs: nowMs });
     }
-    if (!isSameMap(hardwareAddresses(claims), hardwareAddresses(this.#claims))) this.#changes++;
-    this.#claims = claims;
+    if (!isSameMap(hardwareAddresses(conflicts), hardwareAddresses(this.#announcedByOthers))) this.#changes++;
+    this.#announcedByOthers = conflicts;
     this.#probeDuplicates(nowMs);
-    const due = [...this.#taken.values()].filter(({ heardMs }) => nowMs - heardMs >= recheckMs);
-    this.#freed = this.#inquire(
+    const due = [...this.#heldByOthers.values()].filter(({ heardMs }) => nowMs - heardMs >= recheckMs);
+    this.#freed = this.#probe(
       due.map(({ binding }) => binding),
       nowMs,
     );
-    if (this.#freed.size > 0) this.#take(new Map([...this.#taken].filter(([ip]) => !this.#freed.has(ip))));
+    if (this.#freed.size > 0)
+      this.#setHeldByOthers(new Map([...this.#heldByOthers].filter(([ip]) => !this.#freed.has(ip))));
   }
 
   /** Replies are read at each `repeatMs`, and as soon as the time for them is over. */
   #nextStepInMs(nowMs: number): number {
     return this.#awaited
-      .map((vip) => (this.#inquiries.get(vip)?.askedMs ?? nowMs) + answerMs - nowMs)
+      .map((vip) => (this.#pendingProbes.get(vip)?.sentMs ?? nowMs) + answerMs - nowMs)
       .reduce((soonestMs, leftMs) => (leftMs > 0 ? Math.min(soonestMs, leftMs) : soonestMs), repeatMs);
   }
 
@@ -200,60 +216,62 @@ export class AddressConflicts {
   }
 
   #probeDuplicates(nowMs: number): void {
-    if (this.#unasked.length === 0 && nowMs - this.#rivalsAskedMs >= rivalsEveryMs) {
-      this.#rivalsAskedMs = nowMs;
-      const held = this.#isAsking
+    if (this.#unprobed.length === 0 && nowMs - this.#lastDuplicateCheckMs >= duplicateCheckMs) {
+      this.#lastDuplicateCheckMs = nowMs;
+      const held = this.#isProbing
         ? [...this.#bound.values()]
-        : [...this.#claims.values()].map(({ binding }) => binding);
-      this.#unasked = held.filter(({ announce }) => announce);
+        : [...this.#announcedByOthers.values()].map(({ binding }) => binding);
+      this.#unprobed = held.filter(({ announce }) => announce);
     }
-    if (this.#unasked.length === 0) return;
-    const asked = this.#unasked.slice(0, probesPerCheck);
-    this.#unasked = this.#unasked.slice(probesPerCheck);
-    this.#link.probeDuplicates(asked.filter(({ vip }) => this.#bound.has(vip)));
+    if (this.#unprobed.length === 0) return;
+    const batch = this.#unprobed.slice(0, probesPerCheck);
+    this.#unprobed = this.#unprobed.slice(probesPerCheck);
+    this.#link.probeDuplicates(batch.filter(({ vip }) => this.#bound.has(vip)));
   }
 
   /** Sends, repeats and evaluates probes. @returns the addresses for which no other host replied in time */
-  #inquire(
+  #probe(
     bindings: readonly VipBinding[],
     nowMs: number,
     starting?: ReadonlySet<IpAddress>,
   ): ReadonlySet<IpAddress> {
     if (bindings.length === 0) return new Set();
-    const open = bindings.filter(({ vip }) => this.#inquiries.has(vip));
-    const answers = open.length === 0 ? new Map<VipBinding, string>() : this.#link.listProbeReplies(open);
+    const open = bindings.filter(({ vip }) => this.#pendingProbes.has(vip));
+    const replies = open.length === 0 ? new Map<VipBinding, string>() : this.#link.listProbeReplies(open);
     const free = new Set<IpAddress>();
-    const ask: VipBinding[] = [];
+    const toProbe: VipBinding[] = [];
     for (const binding of bindings) {
-      const inquiry = this.#inquiries.get(binding.vip);
-      const hardwareAddress = answers.get(binding);
+      const pending = this.#pendingProbes.get(binding.vip);
+      const hardwareAddress = replies.get(binding);
       if (hardwareAddress !== undefined) {
-        this.#inquiries.delete(binding.vip);
-        const heardMs = this.#taken.has(binding.vip) ? nowMs : nowMs + headStartMs - recheckMs;
-        this.#take(new Map([...this.#taken, [binding.vip, { binding, hardwareAddress, heardMs }]]));
-      } else if (inquiry === undefined) {
-        ask.push(binding);
-        this.#inquiries.set(binding.vip, { binding, askedMs: nowMs, isRepeated: false });
-      } else if (nowMs - inquiry.askedMs >= answerMs && starting?.has(binding.vip) !== true) {
-        this.#inquiries.delete(binding.vip);
+        this.#pendingProbes.delete(binding.vip);
+        const heardMs = this.#heldByOthers.has(binding.vip) ? nowMs : nowMs + headStartMs - recheckMs;
+        this.#setHeldByOthers(
+          new Map([...this.#heldByOthers, [binding.vip, { binding, hardwareAddress, heardMs }]]),
+        );
+      } else if (pending === undefined) {
+        toProbe.push(binding);
+        this.#pendingProbes.set(binding.vip, { binding, sentMs: nowMs, isRepeated: false });
+      } else if (nowMs - pending.sentMs >= answerMs && starting?.has(binding.vip) !== true) {
+        this.#pendingProbes.delete(binding.vip);
         free.add(binding.vip);
-      } else if (!inquiry.isRepeated && nowMs - inquiry.askedMs >= repeatMs) {
-        ask.push(binding);
-        this.#inquiries.set(binding.vip, { ...inquiry, isRepeated: true });
+      } else if (!pending.isRepeated && nowMs - pending.sentMs >= repeatMs) {
+        toProbe.push(binding);
+        this.#pendingProbes.set(binding.vip, { ...pending, isRepeated: true });
       }
     }
-    if (ask.length > 0) this.#link.probeForVips(ask);
+    if (toProbe.length > 0) this.#link.probeForVips(toProbe);
     return free;
   }
 
-  #take(taken: ReadonlyMap<IpAddress, Holder>): void {
-    if (!isSameMap(hardwareAddresses(taken), hardwareAddresses(this.#taken))) {
+  #setHeldByOthers(taken: ReadonlyMap<IpAddress, Holder>): void {
+    if (!isSameMap(hardwareAddresses(taken), hardwareAddresses(this.#heldByOthers))) {
       this.#changes++;
       this.#addressesOfOthers = listForeignAddresses(
         [...taken].map(([ip, { hardwareAddress }]) => ({ ip, hardwareAddress })),
       );
     }
-    this.#taken = taken;
+    this.#heldByOthers = taken;
   }
 }
 

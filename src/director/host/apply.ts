@@ -27,7 +27,9 @@ export interface HostWriter {
 export interface ChangeFailure {
   readonly change: Change;
   readonly error: LvsError;
-  /** Identifies the kernel entry. The retry gate counts failures by this key. */
+  /**
+   * Identifies the kernel entry. `RetryGate`, which delays the retries of failed changes, counts failures by this key.
+   */
   readonly key: string;
   /** The object that requires the change, if any. */
   readonly owner: ObjectRef | undefined;
@@ -85,14 +87,14 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
   /** The services with a change that failed or awaits a retry. */
   const blocked = new Set<string>();
   const restricted = findRestrictedServers(changes, observed);
-  const open = selectOpen(moveBehindRules(changes, restricted), gate, nowMs, blocked);
+  const dueChanges = selectDue(moveBehindRules(changes, restricted), gate, nowMs, blocked);
   let hasWrittenRules = !changes.some(({ type }) => type === 'setPacketRules');
   const isReady = (change: Change): boolean =>
     restricted.has(change) || 'awaitsRules' in change
       ? hasWrittenRules
       : !removesCapacity(change) || !blocked.has(serviceOf(change)) || isDrainedByObject(change, desired);
-  let waiting = changes.length - open.length;
-  for (const run of groupRuns(open)) {
+  let waiting = changes.length - dueChanges.length;
+  for (const run of groupRuns(dueChanges)) {
     const ready = run.filter(isReady);
     waiting += run.length - ready.length;
     for (const change of run)
@@ -106,14 +108,20 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
       if (change.type === 'ipvs' && outcome !== 'done') blocked.add(serviceOf(change));
     });
   }
-  return { applied, failures: [...failures, ...listClosed(restricted, failures)], waiting };
+  return { applied, failures: [...failures, ...listRestrictedFailures(restricted, failures)], waiting };
 }
 
-/** Attributes a failure of the rules to each service that it keeps closed, so that the status names it. */
-function listClosed(restricted: ReadonlySet<Change>, failures: readonly ChangeFailure[]): ChangeFailure[] {
+/**
+ * If the iptables rules could not be written, the services with source ranges get no servers. This returns a failure
+ * for each of them, so that the status names the service.
+ */
+function listRestrictedFailures(
+  restricted: ReadonlySet<Change>,
+  failures: readonly ChangeFailure[],
+): ChangeFailure[] {
   const code = failures.find(({ change }) => change.type === 'setPacketRules')?.error.code;
   if (code === undefined) return [];
-  // The error of iptables may quote a rule of another tenant.
+  // The original message is not passed on, because it may quote a rule of another tenant.
   const error = new LvsError(
     code,
     'Its servers get no clients until the director can write the iptables rules for its source ranges.',
@@ -163,22 +171,26 @@ function moveBehindRules(changes: readonly Change[], moved: ReadonlySet<Change>)
     .flatMap((change) => (change.type === 'setPacketRules' ? [change, ...moved] : change));
 }
 
-function selectOpen(
+/**
+ * Leaves out the changes that await a retry, and adds their services to `blocked`. While the creation of a service
+ * waits, its other changes are left out too.
+ */
+function selectDue(
   changes: readonly Change[],
   gate: RetryGate,
   nowMs: number,
   blocked: Set<string>,
 ): readonly Change[] {
   if (gate.isEmpty) return changes;
-  const closedServices = new Set<string>();
+  const missingServices = new Set<string>();
   const isOpen = (change: Change): boolean =>
     gate.isOpen(formatChangeKey(change), () => describeRequest(change), nowMs);
   return changes.filter((change) => {
     if (change.type === 'ipvs') {
       const service = formatVirtualServiceKey(change.operation.service);
-      if (closedServices.has(service)) return false;
+      if (missingServices.has(service)) return false;
       if (isOpen(change)) return true;
-      if (change.operation.type === 'addVirtualService') closedServices.add(service);
+      if (change.operation.type === 'addVirtualService') missingServices.add(service);
       if (!removesCapacity(change)) blocked.add(service);
       return false;
     }
@@ -233,8 +245,8 @@ function groupRuns(changes: readonly Change[]): Change[][] {
 }
 
 /**
- * Whether a change removes capacity from a service: a real server, or the scheduler flag that makes up for a quiesced
- * one.
+ * Whether a change removes capacity from a service: it deletes or quiesces a real server, or clears the scheduler's
+ * fallback flag, which redirects the clients of a quiesced server.
  */
 function removesCapacity(change: Change): boolean {
   if (change.type !== 'ipvs') return false;

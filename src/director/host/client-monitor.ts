@@ -2,7 +2,7 @@ import type { DesiredState } from '#plan';
 import type { Host } from './host.ts';
 
 /** The kernel updates the counters this often. */
-const leastIntervalMs = 2000;
+const minIntervalMs = 2000;
 /** Reading the counters of thousands of services is expensive, so it is done less often. */
 const msPerService = 2;
 
@@ -23,7 +23,7 @@ export class ClientMonitor {
     if (!isMaster) {
       this.#last = undefined;
       this.#quietReadings = Number.POSITIVE_INFINITY;
-    } else if (nowMs - (last?.atMs ?? -Infinity) >= Math.max(leastIntervalMs, services.size * msPerService)) {
+    } else if (nowMs - (last?.atMs ?? -Infinity) >= Math.max(minIntervalMs, services.size * msPerService)) {
       let packets = 0n;
       for (const [name, stats] of this.#traffic.observeServiceStats())
         if (services.has(name) && services.get(name)?.isForProbes !== true) packets += stats?.packetsIn ?? 0n;

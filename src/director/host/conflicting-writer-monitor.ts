@@ -13,7 +13,10 @@ import type { Logger } from '#base';
 import type { Host } from './host.ts';
 import { logRestored } from './repairs.ts';
 
-/** Tracks repairs across reconciles, and looks for the conflicting program only while an entry is contested. */
+/**
+ * Detects another program that keeps undoing the director's changes. An entry that has to be repaired again and again
+ * is contested, and its repairs are delayed. Only then does this class look for the program's name.
+ */
 export class ConflictingWriterMonitor {
   readonly #host: Host;
   readonly #logger: Logger;

@@ -9,15 +9,18 @@ const countPath = 'net/netfilter/nf_conntrack_count';
 const limitPath = 'net/netfilter/nf_conntrack_max';
 const bucketsPath = 'net/netfilter/nf_conntrack_buckets';
 
-/** With its IPVS entry, a connection takes about 700 bytes, so a full table needs a twentieth of the memory or so. */
+/**
+ * One conntrack entry is allowed for this many bytes of the host's memory. With its IPVS entry, a connection takes
+ * about 700 bytes, so a full table needs about a twentieth of the memory.
+ */
 const memoryPerEntry = 16 * 1024;
-const mostEntries = 2 ** 22;
+const maxEntries = 2 ** 22;
 /** The same ratio as kube-proxy's. The kernel rejects new entries once a chain is too long. */
 const entriesPerBucket = 4;
 
 /** Returns the conntrack limit that suits a host: 262,144 with 4 GB, and 1,048,576 with 16 GB. */
-export function fittingConntrackLimit(memoryBytes = totalmem()): number {
-  return Math.min(mostEntries, 2 ** Math.round(Math.log2(memoryBytes / memoryPerEntry)));
+export function recommendConntrackLimit(memoryBytes = totalmem()): number {
+  return Math.min(maxEntries, 2 ** Math.round(Math.log2(memoryBytes / memoryPerEntry)));
 }
 
 /**
@@ -27,36 +30,37 @@ export function fittingConntrackLimit(memoryBytes = totalmem()): number {
 export class ConntrackLimit {
   readonly #configuration: Pick<DirectorConfiguration, 'sysctlRoot' | 'sysctls'>;
   readonly #logger: Logger;
-  readonly #fitting: number;
+  readonly #recommendedLimit: number;
 
   constructor(
     configuration: Pick<DirectorConfiguration, 'sysctlRoot' | 'sysctls'>,
     logger: Logger,
-    fitting = fittingConntrackLimit(),
+    recommendedLimit = recommendConntrackLimit(),
   ) {
     this.#configuration = configuration;
     this.#logger = logger;
-    this.#fitting = fitting;
+    this.#recommendedLimit = recommendedLimit;
   }
 
-  /** @returns the fitting limit, if the actual one stays below it */
-  keep(): number | undefined {
+  /** Raises the limit to the recommended one. @returns the recommended limit, if the actual one stays below it */
+  raiseIfLow(): number | undefined {
     const { sysctlRoot, sysctls } = this.#configuration;
     const folder = new SysctlFolder(sysctlRoot);
-    const now = folder.read([countPath, limitPath, bucketsPath]);
+    const values = folder.read([countPath, limitPath, bucketsPath]);
     const [count = 0, limit = 0, buckets = 0] = [countPath, limitPath, bucketsPath].map((path) =>
-      Number(now.get(path) ?? 0),
+      Number(values.get(path) ?? 0),
     );
     // The limit 0 means none.
-    if (count === 0 || limit === 0 || limit >= this.#fitting) return undefined;
+    if (count === 0 || limit === 0 || limit >= this.#recommendedLimit) return undefined;
     // The limit belongs to the first network namespace, and is read-only in all others.
     if (((statSync(join(sysctlRoot, limitPath), { throwIfNoEntry: false })?.mode ?? 0) & 0o200) === 0)
       return undefined;
-    if (sysctls === 'Report') return this.#fitting;
-    const wantedBuckets = this.#fitting / entriesPerBucket;
+    if (sysctls === 'Report') return this.#recommendedLimit;
+    const wantedBuckets = this.#recommendedLimit / entriesPerBucket;
     if (buckets < wantedBuckets) folder.apply(new Map([[bucketsPath, String(wantedBuckets)]]));
-    if (folder.apply(new Map([[limitPath, String(this.#fitting)]])).error !== undefined) return this.#fitting;
-    this.#logger.info('the conntrack limit was raised', { from: limit, to: this.#fitting });
+    if (folder.apply(new Map([[limitPath, String(this.#recommendedLimit)]])).error !== undefined)
+      return this.#recommendedLimit;
+    this.#logger.info('the conntrack limit was raised', { from: limit, to: this.#recommendedLimit });
     return undefined;
   }
 }

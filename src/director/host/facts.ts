@@ -58,10 +58,10 @@ export function computeFacts(input: FactsInput): DirectorFacts {
   const listed = new Set(
     ownedVips.filter(({ vip }) => unmarked.has(vip)).map(({ vip, device }) => `${vip} ${device}`),
   );
-  const isOurs = ({ ip, device, protocol }: ObservedAddress): boolean =>
+  const isOwnedVip = ({ ip, device, protocol }: ObservedAddress): boolean =>
     protocol === vipAddressProtocol || listed.has(`${ip} ${device}`);
   const hostAddresses = withoutAdoptable(addresses, configuration.failover).filter(
-    (address) => !isOurs(address),
+    (address) => !isOwnedVip(address),
   );
   const uplinks = computeUplinks(links, hostAddresses, configuration);
   // The interface of each pod has a link-local address, which can be neither a VIP nor a real server.
@@ -74,7 +74,7 @@ export function computeFacts(input: FactsInput): DirectorFacts {
     directReturnAddresses:
       (input.cluster ?? configuration.failover?.directors) === undefined
         ? []
-        : listDirectReturn(hostAddresses, uplinks),
+        : listLoopbackVips(hostAddresses, uplinks),
     uplinks,
     knownUplinks: input.knownUplinks,
     // A single configured uplink leads to the clients, wherever the default route is.
@@ -101,7 +101,10 @@ export function computeFacts(input: FactsInput): DirectorFacts {
   };
 }
 
-/** A firewall that we do not open sees all our packets, and most likely drops the invalid ones. */
+/**
+ * Describes the host's firewalls for the plan. If the director may not open a firewall, that sees all our packets, and
+ * is assumed to drop those that conntrack finds invalid.
+ */
 function describeFirewalls({
   configuration,
   denyingChains,
@@ -134,7 +137,7 @@ export function describeFailover(
 }
 
 /** Lists the addresses of an uplink's subnet that are only on `lo`, where a DR or TUN server has its VIPs. */
-function listDirectReturn(
+function listLoopbackVips(
   addresses: readonly ObservedAddress[],
   uplinks: readonly Uplink[],
 ): readonly IpAddress[] {
@@ -167,14 +170,14 @@ function listAdditional(
       if (!uplinks.some(({ name }) => name === device)) return false;
       const isSingle = prefixLength === (family === 'IPv4' ? 32 : 128);
       return addresses.some(
-        (other, place) =>
+        (other, otherIndex) =>
           other.device === device &&
           other.family === family &&
           (isSingle
             ? other.prefixLength < prefixLength && !isLinkLocal(other.ip)
             : // The kernel lists the first address of an IPv4 network first.
               family === 'IPv4' &&
-              place < index &&
+              otherIndex < index &&
               other.prefixLength === prefixLength &&
               isInCidr(ip, { address: maskAddress(other.ip, prefixLength), prefixLength })),
       );
@@ -233,8 +236,8 @@ function findUplinks(
 /** Lists the subnets of a device. Host prefixes (/32, /128) and link-local networks are skipped: they hold no VIPs. */
 function subnetsOf(device: string, addresses: readonly ObservedAddress[]): readonly Cidr[] {
   const subnets = new Map<string, Cidr>();
-  for (const { ip, prefixLength, family, device: of } of addresses) {
-    if (of !== device || prefixLength === (family === 'IPv4' ? 32 : 128)) continue;
+  for (const { ip, prefixLength, family, device: addressDevice } of addresses) {
+    if (addressDevice !== device || prefixLength === (family === 'IPv4' ? 32 : 128)) continue;
     const subnet = { address: maskAddress(ip, prefixLength), prefixLength };
     if (isLinkLocal(subnet.address)) continue;
     subnets.set(`${subnet.address}/${prefixLength}`, subnet);

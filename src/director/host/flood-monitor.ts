@@ -7,7 +7,7 @@ const checkAfterConnections = 2000;
 /** A sample ends with the step that reaches either limit. A large table that is nearly empty is slowest to read. */
 const sampleLimits = { entries: 1900, ms: 250 };
 /** Fewer half-open connections than this use negligible memory. */
-const fewestHalfOpen = 500;
+const minHalfOpen = 500;
 /**
  * How long the defence stays on after the last sign of a flood. The kernel looks at a random 32nd of its table each second
  * (ip_vs_random_dropentry), so that 1 entry of 300 is left after 180 seconds.
@@ -79,6 +79,6 @@ export class FloodMonitor {
     // A persistence entry has no client port.
     const connections = sample.filter(({ clientPort }) => clientPort !== 0).length;
     const halfOpen = sample.filter(({ state }) => state === 'SYN_RECV').length;
-    if (halfOpen >= fewestHalfOpen && halfOpen * 2 > connections) this.#isFloodedUntilMs = nowMs + defenceMs;
+    if (halfOpen >= minHalfOpen && halfOpen * 2 > connections) this.#isFloodedUntilMs = nowMs + defenceMs;
   }
 }

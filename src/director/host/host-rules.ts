@@ -24,7 +24,10 @@ export class HostRules {
   #state: RulesState = { packetRules: undefined, denyingChains: [], firewalls: [], needsTrackedPeers: false };
   /** The error of the last background read. The next `observe` throws it. */
   #backgroundError: unknown;
-  /** The rules that were last written, or else first found. Our table in nftables must not follow a reload of iptables. */
+  /**
+   * The rules that were last written, or else first found. The director's table in nftables is built from them, so that
+   * it stays intact when another program reloads iptables.
+   */
   #intended: PacketRules | undefined;
   #hasEnabledConntrack = false;
 
@@ -49,7 +52,7 @@ export class HostRules {
     const denyingChains = keepIfEqual(last.denyingChains, this.#link.netfilter.denyingChains);
     const firewalls = this.#link.listFirewalls();
     if (packetRules !== undefined && hasTrait(packetRules, 'vips')) this.#intended ??= packetRules;
-    const natTables = keepIfEqual(last.natTables, this.#keepTable());
+    const natTables = keepIfEqual(last.natTables, this.#syncNftables());
     const needsTrackedPeers = this.#link.netfilter.needsTrackedPeers;
     const stateRules = keepIfEqual(last.stateRules, this.#link.listStateRules());
     const refusedChains = keepIfEqual(last.refusedChains, this.#link.listRejectedChains());
@@ -77,8 +80,9 @@ export class HostRules {
   async apply(packetRules: PacketRules): Promise<void> {
     if (!this.#isOff) await this.#rules.writePacketRules(packetRules);
     this.#intended = packetRules;
-    this.#keepTable();
-    // Warnings name the numbers of the firewall's rules, which new jumps have shifted.
+    this.#syncNftables();
+    // Warnings refer to the firewall's rules by number. Our new jump rules have shifted those numbers, so they are read
+    // again.
     if (Object.values(this.#state.inputFirewalls ?? {}).some(Boolean)) this.#read(false);
     this.#state = { ...this.#state, packetRules, inputFirewalls: this.#inputFirewalls };
   }
@@ -87,14 +91,18 @@ export class HostRules {
     return keepIfEqual(this.#state.inputFirewalls, this.#link.netfilter.inputFirewalls);
   }
 
-  /** @param before the values of sysctls before a director first wrote them */
+  /**
+   * Notes whether it was a director that turned on `net.ipv4.vs.conntrack`, which the table in nftables depends on.
+   * @param before the values of sysctls before a director first wrote them
+   */
   noteSysctls(before: Readonly<Record<string, string>>): void {
     if (this.#hasEnabledConntrack || before[conntrackPath] !== '0') return;
     this.#hasEnabledConntrack = true;
-    this.#keepTable();
+    this.#syncNftables();
   }
 
-  #keepTable(): readonly string[] {
+  /** Updates the director's table in nftables. @returns the other programs' tables whose DNAT it cannot bypass */
+  #syncNftables(): readonly string[] {
     if (this.#isOff || this.#intended === undefined) return [];
     return this.#link.keepServiceTable(this.#intended, this.#hasEnabledConntrack);
   }

@@ -24,13 +24,13 @@ export interface HostState extends ObservedState {
   readonly addresses: readonly ObservedAddress[];
   /** Routers that this host sends packets to. */
   readonly nextHops: readonly IpAddress[];
-  /** It keeps its identity while unchanged. */
+  /** The uplinks and default routes that this process has seen. The object keeps its identity while unchanged. */
   readonly uplinkHistory: UplinkHistory;
   /** The chains in which other programs' iptables rules deny packets. The list keeps its identity while unchanged. */
   readonly denyingChains: readonly HostChain[];
-  /** It keeps its identity while unchanged. */
+  /** The iptables firewalls that filter `INPUT`. The object keeps its identity while unchanged. */
   readonly inputFirewalls?: InputFirewalls | undefined;
-  /** It keeps its identity while unchanged. */
+  /** What was found of the host's other firewalls. The object keeps its identity while unchanged. */
   readonly otherFirewalls?: OtherFirewalls | undefined;
   /** The tables with a rule that iptables cannot show. The list keeps its identity while unchanged. */
   readonly unreadableTables?: readonly string[] | undefined;
@@ -38,17 +38,22 @@ export interface HostState extends ObservedState {
   readonly firewalls: readonly string[];
   /** Whether other programs' iptables rules would reject VRRP or sync without conntrack. */
   readonly needsTrackedPeers?: boolean | undefined;
-  /** The list keeps its identity while unchanged. */
+  /**
+   * What other programs' rules do with packets by their conntrack state, such as dropping invalid ones. The list keeps
+   * its identity while unchanged.
+   */
   readonly stateRules?: readonly FirewallStateRule[] | undefined;
   /** The nftables tables with DNAT that the director could not bypass. */
   readonly natTables?: readonly string[] | undefined;
-  /** The chains of our nftables table that the kernel has refused. */
+  /** The chains of our nftables table that the kernel has rejected. */
   readonly refusedChains?: readonly string[] | undefined;
   /** Desired VIPs that are not bound because other hosts hold them. The list keeps its identity while unchanged. */
   readonly addressesOfOthers: readonly IpAddress[];
   /** Whether most connections are half-open. */
   readonly isFlooded: boolean;
-  /** Whether the kernel supports the devices of `NodePaths`, as far as is known. */
+  /**
+   * Whether the kernel supports the macvlan devices through which pods on directors are reached, as far as is known.
+   */
   readonly hasNodePaths: boolean;
 }
 
@@ -80,7 +85,7 @@ export interface HostOptions {
   readonly isInCluster?: boolean | undefined;
   /** Fingerprint of /proc/net/ip_vs; undefined where the file cannot be read. */
   readonly readTableFingerprint: () => string | undefined;
-  /** The same, without blocking. @default a large table is read like a small one */
+  /** Reads the fingerprint without blocking the event loop. @default a large table is read like a small one */
   readonly readLargeFingerprint?: () => Promise<string | undefined>;
   /**
    * Reads the connection counts in /proc/net/ip_vs, keyed by `procServiceName`. Returns undefined if the file cannot be

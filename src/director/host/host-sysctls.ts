@@ -45,8 +45,9 @@ export class HostSysctls {
   }
 
   /**
-   * Lets an interface that was made anew accept router advertisements, if its predecessor was told to when IPv6
-   * forwarding was turned on. That is no part of the profile, because a network manager may own the setting.
+   * Sets `accept_ra` to 2 again on an interface that was deleted and recreated, if the director had set it on the old
+   * one when it turned on IPv6 forwarding. The setting is not among the desired sysctls, because a network manager may
+   * own it.
    * @param written the sysctls that a director has written on this host
    * @returns the names of those that were set again
    */
@@ -63,8 +64,11 @@ export class HostSysctls {
     return [...previous.keys()].map((path) => `sysctl ${path.replaceAll('/', '.')}`);
   }
 
-  /** Notes a value that is about to be raised for a while. After a crash, it would pass for the administrator's. */
-  expect(profile: SysctlProfile): void {
+  /**
+   * Records that `expire_nodest_conn` is 0, before the director raises it for a while. Otherwise, after a crash, the
+   * raised value would be taken for the administrator's.
+   */
+  recordOriginal(profile: SysctlProfile): void {
     const path = expireNodestConnPath;
     if (this.#mode !== 'Report' && profile.get(path) === '1' && this.#values.get(path) === '0')
       this.#before.set(path, '0');
@@ -72,7 +76,8 @@ export class HostSysctls {
 
   write(profile: SysctlProfile): readonly OperationOutcome[] {
     if (this.#mode === 'Report') {
-      // A plan raises this sysctl for a while. That only counts as done here, and takes a user who has set it to 1.
+      // A plan raises `expire_nodest_conn` for a while. In `Report` mode that write only counts as done. It has its
+      // effect only if a user has set the sysctl to 1.
       const toggled = profile.get(expireNodestConnPath);
       if (toggled !== undefined) this.#values = new Map(this.#values).set(expireNodestConnPath, toggled);
       return [...profile].map(([path, value]) =>
@@ -81,10 +86,10 @@ export class HostSysctls {
     }
     const { previous, error } = this.#link.sysctls.apply(profile);
     for (const [path, value] of previous) if (!this.#before.has(path)) this.#before.set(path, value);
-    const now = this.#link.sysctls.read(profile.keys());
-    this.#values = new Map([...this.#values, ...now]);
+    const newValues = this.#link.sysctls.read(profile.keys());
+    this.#values = new Map([...this.#values, ...newValues]);
     return [...profile].map(([path, value]) =>
-      now.get(path) === value || error === undefined ? 'done' : error,
+      newValues.get(path) === value || error === undefined ? 'done' : error,
     );
   }
 }

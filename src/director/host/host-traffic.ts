@@ -9,21 +9,21 @@ import {
 import { relayedPorts, type HostNetwork, type PacketRules } from '#host-network';
 import type { HostOptions } from './host-state.ts';
 import type { KernelTable } from './kernel-table.ts';
-import { PassedConnections, type MovedPort } from './passed-connections.ts';
+import { RelayedConnections, type MovedPort } from './relayed-connections.ts';
 
-type Age = 'Current' | 'Recent';
+type Freshness = 'Current' | 'Recent';
 type Reading = ReadonlyMap<string, ProcConnections> | undefined;
 
 /** Reads the kernel's traffic counters and connection counts. They never trigger a reconcile. */
 export class HostTraffic {
   readonly #options: HostOptions;
   readonly #table: KernelTable;
-  readonly #passed: PassedConnections;
+  readonly #relayed: RelayedConnections;
 
   constructor(options: HostOptions, table: KernelTable) {
     this.#options = options;
     this.#table = table;
-    this.#passed = new PassedConnections(
+    this.#relayed = new RelayedConnections(
       () => options.link.conntrack.listServed(),
       () => performance.now(),
     );
@@ -51,14 +51,14 @@ export class HostTraffic {
 
   /**
    * Reads the connection counts of all services, by `procServiceName`. Undefined without /proc/net/ip_vs.
-   * @param age with `Recent`, a large table has the counts of its last comparison with the kernel
+   * @param age `Recent` accepts, for a large table, the counts that were read at the last drift check
    */
-  readConnections(age: Age = 'Recent'): Reading {
+  readConnections(age: Freshness = 'Recent'): Reading {
     return this.#options.readConnections?.(age === 'Recent' && this.#table.isLarge);
   }
 
   /** Counts the connections of these services. @param keys as formatted by `formatVirtualServiceKey` */
-  countConnections(keys: Iterable<string>, age: Age = 'Current'): ProcConnections {
+  countConnections(keys: Iterable<string>, age: Freshness = 'Current'): ProcConnections {
     return this.#sum(keys, age, this.readConnections(age));
   }
 
@@ -72,35 +72,36 @@ export class HostTraffic {
    * Counts open connections to VIPs that have moved, for which the new VRRP master relays packets to this host. While
    * that count is unknown, the result includes the connections of the new master, so it is never too low.
    */
-  countPassedConnections(rules: PacketRules): number {
+  countRelayedConnections(rules: PacketRules): number {
     const { failover } = this.#options;
     // The new master serves connections itself if it has their SNAT state.
     const synchronized = new Set(rules.sourceVips);
     const moved = relayedPorts(rules).filter(({ vip }) =>
       synchronized.has(vip) ? failover?.isHandingOver(vip) : failover?.isRelayedByMaster(vip),
     );
-    const most = moved.length === 0 ? 0 : this.countConnections(this.#listServicesOn(moved)).active;
-    if (most > 0) return Math.min(most, this.#passed.count(moved) ?? most);
-    this.forgetPassedConnections();
+    const upperBound = moved.length === 0 ? 0 : this.countConnections(this.#listServicesOn(moved)).active;
+    if (upperBound > 0) return Math.min(upperBound, this.#relayed.count(moved) ?? upperBound);
+    this.forgetRelayedConnections();
     return 0;
   }
 
-  forgetPassedConnections(): void {
-    this.#passed.forget();
+  forgetRelayedConnections(): void {
+    this.#relayed.forget();
   }
 
-  #sum(keys: Iterable<string>, age: Age, counted: Reading): ProcConnections {
-    // An old reading also lacks new services, and asking for thousands of them would stop the process.
-    const mayAsk = age === 'Current' || !this.#table.isLarge;
+  #sum(keys: Iterable<string>, age: Freshness, counted: Reading): ProcConnections {
+    // A service that the reading lacks is queried by netlink. That is skipped for an old reading of a large table: it
+    // may lack thousands of new services, and querying them would block the process.
+    const mayQuery = age === 'Current' || !this.#table.isLarge;
     const sum = { active: 0, inactive: 0 };
     for (const name of keys) {
       const key = this.#table.table.get(name)?.key;
       if (key === undefined) continue;
       // The file can skip services while another network namespace has some.
       const listed = counted?.get(procServiceName(key));
-      for (const one of listed === undefined && mayAsk ? this.#countByNetlink(key) : [listed]) {
-        sum.active += one?.active ?? 0;
-        sum.inactive += one?.inactive ?? 0;
+      for (const counts of listed === undefined && mayQuery ? this.#countByNetlink(key) : [listed]) {
+        sum.active += counts?.active ?? 0;
+        sum.inactive += counts?.inactive ?? 0;
       }
     }
     return sum;
@@ -110,7 +111,9 @@ export class HostTraffic {
     return [...this.#options.client.observeRealServers(key).values()].map(({ connections }) => connections);
   }
 
-  /** A mark does not tell its addresses, so all mark services are included. */
+  /**
+   * Lists the services on these ports. The key of a firewall mark service has no address, so all of those are included.
+   */
   #listServicesOn(ports: readonly MovedPort[]): readonly string[] {
     const byVip = Map.groupBy(ports, ({ vip }) => vip);
     const isOn = (key: VirtualServiceKey): boolean =>

@@ -58,8 +58,8 @@ export class Host implements HostWriter {
   #announcementProblem: LvsError | undefined;
   #isFirstCheck = true;
   #hasSetTimeouts = false;
-  #isOrderInDoubt = false;
-  #isRoutingInDoubt = false;
+  #needsOrderCheck = false;
+  #needsRoutingCheck = false;
 
   constructor(options: HostOptions) {
     this.#options = options;
@@ -116,16 +116,16 @@ export class Host implements HostWriter {
   /** Tears down what an earlier director with `failover` set up on this host. See `endFailover`. */
   endFailover(
     options: Pick<FailoverOptions, 'stateDirectory' | 'clock'>,
-    heir: Successor,
+    successor: Successor,
   ): readonly IpAddress[] {
     const { client, configuration, link } = this.#options;
-    const left = endFailover(
+    const keptAddresses = endFailover(
       { ...options, keepalived: configuration.keepalived, syncDaemons: client, link },
-      heir,
+      successor,
     );
     link.keepVrrpRelayRoutes(undefined);
     link.keepRingRoutes(undefined);
-    return left;
+    return keptAddresses;
   }
 
   /** Why a VIP could not be announced to the network, or undefined if the announcement succeeded. */
@@ -164,13 +164,13 @@ export class Host implements HostWriter {
     readonly isDriftCheck: boolean;
   }): Promise<void> {
     if (!this.#table.isTrusted || (check.isDriftCheck && this.#tableChecks.isReadingDue(check.isFull)))
-      await this.#table.withReading(() => this.observe(check));
+      await this.#table.withFingerprint(() => this.observe(check));
     else this.observe(check);
   }
 
   /** Completes `observe` for a large table, and updates the connection counts of these services. It yields meanwhile. */
   readRealServers(services: readonly string[]): Promise<void> {
-    return this.#table.refreshInTurns(services);
+    return this.#table.refreshInBatches(services);
   }
 
   /** Reads the desired sysctls. Between drift checks, they are read only if the profile is new. */
@@ -228,10 +228,13 @@ export class Host implements HostWriter {
     if (!isEqualJson(original, current)) client.setTimeouts(original);
   }
 
-  /** Moves VIPs behind the host's own address, by adding them again. `restoreLosses` adds the shared ones. */
+  /**
+   * Moves VIPs behind the host's own address on their interface, by removing and adding them. Otherwise the kubelet
+   * could take a VIP for the node's address. Shared VIPs are only removed here, and `restoreLosses` adds them again.
+   */
   keepOwnAddressFirst(): void {
-    if (this.#isOrderInDoubt) this.#moveVipsBack();
-    this.#isOrderInDoubt = false;
+    if (this.#needsOrderCheck) this.#moveVipsBack();
+    this.#needsOrderCheck = false;
   }
 
   #moveVipsBack(): void {
@@ -254,19 +257,19 @@ export class Host implements HostWriter {
   }
 
   /**
-   * Restores the shared addresses and the routing that the kernel has announced as deleted.
-   * @param isDriftCheck whether to look also for routes that may have left without an event
-   * @returns whether another VIP is lost, which a reconcile restores
+   * Restores the shared VIPs, routes and routing rules whose deletion the kernel has reported by netlink.
+   * @param isDriftCheck whether to look also for routes that may have disappeared without an event
+   * @returns whether a VIP that is not shared is lost, which only a reconcile restores
    */
   restoreLosses(isDriftCheck: boolean): boolean {
     const { link, failover, repairs } = this.#options;
     if (repairs === undefined || this.#isFirstCheck) return false;
     try {
       const { addresses, routing } = link.guard.poll();
-      this.#isRoutingInDoubt ||= routing !== 'None';
+      this.#needsRoutingCheck ||= routing !== 'None';
       if (addresses.length > 0) failover?.restoreAddresses();
-      if (routing === 'Likely' || (isDriftCheck && this.#isRoutingInDoubt))
-        this.#isRoutingInDoubt = !repairs.run(repairSubjects.routing, () => link.guard.restore());
+      if (routing === 'Likely' || (isDriftCheck && this.#needsRoutingCheck))
+        this.#needsRoutingCheck = !repairs.run(repairSubjects.routing, () => link.guard.restore());
       if (isDriftCheck) this.#failedRestore = undefined;
       return addresses.some((ip) => this.#conflicts.isBound(ip) && failover?.vips.has(ip) !== true);
     } catch (error) {
@@ -276,7 +279,7 @@ export class Host implements HostWriter {
     }
   }
 
-  /** The refusals of the kernel outside the plan. Each request is repeated. */
+  /** The kernel's errors for repairs that are made outside the plan. Each of these repairs is retried. */
   get failedRepairs(): readonly LvsError[] {
     return [this.#failedRestore ?? [], this.#options.failover?.failedRepairs ?? []].flat();
   }
@@ -290,13 +293,16 @@ export class Host implements HostWriter {
     return this.#options.repairs?.log ?? noRepairs;
   }
 
-  /** See `HostSysctls.keepAcceptRa`. */
+  /** Sets `accept_ra` again on interfaces that were recreated. See `HostSysctls.keepAcceptRa`. */
   keepAcceptRa(written: Iterable<string>): void {
     logRestored(this.#options.logger, this.#sysctls.keepAcceptRa(written, this.#links));
   }
 
-  /** Must be called periodically, so that Ethernet switches keep the path to this director's pods. */
-  showNodePath(): void {
+  /**
+   * Announces the MAC address through which this director's pods are reached. It must be called periodically, so that
+   * Ethernet switches do not forget that address.
+   */
+  announceNodePath(): void {
     if (this.#nodePaths.refresh()) this.#version++;
   }
 
@@ -317,12 +323,12 @@ export class Host implements HostWriter {
     return this.#sysctls.write(profile);
   }
 
-  /** See `HostSysctls.expect`. */
-  expectSysctls(profile: SysctlProfile): void {
-    this.#sysctls.expect(profile);
+  /** Records the original value of a sysctl that is about to be raised for a while. */
+  recordOriginalSysctls(profile: SysctlProfile): void {
+    this.#sysctls.recordOriginal(profile);
   }
 
-  /** See `HostRules.noteSysctls`. */
+  /** Tells the packet rules which sysctls a director has changed. See `HostRules.noteSysctls`. */
   noteSysctls(before: Readonly<Record<string, string>>): void {
     this.#rules.noteSysctls(before);
   }
@@ -381,7 +387,7 @@ export class Host implements HostWriter {
   #observeAddresses(): void {
     const { link, configuration } = this.#options;
     const links = link.observeLinks();
-    this.#isOrderInDoubt = true;
+    this.#needsOrderCheck = true;
     // IPv4 addresses stay on a device that is down, but the kernel does not reply for them. Hiding them makes the
     // director bind them again, which brings the device up.
     const isRoutedDown = links.some(({ name, isUp }) => name === routedVipDevice && !isUp);

@@ -24,8 +24,10 @@ export function desiredTimeouts(
 }
 
 /**
- * Adds the values that configured timeouts replace to those that are known.
- * @param isInherited whether a release that kept no such record has run here, so that an equal value is its work
+ * Returns the timeouts that `cleanup` must restore: for each configured one, the value that it replaces. Values in
+ * `known` were recorded earlier, and stay.
+ * @param isInherited whether an older release has run here without recording them. A timeout that already equals the
+ * configured one was then set by that release, so the kernel's default counts as the original.
  */
 export function noteReplacedTimeouts(
   known: Partial<IpvsTimeouts> | undefined,

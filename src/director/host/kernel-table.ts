@@ -46,8 +46,8 @@ export class KernelTable {
   readonly #readInBackground: (() => Promise<string | undefined>) | undefined;
   readonly #countServers = summing(({ realServers }: ObservedVirtualService) => realServers.size);
   readonly #countOwn = { IPv4: summing(isOwnIn('IPv4')), IPv6: summing(isOwnIn('IPv6')) };
-  /** The fingerprint that `withReading` has read. */
-  #reading: string | undefined;
+  /** The fingerprint that `withFingerprint` has read in the background. */
+  #prefetchedFingerprint: string | undefined;
   #table: IpvsTable = new Map();
   #fingerprint: string | undefined;
   #isLoaded = false;
@@ -55,15 +55,18 @@ export class KernelTable {
   #losses = 0;
   /** The keys of owned services that were found missing and may not be back yet. */
   #missing: readonly string[] = [];
-  /** Services with real servers that the running sweep has not compared yet. */
+  /**
+   * The services whose real servers the running sweep has not compared yet. A sweep is a full comparison with the
+   * kernel, in batches.
+   */
   #unswept: string[] = [];
-  /** Services whose real servers the last `load` has left to `refreshInTurns`. */
+  /** Services whose real servers the last `load` has left to `refreshInBatches`. */
   #unread = new Set<string>();
 
   /**
    * @param readFingerprint returns the fingerprint of /proc/net/ip_vs, or undefined if the file cannot be read. In that
    * case, every check dumps the table.
-   * @param readInBackground the same for a large table
+   * @param readInBackground reads the fingerprint of a large table without blocking the event loop
    */
   constructor(
     client: IpvsClient,
@@ -71,29 +74,29 @@ export class KernelTable {
     readInBackground?: () => Promise<string | undefined>,
   ) {
     this.#client = client;
-    this.#readFingerprint = () => this.#reading ?? readFingerprint();
+    this.#readFingerprint = () => this.#prefetchedFingerprint ?? readFingerprint();
     this.#readInBackground = readInBackground;
   }
 
-  get servers(): number {
+  get serverCount(): number {
     return this.#countServers(this.#table);
   }
 
   /** Whether reading /proc/net/ip_vs would stop the process for tens of milliseconds or more. */
   get isLarge(): boolean {
-    return this.servers >= 20_000;
+    return this.serverCount >= 20_000;
   }
 
   /**
    * Runs work that needs the fingerprint. That of a large table is first read in the background, and no operation may
    * be applied meanwhile.
    */
-  async withReading<Result>(work: () => Result): Promise<Result> {
-    if (this.isLarge) this.#reading = await this.#readInBackground?.();
+  async withFingerprint<Result>(work: () => Result): Promise<Result> {
+    if (this.isLarge) this.#prefetchedFingerprint = await this.#readInBackground?.();
     try {
       return work();
     } finally {
-      this.#reading = undefined;
+      this.#prefetchedFingerprint = undefined;
     }
   }
 
@@ -117,9 +120,9 @@ export class KernelTable {
    * reconcile rereads the table. Deleting the last service of a family detaches IPVS from that family.
    */
   isServing(family: IpFamily): boolean {
-    const own =
+    const ownService =
       this.#countOwn[family](this.#table) > 0 ? [...this.#table.values()].find(isOwnIn(family)) : undefined;
-    return own === undefined || (this.#isLoaded &&= this.#client.hasVirtualService(own.key));
+    return ownService === undefined || (this.#isLoaded &&= this.#client.hasVirtualService(ownService.key));
   }
 
   /** How often the whole table was read. */
@@ -134,7 +137,7 @@ export class KernelTable {
 
   /**
    * Reads the whole table. It takes the fingerprint before the dump, so that a change during the dump shows at the
-   * next check. A large table is complete only after `refreshInTurns`.
+   * next check. A large table is complete only after `refreshInBatches`.
    */
   load(): void {
     // If the dump fails, the cache is kept but stays invalid.
@@ -157,7 +160,7 @@ export class KernelTable {
 
   /** With thousands of services, reading all real servers would stop the process for a second or more. */
   #dump(): IpvsTable {
-    if (this.#table.size <= mostLoadedAtOnce) return this.#client.observeTable({ stats: false });
+    if (this.#table.size <= maxLoadedAtOnce) return this.#client.observeTable({ stats: false });
     const services = this.#client.observeServices();
     this.#unread = new Set(services.keys());
     return new Map(
@@ -175,30 +178,30 @@ export class KernelTable {
    * @returns whether anything may differ from the cache
    */
   beginSweep(): boolean {
-    if (this.#table.size <= mostAtOnce || !this.#isLoaded || this.#fingerprint === undefined) {
+    if (this.#table.size <= maxSweptAtOnce || !this.#isLoaded || this.#fingerprint === undefined) {
       this.load();
       return true;
     }
     const isLoaded = this.loadIfDrifted();
     if (isLoaded) return true;
-    let isNews = this.sweepPart(this.#unswept.length);
+    let hasChanged = this.sweepPart(this.#unswept.length);
     const services = this.#client.observeServices();
     if (services.size !== this.#table.size) {
       this.load();
       return true;
     }
     for (const [key, { config }] of services) {
-      const believed = this.#table.get(key);
-      if (believed === undefined) {
+      const cached = this.#table.get(key);
+      if (cached === undefined) {
         this.load();
         return true;
       }
-      if (isSameVirtualServiceConfig(believed.config, config)) continue;
-      this.#replace(key, { ...believed, config });
-      isNews = true;
+      if (isSameVirtualServiceConfig(cached.config, config)) continue;
+      this.#replace(key, { ...cached, config });
+      hasChanged = true;
     }
     this.#unswept = [...services.keys()];
-    return isNews;
+    return hasChanged;
   }
 
   /** How many services the sweep has not compared yet. */
@@ -208,17 +211,17 @@ export class KernelTable {
 
   /** Compares the real servers of the next services. @returns whether any differed from the cache */
   sweepPart(services: number): boolean {
-    let isNews = false;
+    let hasChanged = false;
     let compared = 0;
     try {
       for (const key of this.#unswept.slice(0, services)) {
-        const believed = this.#table.get(key);
+        const cached = this.#table.get(key);
         // The entry is missing if the director has deleted the service since the sweep began.
-        if (believed !== undefined) {
-          const realServers = this.#client.observeRealServers(believed.key);
-          if (!isSameRealServers(believed.realServers, realServers)) {
-            this.#replace(key, { ...believed, realServers });
-            isNews = true;
+        if (cached !== undefined) {
+          const realServers = this.#client.observeRealServers(cached.key);
+          if (!isSameRealServers(cached.realServers, realServers)) {
+            this.#replace(key, { ...cached, realServers });
+            hasChanged = true;
           }
         }
         compared++;
@@ -228,7 +231,7 @@ export class KernelTable {
       this.#unswept.splice(0, compared);
     }
     if (services > 0 && this.#unswept.length === 0) this.#reads++;
-    return isNews;
+    return hasChanged;
   }
 
   /** Reads the whole table again if its fingerprint is not the expected one. @returns true if it was read */
@@ -243,12 +246,12 @@ export class KernelTable {
    * Updates the connection counts of many services, and yields to the event loop in between. After an outage, thousands
    * of real servers may be draining. It also completes a `load`.
    */
-  async refreshInTurns(serviceKeys: Iterable<string>): Promise<void> {
+  async refreshInBatches(serviceKeys: Iterable<string>): Promise<void> {
     let read = 0;
     for (const key of new Set([...this.#unread, ...serviceKeys])) {
       read += this.#refresh(key);
       this.#unread.delete(key);
-      if (read < mostCountedAtOnce) continue;
+      if (read < maxCountedAtOnce) continue;
       read = 0;
       await new Promise((resolve) => setImmediate(resolve));
     }
@@ -277,21 +280,21 @@ export class KernelTable {
     const isPredictable = !operations.some((operation) => this.#isPersistent(operation));
     // The fingerprint that is read after these operations would hide changes made by other programs since the last
     // drift check, so it is also checked before them.
-    if (!isPredictable && this.#fingerprint !== (await this.withReading(this.#readFingerprint)))
+    if (!isPredictable && this.#fingerprint !== (await this.withFingerprint(this.#readFingerprint)))
       this.#isLoaded = false;
     const outcomes = await this.#client.applyYielding(operations);
-    const draft = new TableDraft(this.#table);
+    const editor = new TableEditor(this.#table);
     let isCertain = true;
     operations.forEach((operation, index) => {
       const outcome = outcomes[index];
-      if (outcome === 'done') draft.fold(operation);
+      if (outcome === 'done') editor.apply(operation);
       else if (outcome === undefined || isUncertain(outcome)) isCertain = false;
     });
-    this.#table = draft.finish();
+    this.#table = editor.finish();
     if (!isCertain) this.#isLoaded = false;
-    else if (!isPredictable) this.#fingerprint = await this.withReading(this.#readFingerprint);
+    else if (!isPredictable) this.#fingerprint = await this.withFingerprint(this.#readFingerprint);
     else if (this.#fingerprint !== undefined)
-      this.#fingerprint = predictTableFingerprint(this.#fingerprint, draft.changes());
+      this.#fingerprint = predictTableFingerprint(this.#fingerprint, editor.changes());
     return outcomes;
   }
 
@@ -321,18 +324,18 @@ function isSameReading(a?: ObservedVirtualService, b?: ObservedVirtualService): 
 }
 
 /** Tables up to this many services are read at once, which takes a few milliseconds. */
-const mostAtOnce = 64;
+const maxSweptAtOnce = 64;
 
 /** After a change by another program, tables up to this many services are read at once. */
-const mostLoadedAtOnce = 1000;
+const maxLoadedAtOnce = 1000;
 
 /** Counting yields to the event loop after this many real servers, which take a few milliseconds. */
-const mostCountedAtOnce = 256;
+const maxCountedAtOnce = 256;
 
 const noConnections = { active: 0, inactive: 0, persistent: 0 };
 
 /** Applies operations to a table of immutable services: each changed service is copied once. */
-class TableDraft {
+class TableEditor {
   readonly #table: IpvsTable;
   /** The original and the mutable copy of each touched service, by key. */
   readonly #touched = new Map<
@@ -353,7 +356,7 @@ class TableDraft {
     return withEdits(this.#table, new Map([...this.#touched].map(([key, { is }]) => [key, is])));
   }
 
-  fold(operation: IpvsOperation): void {
+  apply(operation: IpvsOperation): void {
     const entry = this.#touch(formatVirtualServiceKey(operation.service));
     switch (operation.type) {
       case 'addVirtualService':

@@ -58,7 +58,7 @@ export class MaintenanceMonitor {
     if (maintenance === undefined) {
       this.#last = undefined;
       this.#routed.forget();
-      this.#host.traffic.forgetPassedConnections();
+      this.#host.traffic.forgetRelayedConnections();
       return undefined;
     }
     const { sinceMs, reason } = maintenance;
@@ -75,42 +75,51 @@ export class MaintenanceMonitor {
       last !== undefined &&
       areQuiesced(this.#host.state.table, keys) &&
       this.#host.failover?.hasUnsentConnections !== true;
-    const isLast = this.#host.failover?.mustKeepRoutedVips === true;
-    const own = isLast ? keys : keys.filter((key) => !isServedElsewhere(key, desired));
-    const routedVips = new Set(isLast ? [] : desired && listRoutedVips(desired));
-    const routed = own.filter((key) => this.#isOn(key, desired, (vip) => routedVips.has(vip)));
+    // The last director that can serve the routed (BGP) VIPs does not withdraw them, so all its connections count.
+    const isLastRoutedDirector = this.#host.failover?.mustKeepRoutedVips === true;
+    const localServices = isLastRoutedDirector
+      ? keys
+      : keys.filter((key) => !isServedElsewhere(key, desired));
+    const routedVips = new Set(isLastRoutedDirector ? [] : desired && listRoutedVips(desired));
+    const routed = localServices.filter((key) =>
+      this.#hasOnlyVips(key, desired, (vip) => routedVips.has(vip)),
+    );
     const { quiet, isStillRoutedHere } = this.#routed.check(
       routed,
       routed.length === 0 ? new Map() : this.#host.traffic.observeServiceStats(),
       nowMs,
     );
-    const { active, inactive } = this.#host.traffic.countConnections(own.filter((key) => !quiet.has(key)));
-    const passed = desired === undefined ? 0 : this.#host.traffic.countPassedConnections(desired.packetRules);
-    const idle = routed.length === 0 ? undefined : this.#countRelayed(quiet);
-    if (idle !== undefined) this.#routed.restartConvergenceTimer(nowMs);
-    const found = {
+    const { active, inactive } = this.#host.traffic.countConnections(
+      localServices.filter((key) => !quiet.has(key)),
+    );
+    const relayedCount =
+      desired === undefined ? 0 : this.#host.traffic.countRelayedConnections(desired.packetRules);
+    const idleConnections = routed.length === 0 ? undefined : this.#countRelayed(quiet);
+    if (idleConnections !== undefined) this.#routed.restartConvergenceTimer(nowMs);
+    const newProgress = {
       ...maintenance,
       isQuiesced,
       isStillRoutedHere:
-        idle === undefined
+        idleConnections === undefined
           ? isStillRoutedHere
           : this.#routed.hasNewClients(
               this.#host.failover?.routedRelay.countOwnConnections('new') ?? 0,
               nowMs,
             ),
       connections: {
-        active: active + passed + (idle?.active ?? 0),
-        inactive: inactive + (idle?.inactive ?? 0),
+        active: active + relayedCount + (idleConnections?.active ?? 0),
+        inactive: inactive + (idleConnections?.inactive ?? 0),
       },
     };
-    const progress = keepIfEqual(last?.progress, found);
+    const progress = keepIfEqual(last?.progress, newProgress);
     this.#last = { atMs: nowMs, progress };
     return progress;
   }
 
   /**
-   * Idle and half-closed connections need this director too, if the others relay their packets.
-   * @returns those of the services, or undefined if no connection at all is relayed to it
+   * Counts the connections of services that get no packets at present. Their idle and half-closed connections still
+   * need this director, if the other directors relay packets to it.
+   * @returns undefined if no connection at all is relayed to this director
    */
   #countRelayed(services: ReadonlySet<string>): ProcConnections | undefined {
     const relay = this.#host.failover?.routedRelay;
@@ -127,15 +136,20 @@ export class MaintenanceMonitor {
    */
   #isElsewhere(service: string, desired: DesiredState | undefined): boolean {
     const { failover } = this.#host;
-    return failover !== undefined && this.#isOn(service, desired, (vip) => failover.isElsewhere(vip));
+    return failover !== undefined && this.#hasOnlyVips(service, desired, (vip) => failover.isElsewhere(vip));
   }
 
-  #isOn(service: string, desired: DesiredState | undefined, isSuch: (vip: IpAddress) => boolean): boolean {
+  #hasOnlyVips(
+    service: string,
+    desired: DesiredState | undefined,
+    predicate: (vip: IpAddress) => boolean,
+  ): boolean {
     const key = this.#host.state.table.get(service)?.key;
-    return key !== undefined && hasOnlyVips(key, desired, isSuch);
+    return key !== undefined && hasOnlyVips(key, desired, predicate);
   }
 }
 
+/** Whether the connections of a service survive on any other director, because each picks the same real server. */
 function isServedElsewhere(key: string, desired: DesiredState | undefined): boolean {
   const service = desired?.services.get(key);
   return desired !== undefined && service !== undefined && isServedAnywhere(service, desired);
@@ -147,11 +161,11 @@ function isServedElsewhere(key: string, desired: DesiredState | undefined): bool
  */
 export function tableForHealth(
   table: IpvsTable,
-  wanted: DesiredState,
+  desired: DesiredState,
   { drains }: Pick<Ledger, 'drains'>,
 ): Pick<IpvsTable, 'get' | 'entries'> {
   const leaving = new Set(drains.map((drain) => formatEntry(drain.service, drain.realServer)));
-  return tableWithoutMaintenance(table, wanted, (entry) => leaving.has(entry));
+  return tableWithoutMaintenance(table, desired, (entry) => leaving.has(entry));
 }
 
 function areQuiesced(table: IpvsTable, keys: readonly string[]): boolean {

@@ -2,12 +2,12 @@ import { isLvsError, attempt, type Logger } from '#base';
 import { coversNodePaths, type NodePaths, type ObservedLink } from '#host-network';
 import type { HostOptions } from './host-state.ts';
 
-/** Maintains the devices through which directors reach each other's pods (`NodePaths`). */
+/** Maintains the macvlan devices through which directors reach the pods on each other's nodes (`NodePaths`). */
 export class NodePathReconciler {
   readonly #link: HostOptions['link'];
   readonly #logger: Logger;
   /** The paths that were last created, and the host's links at that time. */
-  #made: { readonly paths: NodePaths; readonly links: readonly ObservedLink[] } | undefined;
+  #created: { readonly paths: NodePaths; readonly links: readonly ObservedLink[] } | undefined;
   /** False after the kernel has rejected the devices. */
   isPossible = true;
 
@@ -16,23 +16,27 @@ export class NodePathReconciler {
     this.#logger = logger;
   }
 
-  /** Announces the path to this director's pods, or tries rejected devices again. @returns whether they exist now */
+  /**
+   * Announces the path to this director's pods on the LAN, or tries again to create devices that the kernel has
+   * rejected.
+   * @returns whether that retry has succeeded
+   */
   refresh(): boolean {
-    const paths = this.#made?.paths;
+    const paths = this.#created?.paths;
     if (paths === undefined) return false;
-    if (!this.isPossible) return (this.isPossible = !isLvsError(attempt(() => this.#make(paths))));
+    if (!this.isPossible) return (this.isPossible = !isLvsError(attempt(() => this.#create(paths))));
     this.#link.announceNodePath(paths);
     return false;
   }
 
   /** Creates the missing devices. @returns false if the kernel rejects them in this call */
   keep(paths: NodePaths | undefined, links: readonly ObservedLink[]): boolean {
-    this.#link.guard.keep('nodePaths', paths && (() => this.#make(paths)));
-    if (paths === undefined || (paths === this.#made?.paths && links === this.#made.links)) return true;
-    this.#made = { paths, links };
+    this.#link.guard.keep('nodePaths', paths && (() => this.#create(paths)));
+    if (paths === undefined || (paths === this.#created?.paths && links === this.#created.links)) return true;
+    this.#created = { paths, links };
     if (coversNodePaths(this.#link.routes.listNodePaths(), paths)) return true;
     try {
-      this.#make(paths);
+      this.#create(paths);
       return true;
     } catch (error) {
       if (!isLvsError(error)) throw error;
@@ -47,7 +51,7 @@ export class NodePathReconciler {
     }
   }
 
-  #make(paths: NodePaths): void {
+  #create(paths: NodePaths): void {
     this.#link.makeNodePaths(paths);
     this.#link.announceNodePath(paths);
   }

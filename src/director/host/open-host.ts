@@ -15,8 +15,11 @@ export interface OpenHostOptions {
   readonly clock: Clock;
   readonly configuration: DirectorConfiguration;
   readonly logger: Logger;
-  /** Set only for the director that serves; see `HostNetworkOptions`. @default false */
-  readonly holdsAnswers?: boolean | undefined;
+  /**
+   * Whether the host's own resets and ICMP errors for VIPs are queued (NFQUEUE), so that the director can drop them.
+   * Set only for the director that serves. @default false
+   */
+  readonly queuesReplies?: boolean | undefined;
   /** @default false */
   readonly isInCluster?: boolean | undefined;
   /** Set only for the director that serves. */
@@ -40,17 +43,17 @@ export function openHost(options: OpenHostOptions): Host {
       libc,
       sysctlRoot: configuration.sysctlRoot,
       netfilterBackend: backendOf(configuration),
-      queuesResets: options.holdsAnswers === true && configuration.netfilter !== 'Off',
+      queuesResets: options.queuesReplies === true && configuration.netfilter !== 'Off',
       ...(netlinkDebug === undefined ? {} : { debug: { sink: netlinkDebug } }),
     });
-    const { failover: shared } = configuration;
+    const { failover: failoverSettings } = configuration;
     const repairs = new Repairs(options.clock, logger);
     const failover =
-      shared === undefined
+      failoverSettings === undefined
         ? undefined
         : new Failover({
             ...options,
-            configuration: shared,
+            configuration: failoverSettings,
             keepalived: configuration.keepalived,
             addressCheck: configuration.addressCheck,
             syncDaemons: client,

@@ -1,6 +1,7 @@
 /**
- * A backup learns connections to real servers that it has deleted already, or has never had. IPVS binds those to no
- * server, so no drain ends them, and after a takeover each packet of the client renews them (ip_vs_proc_conn).
+ * Through connection sync, a backup learns of connections to real servers that it has already deleted, or has never
+ * had. IPVS binds such a connection to no server, so no drain ends it, and after a takeover each packet of the client
+ * renews it (ip_vs_proc_conn).
  *
  * So a new master adds these servers with weight 0, and binds the connections to them. They then drain like any other.
  */
@@ -18,13 +19,13 @@ import {
 import { formatEntry, doPortsOverlap, type Allocations } from '#plan';
 import type { KernelTable } from './kernel-table.ts';
 
-type Addition = Extract<IpvsOperation, { realServer: unknown; config: unknown }>;
+type ServerAddition = Extract<IpvsOperation, { realServer: unknown; config: unknown }>;
 
-/** The time for the kernel's thread to read what was sent to it. */
+/** The time that the kernel's sync thread needs to read the connections that are sent to it for binding. */
 const bindingMs = 50;
-/** A reconcile waits for this many at most. */
+/** One reconcile handles at most this many connections, because it waits for them. */
 const perReconcile = 5000;
-const mostWaiting = 100_000;
+const maxWaiting = 100_000;
 
 const groupByVip = memoize((marks: Allocations['marks']) =>
   Map.groupBy(Object.values(marks), ({ vip }) => vip),
@@ -42,30 +43,33 @@ export class OrphanedConnections {
     this.#failover = failover;
     this.#logger = logger;
     failover.peerSync.onInherited = (connection) => {
-      if (this.#waiting.length < mostWaiting && this.#findMissing(connection).length > 0)
+      if (this.#waiting.length < maxWaiting && this.#findMissing(connection).length > 0)
         this.#waiting.push(connection);
     };
   }
 
-  /** Call it before a reconcile plans. */
+  /**
+   * Adds the missing servers of inherited connections, and binds the connections to them. Call it before a reconcile
+   * plans.
+   */
   async adopt(marks = this.#marks): Promise<void> {
     this.#marks = marks;
     const connections = this.#waiting.splice(0, perReconcile);
     if (connections.length === 0) return;
     const additions = new Map(
       connections
-        .flatMap((one) => this.#findMissing(one))
-        .map((one) => [
-          formatEntry(formatVirtualServiceKey(one.service), formatRealServerKey(one.realServer)),
-          one,
+        .flatMap((connection) => this.#findMissing(connection))
+        .map((addition) => [
+          formatEntry(formatVirtualServiceKey(addition.service), formatRealServerKey(addition.realServer)),
+          addition,
         ]),
     );
     try {
       const outcomes = await this.#table.apply([...additions.values()]);
       await this.#failover.peerSync.bindConnections(connections);
       await sleep(bindingMs);
-      const refusal = outcomes.find((outcome) => outcome !== 'done');
-      if (refusal !== undefined) throw refusal;
+      const failure = outcomes.find((outcome) => outcome !== 'done');
+      if (failure !== undefined) throw failure;
       this.#logger.info('connections to real servers that have left are drained', {
         count: connections.length,
       });
@@ -75,8 +79,11 @@ export class OrphanedConnections {
     }
   }
 
-  /** A connection keeps its mark through a change of `portGrouping`, and the kernel does not list which one that is. */
-  #findMissing(connection: OpenConnection): readonly Addition[] {
+  /**
+   * Lists the servers to add for a connection. Every service that it may belong to is tried, because it keeps its
+   * firewall mark through a change of `portGrouping`, and the kernel does not list that mark.
+   */
+  #findMissing(connection: OpenConnection): readonly ServerAddition[] {
     const { protocol, vip, port } = connection;
     const marked = (groupByVip(this.#marks).get(vip) ?? [])
       .filter(({ claims }) => claims.some((claim) => doPortsOverlap(claim, connection)))
@@ -90,7 +97,7 @@ export class OrphanedConnections {
   #findMissingIn(
     serviceKey: VirtualServiceKey,
     { port, rip, serverPort }: OpenConnection,
-  ): Addition | undefined {
+  ): ServerAddition | undefined {
     const service = this.#table.table.get(formatVirtualServiceKey(serviceKey));
     const [other] = service?.realServers.values() ?? [];
     if (service === undefined || other === undefined || !hasOwnerFlag(service.config)) return undefined;

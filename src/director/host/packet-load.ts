@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 
-/** A `busy` host sends many packets, and a `saturated` one also has a CPU that is half used by them. */
+/** A `busy` host sends many packets. On a `saturated` one, they also take half of the time of one CPU (softirq). */
 export type LoadLevel = 'quiet' | 'busy' | 'saturated';
 
 const busyPacketsPerSecond = 2000;
-/** Of the 100 that /proc/stat counts. */
+/** The softirq time of one CPU, out of the 100 ticks a second that /proc/stat counts. */
 const saturatedTicksPerSecond = 50;
 
-/** Finds out how much work packets are for this host. */
+/** Measures how busy this host is with packets, from /proc/net/dev and /proc/stat. */
 export class PacketLoad {
   readonly #readFile: (path: string) => string;
   #last = { atMs: -Infinity, packets: 0, softIrqs: [] as readonly number[] };

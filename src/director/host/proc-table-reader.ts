@@ -47,7 +47,7 @@ export class ProcTableReader {
     return this.#fingerprintOf(buffer.subarray(0, length));
   }
 
-  /** It is recomputed only if the text has changed, which it does not without traffic. */
+  /** Recomputes the fingerprint only if the text has changed. Without traffic, the text stays the same. */
   #fingerprintOf(text: Buffer | undefined): string | undefined {
     if (text === undefined) return undefined;
     if (this.#fingerprint !== undefined && this.#last.equals(text)) return this.#fingerprint;

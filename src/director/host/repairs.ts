@@ -14,7 +14,10 @@ export function logRestored(logger: Logger, entries: readonly string[]): void {
   });
 }
 
-/** Logs the repairs that are no part of the plan, and backs them off by the same rule as those that are. */
+/**
+ * Runs and logs the repairs that are made outside the plan, such as those of routes. If another program keeps undoing
+ * one, it is delayed by the same backoff as the plan's repairs.
+ */
 export class Repairs implements RepairGate {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #logger: Logger;

@@ -3,13 +3,16 @@ import type { Target } from '#health/pure';
 import type { HostNetwork } from '#host-network';
 import type { KernelTable } from './kernel-table.ts';
 
-/** Replies are dropped for this long after a loss, which is longer than a packet waits for its verdict. */
-const heldAfterLossMs = 1000;
+/**
+ * Replies are dropped for this long after services were found missing, which is longer than a packet waits in the
+ * queue.
+ */
+const dropAfterLossMs = 1000;
 /**
  * Long enough to repair thousands of services on a busy host. The limit is needed because a service that a user has
  * deleted in the meantime never comes back.
  */
-const longestRepairMs = 30_000;
+const maxRepairMs = 30_000;
 
 /**
  * Gives NFQUEUE verdicts on the host's own replies, such as TCP resets, from the ports of our services. They are dropped
@@ -35,14 +38,15 @@ export class ResetFilter {
   }
 
   /**
-   * @param mayHide decides on a reset that answers a SYN, by its source
+   * Accepts or drops the queued replies.
+   * @param canDropReset decides, by its source, whether a server's reset in reply to a SYN is dropped
    * @returns whether services are missing, so that a reconcile should begin now
    */
-  filterQueued(nowMs: number, mayHide: (source: Target) => Promise<boolean>): boolean {
+  filterQueued(nowMs: number, canDropReset: (source: Target) => Promise<boolean>): boolean {
     if (this.#table.losses !== this.#lossesSeen) this.#lostMs = nowMs;
     this.#lossesSeen = this.#table.losses;
-    const isRepairing = this.#table.isRepairing && nowMs < this.#lostMs + longestRepairMs;
-    if (isRepairing || nowMs === this.#lostMs) this.#dropsUntilMs = nowMs + heldAfterLossMs;
+    const isRepairing = this.#table.isRepairing && nowMs < this.#lostMs + maxRepairMs;
+    if (isRepairing || nowMs === this.#lostMs) this.#dropsUntilMs = nowMs + dropAfterLossMs;
     let isMissing = false;
     this.#link.issueVerdicts({
       isCorrect: (family) => {
@@ -51,7 +55,7 @@ export class ResetFilter {
         if (!isServing || nowMs < this.#dropsUntilMs) return false;
         return this.#failover?.createReplyFilter() ?? true;
       },
-      mayDrop: ({ source, sourcePort }) => mayHide({ ip: source, port: sourcePort }),
+      mayDrop: ({ source, sourcePort }) => canDropReset({ ip: source, port: sourcePort }),
     });
     return isMissing;
   }

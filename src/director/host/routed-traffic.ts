@@ -41,14 +41,19 @@ export class RoutedTraffic {
     return { quiet, isStillRoutedHere };
   }
 
-  /** Notes that the packets so far may have come from other directors, and not from routers. */
+  /**
+   * Restarts the time that routers get to converge. Call it if the packets so far may have been relayed by other
+   * directors, and not sent by routers.
+   */
   restartConvergenceTimer(nowMs: number): void {
     for (const [service, count] of this.#counts) this.#counts.set(service, { ...count, firstMs: nowMs });
   }
 
   /**
-   * Whether new clients still arrive. Those come from routers, because no director relays a SYN.
-   * @param count the handshakes that the relay has recorded, which a drained director leaves incomplete
+   * Whether new clients still arrive, although routers have had time to converge. They must come from routers, because
+   * no director relays a SYN.
+   * @param count the number of incomplete handshakes in the relay's table of connections. A drained director completes
+   * none.
    */
   hasNewClients(count: number, nowMs: number): boolean {
     const last = this.#handshakes ?? { count, firstMs: nowMs, grownMs: nowMs };

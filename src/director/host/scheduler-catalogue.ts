@@ -13,26 +13,26 @@ export interface SchedulerProbe {
 export class SchedulerCatalogue {
   readonly #probe: SchedulerProbe;
   readonly #isAvailable = new Map<string, boolean>();
-  #named: ReadonlySet<string> = new Set();
+  #inUse: ReadonlySet<string> = new Set();
 
   constructor(probe: SchedulerProbe) {
     this.#probe = probe;
   }
 
   /**
-   * Empty if the kernel has the schedulers that are in use. Otherwise all that it lacks, so that a message can offer
-   * the others.
+   * Lists the schedulers that the kernel lacks, or none if it has all that are in use. The list includes unused ones
+   * too, so that a message can suggest those that exist.
    */
-  unavailable(inUse: Iterable<string>): readonly string[] {
+  listUnavailable(inUse: Iterable<string>): readonly string[] {
     const named = new Set(inUse);
-    for (const name of named) if (!this.#named.has(name)) this.#forgetMiss(name);
-    this.#named = named;
+    for (const name of named) if (!this.#inUse.has(name)) this.#forgetMiss(name);
+    this.#inUse = named;
     if ([...named].every((name) => this.#has(name))) return [];
     return schedulerNames.filter((name) => !this.#has(name));
   }
 
   forgetMisses(): void {
-    for (const name of this.#named) this.#forgetMiss(name);
+    for (const name of this.#inUse) this.#forgetMiss(name);
   }
 
   #forgetMiss(name: string): void {

@@ -13,7 +13,10 @@ export function findSettingProblems(
   return warnings.map((warning) => ({ ...warning, object: undefined, severity: 'warning' }));
 }
 
-/** A network manager that runs DHCP on these devices also routes through them, where ARP is off. */
+/**
+ * Warns if another program has put an address on the director's own macvlan devices. A network manager that runs DHCP
+ * on them also routes through them, which fails because ARP is off there.
+ */
 function findManagedDevices(addresses: readonly ObservedAddress[]): readonly ProblemStatus[] {
   return Object.values(nodePathDevices).flatMap((name) => {
     const foreign = addresses.find(
@@ -27,7 +30,10 @@ function findManagedDevices(addresses: readonly ObservedAddress[]): readonly Pro
   });
 }
 
-/** The director leaves this sysctl alone, because SYNPROXY and other defences against floods rely on it. */
+/**
+ * The warning for `nf_conntrack_tcp_loose=0`. The director does not change that sysctl, because SYNPROXY and other
+ * defences against floods rely on it.
+ */
 const strictConntrack: ProblemStatus = {
   where: 'failover',
   object: undefined,
@@ -40,7 +46,7 @@ const strictConntrack: ProblemStatus = {
 
 interface HostFacts extends SettingFacts {
   readonly dropsMovedConnections: boolean;
-  readonly ofPodNetwork?: readonly ProblemStatus[];
+  readonly podNetworkProblems?: readonly ProblemStatus[];
 }
 
 /** Checks the director's configuration against its host, and logs each new problem. */
@@ -63,7 +69,7 @@ export class SettingsMonitor {
       ...findSettingProblems(this.#configuration, facts),
       ...findManagedDevices(facts.addresses),
       ...(facts.dropsMovedConnections ? [strictConntrack] : []),
-      ...(facts.ofPodNetwork ?? []),
+      ...(facts.podNetworkProblems ?? []),
     ];
     for (const { where, reason, message } of this.#problems)
       if (!known.has(message)) this.#logger.warn(message, { reason, at: where });

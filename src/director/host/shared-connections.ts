@@ -12,7 +12,7 @@ export interface SharingState extends FailoverState {
 /** How often the connections are counted. */
 const countMs = 30_000;
 /** Relative changes up to this size are ignored, because each new count is written to the Director object. */
-const newsShare = 0.1;
+const minChangeShare = 0.1;
 
 /** Counts the active connections to shared VIPs, both this director's own and synchronized ones. */
 export class SharedConnections {
@@ -34,7 +34,7 @@ export class SharedConnections {
       const names = this.#listServices(desired, (vip) => vips.has(vip) || isAnyDestination(vip));
       const { active } = this.#host.traffic.countConnections(names, 'Recent');
       const last = this.#count ?? Number.NaN;
-      if (!(Math.abs(active - last) <= newsShare * Math.max(active, last))) this.#count = active;
+      if (!(Math.abs(active - last) <= minChangeShare * Math.max(active, last))) this.#count = active;
     }
     return this.#count;
   }
@@ -48,21 +48,21 @@ export class SharedConnections {
     return this.#host.traffic.countEach(services);
   }
 
-  #listServices(desired: DesiredState, isSuch: (vip: IpAddress) => boolean): readonly string[] {
+  #listServices(desired: DesiredState, predicate: (vip: IpAddress) => boolean): readonly string[] {
     return [...this.#host.state.table].flatMap(([name, { key }]) =>
-      hasOnlyVips(key, desired, isSuch) ? [name] : [],
+      hasOnlyVips(key, desired, predicate) ? [name] : [],
     );
   }
 }
 
-/** Whether the service has VIPs and all of them satisfy `isSuch`. */
+/** Whether the service has VIPs and all of them satisfy `predicate`. */
 export function hasOnlyVips(
   key: VirtualServiceKey,
   desired: DesiredState | undefined,
-  isSuch: (vip: IpAddress) => boolean,
+  predicate: (vip: IpAddress) => boolean,
 ): boolean {
   const vips = listVipsOf(key, desired);
-  return vips.length > 0 && vips.every(isSuch);
+  return vips.length > 0 && vips.every(predicate);
 }
 
 const vipsOfMarks = memoize(vipsByMark);

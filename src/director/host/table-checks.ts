@@ -5,7 +5,10 @@ import type { KernelTable } from './kernel-table.ts';
 const serversPerSecond = 10_000;
 const sweepSeconds = 30;
 
-/** Reading /proc/net/ip_vs takes quadratic time, so the interval grows faster than the table, up to `sweepSeconds`. */
+/**
+ * Reading /proc/net/ip_vs takes quadratic time, so the interval grows faster than the table, up to `sweepSeconds`.
+ * @param scale the number of real servers, in units of `serversPerSecond`
+ */
 function secondsBetweenReadings(scale: number): number {
   return Math.max(scale, Math.min(sweepSeconds, Math.ceil(scale ** 2 / 3)));
 }
@@ -39,21 +42,22 @@ export class TableChecks {
       this.#skipped = 0;
       hasChanged = table.loadIfDrifted();
     } else this.#skipped++;
-    // A sweep ends before the next one is due.
+    // A sweep, the full comparison of all fields, is spread over the drift checks so that it ends before the next sweep
+    // is due.
     const seconds = Math.max(fullCheckSeconds, table.isLarge ? this.#scale * sweepSeconds : 0);
     const checks = Math.max(1, Math.floor(seconds / driftCheckSeconds) - 1);
     return (table.unswept > 0 && table.sweepPart(Math.ceil(table.table.size / checks))) || hasChanged;
   }
 
   get #scale(): number {
-    return Math.floor(this.#table.servers / serversPerSecond);
+    return Math.floor(this.#table.serverCount / serversPerSecond);
   }
 
   #isSweepDue(isFull: boolean): boolean {
     return isFull && !(this.#table.isLarge && this.#table.unswept > 0);
   }
 
-  /** A flush of the table must not wait for the next comparison. */
+  /** A cheap test between comparisons, so that a flush of the table by another program is noticed at once. */
   #isStillServing(): boolean {
     return this.#table.isTrusted && this.#table.isServing('IPv4') && this.#table.isServing('IPv6');
   }

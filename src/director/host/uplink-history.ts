@@ -3,13 +3,13 @@ import { formatCidr, type IpFamily } from '#base';
 import type { DefaultRoute, ObservedAddress, ObservedLink } from '#host-network/pure';
 import type { Uplink } from '#plan';
 import { computeUplinks } from './facts.ts';
-import { hasLinkIn } from './uplink-monitor.ts';
+import { createCarrierTest } from './uplink-monitor.ts';
 
 /** What a process has seen of its network. An interface that goes down loses its routes and its IPv6 addresses. */
 export interface UplinkHistory {
   /** The uplinks, whether up or down, with every subnet that they have had. */
   readonly uplinks: readonly Uplink[];
-  /** Those that have had a carrier. A bridge without ports has never had one. */
+  /** The names of the uplinks that have had a carrier. A bridge without ports has never had one. */
   readonly worked: readonly string[];
   /** The interfaces of the preferred default route. They are kept while they are down, or there is no such route. */
   readonly defaultDevices: Readonly<Record<IpFamily, readonly string[]>>;
@@ -37,7 +37,7 @@ export function extendHistory(
   configuration: DirectorConfiguration,
 ): UplinkHistory {
   const names = new Set(links.map(({ name }) => name));
-  const hasLink = hasLinkIn(links);
+  const hasLink = createCarrierTest(links);
   const current = computeUplinks(
     links.map((link) => ({ ...link, isUp: true })),
     addresses,
@@ -48,7 +48,9 @@ export function extendHistory(
     name,
     mtu: versions[0]?.mtu ?? 0,
     subnets: [
-      ...new Map(versions.flatMap(({ subnets }) => subnets).map((one) => [formatCidr(one), one])).values(),
+      ...new Map(
+        versions.flatMap(({ subnets }) => subnets).map((subnet) => [formatCidr(subnet), subnet]),
+      ).values(),
     ],
   }));
   const devicesOf = (family: IpFamily): readonly string[] => {
@@ -56,10 +58,12 @@ export function extendHistory(
     if (last.length > 0 && !last.some(hasLink)) return last;
     // Without a default route of its own, a family most likely has the router of the other.
     const route =
-      defaultRoutes.find((one) => one.family === family) ?? (last.length > 0 ? undefined : defaultRoutes[0]);
+      defaultRoutes.find((candidate) => candidate.family === family) ??
+      (last.length > 0 ? undefined : defaultRoutes[0]);
     return route?.devices ?? last;
   };
-  // The kernel remembers what came before this process. A dead bridge may only have lost its last container.
+  // The kernel also tells which links had a carrier before this process started. Bridges are left out, because one
+  // without a carrier may only have lost its last container.
   const usedEarlier = links.filter(({ hadCarrier, kind }) => hadCarrier && kind !== 'bridge');
   const worked = new Set([...before.worked, ...usedEarlier.map(({ name }) => name)]);
   return {

@@ -14,37 +14,40 @@ export class UplinkMonitor {
   areAllDown(links: readonly ObservedLink[], uplinks: readonly Uplink[]): boolean {
     for (const { name } of uplinks) {
       const link = links.find((candidate) => candidate.name === name);
-      if (link !== undefined && isCarrying(link)) this.#names.add(name);
+      if (link !== undefined && isLinkUp(link)) this.#names.add(name);
     }
-    return this.#names.size > 0 && !links.some((link) => this.#names.has(link.name) && isCarrying(link));
+    return this.#names.size > 0 && !links.some((link) => this.#names.has(link.name) && isLinkUp(link));
   }
 }
 
 /** Returns a function that tells whether an interface is up and has a carrier. */
-export function hasLinkIn(links: readonly ObservedLink[]): (device: string) => boolean {
-  const names = new Set(links.filter(isCarrying).map(({ name }) => name));
+export function createCarrierTest(links: readonly ObservedLink[]): (device: string) => boolean {
+  const names = new Set(links.filter(isLinkUp).map(({ name }) => name));
   return (device) => names.has(device);
 }
 
-/** Returns a function that names the interface without a carrier, if only that one is in the subnet of an address. */
-export function findDeadLinkIn({
+/**
+ * Returns a function that takes an address, and names the interface that leads to its subnet if that has no carrier. It
+ * returns undefined if a working interface leads there too.
+ */
+export function createDeadLinkFinder({
   links,
   addresses,
 }: {
   readonly links: readonly ObservedLink[];
   readonly addresses: readonly ObservedAddress[];
 }): (ip: IpAddress) => string | undefined {
-  const hasLink = hasLinkIn(links);
+  const hasLink = createCarrierTest(links);
   const suspects = links.filter(({ name }) => !hasLink(name));
   const dead = computeUplinks(suspects, addresses);
   if (dead.length === 0) return () => undefined;
-  const alive = computeUplinks(links.filter(isCarrying), addresses);
+  const alive = computeUplinks(links.filter(isLinkUp), addresses);
   return (ip) => {
     const name = findUplink(ip, dead)?.name;
     return name === undefined || findUplink(ip, alive) !== undefined ? undefined : name;
   };
 }
 
-function isCarrying({ isUp, hasCarrier }: ObservedLink): boolean {
+function isLinkUp({ isUp, hasCarrier }: ObservedLink): boolean {
   return isUp && hasCarrier;
 }

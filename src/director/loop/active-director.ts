@@ -75,26 +75,32 @@ export interface DirectorOptions {
 export interface ActiveDirectorOptions extends DirectorOptions {
   readonly source: DesiredSource;
   readonly lastGood: LastGoodStore;
-  readonly reporting?: Pick<StatusReporterOptions, 'publish' | 'answersForObjects' | 'describeStandalone'>;
+  readonly reporting?: Pick<
+    StatusReporterOptions,
+    'publish' | 'rejectionsAffectReady' | 'describeStandalone'
+  >;
   /** Reads the Secrets and ConfigMaps of health checks. @default checks have no references */
   readonly references?: CheckReferences | undefined;
   /** Has the passwords of BGPPeers. */
   readonly secrets: ReferenceStore;
-  /** Returns the key of a cluster. `failover.keyFile` takes precedence. @default the key file is read */
+  /**
+   * Returns the key with which the directors of a cluster authenticate their messages. `failover.keyFile` takes
+   * precedence. @default the key file is read
+   */
   readonly readKeys?: (() => KeyReading) | undefined;
   /** Without a cluster, the director computes weights itself. @default false */
   readonly isStandalone?: boolean;
-  /** In a cluster, idle connections live longer. @default false */
+  /** In a cluster, the IPVS timeout for idle TCP connections is longer. @default false */
   readonly isInCluster?: boolean;
 }
 
 /** The longest time until the director reads a queued packet, such as a TCP reset. */
-const answersWaitMs = 100;
+const queuePollMs = 100;
 
 /** The running part of a director, which reconciles this host's kernel with a source. */
 export interface ActiveDirector extends DirectorReadings {
   readonly peers: Peers;
-  /** Withdrawn ones count too. */
+  /** Whether any VIP is announced by routing, even if it is withdrawn at present. */
   readonly hasRoutedVips: boolean;
   /** Runs the first reconcile, then keeps reconciling. @throws LvsError when the host cannot be used at all. */
   start(): Promise<void>;
@@ -108,7 +114,7 @@ export interface ActiveDirector extends DirectorReadings {
   explainWeights(key: string): WeightsExplanation | undefined;
   /** Yields the JSON text of `DirectorStats` in parts. @returns undefined before the first reconcile */
   writeStats(name: string, query: StatsQuery): AsyncIterable<string> | undefined;
-  /** The same for a `ConnectionList`. */
+  /** Yields the JSON text of a `ConnectionList` in parts. @returns undefined before the first reconcile */
   writeConnections(name: string, query: ConnectionQuery): AsyncIterable<string> | undefined;
   /** Stops the loop. The kernel keeps forwarding, and the source stays open. */
   stop(): Promise<void>;
@@ -122,7 +128,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
   const { lastGood, configuration, clock, timers, logger, version, pid, stateDirectory } = options;
   const ledgerStore = new LedgerStore(stateDirectory);
   const peers = openPeers(options);
-  const host = openHost({ ...options, peers, holdsAnswers: true });
+  const host = openHost({ ...options, peers, queuesReplies: true });
   try {
     if (configuration.failover === undefined) host.endFailover(options, 'Director');
     const kernel = host.readKernelFacts();
@@ -137,7 +143,11 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     });
     const bgp = new BgpFollower({ ...options, host, peers }, () => agent.wake('BGP'));
     const failover = host.failover && new FailoverFollower(host.failover, { ...options, host, scripts });
-    const { evidence, follower } = openEvidenceWatch(options, { host, statusReporter, transitionLog });
+    const { evidence, follower: evidenceFollower } = openEvidenceWatch(options, {
+      host,
+      statusReporter,
+      transitionLog,
+    });
     const hooks = scripts && runHooks(scripts);
     const repairs = [new UntranslatedFlows(host.conntrack, clock), followFailedActions(host, stateDirectory)];
     const agent: DirectorAgent = new DirectorAgent({
@@ -149,8 +159,10 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       weights,
       peers,
       bgp,
-      // Hooks need the state of the election.
-      followers: [bgp, failover, hooks, follower, ...repairs, new HostListeners()].filter((one) => !!one),
+      // The hooks come after the failover, because they need the state of the VRRP election.
+      followers: [bgp, failover, hooks, evidenceFollower, ...repairs, new HostListeners()].filter(
+        (entry) => !!entry,
+      ),
       statusReporter,
     });
     const current = () => ({ table: host.state.table, desired: agent.desired });
@@ -172,8 +184,8 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       get maintenance() {
         return agent.maintenance;
       },
-      get verdict() {
-        return agent.verdict;
+      get fitness() {
+        return agent.fitness;
       },
       snapshot: () => ({
         ...statusReporter.current,
@@ -181,7 +193,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
         ledgerWrites: ledgerStore.writes,
         loadFaults: weights?.faults,
       }),
-      readHealth: () => health.numbers(),
+      readHealth: () => health.readStats(),
       readTraffic: () => traffic.read(),
       readCounters: () => readCounters({ agent, host, health, traffic, reports }),
       start: async () => {
@@ -206,7 +218,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
         await Promise.all([scripts?.close(), bgp.close()]);
         peers.close();
         transitionLog.flush();
-        host.traffic.forgetPassedConnections();
+        host.traffic.forgetRelayedConnections();
         weights?.close();
         reports.close();
         await health.close();
@@ -229,16 +241,19 @@ async function readCounters(parts: {
 }): ReturnType<DirectorReadings['readCounters']> {
   const { agent, host, health, traffic, reports } = parts;
   reports.turn(listReportTargets(agent.desired));
-  const numbers = health.numbers();
+  const healthStats = health.readStats();
   return {
     traffic: await traffic.read(),
     reports: reports.reports,
     syncGroup: host.failover?.syncGroup,
-    recordOf: (entry) => numbers.recordOf(entry),
+    recordOf: (entry) => healthStats.recordOf(entry),
   };
 }
 
-/** Handles what cannot wait for the drift check. @returns a function that stops it */
+/**
+ * Polls for what cannot wait for the drift check: queued resets, lost VIPs and a takeover. @returns a function that
+ * stops the polling
+ */
 function watchHost(
   { timers, clock }: DirectorOptions,
   {
@@ -249,11 +264,11 @@ function watchHost(
 ): () => void {
   let cancel = (): void => {};
   const filter = (): void => {
-    cancel = timers.after(answersWaitMs, filter);
-    // After an error, the slower probes of the reconcile do the same, and report theirs.
+    cancel = timers.after(queuePollMs, filter);
+    // An error is ignored here, because the reconcile makes the same check less often, and reports it.
     attempt(() => host.failover?.watchForTakeover());
     const hasLostVip = host.restoreLosses(false);
-    if (host.resets.filterQueued(clock.monotonicMs(), health.mayHide) || hasLostVip)
+    if (host.resets.filterQueued(clock.monotonicMs(), health.canDropReset) || hasLostVip)
       agent.wake('kernel event');
   };
   filter();
@@ -339,8 +354,8 @@ function openConnectionSearch(
 ): ActiveDirector['writeConnections'] {
   const search = new ConnectionSearch(clock);
   return (name, query) => {
-    const whole = statusReporter.describeWhole();
-    return whole && search.write({ ...whole, name }, query);
+    const fullStatus = statusReporter.describeFullStatus();
+    return fullStatus && search.write({ ...fullStatus, name }, query);
   };
 }
 

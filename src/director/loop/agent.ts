@@ -57,7 +57,7 @@ export class DirectorAgent {
   #lastReconcileMs: number | undefined;
   #reconcileFailure: string | undefined;
   #hasReconciledFully = false;
-  #verdict: PlannedReconcile['verdict'] | undefined;
+  #fitness: PlannedReconcile['fitness'] | undefined;
   /** The wall clock minus the monotonic clock at the last reconcile. */
   #clockOffsetMs: number | undefined;
 
@@ -76,7 +76,7 @@ export class DirectorAgent {
 
   /** Runs the first reconcile, then continues until `stop`. @throws LvsError when the host cannot be used at all. */
   start(): Promise<void> {
-    return this.#timer.start(() => this.pass());
+    return this.#timer.start(() => this.reconcile());
   }
 
   /** Requests a reconcile as soon as possible. Repeated calls are coalesced. */
@@ -103,9 +103,9 @@ export class DirectorAgent {
     return this.#hasReconciledFully;
   }
 
-  /** The verdict that the last reconcile has applied. */
-  get verdict(): PlannedReconcile['verdict'] | undefined {
-    return this.#verdict;
+  /** The decision on this director's fitness that the last reconcile has applied. */
+  get fitness(): PlannedReconcile['fitness'] | undefined {
+    return this.#fitness;
   }
 
   /** The current maintenance, if any. */
@@ -123,7 +123,7 @@ export class DirectorAgent {
    * @param isDriftCheckDue whether to start with a drift check. A reconcile triggered by an event checks only if one
    * is due, so that an edit does not wait for it.
    */
-  async pass(isDriftCheckDue = true): Promise<void> {
+  async reconcile(isDriftCheckDue = true): Promise<void> {
     const { clock, metrics } = this.#options;
     const beganMs = clock.monotonicMs();
     let outcome = 'failed';
@@ -144,7 +144,7 @@ export class DirectorAgent {
 
   async #runReconcile(): Promise<boolean> {
     try {
-      await this.pass(false);
+      await this.reconcile(false);
     } catch (error) {
       this.#reportReconcileFailure(error);
       return false;
@@ -192,7 +192,7 @@ export class DirectorAgent {
     const report = notifyFollowers(followers, reconciled);
     this.#publisher.publish(reconciled, { ...written, ...report, ledger: this.#ledger.current });
     this.#hasReconciledFully ||= planned.view.isComplete;
-    this.#verdict = planned.verdict;
+    this.#fitness = planned.fitness;
     return planned.plan.needsFollowUp && written.result.applied.length > 0;
   }
 
@@ -209,7 +209,7 @@ export class DirectorAgent {
     this.#followWallClock();
     if (isFull) {
       this.#keepTimeouts();
-      host.showNodePath();
+      host.announceNodePath();
     }
     await host.orphans?.adopt(this.desired?.allocations.marks);
     if (!isDriftCheck) return;
@@ -218,10 +218,12 @@ export class DirectorAgent {
     host.keepOwnAddressFirst();
     host.restoreLosses(true);
     host.keepAcceptRa(Object.keys(this.#ledger.current.sysctlsBefore));
-    const among = await this.#planner.resync();
-    if (among.length === 0) return;
+    const repairedServices = await this.#planner.resync();
+    if (repairedServices.length === 0) return;
     metrics?.count('lvs_director_resync_repairs_total', {});
-    logger.warn('the resync repaired a change that was missed; please report this', { among });
+    logger.warn('the resync repaired a change that was missed; please report this', {
+      among: repairedServices,
+    });
   }
 
   #keepTimeouts(): void {
@@ -240,7 +242,7 @@ export class DirectorAgent {
   #record({ plan, maintenance }: PlannedReconcile): void {
     const { host, logger } = this.#options;
     logMaintenance(this.#ledger.current.maintenance, maintenance, logger);
-    host.expectSysctls(plan.sysctls);
+    host.recordOriginalSysctls(plan.sysctls);
     this.#ledger.record(plan, maintenance, host.sysctlsBefore);
     host.noteSysctls(this.#ledger.current.sysctlsBefore);
   }
@@ -259,7 +261,10 @@ export class DirectorAgent {
     this.#ledger.moveDrains(jumpMs);
   }
 
-  /** The wall time, without a jump since this round began, by which the drains have not been moved yet. */
+  /**
+   * Returns the wall time to compare with the drains in the ledger. A step of the clock since this round began is left
+   * out, because the drains have not been shifted by it yet.
+   */
   #readLedgerTime(): number {
     const { clock } = this.#options;
     const wallMs = clock.wallMs();

@@ -65,10 +65,10 @@ export class BgpFollower implements Follower {
 
   follow({ view, announcingPools: addressPools, declared, host }: Reconciled): FollowerReport {
     const { bgpPeers: peers = noPeers } = view.resources;
-    const isAsked =
+    const isConfigured =
       peers.length > 0 || addressPools.some(({ spec }) => spec.announce?.routed?.peers !== undefined);
-    if (!isAsked && !this.#speaker.isInUse) return { bgp: this.#speaker.state };
-    const moving = {
+    if (!isConfigured && !this.#speaker.isInUse) return { bgp: this.#speaker.state };
+    const movingAddresses = {
       vips: declared.vips,
       gateways: this.#options.configuration.failover?.gatewayAddresses ?? [],
     };
@@ -76,7 +76,7 @@ export class BgpFollower implements Follower {
       peers,
       addressPools,
       labels: this.#readLabels(view),
-      addresses: this.#caches.memo(listOwnAddresses, host.addresses, moving),
+      addresses: this.#caches.memo(listOwnAddresses, host.addresses, movingAddresses),
       defaultDevices: Object.values(host.uplinkHistory.defaultDevices).flat(),
       isComplete: view.isComplete,
     };
@@ -91,11 +91,12 @@ export class BgpFollower implements Follower {
   #readLabels({ cluster }: DesiredView): Readonly<Record<string, string>> {
     if (cluster === undefined) return standaloneLabels(hostname());
     const { nodes = {}, peers = [] } = cluster.facts;
-    const [own] = nodes[this.#options.nodeName ?? '']?.addresses ?? [];
-    return peers.find(({ ip }) => ip === own)?.labels ?? {};
+    const [nodeAddress] = nodes[this.#options.nodeName ?? '']?.addresses ?? [];
+    return peers.find(({ ip }) => ip === nodeAddress)?.labels ?? {};
   }
 }
 
+/** Lists the host's fixed addresses: those that are neither VIPs nor gateway addresses, nor only valid on this host. */
 function listOwnAddresses(
   addresses: HostState['addresses'],
   { vips, gateways }: Pick<DesiredState, 'vips'> & { readonly gateways: readonly IpAddress[] },
@@ -120,8 +121,8 @@ function readPasswordsFrom(store: ReferenceStore): PasswordReader {
         ? { problem: `${store.nameOf(secret)} has no entry ${key}` }
         : Buffer.from(value, 'base64').toString('latin1');
     } catch (error) {
-      const silent = `${store.nameOf(secret)} cannot be read, as ${store.silence}`;
-      return { problem: store.explain(error, secret)?.text ?? silent };
+      const unavailable = `${store.nameOf(secret)} cannot be read, as ${store.unavailableReason}`;
+      return { problem: store.explain(error, secret)?.text ?? unavailable };
     }
   };
 }

@@ -73,27 +73,30 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
     for (const { vip, device } of vips)
       report(
         keepsServing
-          ? `${would(isDryRun, 'keep')} ${vip} on ${device}`
-          : `${would(isDryRun, 'release')} ${vip} from ${device}`,
+          ? `${describeAction(isDryRun, 'keep')} ${vip} on ${device}`
+          : `${describeAction(isDryRun, 'release')} ${vip} from ${device}`,
       );
     for (const [key, service] of services) {
       report(
-        `${would(isDryRun, keepsServing ? 'keep' : 'delete')} ${key} with ${formatCount(service.realServers.size, 'real server')}`,
+        `${describeAction(isDryRun, keepsServing ? 'keep' : 'delete')} ${key} with ${formatCount(service.realServers.size, 'real server')}`,
       );
     }
     for (const [path, value] of findSysctlsToRestore(host, ledger))
-      report(`${would(isDryRun, 'restore')} ${path.replaceAll('/', '.')} = ${value}`);
+      report(`${describeAction(isDryRun, 'restore')} ${path.replaceAll('/', '.')} = ${value}`);
     for (const entry of readRouting(options, false))
-      report(`${would(isDryRun, keepsServing ? 'keep' : 'delete')} ${entry}`);
+      report(`${describeAction(isDryRun, keepsServing ? 'keep' : 'delete')} ${entry}`);
     const bird = new BirdProcess(options.stateDirectory, options.clock, options.configuration.bird);
     const hasSessions = bird.configuration !== undefined;
-    if (hasSessions) report(`${would(isDryRun, keepsServing ? 'keep' : 'end')} the BGP sessions of BIRD`);
-    report(`${would(isDryRun, 'remove')} the iptables rules, the director's device, and the state file`);
+    if (hasSessions)
+      report(`${describeAction(isDryRun, keepsServing ? 'keep' : 'end')} the BGP sessions of BIRD`);
+    report(
+      `${describeAction(isDryRun, 'remove')} the iptables rules, the director's device, and the state file`,
+    );
     if (isDryRun) return true;
     forgetTable(options.stateDirectory);
 
     const failures: string[] = [];
-    const note = (outcome: unknown): void => {
+    const noteFailure = (outcome: unknown): void => {
       if (isLvsError(outcome)) failures.push(outcome.message);
     };
     if (hasSessions && !keepsServing)
@@ -102,7 +105,7 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
       report(`keep ${ip} on lo for a minute: start the program that adds it now`);
     if (!keepsServing) host.keepBfdPorts([]);
     if (!keepsServing) removeRouting(options);
-    if (!keepsServing) host.releaseVips(vips).forEach(note);
+    if (!keepsServing) host.releaseVips(vips).forEach(noteFailure);
     const operations = services.map(([, { key, config }]): IpvsOperation =>
       keepsServing
         ? {
@@ -112,16 +115,16 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
           }
         : { type: 'deleteVirtualService', service: key },
     );
-    (await host.applyOperations(operations)).forEach(note);
+    (await host.applyOperations(operations)).forEach(noteFailure);
     try {
       host.removePacketRulesAndDevice();
       if (!keepsServing) host.restoreTimeouts(ledger.timeoutsBefore);
     } catch (error) {
       if (!isLvsError(error)) throw error;
-      note(error);
+      noteFailure(error);
     }
     // Sysctls are restored last, because some disappear with our devices.
-    host.writeSysctls(findSysctlsToRestore(host, ledger)).forEach(note);
+    host.writeSysctls(findSysctlsToRestore(host, ledger)).forEach(noteFailure);
     for (const failure of new Set(failures)) report(`Failed: ${failure}`);
     if (failures.length > 0) return false;
     store.remove();
@@ -150,10 +153,10 @@ function forgetTable(stateDirectory: string): void {
 /** Returns the sysctls to restore, except those of an interface or module that no longer exists. */
 function findSysctlsToRestore(host: Host, { sysctlsBefore }: Ledger): SysctlProfile {
   // Every host has this sysctl. If it is missing, `sysctlRoot` is wrong, and other missing ones prove nothing.
-  const witness = 'net/ipv4/ip_forward';
-  host.observeSysctls(new Map([[witness, ''], ...Object.entries(sysctlsBefore)]), true);
+  const sentinelPath = 'net/ipv4/ip_forward';
+  host.observeSysctls(new Map([[sentinelPath, ''], ...Object.entries(sysctlsBefore)]), true);
   const { sysctls } = host.state;
-  const isMounted = sysctls.has(witness);
+  const isMounted = sysctls.has(sentinelPath);
   return new Map(Object.entries(sysctlsBefore).filter(([path]) => sysctls.has(path) || !isMounted));
 }
 
@@ -165,6 +168,6 @@ function findVips(addresses: readonly ObservedAddress[], { vips }: Ledger): read
     .map(({ ip, device }) => ({ vip: ip, device, announce: false }));
 }
 
-function would(isDryRun: boolean, verb: string): string {
+function describeAction(isDryRun: boolean, verb: string): string {
   return isDryRun ? `would ${verb}` : verb;
 }

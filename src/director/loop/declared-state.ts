@@ -41,8 +41,12 @@ export interface DeclaredStateOptions {
   readonly nodeName?: string | undefined;
 }
 
-/** A resync reaches each VirtualService within this time. */
+/**
+ * A resync plans a VirtualService again although nothing has changed, to find missed changes. It reaches each one
+ * within this time.
+ */
 const resyncSeconds = 600;
+/** While old servers are kept through a half-written edit (`bridgeEdits`), the plan is repeated at this interval. */
 const bridgeCheckMs = 250;
 
 /** The desired state as the objects declare it. It keeps its identity until an input changes. */
@@ -80,7 +84,7 @@ export class DeclaredState {
     return this.#last?.input.facts.uplinks ?? [];
   }
 
-  /** Reads what a module that has just been loaded adds. */
+  /** Reads the FTP helper's ports again, because its kernel module may have just been loaded. */
   checkForDrift(): void {
     this.#ftpPorts = readFtpPorts();
   }
@@ -96,7 +100,10 @@ export class DeclaredState {
     return this.#dueAtMs;
   }
 
-  /** The pools with the VIPs that are kept outside their ranges. */
+  /**
+   * Returns the pools that decide how VIPs are announced. They include the VIPs that stay in service after leaving the
+   * ranges of their pool.
+   */
   listAnnouncingPools(view: DesiredView, { allocations }: Ledger): readonly AddressPoolResource[] {
     const { addressRecords } = this.#keyObjects(view);
     const { addressPools } = view.resources;
@@ -109,14 +116,14 @@ export class DeclaredState {
 
   async compute(view: DesiredView, ledger: Ledger, health?: HealthMemory): Promise<DesiredState> {
     const objects = this.#keyObjects(view);
-    const declared = await this.#follow(view, objects, ledger);
+    const declared = await this.#planIfChanged(view, objects, ledger);
     const nowMs = this.#options.clock.monotonicMs();
     const bridged = bridgeEdits({ declared, objects, health, nowMs }, this.#caches);
     this.#dueAtMs = bridged === declared ? undefined : nowMs + bridgeCheckMs;
     return bridged;
   }
 
-  async #follow(view: DesiredView, objects: KeyedResources, ledger: Ledger): Promise<DesiredState> {
+  async #planIfChanged(view: DesiredView, objects: KeyedResources, ledger: Ledger): Promise<DesiredState> {
     const { host } = this.#options;
     const caches = this.#caches;
     // In a cluster, the controller notes which addresses were served.
@@ -159,15 +166,15 @@ export class DeclaredState {
    * If objects are rejected, the versions that an earlier process accepted are read from disk, so that a bad edit does
    * not stop a service. Services in the kernel keep their addresses, even if the ledger was lost.
    */
-  async #planFirst({ allocations, ...others }: PlanInput, resources: Resources): Promise<DesiredState> {
+  async #planFirst({ allocations, ...rest }: PlanInput, resources: Resources): Promise<DesiredState> {
     const { host, lastGood } = this.#options;
     const recalled = {
       addresses: recallServedAddresses(allocations.addresses, resources, host.state),
       marks: forgetIdleLegacyMarks(allocations.marks, resources.virtualServices, host.state.table),
     };
-    const input = { ...others, allocations: isSameInputs(allocations, recalled) ? allocations : recalled };
-    const { rejections: refusals } = runAtOnce(planServices(input, this.#caches));
-    const hasErrors = refusals.some(({ severity }) => severity === 'error');
+    const input = { ...rest, allocations: isSameInputs(allocations, recalled) ? allocations : recalled };
+    const { rejections } = runAtOnce(planServices(input, this.#caches));
+    const hasErrors = rejections.some(({ severity }) => severity === 'error');
     return this.#plan({
       ...input,
       lastAccepted: hasErrors ? keyResources(lastGood.load().resources, new Caches()) : undefined,
@@ -204,7 +211,7 @@ export class DeclaredState {
       synchronizesConnections: failover?.synchronizesConnections === true,
       ftpPorts: this.#ftpPorts,
       vrrpPeers: failover?.peers,
-      unavailableSchedulers: this.#schedulers.unavailable(
+      unavailableSchedulers: this.#schedulers.listUnavailable(
         this.#caches.tally(schedulerOf, virtualServices).keys(),
       ),
       cluster: view.cluster?.facts,
@@ -212,16 +219,19 @@ export class DeclaredState {
     this.#inherited ??= { servedBefore: listServedBefore(state), entriesBefore: countServerEntries(state) };
     const role = this.#readRole();
     if (!isEqualJson(role, this.#vrrpRole)) this.#vrrpRole = role;
-    const more = {
+    const extraFacts = {
       ...this.#inherited,
       nodeName: this.#options.nodeName,
       uplinksAcceptingLocal: listAcceptingLocal(facts.uplinks),
       vrrpRole: this.#vrrpRole,
     };
-    return this.#caches.memo(extendFacts, facts, more);
+    return this.#caches.memo(extendFacts, facts, extraFacts);
   }
 
-  /** Until this process has had the time to hear the others, those that its predecessor used count as live. */
+  /**
+   * Returns this director's VRRP role and its live peers. Until this process has had time to hear from the other
+   * directors, those to which the kernel's table still sends clients count as live.
+   */
   #readRole(): DirectorFacts['vrrpRole'] {
     const { host, clock } = this.#options;
     const role = host.failover?.role;
@@ -250,9 +260,9 @@ function isInUse(ip: IpAddress, table: HostState['table']): boolean {
 }
 
 const schedulerOf = ({ spec }: VirtualServiceResource) => [spec.scheduler];
-const extendFacts = (facts: DirectorFacts, more: Partial<DirectorFacts>): DirectorFacts => ({
+const extendFacts = (facts: DirectorFacts, extraFacts: Partial<DirectorFacts>): DirectorFacts => ({
   ...facts,
-  ...more,
+  ...extraFacts,
 });
 
 /** Marks the allocated addresses that this host has served. */

@@ -3,7 +3,10 @@ import { retrySaving } from '#runtime';
 import type { Host } from '../host/host.ts';
 import type { Follower } from './follower.ts';
 
-/** Repeats the writes that have failed beside the reconcile, and reports them with the repairs that have. */
+/**
+ * Retries the state files whose write has failed. It reports them in the status, together with the failed repairs that
+ * are made outside the plan.
+ */
 export function followFailedActions(host: Pick<Host, 'failedRepairs'>, stateDirectory: string): Follower {
   let unsaved: readonly string[] = [];
   return {
@@ -17,8 +20,8 @@ export function followFailedActions(host: Pick<Host, 'failedRepairs'>, stateDire
         })),
       ];
       return {
-        problems: problems.map((one) => ({
-          ...one,
+        problems: problems.map((problem) => ({
+          ...problem,
           where: 'this host',
           object: undefined,
           severity: 'warning',

@@ -19,7 +19,7 @@ import {
 import { ClientMonitor } from '../host/client-monitor.ts';
 import type { Host } from '../host/host.ts';
 import { hasOnlyVips, SharedConnections, type SharingState } from '../host/shared-connections.ts';
-import { findDeadLinkIn, hasLinkIn } from '../host/uplink-monitor.ts';
+import { createDeadLinkFinder, createCarrierTest } from '../host/uplink-monitor.ts';
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
 import { isLinkLocal } from '../host/facts.ts';
 import type { HostState } from '../host/host-state.ts';
@@ -30,7 +30,7 @@ import type { Follower, FollowerReport, Reconciled } from './follower.ts';
 
 export interface FailoverFollowerOptions {
   readonly host: Pick<Host, 'state' | 'traffic'>;
-  readonly scripts?: Pick<DirectorScripts, 'failing' | 'weighing'> | undefined;
+  readonly scripts?: Pick<DirectorScripts, 'failing' | 'adjustingPriority'> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: DirectorMetrics | undefined;
@@ -83,12 +83,13 @@ export class FailoverFollower implements Follower {
       cluster: view.cluster?.facts,
       priorities: this.#failover.priorityChanges,
     };
-    // The election handles all VIPs at once, and a new weight or pod is no reason for that.
+    // An update handles all VIPs at once, so it is skipped for changes that do not affect the election, such as a new
+    // weight or pod.
     if (isDriftCheck || nowMs + timerSlackMs >= (this.dueAtMs ?? 0) || !isSameInputs(this.#inputs, inputs))
       this.#update(
         {
           ...fitness,
-          hasLink: hasLinkIn(links),
+          hasLink: createCarrierTest(links),
           relay: this.#describeRelay(reconciled),
           startingVips: [...listStartingVips(health.memory, desired)],
         },
@@ -110,24 +111,24 @@ export class FailoverFollower implements Follower {
   }
 
   #assess(reconciled: Reconciled): Omit<DirectorHealth, 'hasClients' | 'hasConnections' | 'hasLink'> {
-    const { view, declared, desired, host, maintenance, health, verdict, unrouted } = reconciled;
+    const { view, declared, desired, host, maintenance, health, fitness: decision, unrouted } = reconciled;
     const caches = this.#caches;
     const rules = {
       hasOwnObjects: view.cluster === undefined,
       deadLinkTo: caches.memo(followDeadLinks, host.addresses, { links: host.links }),
     };
     return {
-      canServe: verdict.canServe,
-      unfitReason: verdict.handicap,
-      hasHealthyServers: verdict.mayKeepRouted,
-      routedVips: caches.memo(routedAmong, desired.vips, {}),
+      canServe: decision.canServe,
+      unfitReason: decision.unfitReason,
+      hasHealthyServers: decision.mayKeepRouted,
+      routedVips: caches.memo(selectRoutedVips, desired.vips, {}),
       isDrained: maintenance !== undefined,
       uplinks: host.uplinkHistory.uplinks,
       services: this.#failover.isInUse
         ? listServiceReach(declared, health.memory, rules, caches, unrouted)
         : [],
       failingScripts: this.#options.scripts?.failing,
-      weightedScripts: this.#options.scripts?.weighing,
+      weightedScripts: this.#options.scripts?.adjustingPriority,
     };
   }
 
@@ -137,17 +138,19 @@ export class FailoverFollower implements Follower {
     nowMs: number,
   ): void {
     this.#updatedMs = nowMs;
-    const found = this.#failover.reconcile({
+    const failoverState = this.#failover.reconcile({
       ...fitness,
       hasClients: this.#clients.hasClients(this.#failover.isOwner, desired, nowMs),
       hasConnections: (this.#state?.knownConnections ?? 0) > 0,
       countConnections: (lists) => this.#connections.countEach(lists, desired),
     });
-    const vips = new Set(found?.isAlone === false ? found.groups.flatMap((group) => group.vips) : []);
+    const vips = new Set(
+      failoverState?.isAlone === false ? failoverState.groups.flatMap((group) => group.vips) : [],
+    );
     const knownConnections = this.#connections.check(vips, desired, nowMs);
-    const state = found && { ...found, knownConnections };
+    const state = failoverState && { ...failoverState, knownConnections };
     const before = this.#state;
-    if (isEqualJson(describe(state), describe(before))) return;
+    if (isEqualJson(toComparable(state), toComparable(before))) return;
     this.#state = state;
     if (state !== undefined) this.#log(before, state);
   }
@@ -180,6 +183,9 @@ export class FailoverFollower implements Follower {
   }
 }
 
+/**
+ * Lists the services on routed VIPs whose connections need the relay, because no other director could continue them.
+ */
 function listRelayed(desired: DesiredState): readonly string[] {
   const vips = new Set(desired.packetRules.routed?.flatMap(({ vip, endPort }) => (endPort > 0 ? vip : [])));
   return [...desired.services].flatMap(([name, service]) =>
@@ -189,6 +195,7 @@ function listRelayed(desired: DesiredState): readonly string[] {
   );
 }
 
+/** Why the relay still records connections in ipsets, by the place where it records them. */
 const ipsetCauses = {
   Ipsets: 'This kernel cannot record connections in nftables',
   Both: 'The connections from before the upgrade are still being copied to nftables',
@@ -211,23 +218,30 @@ function describeRelayProblem({
   return problems;
 }
 
-const routedAmong = (vips: DesiredState['vips']) => listRoutedVips({ vips });
+const selectRoutedVips = (vips: DesiredState['vips']) => listRoutedVips({ vips });
 
 const lastNetwork = cacheSlot<Pick<HostState, 'addresses' | 'links'>>(isEqualJson);
 
-/** The result keeps its identity while VIPs and the interfaces of pods come and go, since they have no subnet. */
-function followDeadLinks(all: HostState['addresses'], { links }: Pick<HostState, 'links'>, caches: Caches) {
-  const addresses = all.filter(
+/**
+ * Returns a function that names the interface without a carrier that leads to an address. The function keeps its
+ * identity while VIPs and the interfaces of pods come and go, since those have no subnet.
+ */
+function followDeadLinks(
+  allAddresses: HostState['addresses'],
+  { links }: Pick<HostState, 'links'>,
+  caches: Caches,
+) {
+  const addresses = allAddresses.filter(
     ({ ip, family, prefixLength }) => prefixLength < ipBits(family) && !isLinkLocal(ip),
   );
   const network = {
     addresses,
     links: links.filter(({ name }) => addresses.some(({ device }) => device === name)),
   };
-  return caches.memo(findDeadLinkIn, caches.keep(lastNetwork, network), {});
+  return caches.memo(createDeadLinkFinder, caches.keep(lastNetwork, network), {});
 }
 
-/** The message of an error is no enumerable field, so a comparison would miss it. */
-function describe(state: SharingState | undefined) {
+/** Replaces errors by their messages. A message is no enumerable field, so a comparison would miss it. */
+function toComparable(state: SharingState | undefined) {
   return state && { ...state, problem: state.problem?.message, syncProblem: state.syncProblem?.message };
 }

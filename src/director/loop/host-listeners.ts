@@ -5,7 +5,7 @@ import type { DesiredVirtualService } from '#plan';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
 
-const sources = [
+const procFiles = [
   ...['port_range', 'reserved_ports'].map((name) => `sys/net/ipv4/ip_local_${name}`),
   ...['tcp', 'tcp6', 'udp', 'udp6'].map((name) => `net/${name}`),
 ];
@@ -16,12 +16,18 @@ const hasPort = (list: string, port: number): boolean =>
     ([, first, last = first]) => port >= Number(first) && port <= Number(last),
   );
 
-/** Warns if the host listens on a port that a service has on the node's address, or may connect from it. */
+/**
+ * Warns about services on the node's own address whose port the host uses too: a program listens on it, or it is in the
+ * range of ephemeral source ports.
+ */
 export class HostListeners implements Follower {
   #problems: readonly ProblemStatus[] = [];
 
   follow({ declared, plan, isFull }: Reconciled): FollowerReport {
-    if (isFull || plan.changes.some((one) => one.type === 'ipvs' && !('realServer' in one.operation)))
+    if (
+      isFull ||
+      plan.changes.some((change) => change.type === 'ipvs' && !('realServer' in change.operation))
+    )
       void this.#search([...declared.services.values()].filter(({ isOnNode }) => isOnNode));
     return { problems: this.#problems };
   }
@@ -30,16 +36,17 @@ export class HostListeners implements Follower {
   async #search(services: readonly DesiredVirtualService[]): Promise<void> {
     const read = (name: string) => readFile(`/proc/${name}`, 'utf8').catch(() => '');
     const [range = '', reserved = '', ...files] = await Promise.all(
-      (services.length > 0 ? sources : []).map(read),
+      (services.length > 0 ? procFiles : []).map(read),
     );
     const problems = services.flatMap(({ key, owner }): readonly ProblemStatus[] => {
       if (key.kind !== 'address' || key.protocol === 'SCTP') return [];
       // Addresses are printed in little-endian words. A socket on :: usually accepts IPv4 too.
-      const own = Buffer.from(ipToBytes(key.vip)).swap32().toString('hex');
-      const address = own.length === 8 ? `0+|(0{16}FFFF0000)?${own}` : `0{32}|${own}`;
-      const [at, state] = key.protocol === 'TCP' ? [0, '0A'] : [2, '07'];
+      const vipHex = Buffer.from(ipToBytes(key.vip)).swap32().toString('hex');
+      const address = vipHex.length === 8 ? `0+|(0{16}FFFF0000)?${vipHex}` : `0{32}|${vipHex}`;
+      // In these files, the socket state 0A is a TCP listener, and 07 an unconnected UDP socket.
+      const [fileIndex, state] = key.protocol === 'TCP' ? [0, '0A'] : [2, '07'];
       const listener = new RegExp(`: (${address}):0*${key.port.toString(16)} \\S+ ${state} `, 'i');
-      const isListening = files.slice(at, at + 2).some((text) => listener.test(text));
+      const isListening = files.slice(fileIndex, fileIndex + 2).some((text) => listener.test(text));
       if (!isListening && (!hasPort(range, key.port) || hasPort(reserved, key.port))) return [];
       const message = isListening
         ? `A program of the host listens on ${key.protocol} port ${key.port}, but this service gets the clients of ${key.vip} there.`

@@ -24,9 +24,13 @@ export interface KernelWriterOptions {
   readonly metrics?: DirectorMetrics | undefined;
 }
 
-export type Written = Pick<ReconcileResult, 'result' | 'failures' | 'conflictingWriter'>;
+export type WriteResult = Pick<ReconcileResult, 'result' | 'failures' | 'conflictingWriter'>;
 
-/** Sends the changes of a plan to the kernel, except those that wait: for a retry, a probe, a successor or a backoff. */
+/**
+ * Sends the changes of a plan to the kernel, except those that must wait: the retry of a failed change, a VIP that is
+ * still probed for duplicates, the release of a VIP that another service may take over, and a repair that another
+ * program keeps undoing.
+ */
 export class KernelWriter {
   readonly #options: KernelWriterOptions;
   readonly #gate = new RetryGate();
@@ -54,15 +58,16 @@ export class KernelWriter {
     health,
     isRampStep,
     view: { isComplete, resources },
-  }: PlannedReconcile): Promise<Written> {
+  }: PlannedReconcile): Promise<WriteResult> {
     const { host, clock } = this.#options;
     const nowMs = clock.monotonicMs();
     const { version, table } = host.state;
     const inputs = { desired, isComplete, version, table, rules: plan.packetRules };
-    // A write that the host has accepted without effect would otherwise be repeated each second.
+    // If the same plan was fully applied before, nothing is written. Otherwise a write that the host accepts without
+    // effect would be repeated each second.
     const due = isSameInputs(this.#settled, inputs) ? [] : plan.changes;
-    const unheld = this.#releases.select(due, desired, resources.addressPools, nowMs);
-    const uncontested = this.#conflictingWriter.select(unheld, nowMs);
+    const withoutEarlyReleases = this.#releases.select(due, desired, resources.addressPools, nowMs);
+    const uncontested = this.#conflictingWriter.select(withoutEarlyReleases, nowMs);
     const { changes, wakeAfterMs = Infinity } = host.conflicts.select(uncontested.changes, nowMs, () =>
       listStartingVips(health.memory, desired),
     );
@@ -91,17 +96,18 @@ export class KernelWriter {
     logFailures(failures, logger);
     this.#conflictingWriter.record(applied, clock.monotonicMs());
     this.#options.host.conflicts.record(applied);
-    this.#failures = this.#openFailures(plan, result);
+    this.#failures = this.#collectFailures(plan, result);
     // A ramp can edit weights each second for hours.
-    const isRoutine = isRampStep && applied.every((one) => one.type === 'ipvs' && one.reason === 'Changed');
+    const isRoutine =
+      isRampStep && applied.every((change) => change.type === 'ipvs' && change.reason === 'Changed');
     if (applied.length > 0)
       logger[isRoutine ? 'debug' : 'info']('reconcile applied changes', {
         ...countByReason(result),
         failed: failures.length,
       });
     if (metrics === undefined) return;
-    const refused = failures.map(({ change }) => change);
-    for (const [changes, outcome] of [[applied, 'done'] as const, [refused, 'refused'] as const])
+    const failedChanges = failures.map(({ change }) => change);
+    for (const [changes, outcome] of [[applied, 'done'] as const, [failedChanges, 'refused'] as const])
       for (const [change, number] of countByKind(changes))
         metrics.count('lvs_director_changes_total', { change, outcome }, number);
     metrics.count('lvs_director_drift_repairs_total', {}, applied.filter(isRepair).length);
@@ -111,7 +117,7 @@ export class KernelWriter {
    * Returns the changes that the kernel has just rejected, plus earlier failures that are still planned and await a
    * retry.
    */
-  #openFailures(plan: ChangePlan, result: ApplyResult): Map<string, ChangeFailure> {
+  #collectFailures(plan: ChangePlan, result: ApplyResult): Map<string, ChangeFailure> {
     const failures = new Map<string, ChangeFailure>();
     if (this.#failures.size > 0) {
       const wanted = new Set(plan.changes.map(formatChangeKey));

@@ -32,16 +32,20 @@ export function openScripts(
   if ((scripts ?? virtualRouting) === undefined) return undefined;
   const file = new ScriptMemoryFile(stateDirectory, logger);
   const memory = file.read();
-  // Another release may have run hooks since, without a record.
-  const last = readStoredFile(join(stateDirectory, 'status.json'), statusFormat, { keepAside: false }).value;
-  const isCurrent = failover?.isRunning === true && (last === undefined || last.pid === memory?.pid);
+  // The saved state of the scripts counts only if the last director wrote it. An older release may have run hooks in
+  // between without saving that.
+  const lastStatus = readStoredFile(join(stateDirectory, 'status.json'), statusFormat, {
+    keepAside: false,
+  }).value;
+  const isCurrent =
+    failover?.isRunning === true && (lastStatus === undefined || lastStatus.pid === memory?.pid);
   failover?.onPriorities(wake);
   return new DirectorScripts(configuration, {
     ...options,
     memory: isCurrent ? memory : undefined,
     isHolding: failover?.hasSharedAddresses === true,
     routing: virtualRouting && new VirtualRouting(virtualRouting, options, wake),
-    remember: (next) => file.write(next, pid),
+    saveMemory: (next) => file.write(next, pid),
     onChange: wake,
     onStop: (runs) => deliverStopHooks({ runs, stateDirectory, pid, canWait: failover?.isRunning === true }),
   });

@@ -4,8 +4,8 @@ import { connectCluster, type ConnectClusterOptions } from '#cluster';
 import { DrainedServers, openManifestFolder } from '#manifests';
 import { formatPlan } from '#plan';
 import { warnUnusable } from '#runtime';
-import { connectWith, type DirectorHealth } from '../health/director-health.ts';
-import { findRefusing, previewHealth } from '../health/preview-health.ts';
+import { createTcpProbe, type DirectorHealth } from '../health/director-health.ts';
+import { findRefusingServers, previewHealth } from '../health/preview-health.ts';
 import { openHost } from '../host/open-host.ts';
 import { clusterKindList, watchClusterKinds } from '../source/cluster-kinds.ts';
 import type { DesiredSource, ProblemStatus } from '../source/desired-source.ts';
@@ -16,7 +16,7 @@ import { LastGoodStore, type LastGood } from '../state/last-good.ts';
 import { readLedgerOnly } from '../state/ledger.ts';
 import { collectProblems } from '../status/status-parts.ts';
 import { DirectorWeights } from '../weights/director-weights.ts';
-import { keepRamps } from './ramps.ts';
+import { previewRamps } from './ramps.ts';
 import { ReconcilePlanner, type PlannedReconcile } from './reconcile-planner.ts';
 
 export interface PreviewOptions {
@@ -41,7 +41,7 @@ export interface PreviewClusterOptions extends Pick<ConnectClusterOptions, 'rand
 }
 
 /** How long the command waits for the API server before it fails. */
-const clusterPatienceMs = 15_000;
+const clusterTimeoutMs = 15_000;
 
 /** Returns the changes that a director on this folder would make in its next reconcile. */
 export function previewManifests(folder: string, options: PreviewOptions): Promise<Preview> {
@@ -73,19 +73,19 @@ export async function previewCluster(
   const { nodeName, credentials, random, userAgent } = cluster;
   const connection = connectCluster({ ...credentials, timers, random, userAgent, clock });
   const lastGood = new LastGoodStore(options.stateDirectory, logger, { keepAside: false });
-  const remembered = lastGood.load();
-  const kinds = watchClusterKinds({ connection, logger, remembered, onHealth: () => {} });
+  const lastGoodObjects = lastGood.load();
+  const kinds = watchClusterKinds({ connection, logger, lastGood: lastGoodObjects, onHealth: () => {} });
   const ownDirector = watchOwnDirector({
     connection,
     nodeName,
     logger,
     onHealth: () => {},
-    wasThere: false,
+    existedBefore: false,
   });
   const source = new KubeSource({
     kinds,
     ownDirector,
-    remembered,
+    lastGood: lastGoodObjects,
     description: `cluster, as node ${nodeName}`,
     clock,
     timers,
@@ -96,7 +96,7 @@ export async function previewCluster(
   const watched = [...clusterKindList(kinds), ownDirector];
   for (const kind of watched) kind.start();
   try {
-    await source.whenComplete(clusterPatienceMs);
+    await source.whenComplete(clusterTimeoutMs);
     const { isComplete, condition } = source.current();
     if (!isComplete) throw new LvsError('LVS_KUBE_UNREACHABLE', condition.message);
     return await previewReconcile(source, lastGood, { ...options, nodeName });
@@ -116,7 +116,7 @@ async function previewReconcile(
   const host = openHost(options);
   try {
     let served: LastGood | undefined;
-    const ramps = keepRamps(host, ({ owner }) => {
+    const ramps = previewRamps(host, ({ owner }) => {
       const resource = (served ??= lastGood.load()).objects.get(formatObjectRef(owner))?.resource;
       return resource?.kind === 'RealServer' ? resource.spec.weight : undefined;
     });
@@ -131,21 +131,22 @@ async function previewReconcile(
       return planner.plan(ledger, { isFull: true, isDriftCheck: true });
     };
     const nowMs = (): number => options.clock.wallMs();
-    let pass = await planWith(previewHealth(nowMs));
+    let planned = await planWith(previewHealth(nowMs));
     const refusing =
-      pass.plan.changes.length === 0
+      planned.plan.changes.length === 0
         ? undefined
-        : await findRefusing(pass.declared, host.state.table, connectWith(options.timers));
+        : await findRefusingServers(planned.declared, host.state.table, createTcpProbe(options.timers));
     if (refusing !== undefined && refusing.size > 0) {
-      // A server with a closed port may have failed its check or not. The kernel shows which of the two is so.
-      const other = await planWith(previewHealth(nowMs, refusing));
-      if (other.plan.changes.length < pass.plan.changes.length) pass = other;
+      // A server with a closed port may or may not have failed its health check too. Both cases are planned, and the
+      // one that is closer to the kernel's table is taken.
+      const alternative = await planWith(previewHealth(nowMs, refusing));
+      if (alternative.plan.changes.length < planned.plan.changes.length) planned = alternative;
     }
     return {
-      lines: formatPlan(pass.plan),
-      hasChanges: pass.plan.changes.length > 0,
+      lines: formatPlan(planned.plan),
+      hasChanges: planned.plan.changes.length > 0,
       problems: collectProblems({
-        ...pass,
+        ...planned,
         failures: new Map(),
         contested: [],
         locate: (object, path) => source.locate(object, path),

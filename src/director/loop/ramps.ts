@@ -18,25 +18,35 @@ export interface RampHost {
   readTimeouts(): IpvsTimeouts;
 }
 
+/** The step of a reconcile that lowers weights by the ramp and the damper. */
 export interface RampStage {
   readonly dueAtMs?: number | undefined;
-  /** Whether the input of the last call was unchanged. */
+  /**
+   * Whether the services were unchanged at the last call, so that only a step of a ramp can have changed the result.
+   */
   readonly hasOnlyStepped?: boolean;
   apply(desired: DesiredState, nowMs: number): Promise<DesiredState> | DesiredState;
 }
 
-interface Watched {
+interface WatchedService {
   readonly ramp: Ramp | Damper;
+  /** The service before the ramp has lowered its weights. */
   readonly base: DesiredVirtualService;
   readonly ramped: DesiredVirtualService;
 }
 
 const stepMs = 1000;
-/** With more servers than this in running ramps, the steps take longer. With more in dampers, those skip steps. */
+/**
+ * The servers that one step may read. With more in running ramps, the interval between steps grows. With more in
+ * running dampers, the dampers skip steps.
+ */
 const rampedPerStep = 2000;
-/** Services without a running ramp take turns, so that their number costs nothing. */
+/**
+ * Services without a running ramp take turns in being watched, this many at a time, so that the cost does not grow with
+ * their number.
+ */
 const watchedPerStep = { services: 16, servers: 256 };
-/** Each stays for so many steps, because one reading shows little. */
+/** A service is watched for this many steps in its turn, because one reading shows little. */
 const stepsPerTurn = 10;
 /** IP_VS_TCP_S_TIME_WAIT, which has no setting. */
 const timeWaitSeconds = 120;
@@ -45,7 +55,7 @@ const timeWaitSeconds = 120;
 export class Ramps implements RampStage {
   hasOnlyStepped = false;
   readonly #host: RampHost;
-  readonly #watched = new Map<string, Watched>();
+  readonly #watched = new Map<string, WatchedService>();
   /** The services in the order of their turns. Dampers have their own queue, so that they never delay a ramp. */
   readonly #queues = { ramps: new Set<string>(), dampers: new Set<string>() };
   #input: DesiredState['services'] | undefined;
@@ -91,12 +101,16 @@ export class Ramps implements RampStage {
       if (name === kind) queue.add(key);
       else if (queue.delete(key)) this.#watched.delete(key);
     if (this.#watched.has(key)) return true;
-    // A damper begins out of turn only to go on where an earlier process has stopped.
+    // A new damper normally waits for its service's turn. It begins at once only to continue from the weights that an
+    // earlier process has left in the kernel.
     const mayBegin = kind === 'ramps' || (kind === 'dampers' && this.#input?.has(key) !== true);
     return mayBegin && !isSameMap(this.#weightsBefore(key), weightsOf(service));
   }
 
-  /** After a restart, other weights in the kernel belong to an edit, or to a ramp that had not ended. */
+  /**
+   * Returns the weights of the last call, or those in the kernel for a service that is new to this process. If the
+   * kernel's differ from the desired ones, the cause is an edit, or a ramp that had not ended before a restart.
+   */
   #weightsBefore(key: string): Weights {
     return weightsOf(this.#input?.get(key) ?? this.#host.state.table.get(key));
   }
@@ -157,12 +171,12 @@ export class Ramps implements RampStage {
 }
 
 /**
- * For `plan`, which cannot know the state of ramps and dampers. In a busy service, a server keeps its weight in the
- * kernel unless its written weight has changed.
+ * Returns the ramp step for the command `plan`, which cannot know the state of the running director's ramps and
+ * dampers. In a busy service, a server keeps its weight in the kernel unless its `spec.weight` has changed.
  *
- * @param servedWeightOf the written weight that the director has last accepted
+ * @param servedWeightOf returns the `spec.weight` that the director has last accepted
  */
-export function keepRamps(
+export function previewRamps(
   host: RampHost,
   servedWeightOf: (server: DesiredRealServer) => number | undefined,
 ): RampStage {
@@ -187,7 +201,10 @@ export function keepRamps(
   };
 }
 
-/** Under `wrr`, unequal weights are shares that the user has chosen, so they stay exact. */
+/**
+ * Whether a service gets a ramp, a damper or neither. It gets a damper only if its weights are equal: under `wrr`,
+ * unequal weights are shares that the user has chosen, so they stay exact.
+ */
 function kindOf(service: DesiredVirtualService | undefined): 'ramps' | 'dampers' | undefined {
   if (service?.policy.hasDefaultRamp) return weightsOf(service).size > 1 ? 'ramps' : undefined;
   const weights = service?.hasDamper ? [...weightsOf(service).values()] : [];

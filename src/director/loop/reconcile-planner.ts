@@ -13,7 +13,7 @@ import {
   type PeerFacts,
 } from '#plan';
 import { FitnessMonitor, type FitnessOptions } from '../fitness/fitness-monitor.ts';
-import type { Verdict } from '../fitness/verdict.ts';
+import type { FitnessDecision } from '../fitness/fitness-decision.ts';
 import { noHealth, type DirectorHealth, type HealthState } from '../health/director-health.ts';
 import { MaintenanceMonitor, tableForHealth } from '../host/maintenance-monitor.ts';
 import { UplinkMonitor } from '../host/uplink-monitor.ts';
@@ -22,7 +22,7 @@ import type { Ledger } from '../state/ledger.ts';
 import { nextMaintenance, type Maintenance, type MaintenanceProgress } from '../state/maintenance.ts';
 import type { DirectorWeights } from '../weights/director-weights.ts';
 import { DeclaredState, type DeclaredStateOptions } from './declared-state.ts';
-import { OlderEntries } from './older-entries.ts';
+import { StaleRouteRepair } from './stale-route-repair.ts';
 import { Ramps, type RampStage } from './ramps.ts';
 
 /**
@@ -74,14 +74,17 @@ export interface HostCheck {
 /** What a reconcile has read, and what it will change. */
 export interface PlannedReconcile {
   readonly view: DesiredView;
-  /** The pools with the VIPs that are kept outside their ranges. */
+  /**
+   * The pools that decide how VIPs are announced. They include the VIPs that stay in service after leaving the ranges
+   * of their pool.
+   */
   readonly announcingPools: readonly AddressPoolResource[];
   /** The desired state as the objects describe it. */
   readonly declared: DesiredState;
   /** The desired state of the kernel, with health checks and maintenance applied. */
   readonly desired: DesiredState;
   readonly health: HealthState;
-  readonly verdict: Verdict;
+  readonly fitness: FitnessDecision;
   /** The services without a route to any server. */
   readonly unrouted: ReadonlyMap<string, true>;
   /** The current maintenance, if any. */
@@ -113,7 +116,7 @@ export class ReconcilePlanner {
   readonly #drainCounts = new DrainCounts();
   readonly #maintenance: MaintenanceMonitor;
   readonly #ramps: RampStage;
-  readonly #olderEntries: OlderEntries;
+  readonly #staleRouteRepair: StaleRouteRepair;
   /** When the drains of the last plan need new connection counts, in wall-clock time. */
   #countAtMs = Number.NEGATIVE_INFINITY;
   /** The desired state that the last reconcile without a failure applied. */
@@ -128,7 +131,7 @@ export class ReconcilePlanner {
     this.#fitness = new FitnessMonitor(options, this.#caches);
     this.#maintenance = new MaintenanceMonitor(options.host);
     this.#ramps = options.ramps ?? new Ramps(options.host);
-    this.#olderEntries = new OlderEntries(options.host, options.clock);
+    this.#staleRouteRepair = new StaleRouteRepair(options.host, options.clock);
   }
 
   /** The desired state of the last reconcile, before health checks and maintenance were applied. */
@@ -145,7 +148,7 @@ export class ReconcilePlanner {
         this.#maintenance.recheckAtMs,
         this.#ramps.dueAtMs,
         this.#declared.dueAtMs,
-        this.#olderEntries.dueAtMs,
+        this.#staleRouteRepair.dueAtMs,
       ].flatMap((atMs) => (atMs === undefined ? [] : atMs - clock.monotonicMs())),
     ];
     return times.length === 0 ? undefined : Math.min(...times);
@@ -174,19 +177,22 @@ export class ReconcilePlanner {
     const nowMs = readTime?.() ?? clock.wallMs();
     const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
     const declared = await this.#declared.compute(view, ledger, this.#options.health?.memory);
-    const weighed = weights === undefined ? declared : await weights.apply(declared, this.#caches);
-    const { health, desired: effective } = this.#applyHealth(weighed, ledger, maintenance);
+    const withWeights = weights === undefined ? declared : await weights.apply(declared, this.#caches);
+    const { health, desired: effective } = this.#applyHealth(withWeights, ledger, maintenance);
     const isDrained = maintenance !== undefined;
-    const verdict = this.#fitness.judge({
+    const fitness = this.#fitness.evaluate({
       view,
-      declared: weighed,
+      declared: withWeights,
       effective,
       health: health.memory,
       isDrained,
     });
     const ramped = await this.#ramps.apply(effective, startMs);
-    const announced = this.#withdraw(ramped, verdict, maintenance);
-    const desired = this.#caches.keep(lastDesired, this.#olderEntries.apply(announced, check.isDriftCheck));
+    const announced = this.#withdraw(ramped, fitness, maintenance);
+    const desired = this.#caches.keep(
+      lastDesired,
+      this.#staleRouteRepair.apply(announced, check.isDriftCheck),
+    );
     const progress = this.#maintenance.check(maintenance, { nowMs: startMs, ledger, desired: this.declared });
     host.observeSysctls(desired.sysctls, check.isDriftCheck);
     // With thousands of servers the steps before and after this line take tens of milliseconds each.
@@ -215,7 +221,7 @@ export class ReconcilePlanner {
       declared,
       desired,
       health,
-      verdict,
+      fitness,
       unrouted: this.#fitness.unrouted,
       maintenance,
       progress,
@@ -227,10 +233,13 @@ export class ReconcilePlanner {
   /** Must be called when the kernel has accepted a plan. Later differences from it count as drift. */
   noteApplied({ desired, plan: { packetRules, sysctls } }: PlannedReconcile): void {
     this.#previous = { desired, packetRules, sysctls };
-    this.#olderEntries.observe();
+    this.#staleRouteRepair.observe();
   }
 
-  /** See `DeclaredState.resync`. */
+  /**
+   * Plans a few VirtualServices again, to find missed changes. @returns their names if the result differs, which is a
+   * bug
+   */
   resync(): Promise<readonly string[]> {
     return this.#declared.resync();
   }
@@ -246,7 +255,7 @@ export class ReconcilePlanner {
 
   #withdraw(
     effective: DesiredState,
-    { withdrawn }: Verdict,
+    { withdrawn }: FitnessDecision,
     maintenance: Maintenance | undefined,
   ): DesiredState {
     const caches = this.#caches;

@@ -16,7 +16,7 @@ import type { ReconcileResult } from '../status/status-parts.ts';
 import type { StatusReporter } from '../status/status-reporter.ts';
 import { rejectUnreachableVips } from '../status/unreachable-vips.ts';
 import type { FollowerReport, Reconciled } from './follower.ts';
-import type { Written } from './kernel-writer.ts';
+import type { WriteResult } from './kernel-writer.ts';
 
 export interface ResultPublisherOptions {
   readonly source: DesiredSource;
@@ -29,7 +29,7 @@ export interface ResultPublisherOptions {
   readonly logger: Logger;
 }
 
-type Outcome = Written & FollowerReport & Pick<ReconcileResult, 'ledger'>;
+type Outcome = WriteResult & FollowerReport & Pick<ReconcileResult, 'ledger'>;
 
 const noVersions = {};
 
@@ -41,9 +41,9 @@ export class ResultPublisher {
   readonly #settings: SettingsMonitor;
   #rejections: readonly Rejection[] = [];
   /** What the last status was made from. */
-  #parts: readonly object[] = [];
+  #lastInputs: readonly object[] = [];
   #findings: Pick<ReconcileResult, 'settings' | 'contested' | 'unfit'> = { contested: [] };
-  #last: { desired: DesiredState; added: readonly Rejection[]; sum: DesiredState } | undefined;
+  #last: { desired: DesiredState; added: readonly Rejection[]; merged: DesiredState } | undefined;
   readonly #locate: DesiredSource['locate'] = (object, path) => this.#options.source.locate(object, path);
 
   constructor(options: ResultPublisherOptions) {
@@ -52,20 +52,21 @@ export class ResultPublisher {
   }
 
   publish(reconciled: Reconciled, outcome: Outcome): void {
-    const pass = this.#describe(reconciled, outcome);
-    const { result, failures, host, ...rest } = pass;
-    // These are made anew in each reconcile, of values that keep their identity.
+    const status = this.#describe(reconciled, outcome);
+    const { result, failures, host, ...rest } = status;
+    // These objects are new in each reconcile, but their values keep their identity, so they are compared field by
+    // field.
     const parts = [rest, host, [...failures.values()]];
-    const isSame = parts.every((part, at) => isSameInputs(this.#parts[at] ?? {}, part));
+    const isSame = parts.every((part, at) => isSameInputs(this.#lastInputs[at] ?? {}, part));
     // A full check always publishes, which also repeats the writes that have failed.
     if (isSame && !reconciled.isFull && result.applied.length === 0) return;
-    this.#parts = parts;
+    this.#lastInputs = parts;
     this.#save(reconciled, outcome);
-    this.#options.statusReporter.update(pass);
+    this.#options.statusReporter.update(status);
   }
 
   publishFailure(error: unknown): void {
-    this.#parts = [];
+    this.#lastInputs = [];
     this.#options.statusReporter.recordReconcileFailure(error);
   }
 
@@ -82,12 +83,12 @@ export class ResultPublisher {
   }
 
   #describe(
-    { view, desired, health, progress, verdict, plan }: Reconciled,
+    { view, desired, health, progress, fitness, plan }: Reconciled,
     { problems = [], ...outcome }: Outcome,
   ): ReconcileResult {
     const { host, configuration } = this.#options;
     const { contested, awaited } = host.conflicts;
-    const ofHost = [
+    const hostRejections = [
       ...rejectUnreachableVips(desired, outcome.failover, host.state, this.#caches),
       ...reportVipFaults(desired, adviseOnMissingSubnets(outcome.failover, view.cluster !== undefined)),
       ...adviseOnUnknownPodNetwork(desired, host.state, { cluster: view.cluster?.facts, configuration }),
@@ -107,15 +108,19 @@ export class ResultPublisher {
       addressPools,
       lacksElection,
       dropsMovedConnections,
-      ofPodNetwork: findPodNetworkProblems(host.state),
+      podNetworkProblems: findPodNetworkProblems(host.state),
     };
     const settings = [...this.#settings.check(facts), ...listUnreadableTables(host.state), ...problems];
-    this.#findings = keepIfEqual(this.#findings, { settings, contested, unfit: verdict.unfit });
+    this.#findings = keepIfEqual(this.#findings, { settings, contested, unfit: fitness.unfit });
     return {
       ...outcome,
       view,
-      programmed: this.#programmed.after(view.cluster?.versions ?? noVersions, awaited),
-      desired: this.#addRejections(desired, ofHost, rejectContestedVips(desired, contested, sharedPools)),
+      programmed: this.#programmed.update(view.cluster?.versions ?? noVersions, awaited),
+      desired: this.#addRejections(
+        desired,
+        hostRejections,
+        rejectContestedVips(desired, contested, sharedPools),
+      ),
       ...this.#findings,
       health,
       host: host.state,
@@ -126,18 +131,23 @@ export class ResultPublisher {
     };
   }
 
-  /** The result keeps its identity while nothing changes. @param contested are logged by the host */
+  /**
+   * Adds the rejections that depend on this host to the desired state. The result keeps its identity while nothing
+   * changes.
+   * @param contested the rejections for address conflicts, which are not logged here because the host logs them
+   */
   #addRejections(
     desired: DesiredState,
-    ofHost: readonly Rejection[],
+    hostRejections: readonly Rejection[],
     contested: readonly Rejection[],
   ): DesiredState {
-    const added = [...contested, ...ofHost];
-    if (this.#last?.desired === desired && isEqualJson(this.#last.added, added)) return this.#last.sum;
-    this.#logRejections([...desired.rejections, ...ofHost]);
-    const sum = added.length === 0 ? desired : { ...desired, rejections: [...desired.rejections, ...added] };
-    this.#last = { desired, added, sum };
-    return sum;
+    const added = [...contested, ...hostRejections];
+    if (this.#last?.desired === desired && isEqualJson(this.#last.added, added)) return this.#last.merged;
+    this.#logRejections([...desired.rejections, ...hostRejections]);
+    const merged =
+      added.length === 0 ? desired : { ...desired, rejections: [...desired.rejections, ...added] };
+    this.#last = { desired, added, merged };
+    return merged;
   }
 
   #logRejections(rejections: readonly Rejection[]): void {

@@ -2,10 +2,12 @@
 import { formatObjectRef } from '#api';
 import { listEdits, type Logger } from '#base';
 import { formatChange } from '#plan';
-import type { Written } from './kernel-writer.ts';
+import type { WriteResult } from './kernel-writer.ts';
 import type { PlannedReconcile } from './reconcile-planner.ts';
 
-/** Why a round runs. A `deadline` is that of a drain, a ramp, a retry or a held health state. */
+/**
+ * Why a round runs. A `deadline` is a timer of a drain, a ramp, a retry, or a health state that is held for a while.
+ */
 export type RoundCause =
   | 'objects'
   | 'health'
@@ -28,7 +30,7 @@ export class RoundLog {
   record(
     causes: readonly RoundCause[],
     { desired, plan, health }: PlannedReconcile,
-    { result }: Written,
+    { result }: WriteResult,
   ): void {
     const logger = this.#logger;
     const before = this.#services;

@@ -4,10 +4,12 @@ import type { Change } from '#plan';
 import { readConntrack } from '#runtime';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
 
-/** The kernel searches its whole table, so a large one is searched less often. */
-const pauseMs = { least: 1000, perEntry: 0.05 };
+/**
+ * The pause between two searches. The kernel searches its whole conntrack table, so a large one is searched less often.
+ */
+const pauseMs = { min: 1000, perEntry: 0.05 };
 
-const opensPath = (change: Change): boolean =>
+const mayAddSourceNat = (change: Change): boolean =>
   change.type === 'setPacketRules' ||
   (change.type === 'ipvs' && change.operation.type === 'addVirtualService');
 
@@ -18,7 +20,7 @@ const opensPath = (change: Change): boolean =>
 export class UntranslatedFlows implements Follower {
   readonly #table: Pick<ConntrackTable, 'deleteUntranslated'>;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  /** The last process may have ended too early. */
+  /** Whether a search is due. It starts as true, because the previous process may have ended before its search. */
   #isNeeded = true;
   #earliestMs = 0;
   #failure: LvsError | undefined;
@@ -29,7 +31,7 @@ export class UntranslatedFlows implements Follower {
   }
 
   follow({ plan, host: { packetRules } }: Reconciled): FollowerReport {
-    this.#isNeeded ||= plan.changes.some(opensPath);
+    this.#isNeeded ||= plan.changes.some(mayAddSourceNat);
     if (packetRules === undefined || !hasTrait(packetRules, 'sourceNat')) this.#failure = undefined;
     else if (this.#isNeeded && this.#clock.monotonicMs() >= this.#earliestMs) void this.#search(packetRules);
     if (this.#failure === undefined) return {};
@@ -57,6 +59,6 @@ export class UntranslatedFlows implements Follower {
       this.#isNeeded = true;
     }
     const entries = readConntrack()?.entries ?? 0;
-    this.#earliestMs = this.#clock.monotonicMs() + Math.max(pauseMs.least, pauseMs.perEntry * entries);
+    this.#earliestMs = this.#clock.monotonicMs() + Math.max(pauseMs.min, pauseMs.perEntry * entries);
   }
 }

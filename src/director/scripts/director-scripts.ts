@@ -14,15 +14,19 @@ type Settings = Pick<DirectorConfiguration, 'scripts' | 'hooks' | 'trackedScript
 
 interface DirectorScriptsOptions extends TrackingOptions {
   readonly routing?: VirtualRouting | undefined;
-  readonly remember: (memory: ScriptMemory) => void;
+  readonly saveMemory: (memory: ScriptMemory) => void;
   /** Gets the `Stop` hooks, if there are any. */
   readonly onStop: (runs: readonly HookRun[]) => Promise<void>;
 }
 
-/** How often the files of the scripts are examined for the status. Each start examines them too. */
+/**
+ * How often the files of the scripts are checked for problems, for the status. They are also checked before each run.
+ */
 const examineMs = 10_000;
-/** One broken hook may fail for thousands of servers. The log has them all. */
-const mostListed = 10;
+/**
+ * The limit on failed hooks in the status. One broken hook may fail for thousands of servers, and the log has them all.
+ */
+const maxListedFailures = 10;
 
 /** The hooks, tracked scripts and routes of a director that runs from files. The prober runs the scripts of checks. */
 export class DirectorScripts {
@@ -36,7 +40,7 @@ export class DirectorScripts {
   readonly #groups = new Map<number, VrrpView['groups'][number]>();
   #compared: { readonly declared: DesiredState; readonly health: HealthMemory } | undefined;
   #examinedMs = Number.NEGATIVE_INFINITY;
-  #refused: readonly ProblemStatus[] = [];
+  #rejected: readonly ProblemStatus[] = [];
   #problems: readonly ProblemStatus[] = [];
 
   constructor({ scripts = [], hooks = [], trackedScripts = [] }: Settings, options: DirectorScriptsOptions) {
@@ -47,7 +51,7 @@ export class DirectorScripts {
     this.#services = new HookStates(hooks, this.#scripts);
     this.#runner = new HookRunner(options, (run, failure) => {
       for (const states of [this.#instances, this.#services]) states.finish(run, failure);
-      if (failure === undefined) this.#remember();
+      if (failure === undefined) this.#saveMemory();
       else options.onChange();
     });
     this.#tracked = trackedScripts.flatMap((spec) => {
@@ -69,7 +73,7 @@ export class DirectorScripts {
   }
 
   /** The tracked scripts whose weight is added to the configured priority now. */
-  get weighing(): readonly TrackedScriptSpec[] {
+  get adjustingPriority(): readonly TrackedScriptSpec[] {
     return this.#tracked.flatMap(({ spec, fault, isUntested }) =>
       !isUntested && Math.sign(spec.weight ?? 0) === (fault === undefined ? 1 : -1) ? spec : [],
     );
@@ -83,7 +87,8 @@ export class DirectorScripts {
   observe(declared: DesiredState, health: HealthMemory, vrrp: VrrpView | undefined): void {
     const { routing } = this.#options;
     for (const group of vrrp?.groups ?? []) this.#groups.set(group.virtualRouterId, group);
-    // A hook may need the routes. An instance keeps its state while keepalived restarts, so no event is repeated.
+    // Hooks wait until the routes are in place, because they may need them. While keepalived restarts, an instance
+    // keeps its last state, so no hook runs twice.
     if (routing?.reconcile() !== false && vrrp !== undefined) {
       const untested = this.#tracked.flatMap(({ spec, isUntested }) => (isUntested ? spec : []));
       this.#runner.add(this.#instances.update(listInstances(vrrp, { failing: this.failing, untested })));
@@ -94,13 +99,13 @@ export class DirectorScripts {
       this.#runner.add(this.#services.update(subjects));
       this.#compared = { declared, health };
     }
-    this.#remember();
+    this.#saveMemory();
     this.#problems = [
       ...this.#listRejected(),
       ...warn('trackedScripts', 'TrackedScriptFails', this.#tracked.flatMap(describeTracked)),
       ...warn('hooks', 'HookFailed', [
         ...this.#instances.failures,
-        ...this.#services.failures.slice(0, mostListed),
+        ...this.#services.failures.slice(0, maxListedFailures),
       ]),
       ...warn('virtualRouting', 'RouteFailed', routing?.failures ?? []),
     ];
@@ -116,17 +121,17 @@ export class DirectorScripts {
     if (runs.length > 0) await this.#options.onStop(runs);
   }
 
-  #remember(): void {
+  #saveMemory(): void {
     const results = Object.fromEntries(this.#tracked.flatMap((tracked) => tracked.results));
-    this.#options.remember({ instances: this.#instances.delivered, results });
+    this.#options.saveMemory({ instances: this.#instances.delivered, results });
   }
 
   #listRejected(): readonly ProblemStatus[] {
     const { clock, logger } = this.#options;
-    if (clock.monotonicMs() - this.#examinedMs < examineMs) return this.#refused;
+    if (clock.monotonicMs() - this.#examinedMs < examineMs) return this.#rejected;
     this.#examinedMs = clock.monotonicMs();
-    const known = new Set(this.#refused.map(({ message }) => message));
-    this.#refused = [...this.#scripts.values()].flatMap((script) => {
+    const known = new Set(this.#rejected.map(({ message }) => message));
+    this.#rejected = [...this.#scripts.values()].flatMap((script) => {
       const why = findScriptProblem(script);
       if (why === undefined) return [];
       const message = `The script ${script.name} ${why}.`;
@@ -138,9 +143,9 @@ export class DirectorScripts {
         message,
       } as const;
     });
-    for (const { message, reason } of this.#refused)
+    for (const { message, reason } of this.#rejected)
       if (!known.has(message)) logger.error(message, { reason });
-    return this.#refused;
+    return this.#rejected;
   }
 }
 

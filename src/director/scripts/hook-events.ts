@@ -2,7 +2,7 @@ import type { HookEvent, HookSpec } from '#api';
 import type { IpAddress } from '#base';
 import { vipsByMark, type DesiredState, type HealthMemory } from '#plan';
 
-/** Something that hooks can follow, in its present state. */
+/** A VRRP instance, virtual service or real server, whose changes of state run hooks. `event` is its present state. */
 export interface HookSubject extends Pick<HookSpec, 'port' | 'protocol' | 'rip' | 'ripPort'> {
   readonly name: string;
   readonly event: HookEvent;
@@ -53,22 +53,23 @@ export function* listServices(declared: DesiredState, health: HealthMemory): Gen
   const vipsOfMark = vipsByMark(declared.allocations.marks);
   for (const [name, { key, owner, realServers, isForProbes }] of declared.services) {
     if (isForProbes === true) continue;
-    const known = health.services.get(name);
-    const place = {
+    const serviceHealth = health.services.get(name);
+    const serviceFields = {
       service: `${owner.namespace}/${owner.name}`,
       ...(key.kind === 'address'
         ? { vips: [key.vip], port: key.port, protocol: key.protocol }
         : { vips: vipsOfMark.get(key.mark) ?? [] }),
     };
     for (const [serverKey, server] of realServers) {
-      const isUp = server.check && known?.servers.get(serverKey)?.isUp;
+      const isUp = server.check && serviceHealth?.servers.get(serverKey)?.isUp;
       if (isUp === undefined || server.isSorry) continue;
       const { rip, port: ripPort } = server.key;
       const event = isUp ? 'ServerUp' : 'ServerDown';
-      yield { ...place, name: `${serverKey} of ${name}`, event, runsAtStart: false, rip, ripPort };
+      yield { ...serviceFields, name: `${serverKey} of ${name}`, event, runsAtStart: false, rip, ripPort };
     }
-    const isMet = known?.isQuorumMet ?? [...realServers.values()].some(({ config }) => config.weight > 0);
-    yield { ...place, name, event: isMet ? 'QuorumUp' : 'QuorumDown', runsAtStart: true };
+    const isMet =
+      serviceHealth?.isQuorumMet ?? [...realServers.values()].some(({ config }) => config.weight > 0);
+    yield { ...serviceFields, name, event: isMet ? 'QuorumUp' : 'QuorumDown', runsAtStart: true };
   }
 }
 
@@ -82,7 +83,10 @@ export function isHookFor(hook: HookSpec, subject: HookSubject): boolean {
   );
 }
 
-/** Every variable is set, so that an argument with one keeps its position. */
+/**
+ * Returns the environment of a hook. Every variable is set, if only to an empty string, so that a script's arguments
+ * keep their positions when they contain one.
+ */
 export function listVariables(subject: HookSubject): Readonly<Record<string, string>> {
   const { event, vips, port = '', protocol = '', service = '', rip = '', ripPort = '' } = subject;
   return {

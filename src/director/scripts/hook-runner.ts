@@ -18,32 +18,38 @@ export interface HookRun {
   readonly variables: Readonly<Record<string, string>>;
 }
 
-interface Running extends HookRun {
+interface RunningHook extends HookRun {
   readonly startedMs: number;
   /** @param why the rest of a sentence about the script */
   readonly kill: (why: string) => void;
 }
 
-const mostRunning = 64;
+const maxRunning = 64;
 /** One script that hangs for every server must leave room for the others. */
-const mostOfOneScript = 8;
-const mostWaiting = 4096;
-/** How long a hook may keep others of its subject waiting. One that runs a daemon never ends. */
-const patienceMs = 60_000;
-const stoppingPatienceMs = 2000;
+const maxRunningPerScript = 8;
+const maxWaiting = 4096;
+/**
+ * How long a running hook may delay later hooks for the same subject. The limit is needed because a hook that runs a
+ * daemon never ends.
+ */
+const maxBlockingMs = 60_000;
+const maxBlockingOnStopMs = 2000;
 const wakeMs = 500;
 const stopMs = 5000;
 
 /** @param failure the rest of a sentence about the script, or undefined after a success */
 type OnEnd = (run: HookRun, failure: string | undefined) => void;
 
-/** Runs hooks beside the reconcile loop. Those of one subject run in order, and none outlasts that of a later event. */
+/**
+ * Runs hooks beside the reconcile loop. The hooks for one subject run in order. One that is still running is killed
+ * before a hook for a later event of its subject starts.
+ */
 export class HookRunner {
   readonly #options: ScriptOptions;
   readonly #log: TransitionLog;
-  readonly #running = new Set<Running>();
+  readonly #running = new Set<RunningHook>();
   readonly #onEnd: OnEnd;
-  #patienceMs = patienceMs;
+  #maxBlockingMs = maxBlockingMs;
   #waiting: HookRun[] = [];
   #cancelWake = (): void => {};
   #onIdle = (): void => {};
@@ -58,15 +64,15 @@ export class HookRunner {
     if (runs.length === 0) return;
     const all = [...this.#waiting, ...runs];
     // The newest runs are kept, because they tell the present state.
-    for (const run of all.slice(0, -mostWaiting))
+    for (const run of all.slice(0, -maxWaiting))
       this.#report(run, 'was dropped, because too many hooks wait');
-    this.#waiting = all.slice(-mostWaiting);
+    this.#waiting = all.slice(-maxWaiting);
     this.#advance();
   }
 
   /** Gives the remaining hooks a few seconds, and then kills them. */
   async close(): Promise<void> {
-    this.#patienceMs = stoppingPatienceMs;
+    this.#maxBlockingMs = maxBlockingOnStopMs;
     if (this.#running.size + this.#waiting.length > 0) {
       let cancel = (): void => {};
       await new Promise<void>((resolve) => {
@@ -84,10 +90,10 @@ export class HookRunner {
   #advance(): void {
     const { clock, timers } = this.#options;
     const nowMs = clock.monotonicMs();
-    const blocking = [...this.#running].filter(({ startedMs }) => nowMs - startedMs < this.#patienceMs);
+    const blocking = [...this.#running].filter(({ startedMs }) => nowMs - startedMs < this.#maxBlockingMs);
     const blocked = new Set(blocking.map(({ subject }) => subject));
     this.#waiting = this.#waiting.filter((run) => {
-      if (!blocked.has(run.subject)) this.#endOutdated(run);
+      if (!blocked.has(run.subject)) this.#killOutdated(run);
       const mustWait = blocked.has(run.subject) || !this.#hasRoomFor(run);
       blocked.add(run.subject);
       if (!mustWait) this.#start(run, nowMs);
@@ -98,15 +104,15 @@ export class HookRunner {
     else if (this.#running.size === 0) this.#onIdle();
   }
 
-  #endOutdated({ subject, variables: { LVS_EVENT: event } }: HookRun): void {
+  #killOutdated({ subject, variables: { LVS_EVENT: event } }: HookRun): void {
     for (const other of this.#running)
       if (other.subject === subject && other.variables['LVS_EVENT'] !== event)
         other.kill(`was killed, because ${event} has followed`);
   }
 
   #hasRoomFor({ script }: HookRun): boolean {
-    if (this.#running.size >= mostRunning) return false;
-    return [...this.#running].filter((one) => one.script === script).length < mostOfOneScript;
+    if (this.#running.size >= maxRunning) return false;
+    return [...this.#running].filter((running) => running.script === script).length < maxRunningPerScript;
   }
 
   #start(run: HookRun, nowMs: number): void {

@@ -3,22 +3,26 @@ import { isHookFor, listVariables, type HookSubject } from './hook-events.ts';
 import type { HookRun } from './hook-runner.ts';
 import type { ScriptMemory } from './script-memory.ts';
 
-interface State {
+interface SubjectState {
   readonly subject: HookSubject;
   /** The runs for its present event. */
   readonly runs: readonly HookRun[];
+  /** The names of the scripts that have succeeded for this event. */
   readonly done: string[];
 }
 
-/** Knows the last event of some subjects, and what has become of its hooks. */
+/**
+ * Tracks the last event of each subject (a VRRP instance, service or real server), and which of its hooks have
+ * succeeded or failed.
+ */
 export class HookStates {
   readonly #hooks: readonly HookSpec[];
   readonly #scripts: ReadonlyMap<string, ScriptSpec>;
   readonly #earlier: ScriptMemory['instances'];
-  readonly #states = new Map<string, State>();
+  readonly #states = new Map<string, SubjectState>();
   readonly #failures = new Map<string, string>();
 
-  /** @param earlier what the last director has delivered */
+  /** @param earlier the events and successful hooks that the previous director process has saved */
   constructor(
     hooks: readonly HookSpec[],
     scripts: ReadonlyMap<string, ScriptSpec>,
@@ -34,6 +38,7 @@ export class HookStates {
     return [...this.#failures.values()];
   }
 
+  /** The last event of each subject and the hooks that have succeeded for it, to be saved for the next process. */
   get delivered(): ScriptMemory['instances'] {
     const present = Array.from(
       this.#states,

@@ -5,26 +5,35 @@ import { isAnnouncedOn, isOwnAddress, withdrawnVipDevice, type ObservedAddress }
 /** `route` or `rule`, followed by its arguments for ip(8). */
 export type RoutingEntry = string;
 
-/** keepalived's mark (RTPROT_KEEPALIVED). Its entries become ours in a takeover, and no others are deleted. */
+/**
+ * The routing protocol number of keepalived (RTPROT_KEEPALIVED). Our entries carry it too, so that we adopt those of a
+ * keepalived that we replace, and delete no others.
+ */
 const protocol = '18';
 
 /**
  * Returns the interface of each address on a link of this host.
- * @param before the last result. An address keeps its interface while it waits on `lo` for keepalived
+ * @param before the last result. While keepalived restarts, the director keeps a VIP on `lo`, and the VIP then keeps
+ * its earlier interface in the result.
  */
 export function locateAddresses(
   addresses: readonly ObservedAddress[],
   before: ReadonlyMap<IpAddress, string>,
 ): ReadonlyMap<IpAddress, string> {
-  const waiting = addresses.filter((one) => one.device === withdrawnVipDevice && isOwnAddress(one, false));
-  const isWaiting = new Set(waiting.map(({ ip }) => ip));
+  const waiting = addresses.filter(
+    (address) => address.device === withdrawnVipDevice && isOwnAddress(address, false),
+  );
+  const waitingIps = new Set(waiting.map(({ ip }) => ip));
   return new Map([
-    ...[...before].filter(([ip]) => isWaiting.has(ip)),
+    ...[...before].filter(([ip]) => waitingIps.has(ip)),
     ...addresses.filter(({ device }) => isAnnouncedOn(device)).map(({ ip, device }) => [ip, device] as const),
   ]);
 }
 
-/** Lists what this host should have. Subnets come first, because the gateways of other routes are in them. */
+/**
+ * Lists the routes and rules that this host should have for the VIPs that it holds. Routes to subnets come first,
+ * because the gateways of other routes are in them.
+ */
 export function computeEntries(
   specs: readonly VirtualRoutingSpec[],
   devices: ReadonlyMap<IpAddress, string>,
@@ -36,13 +45,17 @@ export function computeEntries(
     if (prefixLength === undefined) continue;
     const subnet = { address: maskAddress(vip, prefixLength), prefixLength };
     const route = `${formatCidr(subnet)} dev ${devices.get(vip)}`;
-    const isConnected = (own: ObservedAddress): boolean =>
-      own.device === devices.get(vip) &&
-      own.prefixLength <= prefixLength &&
-      isInCidr(vip, { address: maskAddress(own.ip, own.prefixLength), prefixLength: own.prefixLength });
+    const isConnected = (hostAddress: ObservedAddress): boolean =>
+      hostAddress.device === devices.get(vip) &&
+      hostAddress.prefixLength <= prefixLength &&
+      isInCidr(vip, {
+        address: maskAddress(hostAddress.ip, hostAddress.prefixLength),
+        prefixLength: hostAddress.prefixLength,
+      });
     if (!subnets.has(route) && !addresses.some(isConnected)) subnets.set(route, { subnet, vip });
   }
-  // The kernel would prefer any address with a subnet to the VIP, which has none.
+  // A route through one of these subnets names the VIP as its source. The kernel would otherwise prefer any address
+  // that has a subnet, which the VIP has not.
   const withSource = (route: string): string => {
     const gateway = tryParseIpAddress(/\bvia +(\S+)/.exec(route)?.[1] ?? '');
     const source = gateway && [...subnets.values()].find(({ subnet }) => isInCidr(gateway, subnet))?.vip;
@@ -57,7 +70,9 @@ export function computeEntries(
   ];
 }
 
-/** Returns the arguments of ip(8). An entry that exists already is refused with EEXIST, and not added twice. */
+/**
+ * Returns the arguments of ip(8). Adding an entry that already exists fails with EEXIST, so it is never added twice.
+ */
 export function listArguments(action: 'add' | 'del', entry: RoutingEntry): readonly string[] {
   const [kind, ...words] = entry.trim().split(/ +/);
   // The next hops of a multipath route must come last.

@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import { orUndefined, type Logger } from '#base';
 import { loadStoredFile, readText, stored, saveFile, type StoredFormat } from '#runtime';
 
-/** What scripts have been told and have found, so that a restart of the director changes nothing for them. */
+/**
+ * The events that hooks have handled, and the results of tracked scripts. They are saved so that a restart of the
+ * director repeats no hook and loses no result.
+ */
 export interface ScriptMemory {
   /** By VRRP instance: its last event, and the scripts that have handled it with success. */
   readonly instances: Readonly<Record<string, { readonly event: string; readonly done: readonly string[] }>>;

@@ -20,7 +20,7 @@ export interface StopHooks {
 const pollMs = 250;
 /** Another director takes the VIPs after 15 s, and should find the application stopped. */
 const restartMs = 12_000;
-/** `cleanup` holds the lock for less than this, so whoever holds it longer is a director. */
+/** `cleanup` holds the director's lock for less than this, so whoever holds it longer is a director. */
 const cleanUpMs = 15_000;
 
 export async function runStopHooks(
@@ -47,7 +47,7 @@ export async function awaitRestart(
     const writer = file.read()?.pid;
     if (writer !== undefined && writer !== hooks.pid) return;
     if (writer !== undefined && !isUrgent() && clock.monotonicMs() < dueMs) continue;
-    // The lock keeps the hooks of a late director from overtaking these.
+    // The hooks run under the director's lock, so that a director that starts now cannot run its own hooks before them.
     const lock = await tryLock(hooks, options);
     if (lock === undefined) continue;
     await runStopHooks(hooks, options);

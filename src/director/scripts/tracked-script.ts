@@ -4,9 +4,12 @@ import { describeFailure, type ScriptOptions } from './hook-runner.ts';
 import type { ScriptMemory } from './script-memory.ts';
 
 export interface TrackingOptions extends ScriptOptions {
-  /** What the last director has left, if keepalived has run ever since. */
+  /** The results that the previous director process has saved, if keepalived has run ever since. */
   readonly memory?: ScriptMemory | undefined;
-  /** Whether this host had VIPs before the director started. Only a result may take them away. */
+  /**
+   * Whether this host had VIPs before the director started. If so, it does not lose them merely because a script has no
+   * result yet.
+   */
   readonly isHolding: boolean;
   /** Called when a reconcile has something new to apply or to report. */
   readonly onChange: () => void;
@@ -20,7 +23,8 @@ export class TrackedScript {
   /** Undefined until the first result, which needs no threshold. */
   #isPassing: boolean | undefined;
   #cause = '';
-  #contradictions = 0;
+  /** The number of results in a row that differ from the present state. */
+  #oppositeResults = 0;
   #cancel = (): void => {};
 
   constructor(spec: TrackedScriptSpec, script: ScriptSpec, options: TrackingOptions) {
@@ -28,13 +32,15 @@ export class TrackedScript {
     this.#script = script;
     this.#options = options;
     const { memory, isHolding } = options;
-    const earlier = new Map(Object.entries(memory?.results ?? {})).get(spec.script);
-    const wasFit = (earlier === null) !== spec.reverse;
-    if (earlier === undefined) {
+    const savedResult = new Map(Object.entries(memory?.results ?? {})).get(spec.script);
+    const wasFit = (savedResult === null) !== spec.reverse;
+    if (savedResult === undefined) {
       if (spec.initiallyFailed === true && !isHolding)
         [this.#isPassing, this.#cause] = [false, 'has not passed yet'];
-      // An old result may keep VIPs here or away, but must not fetch them.
-    } else if (isHolding || !wasFit) [this.#isPassing, this.#cause] = [earlier === null, earlier ?? 'passed'];
+      // A saved result is reused if the host holds VIPs, or if it was a fault. A saved success must not win VIPs for a
+      // host that has none.
+    } else if (isHolding || !wasFit)
+      [this.#isPassing, this.#cause] = [savedResult === null, savedResult ?? 'passed'];
   }
 
   /** Whether the director has to wait for the first result before it competes for VIPs. */
@@ -82,11 +88,11 @@ export class TrackedScript {
 
   #count(failure: string | undefined): void {
     const isPassing = failure === undefined;
-    this.#contradictions = isPassing === this.#isPassing ? 0 : this.#contradictions + 1;
+    this.#oppositeResults = isPassing === this.#isPassing ? 0 : this.#oppositeResults + 1;
     const threshold = isPassing ? this.spec.successThreshold : this.spec.failureThreshold;
-    if (this.#contradictions < (this.#isPassing === undefined ? 1 : threshold)) return;
+    if (this.#oppositeResults < (this.#isPassing === undefined ? 1 : threshold)) return;
     const before = this.fault;
-    [this.#isPassing, this.#cause, this.#contradictions] = [isPassing, failure ?? 'passed', 0];
+    [this.#isPassing, this.#cause, this.#oppositeResults] = [isPassing, failure ?? 'passed', 0];
     this.#options.onChange();
     if (this.fault === before) return;
     const { logger } = this.#options;

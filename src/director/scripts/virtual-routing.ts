@@ -7,7 +7,7 @@ import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
 import type { ScriptOptions } from './hook-runner.ts';
 import { computeEntries, listArguments, locateAddresses, type RoutingEntry } from './routing-entries.ts';
 
-interface Place {
+interface RoutingFileOptions {
   readonly stateDirectory: string;
   readonly logger: Logger;
 }
@@ -22,52 +22,68 @@ export const routingFormat: StoredFormat<{ readonly entries: readonly RoutingEnt
 
 const pollMs = 100;
 /** The pause between repairs doubles while another program keeps undoing them. */
-const shortestPauseMs = 1000;
-const longestPauseMs = 30_000;
+const minPauseMs = 1000;
+const maxPauseMs = 30_000;
 
 /** Returns the routes and rules that an earlier process has added. */
-export function readRouting({ stateDirectory, logger }: Place, keepAside: boolean): readonly RoutingEntry[] {
+export function readRouting(
+  { stateDirectory, logger }: RoutingFileOptions,
+  keepAside: boolean,
+): readonly RoutingEntry[] {
   return (
     loadStoredFile(join(stateDirectory, routingFile), routingFormat, { logger, keepAside })?.entries ?? []
   );
 }
 
-/** Deletes them. One that has gone with its address or link is no error. */
-export function removeRouting(place: Place): void {
-  const entries = readRouting(place, true);
+/**
+ * Deletes the routes and rules that an earlier process has added. It is no error if one has already gone with its
+ * address or link.
+ */
+export function removeRouting(options: RoutingFileOptions): void {
+  const entries = readRouting(options, true);
   for (const entry of entries.toReversed()) runCommand('ip', listArguments('del', entry));
-  if (entries.length > 0) rmSync(join(place.stateDirectory, routingFile), { force: true });
+  if (entries.length > 0) rmSync(join(options.stateDirectory, routingFile), { force: true });
 }
 
-/** Keeps the routes and rules of the addresses that this host holds. It follows the kernel, beside the reconcile loop. */
+/**
+ * Maintains the routes and rules that belong to the VIPs that this host holds. It polls the kernel on its own timer,
+ * beside the reconcile loop.
+ */
 export class VirtualRouting {
   readonly #specs: readonly VirtualRoutingSpec[];
-  readonly #options: ScriptOptions & Place;
+  readonly #options: ScriptOptions & RoutingFileOptions;
   readonly #onChange: () => void;
   readonly #watch = openRoutingWatch();
   #addresses: readonly ObservedAddress[] = [];
-  /** Read before the first reconcile, which may take an address from its link. */
+  /**
+   * The interface of each address. It is read before the first reconcile, because that may remove an address from its
+   * link.
+   */
   #devices: ReadonlyMap<IpAddress, string> = locateAddresses(this.#watch.readAddresses(), new Map());
   #desired: readonly RoutingEntry[] = [];
   #applied: readonly RoutingEntry[];
   #failures: ReadonlyMap<RoutingEntry, string> = new Map();
-  #pass: Promise<void> | undefined;
+  #applying: Promise<void> | undefined;
   #mayHaveDrifted = true;
-  #passedMs = Number.NEGATIVE_INFINITY;
-  #pauseMs = shortestPauseMs;
+  #appliedAtMs = Number.NEGATIVE_INFINITY;
+  #pauseMs = minPauseMs;
   #cancel = (): void => {};
-  /** The entries that the kernel has refused to remove. */
+  /** The entries whose removal has failed. */
   #leftovers: readonly RoutingEntry[] = [];
 
   /** @param onChange called when entries have moved, or `failures` has changed */
-  constructor(specs: readonly VirtualRoutingSpec[], options: ScriptOptions & Place, onChange: () => void) {
+  constructor(
+    specs: readonly VirtualRoutingSpec[],
+    options: ScriptOptions & RoutingFileOptions,
+    onChange: () => void,
+  ) {
     this.#specs = specs;
     this.#options = options;
     this.#onChange = onChange;
     this.#applied = readRouting(options, true);
   }
 
-  /** A sentence for each entry that the kernel refuses. */
+  /** A sentence for each entry that could not be added or removed. */
   get failures(): readonly string[] {
     return [...this.#failures.values()];
   }
@@ -77,23 +93,26 @@ export class VirtualRouting {
     this.reconcile();
   }
 
-  /** Starts what is due. @returns whether the entries have followed the addresses */
+  /**
+   * Starts to apply the entries, if they have changed or a check is due. @returns whether the entries for the present
+   * addresses have been applied
+   */
   reconcile(): boolean {
     this.#observe();
     const isSettled = isSameList(this.#desired, this.#applied);
-    const idleMs = this.#options.clock.monotonicMs() - this.#passedMs;
-    const isDue = this.#mayHaveDrifted ? idleMs >= this.#pauseMs : idleMs >= longestPauseMs;
+    const idleMs = this.#options.clock.monotonicMs() - this.#appliedAtMs;
+    const isDue = this.#mayHaveDrifted ? idleMs >= this.#pauseMs : idleMs >= maxPauseMs;
     if (!isSettled || isDue)
-      this.#pass ??= this.#apply(this.#desired, isSettled)
+      this.#applying ??= this.#apply(this.#desired, isSettled)
         .catch((error: unknown) => this.#options.logger.warn('ip could not be started', { error }))
-        .finally(() => (this.#pass = undefined));
+        .finally(() => (this.#applying = undefined));
     return isSettled;
   }
 
-  /** The entries stay, as the VIPs do. */
+  /** Stops polling. The routes and rules stay in the kernel, as the VIPs do. */
   async close(): Promise<void> {
     this.#cancel();
-    await this.#pass;
+    await this.#applying;
     this.#watch.close();
   }
 
@@ -118,7 +137,7 @@ export class VirtualRouting {
     this.#mayHaveDrifted = false;
     const hadLeftovers = this.#leftovers.length > 0;
     const failures = await removeEntries(
-      [...this.#leftovers, ...this.#applied].filter((one) => !desired.includes(one)),
+      [...this.#leftovers, ...this.#applied].filter((entry) => !desired.includes(entry)),
     );
     this.#leftovers = [...failures.keys()];
     if (!isRepair || hadLeftovers) this.#save([...this.#leftovers, ...desired]);
@@ -134,10 +153,10 @@ export class VirtualRouting {
     if (hasRestored) logger.warn('missing routes or rules were restored', { entries: added.join(', ') });
     for (const [entry, message] of failures)
       if (!this.#failures.has(entry)) logger.warn(message, { reason: 'RouteFailed' });
-    const hasNews = !isRepair || !isSameList(this.failures, [...failures.values()]);
-    this.#pauseMs = hasRestored ? Math.min(2 * this.#pauseMs, longestPauseMs) : shortestPauseMs;
-    [this.#applied, this.#failures, this.#passedMs] = [desired, failures, clock.monotonicMs()];
-    if (hasNews) this.#onChange();
+    const hasChanged = !isRepair || !isSameList(this.failures, [...failures.values()]);
+    this.#pauseMs = hasRestored ? Math.min(2 * this.#pauseMs, maxPauseMs) : minPauseMs;
+    [this.#applied, this.#failures, this.#appliedAtMs] = [desired, failures, clock.monotonicMs()];
+    if (hasChanged) this.#onChange();
   }
 
   #save(entries: readonly RoutingEntry[]): void {

@@ -15,7 +15,7 @@ export interface ClusterHealthInput {
   /** The same moment by the wall clock, for messages. */
   readonly wallMs: number;
   /** A broken watch is reported after this time. Most reconnect sooner. */
-  readonly patienceMs: number;
+  readonly reportAfterMs: number;
 }
 
 /** Returns the condition that tells whether the director can watch the cluster, with advice if it cannot. */
@@ -54,27 +54,27 @@ export function conditionOfCluster(input: ClusterHealthInput): DesiredView['cond
 
 /** Whether a kind was read, or does not exist on this API server. */
 export function isRead(kind: KindHealth): boolean {
-  return kind.isSynced || isRightlyMissing(kind);
+  return kind.isSynced || isOptionalAndMissing(kind);
 }
 
 /**
  * Whether the director may do without the kind. Kubernetes 1.32 has no ServiceCIDR yet, and an image may be upgraded
  * before the CRD of BGPPeer and the permission for it are applied.
  */
-function isRightlyMissing({ type, health }: Pick<KindHealth, 'type' | 'health'>): boolean {
+function isOptionalAndMissing({ type, health }: Pick<KindHealth, 'type' | 'health'>): boolean {
   if (health.kind !== 'degraded') return false;
   if (health.code === 'LVS_KUBE_DENIED') return type === bgpPeerType;
   return health.code === 'LVS_KUBE_NOT_FOUND' && (type === serviceCidrType || type === bgpPeerType);
 }
 
-function isBroken(kind: KindHealth, { nowMs, patienceMs }: ClusterHealthInput): boolean {
+function isBroken(kind: KindHealth, { nowMs, reportAfterMs }: ClusterHealthInput): boolean {
   const { health } = kind;
   switch (health.kind) {
     case 'starting':
     case 'healthy':
       return false;
     case 'degraded':
-      return nowMs - health.sinceMs >= patienceMs && !isRightlyMissing(kind);
+      return nowMs - health.sinceMs >= reportAfterMs && !isOptionalAndMissing(kind);
     default:
       return unreachable(health);
   }
@@ -111,7 +111,7 @@ function groupedName({ plural, group }: ResourceType): string {
 }
 
 /** Logs what to do about a kind that cannot be watched, once for each kind and reason. */
-export class HealthAdvice {
+export class WatchProblemLog {
   readonly #logger: Logger;
   readonly #logged = new Map<string, string>();
 
@@ -125,7 +125,7 @@ export class HealthAdvice {
       return;
     }
     const { reason, advice } = adviseOn(health.code, type);
-    if (advice === '' || isRightlyMissing({ type, health }) || this.#logged.get(type.plural) === reason)
+    if (advice === '' || isOptionalAndMissing({ type, health }) || this.#logged.get(type.plural) === reason)
       return;
     this.#logged.set(type.plural, reason);
     this.#logger.error(advice, { reason, kind: type.kind });

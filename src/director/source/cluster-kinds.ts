@@ -55,9 +55,9 @@ export interface ClusterKindsOptions {
   readonly connection: ClusterConnection;
   readonly logger: Logger;
   /**
-   * The last good state. If the API server reports that all of these objects are gone, a second list must confirm it.
+   * The last good state. If it has objects of a kind and the API server lists none, a second list must confirm that.
    */
-  readonly remembered: Pick<LastGood, 'resources'>;
+  readonly lastGood: Pick<LastGood, 'resources'>;
   readonly onHealth: (type: ResourceType, health: ReflectorHealth) => void;
   /** Gets every version of every VirtualService, as the API server sends it. */
   readonly onVirtualService?: ((object: KubeObject) => void) | undefined;
@@ -65,12 +65,13 @@ export interface ClusterKindsOptions {
 
 /** Creates the watches. Each begins when its `start` is called. */
 export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
-  const { remembered } = options;
+  const { lastGood } = options;
   /** Returns the stored record if the new one is equal. Many writes change nothing that a director reads. */
   const watch = <T>(
     type: ResourceType,
     parse: (object: KubeObject) => Json<T>,
-    more: ListOptions & Pick<WatchKindOptions<T, never>, 'expectsEntries' | 'substitute' | 'isOptional'> = {},
+    extraOptions: ListOptions &
+      Pick<WatchKindOptions<T, never>, 'expectsEntries' | 'substitute' | 'isOptional'> = {},
   ): WatchedKind<T> => {
     const kind: WatchedKind<T> = watchKind<T>({
       connection: options.connection,
@@ -78,25 +79,25 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
       parse: (object) => keepIfEqual<T>(kind.store.get(objectKey(object.metadata)), parse(object)),
       logger: options.logger,
       onHealth: (health) => options.onHealth(type, health),
-      ...more,
+      ...extraOptions,
     });
     return kind;
   };
-  const watchOwn = <T extends SlimResource>(
+  const watchCustomResource = <T extends SlimResource>(
     type: ResourceType,
     parse: (object: KubeObject) => Json<T>,
-    known: readonly T[] = [],
+    savedObjects: readonly T[] = [],
   ): WatchedKind<T> =>
-    watch<T>(type, (object) => slim(parse(object)), {
+    watch<T>(type, (object) => dropUnusedFields(parse(object)), {
       isOptional: type === bgpPeerType,
-      expectsEntries: () => known.length > 0,
+      expectsEntries: () => savedObjects.length > 0,
       // An object that this version cannot parse stays as the previous process programmed it.
-      substitute: ({ metadata }) => known.find((last) => last.metadata.uid === metadata.uid),
+      substitute: ({ metadata }) => savedObjects.find((last) => last.metadata.uid === metadata.uid),
     });
-  const { resources } = remembered;
+  const { resources } = lastGood;
   const parseVirtualService = parserOf('VirtualService');
   return {
-    virtualServices: watchOwn(
+    virtualServices: watchCustomResource(
       virtualServiceType,
       (object) => {
         options.onVirtualService?.(object);
@@ -104,12 +105,16 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
       },
       resources.virtualServices,
     ),
-    realServers: watchOwn(realServerType, parserOf('RealServer'), resources.realServers),
-    realServerSlices: watchOwn(realServerSliceType, parserOf('RealServerSlice'), resources.realServerSlices),
-    addressPools: watchOwn(addressPoolType, parserOf('AddressPool'), resources.addressPools),
-    bgpPeers: watchOwn(bgpPeerType, parserOf('BGPPeer'), resources.bgpPeers),
+    realServers: watchCustomResource(realServerType, parserOf('RealServer'), resources.realServers),
+    realServerSlices: watchCustomResource(
+      realServerSliceType,
+      parserOf('RealServerSlice'),
+      resources.realServerSlices,
+    ),
+    addressPools: watchCustomResource(addressPoolType, parserOf('AddressPool'), resources.addressPools),
+    bgpPeers: watchCustomResource(bgpPeerType, parserOf('BGPPeer'), resources.bgpPeers),
     virtualAddresses: watch<VirtualAddressResource>(virtualAddressType, (object) =>
-      withoutServed(slim(parserOf('VirtualAddress')(object))),
+      withoutServed(dropUnusedFields(parserOf('VirtualAddress')(object))),
     ),
     namespaces: watch(namespaceType, parseNamespace),
     nodes: watch(nodeType, parseNode),
@@ -135,10 +140,10 @@ interface SlimResource {
   readonly status?: Readonly<Record<string, unknown>>;
 }
 
-const ofService = { [ownerKindAnnotation]: 'Service' };
+const serviceOwnerAnnotations = { [ownerKindAnnotation]: 'Service' };
 
 /** Drops fields that a director never reads, because the store holds thousands of these objects for months. */
-function slim<T extends SlimResource>(resource: T): T {
+function dropUnusedFields<T extends SlimResource>(resource: T): T {
   const { name, namespace, uid, creationTimestamp, controller } = resource.metadata;
   const { addresses, ports, intercept } = resource.status ?? {};
   const { status: _whole, ...rest } = resource;
@@ -149,7 +154,8 @@ function slim<T extends SlimResource>(resource: T): T {
       ...(namespace === undefined ? {} : { namespace }),
       ...(uid === undefined ? {} : { uid }),
       ...(creationTimestamp === undefined ? {} : { creationTimestamp }),
-      ...(resource.kind === 'VirtualService' && controller?.kind === 'Service' && { annotations: ofService }),
+      ...(resource.kind === 'VirtualService' &&
+        controller?.kind === 'Service' && { annotations: serviceOwnerAnnotations }),
     },
     // A director reads only the status of VirtualServices.
     ...(resource.kind === 'VirtualService' && (addresses ?? intercept) !== undefined && ports !== undefined

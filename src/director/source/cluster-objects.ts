@@ -12,25 +12,30 @@ import type { ClusterKinds } from './cluster-kinds.ts';
 
 type Objects<Value> = ReadonlyMap<string, Value>;
 
-/** Follows the stores by key. A reconcile awaits the kernel while events go on, so it gets immutable maps. */
+/**
+ * Keeps snapshots of the watched objects, and updates only the keys that have changed. The snapshots are immutable
+ * maps, because events keep arriving while a reconcile awaits the kernel.
+ */
 export class ClusterObjects {
   readonly #kinds: ClusterKinds;
   /** For each kind, the keys that may differ from its store. */
   readonly #changed = new Map<WatchedKind<unknown>, Set<string>>();
   #current: KeyedResources;
 
-  /** @param remembered the objects to serve until the first `update` */
-  constructor(kinds: ClusterKinds, remembered: Resources) {
+  /** @param lastGood the objects to serve until the first `update` */
+  constructor(kinds: ClusterKinds, lastGood: Resources) {
     this.#kinds = kinds;
-    const virtualServices = remembered.virtualServices.flatMap((one) => effectiveVirtualService(one) ?? []);
-    const pendingVirtualServices = remembered.virtualServices.filter(({ status }) => status === undefined);
-    const { realServerSlices = [] } = remembered;
+    const virtualServices = lastGood.virtualServices.flatMap(
+      (virtualService) => effectiveVirtualService(virtualService) ?? [],
+    );
+    const pendingVirtualServices = lastGood.virtualServices.filter(({ status }) => status === undefined);
+    const { realServerSlices = [] } = lastGood;
     this.#current = keyResources(
-      { ...remembered, virtualServices, pendingVirtualServices, realServerSlices },
+      { ...lastGood, virtualServices, pendingVirtualServices, realServerSlices },
       new Caches(),
     );
     for (const name of ['virtualServices', 'realServers', 'realServerSlices', 'virtualAddresses'] as const) {
-      const known = name === 'virtualAddresses' ? [] : (remembered[name] ?? []);
+      const known = name === 'virtualAddresses' ? [] : (lastGood[name] ?? []);
       this.#changed.set(
         kinds[name],
         new Set([...known.map(({ metadata }) => objectKey(metadata)), ...kinds[name].store.keys()]),
@@ -48,7 +53,7 @@ export class ClusterObjects {
 
   update(): void {
     const [kinds, last] = [this.#kinds, this.#current];
-    const pending = this.#take(kinds.virtualServices);
+    const pending = this.#takeChanges(kinds.virtualServices);
     const effective = new Map(
       [...pending].map(([key, stored]) => [
         key,
@@ -56,10 +61,10 @@ export class ClusterObjects {
       ]),
     );
     const awaiting = new Map(
-      [...effective].map(([key, one]) => [key, withAwaitedPorts(one, pending.get(key))]),
+      [...effective].map(([key, resource]) => [key, withAwaitedPorts(resource, pending.get(key))]),
     );
     for (const [key, resource] of effective) if (resource !== undefined) pending.set(key, undefined);
-    const records = [...this.#take(kinds.virtualAddresses)].flatMap(([name, stored]) => {
+    const records = [...this.#takeChanges(kinds.virtualAddresses)].flatMap(([name, stored]) => {
       const ip = addressOfName(name);
       return ip === undefined ? [] : [[ip, stored?.spec] as const];
     });
@@ -67,8 +72,11 @@ export class ClusterObjects {
       virtualServices: withEdits(last.virtualServices, effective),
       pendingVirtualServices: withEdits(last.pendingVirtualServices, pending),
       awaitingPorts: withEdits(last.awaitingPorts ?? emptyMap, awaiting),
-      realServers: withEdits(last.realServers, this.#take(kinds.realServers)),
-      realServerSlices: withEdits(last.realServerSlices ?? emptyMap, this.#take(kinds.realServerSlices)),
+      realServers: withEdits(last.realServers, this.#takeChanges(kinds.realServers)),
+      realServerSlices: withEdits(
+        last.realServerSlices ?? emptyMap,
+        this.#takeChanges(kinds.realServerSlices),
+      ),
       addressRecords: withEdits(
         last.addressRecords,
         new Map<string, VirtualAddressSpec | undefined>(records),
@@ -77,7 +85,7 @@ export class ClusterObjects {
     if (!isSameInputs(last, next)) this.#current = next;
   }
 
-  #take<Value>(kind: WatchedKind<Value>): Map<string, Value | undefined> {
+  #takeChanges<Value>(kind: WatchedKind<Value>): Map<string, Value | undefined> {
     const keys = this.#changed.get(kind) ?? [];
     this.#changed.set(kind, new Set());
     return new Map(Array.from(keys, (key) => [key, kind.store.get(key)]));
@@ -85,8 +93,9 @@ export class ClusterObjects {
 }
 
 /**
- * A restored backup, or a tool that replaces whole objects, loses the statuses. Until the controller writes them again,
- * a VirtualService keeps its addresses and ports. An object with another uid is a new one and starts without them.
+ * Returns a VirtualService with the addresses and ports of its status, or undefined if it has no status yet. A restored
+ * backup, or a tool that replaces whole objects, loses the statuses. Until the controller writes them again, the last
+ * status applies. An object with another uid is a new one and starts without it.
  */
 function toEffective(
   stored: VirtualServiceResource,
@@ -96,6 +105,10 @@ function toEffective(
   return status && keepIfEqual<typeof last>(last, effectiveVirtualService({ ...stored, status }));
 }
 
+/**
+ * Returns the VirtualService with its requested ports, if its status does not have them yet. Otherwise it returns
+ * undefined.
+ */
 function withAwaitedPorts(
   effective: VirtualServiceResource | undefined,
   stored: VirtualServiceResource | undefined,

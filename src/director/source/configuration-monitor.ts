@@ -39,12 +39,12 @@ export class ConfigurationMonitor {
     const text = readText(file);
     if (text === this.#text) return;
     this.#text = text;
-    const found = this.#compare();
+    const problem = this.#compare();
     const problems: readonly ProblemStatus[] =
-      found === undefined ? [] : [{ where: file, object: undefined, severity: 'warning', ...found }];
+      problem === undefined ? [] : [{ where: file, object: undefined, severity: 'warning', ...problem }];
     if (isEqualJson(problems, this.#problems)) return;
     this.#problems = problems;
-    if (found !== undefined) logger.warn(`${file}: ${found.message}`, { reason: found.reason });
+    if (problem !== undefined) logger.warn(`${file}: ${problem.message}`, { reason: problem.reason });
     onChange();
   }
 

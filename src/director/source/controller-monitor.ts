@@ -2,9 +2,9 @@ import { formatTime, objectKey, type Clock, type ObjectKey } from '#base';
 import type { KubeObject } from '#kube';
 
 /** A working controller responds to a change within a second, and another replica takes over within 20 seconds. */
-const patienceMs = 60_000;
+const overdueMs = 60_000;
 
-interface Unanswered {
+interface PendingChange {
   readonly sinceMs: number;
   readonly sinceWallMs: number;
 }
@@ -22,7 +22,7 @@ export interface ControllerSilence {
  */
 export class ControllerMonitor {
   readonly #clock: Clock;
-  readonly #unanswered = new Map<ObjectKey, Unanswered>();
+  readonly #pendingChanges = new Map<ObjectKey, PendingChange>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -33,13 +33,13 @@ export class ControllerMonitor {
     const key = objectKey(metadata);
     const { observedGeneration, addresses } = (status ?? {}) as Readonly<Record<string, unknown>>;
     // Earlier versions of the controller did not write the generation.
-    const isAnswered =
+    const isReconciled =
       observedGeneration === undefined
         ? addresses !== undefined
         : Number(observedGeneration) >= Number(metadata['generation'] ?? 0);
-    if (isAnswered) this.#unanswered.delete(key);
-    else if (!this.#unanswered.has(key))
-      this.#unanswered.set(key, {
+    if (isReconciled) this.#pendingChanges.delete(key);
+    else if (!this.#pendingChanges.has(key))
+      this.#pendingChanges.set(key, {
         sinceMs: this.#clock.monotonicMs(),
         sinceWallMs: this.#clock.wallMs(),
       });
@@ -47,12 +47,12 @@ export class ControllerMonitor {
 
   /** @param exists whether a VirtualService is still there */
   check(exists: (key: ObjectKey) => boolean): ControllerSilence {
-    for (const key of this.#unanswered.keys()) if (!exists(key)) this.#unanswered.delete(key);
+    for (const key of this.#pendingChanges.keys()) if (!exists(key)) this.#pendingChanges.delete(key);
     // The map is in insertion order, so the first entry is the oldest.
-    const [first] = this.#unanswered;
+    const [first] = this.#pendingChanges;
     if (first === undefined) return { message: undefined, wakeInMs: undefined };
     const [key, { sinceMs, sinceWallMs }] = first;
-    const leftMs = sinceMs + patienceMs - this.#clock.monotonicMs();
+    const leftMs = sinceMs + overdueMs - this.#clock.monotonicMs();
     if (leftMs > 0) return { message: undefined, wakeInMs: leftMs };
     return {
       message:

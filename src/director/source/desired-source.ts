@@ -10,7 +10,10 @@ import type { OwnDirector } from '../state/maintenance.ts';
 export interface DesiredSource {
   /** The newest view. It is the same object until something changes, so callers can compare by identity. */
   current(): DesiredView;
-  /** What a command has requested of this process. In a cluster, the view has the Director object instead. */
+  /**
+   * The maintenance that a command has requested of this standalone director. In a cluster, the view has the Director
+   * object instead.
+   */
   readonly ownDirector?: OwnDirector | undefined;
   /** Where a field of an object is written, as `FILE:LINE`; undefined in a cluster. */
   locate(object: ObjectRef, path: readonly (string | number)[]): string | undefined;
@@ -29,7 +32,10 @@ export interface DesiredView {
   readonly condition: UndatedCondition<'ManifestsRead' | 'ApiServerReachable'>;
   /** Whether every kind was read once. Until then a missing object may only be unread. */
   readonly isComplete: boolean;
-  /** Objects that the last list lacked and that stay in `resources` until a second list agrees (`evaluateRemoval`). */
+  /**
+   * The number of objects that the last list lacked, and that stay in `resources` until a second list confirms their
+   * removal.
+   */
   readonly heldRemovals: number;
   /** Undefined when the objects come from manifests. */
   readonly cluster: ClusterView | undefined;

@@ -28,7 +28,7 @@ export interface KubeSourceOptions {
   /** The Director object of this node. */
   readonly ownDirector: WatchedKind<StoredDirector>;
   /** The last good state, which is used until the cluster was read. */
-  readonly remembered: Pick<LastGood, 'resources' | 'cluster'>;
+  readonly lastGood: Pick<LastGood, 'resources' | 'cluster'>;
   /** A description of the source, such as `cluster, as node n1`. */
   readonly description: string;
   readonly clock: Clock;
@@ -46,9 +46,9 @@ const burstMs = 3;
  * The delay for events that change nothing but the reported versions, such as status updates. They follow the events
  * that matter, and must not delay them.
  */
-const echoMs = 100;
+const minorEventDelayMs = 100;
 /** A broken watch is reported after this time. Most reconnect sooner. */
-const patienceMs = 3000;
+const reportAfterMs = 3000;
 
 const lastPools = cacheSlot<Resources['addressPools']>(isEqualJson);
 const lastBgpPeers = cacheSlot<NonNullable<Resources['bgpPeers']>>(isEqualJson);
@@ -76,24 +76,25 @@ export class KubeSource implements DesiredSource {
   /** The callbacks that wait for the first complete view. */
   readonly #waiters = new Set<() => void>();
   #burst: { readonly dueMs: number; readonly cancel: () => void } | undefined;
-  #cancelPatience: (() => void) | undefined;
-  #cancelSilence: (() => void) | undefined;
+  #cancelHealthTimer: (() => void) | undefined;
+  #cancelControllerTimer: (() => void) | undefined;
 
   constructor(options: KubeSourceOptions) {
     this.#options = options;
-    const { resources, cluster } = options.remembered;
+    const { resources, cluster } = options.lastGood;
     this.#objects = new ClusterObjects(options.kinds, resources);
     this.#facts = cluster ?? noFacts;
     this.#labels = resources.namespaceLabels ?? new Map();
     this.#view = this.#compute();
     this.#lastPublished = this.#view;
     const { nodes, namespaces, serviceCidrs, apiServerSlices } = options.kinds;
-    const ofFacts = new Set<unknown>([nodes, namespaces, serviceCidrs, apiServerSlices]);
+    // The kinds from which the cluster facts and the namespace labels are computed.
+    const factKinds = new Set<unknown>([nodes, namespaces, serviceCidrs, apiServerSlices]);
     this.#subscriptions = [
       ...clusterKindList(options.kinds).map((kind) =>
-        kind.store.subscribe((change) => this.#note(change, kind, ofFacts.has(kind))),
+        kind.store.subscribe((change) => this.#note(change, kind, factKinds.has(kind))),
       ),
-      options.ownDirector.store.subscribe(() => this.#noteOwn()),
+      options.ownDirector.store.subscribe(() => this.#noteOwnDirector()),
     ];
   }
 
@@ -118,16 +119,16 @@ export class KubeSource implements DesiredSource {
   setServerAddresses(addresses: readonly IpAddress[]): void {
     this.#serverAddresses = addresses;
     this.#areFactsStale = true;
-    this.#touch();
+    this.#markStale();
   }
 
   /**
    * Must be called when the health of a watch has changed. A problem shows in the view once it has lasted a while.
    */
   noteHealth(): void {
-    this.#touch();
-    this.#cancelPatience?.();
-    this.#cancelPatience = this.#options.timers.after(patienceMs, () => this.#touch());
+    this.#markStale();
+    this.#cancelHealthTimer?.();
+    this.#cancelHealthTimer = this.#options.timers.after(reportAfterMs, () => this.#markStale());
   }
 
   /** Resolves when every kind was read once, or after this time. */
@@ -147,40 +148,41 @@ export class KubeSource implements DesiredSource {
   close(): void {
     for (const unsubscribe of this.#subscriptions) unsubscribe();
     this.#burst?.cancel();
-    this.#cancelPatience?.();
-    this.#cancelSilence?.();
+    this.#cancelHealthTimer?.();
+    this.#cancelControllerTimer?.();
   }
 
-  #note(change: StoreChange<unknown>, kind: WatchedKind<unknown>, isOfFacts: boolean): void {
+  #note(change: StoreChange<unknown>, kind: WatchedKind<unknown>, isFactKind: boolean): void {
     // A VirtualAddress is not urgent, because the status that names the address follows at once and is what matters.
-    const isRecord = kind === this.#options.kinds.virtualAddresses;
-    const isEcho = change.kind === 'changed' && change.before === change.after;
+    const isVirtualAddress = kind === this.#options.kinds.virtualAddresses;
+    const isUnchanged = change.kind === 'changed' && change.before === change.after;
     // Nodes are written every few minutes without a relevant change.
-    if (isOfFacts && isEcho) return;
+    if (isFactKind && isUnchanged) return;
     if (change.kind === 'listed') {
       this.#readAt = formatTime(this.#options.clock.wallMs());
       this.#lists++;
     }
-    this.#areFactsStale ||= isOfFacts;
-    if (!isEcho && change.kind !== 'listed') this.#objects.note(kind, change.key);
-    this.#touch(isEcho || isRecord ? echoMs : burstMs);
+    this.#areFactsStale ||= isFactKind;
+    if (!isUnchanged && change.kind !== 'listed') this.#objects.note(kind, change.key);
+    this.#markStale(isUnchanged || isVirtualAddress ? minorEventDelayMs : burstMs);
   }
 
   /** Ignores most events of the Director object, which echo the director's own status writes. */
-  #noteOwn(): void {
+  #noteOwnDirector(): void {
     const { cluster } = this.#view;
-    if (cluster === undefined || !isEqualJson(cluster.ownDirector, this.#readOwn())) this.#touch();
+    if (cluster === undefined || !isEqualJson(cluster.ownDirector, this.#readOwnDirector()))
+      this.#markStale();
   }
 
   /** Returns undefined if the Director object has not been read yet, or was never readable. */
-  #readOwn(): OwnDirector | undefined {
+  #readOwnDirector(): OwnDirector | undefined {
     const { store } = this.#options.ownDirector;
     if (store.state.kind !== 'synced') return undefined;
     const [stored] = store.values();
-    return stored === undefined ? noOwnDirector : stored.own;
+    return stored === undefined ? noOwnDirector : stored.spec;
   }
 
-  #touch(delayMs = burstMs): void {
+  #markStale(delayMs = burstMs): void {
     const { clock, timers } = this.#options;
     this.#isStale = true;
     const dueMs = clock.monotonicMs() + delayMs;
@@ -216,7 +218,7 @@ export class KubeSource implements DesiredSource {
           kinds: health,
           nowMs: clock.monotonicMs(),
           wallMs: clock.wallMs(),
-          patienceMs,
+          reportAfterMs,
         }),
       ),
       isComplete,
@@ -231,7 +233,7 @@ export class KubeSource implements DesiredSource {
               addressPools: addressPools.store.observedVersion,
             }
           : {},
-        ownDirector: this.#readOwn(),
+        ownDirector: this.#readOwnDirector(),
       },
     };
   }
@@ -239,12 +241,12 @@ export class KubeSource implements DesiredSource {
   /** Adds a silent controller to the condition. Without the API server, nothing is known about the controller. */
   #conditionWithController(condition: DesiredView['condition']): DesiredView['condition'] {
     const { controllerMonitor, kinds, timers } = this.#options;
-    this.#cancelSilence?.();
-    this.#cancelSilence = undefined;
+    this.#cancelControllerTimer?.();
+    this.#cancelControllerTimer = undefined;
     if (controllerMonitor === undefined || condition.status !== 'True') return condition;
     const { store } = kinds.virtualServices;
     const { message, wakeInMs } = controllerMonitor.check((key) => store.get(key) !== undefined);
-    if (wakeInMs !== undefined) this.#cancelSilence = timers.after(wakeInMs, () => this.#touch());
+    if (wakeInMs !== undefined) this.#cancelControllerTimer = timers.after(wakeInMs, () => this.#markStale());
     return message === undefined ? condition : { ...condition, reason: 'ControllerSilent', message };
   }
 
@@ -252,7 +254,7 @@ export class KubeSource implements DesiredSource {
   #listResources(isLive: boolean): Resources {
     const {
       kinds,
-      remembered: { resources },
+      lastGood: { resources },
     } = this.#options;
     const list = <Item>(kind: WatchedKind<Item>, known: readonly Item[] = []): readonly Item[] =>
       isLive && isSynced(kind) ? [...kind.store.values()] : known;
@@ -267,7 +269,7 @@ export class KubeSource implements DesiredSource {
   #computeFacts(): void {
     this.#areFactsStale = false;
     const { nodes, serviceCidrs, apiServerSlices, namespaces } = this.#options.kinds;
-    const known = this.#options.remembered.cluster ?? noFacts;
+    const known = this.#options.lastGood.cluster ?? noFacts;
     const read = computeClusterFacts({
       nodes: nodes.store.values(),
       serviceCidrs: serviceCidrs.store.values(),
@@ -287,7 +289,9 @@ export class KubeSource implements DesiredSource {
     };
     if (!isEqualJson(facts, this.#facts)) this.#facts = facts;
     if (!isSynced(namespaces)) return;
-    const labels = new Map([...namespaces.store.values()].map(({ name, labels: of }) => [name, of]));
+    const labels = new Map(
+      [...namespaces.store.values()].map(({ name, labels: namespaceLabels }) => [name, namespaceLabels]),
+    );
     if (!isEqualJson([...labels], [...this.#labels])) this.#labels = labels;
   }
 

@@ -78,7 +78,7 @@ export class ManifestSource implements DesiredSource {
   }
 
   /** The objects without the drains that commands have added on this host. */
-  get written(): GroupedResources {
+  get declaredResources(): GroupedResources {
     return this.#resources;
   }
 
@@ -163,7 +163,7 @@ export class ManifestSource implements DesiredSource {
 
   /** Logs each problem once, and logs when the last one is resolved. */
   #report(problems: readonly FolderProblem[]): void {
-    const now = new Set(problems.map((problem) => `${problem.where} ${problem.message}`));
+    const problemKeys = new Set(problems.map((problem) => `${problem.where} ${problem.message}`));
     for (const { where, object, severity, reason, message } of problems) {
       if (this.#reported.has(`${where} ${message}`)) continue;
       this.#options.logger[logLevels[severity]](
@@ -176,7 +176,7 @@ export class ManifestSource implements DesiredSource {
     const hasErrors = problems.some(({ severity }) => severity === 'error');
     if (this.#hadErrors && !hasErrors) this.#options.logger.info('all manifests are readable again');
     this.#hadErrors = hasErrors;
-    this.#reported = now;
+    this.#reported = problemKeys;
   }
 }
 

@@ -17,7 +17,7 @@ export interface StoredDirector {
   readonly status: unknown;
   readonly conditions: readonly Condition[];
   /** The parsed spec, which keeps its identity while unchanged. Undefined if it was never readable. */
-  readonly own: OwnDirector | undefined;
+  readonly spec: OwnDirector | undefined;
 }
 
 export interface WatchOwnDirectorOptions {
@@ -26,12 +26,12 @@ export interface WatchOwnDirectorOptions {
   readonly logger: Logger;
   readonly onHealth: (health: ReflectorHealth) => void;
   /** Whether an earlier process knew the object. If so, a second list must confirm that it is gone. */
-  readonly wasThere: boolean;
+  readonly existedBefore: boolean;
 }
 
 /** Watches only the Director object of this node, after `start`. */
 export function watchOwnDirector(options: WatchOwnDirectorOptions): WatchedKind<StoredDirector> {
-  const { connection, nodeName, logger, onHealth, wasThere } = options;
+  const { connection, nodeName, logger, onHealth, existedBefore } = options;
   let loggedGeneration: unknown = 'nothing';
   const logUnreadable = (generation: unknown, error: unknown): void => {
     if (generation === loggedGeneration) return;
@@ -44,18 +44,18 @@ export function watchOwnDirector(options: WatchOwnDirectorOptions): WatchedKind<
     fieldSelector: `metadata.name=${nodeName}`,
     parse: (object) => {
       const { metadata, status } = object;
-      const known = kind.store.get(nodeName)?.own;
-      const own = readOwn(object, known, logUnreadable);
+      const known = kind.store.get(nodeName)?.spec;
+      const spec = readSpec(object, known, logUnreadable);
       return {
         metadata,
         status,
         conditions: readDirectorStatus({ status: fieldsOf(status) }).conditions,
-        own: isEqualJson(known, own) && known !== undefined ? known : own,
+        spec: isEqualJson(known, spec) && known !== undefined ? known : spec,
       };
     },
     logger,
     onHealth,
-    expectsEntries: () => wasThere,
+    expectsEntries: () => existedBefore,
   });
   return kind;
 }
@@ -66,7 +66,7 @@ const parse = parserOf('Director');
  * Reads the spec. An unreadable one comes from a later version, and the last readable one stays in force. The object
  * itself must stay usable, because the director still writes its status.
  */
-function readOwn(
+function readSpec(
   object: KubeObject,
   known: OwnDirector | undefined,
   logUnreadable: (generation: unknown, error: unknown) => void,

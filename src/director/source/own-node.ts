@@ -7,7 +7,7 @@ import { isKubeError } from '#kube';
  */
 export type NodeRole = 'Director' | 'NoDirector' | 'NotFound' | 'Unknown';
 
-export async function askForOwnNode(
+export async function fetchNodeRole(
   { client }: Pick<ClusterConnection, 'client'>,
   nodeName: string,
   timeoutMs: number,

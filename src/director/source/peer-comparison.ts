@@ -1,14 +1,20 @@
 import type { IpAddress } from '#base';
 
-/** A difference must last this long, because users copy their files to one director after the other. */
+/**
+ * A difference is reported after this many rounds of messages (beats), because users copy their files to one director
+ * after the other.
+ */
 const differingBeats = 3;
 
-/** Finds the differences between this director's digest and those of the others that last. */
+/**
+ * Compares this director's digest of its manifests or settings with those of the others, and reports the differences
+ * that persist.
+ */
 export class PeerComparison {
   #differing = new Map<IpAddress, number>();
 
   /**
-   * Call it once for each beat.
+   * Call it once for each round of messages between the directors.
    * @param findDifferences returns the names of what differs, or undefined if no difference is known
    */
   compare(

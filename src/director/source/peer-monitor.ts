@@ -4,7 +4,12 @@ import type { Resources } from '#plan';
 import type { ProblemStatus } from './desired-source.ts';
 import { computeDigest, findDifferences, type ManifestDigest } from './manifest-digest.ts';
 import { PeerComparison } from './peer-comparison.ts';
-import { canTakeOver, encodeSettings, findOtherSettings, type FailoverSettings } from './settings-digest.ts';
+import {
+  canTakeOver,
+  encodeSettings,
+  findSettingDifferences,
+  type FailoverSettings,
+} from './settings-digest.ts';
 
 export interface PeerMonitorOptions {
   readonly peers: Pick<Peers, 'heard' | 'send'>;
@@ -19,7 +24,7 @@ export interface PeerMonitorOptions {
   readonly onChange: (problems: readonly ProblemStatus[]) => void;
 }
 
-const namedObjects = 5;
+const maxNamedObjects = 5;
 
 /**
  * Warns when another director has other manifests or settings, because a failover would then change what clients get.
@@ -29,13 +34,13 @@ export class PeerMonitor {
   readonly #options: PeerMonitorOptions;
   readonly #manifests = new PeerComparison();
   readonly #settings = new PeerComparison();
-  #own: { readonly resources: Resources; readonly digest: ManifestDigest } | undefined;
+  #ownDigest: { readonly resources: Resources; readonly digest: ManifestDigest } | undefined;
   #problems: readonly ProblemStatus[] = [];
   #cancel: () => void;
 
   constructor(options: PeerMonitorOptions) {
     this.#options = options;
-    this.#cancel = options.timers.after(beatMs, () => this.#beat());
+    this.#cancel = options.timers.after(beatMs, () => this.#exchangeDigests());
   }
 
   /** Whether another director has recently said that it can take over. */
@@ -44,12 +49,12 @@ export class PeerMonitor {
   }
 
   /** Compares the manifests now, because a drain cannot wait until a difference has lasted. */
-  listOtherManifests(): readonly ProblemStatus[] {
+  listManifestDifferences(): readonly ProblemStatus[] {
     const { peers, read, version } = this.#options;
     const digest = computeDigest(read(), version);
     return [...peers.heard('manifests')].flatMap(([peer, bytes]) => {
       const names = findDifferences(digest, bytes);
-      return names === undefined ? [] : describeOtherManifests({ peer, names });
+      return names === undefined ? [] : describeManifestDifference({ peer, names });
     });
   }
 
@@ -65,22 +70,22 @@ export class PeerMonitor {
     this.#cancel();
   }
 
-  #beat(): void {
+  #exchangeDigests(): void {
     const { timers, read, version, peers, onChange } = this.#options;
-    this.#cancel = timers.after(beatMs, () => this.#beat());
+    this.#cancel = timers.after(beatMs, () => this.#exchangeDigests());
     const settings = this.announce();
     const resources = read();
-    if (this.#own?.resources !== resources)
-      this.#own = { resources, digest: computeDigest(resources, version) };
-    const { digest } = this.#own;
+    if (this.#ownDigest?.resources !== resources)
+      this.#ownDigest = { resources, digest: computeDigest(resources, version) };
+    const { digest } = this.#ownDigest;
     peers.send(digest.bytes);
     const problems = [
       ...this.#manifests
         .compare(peers.heard('manifests'), (bytes) => findDifferences(digest, bytes))
-        .map(describeOtherManifests),
+        .map(describeManifestDifference),
       ...this.#settings
-        .compare(peers.heard('settings'), (bytes) => findOtherSettings(settings, bytes))
-        .map(describeOtherSettings),
+        .compare(peers.heard('settings'), (bytes) => findSettingDifferences(settings, bytes))
+        .map(describeSettingDifference),
     ];
     if (isEqualJson(problems, this.#problems)) return;
     this.#problems = problems;
@@ -93,8 +98,8 @@ interface Difference {
   readonly names: readonly string[];
 }
 
-function describeOtherManifests({ peer, names }: Difference): ProblemStatus {
-  const listed = `${names.slice(0, namedObjects).join(', ')}${names.length > namedObjects ? ' and more' : ''}`;
+function describeManifestDifference({ peer, names }: Difference): ProblemStatus {
+  const listed = `${names.slice(0, maxNamedObjects).join(', ')}${names.length > maxNamedObjects ? ' and more' : ''}`;
   const where = names.length === 0 ? 'It has objects that this one lacks.' : `Compare ${listed}.`;
   return {
     where: 'failover.directors',
@@ -107,7 +112,7 @@ function describeOtherManifests({ peer, names }: Difference): ProblemStatus {
   };
 }
 
-function describeOtherSettings({ peer, names }: Difference): ProblemStatus {
+function describeSettingDifference({ peer, names }: Difference): ProblemStatus {
   return {
     where: 'failover',
     object: undefined,

@@ -17,16 +17,16 @@ export interface PeerSecretOptions {
   readonly stateDirectory: string;
 }
 
-const entry = 'key';
-const askTimeoutMs = 5000;
+const keyEntry = 'key';
+const requestTimeoutMs = 5000;
 const refreshMs = 30_000;
 /** A replaced key stays in use until every director has read the new one. */
 const overlapMs = 4 * refreshMs;
 
 /**
- * The key of a cluster's directors. The chart creates its Secret empty, because a rendered chart would put a new key,
- * or a public one, into Git. The first director that finds no key writes one. Each keeps a copy in its state
- * directory, for a restart without the API server.
+ * Provides the key with which the directors of a cluster authenticate their messages. The chart creates its Secret
+ * empty, because a rendered chart would put a new key, or a public one, into Git. The first director that finds no key
+ * writes one. Each keeps a copy in its state directory, for a restart without the API server.
  */
 export class PeerSecret {
   readonly #options: PeerSecretOptions;
@@ -39,8 +39,8 @@ export class PeerSecret {
   constructor(options: PeerSecretOptions) {
     this.#options = options;
     this.#folder = join(options.stateDirectory, peersFolder);
-    const copy = readText(join(this.#folder, entry)) ?? '';
-    this.#reading = { keys: parseKeys(copy, entry).keys, origin: /^# (\S+)/.exec(copy)?.[1] };
+    const copy = readText(join(this.#folder, keyEntry)) ?? '';
+    this.#reading = { keys: parseKeys(copy, keyEntry).keys, origin: /^# (\S+)/.exec(copy)?.[1] };
   }
 
   start(): void {
@@ -66,13 +66,14 @@ export class PeerSecret {
     let delayMs = refreshMs;
     try {
       const { text, uid } = await this.#fetch();
-      const { keys, problem } = parseKeys(text, `The entry "${entry}" of ${name}`);
+      const { keys, problem } = parseKeys(text, `The entry "${keyEntry}" of ${name}`);
       if (keys === undefined) this.#reading = { ...this.#reading, problem };
       else this.#accept(keys, uid);
     } catch (error) {
       // Another director has written a key first.
       if (isKubeError(error, 'LVS_KUBE_CONFLICT')) delayMs = 100;
-      // An API server that does not respond has its own condition.
+      // Other errors are not reported here, because the condition `ApiServerReachable` shows an API server that does
+      // not respond.
       else if (isKubeError(error) && (error.status === 403 || error.status === 404)) {
         const problem = `${name} cannot be used. Apply the chart again. ${formatErrorForPeople(error)}`;
         this.#reading = { ...this.#reading, problem };
@@ -83,13 +84,16 @@ export class PeerSecret {
 
   async #fetch(): Promise<{ readonly text: string; readonly uid: string | undefined }> {
     const { connection, secret } = this.#options;
-    const options = { timeoutMs: askTimeoutMs };
+    const options = { timeoutMs: requestTimeoutMs };
     const { data, metadata } = await connection.client.get(secretType, secret, options);
     const { uid, resourceVersion } = metadata;
-    const found = Buffer.from(textOf(fieldsOf(data)[entry]) ?? '', 'base64').toString('latin1');
+    const found = Buffer.from(textOf(fieldsOf(data)[keyEntry]) ?? '', 'base64').toString('latin1');
     if (found !== '') return { text: found, uid };
     const text = randomBytes(32).toString('base64');
-    const patch = { metadata: { resourceVersion }, data: { [entry]: Buffer.from(text).toString('base64') } };
+    const patch = {
+      metadata: { resourceVersion },
+      data: { [keyEntry]: Buffer.from(text).toString('base64') },
+    };
     await connection.client.mergePatch(secretType, secret, patch, options);
     return { text, uid };
   }
@@ -98,9 +102,9 @@ export class PeerSecret {
     const before = this.#reading;
     this.#reading = { keys, origin };
     if (this.#isClosed || (before.origin === origin && before.keys?.join() === keys.join())) return;
-    const key = before.keys?.length === 1 ? before.keys.find((one) => !keys.includes(one)) : undefined;
+    const key = before.keys?.length === 1 ? before.keys.find((oldKey) => !keys.includes(oldKey)) : undefined;
     const untilMs = this.#options.connection.clock.monotonicMs() + overlapMs;
     this.#replaced = key === undefined ? undefined : { key, untilMs };
-    saveFile(join(this.#folder, entry), [`# ${origin}`, ...keys, ''].join('\n'));
+    saveFile(join(this.#folder, keyEntry), [`# ${origin}`, ...keys, ''].join('\n'));
   }
 }

@@ -18,8 +18,8 @@ const sharedFields = [
   'synchronizeSourceNAT',
   'instances',
 ] as const;
-/** Releases up to 0.2.0 send only so many, and have no further instances. */
-const fewestFields = 5;
+/** Releases up to 0.2.0 send only this many fields. They lack `instances`, which then counts as empty. */
+const minFields = 5;
 const magic = Buffer.from(`${messageTags.settings}\u0001`, 'latin1');
 const headerBytes = 4;
 const hashBytes = 4;
@@ -27,9 +27,9 @@ const hashBytes = 4;
 export type FailoverSettings = NonNullable<DirectorConfiguration['failover']>;
 
 export function encodeSettings(settings: FailoverSettings, canTakeOver: boolean): Buffer {
-  // The priorities are meant to differ.
-  const instances = (settings.instances ?? []).flatMap((one) =>
-    one.addresses.map((ip) => `${one.virtualRouterId} ${ip}`),
+  // The priorities of the instances are left out, because they are meant to differ between directors.
+  const instances = (settings.instances ?? []).flatMap((instance) =>
+    instance.addresses.map((ip) => `${instance.virtualRouterId} ${ip}`),
   );
   const hashes = sharedFields.map((field) =>
     hash(field === 'instances' ? instances : [settings[field]].flat()),
@@ -43,7 +43,7 @@ function hash(values: readonly unknown[]): Buffer {
 }
 
 /** @returns the fields that differ, or undefined if no difference is known */
-export function findOtherSettings(own: Buffer, other: Buffer): readonly string[] | undefined {
+export function findSettingDifferences(own: Buffer, other: Buffer): readonly string[] | undefined {
   if (!isKnownFormat(other)) return undefined;
   const hashOf = (bytes: Buffer, index: number): number => {
     const start = headerBytes + hashBytes * index;
@@ -58,6 +58,6 @@ export function canTakeOver(bytes: Buffer): boolean {
 }
 
 function isKnownFormat(bytes: Buffer): boolean {
-  const isWhole = bytes.length >= headerBytes + hashBytes * fewestFields;
+  const isWhole = bytes.length >= headerBytes + hashBytes * minFields;
   return isWhole && magic.equals(bytes.subarray(0, magic.length));
 }

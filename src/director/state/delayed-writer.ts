@@ -21,10 +21,10 @@ export function rewriteDelayMs(length: number): number {
  */
 export class DelayedWriter<State> {
   readonly #options: DelayedWriterOptions<State>;
-  /** It stays until its write has succeeded. */
+  /** The newest state, until its write has succeeded. */
   #unwritten: { readonly state: State } | undefined;
-  #quiet: NodeJS.Timeout | undefined;
-  #latest: NodeJS.Timeout | undefined;
+  #quietTimer: NodeJS.Timeout | undefined;
+  #deadlineTimer: NodeJS.Timeout | undefined;
   #writing: Promise<boolean> | undefined;
 
   constructor(options: DelayedWriterOptions<State>) {
@@ -35,7 +35,7 @@ export class DelayedWriter<State> {
     const { quietMs, longestMs } = this.#options.delays();
     this.#unwritten = { state };
     this.#setQuietTimer(quietMs);
-    this.#latest ??= setTimeout(() => void this.#write(), longestMs).unref();
+    this.#deadlineTimer ??= setTimeout(() => void this.#write(), longestMs).unref();
   }
 
   /** Writes a waiting state now, and does not repeat that write. */
@@ -65,13 +65,13 @@ export class DelayedWriter<State> {
   }
 
   #setQuietTimer(delayMs: number): void {
-    clearTimeout(this.#quiet);
-    this.#quiet = setTimeout(() => void this.#write(), delayMs).unref();
+    clearTimeout(this.#quietTimer);
+    this.#quietTimer = setTimeout(() => void this.#write(), delayMs).unref();
   }
 
   #clearTimers(): void {
-    clearTimeout(this.#quiet);
-    clearTimeout(this.#latest);
-    this.#latest = undefined;
+    clearTimeout(this.#quietTimer);
+    clearTimeout(this.#deadlineTimer);
+    this.#deadlineTimer = undefined;
   }
 }

@@ -17,11 +17,11 @@ import {
   readClusterFacts,
   type StoredLastGood,
 } from './last-good-format.ts';
-import { QuietFile } from './quiet-file.ts';
+import { DebouncedFile } from './debounced-file.ts';
 
 const lastGoodFile = 'last-good.json';
 /** The number of objects that are serialized in one chunk. */
-const objectsOfPart = 100;
+const objectsPerChunk = 100;
 
 /** What an earlier process has served. */
 export interface LastGood {
@@ -35,7 +35,10 @@ export interface LastGood {
 /** The state to save. */
 export interface LastGoodState {
   readonly accepted: Resources;
-  /** All objects in the view. Slices, BGPPeers and labels are saved from here, because no plan accepts them. */
+  /**
+   * All objects that the source provides. Slices, BGPPeers and labels are saved from here, because the plan does not
+   * accept or reject them.
+   */
   readonly view: Resources;
   readonly cluster: ClusterFacts | undefined;
   readonly fileOf: (object: Resource) => string | undefined;
@@ -48,16 +51,18 @@ export interface LastGoodState {
 export class LastGoodStore {
   readonly #path: string;
   readonly #loadOptions: LoadOptions;
-  readonly #file: QuietFile<LastGoodState>;
+  readonly #file: DebouncedFile<LastGoodState>;
   /** The cached content of the file, which startup needs several times before it saves a new one. */
   #body: StoredLastGood | undefined;
   readonly #texts = new WeakMap<Resource, { readonly file: string; readonly text: string }>();
 
-  /** @param options a command that only reads passes `keepAside: false` */
+  /**
+   * @param options `keepAside` renames an unreadable file to `NAME.unreadable`. A command that only reads passes false.
+   */
   constructor(stateDirectory: string, logger: Pick<Logger, 'warn'>, { keepAside } = { keepAside: true }) {
     this.#loadOptions = { logger, keepAside };
     this.#path = join(stateDirectory, lastGoodFile);
-    this.#file = new QuietFile({
+    this.#file = new DebouncedFile({
       path: this.#path,
       isSame: isSameState,
       format: (state) => this.#format(state),
@@ -125,24 +130,25 @@ export class LastGoodStore {
       ...(view.bgpPeers ?? []),
     ];
     yield `{"schemaVersion":${lastGoodFormat.version},"objects":[`;
-    for (let first = 0; first < resources.length; first += objectsOfPart) {
-      const part = resources.slice(first, first + objectsOfPart);
+    for (let first = 0; first < resources.length; first += objectsPerChunk) {
+      const part = resources.slice(first, first + objectsPerChunk);
       const texts = part.map((resource) => this.#formatObject(resource, fileOf(resource) ?? ''));
       yield `${first === 0 ? '' : ',\n'}${texts.join(',\n')}`;
     }
-    const more = {
+    const extraFields = {
       ...(view.namespaceLabels === undefined
         ? {}
         : { namespaceLabels: Object.fromEntries(view.namespaceLabels) }),
       ...(cluster === undefined ? {} : { cluster: formatClusterFacts(cluster) }),
     };
-    const tail = JSON.stringify(more).slice(1, -1);
+    const tail = JSON.stringify(extraFields).slice(1, -1);
     yield `]${tail === '' ? '' : `,\n${tail}`}}\n`;
   }
 
   /** Formats each object once, since an object stays the same until it is edited. */
   #formatObject(resource: Resource, file: string): string {
-    // Slices are most of the file. They have no networks, so formatting them again costs less than keeping the text.
+    // Slices are most of the file, so their text is not cached. They contain no CIDRs to convert, which makes
+    // formatting them cheap.
     if (resource.kind === 'RealServerSlice') return JSON.stringify({ file, resource });
     const known = this.#texts.get(resource);
     if (known?.file === file) return known.text;

@@ -1,6 +1,6 @@
 import { isEqualJson, keepIfEqual } from '#base';
 import { moveDrain, type ChangePlan } from '#plan';
-import { isSameProperty, sameLedgerOr, type Ledger, type LedgerStore } from './ledger.ts';
+import { hasSameOwnedEntries, keepLedgerIfEqual, type Ledger, type LedgerStore } from './ledger.ts';
 import type { Maintenance } from './maintenance.ts';
 
 export interface LedgerCacheOptions {
@@ -15,8 +15,11 @@ export class LedgerCache {
   /** Why the ledger on disk could not be used. */
   readonly damage: string | undefined;
   #current: Ledger;
-  #isBehind = false;
-  /** The last plan's list, which the ledger has a copy of. Comparing thousands of keys would cost more than an edit. */
+  #hasWriteFailed = false;
+  /**
+   * The owned services of the last plan. They are compared by identity, because comparing thousands of keys would cost
+   * more than an edit.
+   */
   #plannedServices: ChangePlan['ownedServices'] | undefined;
 
   constructor(options: LedgerCacheOptions) {
@@ -28,7 +31,7 @@ export class LedgerCache {
     return this.#current;
   }
 
-  /** Call it before the timeouts are set. */
+  /** Records the original IPVS timeouts. Call it before they are changed. */
   recordTimeouts(timeoutsBefore: NonNullable<Ledger['timeoutsBefore']>): void {
     if (isEqualJson(timeoutsBefore, this.#current.timeoutsBefore)) return;
     this.#current = { ...this.#current, timeoutsBefore };
@@ -53,12 +56,12 @@ export class LedgerCache {
     const isKnown = plan.ownedServices === this.#plannedServices;
     const services = isKnown ? before.services : keepIfEqual(before.services, plan.ownedServices);
     this.#plannedServices = plan.ownedServices;
-    this.#current = sameLedgerOr(before, {
+    this.#current = keepLedgerIfEqual(before, {
       services,
       vips: keepIfEqual(before.vips, plan.ownedVips),
       drains: keepIfEqual(before.drains, plan.drains),
       drainSettings: plan.drainSettings && keepIfEqual(before.drainSettings, plan.drainSettings),
-      // With other services, the ledger is written anyway.
+      // If the services have changed, the ledger is written anyway, so the allocations need not be compared.
       allocations:
         services === before.services ? keepIfEqual(before.allocations, plan.allocations) : plan.allocations,
       sysctlsBefore: keepIfEqual(before.sysctlsBefore, sysctlsBefore),
@@ -66,8 +69,10 @@ export class LedgerCache {
       hasPacketRules,
       maintenance,
     });
-    if (this.#isBehind || store.isMissing() || !isSameProperty(before, this.#current)) this.#write();
-    else if (before !== this.#current) store.writeSoon(this.#current, (error) => this.#note(error));
+    if (this.#hasWriteFailed || store.isMissing() || !hasSameOwnedEntries(before, this.#current))
+      this.#write();
+    else if (before !== this.#current)
+      store.writeSoon(this.#current, (error) => this.#noteWriteResult(error));
   }
 
   /**
@@ -78,7 +83,7 @@ export class LedgerCache {
     const { drains } = this.#current;
     if (drains.length === 0) return;
     this.#current = { ...this.#current, drains: drains.map((drain) => moveDrain(drain, byMs)) };
-    this.#options.store.writeSoon(this.#current, (error) => this.#note(error));
+    this.#options.store.writeSoon(this.#current, (error) => this.#noteWriteResult(error));
   }
 
   /** Resolves when no write is running or pending. */
@@ -89,14 +94,14 @@ export class LedgerCache {
   #write(): void {
     try {
       this.#options.store.write(this.#current);
-      this.#note(undefined);
+      this.#noteWriteResult(undefined);
     } catch (error) {
-      this.#note(error);
+      this.#noteWriteResult(error);
     }
   }
 
-  #note(error: unknown): void {
-    this.#isBehind = error !== undefined;
+  #noteWriteResult(error: unknown): void {
+    this.#hasWriteFailed = error !== undefined;
     this.#options.onWrite(error);
   }
 }

@@ -22,7 +22,7 @@ export interface Ledger {
   readonly allocations: Allocations;
   /** The values of sysctls before a director wrote them for the first time, for `cleanup`. */
   readonly sysctlsBefore: Readonly<Record<string, string>>;
-  /** The same for the IPVS timeouts that the configuration has set. */
+  /** The original values of the IPVS timeouts that the configuration has set, for `cleanup`. */
   readonly timeoutsBefore?: Readonly<Record<string, number>> | undefined;
   /** Whether the director's netfilter chains may exist. */
   readonly hasPacketRules: boolean;
@@ -87,10 +87,10 @@ const schema = object<Ledger>({
 });
 
 const envelope = object({ checksum: text, body: map(stored.anything) });
-/** Two shapes were released as version 1. `migrateAllocations` tells them apart. */
+/** Version 1 was released in two layouts. The first has `portOwners`, and `migrateAllocations` converts it. */
 const version = 1;
 
-/** @param findNamedPool called only for a ledger of the first shape */
+/** @param findNamedPool called only for a ledger in the layout of the first release */
 export function ledgerFormat(findNamedPool: NamedPoolFinder = () => undefined): StoredFormat<Ledger> {
   return {
     version,
@@ -109,34 +109,34 @@ export function ledgerFormat(findNamedPool: NamedPoolFinder = () => undefined): 
 }
 
 /**
- * One JSON document: format version, checksum of the body's text, body.
- * @param caches has the text of most address records, because a new Service waits for this
+ * Returns the ledger as one JSON document, with the format version, a checksum of the body's text, and the body.
+ * @param caches keeps the JSON text of unchanged address records, because a new service waits for this write
  */
 export function encodeLedger(ledger: Ledger, caches = new Caches()): string {
   const { addresses, marks } = ledger.allocations;
   const records = `"addresses":{${encodeRecords(addresses, caches)}}`;
   const rest = { ...ledger, services: ledger.services.toSorted(), allocations: { addresses: {}, marks } };
-  // Within a string, the quotes would be escaped.
+  // The placeholder cannot occur inside a string value, where its quotes would be escaped.
   const body = JSON.stringify(rest).replace('"addresses":{}', () => records);
   return `{"schemaVersion":${version},"checksum":"${checksumOf(body)}","body":${body}}\n`;
 }
 
-const recordsOfBlock = 128;
+const recordsPerBlock = 128;
 
 const lastBlocks = cacheSlot<readonly { ips: string[]; records: unknown[]; json: string }[]>();
 
 function encodeRecords(addresses: Allocations['addresses'], caches: Caches): string {
   const all = Object.keys(addresses);
   const slot = caches.slot(lastBlocks);
-  slot.last = Array.from({ length: Math.ceil(all.length / recordsOfBlock) }, (_, block) => {
-    const ips = all.slice(block * recordsOfBlock, (block + 1) * recordsOfBlock);
-    const records = ips.map((one) => addresses[one]);
+  slot.last = Array.from({ length: Math.ceil(all.length / recordsPerBlock) }, (_, block) => {
+    const ips = all.slice(block * recordsPerBlock, (block + 1) * recordsPerBlock);
+    const records = ips.map((address) => addresses[address]);
     const last = slot.last?.[block];
     if (last !== undefined && isSameList(last.ips, ips) && isSameList(last.records, records)) return last;
     return {
       ips,
       records,
-      json: ips.map((one, at) => `${JSON.stringify(one)}:${JSON.stringify(records[at])}`).join(),
+      json: ips.map((address, at) => `${JSON.stringify(address)}:${JSON.stringify(records[at])}`).join(),
     };
   });
   return slot.last.map(({ json }) => json).join();

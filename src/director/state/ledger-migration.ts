@@ -43,7 +43,8 @@ export function migrateAllocations(allocations: unknown, findNamedPool: NamedPoo
     const [, owner = '', index] = match(/^([^/]+\/[^/]+)#(\d+)$/, key);
     return { ip, owner, index: Number(index) };
   });
-  // Requests of the same kind are matched with the records in their order.
+  // The holders are created in the order of `spec.addresses`, because requests of the same kind are later matched with
+  // the records in that order.
   for (const { ip, owner, index } of pooled.toSorted((a, b) => a.index - b.index))
     holderOf(ip, owner, findNamedPool(owner, index));
   for (const [claim, owner] of Object.entries(portOwners)) {

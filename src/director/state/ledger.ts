@@ -44,13 +44,13 @@ const diskFailures = new Set(['EROFS', 'ENOSPC', 'EDQUOT', 'EIO']);
  * Whether two ledgers list the same entries. Only changes of these must be on disk before the kernel is changed;
  * drains may differ.
  */
-export function isSameProperty(a: Ledger, b: Ledger): boolean {
+export function hasSameOwnedEntries(a: Ledger, b: Ledger): boolean {
   const names = Object.keys(b) as (keyof Ledger)[];
   return names.every((name) => name === 'drains' || a[name] === b[name]);
 }
 
 /** Returns the old ledger if the new one is equal, so that callers can compare by identity. */
-export function sameLedgerOr(before: Ledger, after: Ledger): Ledger {
+export function keepLedgerIfEqual(before: Ledger, after: Ledger): Ledger {
   const names = Object.keys(after) as (keyof Ledger)[];
   return names.every((name) => before[name] === after[name]) ? before : after;
 }
@@ -77,7 +77,7 @@ export class LedgerStore {
   /**
    * Counts synchronous writes. An asynchronous write that overlaps with one of them is older and must not replace it.
    */
-  #writesNow = 0;
+  #syncWrites = 0;
   #writes = 0;
 
   /**
@@ -128,7 +128,7 @@ export class LedgerStore {
   /** Writes the ledger if it has changed or the file is gone. @throws the file system's error */
   write(ledger: Ledger): void {
     this.#writer.cancel();
-    this.#writesNow++;
+    this.#syncWrites++;
     if (ledger === this.#lastLedger && !this.isMissing()) return;
     const text = encodeLedger(ledger, this.#caches);
     if (text !== this.#lastWritten || this.isMissing()) {
@@ -156,8 +156,8 @@ export class LedgerStore {
   }
 
   async #writeInBackground(ledger: Ledger, onEnd: (error: unknown) => void): Promise<boolean> {
-    const writesNow = this.#writesNow;
-    const isOvertaken = (): boolean => writesNow !== this.#writesNow;
+    const syncWrites = this.#syncWrites;
+    const isOvertaken = (): boolean => syncWrites !== this.#syncWrites;
     const error = await this.#replace(ledger, isOvertaken).catch((cause: unknown) => cause);
     if (!isOvertaken()) onEnd(error);
     return error === undefined;
@@ -180,7 +180,7 @@ export class LedgerStore {
 
   remove(): void {
     this.#writer.cancel();
-    this.#writesNow++;
+    this.#syncWrites++;
     rmSync(join(this.#directory, ledgerFile), { force: true });
     this.#lastWritten = '';
     this.#lastLedger = undefined;
@@ -198,7 +198,8 @@ function readLedger(
 ): LedgerRead & { readonly text: string | undefined } {
   let lastGood: LastGood | undefined;
   const format = ledgerFormat((owner, index) => {
-    // The director reports the problems of that file when it reads it for itself.
+    // Warnings about last-good.json are discarded here, because the director reports them when it loads that file
+    // itself.
     lastGood ??= new LastGoodStore(directory, { warn: () => {} }, { keepAside: false }).load();
     const resource = lastGood.objects.get(`VirtualService ${owner}`)?.resource;
     return resource?.kind === 'VirtualService' ? requestedAddresses(resource.spec)[index]?.pool : undefined;

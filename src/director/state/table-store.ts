@@ -11,7 +11,7 @@ import {
 import { isSamePacketRules, type PacketRules, type VipBinding } from '#host-network/pure';
 import type { ObservedState } from '#plan';
 import { formatSavedTable, savedTableFile, type SavedTable } from '#restart';
-import { QuietFile } from './quiet-file.ts';
+import { DebouncedFile } from './debounced-file.ts';
 
 export interface TableStoreOptions {
   readonly stateDirectory: string;
@@ -30,18 +30,19 @@ type KernelState = Omit<SavedTable, 'services'> & { readonly table: IpvsTable };
 export class TableStore {
   readonly #options: TableStoreOptions;
   readonly #netfilterBackend: Backend;
-  readonly #file: QuietFile<KernelState>;
+  readonly #file: DebouncedFile<KernelState>;
 
   constructor(options: TableStoreOptions, origin: string, netfilterBackend: Backend) {
     const { stateDirectory, logger } = options;
     this.#options = options;
     this.#netfilterBackend = netfilterBackend;
-    this.#file = new QuietFile({
+    this.#file = new DebouncedFile({
       path: join(stateDirectory, savedTableFile),
       isSame: isSameTable,
-      format: ({ table, ...rest }) => formatSavedTable({ services: listOwn(table), ...rest }, origin),
+      format: ({ table, ...rest }) =>
+        formatSavedTable({ services: listOwnedServices(table), ...rest }, origin),
       // A stale table would restore services that have since been deleted and real servers that have since failed.
-      isRemovedWhenOld: true,
+      isRemovedOnFailure: true,
       logger,
       failure: 'the kernel table was not saved',
     });
@@ -75,7 +76,7 @@ export function openTableStore(options: TableStoreOptions, backend: Backend): Ta
 const noVips: readonly VipBinding[] = [];
 const noSysctls: SavedTable['sysctls'] = new Map();
 
-function listOwn(table: IpvsTable): readonly ObservedVirtualService[] {
+function listOwnedServices(table: IpvsTable): readonly ObservedVirtualService[] {
   return [...table.values()].filter(({ config }) => hasOwnerFlag(config));
 }
 

@@ -18,19 +18,22 @@ import {
 } from '#ipvs';
 import type { Connection, ConnectionQuery, Gap } from '#overview';
 import { ServiceIndex } from '../evidence/service-index.ts';
-import type { WholeStatus } from '../status/status-reporter.ts';
+import type { FullStatus } from '../status/status-reporter.ts';
 
 /** What a director knows about the services of its connections. */
-interface Directory extends Pick<WholeStatus, 'ownerOf'> {
+interface SearchContext extends Pick<FullStatus, 'ownerOf'> {
   readonly name: string;
-  readonly pass: Pick<WholeStatus['pass'], 'desired'>;
+  readonly reconcile: Pick<FullStatus['reconcile'], 'desired'>;
 }
 
 const waitMs = 100;
 /** Both ports of a persistence entry whose client has moved. It stays in the table, unused (ip_vs_check_template). */
 const invalidatedPort = 0xffff;
 
-/** Searches the connection table for a limited time. One search runs at once, so that it takes one thread at most. */
+/**
+ * Searches the kernel's connection table for a limited time. Only one search runs at a time, so that searches occupy at
+ * most one thread.
+ */
 export class ConnectionSearch {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #open: ReadConnectionTable;
@@ -41,11 +44,15 @@ export class ConnectionSearch {
     this.#open = open;
   }
 
-  /** Yields the JSON text of a `ConnectionList`. Blanks keep the caller waiting, and end the search if it has left. */
-  async *write(directory: Directory, query: ConnectionQuery): AsyncGenerator<string> {
-    const { name: director } = directory;
-    const describe = prepareSearch(directory, query);
-    const ranks: Connection[][] = [[], [], []];
+  /**
+   * Yields the JSON text of a `ConnectionList`. While it searches, it yields spaces. They keep the caller from timing
+   * out, and end the search if the caller has disconnected.
+   */
+  async *write(context: SearchContext, query: ConnectionQuery): AsyncGenerator<string> {
+    const { name: director } = context;
+    const describe = prepareSearch(context, query);
+    // The matches in the order of the result: persistence entries, established connections, and the rest.
+    const byPriority: Connection[][] = [[], [], []];
     let matched = 0;
     yield '{"schemaVersion":1,';
     let known = new Set<string>();
@@ -53,14 +60,15 @@ export class ConnectionSearch {
       const found = describe(entry);
       if (found === undefined || known.has(identify(found))) return;
       matched++;
-      const rank = ranks.at(['STICKY', 'ESTABLISHED'].indexOf(found.state)) ?? [];
-      if (rank.length < query.limit) rank.push(found);
+      const group = byPriority.at(['STICKY', 'ESTABLISHED'].indexOf(found.state)) ?? [];
+      if (group.length < query.limit) group.push(found);
     };
     const endMs = this.#clock.monotonicMs() + 1000 * query.seconds;
-    const shortfall = yield* this.#scan(query.seconds, take);
-    // Linux 6.1 resumes each page by position, so it skips an entry for each earlier one that has expired meanwhile.
-    if (shortfall === undefined && matched <= query.limit) {
-      known = new Set(ranks.flat().map(identify));
+    const incompleteReason = yield* this.#scan(query.seconds, take);
+    // The table is scanned a second time, because Linux 6.1 resumes each page by position, and so skips an entry for
+    // each earlier one that has expired meanwhile.
+    if (incompleteReason === undefined && matched <= query.limit) {
+      known = new Set(byPriority.flat().map(identify));
       yield* this.#scan((endMs - this.#clock.monotonicMs()) / 1000, take);
     }
     const gap = (text: string): Gap => ({
@@ -69,14 +77,14 @@ export class ConnectionSearch {
       reason: 'Truncated',
       message: `Director ${director} ${text}`,
     });
-    const gaps = shortfall === undefined ? [] : [gap(shortfall)];
+    const gaps = incompleteReason === undefined ? [] : [gap(incompleteReason)];
     if (matched > query.limit)
       gaps.push(
         gap(
           `lists ${formatNumber(query.limit)} of ${formatNumber(matched)} matching entries. Narrow the search, or raise --limit.`,
         ),
       );
-    yield JSON.stringify({ connections: ranks.flat().slice(0, query.limit), matched, gaps }).slice(1);
+    yield JSON.stringify({ connections: byPriority.flat().slice(0, query.limit), matched, gaps }).slice(1);
   }
 
   /** @returns why it has not seen the whole table */
@@ -117,10 +125,10 @@ function identify({ client, destination, virtualService, server }: Connection): 
 
 /** Returns a function that describes the entries that match. */
 function prepareSearch(
-  directory: Directory,
+  context: SearchContext,
   query: ConnectionQuery,
 ): (entry: TableEntry) => Connection | undefined {
-  const index = new ServiceIndex(directory.pass.desired);
+  const index = new ServiceIndex(context.reconcile.desired);
   const clients = query.client === undefined ? undefined : parseCidr(query.client);
   return ({ protocol, mark = 0, client, clientPort, vip, port, rip, serverPort, state, expiresSeconds }) => {
     const isSticky = clientPort === 0;
@@ -128,7 +136,7 @@ function prepareSearch(
     const isOfClient = clients === undefined || isInCidr(client, clients);
     if (!isOfClient && !isSticky) return undefined;
     const server = formatAddressAndPort(rip, serverPort);
-    if (query.servers?.some((one) => one === rip || one === server) === false) return undefined;
+    if (query.servers?.some((wanted) => wanted === rip || wanted === server) === false) return undefined;
     const family = ipFamily(client);
     const key =
       protocol === undefined
@@ -137,13 +145,13 @@ function prepareSearch(
     const service = index.desired.services.get(key);
     const prefixLength = service?.config.persistencePrefixLength ?? ipBits(family);
     if (!isOfClient && !isInCidr(clients.address, { address: client, prefixLength })) return undefined;
-    const owner = directory.ownerOf(key);
+    const owner = context.ownerOf(key);
     const virtualService = owner && objectKey(owner);
     if (query.namespace !== undefined && owner?.namespace !== query.namespace) return undefined;
     if (query.virtualServices?.includes(virtualService ?? '') === false) return undefined;
     const network = prefixLength < ipBits(family) ? `${client}/${prefixLength}` : client;
     return {
-      director: directory.name,
+      director: context.name,
       client: isSticky ? network : formatAddressAndPort(client, clientPort),
       destination:
         protocol === undefined

@@ -19,7 +19,7 @@ import { explainDrain, explainFailure } from './describe-status.ts';
 
 type Explanation = Pick<RealServerOverview, 'state' | 'reason' | 'message' | 'isFailingClients'>;
 
-const full: Explanation = {
+const fullExplanation: Explanation = {
   state: 'Idle',
   reason: 'Full',
   message: 'its open and closed connections have reached its upperThreshold',
@@ -28,7 +28,7 @@ const full: Explanation = {
 /** What is known about the servers of one VirtualService. */
 export interface ServerFacts {
   readonly director: string;
-  readonly pass: Pick<ReconcileResult, 'desired' | 'health' | 'evidence'>;
+  readonly reconcile: Pick<ReconcileResult, 'desired' | 'health' | 'evidence'>;
   readonly nowMs: number;
   /** By `formatEntry`. */
   readonly drains: ReadonlyMap<string, DrainRecord>;
@@ -47,31 +47,33 @@ export function describeServers(
   observed: ReadonlyMap<string, ObservedRealServer>,
   facts: ServerFacts,
 ): readonly RealServerOverview[] {
-  const { director, pass, drains, failing } = facts;
-  const declared = pass.desired.services.get(ipvsService)?.realServers;
-  const service = pass.health.memory.services.get(ipvsService);
-  const faults = pass.evidence?.servers.filter((one) => one.service === ipvsService) ?? [];
+  const { director, reconcile, drains, failing } = facts;
+  const declared = reconcile.desired.services.get(ipvsService)?.realServers;
+  const service = reconcile.health.memory.services.get(ipvsService);
+  const faults = reconcile.evidence?.servers.filter((fault) => fault.service === ipvsService) ?? [];
   return [...new Set([...observed.keys(), ...(declared?.keys() ?? [])])].map((address) => {
     const entry = formatEntry(ipvsService, address);
-    const [there, desired, drain] = [observed.get(address), declared?.get(address), drains.get(entry)];
+    const [inKernel, desired, drain] = [observed.get(address), declared?.get(address), drains.get(entry)];
     const health = service?.servers.get(address);
-    const weight = there?.config.weight;
+    const weight = inKernel?.config.weight;
     const failure = failing.get(entry);
     return {
       address,
       ipvsService,
       director,
       object: desired?.owner,
-      forwarding: (there ?? desired)?.config.forwarding,
+      forwarding: (inKernel ?? desired)?.config.forwarding,
       ...(explainNoClients(address, { weight, desired, drain, failure, service }, facts) ??
-        (there && isFull(there, pass.evidence?.full.includes(entry) === true) ? full : undefined) ??
-        explainFault(faults.find((one) => one.realServer === address)) ??
+        (inKernel && isFull(inKernel, reconcile.evidence?.full.includes(entry) === true)
+          ? fullExplanation
+          : undefined) ??
+        explainFault(faults.find((fault) => fault.realServer === address)) ??
         explainWeight({ weight, desired, service, health, failure }, facts)),
       weight,
       configuredWeight: desired?.configuredWeight,
       health: desired?.check && health && describeHealth(entry, health, facts),
       drain: drain && { since: formatTime(drain.sinceMs), deadline: formatTime(drain.deadlineMs) },
-      traffic: there && describeTraffic(there.connections, there.stats),
+      traffic: inKernel && describeTraffic(inKernel.connections, inKernel.stats),
     };
   });
 }
@@ -99,7 +101,7 @@ interface Server {
   readonly health: ServerHealth | undefined;
 }
 
-/** @returns undefined if the kernel sends it new connections */
+/** Explains why a server gets no new connections. @returns undefined if the kernel sends it some */
 function explainNoClients(
   address: string,
   server: Omit<Server, 'health'>,
@@ -135,7 +137,10 @@ function explainNoClients(
     : idle('NoShare', 'it has no ready endpoint or no share of the weight');
 }
 
-/** Apart from its RealServer, only an endpoint in a cluster can drain a server. The controller knows more about that. */
+/**
+ * Explains why a server is drained. If its RealServer is not the cause, it is the server's endpoint in a cluster, and
+ * only the controller knows the details.
+ */
 function explainDrained(
   { key, owner, isSorry, drainDeadlineMs }: DesiredRealServer,
   { drained }: ServerFacts,
@@ -181,7 +186,7 @@ function explainWeight(
   if (desired.isRamping) return serving('SlowStart', 'its weight is lower while it lacks connections');
   if (
     upSinceMs + (service?.base.policy.slowStartMs ?? -Infinity) >
-    facts.nowMs - facts.pass.health.clockOffsetMs
+    facts.nowMs - facts.reconcile.health.clockOffsetMs
   )
     return serving('SlowStart', 'its weight is still rising');
   if (health?.checkState?.weight !== undefined)
@@ -205,7 +210,7 @@ function describeHealth(
     isUp,
     since:
       facts.failing.get(entry)?.since ??
-      (checkState && formatTime(checkState.sinceMs + facts.pass.health.clockOffsetMs)),
+      (checkState && formatTime(checkState.sinceMs + facts.reconcile.health.clockOffsetMs)),
     lastProbe:
       outcome === undefined
         ? undefined

@@ -23,7 +23,7 @@ import {
 import { clientsFailing } from '../status/evidence-status.ts';
 
 /** Why a server is down, without a full stop. */
-const failures: Readonly<Record<string, string>> = {
+const failureMessages: Readonly<Record<string, string>> = {
   ...failureReasons,
   NotAskedYet: 'no probe has finished yet',
   Flapping: 'it passes now, but has failed too often',
@@ -33,7 +33,7 @@ export function explainFailure({
   reason,
   cause,
 }: Pick<FailingStatus, 'reason' | 'cause'>): Pick<RealServerOverview, 'state' | 'reason' | 'message'> {
-  return { state: 'Failing', reason, message: cause ?? failures[reason] };
+  return { state: 'Failing', reason, message: cause ?? failureMessages[reason] };
 }
 
 export function explainDrain(reason: string): Pick<RealServerOverview, 'state' | 'reason' | 'message'> {
@@ -58,10 +58,10 @@ export function describeStatus(
   const listed = new Set(services.map(({ object }) => objectKey(object)));
   // A status file may list only some VirtualServices.
   const isWhole = services.length >= status.counts.virtualServices;
-  const deleted = [...drains].flatMap(([key, own]) =>
-    key === undefined || listed.has(key) || !isWhole ? [] : describeDeleted(key, own, name),
+  const deleted = [...drains].flatMap(([key, serviceDrains]) =>
+    key === undefined || listed.has(key) || !isWhole ? [] : describeDeleted(key, serviceDrains, name),
   );
-  const stated = status.problems.map(
+  const statusProblems = status.problems.map(
     ({ where, object, virtualService, severity, reason, message }): ReportedProblem => ({
       severity,
       object: parseObjectRef(object ?? ''),
@@ -71,15 +71,15 @@ export function describeStatus(
       message,
     }),
   );
-  const messages = new Set(stated.map(({ message }) => message));
-  const own = listDirectorProblems(status, name).filter(({ message }) => !messages.has(message));
-  for (const { message } of own) messages.add(message);
+  const messages = new Set(statusProblems.map(({ message }) => message));
+  const directorProblems = listDirectorProblems(status, name).filter(({ message }) => !messages.has(message));
+  for (const { message } of directorProblems) messages.add(message);
   const peers = status.peers?.map((peer) => describePeer(peer, status, name));
   const problems = [
-    ...own,
-    ...(status.peers ?? []).flatMap((peer, index) => listSilence(peer, peers?.[index]?.name)),
-    ...(status.peers ?? []).flatMap((peer) => listOtherDrains(peer, status)),
-    ...stated,
+    ...directorProblems,
+    ...(status.peers ?? []).flatMap((peer, index) => listSilentPeerProblem(peer, peers?.[index]?.name)),
+    ...(status.peers ?? []).flatMap((peer) => listDrainDifferences(peer, status)),
+    ...statusProblems,
     ...services.flatMap((service) => listServiceProblems(service, messages)),
   ];
   return {
@@ -90,20 +90,23 @@ export function describeStatus(
   };
 }
 
-/** Released directors do not name the VirtualService of a failing or draining server. Its address and port do. */
+/**
+ * Returns a function that finds the VirtualService of a failing or draining server. The status of an older release does
+ * not name it, so it is then found by its address and port.
+ */
 function findOwners({
   virtualServices,
 }: DirectorStatus): (entry: DirectorStatus['failing' | 'drains'][number]) => string | undefined {
-  let byPlace: ReadonlyMap<string, string> | undefined;
+  let byAddressAndPort: ReadonlyMap<string, string> | undefined;
   return ({ virtualService, service }) => {
     if (virtualService !== undefined) return virtualService;
-    byPlace ??= new Map(
+    byAddressAndPort ??= new Map(
       virtualServices.flatMap(({ object, addresses, ports }) =>
         addresses.flatMap((ip) => ports.map((port) => [`${ip} ${port}`, objectKey(object)] as const)),
       ),
     );
     const key = parseAddressKey(service);
-    return key && byPlace.get(`${key.vip} ${key.port}/${key.protocol}`);
+    return key && byAddressAndPort.get(`${key.vip} ${key.port}/${key.protocol}`);
   };
 }
 
@@ -138,7 +141,8 @@ function describeDirector(
       realServers: counts.realServers,
       failing: counts.failing,
       // A failing server drains too, and counts only as failing.
-      draining: counts.drains - drains.filter((one) => down.has(`${one.service} ${one.realServer}`)).length,
+      draining:
+        counts.drains - drains.filter((drain) => down.has(`${drain.service} ${drain.realServer}`)).length,
     },
   };
 }
@@ -148,9 +152,9 @@ function describePeer(
   { peers = [] }: DirectorStatus,
   ownName: string,
 ): DirectorOverview {
-  const names = [ownName, ...peers.map((one) => one.report?.name)];
+  const names = [ownName, ...peers.map((peer) => peer.report?.name)];
   const isUnique = report !== undefined && names.filter((name) => name === report.name).length === 1;
-  const known = {
+  const common = {
     name: isUnique ? report.name : address,
     address,
     isResponding,
@@ -159,10 +163,10 @@ function describePeer(
     conditions: [],
   };
   if (!isResponding)
-    return { ...known, state: 'Unknown', reason: 'PeerSilent', message: 'It sends no messages.' };
+    return { ...common, state: 'Unknown', reason: 'PeerSilent', message: 'It sends no messages.' };
   if (report === undefined)
     return {
-      ...known,
+      ...common,
       state: 'Unknown',
       reason: 'Responding',
       message: 'Its version does not tell its state.',
@@ -170,7 +174,7 @@ function describePeer(
   const { state, reason, role, rankReason, addresses } = report;
   const message = state === 'Ready' ? '' : '"lvs-operator status" on that host has the details.';
   return {
-    ...known,
+    ...common,
     state,
     reason,
     message,
@@ -180,7 +184,7 @@ function describePeer(
   };
 }
 
-function listSilence(
+function listSilentPeerProblem(
   { address, silentSince: since }: PeerStatus,
   name = address,
 ): readonly ReportedProblem[] {
@@ -189,13 +193,15 @@ function listSilence(
   return [{ severity: 'warning', object: { kind: 'Director', name }, reason: 'PeerSilent', message, since }];
 }
 
-function listOtherDrains(
+function listDrainDifferences(
   { address, isResponding, report }: PeerStatus,
-  { drainedServers: here = [] }: DirectorStatus,
+  { drainedServers: ownDrained = [] }: DirectorStatus,
 ): readonly ReportedProblem[] {
   if (!isResponding || report?.drainedServers === undefined) return [];
-  const there = report.drainedServers;
-  const differing = [...here, ...there].filter((ip) => here.includes(ip) !== there.includes(ip));
+  const peerDrained = report.drainedServers;
+  const differing = [...ownDrained, ...peerDrained].filter(
+    (ip) => ownDrained.includes(ip) !== peerDrained.includes(ip),
+  );
   if (differing.length === 0) return [];
   const message = `Only one of this director and ${address} drains ${differing.join(', ')}, so a failover would change that.`;
   return [{ severity: 'warning', reason: 'DrainsDiffer', message }];
@@ -204,7 +210,10 @@ function listOtherDrains(
 function listDirectorProblems({ conditions }: DirectorStatus, name: string): readonly ReportedProblem[] {
   return conditions
     .filter(({ reason }) => reason !== clientsFailing)
-    .filter((one) => (isTrouble(one) && one.reason !== 'Incomplete') || one.reason === otherFirewall)
+    .filter(
+      (condition) =>
+        (isTrouble(condition) && condition.reason !== 'Incomplete') || condition.reason === otherFirewall,
+    )
     .map(({ type, reason, message, lastTransitionTime }) => ({
       severity:
         (type === 'Ready' && reason !== 'Maintenance') || isSplitBrain({ type, reason })
@@ -240,7 +249,7 @@ function describeService(
     reason,
     message,
   };
-  const rows = listTroubledServers(failing, drains, director);
+  const rows = listFailingOrDraining(failing, drains, director);
   const draining = rows.filter(({ state }) => state === 'Draining');
   const removed = draining.filter((row) => row.reason !== 'Drained').length;
   return {
@@ -275,22 +284,22 @@ function describeDeleted(
     reason: 'Deleted',
     message: 'It is deleted. It gets no new connections, and its open ones drain.',
   };
-  const places = drains.flatMap(({ service }) => parseAddressKey(service) ?? []);
+  const serviceKeys = drains.flatMap(({ service }) => parseAddressKey(service) ?? []);
   const service: ServiceOverview = {
     object,
     ...explained,
     virtualServices: [object.name],
-    addresses: [...new Set(places.map(({ vip }) => vip))].map((ip) => ({ ip })),
-    ports: [...new Set(places.map(({ port, protocol }) => `${port}/${protocol}`))],
+    addresses: [...new Set(serviceKeys.map(({ vip }) => vip))].map((ip) => ({ ip })),
+    ports: [...new Set(serviceKeys.map(({ port, protocol }) => `${port}/${protocol}`))],
     conditions: [],
     counts: { total: drains.length, serving: 0, failing: 0, draining: drains.length },
     directors: [{ name: director, ...explained }],
-    realServers: listTroubledServers([], drains, director),
+    realServers: listFailingOrDraining([], drains, director),
   };
   return [service];
 }
 
-function listTroubledServers(
+function listFailingOrDraining(
   failing: readonly FailingStatus[],
   drains: readonly DrainStatus[],
   director: string,
@@ -319,7 +328,10 @@ function listTroubledServers(
   return [...rows.values()];
 }
 
-/** @param known the messages of the other problems, one of which may be the state of the service */
+/**
+ * Lists the problems of one service.
+ * @param known the messages of the problems that are already listed, so that the service's state does not repeat one
+ */
 function listServiceProblems(
   { object: service, state, reason, message, realServers = [] }: ServiceOverview,
   known: ReadonlySet<string>,

@@ -8,9 +8,9 @@ import type { StatsInput } from './write-stats.ts';
 /** The parts of a running director that know its figures. */
 export interface StatsSources extends Pick<StatsInput, 'name'> {
   readonly clock: Clock;
-  readonly statusReporter: Pick<StatusReporter, 'describeWhole'>;
+  readonly statusReporter: Pick<StatusReporter, 'describeFullStatus'>;
   readonly host: Pick<Host, 'traffic'>;
-  readonly health: Pick<DirectorHealth, 'numbers'>;
+  readonly health: Pick<DirectorHealth, 'readStats'>;
   readonly weights: { readonly explain: StatsInput['explainWeights'] } | undefined;
 }
 
@@ -19,15 +19,15 @@ export function startStats(
   { name, clock, statusReporter, host, health, weights }: StatsSources,
   query: StatsQuery,
 ): AsyncIterable<string> | undefined {
-  const whole = statusReporter.describeWhole();
-  if (whole === undefined) return undefined;
-  const numbers = health.numbers();
+  const fullStatus = statusReporter.describeFullStatus();
+  if (fullStatus === undefined) return undefined;
+  const healthStats = health.readStats();
   const input: StatsInput = {
-    ...whole,
+    ...fullStatus,
     name,
     clock,
     kernel: host.traffic,
-    recordOf: (entry) => numbers.recordOf(entry),
+    recordOf: (entry) => healthStats.recordOf(entry),
     explainWeights: (key) => weights?.explain(key),
   };
   return loadAndWrite(input, query);

@@ -17,30 +17,30 @@ import {
 } from '#overview';
 import { describeServerCheck, formatEntry } from '#plan';
 import type { WeightsExplanation } from '#weight-pools';
-import type { HealthNumbers } from '../health/director-health.ts';
+import type { HealthStats } from '../health/director-health.ts';
 import { EventLoopYield } from '../host/event-loop-yield.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
-import type { WholeStatus } from '../status/status-reporter.ts';
+import type { FullStatus } from '../status/status-reporter.ts';
 import { describeServers, describeTraffic, type ServerFacts } from './describe-servers.ts';
 import { describeStatus } from './describe-status.ts';
 
-export interface StatsInput extends WholeStatus {
+export interface StatsInput extends FullStatus {
   readonly name: string;
   readonly clock: Clock;
   readonly kernel: Pick<HostTraffic, 'observeServiceStats' | 'observeRealServerStats' | 'readConnections'>;
-  readonly recordOf: HealthNumbers['recordOf'];
+  readonly recordOf: HealthStats['recordOf'];
   readonly explainWeights: (key: string) => WeightsExplanation | undefined;
 }
 
 /**
- * Yields the JSON text of `DirectorStats`, one service at a time. So the director never holds the whole document, and
- * reconciles in between.
+ * Yields the JSON text of `DirectorStats`, one service at a time. The director thus never holds the whole document, and
+ * can reconcile in between.
  * @throws LvsError when the kernel cannot be read
  */
 export async function* writeStats(input: StatsInput, { detail, focus }: StatsQuery): AsyncGenerator<string> {
-  const { name, status, pass, clock } = input;
+  const { name, status, reconcile, clock } = input;
   const { director, peers, services, problems } = describeStatus(status, name);
-  const isWhole = detail !== 'Statuses';
+  const includesAllServices = detail !== 'Statuses';
   const reader = new ServiceReader(input, detail === 'Services');
   const eventLoop = new EventLoopYield(clock);
   let traffic: Traffic | undefined;
@@ -48,7 +48,7 @@ export async function* writeStats(input: StatsInput, { detail, focus }: StatsQue
   yield `{"schemaVersion":1,"readAt":"${formatTime(clock.wallMs())}","services":[`;
   for (const service of services) {
     const isFocus = focus.includes(objectKey(service.object));
-    if (!isFocus && !isWhole) continue;
+    if (!isFocus && !includesAllServices) continue;
     const live = reader.read(service, isFocus || detail === 'RealServers');
     traffic = sumTraffic([traffic, live.traffic]);
     yield comma + JSON.stringify(live);
@@ -56,10 +56,14 @@ export async function* writeStats(input: StatsInput, { detail, focus }: StatsQue
     await eventLoop.yieldWhenDue();
   }
   const rest: Omit<DirectorStats, 'schemaVersion' | 'readAt' | 'services'> = {
-    director: { ...director, addresses: [...reader.held], traffic: isWhole ? traffic : undefined },
+    director: {
+      ...director,
+      addresses: [...reader.heldVips],
+      traffic: includesAllServices ? traffic : undefined,
+    },
     peers,
     problems,
-    pools: describePools(pass),
+    pools: describePools(reconcile),
     events: input.events.map((event) => ({ ...event, director: name })),
   };
   yield `],${JSON.stringify(rest).slice(1)}`;
@@ -68,50 +72,60 @@ export async function* writeStats(input: StatsInput, { detail, focus }: StatsQue
 /** Adds to a service what only the running director and its kernel know. */
 class ServiceReader {
   /** The VIPs that this director holds. */
-  readonly held: ReadonlySet<string>;
+  readonly heldVips: ReadonlySet<string>;
   readonly #input: StatsInput;
   readonly #resources: ReadonlyMap<string, VirtualServiceResource>;
   readonly #ipvsServices: ReadonlyMap<string | undefined, readonly string[]>;
   readonly #stats: ReadonlyMap<string, TrafficStats | undefined>;
   readonly #connections: ReadonlyMap<string, ProcConnections> | undefined;
   readonly #facts: Omit<ServerFacts, 'explainLoad' | 'nowMs'>;
-  /** Such as `192.0.2.10 80/TCP`. */
+  /** The addresses and ports with source NAT, such as `192.0.2.10 80/TCP`. */
   #sourceNat: ReadonlySet<string> | undefined;
 
-  /** @param isSummary whether most services need only their sums, which one file has for all */
+  /**
+   * @param isSummary whether most services need only their total connections, which one reading of /proc/net/ip_vs
+   * gives for all
+   */
   constructor(input: StatsInput, isSummary: boolean) {
-    const { name, pass, status, kernel, recordOf } = input;
+    const { name, reconcile, status, kernel, recordOf } = input;
     this.#input = input;
-    this.held = listHeld(pass);
+    this.heldVips = listHeldVips(reconcile);
     this.#resources = new Map(
-      pass.view.resources.virtualServices.map((one) => [formatObjectRef(objectRefOf(one)), one]),
+      reconcile.view.resources.virtualServices.map((resource) => [
+        formatObjectRef(objectRefOf(resource)),
+        resource,
+      ]),
     );
     const keys = new Set([
-      ...pass.desired.services.keys(),
-      ...pass.ledger.drains.map(({ service }) => service),
+      ...reconcile.desired.services.keys(),
+      ...reconcile.ledger.drains.map(({ service }) => service),
     ]);
     this.#ipvsServices = Map.groupBy(keys, (key) => {
-      const owner = pass.desired.services.get(key)?.isForProbes ? undefined : input.ownerOf(key);
+      const owner = reconcile.desired.services.get(key)?.isForProbes ? undefined : input.ownerOf(key);
       return owner && formatObjectRef(owner);
     });
     this.#stats = kernel.observeServiceStats();
     this.#connections = isSummary ? kernel.readConnections() : undefined;
     this.#facts = {
       director: name,
-      pass,
+      reconcile,
       recordOf,
       drained: new Map(
-        pass.view.resources.realServers
+        reconcile.view.resources.realServers
           .filter(({ spec }) => spec.state === 'Drained' || spec.drainedAddresses !== undefined)
-          .map((one) => [formatObjectRef(objectRefOf(one)), one.spec]),
+          .map((resource) => [formatObjectRef(objectRefOf(resource)), resource.spec]),
       ),
-      drains: new Map(pass.ledger.drains.map((one) => [formatEntry(one.service, one.realServer), one])),
-      failing: new Map(status.failing.map((one) => [formatEntry(one.service, one.realServer), one])),
+      drains: new Map(
+        reconcile.ledger.drains.map((drain) => [formatEntry(drain.service, drain.realServer), drain]),
+      ),
+      failing: new Map(
+        status.failing.map((failure) => [formatEntry(failure.service, failure.realServer), failure]),
+      ),
     };
   }
 
   read(service: ServiceOverview, withServers: boolean): ServiceOverview {
-    const { pass, kernel, clock } = this.#input;
+    const { reconcile, kernel, clock } = this.#input;
     const resource = this.#resources.get(formatObjectRef(service.object));
     const facts = withServers && {
       ...this.#facts,
@@ -120,7 +134,7 @@ class ServiceReader {
     };
     const names = this.#ipvsServices.get(formatObjectRef(service.object)) ?? [];
     const parts = names.flatMap((name) => {
-      const { key } = pass.desired.services.get(name) ?? pass.host.table.get(name) ?? {};
+      const { key } = reconcile.desired.services.get(name) ?? reconcile.host.table.get(name) ?? {};
       if (key === undefined) return [];
       const counted = withServers ? undefined : this.#connections?.get(procServiceName(key));
       const observed = counted === undefined ? kernel.observeRealServerStats(key) : undefined;
@@ -133,15 +147,15 @@ class ServiceReader {
       return [{ rows, traffic: describeTraffic(connections, this.#stats.get(name)) }];
     });
     const traffic = sumTraffic(parts.map((part) => part.traffic));
-    const held = service.addresses.map(({ ip }) => ip).filter((ip) => this.held.has(ip));
+    const held = service.addresses.map(({ ip }) => ip).filter((ip) => this.heldVips.has(ip));
     return {
       ...service,
-      location: pass.locate(service.object, []),
+      location: reconcile.locate(service.object, []),
       requested: resource && describeRequest(resource.spec),
       ...(withServers && this.#describeSettings(service, names)),
       addresses: service.addresses.map(({ ip }) => ({
         ip,
-        pool: pass.desired.allocations.addresses[ip]?.pool,
+        pool: reconcile.desired.allocations.addresses[ip]?.pool,
       })),
       directors: service.directors.map((director) => ({ ...director, addresses: held, traffic })),
       realServers: withServers ? parts.flatMap(({ rows }) => rows) : undefined,
@@ -153,7 +167,7 @@ class ServiceReader {
     { addresses, ports }: ServiceOverview,
     names: readonly string[],
   ): Pick<ServiceOverview, 'sourceNAT' | 'healthChecks'> {
-    const { desired } = this.#input.pass;
+    const { desired } = this.#input.reconcile;
     const servers = names.flatMap((name) => [...(desired.services.get(name)?.realServers.values() ?? [])]);
     if (servers.length === 0) return {};
     const checks = servers.flatMap((server) =>
@@ -184,14 +198,16 @@ class ServiceReader {
   }
 }
 
-/** A shared VIP counts as bound on a backup too, so the election decides. */
-function listHeld({ desired, host, failover }: StatsInput['pass']): ReadonlySet<string> {
+/**
+ * Lists the VIPs that this director holds. A shared VIP counts as bound on a backup too, so the VRRP election decides.
+ */
+function listHeldVips({ desired, host, failover }: StatsInput['reconcile']): ReadonlySet<string> {
   const bound = new Set(host.addresses.map(({ ip }) => ip));
   const elsewhere = new Set(failover?.groups.flatMap(({ isOwner, vips }) => (isOwner ? [] : vips)));
   return new Set(desired.vips.map(({ vip }) => vip).filter((vip) => bound.has(vip) && !elsewhere.has(vip)));
 }
 
-function describePools({ desired }: StatsInput['pass']): readonly PoolOverview[] {
+function describePools({ desired }: StatsInput['reconcile']): readonly PoolOverview[] {
   const used = Object.entries(desired.allocations.addresses)
     .filter(([, { holders }]) => holders.some(({ releasedAt }) => releasedAt === undefined))
     .map(([ip]) => ip as IpAddress);

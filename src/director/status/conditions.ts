@@ -5,7 +5,7 @@ import type { Change } from '#plan';
 import { noEvidence } from '../evidence/evidence.ts';
 import { describeConnections, describeMaintenance, isDrained } from '../state/maintenance.ts';
 import { describeBgp } from './bgp-status.ts';
-import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
+import { describeMissingLinks, findAddressesWithoutLink, noLink } from './dead-links.ts';
 import { otherFirewall } from './director-status.ts';
 import { describeClientsServed } from './evidence-status.ts';
 import { describeOwner } from './owner-condition.ts';
@@ -14,7 +14,10 @@ import type { ReconcileResult } from './status-parts.ts';
 type ConditionState = Omit<UndatedCondition, 'type'>;
 
 /** @returns undefined if the director does not have the condition now */
-type Rule = (pass: ReconcileResult, answersForObjects: boolean) => ConditionState | undefined;
+type ConditionRule = (
+  reconcile: ReconcileResult,
+  rejectionsAffectReady: boolean,
+) => ConditionState | undefined;
 
 const yes = (reason: Reason, message: string): ConditionState => ({ status: 'True', reason, message });
 const no = (reason: Reason, message: string): ConditionState => ({ status: 'False', reason, message });
@@ -22,29 +25,32 @@ const no = (reason: Reason, message: string): ConditionState => ({ status: 'Fals
 const deprecated = 'Deprecated: use the condition ConflictingWriter.';
 
 /** How each condition follows from a reconcile. `LedgerWritten` follows from the writes of that file instead. */
-export const conditionRules: Readonly<Record<Exclude<DirectorConditionType, 'LedgerWritten'>, Rule>> = {
+export const conditionRules: Readonly<
+  Record<Exclude<DirectorConditionType, 'LedgerWritten'>, ConditionRule>
+> = {
   ManifestsRead: ({ view: { condition } }) => (condition.type === 'ManifestsRead' ? condition : undefined),
   ApiServerReachable: ({ view: { condition } }) =>
     condition.type === 'ApiServerReachable' ? condition : undefined,
-  SysctlsApplied: (pass) =>
-    failureOf(pass, 'setSysctl') ??
+  SysctlsApplied: (reconcile) =>
+    failureOf(reconcile, 'setSysctl') ??
     yes('Applied', 'The kernel settings have the values that the services need.'),
-  PacketRulesApplied: (pass) => failureOf(pass, 'setPacketRules') ?? describeFirewalls(pass),
-  AddressesBound: (pass) =>
-    failureOf(pass, 'bindVip') ??
-    failureOf(pass, 'releaseVip') ??
-    (pass.announcementProblem === undefined
+  PacketRulesApplied: (reconcile) => failureOf(reconcile, 'setPacketRules') ?? describeFirewalls(reconcile),
+  AddressesBound: (reconcile) =>
+    failureOf(reconcile, 'bindVip') ??
+    failureOf(reconcile, 'releaseVip') ??
+    (reconcile.announcementProblem === undefined
       ? yes('Applied', 'The virtual addresses are on their interfaces.')
-      : no('NotAnnounced', formatErrorForPeople(pass.announcementProblem))),
-  Owner: (pass) => pass.failover && describeOwner(pass.failover, pass),
+      : no('NotAnnounced', formatErrorForPeople(reconcile.announcementProblem))),
+  Owner: (reconcile) => reconcile.failover && describeOwner(reconcile.failover, reconcile),
   BGPEstablished: ({ bgp }) => bgp && describeBgp(bgp),
-  Programmed: (pass) =>
-    failureOf(pass, 'ipvs') ??
+  Programmed: (reconcile) =>
+    failureOf(reconcile, 'ipvs') ??
     yes('TableEqualsGoal', 'The kernel has all services and real servers as configured.'),
   ConflictingWriter: ({ conflictingWriter }) =>
     conflictingWriter === undefined
       ? no('None', "No other program modifies this director's entries.")
       : yes('EntriesRewritten', conflictingWriter),
+  // A deprecated alias of `ConflictingWriter`.
   ForeignHands: ({ conflictingWriter }) =>
     conflictingWriter === undefined
       ? no('Alone', deprecated)
@@ -76,8 +82,8 @@ export const conditionRules: Readonly<Record<Exclude<DirectorConditionType, 'Led
   },
 };
 
-function describeReady(pass: ReconcileResult, answersForObjects: boolean): ConditionState {
-  const { view, desired, failures, failover, maintenance } = pass;
+function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolean): ConditionState {
+  const { view, desired, failures, failover, maintenance } = reconcile;
   const hasNodeServices = maintenance && [...desired.services.values()].some(({ isOnNode }) => isOnNode);
   const except = hasNodeServices ? ", except on its node's own address" : '';
   if (maintenance !== undefined)
@@ -86,14 +92,15 @@ function describeReady(pass: ReconcileResult, answersForObjects: boolean): Condi
       `${describeMaintenance(maintenance)} This director refuses new clients${except}. Open connections continue. ` +
         '"lvs-operator undrain director" ends it.',
     );
-  const cut = findCutAddresses(pass);
-  if (cut.size > 0) return no(noLink, describeCutAddresses(cut));
+  const unreachableAddresses = findAddressesWithoutLink(reconcile);
+  if (unreachableAddresses.size > 0) return no(noLink, describeMissingLinks(unreachableAddresses));
   // Isolation has a condition of its own.
-  if (pass.unfit?.reason === 'NetworkUnavailable') return no(pass.unfit.reason, pass.unfit.message);
+  if (reconcile.unfit?.reason === 'NetworkUnavailable')
+    return no(reconcile.unfit.reason, reconcile.unfit.message);
   if (failover?.problem !== undefined && !failover.isOwner)
     return no('NoElection', formatErrorForPeople(failover.problem));
   const hasRejected =
-    answersForObjects &&
+    rejectionsAffectReady &&
     [...view.problems, ...desired.rejections].some(({ severity }) => severity === 'error');
   return failures.size === 0 && !hasRejected && view.isComplete
     ? yes('Serving', 'The kernel matches the desired state.')
@@ -114,8 +121,8 @@ function describeFirewalls({ host, evidence = noEvidence }: ReconcileResult): Co
         'the virtual addresses. Give these chains a priority above -199, and check that the kernel has the modules ' +
         'nft_nat, nft_fib_ipv4 and nft_fib_ipv6.',
     );
-  const { unreached, obstacle } = evidence;
-  if (tables.length === 0 || (unreached.length === 0 && obstacle === undefined))
+  const { unreached, samplingProblem } = evidence;
+  if (tables.length === 0 || (unreached.length === 0 && samplingProblem === undefined))
     return yes('Applied', 'The iptables rules are in the kernel.');
   return yes(
     otherFirewall,

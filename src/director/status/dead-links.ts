@@ -2,52 +2,58 @@ import { Caches, ipFamily, type IpAddress, type IpFamily } from '#base';
 import { formatVips } from '#failover';
 import { findUplink, isAnnouncedOn } from '#host-network/pure';
 import type { DesiredState, Uplink } from '#plan';
-import { hasLinkIn } from '../host/uplink-monitor.ts';
+import { createCarrierTest } from '../host/uplink-monitor.ts';
 import type { ReconcileResult } from './status-parts.ts';
 
 export const noLink = 'NoLink';
 
-/** Each reconcile asks, and looking at 10,000 VIPs would add a twentieth to the cost of an edit. */
+/**
+ * The result is cached, because every reconcile needs it, and checking 10,000 VIPs would add 5 % to the cost of an
+ * edit.
+ */
 const caches = new Caches();
 
 /** Returns the VIPs and gateway addresses that cannot work on this director, each with the interface that is down. */
-export function findCutAddresses({
+export function findAddressesWithoutLink({
   desired,
   host,
   failover,
 }: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>): ReadonlyMap<IpAddress, string> {
-  const hasLink = hasLinkIn(host.links);
+  const hasLink = createCarrierTest(host.links);
   const { deadVrrpDevice, groups = [], unreachable = [] } = failover ?? {};
   return new Map([
     // Without the election, this director holds no shared VIP.
     ...(deadVrrpDevice === undefined
       ? []
       : groups.flatMap(({ vips }) => vips.map((vip) => [vip, deadVrrpDevice] as const))),
-    ...caches.memo(findCutOnLink, desired.vips, { links: host.links }),
-    ...findCutRoutedVips({ desired, host, failover }, hasLink),
+    ...caches.memo(findDeadOnLinkVips, desired.vips, { links: host.links }),
+    ...findDeadRoutedVips({ desired, host, failover }, hasLink),
     ...unreachable.map(({ ip, device }) => [ip, device] as const),
   ]);
 }
 
-function findCutOnLink(
+function findDeadOnLinkVips(
   vips: DesiredState['vips'],
   { links }: Pick<ReconcileResult['host'], 'links'>,
 ): readonly (readonly [IpAddress, string])[] {
-  const hasLink = hasLinkIn(links);
+  const hasLink = createCarrierTest(links);
   return vips
     .filter(({ device, announce }) => announce && !hasLink(device))
     .map(({ vip, device }) => [vip, device]);
 }
 
-/** A dummy device never loses its link, so a VIP there depends on the uplinks through which clients arrive. */
-function findCutRoutedVips(
-  pass: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>,
+/**
+ * Finds the routed VIPs whose clients cannot arrive. These VIPs are on a dummy device, which never loses its link, so
+ * they depend on the uplinks through which clients arrive.
+ */
+function findDeadRoutedVips(
+  reconcile: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>,
   hasLink: (device: string) => boolean,
 ): readonly (readonly [IpAddress, string])[] {
-  const { uplinks, worked, defaultDevices, defaultRoutes } = pass.host.uplinkHistory;
+  const { uplinks, worked, defaultDevices, defaultRoutes } = reconcile.host.uplinkHistory;
   const names = uplinks.map(({ name }) => name);
   if ([...names, ...defaultDevices.IPv4, ...defaultDevices.IPv6].every(hasLink)) return [];
-  const routed = pass.desired.vips.filter(({ device }) => !isAnnouncedOn(device));
+  const routed = reconcile.desired.vips.filter(({ device }) => !isAnnouncedOn(device));
   if (routed.length === 0) return [];
   const ifAllDown = (devices: readonly string[]): string | undefined =>
     devices.some(hasLink) ? undefined : devices[0];
@@ -55,19 +61,21 @@ function findCutRoutedVips(
     const others = defaultRoutes.flatMap((route) => (route.family === family ? route.devices : []));
     const path = [...defaultDevices[family], ...others];
     if (path.length > 0) return ifAllDown(path) ?? ifAllDown(worked);
-    return ifAllDown(listClientSide(pass)) ?? ifAllDown(names);
+    return ifAllDown(listClientUplinks(reconcile)) ?? ifAllDown(names);
   };
   const dead = { IPv4: findDeadPath('IPv4'), IPv6: findDeadPath('IPv6') };
   return routed.flatMap(({ vip }) => {
     // An on-link VIP goes to `lvs0` while its interface is set down.
-    const own = uplinks.filter((uplink) => findUplink(vip, [uplink]) !== undefined).map(({ name }) => name);
-    const device = ifAllDown(own) ?? dead[ipFamily(vip)];
+    const subnetUplinks = uplinks
+      .filter((uplink) => findUplink(vip, [uplink]) !== undefined)
+      .map(({ name }) => name);
+    const device = ifAllDown(subnetUplinks) ?? dead[ipFamily(vip)];
     return device === undefined ? [] : [[vip, device] as const];
   });
 }
 
 /** Without a default route, clients arrive through the uplinks that have a router or no real servers. */
-function listClientSide({
+function listClientUplinks({
   desired,
   host,
   failover,
@@ -89,8 +97,8 @@ function hasRealServers(uplink: Uplink, { services }: DesiredState): boolean {
 }
 
 /** Returns sentences such as `eth2 has no link, so 192.0.2.10 cannot be reached on this director.` */
-export function describeCutAddresses(cut: Iterable<readonly [IpAddress, string]>): string {
-  return [...Map.groupBy(cut, ([, device]) => device)]
+export function describeMissingLinks(addresses: Iterable<readonly [IpAddress, string]>): string {
+  return [...Map.groupBy(addresses, ([, device]) => device)]
     .map(
       ([device, entries]) =>
         `${device} has no link, so ${formatVips(entries.map(([ip]) => ip))} cannot be reached on this director.`,

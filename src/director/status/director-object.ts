@@ -16,12 +16,12 @@ export interface DirectorObjectOptions {
   readonly connection: ClusterConnection;
   readonly nodeName: string;
   readonly logger: Logger;
-  /** Watched from `start` to `stop`. */
-  readonly own: WatchedKind<StoredDirector>;
+  /** The watch of this node's Director object. It runs from `start` to `stop`. */
+  readonly ownDirector: WatchedKind<StoredDirector>;
   readonly onWork?: WorkQueueOptions['onWork'];
 }
 
-const leastIntervalMs = 1000;
+const minIntervalMs = 1000;
 
 /**
  * Creates this node's Director object if it is missing, and writes the newest report to its status. It writes only on
@@ -30,7 +30,7 @@ const leastIntervalMs = 1000;
  */
 export class DirectorObject {
   readonly #options: DirectorObjectOptions;
-  readonly #own: WatchedKind<StoredDirector>;
+  readonly #ownDirector: WatchedKind<StoredDirector>;
   readonly #queue: WorkQueue;
   readonly #writer: StatusWriter;
   #report: DirectorReport | undefined;
@@ -40,11 +40,11 @@ export class DirectorObject {
   constructor(options: DirectorObjectOptions) {
     this.#options = options;
     const { connection, nodeName } = options;
-    this.#own = options.own;
+    this.#ownDirector = options.ownDirector;
     const { client, clock, timers, random } = connection;
     this.#writer = new StatusWriter({
       client,
-      fieldManager: `lvs-director-${nodeName}`.slice(0, longestFieldManager),
+      fieldManager: `lvs-director-${nodeName}`.slice(0, maxFieldManagerLength),
       clock,
       timers,
       random,
@@ -61,7 +61,7 @@ export class DirectorObject {
       onFailure: (_key, error) => this.#logFailure(error),
     });
     // A user may delete or edit the object.
-    this.#own.store.subscribe(() => this.#enqueue());
+    this.#ownDirector.store.subscribe(() => this.#enqueue());
   }
 
   get queue(): Pick<WorkQueue, 'size' | 'running' | 'added'> {
@@ -69,7 +69,7 @@ export class DirectorObject {
   }
 
   start(): void {
-    this.#own.start();
+    this.#ownDirector.start();
     this.#queue.start();
   }
 
@@ -88,17 +88,17 @@ export class DirectorObject {
   async stop(timeoutMs: number): Promise<void> {
     const { timers } = this.#options.connection;
     await this.#queue.stop();
-    const late = new AbortController();
-    const cancel = timers.after(timeoutMs, () => late.abort());
-    await this.#write(late.signal).catch((error: unknown) => this.#logFailure(error));
+    const timeout = new AbortController();
+    const cancel = timers.after(timeoutMs, () => timeout.abort());
+    await this.#write(timeout.signal).catch((error: unknown) => this.#logFailure(error));
     cancel();
-    await this.#own.stop();
+    await this.#ownDirector.stop();
   }
 
   #enqueue(): void {
     const nowMs = this.#options.connection.clock.monotonicMs();
     this.#queue.add(this.#options.nodeName, {
-      delayMs: Math.max(0, this.#lastWriteMs + leastIntervalMs - nowMs),
+      delayMs: Math.max(0, this.#lastWriteMs + minIntervalMs - nowMs),
     });
   }
 
@@ -106,8 +106,8 @@ export class DirectorObject {
     const { connection, nodeName, logger } = this.#options;
     const report = this.#report;
     // Before the first list, it is unknown whether the object exists. The first store event queues the write again.
-    if (report === undefined || this.#own.store.state.kind === 'unsynced') return { kind: 'done' };
-    const stored = this.#own.store.get(nodeName);
+    if (report === undefined || this.#ownDirector.store.state.kind === 'unsynced') return { kind: 'done' };
+    const stored = this.#ownDirector.store.get(nodeName);
     this.#lastWriteMs = connection.clock.monotonicMs();
     if (stored === undefined) {
       await this.#create(signal);
@@ -116,7 +116,7 @@ export class DirectorObject {
     }
     const { metadata, status } = stored;
     const { uid = '', resourceVersion = '' } = metadata;
-    const generation = report.observedGeneration ?? stored.own?.generation;
+    const generation = report.observedGeneration ?? stored.spec?.generation;
     const now = formatTime(connection.clock.wallMs());
     const carried = carryConditions(stored.conditions, report.conditions, generation);
     const conditions = withProgress(carried, findObstacle(carried), { stored: stored.conditions, now });
@@ -129,9 +129,7 @@ export class DirectorObject {
     if (this.#lastFailure !== undefined)
       logger.info('the Director object can be written again', { director: nodeName });
     this.#lastFailure = undefined;
-    return outcome === 'gone'
-      ? { kind: 'again', afterMs: leastIntervalMs }
-      : againAtDeadline(conditions, now);
+    return outcome === 'gone' ? { kind: 'again', afterMs: minIntervalMs } : againAtDeadline(conditions, now);
   }
 
   async #create(signal: AbortSignal): Promise<void> {
@@ -157,4 +155,4 @@ export class DirectorObject {
 }
 
 /** The API server's limit on the length of a field manager. */
-const longestFieldManager = 128;
+const maxFieldManagerLength = 128;

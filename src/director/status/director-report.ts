@@ -14,8 +14,8 @@ import { isOwnAddress, withdrawnVipDevice } from '#host-network';
 import { findDirectServer } from '#plan';
 import type { ObservedVersions, ProblemStatus } from '../source/desired-source.ts';
 import type { KernelFacts } from '../host/host-state.ts';
-import { isWorse } from '../health/describe-trouble.ts';
-import { sortProblems } from './object-problems.ts';
+import { isWorse } from '../health/describe-degradation.ts';
+import { groupProblems } from './object-problems.ts';
 import {
   countRealServers,
   countServices,
@@ -29,7 +29,7 @@ import type { DirectorCondition } from './director-status.ts';
 
 type NewerList = 'warnings' | 'addressRoles';
 
-/** The status of a Director object. The newer lists are absent while empty, because an earlier CRD refuses them. */
+/** The status of a Director object. The newer lists are absent while empty, because an earlier CRD rejects them. */
 export type DirectorReport = Omit<DirectorObjectStatus, NewerList> &
   Partial<Pick<DirectorObjectStatus, NewerList>>;
 
@@ -43,7 +43,7 @@ export interface DirectorIdentity {
 }
 
 export interface ReportInput {
-  readonly pass: ReconcileResult;
+  readonly reconcile: ReconcileResult;
   readonly conditions: readonly DirectorCondition[];
   /** @default none */
   readonly peerProblems?: readonly ProblemStatus[] | undefined;
@@ -58,12 +58,16 @@ export interface ReportInput {
  * and `counts` has the full numbers.
  */
 export function computeDirectorReport(input: ReportInput): DirectorReport {
-  const { pass, conditions, identity } = input;
-  const { desired, ledger } = pass;
-  const releasing = listReleasing(pass);
-  const { refused, warnings, own } = sortProblems(pass, input.peerProblems ?? []);
+  const { reconcile, conditions, identity } = input;
+  const { desired, ledger } = reconcile;
+  const releasing = listReleasing(reconcile);
+  const {
+    refused,
+    warnings,
+    ofDirector: directorProblems,
+  } = groupProblems(reconcile, input.peerProblems ?? []);
   const addressRoles = listAddressRoles(input).slice(0, maxAddressRoles);
-  const observed = pass.view.cluster?.ownDirector?.generation;
+  const observed = reconcile.view.cluster?.ownDirector?.generation;
   return {
     ...(observed === undefined ? {} : { observedGeneration: observed }),
     version: identity.version,
@@ -73,17 +77,20 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
     ...(identity.endpoint === undefined ? {} : { endpoint: identity.endpoint }),
     conditions: [
       ...conditions,
-      ...warningsCondition(own).map((one) => ({ ...one, lastTransitionTime: formatTime(input.nowMs) })),
+      ...warningsCondition(directorProblems).map((condition) => ({
+        ...condition,
+        lastTransitionTime: formatTime(input.nowMs),
+      })),
     ],
-    ...describeProgress(pass),
-    ...describeSharing(pass),
-    ...describeSessions(pass),
+    ...describeProgress(reconcile),
+    ...describeSharing(reconcile),
+    ...describeSessions(reconcile),
     programmedThrough: programmedThrough(input),
     releasing: releasing.slice(0, maxDirectorExceptions),
-    addressesInUse: listAddressesInUse(pass).slice(0, maxDirectorExceptions),
-    drains: describeDrains(pass),
-    ...describeTroubles(pass),
-    unservedServices: listUnservedServices(pass).slice(0, maxDirectorExceptions),
+    addressesInUse: listAddressesInUse(reconcile).slice(0, maxDirectorExceptions),
+    drains: describeDrains(reconcile),
+    ...describeFailures(reconcile),
+    unservedServices: listUnservedServices(reconcile).slice(0, maxDirectorExceptions),
     refused: refused.slice(0, maxDirectorExceptions),
     ...(warnings.length > 0 && { warnings: warnings.slice(0, maxDirectorExceptions) }),
     ...(addressRoles.length > 0 && { addressRoles }),
@@ -94,8 +101,8 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
       vips: new Set(desired.vips.map(({ vip }) => vip)).size,
       releasing: releasing.length,
       drains: ledger.drains.length,
-      checked: summarizeHealth(pass).checked,
-      failing: summarizeHealth(pass).failing.length,
+      checked: summarizeHealth(reconcile).checked,
+      failing: summarizeHealth(reconcile).failing.length,
       refused: refused.length,
     },
   };
@@ -112,7 +119,7 @@ function describeSharing({ failover }: ReconcileResult): Pick<DirectorReport, 's
   return count === undefined ? {} : { sharedConnections: count };
 }
 
-/** Absent without BGP, because the CRD of an earlier release refuses the field. */
+/** Absent without BGP, because the CRD of an earlier release rejects the field. */
 function describeSessions({ bgp }: ReconcileResult): Pick<DirectorReport, 'bgp' | 'bgpEstablished'> {
   if (bgp === undefined) return {};
   const unannouncedPools = bgp.unannounced
@@ -126,17 +133,17 @@ function describeSessions({ bgp }: ReconcileResult): Pick<DirectorReport, 'bgp' 
 }
 
 /** Lists the worst services first, because the list is limited. */
-function describeTroubles(
-  pass: ReconcileResult,
+function describeFailures(
+  reconcile: ReconcileResult,
 ): Pick<DirectorReport, 'failing' | 'failingRealServers' | 'failingServices'> {
-  const { services, realServers } = summarizeHealth(pass);
+  const { services, realServers } = summarizeHealth(reconcile);
   return {
-    failing: describeFailing(pass, maxDirectorExceptions, 'Cluster'),
+    failing: describeFailing(reconcile, maxDirectorExceptions, 'Cluster'),
     failingRealServers: realServers.slice(0, maxDirectorExceptions),
     failingServices: services
       .toSorted((a, b) => Number(isWorse(b, a)) - Number(isWorse(a, b)))
       .slice(0, maxDirectorExceptions)
-      .map(({ fault: trouble, ...service }) => ({ ...service, reason: trouble })),
+      .map(({ fault: reason, ...service }) => ({ ...service, reason })),
   };
 }
 
@@ -180,7 +187,7 @@ export function retiredReport(identity: DirectorIdentity, nowMs: number): Direct
 
 /**
  * Keeps the last transition times from the stored object, since a restarted director does not know them. Keeps the
- * order of the conditions too, as an apply does.
+ * order of the conditions too, as a server-side apply does.
  */
 export function carryConditions(
   before: readonly Condition[],
@@ -198,8 +205,8 @@ export function carryConditions(
  * Returns the object versions that are programmed in the kernel. A reconcile has either applied or rejected each object
  * in its view. The versions do not advance while iptables rules fail, or until every kind has been read.
  */
-function programmedThrough({ pass, programmedThrough: before }: ReportInput): ObservedVersions {
-  const { view, failures, programmed } = pass;
+function programmedThrough({ reconcile, programmedThrough: before }: ReportInput): ObservedVersions {
+  const { view, failures, programmed } = reconcile;
   const isWithoutRules = [...failures.values()].some(({ change }) => change.type === 'setPacketRules');
   if (!view.isComplete || isWithoutRules) return before;
   return view.cluster === undefined ? before : programmed;
@@ -225,7 +232,7 @@ function listAddressesInUse({
   host,
   view,
 }: ReconcileResult): DirectorReport['addressesInUse'] {
-  // A node is often the next hop to its pods.
+  // Pools of node addresses are left out, because a node is often the next hop to its pods, and no router.
   const pools = view.resources.addressPools.flatMap(({ spec }) =>
     spec.announce?.node ? [] : spec.addresses,
   );
@@ -233,19 +240,22 @@ function listAddressesInUse({
     pools.some(({ first, last }) => compareIpAddresses(first, ip) <= 0 && compareIpAddresses(ip, last) <= 0),
   );
   return [
-    ...contested.map((one) => ({
-      ip: one.ip,
-      hardwareAddress: one.hardwareAddress,
-      bound: one.isHeld,
-      ...findDirectServer(desired, one),
+    ...contested.map((conflict) => ({
+      ip: conflict.ip,
+      hardwareAddress: conflict.hardwareAddress,
+      bound: conflict.isHeld,
+      ...findDirectServer(desired, conflict),
     })),
     ...routers.map((ip) => ({ ip, bound: false })),
   ];
 }
 
-/** Lists the VIPs whose clients this director gets, or does not get, against what the controller would assume. */
-function listAddressRoles({ pass, conditions }: ReportInput): DirectorObjectStatus['addressRoles'] {
-  const { desired, failover, maintenance } = pass;
+/**
+ * Lists the VIPs for which this director has another role than the controller would infer from its condition `Owner`,
+ * such as `Standby` for one VIP on a master.
+ */
+function listAddressRoles({ reconcile, conditions }: ReportInput): DirectorObjectStatus['addressRoles'] {
+  const { desired, failover, maintenance } = reconcile;
   if (maintenance !== undefined) return [];
   const owner = conditions.find(({ type }) => type === 'Owner')?.status;
   const roles = new Map<IpAddress, AddressRole>();

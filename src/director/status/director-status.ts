@@ -6,7 +6,7 @@ import type { ProblemStatus, SourceStatus } from '../source/desired-source.ts';
 
 /**
  * The status of a director in `status.json`, which `lvs-operator status` prints. It is written at most once a second.
- * Lists have at most `listCap` entries, and `counts` has the full numbers.
+ * Lists have at most `maxListLength` entries, and `counts` has the full numbers.
  */
 export interface DirectorStatus {
   readonly version: string;
@@ -49,7 +49,7 @@ export interface PeerStatus {
   readonly isResponding: boolean;
   /** RFC 3339. Undefined while it responds, and in the first seconds after this director's start. */
   readonly silentSince?: string | undefined;
-  /** The last that it has said. Undefined for a release before 0.3.0. */
+  /** The last report that the peer has sent. Undefined for a release before 0.3.0. */
   readonly report?: PeerReport | undefined;
 }
 
@@ -63,7 +63,7 @@ export interface PeerReport {
   readonly rankReason?: string | undefined;
   readonly addresses?: readonly string[] | undefined;
   readonly drainedServers?: readonly string[] | undefined;
-  /** A few objects that it rejects, or that have a port without working servers there. */
+  /** A few objects that the reporting director rejects, or that have a port without working servers on it. */
   readonly unserved?: readonly string[] | undefined;
 }
 
@@ -84,7 +84,10 @@ export interface VirtualServiceStatus {
   readonly reason: Reason;
   readonly message: string;
   readonly realServers: { readonly serving: number; readonly quiesced: number; readonly failing: number };
-  /** What has shown that it serves clients here. Undefined in a status of version 0.2.0 or earlier. */
+  /**
+   * What has shown that the VirtualService serves clients on this director. Undefined in a status of version 0.2.0 or
+   * earlier.
+   */
   readonly provenBy?: Proof | undefined;
   /** Present if a standalone director computes the weights from the load, or copies them. */
   readonly weights?: WeightsStatus | undefined;
@@ -96,7 +99,7 @@ export interface WeightsStatus {
   readonly isFromLoad: boolean;
   readonly reason: Reason;
   readonly message: string;
-  /** The number of servers, of which `servers` has the first `listCap`. */
+  /** The number of servers, of which `servers` has the first `maxListLength`. */
   readonly count: number;
   readonly servers: readonly {
     readonly address: string;
@@ -148,10 +151,11 @@ export interface StatusCounts {
 }
 
 export interface DirectorCounters {
+  /** The number of reconciles. */
   readonly passes: number;
   readonly changes: number;
   readonly driftRepairs: number;
   readonly refusedOperations: number;
 }
 
-export const listCap = 200;
+export const maxListLength = 200;

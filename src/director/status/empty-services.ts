@@ -4,45 +4,52 @@ import { keepIfEqual, type Caches } from '#base';
 import type { IpvsTable, ObservedVirtualService } from '#ipvs/pure';
 import type { DesiredState, DesiredVirtualService } from '#plan';
 
-/** `NoServers` means that the plan has no server either, as for a workload that is scaled to zero. */
-export type Emptiness = 'NoServers' | 'Unused';
+/**
+ * Why a VirtualService has no server in the kernel. `NoServers` means that the plan has none either, as for a workload
+ * that is scaled to zero. `Unused` means that it has servers, and none gets clients.
+ */
+export type EmptyReason = 'NoServers' | 'Unused';
 
-interface Filling {
+/** Whether one IPVS service has a server that gets clients, and the VirtualService that owns it. */
+interface PortState {
   readonly owner: string;
-  readonly state: Emptiness | 'Served';
+  readonly state: EmptyReason | 'Served';
 }
 
-/** @returns them by `formatObjectRef`, in a map that keeps its identity while unchanged */
+/**
+ * @returns the reason for each empty VirtualService, by `formatObjectRef`, in a map that keeps its identity while
+ * unchanged
+ */
 export function findEmptyServices(
   { services }: DesiredState,
   table: IpvsTable,
   caches: Caches,
-): ReadonlyMap<string, Emptiness> {
-  return caches.map(unlessServed, caches.group(ownerOf, caches.join(fillingOf, [services, table])));
+): ReadonlyMap<string, EmptyReason> {
+  return caches.map(findEmptyReason, caches.group(ownerOf, caches.join(computePortState, [services, table])));
 }
 
-function fillingOf(
+function computePortState(
   service: DesiredVirtualService | undefined,
-  there: ObservedVirtualService | undefined,
+  observed: ObservedVirtualService | undefined,
   _inputs: object,
-  last: Filling | undefined,
-): Filling | undefined {
+  last: PortState | undefined,
+): PortState | undefined {
   if (service === undefined || service.isForProbes) return undefined;
   const isServed = [...service.realServers].some(
     ([key, { isSorry, refuses }]) =>
-      !isSorry && !refuses && (there?.realServers.get(key)?.config.weight ?? 0) > 0,
+      !isSorry && !refuses && (observed?.realServers.get(key)?.config.weight ?? 0) > 0,
   );
   const state = isServed
     ? 'Served'
     : service.realServers.size > 0 || service.omitsPeers
       ? 'Unused'
       : 'NoServers';
-  return keepIfEqual<Filling>(last, { owner: formatObjectRef(service.owner), state });
+  return keepIfEqual<PortState>(last, { owner: formatObjectRef(service.owner), state });
 }
 
-const ownerOf = ({ owner }: Filling) => owner;
+const ownerOf = ({ owner }: PortState) => owner;
 
-function unlessServed(ports: readonly Filling[]): Emptiness | undefined {
+function findEmptyReason(ports: readonly PortState[]): EmptyReason | undefined {
   const states = new Set(ports.map(({ state }) => state));
   return states.has('Served') ? undefined : states.has('Unused') ? 'Unused' : 'NoServers';
 }

@@ -13,7 +13,7 @@ import {
 import type { DirectorCondition } from './director-status.ts';
 import type { ReconcileResult } from './status-parts.ts';
 
-const mostEvents = 200;
+const maxEvents = 200;
 
 /**
  * Remembers the last transitions of health, drains, rejections and conditions, in memory only, and logs those of
@@ -24,7 +24,10 @@ export class EventLog {
   readonly #log: TransitionLog | undefined;
   readonly #startMs: number;
   readonly #health = new HealthTransitions();
-  /** The drains of failing servers and of probe routes, by `formatEntry`. */
+  /**
+   * The drains that get no event, by `formatEntry`: those of failing servers, and of the IPVS services that only carry
+   * probes.
+   */
   readonly #unreportedDrains = new Set<string>();
   #events: (Omit<OverviewEvent, 'at'> & { readonly atMs: number })[] = [];
   /** The owners of draining IPVS services, which the desired state may no longer have. */
@@ -37,7 +40,7 @@ export class EventLog {
   }
 
   list(): readonly OverviewEvent[] {
-    return this.#events.slice(-mostEvents).map(({ atMs, ...event }) => ({ at: formatTime(atMs), ...event }));
+    return this.#events.slice(-maxEvents).map(({ atMs, ...event }) => ({ at: formatTime(atMs), ...event }));
   }
 
   /** @param service as `formatVirtualServiceKey` writes it */
@@ -46,7 +49,7 @@ export class EventLog {
   }
 
   compare(before: ReconcileResult | undefined, after: ReconcileResult): void {
-    for (const transition of this.#health.take(after.health.memory)) this.#report(transition);
+    for (const transition of this.#health.update(after.health.memory)) this.#report(transition);
     for (const transition of compareRefusing(before?.health.refusing, after.health.refusing, after.desired))
       this.#report(transition);
     if (before?.ledger.drains !== after.ledger.drains) this.#compareDrains(before, after);
@@ -88,7 +91,7 @@ export class EventLog {
       owners.set(drain.service, owner);
       if (ended.delete(entryOf(drain))) continue;
       const isForProbes = [before, after].some(
-        (pass) => pass?.desired.services.get(drain.service)?.isForProbes,
+        (reconcile) => reconcile?.desired.services.get(drain.service)?.isForProbes,
       );
       if (isForProbes || isDown(drain, after)) this.#unreportedDrains.add(entryOf(drain));
       else this.#report(describeDrainStart(drain, owner));
@@ -105,7 +108,7 @@ export class EventLog {
 
   #add(event: Omit<OverviewEvent, 'at'>): void {
     this.#events.push({ ...event, atMs: this.#clock.wallMs() });
-    if (this.#events.length >= 2 * mostEvents) this.#events = this.#events.slice(-mostEvents);
+    if (this.#events.length >= 2 * maxEvents) this.#events = this.#events.slice(-maxEvents);
   }
 }
 
@@ -113,7 +116,7 @@ function entryOf({ service, realServer }: DrainRecord): string {
   return formatEntry(service, realServer);
 }
 
-/** A failing server drains too, and has its own event. */
+/** Whether a draining server fails its check. Its drain is then not reported, because the failure has its own event. */
 function isDown({ service, realServer }: DrainRecord, { health }: ReconcileResult): boolean {
   return health.memory.services.get(service)?.servers.get(realServer)?.isUp === false;
 }

@@ -1,11 +1,16 @@
 import { clientFaults, formatObjectRef, type UndatedCondition, type DirectorUnservedService } from '#api';
-import { conntrackFullMessage, describeObstacle, noEvidence, type Evidence } from '../evidence/evidence.ts';
+import {
+  conntrackFullMessage,
+  describeSamplingProblem,
+  noEvidence,
+  type Evidence,
+} from '../evidence/evidence.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import type { VirtualServiceStatus } from './director-status.ts';
 import { findDownPorts } from './port-faults.ts';
 import type { ReconcileResult } from './status-parts.ts';
 
-/** The reasons of the director's condition `ClientsServed`. The first only repeats the problems of services. */
+/** The reasons of the director's condition `ClientsServed`. `ClientsFailing` only repeats the problems of services. */
 export const clientsFailing = 'ClientsFailing';
 export const conntrackFull = 'ConntrackFull';
 export const notObserved = 'NotObserved';
@@ -18,20 +23,28 @@ export function isEvidenceReason(reason: string): boolean {
 export function describeClientsServed({
   services,
   isConntrackFull,
-  obstacle,
+  samplingProblem,
 }: Evidence): UndatedCondition<'ClientsServed'> | undefined {
   const failed = { type: 'ClientsServed', status: 'False' } as const;
   if (isConntrackFull) return { ...failed, reason: conntrackFull, message: conntrackFullMessage };
   const [first] = services;
   if (first === undefined)
-    return obstacle === undefined
+    return samplingProblem === undefined
       ? undefined
-      : { ...failed, status: 'Unknown', reason: notObserved, message: describeObstacle(obstacle) };
+      : {
+          ...failed,
+          status: 'Unknown',
+          reason: notObserved,
+          message: describeSamplingProblem(samplingProblem),
+        };
   const more = services.size > 1 ? ' Clients of other VirtualServices fail too.' : '';
   return { ...failed, reason: clientsFailing, message: `${first[0]}: ${first[1].message}${more}` };
 }
 
-/** They are kept apart from `collectProblems`, where an error means that an object is not programmed. */
+/**
+ * Lists the services whose clients fail. These problems are kept apart from `collectProblems`, where an error means
+ * that an object is not programmed.
+ */
 export function listEvidenceProblems({
   evidence = noEvidence,
   locate,
@@ -56,14 +69,17 @@ export function listUnservedServices({
   }));
 }
 
-/** A cause that the director knows from its own state, such as a rejection, explains more than its effect on clients. */
-export function withEvidence(status: VirtualServiceStatus, pass: ReconcileResult): VirtualServiceStatus {
-  const { evidence = noEvidence } = pass;
+/**
+ * Adds what traffic shows to the status of a VirtualService. A cause that the director knows from its own state, such
+ * as a rejection, takes precedence, because it explains more than its effect on clients.
+ */
+export function withEvidence(status: VirtualServiceStatus, reconcile: ReconcileResult): VirtualServiceStatus {
+  const { evidence = noEvidence } = reconcile;
   const name = formatObjectRef(status.object);
   const proven = { ...status, provenBy: evidence.proofs.get(name) ?? 'None' };
   const fault = evidence.services.get(name);
   if (!status.ready) return proven;
-  if (fault?.isOutage === true && !findDownPorts(pass).has(name))
+  if (fault?.isOutage === true && !findDownPorts(reconcile).has(name))
     return { ...proven, ready: false, reason: fault.reason, message: fault.message };
   // Failing clients come first, because "2 of 3 real servers are up" suggests that they are served.
   if (fault !== undefined && status.reason === 'Degraded')

@@ -10,7 +10,7 @@ import type { DesiredState, Rejection, VirtualServicePlan } from '#plan';
 import type { HostState } from '../host/host-state.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 
-const lastSurvey = cacheSlot<FirewallReport>(isEqualJson);
+const lastAnalysis = cacheSlot<FirewallReport>(isEqualJson);
 
 /** Warns of the VirtualServices that the host's iptables firewall closes, limits or fails to limit. */
 export function findFirewallProblems(
@@ -21,8 +21,8 @@ export function findFirewallProblems(
   if (host.inputFirewalls === undefined) return [];
   const { uplinks, defaultDevices } = host.uplinkHistory;
   const isOpening = configuration.firewall === 'Manage';
-  const survey = caches.keep(
-    lastSurvey,
+  const analysis = caches.keep(
+    lastAnalysis,
     caches.memo(inspectFirewalls, host.inputFirewalls, {
       uplinks,
       defaultDevices,
@@ -30,19 +30,19 @@ export function findFirewallProblems(
       other: host.otherFirewalls,
     }),
   );
-  if (Object.values(survey.findings).every(({ length }) => length === 0)) return [];
-  return [...caches.map(warnOfService, acceptedServices.plans, survey).values()].flat();
+  if (Object.values(analysis.findings).every(({ length }) => length === 0)) return [];
+  return [...caches.map(warnOfService, acceptedServices.plans, analysis).values()].flat();
 }
 
 function warnOfService(
   { owner, resource, services }: VirtualServicePlan,
   _key: string,
-  survey: FirewallReport,
+  analysis: FirewallReport,
   last: readonly Rejection[] | undefined,
 ): readonly Rejection[] | undefined {
   const spans = services.flatMap(({ claims }) => claims);
   const allowsRanges = !services.some(({ service }) => service.isOnNode);
-  const warnings = warnOfFirewall(survey, spans, resource.spec.sourceRanges.length > 0, allowsRanges).map(
+  const warnings = warnOfFirewall(analysis, spans, resource.spec.sourceRanges.length > 0, allowsRanges).map(
     ({ reason, message, remedy }): Rejection => ({
       object: owner,
       path: ['spec', 'ports'],

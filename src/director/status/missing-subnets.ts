@@ -11,7 +11,10 @@ const remedies =
   'directors with announce.l2.allowedNodes in the AddressPool. If they can, list the subnet in uplinks[].cidrs of ' +
   "its configuration, together with that interface's own subnets.";
 
-/** @param hasCluster in a cluster, the controller collects what each director says about itself */
+/**
+ * Warns about the VIPs in whose subnet only some of the directors have an address.
+ * @param hasCluster in a cluster, other directors are not reported, because each reports itself to the controller
+ */
 export function adviseOnMissingSubnets(
   failover: FailoverState | undefined,
   hasCluster: boolean,
@@ -26,7 +29,7 @@ export function adviseOnMissingSubnets(
     reason,
     message: `${finding} ${remedies}`,
   });
-  const own = distant.map((ip) =>
+  const ownWarnings = distant.map((ip) =>
     held.has(ip)
       ? advise(
           ip,
@@ -43,7 +46,7 @@ export function adviseOnMissingSubnets(
     hasCluster ? [] : distantPeers.flatMap(({ director, vips }) => vips.map((ip) => ({ ip, director }))),
     ({ ip }) => ip,
   );
-  const ofPeers = [...peersOfVip].map(([ip, peers]) =>
+  const peerWarnings = [...peersOfVip].map(([ip, peers]) =>
     advise(
       ip,
       'DirectorOutsideSubnet',
@@ -52,5 +55,5 @@ export function adviseOnMissingSubnets(
         .join(' '),
     ),
   );
-  return [...own, ...ofPeers];
+  return [...ownWarnings, ...peerWarnings];
 }

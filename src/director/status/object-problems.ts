@@ -1,53 +1,66 @@
-/** Sorts the problems of a director by the object in the cluster that has to show them. */
+/** The problems of a director, grouped by the object in the cluster that has to show them. */
 import { formatObjectRef, parseObjectRef, type DirectorRejection } from '#api';
 import { inTurns, lookUpReason, objectKey, type Problem } from '#base';
 import { reportVipFaults } from '#plan';
-import { canServe } from '../health/describe-trouble.ts';
-import { findDeadLinkIn } from '../host/uplink-monitor.ts';
+import { canServe } from '../health/describe-degradation.ts';
+import { createDeadLinkFinder } from '../host/uplink-monitor.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
-import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
-import type { Emptiness } from './empty-services.ts';
-import { findDownPorts, listRefusedServers, ownersOfVip } from './port-faults.ts';
+import { describeMissingLinks, findAddressesWithoutLink, noLink } from './dead-links.ts';
+import type { EmptyReason } from './empty-services.ts';
+import { findDownPorts, listFailedServerChanges, ownersOfVip } from './port-faults.ts';
 import { collectProblems, listServerErrors, summarizeHealth, type ReconcileResult } from './status-parts.ts';
 import { describeVirtualServices, noRealServers } from './virtual-service-status.ts';
 
-export interface SortedProblems {
+export interface GroupedProblems {
   readonly refused: readonly DirectorRejection[];
   readonly warnings: readonly DirectorRejection[];
   /** The problems of the director itself, such as those of its settings. */
-  readonly own: readonly Problem[];
+  readonly ofDirector: readonly Problem[];
 }
 
-const longestMessage = 1024;
+const maxMessageLength = 1024;
 
-export function sortProblems(pass: ReconcileResult, ofPeers: readonly ProblemStatus[]): SortedProblems {
-  const problems = [...collectProblems(pass), ...ofPeers];
-  const named = (severity: ProblemStatus['severity']): readonly DirectorRejection[] =>
-    problems.flatMap(({ object, ...one }) =>
-      object !== undefined && one.severity === severity ? { ...one, object } : [],
+export function groupProblems(
+  reconcile: ReconcileResult,
+  peerProblems: readonly ProblemStatus[],
+): GroupedProblems {
+  const problems = [...collectProblems(reconcile), ...peerProblems];
+  const listOfSeverity = (severity: ProblemStatus['severity']): readonly DirectorRejection[] =>
+    problems.flatMap(({ object, ...problem }) =>
+      object !== undefined && problem.severity === severity ? { ...problem, object } : [],
     );
-  const ofServers = listRefusedServers(pass).map((one) => ({ ...one, object: formatObjectRef(one.owner) }));
-  const errors = [...named('error'), ...listUnbound(pass), ...ofServers.filter(({ isClosed }) => isClosed)];
+  const serverFaults = listFailedServerChanges(reconcile).map((fault) => ({
+    ...fault,
+    object: formatObjectRef(fault.owner),
+  }));
+  const errors = [
+    ...listOfSeverity('error'),
+    ...listUnbound(reconcile),
+    ...serverFaults.filter(({ isClosed }) => isClosed),
+  ];
   const known = new Set(errors.map(({ object }) => object));
-  const withoutLink = [...listCutOff(pass), ...listBehindDeadLinks(pass)];
-  const { Unused: unused = [], NoServers: withoutServers = [] } = listEmpty(pass);
+  const withoutLink = [...listVipsWithoutLink(reconcile), ...listBehindDeadLinks(reconcile)];
+  const { Unused: unused = [], NoServers: withoutServers = [] } = listEmpty(reconcile);
   return {
-    refused: shareRoom([...errors, ...withoutLink.filter(({ object }) => !known.has(object))]),
-    // The controller knows by itself of the services without endpoints, so they get only the room that is left.
-    warnings: shareRoom([
-      ...[...findDownPorts(pass)].map(([object, fault]) => ({ ...fault, object })),
+    refused: orderFairly([...errors, ...withoutLink.filter(({ object }) => !known.has(object))]),
+    // The list has a size limit. Services without endpoints come last, because the controller already knows of them.
+    warnings: orderFairly([
+      ...[...findDownPorts(reconcile)].map(([object, fault]) => ({ ...fault, object })),
       ...unused,
-      ...ofServers.filter(({ isClosed }) => !isClosed),
-      ...named('warning'),
+      ...serverFaults.filter(({ isClosed }) => !isClosed),
+      ...listOfSeverity('warning'),
     ]).concat(withoutServers),
-    own: problems.flatMap(({ object, where, reason, message }) =>
+    ofDirector: problems.flatMap(({ object, where, reason, message }) =>
       object === undefined ? { reason, message: `${message} (${where})` } : [],
     ),
   };
 }
 
-/** The lists are limited, so faults come before advice, and the problems of one tenant do not hide another's. */
-function shareRoom(problems: readonly DirectorRejection[]): readonly DirectorRejection[] {
+/**
+ * Orders problems for a list with a size limit. Faults come before advice, and objects and namespaces take turns, so
+ * that the problems of one tenant do not hide another's.
+ */
+function orderFairly(problems: readonly DirectorRejection[]): readonly DirectorRejection[] {
   const isAdvice = ({ reason }: Problem): number => Number(lookUpReason(reason).severity === 'advice');
   return inTurns(
     inTurns(problems, ({ object }) => object),
@@ -57,7 +70,7 @@ function shareRoom(problems: readonly DirectorRejection[]): readonly DirectorRej
     .map(({ object, reason, message }) => ({
       object,
       reason,
-      message: message.length <= longestMessage ? message : `${message.slice(0, longestMessage - 1)}…`,
+      message: message.length <= maxMessageLength ? message : `${message.slice(0, maxMessageLength - 1)}…`,
     }));
 }
 
@@ -71,49 +84,49 @@ function listUnbound({ failures, desired }: ReconcileResult): readonly DirectorR
   );
 }
 
-function listCutOff(pass: ReconcileResult): readonly DirectorRejection[] {
+function listVipsWithoutLink(reconcile: ReconcileResult): readonly DirectorRejection[] {
   return reportVipFaults(
-    pass.desired,
-    [...findCutAddresses(pass)].map(([ip, device]) => ({
+    reconcile.desired,
+    [...findAddressesWithoutLink(reconcile)].map(([ip, device]) => ({
       ip,
       severity: 'error',
       reason: noLink,
-      message: describeCutAddresses([[ip, device]]),
+      message: describeMissingLinks([[ip, device]]),
     })),
-  ).map((one) => ({ ...one, object: formatObjectRef(one.object) }));
+  ).map((rejection) => ({ ...rejection, object: formatObjectRef(rejection.object) }));
 }
 
 /** Lists the services without a server, unless health checks or maintenance are the cause, whose reports say more. */
-function listEmpty(pass: ReconcileResult): Partial<Record<Emptiness, readonly DirectorRejection[]>> {
-  if (pass.maintenance !== undefined) return {};
+function listEmpty(reconcile: ReconcileResult): Partial<Record<EmptyReason, readonly DirectorRejection[]>> {
+  if (reconcile.maintenance !== undefined) return {};
   const failing = new Set(
-    summarizeHealth(pass).services.flatMap((one) => (canServe(one.fault) ? [] : one.object)),
+    summarizeHealth(reconcile).services.flatMap((service) => (canServe(service.fault) ? [] : service.object)),
   );
   const rejecting = new Set(
-    listServerErrors(pass).map(({ virtualService }) => `VirtualService ${virtualService}`),
+    listServerErrors(reconcile).map(({ virtualService }) => `VirtualService ${virtualService}`),
   );
-  const empty = [...pass.emptyServices.keys()].flatMap((object) =>
+  const empty = [...reconcile.emptyServices.keys()].flatMap((object) =>
     failing.has(object) ? [] : { ...noRealServers, object },
   );
   return Object.groupBy(empty, ({ object }) =>
-    rejecting.has(object) ? 'Unused' : (pass.emptyServices.get(object) ?? 'NoServers'),
+    rejecting.has(object) ? 'Unused' : (reconcile.emptyServices.get(object) ?? 'NoServers'),
   );
 }
 
-function listBehindDeadLinks(pass: ReconcileResult): readonly DirectorRejection[] {
-  const deadLinkTo = findDeadLinkIn(pass.host);
+function listBehindDeadLinks(reconcile: ReconcileResult): readonly DirectorRejection[] {
+  const deadLinkTo = createDeadLinkFinder(reconcile.host);
   const suspects = new Set<string>();
-  for (const { owner, realServers } of pass.desired.services.values())
+  for (const { owner, realServers } of reconcile.desired.services.values())
     for (const { key, config } of realServers.values()) {
       if (config.weight === 0) continue;
       if (deadLinkTo(key.rip) !== undefined) suspects.add(objectKey(owner));
       break;
     }
   if (suspects.size === 0) return [];
-  const resources = pass.desired.accepted.virtualServices.filter(({ metadata }) =>
+  const resources = reconcile.desired.accepted.virtualServices.filter(({ metadata }) =>
     suspects.has(objectKey(metadata)),
   );
-  return describeVirtualServices(pass, resources).flatMap((one) =>
-    one.reason === noLink ? { ...one, object: formatObjectRef(one.object) } : [],
+  return describeVirtualServices(reconcile, resources).flatMap((status) =>
+    status.reason === noLink ? { ...status, object: formatObjectRef(status.object) } : [],
   );
 }

@@ -6,7 +6,7 @@ import { listContestedGateways, type ReconcileResult } from './status-parts.ts';
 
 type ReasonAndMessage = readonly [reason: Reason, message: string];
 
-const mayBeDirector =
+const splitBrainHint =
   'No other director responds on the VRRP interface, so that host may be one (split brain). Repair the network ' +
   'between the directors, or remove the address from that host.';
 
@@ -36,31 +36,34 @@ export function describeOwner(
 }
 
 function describeMaster(failover: SharingState, contested: ReconcileResult['contested']): ReasonAndMessage {
-  const own = formatVips(failover.groups.flatMap((group) => (group.isOwner ? group.vips : [])));
+  const heldVips = formatVips(failover.groups.flatMap((group) => (group.isOwner ? group.vips : [])));
   const gateways = listContestedGateways({ contested, failover });
   if (failover.hasSplitBrain)
     return [
       'TwoOwners',
-      `Another director has some of these addresses, too: ${own}. ` +
+      `Another director has some of these addresses, too: ${heldVips}. ` +
         'They do not hear each other (split brain). Allow VRRP (IP protocol 112) between the directors.',
     ];
   if (gateways.length > 0)
     return [
       'GatewayInUse',
-      `This director has ${own}, but another host claims the gateway address, too: ` +
+      `This director has ${heldVips}, but another host claims the gateway address, too: ` +
         `${gateways.map(({ ip, hardwareAddress }) => `${ip} (${hardwareAddress})`).join(', ')}. Some replies from ` +
-        `real servers go there. ${failover.isAlone ? mayBeDirector : 'Remove the address from that host.'}`,
+        `real servers go there. ${failover.isAlone ? splitBrainHint : 'Remove the address from that host.'}`,
     ];
   if (failover.isAlone)
     return [
       'Alone',
-      `This director has ${own}. No other director responds in its network, so none can take over.`,
+      `This director has ${heldVips}. No other director responds in its network, so none can take over.`,
     ];
-  const unheard = failover.heldUnheard.length === 0 ? '' : ` ${describeUnheard(failover.heldUnheard)}`;
-  return ['Elected', `This director has ${own}.${unheard}`];
+  const unheard = failover.heldUnheard.length === 0 ? '' : ` ${describeMissingAdverts(failover.heldUnheard)}`;
+  return ['Elected', `This director has ${heldVips}.${unheard}`];
 }
 
-/** A keepalived that runs, has a link and stays a backup receives adverts. That is all that a backup knows. */
+/**
+ * Describes why this director is not the master. If keepalived runs, has a link and stays a backup, it must be
+ * receiving adverts. A backup knows nothing more about the master.
+ */
 function describeVrrpBackup({
   deadVrrpDevice,
   heldUnheard,
@@ -79,7 +82,7 @@ function describeVrrpBackup({
       'NoElection',
       'A tracked script with weight 0 fails, so this director takes no part in the election.',
     ];
-  if (heldUnheard.length > 0) return ['NoAdverts', describeUnheard(heldUnheard)];
+  if (heldUnheard.length > 0) return ['NoAdverts', describeMissingAdverts(heldUnheard)];
   if (!isDecided) return ['Electing', 'This director is listening for the adverts of a master.'];
   const role = canServe
     ? 'This one takes over when that one fails.'
@@ -87,7 +90,7 @@ function describeVrrpBackup({
   return ['Standby', `Another director advertises the virtual addresses. ${role}`];
 }
 
-function describeUnheard(vips: readonly IpAddress[]): string {
+function describeMissingAdverts(vips: readonly IpAddress[]): string {
   return (
     `Another director replies for ${formatVips(vips)}, but sends no adverts here, so this one waits. List this ` +
     'director in its failover.directors, and allow VRRP (IP protocol 112) between them.'

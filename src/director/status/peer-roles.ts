@@ -1,6 +1,6 @@
 /**
- * Directors without a cluster tell each other their state in each beat, so that `status` on one shows all of them. It
- * is only shown: no decision depends on it. Releases before 0.3.0 ignore the message.
+ * Directors without a cluster send each other their state at a fixed interval (a beat), so that `status` on one shows
+ * all of them. The state is only shown: no decision depends on it. Releases before 0.3.0 ignore the message.
  *
  * ```
  * "LD", a `PeerReport` as JSON
@@ -21,11 +21,11 @@ export interface PeerRolesOptions {
   readonly describeSelf: () => PeerReport;
   readonly onChange: () => void;
   /** Returns the entry of `directors` that this host has, also on an interface without a link. */
-  readonly findOwn: () => IpAddress | undefined;
+  readonly findOwnAddress: () => IpAddress | undefined;
 }
 
 /** A longer list is left out, so that the message fits into one packet. */
-const mostAddresses = 12;
+const maxAddresses = 12;
 
 export class PeerRoles {
   readonly #options: PeerRolesOptions;
@@ -47,13 +47,13 @@ export class PeerRoles {
   }
 
   #beat(): void {
-    const { directors, peers, timers, describeSelf, findOwn, onChange } = this.#options;
+    const { directors, peers, timers, describeSelf, findOwnAddress, onChange } = this.#options;
     this.#cancel = timers.after(beatMs, () => this.#beat());
     this.#beats++;
     const { addresses, drainedServers, ...rest } = describeSelf();
     const report = { ...rest, addresses: ifShort(addresses), drainedServers: ifShort(drainedServers) };
     peers.send(Buffer.from(messageTags.state + JSON.stringify(report)));
-    const address = this.#current.address ?? findOwn();
+    const address = this.#current.address ?? findOwnAddress();
     if (address === undefined) return;
     const next = { address, peers: directors.filter((ip) => ip !== address).map((ip) => this.#describe(ip)) };
     if (isEqualJson(next, this.#current)) return;
@@ -66,7 +66,7 @@ export class PeerRoles {
     const bytes = peers.heard('state').get(address);
     if (bytes !== undefined || peers.heard('settings').has(address))
       return { address, isResponding: true, report: bytes && decodeReport(bytes) };
-    const before = this.#current.peers?.find((one) => one.address === address);
+    const before = this.#current.peers?.find((peer) => peer.address === address);
     const isSilent = this.#beats > silentBeats + 1;
     const silentSince = isSilent ? formatTime(clock.wallMs() - silentBeats * beatMs) : undefined;
     return {
@@ -79,7 +79,7 @@ export class PeerRoles {
 }
 
 function ifShort(addresses: readonly string[] | undefined): readonly string[] | undefined {
-  return addresses !== undefined && addresses.length <= mostAddresses ? addresses : undefined;
+  return addresses !== undefined && addresses.length <= maxAddresses ? addresses : undefined;
 }
 
 function decodeReport(bytes: Buffer): PeerReport | undefined {

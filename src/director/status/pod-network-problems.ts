@@ -26,7 +26,10 @@ const markedOverlay: ProblemStatus = {
     'nftables modules that would clear their mark. Use portGrouping: Separate with single ports, or another kernel.',
 };
 
-/** Finds what goes wrong beside a pod network without our nftables table. Each problem keeps its identity. */
+/**
+ * Finds the problems that a pod network causes if the kernel has rejected chains of our nftables table. Those chains
+ * restore and clear packet marks. Each problem keeps its identity.
+ */
 export function findPodNetworkProblems({
   refusedChains = [],
   links,
@@ -42,8 +45,9 @@ export function findPodNetworkProblems({
 }
 
 /**
- * A director tells a pod bridge from an uplink only by the Nodes' `podCIDRs`. Packets from an uplink bypass kube-proxy,
- * so IPVS would send the bridge's pods to another node, whose response the master drops for having the VIP as its source.
+ * Warns if a pod bridge may be mistaken for an uplink, which a director can tell apart only by the Nodes' `podCIDRs`.
+ * Packets from an uplink bypass kube-proxy, so IPVS would send the bridge's pods to another node. The master would then
+ * drop that node's response, because it has the VIP as its source.
  */
 export function adviseOnUnknownPodNetwork(
   desired: DesiredState,

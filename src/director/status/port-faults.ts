@@ -5,7 +5,7 @@ import { formatVirtualServiceKey } from '#ipvs/pure';
 import type { DesiredState } from '#plan';
 import { noEvidence } from '../evidence/evidence.ts';
 import { getsClients } from '../evidence/service-index.ts';
-import { canServe } from '../health/describe-trouble.ts';
+import { canServe } from '../health/describe-degradation.ts';
 import type { ChangeFailure } from '../host/apply.ts';
 import { summarizeHealth, type ReconcileResult } from './status-parts.ts';
 
@@ -13,14 +13,14 @@ interface PortFault extends Problem {
   readonly owner: ObjectRef;
 }
 
-const mostNamed = 8;
+const maxNamed = 8;
 
 /** Finds the VirtualServices on which some ports fail as a whole and others do not, by `formatObjectRef`. */
-export const findDownPorts = memoize((pass: ReconcileResult): ReadonlyMap<string, PortFault> => {
-  const { desired, evidence = noEvidence } = pass;
-  const { services, failing } = summarizeHealth(pass);
+export const findDownPorts = memoize((reconcile: ReconcileResult): ReadonlyMap<string, PortFault> => {
+  const { desired, evidence = noEvidence } = reconcile;
+  const { services, failing } = summarizeHealth(reconcile);
   const failed = [
-    ...services.filter(({ fault: trouble }) => !canServe(trouble)),
+    ...services.filter(({ fault: reason }) => !canServe(reason)),
     ...evidence.servers.filter(({ isOutage }) => isOutage),
   ];
   const down = new Set(failed.map(({ service }) => service));
@@ -33,24 +33,28 @@ export const findDownPorts = memoize((pass: ReconcileResult): ReadonlyMap<string
   for (const { service, reason } of failing) if (reason !== 'NotAskedYet') starting.delete(service);
   const names = new Set([...down].map((key) => desired.services.get(key)?.owner.name));
   const siblings = [...desired.services].filter(
-    ([, one]) => names.has(one.owner.name) && one.isForProbes !== true,
+    ([, service]) => names.has(service.owner.name) && service.isForProbes !== true,
   );
-  for (const [object, own] of Map.groupBy(siblings, ([, { owner }]) => formatObjectRef(owner))) {
-    const lost = own.flatMap(([key]) => (down.has(key) ? key : []));
+  for (const [object, ipvsServices] of Map.groupBy(siblings, ([, { owner }]) => formatObjectRef(owner))) {
+    const lost = ipvsServices.flatMap(([key]) => (down.has(key) ? key : []));
     const [, working] =
-      own.find(([key, { realServers }]) => !down.has(key) && [...realServers.values()].some(getsClients)) ??
-      [];
+      ipvsServices.find(
+        ([key, { realServers }]) => !down.has(key) && [...realServers.values()].some(getsClients),
+      ) ?? [];
     if (working === undefined || lost.length === 0 || lost.some((key) => starting.has(key))) continue;
     const list =
-      lost.toSorted().slice(0, mostNamed).join(', ') + (lost.length > mostNamed ? ' and others' : '');
+      lost.toSorted().slice(0, maxNamed).join(', ') + (lost.length > maxNamed ? ' and others' : '');
     const message = `Too few real servers work for ${list}. Another port or address is not affected.`;
     faults.set(object, { owner: working.owner, reason: 'PortDown', message });
   }
   return faults;
 });
 
-/** The changes of real servers that the kernel has refused. `isClosed` means that the port has no server there. */
-export function listRefusedServers({
+/**
+ * Lists the changes of real servers that the kernel has rejected. `isClosed` means that the port has no server with a
+ * weight in the kernel.
+ */
+export function listFailedServerChanges({
   failures,
   desired,
   host,

@@ -11,10 +11,13 @@ export class ProgrammedVersions {
   /** The versions from before each pending VIP was added, oldest first. */
   #before: ReadonlyMap<IpAddress, ObservedVersions> = new Map();
 
-  /** @param awaited VIPs that are not bound yet, because other hosts may still reply to the probe */
-  after(versions: ObservedVersions, awaited: readonly IpAddress[]): ObservedVersions {
-    const isAwaited = new Set(awaited);
-    const kept = [...this.#before].filter(([ip]) => isAwaited.has(ip));
+  /**
+   * Returns the versions that count as programmed.
+   * @param awaited VIPs that are not bound yet, because other hosts may still reply to the probe
+   */
+  update(versions: ObservedVersions, awaited: readonly IpAddress[]): ObservedVersions {
+    const awaitedVips = new Set(awaited);
+    const kept = [...this.#before].filter(([ip]) => awaitedVips.has(ip));
     this.#before = new Map([
       ...kept,
       ...awaited.map((ip) => [ip, this.#before.get(ip) ?? this.#last] as const),

@@ -13,7 +13,10 @@ export const confirmSeconds = 10;
  * crash.
  */
 export class StatusFile {
-  /** Whether the previous process had lost most of its servers. The kernel shows only that they are down. */
+  /**
+   * Whether the previous process was isolated. It is read from the last status, because the kernel shows only that the
+   * servers are down.
+   */
   readonly wasIsolated: boolean;
   readonly #path: string;
   readonly #logger: Logger;
@@ -54,7 +57,7 @@ export class StatusFile {
     try {
       utimesSync(this.#path, seconds, seconds);
     } catch {
-      // The status then looks stale, which it may well become.
+      // The error is ignored. The status then looks stale, which it will be if the file cannot be written either.
     }
   }
 }

@@ -22,8 +22,8 @@ import type { HostState } from '../host/host-state.ts';
 import type { Ledger } from '../state/ledger.ts';
 import type { MaintenanceProgress } from '../state/maintenance.ts';
 import { listBgpProblems } from './bgp-status.ts';
-import { listCap, type Attributed, type DrainStatus, type FailingStatus } from './director-status.ts';
-import type { Emptiness } from './empty-services.ts';
+import { maxListLength, type Attributed, type DrainStatus, type FailingStatus } from './director-status.ts';
+import type { EmptyReason } from './empty-services.ts';
 
 /** The result of a reconcile, from which statuses and metrics are derived. */
 export interface ReconcileResult {
@@ -35,8 +35,8 @@ export interface ReconcileResult {
   readonly desired: DesiredState;
   readonly health: HealthState;
   readonly host: HostState;
-  /** The result of `findEmptyServices`. */
-  readonly emptyServices: ReadonlyMap<string, Emptiness>;
+  /** The VirtualServices for which the kernel has no server with a weight, by `formatObjectRef`. */
+  readonly emptyServices: ReadonlyMap<string, EmptyReason>;
   readonly ledger: Ledger;
   readonly result: ApplyResult;
   readonly failures: ReadonlyMap<string, ChangeFailure>;
@@ -54,40 +54,40 @@ export interface ReconcileResult {
   /** The progress of the current maintenance, if any. */
   readonly maintenance: MaintenanceProgress | undefined;
   readonly locate: DesiredSource['locate'];
-  /** What clients get. `StatusReporter` adds it, because no reconcile reads it. */
+  /** What traffic shows about the services. `StatusReporter` adds it, because no reconcile reads it. */
   readonly evidence?: Evidence | undefined;
 }
 
 /** Everything that is not served as configured. */
 export function collectProblems(
-  pass: Pick<
+  reconcile: Pick<
     ReconcileResult,
     'view' | 'desired' | 'failures' | 'health' | 'locate' | 'contested' | 'failover' | 'bgp' | 'settings'
   >,
 ): readonly ProblemStatus[] {
-  const { view, desired, failures, health, locate } = pass;
-  const refusals = desired.rejections.map((rejection) => ({
+  const { view, desired, failures, health, locate } = reconcile;
+  const rejections = desired.rejections.map((rejection) => ({
     where: locate(rejection.object, rejection.path) ?? formatObjectRef(rejection.object),
     object: formatObjectRef(rejection.object),
     severity: rejection.severity,
     reason: rejection.reason,
     message: rejection.message,
   }));
-  const unasked = health.problems.map(({ object, reason, message }) => ({
+  const checkProblems = health.problems.map(({ object, reason, message }) => ({
     where: locate(object, ['spec', 'healthCheck']) ?? formatObjectRef(object),
     object: formatObjectRef(object),
     severity: 'error' as const,
     reason,
     message,
   }));
-  const kernel = [...failures.values()].map((failure) => ({
+  const kernelErrors = [...failures.values()].map((failure) => ({
     where: (failure.owner === undefined ? undefined : locate(failure.owner, [])) ?? failure.key,
     object: failure.owner === undefined ? undefined : formatObjectRef(failure.owner),
     severity: 'error' as const,
     reason: failure.error.code,
     message: formatErrorForPeople(failure.error),
   }));
-  const gateways = listContestedGateways(pass).map(({ hardwareAddress, ip }) => ({
+  const gateways = listContestedGateways(reconcile).map(({ hardwareAddress, ip }) => ({
     where: 'failover.gatewayAddresses',
     object: undefined,
     severity: 'warning' as const,
@@ -98,13 +98,13 @@ export function collectProblems(
   }));
   return [
     ...view.problems,
-    ...refusals,
-    ...unasked,
-    ...kernel,
+    ...rejections,
+    ...checkProblems,
+    ...kernelErrors,
     ...gateways,
-    ...describeSync(pass),
-    ...listBgpProblems(pass.bgp, locate),
-    ...(pass.settings ?? []),
+    ...describeSync(reconcile),
+    ...listBgpProblems(reconcile.bgp, locate),
+    ...(reconcile.settings ?? []),
   ];
 }
 
@@ -115,7 +115,10 @@ export function attributeProblems(
 ): readonly (ProblemStatus & Attributed)[] {
   if (problems.length === 0) return problems;
   const owners = new Map(
-    view.resources.realServers.map((one) => [formatObjectRef(objectRefOf(one)), virtualServiceKeyOf(one)]),
+    view.resources.realServers.map((realServer) => [
+      formatObjectRef(objectRefOf(realServer)),
+      virtualServiceKeyOf(realServer),
+    ]),
   );
   return problems.map((problem) => {
     const { object = '' } = problem;
@@ -125,12 +128,14 @@ export function attributeProblems(
 }
 
 /** The errors of RealServers, with their VirtualServices. */
-export const listServerErrors = memoize((pass: ReconcileResult): readonly (ProblemStatus & Attributed)[] => {
-  const errors = collectProblems(pass).filter(
-    ({ object, severity }) => severity === 'error' && object?.startsWith('RealServer '),
-  );
-  return attributeProblems(errors, pass);
-});
+export const listServerErrors = memoize(
+  (reconcile: ReconcileResult): readonly (ProblemStatus & Attributed)[] => {
+    const errors = collectProblems(reconcile).filter(
+      ({ object, severity }) => severity === 'error' && object?.startsWith('RealServer '),
+    );
+    return attributeProblems(errors, reconcile);
+  },
+);
 
 function describeSync({ failover }: Pick<ReconcileResult, 'failover'>): readonly ProblemStatus[] {
   if (failover?.syncProblem === undefined) return [];
@@ -147,7 +152,10 @@ export function listContestedGateways({
 }
 
 /** The draining real servers, at most `cap`. */
-export function describeDrains({ ledger, host }: ReconcileResult, cap = listCap): readonly DrainStatus[] {
+export function describeDrains(
+  { ledger, host }: ReconcileResult,
+  cap = maxListLength,
+): readonly DrainStatus[] {
   return ledger.drains.slice(0, cap).map((drain) => {
     const connections = host.table.get(drain.service)?.realServers.get(drain.realServer)?.connections;
     return {
@@ -173,8 +181,11 @@ export function summarizeHealth({ health }: Pick<ReconcileResult, 'health'>): He
 /** Failing real servers, at most `cap`, those that have failed longest first. */
 export function describeFailing(
   { health }: Pick<ReconcileResult, 'health'>,
-  cap = listCap,
-  /** The API server gets the causes only for the pods of a tenant, because tenants may be allowed to read Directors. */
+  cap = maxListLength,
+  /**
+   * For `Cluster`, a cause is included only if the server is a pod of the tenant itself, because other tenants may be
+   * allowed to read Director objects.
+   */
   reader: 'Host' | 'Cluster' = 'Host',
 ): readonly FailingStatus[] {
   const { failing } = summarizeHealth({ health });

@@ -27,7 +27,7 @@ import {
   summarizeHealth,
   type ReconcileResult,
 } from './status-parts.ts';
-import { listCap, type DirectorCondition, type DirectorStatus } from './director-status.ts';
+import { maxListLength, type DirectorCondition, type DirectorStatus } from './director-status.ts';
 import { describeVirtualServices, withWeights } from './virtual-service-status.ts';
 import { conditionRules } from './conditions.ts';
 import type { TransitionLog } from '#runtime';
@@ -51,7 +51,7 @@ export interface StatusReporterOptions {
   readonly reconcileSeconds?: number;
   /** Gets the same data at the same time, to report it in another form. */
   readonly publish?: (
-    pass: ReconcileResult,
+    reconcile: ReconcileResult,
     conditions: readonly DirectorCondition[],
     peerProblems: DirectorStatus['problems'],
   ) => void;
@@ -60,10 +60,10 @@ export interface StatusReporterOptions {
    * the objects. In a cluster, they belong to tenants, who read the status of their own objects.
    * @default true
    */
-  readonly answersForObjects?: boolean;
+  readonly rejectionsAffectReady?: boolean;
   /** Explains the load-based weights of a VirtualService, by `namespace/name`. @default there are none */
   readonly explainWeights?: (key: string) => WeightsExplanation | undefined;
-  /** Returns what is wrong with their sources of load, by `namespace/name`. @default nothing */
+  /** Returns the faults of the load sources of each VirtualService, by `namespace/name`. @default nothing */
   readonly listLoadFaults?: () => ReadonlyMap<string, Problem> | undefined;
   /** Returns what hinders the messages between directors. @default nothing */
   readonly listPeerProblems?: () => DirectorStatus['problems'];
@@ -75,16 +75,16 @@ export interface StatusReporterOptions {
 }
 
 /** The status without limits on its lists, and what it was computed from. */
-export interface WholeStatus {
+export interface FullStatus {
   readonly status: DirectorStatus;
-  readonly pass: ReconcileResult;
+  readonly reconcile: ReconcileResult;
   readonly events: readonly OverviewEvent[];
   /** Returns the VirtualService of an IPVS service. */
   ownerOf(service: string): ObjectRef | undefined;
 }
 
 const pidNamespace = readPidNamespace();
-const leastIntervalMs = 1000;
+const minIntervalMs = 1000;
 const pauseMs = 300;
 const firstDelayMs = 20;
 const heldMessage = 'Most objects are missing. They are kept until a second list confirms the removal.';
@@ -103,7 +103,7 @@ export class StatusReporter {
   #held: DirectorStatus['held'];
   readonly #writer = new DelayedWriter<void>({
     write: () => this.#write(),
-    delays: () => ({ quietMs: this.#quietMs, longestMs: leastIntervalMs }),
+    delays: () => ({ quietMs: this.#quietMs, longestMs: minIntervalMs }),
   });
   #lastWriteMs = Number.NEGATIVE_INFINITY;
   #lastVipMs = Number.NEGATIVE_INFINITY;
@@ -123,11 +123,11 @@ export class StatusReporter {
   }
 
   /** Returns undefined before the first reconcile. */
-  describeWhole(): WholeStatus | undefined {
-    const pass = this.#lastReconcile;
-    if (pass === undefined) return undefined;
-    const ownerOf = (service: string) => this.#events.ownerOf(service, pass);
-    return { status: this.#compute(pass, Infinity), pass, events: this.#events.list(), ownerOf };
+  describeFullStatus(): FullStatus | undefined {
+    const reconcile = this.#lastReconcile;
+    if (reconcile === undefined) return undefined;
+    const ownerOf = (service: string) => this.#events.ownerOf(service, reconcile);
+    return { status: this.#compute(reconcile, Infinity), reconcile, events: this.#events.list(), ownerOf };
   }
 
   /** Must be called after each reconcile, even one that changed nothing. */
@@ -135,17 +135,17 @@ export class StatusReporter {
     this.#options.confirm?.();
   }
 
-  update(pass: ReconcileResult): void {
-    this.#events.compare(this.#lastReconcile, pass);
-    this.#lastReconcile = { ...pass, evidence: this.#lastReconcile?.evidence ?? noEvidence };
-    const { result } = pass;
+  update(reconcile: ReconcileResult): void {
+    this.#events.compare(this.#lastReconcile, reconcile);
+    this.#lastReconcile = { ...reconcile, evidence: this.#lastReconcile?.evidence ?? noEvidence };
+    const { result } = reconcile;
     this.#counters = {
       passes: this.#counters.passes + 1,
       changes: this.#counters.changes + result.applied.length,
       driftRepairs: this.#counters.driftRepairs + result.applied.filter(isRepair).length,
       refusedOperations: this.#counters.refusedOperations + result.failures.length,
     };
-    const entries = pass.view.heldRemovals;
+    const entries = reconcile.view.heldRemovals;
     this.#held =
       entries === 0
         ? undefined
@@ -157,14 +157,17 @@ export class StatusReporter {
     for (const type of Object.keys(conditionRules))
       this.#applyRule(type as keyof typeof conditionRules, this.#lastReconcile);
     this.#writer.writeSoon();
-    if (pass.view.cluster !== undefined && result.applied.some(({ type }) => type === 'bindVip'))
+    if (reconcile.view.cluster !== undefined && result.applied.some(({ type }) => type === 'bindVip'))
       this.#reportNewVip();
   }
 
-  /** A new Service shows its address only after this report, so the first of a burst does not wait. */
+  /**
+   * Writes the status at once, because a new Service shows its address only after this report. In a burst of new VIPs,
+   * only the first does that.
+   */
   #reportNewVip(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs - this.#lastVipMs > leastIntervalMs) this.flush();
+    if (nowMs - this.#lastVipMs > minIntervalMs) this.flush();
     this.#lastVipMs = nowMs;
   }
 
@@ -210,18 +213,20 @@ export class StatusReporter {
   }
 
   #write(): boolean {
-    const pass = this.#lastReconcile;
-    if (pass === undefined) return true;
+    const reconcile = this.#lastReconcile;
+    if (reconcile === undefined) return true;
     this.#lastWriteMs = this.#options.clock.monotonicMs();
-    const isWritten = this.#options.write(this.#compute(pass, listCap, this.#options.explainWeights));
-    this.#options.publish?.(pass, this.#conditions, this.#options.listPeerProblems?.() ?? []);
+    const isWritten = this.#options.write(
+      this.#compute(reconcile, maxListLength, this.#options.explainWeights),
+    );
+    this.#options.publish?.(reconcile, this.#conditions, this.#options.listPeerProblems?.() ?? []);
     return isWritten;
   }
 
   /** The first status is written at once. Later ones wait for a pause between edits. */
   get #quietMs(): number {
     const sinceMs = this.#options.clock.monotonicMs() - this.#lastWriteMs;
-    return sinceMs === Infinity ? firstDelayMs : Math.max(pauseMs, leastIntervalMs - sinceMs);
+    return sinceMs === Infinity ? firstDelayMs : Math.max(pauseMs, minIntervalMs - sinceMs);
   }
 
   #set(type: DirectorConditionType, status: 'True' | 'False', reason: Reason, message: string): void {
@@ -237,43 +242,43 @@ export class StatusReporter {
     this.#conditions = mergeCondition(this.#conditions, condition, now);
   }
 
-  #applyRule(type: keyof typeof conditionRules, pass: ReconcileResult): void {
-    const condition = conditionRules[type](pass, this.#options.answersForObjects ?? true);
+  #applyRule(type: keyof typeof conditionRules, reconcile: ReconcileResult): void {
+    const condition = conditionRules[type](reconcile, this.#options.rejectionsAffectReady ?? true);
     if (condition !== undefined) this.#setCondition({ type, ...condition });
-    else if (this.#conditions.some((one) => one.type === type))
-      this.#conditions = this.#conditions.filter((one) => one.type !== type);
+    else if (this.#conditions.some((existing) => existing.type === type))
+      this.#conditions = this.#conditions.filter((existing) => existing.type !== type);
   }
 
   #compute(
-    pass: ReconcileResult,
+    reconcile: ReconcileResult,
     cap: number,
     explainWeights?: StatusReporterOptions['explainWeights'],
   ): DirectorStatus {
-    const { view, desired, host, ledger } = pass;
+    const { view, desired, host, ledger } = reconcile;
     const {
       address,
       peers,
       drainedServers = [],
-      problems: ofHost = [],
+      problems: standaloneProblems = [],
     } = this.#options.describeStandalone?.() ?? {};
     const problems = [
-      ...ofHost,
-      ...collectProblems(pass),
-      ...listEvidenceProblems(pass),
-      ...[...findDownPorts(pass)].map(([object, { owner, ...problem }]) => ({
-        where: pass.locate(owner, []) ?? object,
+      ...standaloneProblems,
+      ...collectProblems(reconcile),
+      ...listEvidenceProblems(reconcile),
+      ...[...findDownPorts(reconcile)].map(([object, { owner, ...problem }]) => ({
+        where: reconcile.locate(owner, []) ?? object,
         object,
         severity: 'error' as const,
         ...problem,
       })),
       ...[...(this.#options.listLoadFaults?.() ?? [])].map(([key, fault]) =>
-        describeLoadFault(key, fault, pass),
+        describeLoadFault(key, fault, reconcile),
       ),
       ...(this.#options.listPeerProblems?.() ?? []),
     ];
     const listed = view.resources.virtualServices.slice(0, cap);
     const attribute = <Entry extends { readonly service: string }>(entry: Entry) => {
-      const owner = this.#events.ownerOf(entry.service, pass);
+      const owner = this.#events.ownerOf(entry.service, reconcile);
       return { ...entry, virtualService: owner && objectKey(owner) };
     };
     const nowMs = this.#options.clock.wallMs();
@@ -287,25 +292,25 @@ export class StatusReporter {
       kernel: this.#options.kernel,
       conditions: this.#conditions,
       source: view.status,
-      virtualServices: describeVirtualServices(pass, listed).map((status) =>
-        withWeights(withEvidence(status, pass), explainWeights?.(objectKey(status.object))),
+      virtualServices: describeVirtualServices(reconcile, listed).map((status) =>
+        withWeights(withEvidence(status, reconcile), explainWeights?.(objectKey(status.object))),
       ),
-      drains: describeDrains(pass, cap).map(attribute),
-      failing: describeFailing(pass, cap).map(attribute),
-      problems: attributeProblems(problems.slice(0, cap), pass),
+      drains: describeDrains(reconcile, cap).map(attribute),
+      failing: describeFailing(reconcile, cap).map(attribute),
+      problems: attributeProblems(problems.slice(0, cap), reconcile),
       held: this.#held,
-      sharedConnections: pass.failover?.knownConnections,
+      sharedConnections: reconcile.failover?.knownConnections,
       address,
       peers,
-      bgpSessions: pass.bgp?.sessions,
+      bgpSessions: reconcile.bgp?.sessions,
       drainedServers: drainedServers.length === 0 ? undefined : drainedServers,
       counts: {
         virtualServices: view.resources.virtualServices.length,
         services: countServices(desired),
         realServers: countRealServers(desired),
         drains: ledger.drains.length,
-        checked: summarizeHealth(pass).checked,
-        failing: summarizeHealth(pass).failing.length,
+        checked: summarizeHealth(reconcile).checked,
+        failing: summarizeHealth(reconcile).failing.length,
         problems: problems.length,
         foreignServices: countForeign(host),
       },

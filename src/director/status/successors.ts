@@ -1,31 +1,31 @@
-/** What the clients of a standalone director would lose if its peers took over. */
+/** Finds the services whose clients would fail if another standalone director took over from this one. */
 import { formatObjectRef } from '#api';
-import { canServe } from '../health/describe-trouble.ts';
+import { canServe } from '../health/describe-degradation.ts';
 import type { PeerStatus } from './director-status.ts';
 import { summarizeHealth, type ReconcileResult } from './status-parts.ts';
 
 /** Names are cut, so that a report fits into one packet. */
-const longestName = 80;
+const maxNameLength = 80;
 
-export function listUnserved(pass: ReconcileResult | undefined): readonly string[] {
-  if (pass === undefined) return [];
-  if (pass.health.memory.isolation !== undefined) return ['the services whose servers it cannot reach'];
-  const down = summarizeHealth(pass).services.flatMap(({ object, fault: trouble }) =>
-    canServe(trouble) ? [] : object,
+export function listUnserved(reconcile: ReconcileResult | undefined): readonly string[] {
+  if (reconcile === undefined) return [];
+  if (reconcile.health.memory.isolation !== undefined) return ['the services whose servers it cannot reach'];
+  const down = summarizeHealth(reconcile).services.flatMap(({ object, fault: reason }) =>
+    canServe(reason) ? [] : object,
   );
-  const rejected = pass.desired.rejections.flatMap(({ object, severity }) =>
+  const rejected = reconcile.desired.rejections.flatMap(({ object, severity }) =>
     severity === 'error' ? formatObjectRef(object) : [],
   );
-  return [...new Set([...down, ...rejected].map((name) => name.slice(0, longestName)))];
+  return [...new Set([...down, ...rejected].map((name) => name.slice(0, maxNameLength)))];
 }
 
 export function warnOfSuccessors(
   peers: readonly PeerStatus[],
-  pass: ReconcileResult | undefined,
+  reconcile: ReconcileResult | undefined,
 ): readonly string[] {
-  const own = new Set(listUnserved(pass));
+  const unservedHere = new Set(listUnserved(reconcile));
   return peers.flatMap(({ address, isResponding, report }) => {
-    const lost = report?.unserved?.filter((name) => !own.has(name)) ?? [];
+    const lost = report?.unserved?.filter((name) => !unservedHere.has(name)) ?? [];
     return isResponding && lost.length > 0
       ? `The director ${address} cannot serve ${lost.join(', ')}, so its clients may fail.`
       : [];

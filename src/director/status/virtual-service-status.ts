@@ -9,21 +9,21 @@ import {
 import { formatErrorForPeople, objectKey, type IpAddress, type Problem, type Reason } from '#base';
 import { vipsByMark, type DegradedService } from '#plan';
 import type { WeightsExplanation } from '#weight-pools';
-import { canServe, describeTrouble, isWorse } from '../health/describe-trouble.ts';
-import { findDeadLinkIn } from '../host/uplink-monitor.ts';
+import { canServe, describeDegradation, isWorse } from '../health/describe-degradation.ts';
+import { createDeadLinkFinder } from '../host/uplink-monitor.ts';
 import { findBgpProblem } from './bgp-status.ts';
-import { describeCutAddresses, findCutAddresses, noLink } from './dead-links.ts';
-import { listCap, type VirtualServiceStatus } from './director-status.ts';
-import { findDownPorts, listRefusedServers, ownersOfVip } from './port-faults.ts';
+import { describeMissingLinks, findAddressesWithoutLink, noLink } from './dead-links.ts';
+import { maxListLength, type VirtualServiceStatus } from './director-status.ts';
+import { findDownPorts, listFailedServerChanges, ownersOfVip } from './port-faults.ts';
 import { listServerErrors, summarizeHealth, type ReconcileResult } from './status-parts.ts';
 
 /** Returns the status of each of these VirtualServices after a reconcile. */
 export function describeVirtualServices(
-  pass: ReconcileResult,
+  reconcile: ReconcileResult,
   resources: readonly VirtualServiceResource[],
 ): readonly VirtualServiceStatus[] {
-  const byOwner = gatherOwnedParts(pass, resources);
-  return resources.map((resource) => describeVirtualService(resource, byOwner, pass));
+  const byOwner = gatherStatusParts(reconcile, resources);
+  return resources.map((resource) => describeVirtualService(resource, byOwner, reconcile));
 }
 
 /** Adds the load-based weights of a standalone director. */
@@ -32,19 +32,21 @@ export function withWeights(
   explanation: WeightsExplanation | undefined,
 ): VirtualServiceStatus {
   if (explanation === undefined) return status;
-  const { policy, verdict, servers: all } = explanation;
-  const servers = all.slice(0, listCap).map(({ address, configuredWeight, effectiveWeight }) => ({
-    address,
-    configuredWeight,
-    effectiveWeight,
-  }));
-  return { ...status, weights: { policy: policy.type, ...verdict, count: all.length, servers } };
+  const { policy, verdict: basis, servers: allServers } = explanation;
+  const servers = allServers
+    .slice(0, maxListLength)
+    .map(({ address, configuredWeight, effectiveWeight }) => ({
+      address,
+      configuredWeight,
+      effectiveWeight,
+    }));
+  return { ...status, weights: { policy: policy.type, ...basis, count: allServers.length, servers } };
 }
 
 /** The parts of the status of one object, collected in one go for all objects. */
-interface OwnedParts {
+interface StatusParts {
   readonly addresses: Set<IpAddress>;
-  /** What it has instead of VIPs. */
+  /** The destination networks of a service that has those instead of VIPs. */
   networks?: readonly string[];
   isOnNode?: true;
   serving: number;
@@ -52,18 +54,19 @@ interface OwnedParts {
   readonly deadLinks: string[];
   quiesced: number;
   failing: number;
-  trouble: DegradedService | undefined;
+  // The worst of its IPVS services with failing servers.
+  degradation: DegradedService | undefined;
   problem: Problem | undefined;
   /** Describes a partial fault. */
   warning?: string | undefined;
 }
 
-function gatherOwnedParts(
-  pass: ReconcileResult,
+function gatherStatusParts(
+  reconcile: ReconcileResult,
   listed: readonly VirtualServiceResource[],
-): ReadonlyMap<string, OwnedParts> {
-  const { desired, health } = pass;
-  const byOwner = new Map<string, OwnedParts>(
+): ReadonlyMap<string, StatusParts> {
+  const { desired, health } = reconcile;
+  const byOwner = new Map<string, StatusParts>(
     listed.map((resource) => [
       formatObjectRef(objectRefOf(resource)),
       {
@@ -72,16 +75,17 @@ function gatherOwnedParts(
         deadLinks: [],
         quiesced: 0,
         failing: 0,
-        trouble: undefined,
+        degradation: undefined,
         problem: undefined,
       },
     ]),
   );
-  const deadLinkTo = findDeadLinkIn(pass.host);
+  const deadLinkTo = createDeadLinkFinder(reconcile.host);
   const vipsOfMark = vipsByMark(desired.allocations.marks);
   const names = new Set(listed.map(({ metadata }) => metadata.name));
   for (const service of desired.services.values()) {
-    // Only the first few of thousands are listed.
+    // The name is tested first because that is cheap, and the status lists only the first few of thousands of
+    // VirtualServices.
     const parts = names.has(service.owner.name) ? byOwner.get(formatObjectRef(service.owner)) : undefined;
     if (parts === undefined || service.isForProbes === true) continue;
     const vips =
@@ -102,18 +106,19 @@ function gatherOwnedParts(
     const parts = byOwner.get(formatObjectRef(objectRefOf(resource)));
     if (parts !== undefined) parts.networks = describeRequest(resource.spec).addresses;
   }
-  for (const troubled of summarizeHealth({ health }).services) {
-    const parts = byOwner.get(troubled.object);
+  for (const degraded of summarizeHealth({ health }).services) {
+    const parts = byOwner.get(degraded.object);
     if (parts === undefined) continue;
     // Silent servers that an isolated director keeps are counted as serving.
-    const { total, up } = health.memory.services.get(troubled.service)?.counts ?? troubled;
+    const { total, up } = health.memory.services.get(degraded.service)?.counts ?? degraded;
     parts.failing += total - up;
-    if (parts.trouble === undefined || isWorse(troubled, parts.trouble)) parts.trouble = troubled;
+    if (parts.degradation === undefined || isWorse(degraded, parts.degradation)) parts.degradation = degraded;
   }
-  addRefusals(pass, byOwner);
-  const cut = [...findCutAddresses(pass)];
+  addRejections(reconcile, byOwner);
+  const withoutLink = [...findAddressesWithoutLink(reconcile)];
   for (const parts of byOwner.values())
-    parts.problem ??= findNetworkProblem(parts, cut, pass) ?? findBgpProblem(parts.addresses, pass.bgp);
+    parts.problem ??=
+      findNetworkProblem(parts, withoutLink, reconcile) ?? findBgpProblem(parts.addresses, reconcile.bgp);
   return byOwner;
 }
 
@@ -123,34 +128,38 @@ const degradingReasons: ReadonlySet<Reason> = new Set([
   'FirewallRestricts',
 ]);
 
-/** Adds what the plan or the kernel has refused of each VirtualService and its RealServers. */
-function addRefusals(pass: ReconcileResult, byOwner: ReadonlyMap<string, OwnedParts>): void {
+/** Adds the rejections of the plan and the errors of the kernel, for each VirtualService and its RealServers. */
+function addRejections(reconcile: ReconcileResult, byOwner: ReadonlyMap<string, StatusParts>): void {
   const add = (owner: string, { reason, message }: Problem, isFatal: boolean): void => {
     const parts = byOwner.get(owner);
     if (parts === undefined) return;
     if (isFatal) parts.problem ??= { reason, message };
     else parts.warning ??= message;
   };
-  for (const one of pass.desired.rejections)
-    if (one.severity === 'error' || degradingReasons.has(one.reason))
-      add(formatObjectRef(one.object), one, one.severity === 'error');
-  for (const failure of pass.failures.values()) {
+  for (const rejection of reconcile.desired.rejections)
+    if (rejection.severity === 'error' || degradingReasons.has(rejection.reason))
+      add(formatObjectRef(rejection.object), rejection, rejection.severity === 'error');
+  for (const failure of reconcile.failures.values()) {
     const problem = { reason: failure.error.code, message: formatErrorForPeople(failure.error) };
-    for (const owner of failure.owner === undefined ? ownersOfVip(failure, pass.desired) : [failure.owner])
+    for (const owner of failure.owner === undefined
+      ? ownersOfVip(failure, reconcile.desired)
+      : [failure.owner])
       add(formatObjectRef(owner), problem, true);
   }
-  for (const one of listRefusedServers(pass)) add(formatObjectRef(one.owner), one, one.isClosed);
-  for (const one of listServerErrors(pass)) add(`VirtualService ${one.virtualService}`, one, false);
+  for (const fault of listFailedServerChanges(reconcile))
+    add(formatObjectRef(fault.owner), fault, fault.isClosed);
+  for (const error of listServerErrors(reconcile))
+    add(`VirtualService ${error.virtualService}`, error, false);
 }
 
 /** Returns why clients cannot be served here although the kernel has the service. */
 function findNetworkProblem(
-  { addresses, serving, deadLinks }: OwnedParts,
-  cut: readonly (readonly [IpAddress, string])[],
+  { addresses, serving, deadLinks }: StatusParts,
+  withoutLink: readonly (readonly [IpAddress, string])[],
   { failover }: ReconcileResult,
-): OwnedParts['problem'] {
-  const own = cut.filter(([vip]) => addresses.has(vip));
-  if (own.length > 0) return { reason: noLink, message: describeCutAddresses(own) };
+): StatusParts['problem'] {
+  const affected = withoutLink.filter(([vip]) => addresses.has(vip));
+  if (affected.length > 0) return { reason: noLink, message: describeMissingLinks(affected) };
   if (serving > 0 && deadLinks.length === serving)
     return { reason: noLink, message: `${deadLinks[0]} has no link, so no real server can be reached.` };
   if (failover?.problem === undefined) return undefined;
@@ -172,25 +181,25 @@ const onOtherNode: Problem = { reason: 'Serving', message: 'It is on the address
 
 function describeVirtualService(
   resource: VirtualServiceResource,
-  byOwner: ReadonlyMap<string, OwnedParts>,
-  pass: ReconcileResult,
+  byOwner: ReadonlyMap<string, StatusParts>,
+  reconcile: ReconcileResult,
 ): VirtualServiceStatus {
   const object: ObjectRef = objectRefOf(resource);
   const parts = byOwner.get(formatObjectRef(object));
   const serving = parts?.serving ?? 0;
-  const isEmpty = serving === 0 || pass.emptyServices.has(formatObjectRef(object));
+  const isEmpty = serving === 0 || reconcile.emptyServices.has(formatObjectRef(object));
   const isElsewhere =
     parts?.addresses.size === 0 &&
     parts.networks === undefined &&
-    pass.desired.acceptedServices.plans.has(objectKey(object));
+    reconcile.desired.acceptedServices.plans.has(objectKey(object));
   const degraded = (text: string | undefined): Problem | undefined =>
     text === undefined ? undefined : { reason: 'Degraded', message: text };
   const { reason, message }: Problem = parts?.problem ??
     (isElsewhere ? onOtherNode : undefined) ??
-    (parts?.isOnNode ? undefined : pass.maintenance && inMaintenance) ??
-    degraded(findDownPorts(pass).get(formatObjectRef(object))?.message) ??
-    (isEmpty && canServe(parts?.trouble?.fault ?? 'Degraded') ? noRealServers : undefined) ??
-    describeTrouble(parts?.trouble) ??
+    (parts?.isOnNode ? undefined : reconcile.maintenance && inMaintenance) ??
+    degraded(findDownPorts(reconcile).get(formatObjectRef(object))?.message) ??
+    (isEmpty && canServe(parts?.degradation?.fault ?? 'Degraded') ? noRealServers : undefined) ??
+    describeDegradation(parts?.degradation) ??
     degraded(parts?.warning) ?? { reason: 'Serving', message: '' };
   return {
     object,

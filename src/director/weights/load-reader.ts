@@ -14,7 +14,7 @@ import {
 import { computeCounters, type CountersDocument as OwnCounters } from '../endpoint/counters-page.ts';
 import { listReportTargets } from '../endpoint/report-targets.ts';
 import { TrafficReader, type TrafficReaderOptions } from '../endpoint/traffic-reader.ts';
-import type { HealthNumbers } from '../health/director-health.ts';
+import type { HealthStats } from '../health/director-health.ts';
 
 export interface LoadReaderOptions {
   readonly host: {
@@ -22,7 +22,7 @@ export interface LoadReaderOptions {
     readonly traffic: TrafficReaderOptions['host'];
     readonly failover?: { readonly syncGroup: string | undefined } | undefined;
   };
-  readonly health: { numbers(): Pick<HealthNumbers, 'memory' | 'recordOf'> };
+  readonly health: { readStats(): Pick<HealthStats, 'memory' | 'recordOf'> };
   readonly configuration: Pick<DirectorConfiguration, 'prometheus'>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -30,7 +30,10 @@ export interface LoadReaderOptions {
 
 export const thisDirector = 'this director';
 
-/** Reads the kernel's counters and the metrics sources, and passes them to the pools. It never waits for a source. */
+/**
+ * Reads the kernel's counters and the metrics sources, and passes them to the weight pools, of which each computes the
+ * weights of one VirtualService. It never waits for a source.
+ */
 export class LoadReader {
   readonly #options: LoadReaderOptions;
   readonly #traffic: TrafficReader;
@@ -59,8 +62,8 @@ export class LoadReader {
   }
 
   /**
-   * Starts the requests that are due, and passes on what is known.
-   * @param pools those that are computed here
+   * Starts the requests that are due, and passes the results that have arrived to the pools.
+   * @param pools the pools whose weights are computed on this director
    * @returns this director's counters
    * @throws LvsError when the kernel cannot be read
    */
@@ -68,19 +71,23 @@ export class LoadReader {
     const { health, clock } = this.#options;
     this.#pools = pools;
     this.#index = indexPools(pools);
-    this.#askPrometheus(pools.filter(({ spec }) => metricsOf(spec.weightPolicy)?.source === 'Prometheus'));
-    this.#askServers(pools);
+    this.#queryPrometheus(pools.filter(({ spec }) => metricsOf(spec.weightPolicy)?.source === 'Prometheus'));
+    this.#pollServers(pools);
     const traffic = await this.#traffic.read();
-    const { recordOf } = health.numbers();
+    const { recordOf } = health.readStats();
     const counters = computeCounters('', { traffic, reports: this.#reports.reports, recordOf });
     const document = parseCounters(thisDirector, JSON.stringify(counters));
-    this.#pass(thisDirector, document, clock.wallMs() - clock.monotonicMs());
+    this.#feedPools(thisDirector, document, clock.wallMs() - clock.monotonicMs());
     return counters;
   }
 
   /** Takes the counters of another director, which it has read a moment ago. */
-  hear(director: string, document: CountersDocument): void {
-    this.#pass(director, { ...document, reports: [] }, this.#options.clock.wallMs() - document.monotonicMs);
+  receiveCounters(director: string, document: CountersDocument): void {
+    this.#feedPools(
+      director,
+      { ...document, reports: [] },
+      this.#options.clock.wallMs() - document.monotonicMs,
+    );
   }
 
   close(): void {
@@ -89,7 +96,7 @@ export class LoadReader {
     this.#prometheus?.client.close();
   }
 
-  #pass(director: string, counters: CountersDocument, offsetMs: number): void {
+  #feedPools(director: string, counters: CountersDocument, offsetMs: number): void {
     // The directors of one `failover.directors` list are one sync group.
     const document = { ...counters, syncGroup: this.#options.host.failover?.syncGroup };
     const report = { director, document, offsetMs, takenAtMs: document.monotonicMs + offsetMs };
@@ -98,7 +105,7 @@ export class LoadReader {
     for (const pool of this.#pools) pool.observeMetrics(reportedSamples(report, pool));
   }
 
-  #askServers(pools: readonly WeightPool[]): void {
+  #pollServers(pools: readonly WeightPool[]): void {
     const keys = new Set(pools.map(({ key }) => key));
     const targets = listReportTargets(this.#counted).filter(({ virtualService }) => keys.has(virtualService));
     if (!isSameList(targets, this.#targets)) this.#targets = targets;
@@ -110,7 +117,7 @@ export class LoadReader {
     }
   }
 
-  #askPrometheus(pools: readonly WeightPool[]): void {
+  #queryPrometheus(pools: readonly WeightPool[]): void {
     const { configuration, clock, logger } = this.#options;
     if (pools.length > 0 && this.#prometheus === undefined && configuration.prometheus !== undefined) {
       const client = new PrometheusClient({

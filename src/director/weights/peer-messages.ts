@@ -13,15 +13,18 @@ export interface WeightsMessage extends Pick<WeightBasis, 'isFromLoad' | 'reason
   readonly virtualService: string;
   /** Advised weights, with a mean near 100. A server with 0 has none. */
   readonly weights: readonly (readonly [address: string, weight: number])[];
-  /** Set if they leave the ramp of a new server to each director. Directors of 0.5.0 ramp only then. */
+  /**
+   * Set if the weights contain no slow start for new servers, so that each director applies its own ramp. Directors of
+   * 0.5.0 ramp only if it is set.
+   */
   readonly unramped?: true;
 }
 
 const version = 1;
 /** With IPv6 addresses and counters, this many fit a packet of 1500 bytes. */
 const serversPerDatagram = 12;
-/** The kernel's limit, in the unit of advice for `wrr`. */
-const largestWeight = 655_350;
+/** The kernel's highest weight times ten, because the kernel gets a tenth of an advised weight under `wrr`. */
+const maxAdvisedWeight = 655_350;
 
 export function encodeWeights(message: WeightsMessage): readonly Buffer[] {
   return inParts(message.weights, serversPerDatagram).map((weights) =>
@@ -81,7 +84,7 @@ function encode(kind: 'counters' | 'weights', content: object): Buffer {
 function isRow(row: unknown): row is [string, number] {
   const [address, weight] = Array.isArray(row) ? (row as unknown[]) : [];
   const isWeight = typeof weight === 'number' && Number.isInteger(weight);
-  return typeof address === 'string' && isWeight && weight >= 0 && weight <= largestWeight;
+  return typeof address === 'string' && isWeight && weight >= 0 && weight <= maxAdvisedWeight;
 }
 
 function isReason(reason: unknown): reason is WeightBasis['reason'] {

@@ -5,19 +5,22 @@ import { advisedWeightUnit, effectiveWeightOf, type AdvisedWeights, type HealthM
 import { weightReasons } from '#weight';
 import { explainPool, WeightPool, type WeightsExplanation } from '#weight-pools';
 import type { WeightsMessage } from './peer-messages.ts';
-import { listServers, type ListedServer, type WeighedService } from './weighed-services.ts';
-
-/** A server that has no weight yet returns with this part of its share, as in the ramp of a weight policy. */
-const firstShare = 0.5;
-const usualWeight = 100;
-const largestKernelWeight = 65_535;
+import { listServers, type ListedServer, type WeightedService } from './weighted-services.ts';
 
 /**
- * The weights of one VirtualService on a standalone director. They are computed here or copied from another director.
- * Each new pool continues with the last weights, as a new leader of the controllers does.
+ * A server without an advised weight, such as one that has just recovered, starts with this part of its share, as in
+ * the ramp of a weight policy.
+ */
+const firstShare = 0.5;
+const meanWeight = 100;
+const maxKernelWeight = 65_535;
+
+/**
+ * The weights of one VirtualService on a standalone director. They are computed here by a `WeightPool`, or copied from
+ * another director. A new pool continues from the last weights, as a newly elected controller does.
  */
 export class ServiceWeights {
-  #service: WeighedService;
+  #service: WeightedService;
   #servers: readonly ListedServer[];
   /** The addresses of `#servers`. */
   #listed: ReadonlySet<string>;
@@ -30,7 +33,7 @@ export class ServiceWeights {
   #forKernel: AdvisedWeights = { byAddress: new Map(), scale: 1, hasFixedGroupShares: true };
 
   /** Starts with the weights in the kernel, where 0 marks a server that failed before this process began. */
-  constructor(service: WeighedService, table: IpvsTable) {
+  constructor(service: WeightedService, table: IpvsTable) {
     const inKernel = (name: string, server: string): number | undefined =>
       table.get(name)?.realServers.get(server)?.config.weight;
     this.#service = service;
@@ -43,14 +46,15 @@ export class ServiceWeights {
         if (weight > 0 && !isSorry && !refuses) this.#advised.set(key.rip, weight * unit);
       }
     }
-    // These policies keep their mean. Another mean comes from a ramp, whose weights say nothing about the load.
+    // Advised weights have a mean near 100. If the kernel's are far from that, a ramp has changed them. They then say
+    // nothing about the load, and are discarded.
     const mean = [...this.#advised.values()].reduce((sum, weight) => sum + weight, 0) / this.#advised.size;
-    const isLowered = mean < 0.9 * usualWeight && this.#advised.size === this.#listed.size;
-    const isRamped = isRampedByDirectors(service.spec) && (isLowered || mean > 2 * usualWeight);
+    const isLowered = mean < 0.9 * meanWeight && this.#advised.size === this.#listed.size;
+    const isRamped = isRampedByDirectors(service.spec) && (isLowered || mean > 2 * meanWeight);
     if (hasOwnRamp(service.spec) && isRamped) this.#advised.clear();
   }
 
-  get service(): WeighedService {
+  get service(): WeightedService {
     return this.#service;
   }
 
@@ -83,7 +87,7 @@ export class ServiceWeights {
   }
 
   /** Takes edits and the results of health checks. A server that recovers counts as new, so its weight rises slowly. */
-  update(service: WeighedService, health: HealthMemory): void {
+  update(service: WeightedService, health: HealthMemory): void {
     if (service === this.#service && health === this.#health) return;
     this.#service = service;
     this.#health = health;
@@ -93,7 +97,7 @@ export class ServiceWeights {
     );
     this.#listed = addressesOf(this.#servers);
     for (const address of this.#advised.keys()) if (!this.#listed.has(address)) this.#advised.delete(address);
-    if (this.#pool?.fits(service.spec) === true) this.#fill(this.#pool, this.#advised);
+    if (this.#pool?.fits(service.spec) === true) this.#setPoolServers(this.#pool, this.#advised);
     else this.#pool = undefined;
   }
 
@@ -108,7 +112,7 @@ export class ServiceWeights {
     this.#pool.tick(nowMs);
     for (const { server, weight, advised } of this.#pool.states()) {
       if (advised === undefined || !server.isServing) this.#advised.delete(server.address);
-      else this.#advised.set(server.address, weight.advisedWeight ?? usualWeight);
+      else this.#advised.set(server.address, weight.advisedWeight ?? meanWeight);
     }
   }
 
@@ -143,7 +147,7 @@ export class ServiceWeights {
     const { weights, scale } = this.#completeWeights();
     const byAddress = new Map<string, number>();
     for (const [address, weight] of weights)
-      byAddress.set(address, Math.min(largestKernelWeight, effectiveWeightOf(scheduler, weight)));
+      byAddress.set(address, Math.min(maxKernelWeight, effectiveWeightOf(scheduler, weight)));
     const settings = {
       scale: scale / advisedWeightUnit(scheduler),
       hasFixedGroupShares: fixesGroupShares(spec),
@@ -178,7 +182,7 @@ export class ServiceWeights {
     let advised = 0;
     let configured = 0;
     for (const { address, startWeight } of known.length > 0 ? known : weighted) {
-      advised += this.#advised.get(address) ?? usualWeight;
+      advised += this.#advised.get(address) ?? meanWeight;
       configured += startWeight;
     }
     const scale = configured === 0 ? 1 : advised / configured;
@@ -192,11 +196,11 @@ export class ServiceWeights {
   #createPool(nowMs: number): WeightPool {
     const pool = new WeightPool(this.#service.key, this.#service.spec, nowMs);
     // A pool continues with stored weights only if each of its first servers has one.
-    this.#fill(pool, this.hasWeights ? this.#completeWeights().weights : this.#advised);
+    this.#setPoolServers(pool, this.hasWeights ? this.#completeWeights().weights : this.#advised);
     return pool;
   }
 
-  #fill(pool: WeightPool, stored: ReadonlyMap<string, number>): void {
+  #setPoolServers(pool: WeightPool, stored: ReadonlyMap<string, number>): void {
     const servers = this.#servers.map((server) => {
       const weight = stored.get(server.address);
       return { ...server, storedWeight: weight && Math.ceil(weight), isKnown: weight !== undefined };

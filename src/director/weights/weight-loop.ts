@@ -6,7 +6,7 @@ import type { WeightsExplanation } from '#weight-pools';
 import { LoadReader, thisDirector, type LoadReaderOptions } from './load-reader.ts';
 import { decodeCounters, decodeWeights, encodeCounters, encodeWeights } from './peer-messages.ts';
 import { ServiceWeights } from './service-weights.ts';
-import { listWeighedServices } from './weighed-services.ts';
+import { listWeightedServices } from './weighted-services.ts';
 
 export interface WeightLoopOptions extends LoadReaderOptions {
   readonly host: LoadReaderOptions['host'] & {
@@ -60,14 +60,14 @@ export class WeightLoop {
   constructor(options: WeightLoopOptions) {
     this.#options = options;
     this.#reader = new LoadReader(options);
-    options.running?.peers?.listen('weights', (bytes, from) => this.#hearWeights(bytes, from));
-    options.running?.peers?.listen('counters', (bytes, from) => this.#hearCounters(bytes, from));
+    options.running?.peers?.listen('weights', (bytes, from) => this.#receiveWeights(bytes, from));
+    options.running?.peers?.listen('counters', (bytes, from) => this.#receiveCounters(bytes, from));
     this.#schedule();
   }
 
   /** Returns the same object while the declared state and the weights are the same. */
   apply(declared: DesiredState, caches?: Caches): DesiredState {
-    if (declared !== this.#declared) this.#declare(declared);
+    if (declared !== this.#declared) this.#setDeclared(declared);
     if (this.#services.size === 0) return declared;
     this.#advised ??= applyAdvisedWeights(
       declared,
@@ -106,20 +106,20 @@ export class WeightLoop {
     this.#reader.close();
   }
 
-  #declare(declared: DesiredState): void {
+  #setDeclared(declared: DesiredState): void {
     const { host, health, running } = this.#options;
-    const { memory } = health.numbers();
+    const { memory } = health.readStats();
     const known = this.#services;
     this.#declared = declared;
     this.#advised = undefined;
     this.#services = new Map();
     const addresses = new Set<string>();
-    for (const service of listWeighedServices(declared)) {
+    for (const service of listWeightedServices(declared)) {
       known.get(service.key)?.update(service, memory);
       const weights = known.get(service.key) ?? new ServiceWeights(service, host.state.table);
       this.#services.set(service.key, weights);
       if (running === undefined ? !weights.hasWeights : !this.#isCopying(weights))
-        weights.compute(this.#advance());
+        weights.compute(this.#nextTimeMs());
       weights.publish();
       for (const { spec } of service.realServers)
         for (const address of spec.addresses ?? []) addresses.add(address);
@@ -130,18 +130,18 @@ export class WeightLoop {
   #schedule(): void {
     this.#cancel = this.#options.running?.timers.after(intervalMs, () => {
       this.#schedule();
-      this.#turn().then(
+      this.#tick().then(
         () => (this.#failure = undefined),
         (error: unknown) => this.#noteFailure(error),
       );
     });
   }
 
-  async #turn(): Promise<void> {
+  async #tick(): Promise<void> {
     const { health, running } = this.#options;
     const all = [...this.#services.values()];
-    const nowMs = this.#advance();
-    const { memory } = health.numbers();
+    const nowMs = this.#nextTimeMs();
+    const { memory } = health.readStats();
     for (const weights of all) {
       weights.update(weights.service, memory);
       weights.pool?.setCountersFailure(this.#failure);
@@ -155,7 +155,8 @@ export class WeightLoop {
     this.#summaries = summaries;
     if (all.length === 0) return;
     const counters = await this.#reader.read(all.flatMap(({ pool }) => pool ?? []));
-    // Only the master has clients of a VIP that it holds, so the others have nothing to add.
+    // Counters are sent only for VIPs that several directors serve. The clients of an on-link VIP all reach its master,
+    // so the others have nothing to add.
     const services = counters.services.filter(({ virtualService }) => {
       const weights = this.#services.get(virtualService);
       return weights !== undefined && weights.service.reach !== 'OnLink' && !this.#isMaster(weights);
@@ -174,16 +175,16 @@ export class WeightLoop {
     if (peers !== undefined) for (const datagram of encode()) peers.send(datagram);
   }
 
-  #hearWeights(bytes: Buffer, from: IpAddress): void {
+  #receiveWeights(bytes: Buffer, from: IpAddress): void {
     const message = decodeWeights(bytes);
     const weights = message && this.#services.get(message.virtualService);
     if (message === undefined || weights === undefined || this.#isMaster(weights)) return;
     weights.copy(message, from, this.#options.clock.monotonicMs());
   }
 
-  #hearCounters(bytes: Buffer, from: IpAddress): void {
+  #receiveCounters(bytes: Buffer, from: IpAddress): void {
     const document = decodeCounters(bytes);
-    if (document !== undefined) this.#reader.hear(from, document);
+    if (document !== undefined) this.#reader.receiveCounters(from, document);
   }
 
   #isMaster({ service: { reach } }: ServiceWeights): boolean {
@@ -196,8 +197,11 @@ export class WeightLoop {
     return !this.#isMaster(weights) && ageMs < copyLifetimeMs;
   }
 
-  /** The wall-clock time, later at each call: a pool gives a new server its weight only at a new time. */
-  #advance(): number {
+  /**
+   * Returns the wall-clock time, and never the same value twice, because a pool gives a new server its weight only when
+   * the time has advanced.
+   */
+  #nextTimeMs(): number {
     const { clock } = this.#options;
     const wallMs = clock.wallMs();
     const offsetMs = wallMs - clock.monotonicMs();

@@ -4,7 +4,7 @@ import type { Logger } from '#base';
 import type { ClusterConnection } from '#cluster';
 import { clusterKindList, watchClusterKinds } from '../../../src/director/source/cluster-kinds.ts';
 import { ControllerMonitor } from '../../../src/director/source/controller-monitor.ts';
-import { HealthAdvice } from '../../../src/director/source/cluster-health.ts';
+import { WatchProblemLog } from '../../../src/director/source/cluster-health.ts';
 import { KubeSource } from '../../../src/director/source/kube-source.ts';
 import type { LastGood } from '../../../src/director/state/last-good.ts';
 import { watchOwnDirector } from '../../../src/director/source/own-director.ts';
@@ -39,14 +39,14 @@ export async function startCluster(t: TestContext, options: ApiServerOptions = {
   const log: string[] = [];
   const write = (message: string, keys?: object): void => void log.push(`${message} ${JSON.stringify(keys)}`);
   const logger: Logger = { debug: () => {}, info: write, warn: write, error: write, child: () => logger };
-  const open: ClusterRig['open'] = (remembered = noLastGood) => {
+  const open: ClusterRig['open'] = (lastGood = noLastGood) => {
     let changes = 0;
-    const advice = new HealthAdvice(logger);
+    const advice = new WatchProblemLog(logger);
     const controllerMonitor = new ControllerMonitor(surroundings.clock);
     const kinds = watchClusterKinds({
       connection,
       logger,
-      remembered,
+      lastGood,
       onVirtualService: (object) => controllerMonitor.note(object),
       onHealth: (type, health) => {
         advice.report(type, health);
@@ -58,14 +58,14 @@ export async function startCluster(t: TestContext, options: ApiServerOptions = {
       nodeName: 'n1',
       logger,
       onHealth: () => source.noteHealth(),
-      wasThere: false,
+      existedBefore: false,
     });
     const watched = [...clusterKindList(kinds), ownDirector];
     const source = new KubeSource({
       kinds,
       controllerMonitor,
       ownDirector,
-      remembered,
+      lastGood,
       description: 'cluster, as node n1',
       ...surroundings,
       onChange: () => changes++,

@@ -36,7 +36,7 @@ export const fakeLink = {
   },
   bfdPorts: { keep: () => {} },
   makeNodePaths: () => {},
-  showNodePath: () => {},
+  announceNodePath: () => {},
   guard: { keep: () => {} },
   netfilter: { denyingChains: [], needsTrackedPeers: false },
   listStateRules: () => [],

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { latencyBucketsMs, type ProbeRecord, type ProbeTotals } from '#health';
 import { failureReasons, voidReasons } from '#health/pure';
 import { provideHealthMetrics } from '../../../../src/director/endpoint/health-metrics.ts';
-import type { HealthNumbers } from '../../../../src/director/health/director-health.ts';
+import type { HealthStats } from '../../../../src/director/health/director-health.ts';
 import { TransitionCounter } from '../../../../src/director/health/transition-counter.ts';
 import { Metrics, healthMetrics } from '#metrics';
 import { noHealthMemory } from '#plan';
@@ -11,7 +11,7 @@ import { parseExposition } from '../../lib/metrics/exposition.ts';
 import { HealthWorld, service } from '../../balancing/plan/health/health-world.ts';
 import { realServer, virtualService } from '../../balancing/plan/world.ts';
 
-const quiet: HealthNumbers = {
+const quiet: HealthStats = {
   memory: noHealthMemory,
   transitions: new TransitionCounter().counts,
   totals: [],
@@ -25,7 +25,7 @@ const quiet: HealthNumbers = {
   recordOf: () => undefined,
 };
 
-async function read(numbers: HealthNumbers | undefined): Promise<ReadonlyMap<string, number>> {
+async function read(numbers: HealthStats | undefined): Promise<ReadonlyMap<string, number>> {
   const metrics = new Metrics(healthMetrics);
   provideHealthMetrics(metrics, () => numbers);
   let text = '';

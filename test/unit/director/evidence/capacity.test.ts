@@ -8,7 +8,7 @@ import { procServiceName } from '#ipvs';
 describe('shortages', () => {
   const roomy = {
     conntrack: { entries: 799, limit: 1000, drops: 0 },
-    missedLimit: undefined,
+    recommendedLimit: undefined,
     sourcePorts: { realServer: '198.51.100.11:80', share: 0.79 },
     connections: 32_768,
     hashBits: 12,
@@ -18,7 +18,7 @@ describe('shortages', () => {
     [{ conntrack: { entries: 800, limit: 0, drops: 0 } }, undefined, /^$/],
     [{ connections: 1_000_000, hashBits: 20 }, undefined, /^$/],
     [{ conntrack: { entries: 800, limit: 1000, drops: 0 } }, 'ConntrackNearlyFull', /its 1000 entries/],
-    [{ missedLimit: 262_144 }, 'ConntrackLimitLow', /nf_conntrack_max to 262144/],
+    [{ recommendedLimit: 262_144 }, 'ConntrackLimitLow', /nf_conntrack_max to 262144/],
     [{ sourcePorts: { ...roomy.sourcePorts, share: 0.8 } }, 'SourcePortsLow', /to 198\.51\.100\.11:80/],
     [{ connections: 32_769 }, 'HashTableSmall', /4096 hash buckets.*conn_tab_bits=20/],
   ] as const;

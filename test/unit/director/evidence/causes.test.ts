@@ -12,7 +12,7 @@ it('without an observation, failing clients get only a list of things to check',
 for (const [facts, expected] of [
   [{ isUnresolved: true }, /^The server does not reply to ARP\./],
   [{ isUnresolved: true, family: 'IPv6' }, /^The server does not reply to neighbour discovery\./],
-  [{ isHeldHere: true }, /^The responses reach this director and do not leave it\./],
+  [{ areRepliesStuck: true }, /^The responses reach this director and do not leave it\./],
   [{ reason: 'ConnectionsRefused', isFiltered: true }, /^The refusals are ICMP errors/],
   [
     { reason: 'ConnectionsRefused', port: 'closed' },

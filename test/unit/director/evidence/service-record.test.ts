@@ -37,7 +37,7 @@ function run(traffic: Traffic, { seconds = 60, isNat = true } = {}) {
         record.samples.push({ flow: { ...silent, startMs: 1000 * second, ...parts }, server, isNat });
     if (second % 2 === 1) {
       record.expire(1000 * second + 600, () => {});
-      record.judge({ servers: 2, responds: true }, 1000 * second + 600);
+      record.evaluate({ servers: 2, responds: true }, 1000 * second + 600);
     }
     return [...record.findings.keys()].toSorted().join('');
   });
@@ -126,7 +126,12 @@ describe('the record of a service', () => {
       'ab',
       { clients: ['10.0.9.1'], mayBeBan: true },
     ],
-    ['responses that the director drops', () => [{ ...lost, reply: 'arrived' }], 'ab', { isHeldHere: true }],
+    [
+      'responses that the director drops',
+      () => [{ ...lost, reply: 'arrived' }],
+      'ab',
+      { areRepliesStuck: true },
+    ],
     [
       'one client in 8 s',
       (at, server) => (at % 16 === (server === 'a' ? 0 : 8) ? [lost] : []),
@@ -198,8 +203,8 @@ describe('the record of a service', () => {
 
   it('forgets the failures of a server that was taken out of service', () => {
     const { record } = run(() => [lost]);
-    record.acquit('a', 60_000);
-    record.judge({ servers: 2, responds: true }, 60_000);
+    record.forgetFailures('a', 60_000);
+    record.evaluate({ servers: 2, responds: true }, 60_000);
     assert.deepEqual([...record.findings.keys()], ['b']);
   });
 

@@ -37,7 +37,7 @@ function judge({ failing = [] as string[], hasRoute = (_ip: string): boolean => 
   );
   const facts = { peers: [{ ip: '10.0.0.1' }, { ip: '10.0.0.2' }], nodes: { own: node } };
   const situation = { view: { cluster: { facts }, isComplete: true }, declared, effective, health };
-  monitor.judge(situation);
+  monitor.evaluate(situation);
   const reach = listServiceReach(
     declared,
     health,
@@ -45,7 +45,7 @@ function judge({ failing = [] as string[], hasRoute = (_ip: string): boolean => 
     undefined,
     monitor.unrouted,
   );
-  const { withdrawn, unfit } = monitor.judge(situation);
+  const { withdrawn, unfit } = monitor.evaluate(situation);
   return [withdrawn, unfit?.reason, reach.flatMap(({ vips, isLost }) => (isLost ? vips : []))];
 }
 

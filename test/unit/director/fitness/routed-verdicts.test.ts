@@ -5,7 +5,7 @@ import { Caches } from '#base';
 import { vipAddressProtocol } from '#host-network';
 import { applyHealth, noHealthMemory } from '#plan';
 import { FitnessMonitor } from '../../../../src/director/fitness/fitness-monitor.ts';
-import { judgeFitness } from '../../../../src/director/fitness/verdict.ts';
+import { decideFitness } from '../../../../src/director/fitness/fitness-decision.ts';
 import { addressPool, desire, realServer, virtualService } from '../../balancing/plan/world.ts';
 
 describe('a director withdraws', () => {
@@ -60,7 +60,7 @@ describe('a director withdraws', () => {
         nowMs: 104_500,
         ...more,
       };
-      const { withdrawn } = judgeFitness(facts, judgeFitness({ ...facts, nowMs: 100_000 }));
+      const { withdrawn } = decideFitness(facts, decideFitness({ ...facts, nowMs: 100_000 }));
       assert.equal(withdrawn === 'All' ? withdrawn : [...withdrawn].join(), expected);
     });
 });
@@ -103,7 +103,7 @@ describe('a director beside a silent routed master', () => {
     const facts = { peers: [{ ip: '10.0.0.1' }, { ip: '10.0.0.2' }], nodes: { own: node } };
     return (second: number, more = {}) => {
       nowMs = 100_000 + 1000 * second;
-      return monitor.judge({
+      return monitor.evaluate({
         view: { cluster: { facts }, isComplete: true, ...more },
         declared,
         effective,

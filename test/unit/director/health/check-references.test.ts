@@ -4,7 +4,7 @@ import type { Logger, ObjectName } from '#base';
 import { probeKey, tlsReferences, type Check } from '#health/pure';
 import { CheckReferences, type ReferenceUse } from '../../../../src/director/health/check-references.ts';
 import { referencesOfCluster } from '../../../../src/director/health/reference-store.ts';
-import { DirectorHealth, knownStates } from '../../../../src/director/health/director-health.ts';
+import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import { KubeError, type KubeObject, type ResourceType } from '#kube';
 import { probe, specOf } from '../../balancing/health/checks.ts';
 import { makeCertificate } from '../../lib/kube/certificates.ts';
@@ -87,7 +87,7 @@ class Rig {
 async function reading(change: (rig: Rig) => void = () => {}): Promise<Rig> {
   const rig = new Rig();
   change(rig);
-  rig.references.want([use]);
+  rig.references.setUses([use]);
   assert.equal(rig.filled(), undefined, 'nothing is asked before it was read');
   await rig.pass(1);
   return rig;
@@ -226,7 +226,7 @@ describe('what health checks refer to', () => {
 
   it('is let go of when no check refers to it', async () => {
     const rig = await reading();
-    rig.references.want([]);
+    rig.references.setUses([]);
     assert.equal(rig.filled(), undefined);
     await rig.pass(600_000);
     assert.equal(rig.asked.length, 2);
@@ -260,7 +260,7 @@ describe('a director whose checks refer to something', () => {
     const rig = new Rig();
     const asked: (readonly Check[])[] = [];
     const health = new DirectorHealth({
-      checkStates: { ...knownStates(() => undefined), setChecks: (checks) => asked.push(checks) },
+      checkStates: { ...createFixedChecker(() => undefined), setChecks: (checks) => asked.push(checks) },
       nowMs: () => rig.time.monotonicMs(),
       wallMs: () => rig.time.wallMs(),
       references: rig.references,

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { firstCheckState } from '#health/pure';
-import { DirectorHealth, knownStates } from '../../../../src/director/health/director-health.ts';
+import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import { desire, realServer, virtualService, webKey } from '../../balancing/plan/world.ts';
 
 /** A director whose prober never reports, so that each check stays in the state in which it began. */
 function start(options = {}) {
   const [states, prober] = [new Map(), { nowMs: 100_000, overdue: 0 }];
   const checkStates = {
-    ...knownStates((entry) => states.get(entry)),
+    ...createFixedChecker((entry) => states.get(entry)),
     takeChanged: () => [],
     proberHealth: () => prober,
     setChecks(checks, gone) {

@@ -16,22 +16,22 @@ describe('a server that fails', () => {
 
   it('keeps connections that were opened after the table was read, though another one fails right after it', async () => {
     rig = new HealthRig([['10.1.0.1', '10.1.0.2', '10.1.0.3']]);
-    for (let pass = 0; pass < 3; pass++) await rig.agent.pass();
+    for (let pass = 0; pass < 3; pass++) await rig.agent.reconcile();
     // The director learns of connections only when it counts them.
     rig.connections = new Map([[one, 50]]);
     const failed = new Set<string>([one]);
     rig.isDown = (_, server) => failed.has(server);
     rig.nowMs += 100;
-    await rig.agent.pass(false);
+    await rig.agent.reconcile(false);
     assert.deepEqual(weights(), [0, 100, 100]);
     failed.add(two);
     rig.nowMs += 100;
-    await rig.agent.pass(false);
+    await rig.agent.reconcile(false);
     assert.equal(weights()[0], 0, 'it is still there');
     assert.equal(weights()[2], 100);
     rig.connections.clear();
     rig.nowMs += 1000;
-    await rig.agent.pass(false);
+    await rig.agent.reconcile(false);
     assert.deepEqual(weights(), [undefined, undefined, 100], 'without connections they leave');
   });
 });
@@ -39,7 +39,7 @@ describe('a server that fails', () => {
 describe('servers that fail one after another', () => {
   it('are counted once each as they begin to drain, however often others wake the director', async () => {
     rig = new HealthRig(Array.from({ length: 50 }, (_, n) => [`10.1.${n}.1`, `10.1.${n}.2`]));
-    for (let pass = 0; pass < 3; pass++) await rig.agent.pass();
+    for (let pass = 0; pass < 3; pass++) await rig.agent.reconcile();
     rig.connections = new Map(Array.from({ length: 50 }, (_, n) => [`10.1.${n}.1:80`, 5]));
     let failing = 0;
     rig.isDown = (_, server) => server.endsWith('.1:80') && Number(server.split('.')[2]) < failing;
@@ -48,7 +48,7 @@ describe('servers that fail one after another', () => {
       failing++;
       rig.kernel.sent.length = 0;
       rig.nowMs += 10;
-      await rig.agent.pass(false);
+      await rig.agent.reconcile(false);
       messages.push(rig.kernel.sent.length);
     }
     assert.ok(Math.max(...messages) <= 2, `the write, and the count of the one before: ${messages.join()}`);
@@ -92,7 +92,7 @@ async function measuredPass(): Promise<Work> {
     if (!isOver) setImmediate(turn);
   };
   setImmediate(turn);
-  await rig.agent.pass(false);
+  await rig.agent.reconcile(false);
   isOver = true;
   turn();
   return { cpuMs: lastMs - beganMs, longestMs, pieces };
@@ -112,7 +112,7 @@ describe(`${failing} real servers of ${total} that fail in one moment`, () => {
         Array.from({ length: sizeOf(n) }, (_each, server) => `10.1.${n}.${server + 1}`),
       ),
     );
-    for (let pass = 0; pass < 3; pass++) await rig.agent.pass();
+    for (let pass = 0; pass < 3; pass++) await rig.agent.reconcile();
     assert.equal(serving(), total);
     for (const isDown of [true, false]) {
       rig.log.length = 0;

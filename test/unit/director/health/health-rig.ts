@@ -6,7 +6,7 @@ import type { Logger } from '#base';
 import type { CheckState } from '#health/pure';
 import { DirectorAgent } from '../../../../src/director/loop/agent.ts';
 import type { DesiredView } from '../../../../src/director/source/desired-source.ts';
-import { DirectorHealth, knownStates } from '../../../../src/director/health/director-health.ts';
+import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import { Host } from '../../../../src/director/host/host.ts';
 import { LastGoodStore } from '../../../../src/director/state/last-good.ts';
 import { LedgerStore } from '../../../../src/director/state/ledger.ts';
@@ -69,7 +69,7 @@ export class HealthRig {
       ledgerStore: new LedgerStore(this.#stateDirectory),
       lastGood: this.#lastGood,
       health: new DirectorHealth({
-        checkStates: knownStates((entry) => {
+        checkStates: createFixedChecker((entry) => {
           const [service = '', server = ''] = entry.split(/ (?=\S+$)/);
           return this.isDown(service, server) ? down : up;
         }),

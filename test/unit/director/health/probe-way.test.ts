@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseCidr, parseIpAddress } from '#base';
 import { firstCheckState, type Check, type CheckState } from '#health/pure';
-import { DirectorHealth, knownStates } from '../../../../src/director/health/director-health.ts';
+import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import type { IpvsTable } from '#ipvs';
 import { addProbeServices, type DesiredState, type DirectorFacts } from '#plan';
 import { addressPool, desire, facts, realServer, virtualService } from '../../balancing/plan/world.ts';
@@ -26,7 +26,7 @@ function rig() {
   const held = new Map<string, CheckState>();
   const health = new DirectorHealth({
     checkStates: {
-      ...knownStates((entry) => held.get(entry)),
+      ...createFixedChecker((entry) => held.get(entry)),
       setChecks: (checks: readonly Check[]) => {
         const wanted = new Set(checks.map(({ id }) => id));
         for (const id of held.keys()) if (!wanted.has(id)) held.delete(id);

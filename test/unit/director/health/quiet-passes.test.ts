@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { Caches } from '#base';
 import fc from 'fast-check';
 import { firstCheckState, type CheckState } from '#health/pure';
-import { DirectorHealth, knownStates } from '../../../../src/director/health/director-health.ts';
+import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import { addressPool, desire, realServer, virtualService, inAnyOrder } from '../../balancing/plan/world.ts';
 
 const key = 'TCP 192.0.2.10:80';
@@ -20,7 +20,7 @@ function rig() {
   const known = { checkState: up, changed: [] as string[], reads: 0 };
   const health = new DirectorHealth({
     checkStates: {
-      ...knownStates(() => {
+      ...createFixedChecker(() => {
         known.reads++;
         return known.checkState;
       }),
@@ -82,7 +82,7 @@ describe('health after an edit', () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: 15, maxLength: 25 }), (steps) => {
         const world = { failing: [] as readonly string[], hasChanged: false, nowMs: 1000, reads: 0 };
-        const checkStates = knownStates((entry) => {
+        const checkStates = createFixedChecker((entry) => {
           world.reads++;
           return world.failing.some((prefix) => entry.includes(prefix)) ? down : up;
         });
@@ -109,7 +109,7 @@ describe('health after an edit', () => {
                 health === quick ? caches : new Caches(),
               );
               const memory = { ...result.health.memory, services: new Map(result.health.memory.services) };
-              return [inAnyOrder(result.desired), memory, result.wakeInMs, health.numbers().transitions];
+              return [inAnyOrder(result.desired), memory, result.wakeInMs, health.readStats().transitions];
             });
             assert.deepEqual(actual, expected);
             quickPasses += Number(pass === 1 && world.reads <= 2 && 'index' in one && one.index < 3);

@@ -55,7 +55,7 @@ function open(context: TestContext, ports: string[], holdsVip = true) {
       return connections;
     },
     refuse: async (index: number) =>
-      (await Promise.all([refusing.mayHide({ ip: ripOf(index), port: 80 }), idle()]))[0],
+      (await Promise.all([refusing.canDropReset({ ip: ripOf(index), port: 80 }), idle()]))[0],
     weights: () => Array.from(apply().services.get(name).realServers.values(), ({ config }) => config.weight),
     pass: async (seconds: number) => {
       for (let step = 0; step < 10 * seconds; step++) await idle().then(() => context.mock.timers.tick(100));

@@ -13,7 +13,7 @@ describe('transitions of health', () => {
     });
     const transitions = new HealthTransitions();
     const take = () =>
-      [...transitions.take(web.memory)].map(
+      [...transitions.update(web.memory)].map(
         ({ line, keys }) => `${line} ${keys.realServer ?? '-'} ${keys.cause}`,
       );
     assert.deepEqual(take(), [], 'nothing is known before the first probe');
@@ -65,7 +65,7 @@ describe('the log of a director', () => {
   async function settle(): Promise<HealthRig['log']> {
     for (let pass = 0; pass < 3; pass++) {
       rig.nowMs += 1000;
-      await rig.agent.pass();
+      await rig.agent.reconcile();
     }
     rig.transitions.flush();
     return rig.log.splice(0).filter(({ message }) => /^(real server|quorum)/.test(message));

@@ -2,13 +2,15 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { ConntrackLimit, fittingConntrackLimit } from '../../../../src/director/host/conntrack-limit.ts';
+import { ConntrackLimit, recommendConntrackLimit } from '../../../../src/director/host/conntrack-limit.ts';
 import { RecordingLogger } from '../../lib/kube/objects.ts';
 import { temporaryFolder } from '../../objects/manifests/temporary-folder.ts';
 
 describe('the conntrack limit', () => {
   it('follows the memory, of which the kernel reports a little less than is installed', () => {
-    const limits = [0.95, 3.8, 15.5, 62, 1000].map((gigabytes) => fittingConntrackLimit(gigabytes * 2 ** 30));
+    const limits = [0.95, 3.8, 15.5, 62, 1000].map((gigabytes) =>
+      recommendConntrackLimit(gigabytes * 2 ** 30),
+    );
     assert.deepEqual(limits, [65_536, 262_144, 1_048_576, 4_194_304, 4_194_304]);
   });
 
@@ -30,7 +32,11 @@ describe('the conntrack limit', () => {
       mkdirSync(join(sysctlRoot, 'net/netfilter'), { recursive: true });
       for (const [sysctl, value] of Object.entries(values))
         writeFileSync(pathOf(sysctl), `${value}\n`, { mode });
-      const missed = new ConntrackLimit({ sysctlRoot, sysctls }, new RecordingLogger(), 1_048_576).keep();
+      const missed = new ConntrackLimit(
+        { sysctlRoot, sysctls },
+        new RecordingLogger(),
+        1_048_576,
+      ).raiseIfLow();
       const after = ['max', 'buckets'].map((sysctl) => Number(readFileSync(pathOf(sysctl), 'utf8')));
       assert.deepEqual([missed, ...after], expected);
     });

@@ -289,10 +289,10 @@ it('reads a large table again in turns, and keeps the identity of what has not c
   table.load();
   const before = table.table;
   table.load();
-  const reading = table.refreshInTurns([]);
+  const reading = table.refreshInBatches([]);
   assert.equal(reads, 256);
   await reading;
-  await table.refreshInTurns([]);
+  await table.refreshInBatches([]);
   const edits = [...table.table].filter(([name, service]) => service !== before.get(name));
   assert.deepEqual(
     edits.map(([name, { realServers }]) => [name, realServers]),

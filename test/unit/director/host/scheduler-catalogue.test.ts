@@ -18,18 +18,18 @@ function open() {
 describe('the catalogue of schedulers', () => {
   it('loads no other module while the schedulers in use exist', () => {
     const { catalogue, probed } = open();
-    assert.deepEqual(catalogue.unavailable(['wrr', 'wrr']), []);
+    assert.deepEqual(catalogue.listUnavailable(['wrr', 'wrr']), []);
     assert.deepEqual(probed, ['wrr']);
   });
 
   it('lists all missing ones once one is in use, and probes only those in use again', () => {
     const { catalogue, missing, probed } = open();
-    assert.deepEqual(catalogue.unavailable(['wlc']), [...missing]);
+    assert.deepEqual(catalogue.listUnavailable(['wlc']), [...missing]);
     probed.length = 0;
     catalogue.forgetMisses();
-    catalogue.unavailable(['wlc']);
+    catalogue.listUnavailable(['wlc']);
     assert.deepEqual(probed, ['wlc']);
     missing.delete('sed');
-    assert.deepEqual(catalogue.unavailable(['sed']), []);
+    assert.deepEqual(catalogue.listUnavailable(['sed']), []);
   });
 });

@@ -86,7 +86,7 @@ function start(
   t.after(() => agent.stop().finally(() => folder[Symbol.dispose]()));
   const { heartbeatFiles } = new KeepalivedProcess(folder.path, clock, 'Wait');
   const pass = async () => {
-    await agent.pass();
+    await agent.reconcile();
     return {
       /** The files that keepalived's track scripts would accept. */
       heartbeats: ['alive', 'healthy'].filter(
@@ -172,7 +172,7 @@ it('a master that restarts with stale objects keeps its VIPs', async (t) => {
 
 it('tracked scripts reach the election', async (t) => {
   const [failing, weighing] = [[{ script: 'plain' }], [{ script: 'weighted', weight: -60 }]];
-  const { ability } = await start(t, { scripts: { failing, weighing } }).pass();
+  const { ability } = await start(t, { scripts: { failing, adjustingPriority: weighing } }).pass();
   assert.deepEqual([ability.failingScripts, ability.weightedScripts], [failing, weighing]);
 });
 

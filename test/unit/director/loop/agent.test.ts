@@ -214,14 +214,14 @@ describe('the director', () => {
 
   it('has a new VIP in the ledger before it writes to the kernel', async () => {
     world.view = withServers('10.0.0.1');
-    await world.agent.pass();
+    await world.agent.reconcile();
     assert.match(world.firstLedger, /"192\.0\.2\.1"/);
   });
 
   it('is not ready before all objects are read', async () => {
     for (const isComplete of [false, true]) {
       world.view = { ...withServers('10.0.0.1'), isComplete };
-      await world.agent.pass();
+      await world.agent.reconcile();
       assert.equal(world.agent.hasReconciledFully, isComplete);
     }
   });
@@ -229,7 +229,7 @@ describe('the director', () => {
   for (const inactive of [0, 12_000])
     it(`ramps a new server by the counts in the kernel: ${inactive} closed connections`, async () => {
       world.view = withServers('10.0.0.1');
-      await world.agent.pass();
+      await world.agent.reconcile();
       const [{ realServers }] = world.table.values();
       const stats = { connections: BigInt(inactive), connectionsPerSecond: BigInt(inactive / 120) };
       realServers.set('10.0.0.1:80', {
@@ -238,17 +238,17 @@ describe('the director', () => {
         connections: { active: 0, inactive, persistent: 0 },
       });
       world.view = withServers('10.0.0.1', '10.0.0.2');
-      await world.agent.pass(false);
+      await world.agent.reconcile(false);
       const [old, added] = [...realServers.values()].map(({ config }) => config.weight);
       assert.ok(inactive === 0 ? added === old : added < old / 4, `${added} beside ${old}`);
     });
 
   it('logs why a round ran, and what it decided for which service', async () => {
-    await world.agent.pass();
+    await world.agent.reconcile();
     world.isDebugging = true;
     world.view = withServers('10.0.0.1');
     world.agent.wake('health');
-    await world.agent.pass(false);
+    await world.agent.reconcile(false);
     await world.agent.stop();
     assert.match(
       world.log.join('\n'),
@@ -259,7 +259,7 @@ describe('the director', () => {
   it('tells of a new problem although no object changed', async () => {
     const objects = [pool, ...services(1)];
     world.view = world.list(objects);
-    for (let pass = 0; pass < 3; pass++) await world.agent.pass();
+    for (let pass = 0; pass < 3; pass++) await world.agent.reconcile();
     assert.equal(world.status.problems.length, 0);
     const problem = {
       where: 'a.yaml:3:1',
@@ -269,71 +269,71 @@ describe('the director', () => {
       message: 'tab',
     } as const;
     world.view = world.viewOf(world.view.resources, [problem]);
-    await world.agent.pass();
+    await world.agent.reconcile();
     assert.deepEqual(world.status.problems, [problem]);
   });
 
   it('applies an edit before a check that is due, but not before one that is late', async () => {
     const edit = (count: number) => (world.view = world.list([pool, ...services(count)]));
     edit(1);
-    await world.agent.pass();
+    await world.agent.reconcile();
     world.wallMs += 29_000;
-    await world.agent.pass();
+    await world.agent.reconcile();
     world.dumpFailure = new LvsError('LVS_NETLINK_NO_ANSWER', 'The table was read.');
     world.wallMs += 1100;
     edit(2);
-    await world.agent.pass(false);
+    await world.agent.reconcile(false);
     assert.equal(world.table.size, 2);
     world.wallMs += 200;
     edit(3);
-    await assert.rejects(world.agent.pass(false), /The table was read/);
+    await assert.rejects(world.agent.reconcile(false), /The table was read/);
   });
 
   it('has the deprecated parts of the status', async () => {
     world.view = { ...world.list([pool, ...services(1)]), heldRemovals: 3 };
-    await world.agent.pass();
+    await world.agent.reconcile();
     assert.equal(world.status.held?.entries, 3);
     const condition = world.status.conditions.find(({ type }) => type === 'ForeignHands');
     assert.deepEqual([condition?.status, condition?.reason], ['False', 'Alone']);
     world.view = { ...world.view, heldRemovals: 0 };
-    await world.agent.pass();
+    await world.agent.reconcile();
     assert.equal(world.status.held, undefined);
   });
 
   it('takes in a newer view of the same goal without another round', async () => {
     world.view = world.list([pool, ...services(1)]);
-    for (let pass = 0; pass < 3; pass++) await world.agent.pass();
+    for (let pass = 0; pass < 3; pass++) await world.agent.reconcile();
     const { resources } = world.view;
     const before = world.status.counters.changes;
     world.list([]);
     world.view = world.viewOf(resources, []);
-    await world.agent.pass();
+    await world.agent.reconcile();
     assert.equal(world.status.source.readAt, world.view.status.readAt);
     assert.equal(world.status.counters.changes, before);
   });
 
   it('removes what nobody wants once all lists are complete, although the goal does not move', async () => {
     world.view = world.list([pool, ...services(2)]);
-    for (let pass = 0; pass < 3; pass++) await world.agent.pass();
+    for (let pass = 0; pass < 3; pass++) await world.agent.reconcile();
     const view = world.list([pool, ...services(1)]);
     world.view = { ...view, isComplete: false };
-    for (let pass = 0; pass < 3; pass++) await world.agent.pass();
+    for (let pass = 0; pass < 3; pass++) await world.agent.reconcile();
     assert.equal(world.table.size, 2);
     world.view = view;
-    await world.agent.pass();
+    await world.agent.reconcile();
     assert.equal(world.table.size, 1);
   });
 
   it('goes on telling of a refused change while that waits for its next try', async () => {
     world.sysctlFailure = new LvsError('LVS_SYSCTL_READ_ONLY', 'read-only');
     world.view = world.list([pool, ...services(1)]);
-    for (let pass = 0; pass < 3; pass++) await world.agent.pass();
+    for (let pass = 0; pass < 3; pass++) await world.agent.reconcile();
     const applied = () => world.status.conditions.find(({ type }) => type === 'SysctlsApplied')?.status;
     assert.equal(applied(), 'False');
     assert.ok(world.status.problems.some(({ reason }) => reason === 'LVS_SYSCTL_READ_ONLY'));
     world.sysctlFailure = undefined;
     world.wallMs += 10_000;
-    await world.agent.pass();
+    await world.agent.reconcile();
     assert.equal(applied(), 'True');
   });
 
@@ -353,10 +353,10 @@ describe('the director', () => {
 
   it('writes the ledger again when somebody removed it', async () => {
     world.view = world.list([pool, ...services(1)]);
-    for (let pass = 0; pass < 3; pass++) await world.agent.pass();
+    for (let pass = 0; pass < 3; pass++) await world.agent.reconcile();
     const path = join(world.stateDirectory, 'ledger.json');
     rmSync(path);
-    await world.agent.pass();
+    await world.agent.reconcile();
     assert.ok(existsSync(path));
   });
 
@@ -364,12 +364,12 @@ describe('the director', () => {
     const folder = join(world.stateDirectory, 'ledger.json.new');
     mkdirSync(folder);
     world.view = world.list([pool, ...services(1)]);
-    for (let pass = 0; pass < 3; pass++) await world.agent.pass();
+    for (let pass = 0; pass < 3; pass++) await world.agent.reconcile();
     const written = (): string | undefined =>
       world.status.conditions.find(({ type }) => type === 'LedgerWritten')?.status;
     assert.deepEqual([written(), world.table.size], ['False', 1], 'it serves all the same');
     rmdirSync(folder);
-    await world.agent.pass();
+    await world.agent.reconcile();
     assert.ok(existsSync(join(world.stateDirectory, 'ledger.json')));
     assert.equal(written(), 'True');
   });
@@ -377,7 +377,7 @@ describe('the director', () => {
   it('tells once of passes that fail, and says when they succeed again', async () => {
     world.view = world.list([pool, ...services(1)]);
     await world.agent.start();
-    await world.agent.pass();
+    await world.agent.reconcile();
     const programmed = (): string | undefined =>
       world.status.conditions.find(({ type }) => type === 'Programmed')?.reason;
     const wake = async (): Promise<void> => {
@@ -405,10 +405,10 @@ it('the table for a reboot is saved only from a complete view', async () => {
   const world = new World();
   const view = world.list([pool, ...services(1)]);
   world.view = { ...view, isComplete: false };
-  await world.agent.pass();
+  await world.agent.reconcile();
   assert.equal(world.table.size, 1);
   assert.equal(world.saved, undefined);
   world.view = view;
-  await world.agent.pass();
+  await world.agent.reconcile();
   assert.deepEqual(world.saved, ['TCP 192.0.2.1:80']);
 });

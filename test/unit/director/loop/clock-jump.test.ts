@@ -7,19 +7,19 @@ it('keeps a drain when the clock is set in the middle of a reconcile', async (te
   test.after(() => rig.close());
   const draining = '10.1.0.1:80';
   const weight = () => rig.table().get('TCP 192.0.2.1:80')?.realServers.get(draining)?.config.weight;
-  for (let pass = 0; pass < 3; pass++) await rig.agent.pass();
+  for (let pass = 0; pass < 3; pass++) await rig.agent.reconcile();
   rig.connections = new Map([[draining, 50]]);
   rig.isDown = (_, server) => server === draining;
-  await rig.agent.pass();
+  await rig.agent.reconcile();
   rig.nowMs += 1000;
 
-  const running = rig.agent.pass();
+  const running = rig.agent.reconcile();
   rig.wallOffsetMs = 5 * 3_600_000;
   await running;
-  await rig.agent.pass();
+  await rig.agent.reconcile();
   assert.equal(weight(), 0);
 
   rig.nowMs += 5 * 3_600_000;
-  await rig.agent.pass();
+  await rig.agent.reconcile();
   assert.equal(weight(), undefined, 'time that really passes ends it');
 });

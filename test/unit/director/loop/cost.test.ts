@@ -118,7 +118,7 @@ describe('with 100 and with 1,000 services, a director does the same work for', 
   it('and neither the resync nor a drift check has anything else to repair', async () => {
     for (let second = 0; second < 110; second++) await small.pass(1000);
     assert.doesNotMatch(JSON.stringify([small.logger, large.logger]), /resync/);
-    assert.equal(small.status.describeWhole()?.status.counters.driftRepairs, 3);
+    assert.equal(small.status.describeFullStatus()?.status.counters.driftRepairs, 3);
   });
 
   it('unless a change has escaped the plan', async () => {

@@ -8,7 +8,7 @@ import { runOnModel } from '../../../../bench/everyday/model.ts';
 import { compareWithTargets } from '../../../../bench/everyday/report.ts';
 import { measureOnModel, measureRows } from '../../../../bench/everyday/rows.ts';
 import { situations } from '../../../../bench/everyday/situations.ts';
-import { keepRamps, Ramps } from '../../../../src/director/loop/ramps.ts';
+import { previewRamps, Ramps } from '../../../../src/director/loop/ramps.ts';
 import { desire, realServer, virtualService } from '../../balancing/plan/world.ts';
 
 const wrr = { scheduler: 'wrr' };
@@ -104,7 +104,7 @@ describe('a server that hangs', () => {
     const realServers = new Map(
       [...damped.realServers].map(([name, { config }]) => [name, { config, connections }]),
     );
-    const stage = keepRamps({ state: { table: new Map([[key, { realServers }]]) } }, () => 100);
+    const stage = previewRamps({ state: { table: new Map([[key, { realServers }]]) } }, () => 100);
     const plan = (spec) =>
       [...stage.apply(declare(spec), 0).services.get(key).realServers.values()][0].config.weight;
     assert.deepEqual([plan({}), plan({ slowStart: { durationSeconds: 0 } })], [10, 100]);

@@ -120,7 +120,8 @@ export class LargeCluster {
     this.status = new StatusReporter({
       clock,
       write: () => true,
-      publish: (pass, conditions) => computeDirectorReport({ pass, conditions, identity: {}, nowMs: now() }),
+      publish: (reconcile, conditions) =>
+        computeDirectorReport({ reconcile, conditions, identity: {}, nowMs: now() }),
     });
     this.#agent = new DirectorAgent({
       ...common,
@@ -129,7 +130,7 @@ export class LargeCluster {
         ...common,
         kinds,
         ownDirector: openKind(),
-        remembered: this.#lastGood.load(),
+        lastGood: this.#lastGood.load(),
       }),
       ledgerStore: new LedgerStore(this.#folder.path),
       lastGood: this.#lastGood,
@@ -210,7 +211,7 @@ export class LargeCluster {
   /** Runs a reconcile after this time. One second brings a drift check. */
   pass(afterMs = 0): Promise<void> {
     this.#nowMs += afterMs;
-    return this.#agent.pass(afterMs >= 1000);
+    return this.#agent.reconcile(afterMs >= 1000);
   }
 
   async close(): Promise<void> {

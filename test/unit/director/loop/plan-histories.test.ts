@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { defaultDirectorConfiguration } from '#api';
 import { Caches, parseCidr } from '#base';
 import { DeclaredState } from '../../../../src/director/loop/declared-state.ts';
-import { DirectorHealth, knownStates } from '../../../../src/director/health/director-health.ts';
+import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import { ReservedPages } from '../../../../src/director/host/reserved-pages.ts';
 import { firstCheckState } from '#health/pure';
 import {
@@ -192,7 +192,7 @@ class Director {
   readonly #configuration = defaultDirectorConfiguration();
   readonly #declared = this.#openState(this.#caches);
   readonly #checkStates = {
-    ...knownStates((entry) => this.#stateOf(entry)),
+    ...createFixedChecker((entry) => this.#stateOf(entry)),
     takeChanged: () => this.#changed,
   };
   #changed: readonly string[] = [];

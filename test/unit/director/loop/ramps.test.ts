@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ModelKernel } from '../../../../bench/everyday/model-kernel.ts';
 import { createRandom } from '../../../../bench/weights/random.ts';
-import { keepRamps, Ramps } from '../../../../src/director/loop/ramps.ts';
+import { previewRamps, Ramps } from '../../../../src/director/loop/ramps.ts';
 import { desire, realServer, virtualService } from '../../balancing/plan/world.ts';
 
 const equal = (count: number) => Array(count).fill(100);
@@ -177,7 +177,7 @@ describe('the default ramp', () => {
         name,
         { config, connections: { active: 0, inactive } },
       ]);
-      const stage = keepRamps(
+      const stage = previewRamps(
         { state: { table: new Map([[key, { realServers: new Map(counted) }]]) } },
         () => 100,
       );

@@ -45,7 +45,7 @@ function open(settings: object, servers = 2, earlier: { memory?: ScriptMemory; i
     isHolding: false,
     ...earlier,
     onChange() {},
-    remember: (memory) => void (left.memory = structuredClone(memory)),
+    saveMemory: (memory) => void (left.memory = structuredClone(memory)),
     onStop: ({ length }) => Promise.resolve(void (left.stops = length)),
   });
   const rips = Array.from({ length: servers }, (_, index) => `10.1.0.${index + 1}`);
@@ -216,7 +216,8 @@ it('the drop-in for root undoes each restriction of the unit', () => {
 it('a weight counts while its script passes or fails, and only weight 0 is a fault', () => {
   const trackedScripts = [10, -20, 0].map((weight) => ({ script: 'one', weight }));
   const { scripts, time, finish } = open({ trackedScripts, failover: { priority: 100 } });
-  const weights = () => [scripts.weighing, scripts.failing].map((list) => list.map(({ weight }) => weight));
+  const weights = () =>
+    [scripts.adjustingPriority, scripts.failing].map((list) => list.map(({ weight }) => weight));
   scripts.start();
   assert.deepEqual(weights(), [[], [0]]);
   finish(0);

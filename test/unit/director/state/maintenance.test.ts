@@ -10,7 +10,7 @@ import { parseIpAddress, type Logger } from '#base';
 import { DirectorAgent } from '../../../../src/director/loop/agent.ts';
 import type { DesiredView } from '../../../../src/director/source/desired-source.ts';
 import type { OwnDirector } from '../../../../src/director/state/maintenance.ts';
-import { DirectorHealth, knownStates } from '../../../../src/director/health/director-health.ts';
+import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import { computeDirectorReport } from '../../../../src/director/status/director-report.ts';
 import { Host } from '../../../../src/director/host/host.ts';
 import { LastGoodStore } from '../../../../src/director/state/last-good.ts';
@@ -68,7 +68,7 @@ class World {
   readonly log: string[] = [];
   own: OwnDirector | undefined = { generation: 1, maintenance: undefined };
   wallMs = 1_000_000;
-  lastPublished: { pass: ReconcileResult; conditions: readonly DirectorCondition[] } | undefined;
+  lastPublished: { reconcile: ReconcileResult; conditions: readonly DirectorCondition[] } | undefined;
   healthCheck: object | undefined;
   statusReporter: StatusReporter;
   agent: DirectorAgent;
@@ -91,7 +91,7 @@ class World {
 
   async pass(afterMs = 1000): Promise<void> {
     this.wallMs += afterMs;
-    await this.agent.pass();
+    await this.agent.reconcile();
     this.statusReporter.flush();
   }
 
@@ -134,8 +134,8 @@ class World {
       kernel: { release: '6.1', ipvsVersion: '1.2.1', connectionTableSize: 4096 },
       clock,
       write: () => true,
-      publish: (pass, conditions) => (this.lastPublished = { pass, conditions }),
-      answersForObjects: false,
+      publish: (reconcile, conditions) => (this.lastPublished = { reconcile, conditions }),
+      rejectionsAffectReady: false,
     });
     const checkStates = new Map<string, CheckState>();
     const ledgerStore = new LedgerStore(this.folder);
@@ -162,7 +162,7 @@ class World {
         nowMs: () => this.wallMs,
         wallMs: () => this.wallMs,
         checkStates: {
-          ...knownStates((entry) => checkStates.get(entry)),
+          ...createFixedChecker((entry) => checkStates.get(entry)),
           setChecks: (checks: readonly Check[]) => {
             for (const { id, beginning } of checks)
               checkStates.set(id, firstCheckState(beginning, this.wallMs));
@@ -330,7 +330,7 @@ describe('health during maintenance', () => {
     const world = new World(checked);
     // What is there already keeps the kernel's word until probes say otherwise.
     await world.pass();
-    const up = world.lastPublished?.pass.health.memory.services.get(webKey);
+    const up = world.lastPublished?.reconcile.health.memory.services.get(webKey);
     assert.equal(up?.counts.up, 0, 'a new server is down until it has passed');
     const there = {
       key: { rip: '10.0.0.5', port: 80 } as never,
@@ -341,13 +341,13 @@ describe('health during maintenance', () => {
     world.kernel.setServer(webKey, server, there);
     world.restart();
     await world.pass();
-    assert.equal(world.lastPublished?.pass.health.memory.services.get(webKey)?.counts.up, 1);
+    assert.equal(world.lastPublished?.reconcile.health.memory.services.get(webKey)?.counts.up, 1);
     await world.want({ drain: true });
     assert.equal(world.weight, 0);
     world.restart();
     await world.pass();
-    assert.equal(world.lastPublished?.pass.health.memory.services.get(webKey)?.counts.up, 1);
-    assert.deepEqual([world.weight, world.lastPublished?.pass.ledger.drains], [0, []]);
+    assert.equal(world.lastPublished?.reconcile.health.memory.services.get(webKey)?.counts.up, 1);
+    assert.deepEqual([world.weight, world.lastPublished?.reconcile.ledger.drains], [0, []]);
     await world.want(undefined);
     assert.ok((world.weight ?? 0) > 0, 'no probe has to pass again');
   });

@@ -17,7 +17,7 @@ async function search(chunks: readonly string[], limit = 10, later = chunks) {
       yield chunk.split('\n').flatMap((line) => readTableEntry(line) ?? []);
     }
   });
-  const directory = { name: 'one', pass: { desired: desire({}) }, ownerOf: () => undefined };
+  const directory = { name: 'one', reconcile: { desired: desire({}) }, ownerOf: () => undefined };
   return parseConnectionList(await text(searcher.write(directory, { limit, seconds: 3 })));
 }
 

@@ -104,7 +104,7 @@ class World {
         return this.director.host.table.get(`TCP ${vip}:${port}`)?.realServers ?? new Map();
       },
     };
-    const health = { numbers: () => ({ recordOf: () => undefined }) };
+    const health = { readStats: () => ({ recordOf: () => undefined }) };
     const sources = {
       name: 'a',
       clock: this.#clock,

@@ -20,7 +20,7 @@ function open(addresses: readonly string[] = ['192.0.2.10']) {
     clock: time,
     timers: time,
     describeSelf: () => ({ ...report, addresses }),
-    findOwn: () => own,
+    findOwnAddress: () => own,
     onChange: () => world.changes++,
   });
   return { time, world, peer: () => roles.current.peers?.[0] };

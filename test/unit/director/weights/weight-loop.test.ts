@@ -68,7 +68,7 @@ class Director {
           observeRealServerStats: (key) => this.#table.get(formatVirtualServiceKey(key)).realServers,
         },
       },
-      health: { numbers: () => ({ memory: this.#memory, recordOf: () => undefined }) },
+      health: { readStats: () => ({ memory: this.#memory, recordOf: () => undefined }) },
       configuration: {},
       clock: { monotonicMs: () => time.monotonicMs(), wallMs: () => time.wallMs() + this.wallOffsetMs },
       logger: new RecordingLogger(),

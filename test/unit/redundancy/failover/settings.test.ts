@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { apiVersion, parseDirectorConfiguration } from '#api';
 import { formatCidr } from '#base';
 import { computeUplinks } from '../../../../src/director/host/facts.ts';
-import { encodeSettings, findOtherSettings } from '../../../../src/director/source/settings-digest.ts';
+import { encodeSettings, findSettingDifferences } from '../../../../src/director/source/settings-digest.ts';
 import { warnOfSettings } from '#failover';
 import { addressPool } from '../../balancing/plan/world.ts';
 
@@ -49,10 +49,13 @@ it('directors compare their instances, but not their priorities', () => {
   const encode = (failover: object) => encodeSettings(configure(failover).failover, true);
   const own = encode({ priority: 150, instances: [instance(5, a, { priority: 1 })] });
   const ofRelease = encode({}).subarray(0, 24);
-  assert.equal(findOtherSettings(own, encode({ priority: 100, instances: [instance(5, a)] })), undefined);
-  assert.deepEqual(findOtherSettings(own, encode({ instances: [instance(5, b)] })), ['instances']);
-  assert.deepEqual(findOtherSettings(own, ofRelease), ['instances']);
-  assert.equal(findOtherSettings(encode({}), ofRelease), undefined);
+  assert.equal(
+    findSettingDifferences(own, encode({ priority: 100, instances: [instance(5, a)] })),
+    undefined,
+  );
+  assert.deepEqual(findSettingDifferences(own, encode({ instances: [instance(5, b)] })), ['instances']);
+  assert.deepEqual(findSettingDifferences(own, ofRelease), ['instances']);
+  assert.equal(findSettingDifferences(encode({}), ofRelease), undefined);
 });
 
 it('failover.interfaces places only the addresses that are in no subnet, also on an interface without one', () => {

@@ -1,18 +1,22 @@
 /**
  * Decides what a director announces, how it stands in the elections, and whether it is ready. A fault counts only
- * against a director that another one can replace, so one that all share changes nothing.
+ * against a director that another one can replace, so a fault that all share changes nothing.
  *
- * This one verdict decides the routed VIPs, the heartbeat and `/readyz`. Directors exchange facts and never verdicts,
- * so that no two can yield to each other.
+ * This one decision controls the routed VIPs (those announced by BGP), the heartbeat for keepalived, and `/readyz`.
+ * Directors exchange only facts and never decisions, so that no two can each give way to the other.
+ *
+ * The routed master is the one director, elected by VRRP, that never withdraws the routed VIPs.
  */
 import type { IpAddress, Problem } from '#base';
 import type { UnfitReason } from '#failover';
 
-/** What directors tell each other about themselves. No part depends on a verdict, except who is the master. */
+/**
+ * What directors tell each other about themselves. No part depends on a `FitnessDecision`, except who is the master.
+ */
 export interface Fitness {
   /** Whether it has current objects, and is not drained. */
   readonly isServing: boolean;
-  /** Releases up to 0.7.0 do not tell. @default false */
+  /** Releases up to 0.7.0 do not report this. @default false */
   readonly isDrained?: boolean;
   /** Whether it is the routed master, or without routed VIPs a VRRP master. */
   readonly isMaster: boolean;
@@ -47,7 +51,10 @@ export interface FitnessFacts {
   /** Whether another director has been the routed master for long enough to announce every VIP. */
   readonly hasOtherMaster: boolean;
   readonly isDrained: boolean;
-  /** Whether health checks are ignored. Unlike the fault `Isolated`, one namespace can cause that. */
+  /**
+   * Whether the director ignores failed health checks because it seems isolated. The services of one namespace can
+   * cause that, whereas the fault `Isolated` takes more.
+   */
   readonly isIsolated: boolean;
   /** Whether it should announce pools, and has no established session at all. */
   readonly isCutOff: boolean;
@@ -55,23 +62,29 @@ export interface FitnessFacts {
   readonly isJoining: boolean;
   /** Whether it has just started, and has yet to ask BIRD. */
   readonly isBgpUnread: boolean;
-  /** How far apart directors may notice that the servers of a lost VIP, or of any, fail or recover. */
+  /**
+   * How far apart in time two directors may notice that servers fail or recover: those of one VIP, or without the
+   * argument, those of the whole host.
+   */
   readonly skewMsOf: (vip?: IpAddress) => number;
   readonly nowMs: number;
 }
 
-export interface Verdict {
-  /** The routed VIPs that it does not announce. */
+export interface FitnessDecision {
+  /** The routed VIPs that this director does not announce. */
   readonly withdrawn: 'All' | ReadonlySet<IpAddress>;
-  /** If false, every election prefers a director that can. */
+  /** Whether this director can serve. If not, every election prefers one that can. */
   readonly canServe: boolean;
   /** Why it cannot serve, unless it is drained. */
-  readonly handicap: UnfitReason | undefined;
+  readonly unfitReason: UnfitReason | undefined;
   /** If false, another director is preferred as the routed master. */
   readonly mayKeepRouted: boolean;
-  /** Why it leaves all clients to others. It fails `/readyz`. */
+  /** Why this director leaves all clients to others. While it is set, `/readyz` fails. */
   readonly unfit: Problem | undefined;
-  /** Why it could not replace another director at the routers. It fails `/readyz`, so that a rollout waits. */
+  /**
+   * Why this director could not replace another at the routers. While it is set, `/readyz` fails, so that a rollout
+   * waits.
+   */
   readonly unrouted: string | undefined;
   /** Since when another director has been fitter, by VIP or for the host. The next call needs it. */
   readonly behindSinceMs: ReadonlyMap<IpAddress | 'Host', number>;
@@ -80,17 +93,19 @@ export interface Verdict {
 /** Directors need this long to reconcile a change and to report it. */
 const slackMs = 2500;
 
-const isSubset = (some: readonly string[], all: readonly string[]) => some.every((one) => all.includes(one));
+const isSubset = (some: readonly string[], all: readonly string[]) =>
+  some.every((item) => all.includes(item));
 
-export function judgeFitness(facts: FitnessFacts, last?: Verdict): Verdict {
+export function decideFitness(facts: FitnessFacts, last?: FitnessDecision): FitnessDecision {
   const { own, others, hasSilent, nowMs } = facts;
   const peers = listEqualOrFitter(facts);
   const fitter = peers.filter(({ faults }) => faults.length < own.faults.length);
-  const heirs = peers.filter(({ announced }) => isSubset(own.announced, announced));
-  const hasFitterHeir = heirs.some((heir) => fitter.includes(heir));
+  // A director can replace this one if it announces at least the same pools.
+  const successors = peers.filter(({ announced }) => isSubset(own.announced, announced));
+  const hasFitterSuccessor = successors.some((successor) => fitter.includes(successor));
   const listServedElsewhere = (name: 'lostVips' | 'fallbackVips'): readonly IpAddress[] => {
     const losses = own[name]?.length
-      ? heirs.map((heir) => new Set([...heir.lostVips, ...(heir[name] ?? [])]))
+      ? successors.map((successor) => new Set([...successor.lostVips, ...(successor[name] ?? [])]))
       : [];
     return own[name]?.filter((vip) => losses.some((lost) => !lost.has(vip))) ?? [];
   };
@@ -106,21 +121,27 @@ export function judgeFitness(facts: FitnessFacts, last?: Verdict): Verdict {
   const mayLeave = facts.hasOtherMaster || (facts.isJoining && !own.isMaster);
   const leaves =
     (facts.isDrained && !own.isMaster && !hasLastRoute(facts)) ||
-    (fault !== undefined && hasFitterHeir && mayLeave);
-  const lacking = own.interrupted.find((pool) => heirs.some(({ announced }) => announced.includes(pool)));
+    (fault !== undefined && hasFitterSuccessor && mayLeave);
+  const interruptedPool = own.interrupted.find((pool) =>
+    successors.some(({ announced }) => announced.includes(pool)),
+  );
   // Without any report, only the priorities of VRRP compare the directors.
-  const isDeaf = hasSilent && others.length === 0;
+  const hasNoReports = hasSilent && others.length === 0;
   const isBehind =
-    (isDeaf ? own.lostVips : servedElsewhere).length > 0 || lacking !== undefined || hasFitterHeir;
-  const handicap = facts.isDrained ? undefined : findHandicap(facts, isDeaf ? own.faults[0] : fault);
-  const canServe = own.isServing && handicap === undefined;
-  // A drained routed master keeps its routes and refuses their clients, so even a director with a handicap replaces it.
+    (hasNoReports ? own.lostVips : servedElsewhere).length > 0 ||
+    interruptedPool !== undefined ||
+    hasFitterSuccessor;
+  const unfitReason = facts.isDrained
+    ? undefined
+    : findUnfitReason(facts, hasNoReports ? own.faults[0] : fault);
+  const canServe = own.isServing && unfitReason === undefined;
+  // A drained routed master keeps its routes and refuses their clients, so even an unfit director replaces it.
   const replacesDrained =
-    handicap !== undefined && others.some(({ isMaster, isDrained }) => isMaster && isDrained === true);
+    unfitReason !== undefined && others.some(({ isMaster, isDrained }) => isMaster && isDrained === true);
   return {
     withdrawn: leaves ? 'All' : new Set(facts.hasOtherMaster ? servedElsewhere.filter(hasLasted) : []),
     canServe,
-    handicap,
+    unfitReason,
     mayKeepRouted: ((canServe && !isBehind) || replacesDrained) && !facts.isCutOff,
     unfit: fault && {
       reason: fault,
@@ -128,19 +149,22 @@ export function judgeFitness(facts: FitnessFacts, last?: Verdict): Verdict {
     },
     unrouted: facts.isBgpUnread
       ? 'the BGP sessions are not known yet'
-      : lacking && 'another director announces a pool for which this one has no established session',
+      : interruptedPool && 'another director announces a pool for which this one has no established session',
     behindSinceMs,
   };
 }
 
-function findHandicap(
+function findUnfitReason(
   { own, isIsolated }: FitnessFacts,
   fault: HostFault | undefined,
 ): UnfitReason | undefined {
   return fault ?? (isIsolated ? 'Isolated' : own.isServing ? undefined : 'StaleObjects');
 }
 
-/** Whether the routed master and all serving directors have lost their sessions, so that open connections need its own. */
+/**
+ * Whether this director has the last route to the VIPs, because the routed master and all serving directors have lost
+ * their BGP sessions. Open connections then depend on it.
+ */
 function hasLastRoute({ own, others }: FitnessFacts): boolean {
   const staying = others.filter(({ isServing, isMaster }) => isServing || isMaster);
   return (
@@ -150,7 +174,10 @@ function hasLastRoute({ own, others }: FitnessFacts): boolean {
   );
 }
 
-/** A silent director that has won the election counts as flawless, because it would not have won with more faults. */
+/**
+ * Lists the serving directors that have no fault which this one lacks. If no reporting director is the master, a silent
+ * one must have won the election. It counts as having no faults, because it would not have won with more.
+ */
 function listEqualOrFitter({ own, others, hasSilent }: FitnessFacts): readonly Fitness[] {
   const known = others.filter(({ isServing, faults }) => isServing && isSubset(faults, own.faults));
   if (!hasSilent || [own, ...others].some(({ isMaster }) => isMaster)) return known;

@@ -5,7 +5,7 @@ import { routedVipDevice } from '#host-network';
 import { followsLoadWithoutCluster, vipsByMark, type DesiredState, type DesiredVirtualService } from '#plan';
 import type { PoolServer } from '#weight-pools';
 
-export interface WeighedService {
+export interface WeightedService {
   /** `namespace/name` */
   readonly key: string;
   readonly spec: VirtualServiceSpec;
@@ -22,7 +22,7 @@ export interface ListedServer extends Omit<PoolServer, 'storedWeight' | 'isKnown
   readonly realServer: string;
 }
 
-export function listWeighedServices(desired: DesiredState): readonly WeighedService[] {
+export function listWeightedServices(desired: DesiredState): readonly WeightedService[] {
   const { accepted, vips, allocations } = desired;
   const owned = Map.groupBy(desired.services, ([, { owner, isForProbes }]) =>
     isForProbes === true ? undefined : objectKey(owner),
@@ -37,7 +37,9 @@ export function listWeighedServices(desired: DesiredState): readonly WeighedServ
     const key = objectKey(metadata);
     const services = new Map(owned.get(key));
     const bound = [...services.values()]
-      .flatMap((one) => (one.key.kind === 'address' ? [one.key.vip] : (vipsOfMark.get(one.key.mark) ?? [])))
+      .flatMap((service) =>
+        service.key.kind === 'address' ? [service.key.vip] : (vipsOfMark.get(service.key.mark) ?? []),
+      )
       .map((vip) => devices.get(vip));
     const reach = bound.includes(routedVipDevice)
       ? 'Routed'
@@ -53,7 +55,7 @@ export function listWeighedServices(desired: DesiredState): readonly WeighedServ
  * @param isUp whether a real server of an IPVS service passes its health check, both by name
  */
 export function listServers(
-  { services, realServers }: WeighedService,
+  { services, realServers }: WeightedService,
   isUp: (service: string, server: string) => boolean,
 ): readonly ListedServer[] {
   const entries = new Map<IpAddress, { readonly owner: string; readonly isServing: boolean }>();
@@ -64,12 +66,12 @@ export function listServers(
     }
   }
   return realServers.flatMap(({ metadata, spec: { addresses = [], weight, weightOf } }) => {
-    const own = addresses.filter((address) => entries.get(address)?.owner === metadata.name);
+    const ownAddresses = addresses.filter((address) => entries.get(address)?.owner === metadata.name);
     const isServing = (address: IpAddress): boolean => entries.get(address)?.isServing === true;
-    const serving = Map.groupBy(own.filter(isServing), ipFamily);
-    // One address of each family at most is one host, and these addresses share its CPU.
+    const serving = Map.groupBy(ownAddresses.filter(isServing), ipFamily);
+    // A RealServer with at most one address of each family counts as one host, whose addresses share its CPU.
     const isOneHost = new Set(addresses.map(ipFamily)).size === addresses.length;
-    return own.map((address) => ({
+    return ownAddresses.map((address) => ({
       realServer: objectKey(metadata),
       address,
       name: (isOneHost ? addresses[0] : undefined) ?? address,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { judgeFitness, type Fitness } from '../../../../src/director/fitness/verdict.ts';
+import { decideFitness, type Fitness } from '../../../../src/director/fitness/fitness-decision.ts';
 
 const fit = { isServing: true, isMaster: false, faults: [], lostVips: [], announced: ['p'], interrupted: [] };
 const master = { isMaster: true };
@@ -18,7 +18,7 @@ function judge(own: Partial<Fitness>, others: readonly Partial<Fitness>[], more:
     nowMs: 4500,
     ...more,
   };
-  const { withdrawn, ...verdict } = judgeFitness(facts, judgeFitness({ ...facts, nowMs: 0 }));
+  const { withdrawn, ...verdict } = decideFitness(facts, decideFitness({ ...facts, nowMs: 0 }));
   return [
     ...(withdrawn === 'All' ? ['all'] : [...withdrawn]).map((what) => `withdraws ${what}`),
     !verdict.mayKeepRouted && (verdict.canServe ? 'yields routed' : 'yields'),
@@ -30,7 +30,7 @@ function judge(own: Partial<Fitness>, others: readonly Partial<Fitness>[], more:
 
 it('an isolated director replaces a drained routed master, and no other', () => {
   const mayKeepRouted = (other: object, more = {}) =>
-    judgeFitness({
+    decideFitness({
       own: fit,
       others: [{ ...fit, ...other }],
       isIsolated: true,

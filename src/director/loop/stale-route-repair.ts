@@ -1,7 +1,8 @@
 /**
- * IPVS caches one route for each server, and forgets it at each edit. If a packet of an entry from before a change to DR
- * fills that cache, the route lacks its next hop (__ip_vs_get_out_rt). The host then looks for its own VIP by ARP, and
- * all new clients of that server fail. Only the deletion of the server ends such entries.
+ * Repairs a server whose forwarding method has changed to DR while it had connections. IPVS caches one route for each
+ * server, and forgets it at each edit. If a packet of a connection from before the change fills that cache again, the
+ * route lacks its next hop (__ip_vs_get_out_rt). The host then looks for its own VIP by ARP, and all new clients of
+ * that server fail. Only deleting the server ends those old connections.
  */
 import { listEdits, withEdits, type Clock, type IpAddress } from '#base';
 import type { IpvsTable } from '#ipvs';
@@ -9,24 +10,30 @@ import { formatEntry, serviceOfEntry, type DesiredState } from '#plan';
 import type { Host } from '../host/host.ts';
 import { listVipsOf } from '../host/shared-connections.ts';
 
-/** The time for the kernel's worker to expire the entries of deleted servers. */
+/** The time that the kernel's worker needs to expire the connections of deleted servers. */
 const expiryMs = 30;
 /** An address resolution that began before this host had the VIP is pending for this long. */
 const resolutionMs = 3000;
 
-/** Has the plan delete a DR server for a moment if its older entries do harm. Servers are named by `formatEntry`. */
-export class OlderEntries {
+/**
+ * Makes the plan delete a DR server for a moment, and add it again, if its old connections break its route. Servers are
+ * keyed by `formatEntry`.
+ */
+export class StaleRouteRepair {
   /** When the next servers leave or return, in monotonic time. */
   dueAtMs: number | undefined;
   readonly #host: Host;
   readonly #clock: Clock;
   readonly #startMs: number;
-  /** The DR servers that this process has not added as such, each with whether it has seen the change. */
+  /**
+   * The DR servers that may have old connections, because this process has not added them as DR servers. The value is
+   * true if it has seen their method change, and false if they were already in the kernel at its start.
+   */
   readonly #suspects = new Map<string, boolean>();
-  /** When each of their VIPs last had another cause for an address resolution. */
-  readonly #awayMs = new Map<IpAddress, number>();
-  readonly #harmful = new Set<string>();
-  #leaving: readonly string[] = [];
+  /** When each VIP was last not on this host. An ARP request for it is normal then, and no sign of a broken route. */
+  readonly #absentAtMs = new Map<IpAddress, number>();
+  readonly #toRepair = new Set<string>();
+  #deleted: readonly string[] = [];
   #table: IpvsTable | undefined;
 
   constructor(host: Host, clock: Clock) {
@@ -35,7 +42,7 @@ export class OlderEntries {
     this.#startMs = clock.monotonicMs();
   }
 
-  /** Call it also after the kernel was written. */
+  /** Notes the servers whose method has changed to DR. Call it also after the kernel was written. */
   observe(): void {
     const [last, { table }] = [this.#table, this.#host.state];
     this.#table = table;
@@ -43,26 +50,26 @@ export class OlderEntries {
       for (const [name, { config }] of (last ? was : is)?.realServers ?? []) {
         const isDirect = is?.realServers.get(name)?.config.forwarding === 'DR';
         if (!isDirect && this.#suspects.size > 0 && this.#suspects.delete(formatEntry(key, name)))
-          this.#wait();
+          this.#scheduleReturn();
         if (!isDirect || (last && config.forwarding === 'DR')) continue;
         this.#suspects.set(formatEntry(key, name), last !== undefined);
         // A UDP server leaves at once, because a flow would keep its old forwarding method for as long as it sends.
         if (last && is.key.kind === 'address' && is.key.protocol === 'UDP')
-          this.#harmful.add(formatEntry(key, name));
+          this.#toRepair.add(formatEntry(key, name));
       }
-    if (this.#harmful.size > 0) this.dueAtMs ??= this.#clock.monotonicMs();
+    if (this.#toRepair.size > 0) this.dueAtMs ??= this.#clock.monotonicMs();
   }
 
-  /** Servers leave in two halves, so that the others serve meanwhile. */
+  /** Marks the servers to repair as removed. They are deleted in two halves, so that the others serve meanwhile. */
   apply(desired: DesiredState, isDriftCheck: boolean): DesiredState {
     this.observe();
-    if (isDriftCheck && this.#suspects.size > 0) this.#findHarmful(desired);
+    if (isDriftCheck && this.#suspects.size > 0) this.#findBrokenRoutes(desired);
     if (this.#clock.monotonicMs() >= (this.dueAtMs ?? -Infinity)) {
-      this.#leaving = [...this.#harmful].filter((_, at) => this.#leaving.length > 0 || at % 2 === 0);
-      for (const entry of this.#leaving) this.#harmful.delete(entry);
-      this.#wait();
+      this.#deleted = [...this.#toRepair].filter((_, at) => this.#deleted.length > 0 || at % 2 === 0);
+      for (const entry of this.#deleted) this.#toRepair.delete(entry);
+      this.#scheduleReturn();
     }
-    const edits = [...Map.groupBy(this.#leaving, serviceOfEntry)].map(([key, entries]) => {
+    const edits = [...Map.groupBy(this.#deleted, serviceOfEntry)].map(([key, entries]) => {
       const service = desired.services.get(key);
       const servers = [...(service?.realServers ?? [])].map(
         ([name, server]) =>
@@ -80,11 +87,11 @@ export class OlderEntries {
       : { ...desired, services: withEdits(desired.services, new Map(edits)) };
   }
 
-  #wait(): void {
-    this.dueAtMs = this.#leaving.length === 0 ? undefined : this.#clock.monotonicMs() + expiryMs;
+  #scheduleReturn(): void {
+    this.dueAtMs = this.#deleted.length === 0 ? undefined : this.#clock.monotonicMs() + expiryMs;
   }
 
-  #findHarmful(desired: DesiredState): void {
+  #findBrokenRoutes(desired: DesiredState): void {
     const { traffic, conflicts, failover } = this.#host;
     const nowMs = this.#clock.monotonicMs();
     const pending = new Set(traffic.listUnresolved('pending'));
@@ -92,9 +99,9 @@ export class OlderEntries {
       const service = desired.services.get(serviceOfEntry(entry));
       return service === undefined || service.isForProbes ? [] : listVipsOf(service.key, desired);
     };
-    const fails = (vip: IpAddress): boolean => {
-      if (!conflicts.isBound(vip) || failover?.isElsewhere(vip) === true) this.#awayMs.set(vip, nowMs);
-      return pending.has(vip) && nowMs - (this.#awayMs.get(vip) ?? this.#startMs) > resolutionMs;
+    const isResolvingOwnVip = (vip: IpAddress): boolean => {
+      if (!conflicts.isBound(vip) || failover?.isElsewhere(vip) === true) this.#absentAtMs.set(vip, nowMs);
+      return pending.has(vip) && nowMs - (this.#absentAtMs.get(vip) ?? this.#startMs) > resolutionMs;
     };
     const getsClients = (entry: string): boolean => {
       const key = serviceOfEntry(entry);
@@ -102,12 +109,15 @@ export class OlderEntries {
         (desired.services.get(key)?.realServers.get(entry.slice(key.length + 1))?.config.weight ?? 0) > 0
       );
     };
-    const failing = [...this.#suspects].filter(([entry]) => vipsOf(entry).some(fails) && getsClients(entry));
-    // The kernel names only the VIP, so servers that are known to have changed go first.
+    const failing = [...this.#suspects].filter(
+      ([entry]) => vipsOf(entry).some(isResolvingOwnVip) && getsClients(entry),
+    );
+    // The neighbour table names only the VIP and not the server, so servers that are known to have changed are repaired
+    // first.
     const changed = failing.filter(([, isSeen]) => isSeen);
     for (const [entry] of changed.length > 0 ? changed : failing) {
-      this.#harmful.add(entry);
-      for (const vip of vipsOf(entry)) this.#awayMs.set(vip, nowMs);
+      this.#toRepair.add(entry);
+      for (const vip of vipsOf(entry)) this.#absentAtMs.set(vip, nowMs);
     }
   }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseIpAddress } from '#base';
-import { PassedConnections } from '../../../../src/director/host/passed-connections.ts';
+import { RelayedConnections } from '../../../../src/director/host/relayed-connections.ts';
 import { settle } from '../../lib/kube/fake-time.ts';
 
 const vip = parseIpAddress('192.0.2.150');
@@ -24,7 +24,7 @@ function open(parts: readonly (Page | Error | Promise<Page>)[]) {
       yield part;
     }
   }
-  const passed = new PassedConnections(read, () => 0);
+  const passed = new RelayedConnections(read, () => 0);
   /** What so many reconciles are told. */
   const check = async (times: number): Promise<(number | undefined)[]> => {
     const counts = [];

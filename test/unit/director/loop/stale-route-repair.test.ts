@@ -1,7 +1,7 @@
 /** The exception "You change the method to DR" in docs/reference/edits.md. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { OlderEntries } from '../../../../src/director/loop/older-entries.ts';
+import { StaleRouteRepair } from '../../../../src/director/loop/stale-route-repair.ts';
 
 const vip = '192.0.2.10';
 
@@ -14,7 +14,7 @@ class Rig {
     conflicts: { isBound: () => true },
     failover: { isElsewhere: () => false },
   };
-  readonly entries = new OlderEntries(this.host, { monotonicMs: () => this.nowMs });
+  readonly entries = new StaleRouteRepair(this.host, { monotonicMs: () => this.nowMs });
   readonly #protocol: string;
   #services;
 

@@ -14,19 +14,22 @@ export function isWorse(a: DegradedService, b: DegradedService): boolean {
   return ranks[a.fault] > ranks[b.fault];
 }
 
-export function canServe(trouble: ServiceFault): boolean {
-  return lookUpReason(trouble).severity !== 'error';
+export function canServe(reason: ServiceFault): boolean {
+  return lookUpReason(reason).severity !== 'error';
 }
 
-/** The reason and message for a service with failing real servers. */
-export function describeTrouble(
-  troubled: DegradedService | undefined,
+/**
+ * Returns the reason and message for a service with failing real servers. A sorry server is the fallback that gets the
+ * clients when too few servers are up.
+ */
+export function describeDegradation(
+  degraded: DegradedService | undefined,
 ): { readonly reason: ServiceFault; readonly message: string } | undefined {
-  if (troubled === undefined) return undefined;
-  const { fault: trouble, up, total, service } = troubled;
+  if (degraded === undefined) return undefined;
+  const { fault: reason, up, total, service } = degraded;
   return {
-    reason: trouble,
-    message: `${service}: ${up} of ${total} real servers are up; ${consequences[trouble]}.`,
+    reason,
+    message: `${service}: ${up} of ${total} real servers are up; ${consequences[reason]}.`,
   };
 }
 

@@ -7,33 +7,33 @@ import { DelayedWriter, rewriteDelayMs } from './delayed-writer.ts';
 const quietMs = 1000;
 const longestDelayMs = 5000;
 
-export interface QuietFileOptions<State> {
+export interface DebouncedFileOptions<State> {
   readonly path: string;
   readonly isSame: (a: State, b: State) => boolean;
   /** Serializes the state in chunks, so that the event loop can run in between. */
   readonly format: (state: State) => Iterable<string>;
   /** Whether to delete the file when a write fails, because a stale file is worse than none. @default false */
-  readonly isRemovedWhenOld?: boolean;
+  readonly isRemovedOnFailure?: boolean;
   readonly logger: Pick<Logger, 'warn'>;
   /** Logged when a write fails. */
   readonly failure: string;
 }
 
 /** A file with debounced writes. Only the next process reads it, so kernel changes never wait for it. */
-export class QuietFile<State> {
-  readonly #options: QuietFileOptions<State>;
+export class DebouncedFile<State> {
+  readonly #options: DebouncedFileOptions<State>;
   readonly #writer = new DelayedWriter<State>({
     write: (state) => this.#save(state),
     delays: () => {
-      const leastMs = rewriteDelayMs(this.#savedLength);
-      return { quietMs: Math.max(quietMs, leastMs), longestMs: Math.max(longestDelayMs, leastMs) };
+      const minDelayMs = rewriteDelayMs(this.#savedLength);
+      return { quietMs: Math.max(quietMs, minDelayMs), longestMs: Math.max(longestDelayMs, minDelayMs) };
     },
   });
   #last: State | undefined;
   #savedLength = 0;
   #isFailing = false;
 
-  constructor(options: QuietFileOptions<State>) {
+  constructor(options: DebouncedFileOptions<State>) {
     this.#options = options;
   }
 
@@ -60,7 +60,7 @@ export class QuietFile<State> {
 
   /** Writes asynchronously, because a disk may need long for a few megabytes, and changes must not wait. */
   async #save(state: State): Promise<boolean> {
-    const { path, logger, failure, isRemovedWhenOld = false } = this.#options;
+    const { path, logger, failure, isRemovedOnFailure = false } = this.#options;
     try {
       await writeFileAtomicallyAsync(path, this.#formatAndMeasure(state));
       this.#isFailing = false;
@@ -71,7 +71,7 @@ export class QuietFile<State> {
       if (!this.#isFailing) logger.warn(failure, { error });
       this.#isFailing = true;
       // Deleting works on a full disk. On a read-only one it fails like the write, which was logged.
-      if (isRemovedWhenOld) await rm(path).catch(() => {});
+      if (isRemovedOnFailure) await rm(path).catch(() => {});
     }
     return !this.#isFailing;
   }

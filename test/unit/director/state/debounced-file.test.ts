@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { QuietFile } from '../../../../src/director/state/quiet-file.ts';
+import { DebouncedFile } from '../../../../src/director/state/debounced-file.ts';
 import { temporaryFolder } from '../../objects/manifests/temporary-folder.ts';
 
 for (const [length, delayMs] of [
@@ -17,7 +17,7 @@ for (const [length, delayMs] of [
     const folder = mkdtempSync(join(tmpdir(), 'lvs-quiet-'));
     test.after(() => rmSync(folder, { recursive: true }));
     const written: number[] = [];
-    const file = new QuietFile<number>({
+    const file = new DebouncedFile<number>({
       path: join(folder, 'file'),
       isSame: (a, b) => a === b,
       format: (state) => {
@@ -48,7 +48,7 @@ it('a flush also waits for a write that becomes due while it waits for another',
   context.mock.timers.enable({ apis: ['setTimeout'] });
   using folder = temporaryFolder();
   const target = `${folder.path}/state`;
-  const file = new QuietFile<string>({
+  const file = new DebouncedFile<string>({
     path: target,
     isSame: Object.is,
     format: (state) => [state],
