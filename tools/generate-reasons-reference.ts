@@ -1,5 +1,5 @@
 import { applyMs, patience } from '#api';
-import { reasonTable, harmlessReasons, type Duration } from '#base';
+import { reasonTable, harmlessReasons, type HarmlessReasonLimit } from '#base';
 import { failureReasons, voidReasons } from '#health/pure';
 import { weightReasons } from '#weight';
 
@@ -61,7 +61,7 @@ ${renderTable(weightReasons)}
 `;
 }
 
-function renderDuration([reason, duration]: [string, Duration]): readonly string[] {
+function renderDuration([reason, duration]: [string, HarmlessReasonLimit]): readonly string[] {
   if (duration === 'Settled') return [];
   const row = (text: string): readonly string[] => [`| \`${reason}\` | ${text} |`];
   if ('beside' in duration) return row(`It appears only beside a fault such as \`${duration.beside}\`.`);

@@ -3,7 +3,7 @@
  * needs more than six minutes at 100,000 endpoints.
  */
 import { execFileSync } from 'node:child_process';
-import { inParts } from '#base';
+import { splitIntoChunks } from '#base';
 import { readBackend } from '../../test/lab/backend.ts';
 import { podAddress, podsPerService, port, targetPort, workloadOf } from './workload.ts';
 
@@ -21,7 +21,7 @@ export function loadProxyRules(services: number): void {
     '-A KUBE-FORWARD -m conntrack --ctstate INVALID -j DROP',
   ]);
   commit('nat', [':KUBE-SERVICES -', ':KUBE-MARK-MASQ -', '-A KUBE-MARK-MASQ -j MARK --or-mark 0x4000']);
-  for (const part of inParts(indexes, readBackend() === 'nft' ? 25 : services))
+  for (const part of splitIntoChunks(indexes, readBackend() === 'nft' ? 25 : services))
     commit('nat', part.flatMap(listServiceRules));
   // These come last, because each commit validates all chains that packets can reach.
   commit('nat', ['-A PREROUTING -j KUBE-SERVICES', '-A OUTPUT -j KUBE-SERVICES']);

@@ -1,4 +1,4 @@
-import { formatErrorForPeople, isLvsError } from '#base';
+import { formatErrorForUser, isLvsError } from '#base';
 import {
   UsageError,
   formatCommandHelp,
@@ -50,7 +50,7 @@ export async function runCommandLine(argv: readonly string[], terminal: CommandI
     }
     if (isLvsError(error)) {
       (await forPeople(io)).err(
-        `lvs-operator ${command.name}: ${formatErrorForPeople(error)} [${error.code}]\n`,
+        `lvs-operator ${command.name}: ${formatErrorForUser(error)} [${error.code}]\n`,
       );
       return 1;
     }

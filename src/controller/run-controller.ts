@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { formatErrorForPeople, type Logger } from '#base';
+import { formatErrorForUser, type Logger } from '#base';
 import { defaultQuotas, type ClusterConnection, type Quotas } from '#cluster';
 import { EventRecorder, fencedTransport, KubeClient, LeaderElection, StatusWriter } from '#kube';
 import { PrometheusClient, type PrometheusOptions } from '#load-sources';
@@ -122,7 +122,7 @@ export async function runController(options: ControllerOptions): Promise<Control
       .then(() => Promise.all(led.all.map((session) => session.start())))
       .catch((error: unknown) => {
         logger.error('the controller could not start as the leader', {
-          reason: formatErrorForPeople(error),
+          reason: formatErrorForUser(error),
         });
       });
   };

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { after, before, describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { inParts } from '#base';
+import { splitIntoChunks } from '#base';
 import { isSamePacketRules } from '#host-network';
 import { Netfilter } from '../../src/kernel/host-network/netfilter/netfilter.ts';
 import { NftablesClient } from '../../src/kernel/host-network/netfilter/nftables-client.ts';
@@ -103,7 +103,7 @@ for (const count of [200, 1000]) {
         },
       });
       // In a user namespace, a commit must fit the default buffer of a socket.
-      for (const part of inParts(range(count), 50)) {
+      for (const part of splitIntoChunks(range(count), 50)) {
         commit('nat', ...part.flatMap(proxyService));
         netfilter.apply(rulesOnNode(range(part.at(-1) + 1).slice(1)));
       }

@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { LvsError, formatErrorForPeople } from '#base';
+import { LvsError, formatErrorForUser } from '#base';
 import { IpvsClient } from '#ipvs';
 import { loadLibc } from '#netlink';
 import {
@@ -39,7 +39,7 @@ async function unloadIpvs(): Promise<void> {
 function expectOneLine(error: unknown, code: LvsError['code'], text: RegExp): void {
   assert.ok(error instanceof LvsError);
   assert.equal(error.code, code);
-  const line = formatErrorForPeople(error);
+  const line = formatErrorForUser(error);
   assert.match(line, text);
   assert.doesNotMatch(line, /\n|undefined| at /);
 }

@@ -1,5 +1,5 @@
 /** Opens IPVS and prints what a person would read if that fails; a process of its own, to be run with fewer rights. */
-import { formatErrorForPeople, isLvsError } from '#base';
+import { formatErrorForUser, isLvsError } from '#base';
 import { IpvsClient } from '#ipvs';
 import { loadLibc } from '#netlink';
 
@@ -8,5 +8,5 @@ try {
   console.log('opened');
 } catch (error) {
   if (!isLvsError(error)) throw error;
-  console.log(`${error.code} ${formatErrorForPeople(error)}`);
+  console.log(`${error.code} ${formatErrorForUser(error)}`);
 }

@@ -178,7 +178,7 @@ export class Cluster {
       removed,
       knownCount: removed.size,
       listedCount: 0,
-      askedMs: clock.nowMs,
+      requestedMs: clock.nowMs,
       nowMs: clock.nowMs,
     };
     const more = { entries: new Map(), held: evaluateRemoval(list, undefined)?.keys };

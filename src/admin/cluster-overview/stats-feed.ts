@@ -1,4 +1,4 @@
-import { formatErrorForPeople } from '#base';
+import { formatErrorForUser } from '#base';
 import { fieldsOf, type ClusterConnection, type DirectorPodRecord } from '#cluster';
 import { isKubeError, LineSplitter } from '#kube';
 import type { Gap } from '#overview';
@@ -120,7 +120,7 @@ export class StatsFeed<Stats> {
         return this.#gap('NotResponding', `did not respond within ${timeoutMs / 1000} s.`);
       const denial = await findDenial(connection, sender);
       if (denial !== undefined) return { gap: denial };
-      const why = isKubeError(error) ? error.answer : formatErrorForPeople(error);
+      const why = isKubeError(error) ? error.answer : formatErrorForUser(error);
       return this.#gap(
         'NotResponding',
         `cannot be asked: ${why}. See why with "kubectl exec -n ${pod.namespace} ${pod.name} -- lvs-operator status".`,

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import { formatErrorForPeople } from '#base';
+import { formatErrorForUser } from '#base';
 import { Redactor } from './redactor.ts';
 import { encodeTar } from './tar.ts';
 
@@ -34,7 +34,7 @@ export class Bundle {
       const content = await read();
       if (content !== undefined) this.#files.set(path, content);
     } catch (error) {
-      this.missing.push(`${path}: ${formatErrorForPeople(error)}`);
+      this.missing.push(`${path}: ${formatErrorForUser(error)}`);
     }
   }
 

@@ -1,4 +1,4 @@
-import { formatErrorForPeople, pause, type Clock, type Timers } from '#base';
+import { formatErrorForUser, pause, type Clock, type Timers } from '#base';
 import type { Overview, OverviewSource } from '#overview';
 import { History } from './history.ts';
 import { prepareReading, takeSamples, type Reading } from './reading.ts';
@@ -73,7 +73,7 @@ export class LiveOverview {
           if (isSlowed) break;
         }
       } catch (error) {
-        this.#failure = formatErrorForPeople(error);
+        this.#failure = formatErrorForUser(error);
       }
       await pause(timers, retryMs, signal);
     }

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { LvsError, formatErrorForPeople } from '#base';
+import { LvsError, formatErrorForUser } from '#base';
 import type { PageResponse } from '#http-server';
 
 /** By their path below the token. */
@@ -38,7 +38,7 @@ export function readPageFiles(folder: string): PageFiles {
     try {
       return readFileSync(join(folder, name), 'utf8');
     } catch (cause) {
-      throw new LvsError('LVS_CONFIG_INVALID', `The page is missing: ${formatErrorForPeople(cause)}.`, {
+      throw new LvsError('LVS_CONFIG_INVALID', `The page is missing: ${formatErrorForUser(cause)}.`, {
         cause,
         hint: 'Reinstall the package. In a checkout, run "npm run build" and start dist/lvs-operator.mjs.',
       });

@@ -2,7 +2,7 @@ import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { LvsError, formatErrorForPeople } from '#base';
+import { LvsError, formatErrorForUser } from '#base';
 import { sendResponse, textResponse, type PageResponse } from '#http-server';
 import type { PageFiles } from './page-files.ts';
 
@@ -56,7 +56,7 @@ export async function servePage(options: PageServerOptions): Promise<PageServer>
       break;
     } catch (cause) {
       if (index < options.ports.length - 1) continue;
-      throw new LvsError('LVS_CONFIG_INVALID', `Cannot listen: ${formatErrorForPeople(cause)}.`, {
+      throw new LvsError('LVS_CONFIG_INVALID', `Cannot listen: ${formatErrorForUser(cause)}.`, {
         cause,
         hint: 'Choose another --port, or 0 for any free one.',
       });
@@ -94,7 +94,7 @@ async function route(
     const body = JSON.stringify(await answer(new URLSearchParams(query)));
     return { status: 200, contentType: 'application/json', body };
   } catch (error) {
-    return textResponse(500, `This screen cannot be shown: ${formatErrorForPeople(error)}`);
+    return textResponse(500, `This screen cannot be shown: ${formatErrorForUser(error)}`);
   }
 }
 

@@ -1,4 +1,4 @@
-import { formatErrorForPeople, type Clock, type Logger } from '#base';
+import { formatErrorForUser, type Clock, type Logger } from '#base';
 import type { Agent } from 'node:https';
 import { boundedGet } from './bounded-get.ts';
 import { parseCounters, type CountersDocument } from './counters.ts';
@@ -137,7 +137,7 @@ export class DirectorPoller {
       this.#options.onReport({ director: director.name, document, takenAtMs, offsetMs });
     } catch (error) {
       if (end.signal.aborted) return;
-      this.#note(conversation, formatErrorForPeople(error) + advice);
+      this.#note(conversation, formatErrorForUser(error) + advice);
       this.#options.onFailure?.();
     } finally {
       conversation.isAsking = false;

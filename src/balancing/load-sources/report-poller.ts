@@ -1,5 +1,5 @@
 import { Agent } from 'node:http';
-import { formatErrorForPeople, type Clock, type Logger, type IpAddress } from '#base';
+import { formatErrorForUser, type Clock, type Logger, type IpAddress } from '#base';
 import { isForbiddenTarget } from '#health/pure';
 import { askReport, type ReportQuestion } from './ask-report.ts';
 import type { AgentReport } from './counters.ts';
@@ -141,8 +141,7 @@ export class ReportPoller {
       this.#note(conversation, undefined);
     } catch (error) {
       // If the target was removed meanwhile, its failure is ignored.
-      if (this.#conversations.get(key) === conversation)
-        this.#note(conversation, formatErrorForPeople(error));
+      if (this.#conversations.get(key) === conversation) this.#note(conversation, formatErrorForUser(error));
     } finally {
       this.#inFlight--;
       conversation.isAsking = false;

@@ -1,5 +1,5 @@
 import { metricsOf, type PrometheusMetricsSpec } from '#api';
-import { formatErrorForPeople, parseObjectKey, tryParseIpAddress, type Clock, type Logger } from '#base';
+import { formatErrorForUser, parseObjectKey, tryParseIpAddress, type Clock, type Logger } from '#base';
 import type { KubeTransport } from '#kube';
 import {
   loadError,
@@ -104,7 +104,7 @@ export class WeightMetrics {
         () => this.#note(key, undefined),
         (error: unknown) => {
           if (this.#end.signal.aborted) return;
-          const message = formatErrorForPeople(error).replace(/\.$/, '');
+          const message = formatErrorForUser(error).replace(/\.$/, '');
           this.#options.onFailure(source);
           this.#note(key, message);
           for (const pool of pools) pool.observeMetricsFailure(message);

@@ -1,7 +1,7 @@
 import { existsSync, globSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { nearestWord } from '#api';
-import { LvsError, formatCount, formatErrorForPeople, isLvsError } from '#base';
+import { LvsError, formatCount, formatErrorForUser, isLvsError } from '#base';
 import { runCommand } from '#host-network';
 import {
   formatImport,
@@ -182,7 +182,7 @@ function writeFolder(folder: string, { objects, notes }: ImportResult, overwrite
       ensureDirectory(dirname(part.path));
       writeFileAtomically(part.path, formatImport(part, 'files'), { mode });
     } catch (cause) {
-      throw new LvsError('LVS_CONFIG_INVALID', `Cannot write ${part.path}: ${formatErrorForPeople(cause)}.`, {
+      throw new LvsError('LVS_CONFIG_INVALID', `Cannot write ${part.path}: ${formatErrorForUser(cause)}.`, {
         cause,
       });
     }

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { formatErrorForPeople, isEqualJson, LvsError } from '#base';
+import { formatErrorForUser, isEqualJson, LvsError } from '#base';
 import { validateManifests } from '#director';
 import { groupResources, readManifestPaths } from '#manifests';
 import { requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
@@ -164,7 +164,7 @@ function write({ path, text, isNew }: Addition): void {
     if (isNew) writeFileSync(path, text, { flag: 'wx' });
     else appendFileSync(path, text);
   } catch (cause) {
-    const message = `Cannot write ${path}: ${formatErrorForPeople(cause)}.`;
+    const message = `Cannot write ${path}: ${formatErrorForUser(cause)}.`;
     throw new LvsError('LVS_CONFIG_INVALID', message, {
       cause,
       hint: 'Run it as root, or name another --output.',

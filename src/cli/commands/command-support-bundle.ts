@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { arch, release, type } from 'node:os';
-import { formatCount, formatErrorForPeople, formatTime, LvsError } from '#base';
+import { formatCount, formatErrorForUser, formatTime, LvsError } from '#base';
 import { Bundle, collectCluster, collectHost } from '#support-bundle';
 import type { Command, CommandInput, CommandIo } from '../command.ts';
 import { configFlag } from '../flags/common-flags.ts';
@@ -48,7 +48,7 @@ Exit status: 0 if the archive was written.`,
     try {
       writeFileSync(file, archive, { flag: 'wx', mode: 0o600 });
     } catch (cause) {
-      throw new LvsError('LVS_CONFIG_INVALID', `Cannot write ${file}: ${formatErrorForPeople(cause)}.`, {
+      throw new LvsError('LVS_CONFIG_INVALID', `Cannot write ${file}: ${formatErrorForUser(cause)}.`, {
         cause,
         hint: 'Name a new file in a writable directory with --file.',
       });

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { hasAdvisedWeights, rejectDynamicWeights } from '#api';
-import { formatErrorForPeople, objectKey, tryParseIpAddress } from '#base';
+import { formatErrorForUser, objectKey, tryParseIpAddress } from '#base';
 import type { ClusterConnection } from '#cluster';
 import { defaultLeaseName } from '#controller';
 import type { WeightsExplanation } from '#weight-pools';
@@ -247,7 +247,7 @@ async function askLeader(
     return await connection.exec({ namespace, pod, container, command, timeoutMs: execTimeoutMs });
   } catch (error) {
     const why = foldText(
-      `The leading controller cannot be queried. ${formatErrorForPeople(error)} This needs permission to get and ` +
+      `The leading controller cannot be queried. ${formatErrorForUser(error)} This needs permission to get and ` +
         `create pods/exec in ${namespace}. A user who has it can run:`,
     );
     return { stdout: '', failure: `${why}\n  ${execLine(leader, question, input)}` };

@@ -1,7 +1,7 @@
 /** `drain server` and `undrain server`, which take out one address. */
 import { join } from 'node:path';
 import { formatObjectRef } from '#api';
-import { formatErrorForPeople, isLvsError, LvsError, pause, tryParseIpAddress, type IpAddress } from '#base';
+import { formatErrorForUser, isLvsError, LvsError, pause, tryParseIpAddress, type IpAddress } from '#base';
 import { systemTimers } from '#kube';
 import { drainedServersLock, readDrainedServers, writeDrainedServers } from '#manifests';
 import { ipOf, type Overview, type RealServerOverview } from '#overview';
@@ -44,7 +44,7 @@ export async function drainServerOnHost(
     });
   } catch (cause) {
     if (isLvsError(cause, 'LVS_CONFIG_INVALID')) throw cause;
-    throw failure(`The drain cannot be stored: ${formatErrorForPeople(cause)}.`, 'Run it as root.');
+    throw failure(`The drain cannot be stored: ${formatErrorForUser(cause)}.`, 'Run it as root.');
   }
   const has = async (...states: readonly RealServerOverview['state'][]): Promise<boolean> =>
     listRows(await read(), ip).some(({ state }) => states.includes(state));

@@ -1,5 +1,5 @@
 import type { RealServerResource, VirtualServiceResource } from '#api';
-import { formatErrorForPeople, objectKey, type ObjectName } from '#base';
+import { formatErrorForUser, objectKey, type ObjectName } from '#base';
 import { parserOf, realServerType, virtualServiceType } from '#cluster';
 import { isKubeError, leaseType, type KubeClient, type KubeObject } from '#kube';
 import { findControllerNamespace } from '#cluster-overview';
@@ -79,6 +79,6 @@ export async function findLeader(client: KubeClient, named: ObjectName): Promise
       return {
         why: `There is no Lease ${where}. Set --controller-namespace to the namespace of the controllers.`,
       };
-    return { why: formatErrorForPeople(error) };
+    return { why: formatErrorForUser(error) };
   }
 }

@@ -1,4 +1,4 @@
-import { isLvsError, formatErrorForPeople } from '#base';
+import { isLvsError, formatErrorForUser } from '#base';
 import { parseListenAddress, type ListenAddress } from '#http-server';
 import { UsageError, type CommandInput } from '../command.ts';
 
@@ -11,7 +11,7 @@ export function readListen(input: CommandInput, standard: string): ListenAddress
   try {
     return parseListenAddress(input.strings['listen'] ?? standard);
   } catch (error) {
-    if (isLvsError(error)) throw new UsageError(`--listen: ${formatErrorForPeople(error)}`);
+    if (isLvsError(error)) throw new UsageError(`--listen: ${formatErrorForUser(error)}`);
     throw error;
   }
 }

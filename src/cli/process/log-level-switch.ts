@@ -1,4 +1,4 @@
-import { formatErrorForPeople, type Timers } from '#base';
+import { formatErrorForUser, type Timers } from '#base';
 import { openControlSocket, type Answer, type ControlSocket } from './control-socket.ts';
 import { logLevels, type LogLevel } from '../flags/log-flags.ts';
 import type { OpenLog } from './logger.ts';
@@ -47,7 +47,7 @@ export async function openLogLevelSwitch(
     };
   } catch (error) {
     logger.warn('no control socket; the log level cannot be changed at run time', {
-      reason: formatErrorForPeople(error),
+      reason: formatErrorForUser(error),
     });
     return { close: () => Promise.resolve() };
   }

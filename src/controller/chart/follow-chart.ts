@@ -1,5 +1,5 @@
 import { describeLeftPool } from '#api';
-import { LvsError, formatErrorForPeople, objectKey, type Logger } from '#base';
+import { LvsError, formatErrorForUser, objectKey, type Logger } from '#base';
 import {
   addressPoolType,
   bgpPeerType,
@@ -70,7 +70,7 @@ export async function followChart(options: FollowChartOptions): Promise<ChartFol
       return isWaiting ? { kind: 'again', afterMs: 1000 } : { kind: 'done' };
     },
     onFailure: (_key, error) => {
-      const reason = formatErrorForPeople(error);
+      const reason = formatErrorForUser(error);
       if (reason !== lastFailure)
         logger.warn('the chart values addressPools and bgpPeers are not applied yet', { reason });
       lastFailure = reason;

@@ -1,4 +1,4 @@
-import { LvsError, formatErrorForPeople, objectKey, pause } from '#base';
+import { LvsError, formatErrorForUser, objectKey, pause } from '#base';
 import {
   addressPoolType,
   directorType,
@@ -83,7 +83,7 @@ export async function withdrawDirectors(options: WithdrawOptions): Promise<boole
       }
     } catch (error) {
       // The rollout continues although we cannot read its state.
-      reportNew(formatErrorForPeople(error));
+      reportNew(formatErrorForUser(error));
     }
     if (clock.monotonicMs() >= endMs) return false;
     await pause(timers, pollMs, signal);
@@ -128,7 +128,7 @@ async function awaitStatuses({
       await pause(timers, pollMs, signal);
     }
   } catch (error) {
-    report(`The remaining statuses were not checked: ${formatErrorForPeople(error)}`);
+    report(`The remaining statuses were not checked: ${formatErrorForUser(error)}`);
   }
 }
 

@@ -1,5 +1,5 @@
 import {
-  formatErrorForPeople,
+  formatErrorForUser,
   evaluateRemoval,
   pause,
   type Clock,
@@ -59,7 +59,7 @@ export class StartupHold {
     });
     this.#confirm(signal).catch((error: unknown) => {
       if (!signal.aborted)
-        logger.error('the startup hold could not be released', { error: formatErrorForPeople(error) });
+        logger.error('the startup hold could not be released', { error: formatErrorForUser(error) });
     });
   }
 
@@ -77,7 +77,7 @@ export class StartupHold {
         removed,
         knownCount: existing,
         listedCount: existing - removed.size,
-        askedMs,
+        requestedMs: askedMs,
         nowMs: clock.monotonicMs(),
       },
       this.#held,
@@ -96,7 +96,7 @@ export class StartupHold {
         await relist(signal);
       } catch (error) {
         if (signal.aborted) return;
-        logger.warn('no second list yet', { error: formatErrorForPeople(error) });
+        logger.warn('no second list yet', { error: formatErrorForUser(error) });
         await pause(timers, relistRetryMs, signal);
         continue;
       }

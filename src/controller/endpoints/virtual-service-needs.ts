@@ -5,7 +5,7 @@ import {
   type RealServerSpec,
   type VirtualServiceResource,
 } from '#api';
-import { ipFamily, isCovered, isEqualJson, memoize, tryParseCidr, type IpFamily } from '#base';
+import { ipFamily, isJsonSubset, isEqualJson, memoize, tryParseCidr, type IpFamily } from '#base';
 import type { JoinablePort } from './join-slice-ports.ts';
 
 /** What a VirtualService requires of its endpoints. */
@@ -72,6 +72,7 @@ export function hasServers(virtualService: VirtualServiceResource): boolean {
 export function isDown({ status }: VirtualServiceResource): boolean {
   const conditions: unknown = status?.['conditions'];
   return (
-    Array.isArray(conditions) && conditions.some((one) => isCovered({ type: 'Ready', reason: 'NoneUp' }, one))
+    Array.isArray(conditions) &&
+    conditions.some((one) => isJsonSubset({ type: 'Ready', reason: 'NoneUp' }, one))
   );
 }

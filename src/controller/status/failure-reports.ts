@@ -1,4 +1,4 @@
-import { formatErrorForPeople, type Logger } from '#base';
+import { formatErrorForUser, type Logger } from '#base';
 import { isKubeError, type EventRecorder, type KubeError, type ObjectReference } from '#kube';
 
 export interface FailureReportsOptions {
@@ -32,7 +32,7 @@ export class FailureReports {
     const keys = ofKind.get(advice);
     this.#failing.set(kindOf(key), ofKind.set(advice, (keys ?? new Set()).add(key)));
     if (keys !== undefined) return;
-    const fields = { object: key, reason: formatErrorForPeople(error) };
+    const fields = { object: key, reason: formatErrorForUser(error) };
     if (isKubeError(error)) this.#options.logger.warn(advice, fields);
     else this.#options.logger.error(advice, { ...fields, error });
   }

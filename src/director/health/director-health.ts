@@ -234,7 +234,8 @@ export class DirectorHealth {
     const last = this.#services;
     this.#services = services;
     const edited = listEdits(last, services).filter(
-      ({ key, was, is }) => !isSameChecks(listCheckedServers(key, was), listCheckedServers(key, is)),
+      ({ key, oldValue, newValue }) =>
+        !isSameChecks(listCheckedServers(key, oldValue), listCheckedServers(key, newValue)),
     );
     const keys = new Set([
       ...edited.map(({ key }) => key),

@@ -6,7 +6,7 @@
  * A server is taken out, which means set to weight 0, only if it refuses the director's own connection and another
  * server of its service accepts one. A reset alone proves nothing, because anybody can cause or forge it.
  */
-import { inParts, isLvsError, type Caches, type IpAddress, type Timers } from '#base';
+import { splitIntoChunks, isLvsError, type Caches, type IpAddress, type Timers } from '#base';
 import type { Target } from '#health/pure';
 import { hasTrait } from '#host-network';
 import { formatRealServerKey, formatVirtualServiceKey, type RealServerKey } from '#ipvs';
@@ -201,7 +201,7 @@ export class RefusingServers {
     const servers = listWeightedNatServers(service).toSorted((a, b) => Number(isOut(a)) - Number(isOut(b)));
     const replies = new Map<RealServerKey, Promise<PortReply>>();
     let hasAccepted = false;
-    for (const part of inParts(servers, serversProbedAtOnce)) {
+    for (const part of splitIntoChunks(servers, serversProbedAtOnce)) {
       for (const server of part) replies.set(server, closedPorts.probe(server));
       hasAccepted = await isAnyAccepted([...replies.values()]);
       if (hasAccepted) break;

@@ -28,7 +28,7 @@ export class TransitionCounter {
   }
 
   compare(before: HealthMemory, after: HealthMemory): void {
-    for (const { was: last, is: health } of listEdits(before.services, after.services)) {
+    for (const { oldValue: last, newValue: health } of listEdits(before.services, after.services)) {
       if (last === undefined || health === undefined) continue;
       for (const [serverKey, server] of health.servers) {
         const was = last.servers.get(serverKey);

@@ -51,7 +51,7 @@ export class HealthTransitions {
     this.#last = memory;
     if (before === services) return;
     for (const key of this.#withoutQuorum) if (!services.has(key)) this.#withoutQuorum.delete(key);
-    for (const { key, was: last, is: health } of listEdits(before, services)) {
+    for (const { key, oldValue: last, newValue: health } of listEdits(before, services)) {
       if (health === undefined) continue;
       yield* compareServers(key, last, health);
       yield* this.#compareQuorum(key, last, health);
@@ -84,10 +84,10 @@ export function* compareRefusing(
   after: DesiredState['services'],
   { services }: DesiredState,
 ): Generator<Transition> {
-  for (const { key: ipvsService, was, is } of listEdits(before, after)) {
+  for (const { key: ipvsService, oldValue, newValue } of listEdits(before, after)) {
     const { owner, realServers = [] } = services.get(ipvsService) ?? {};
     for (const [realServer, { config }] of realServers) {
-      const [wasOut, isOut] = [was, is].map(
+      const [wasOut, isOut] = [oldValue, newValue].map(
         (service) => service?.realServers.get(realServer)?.refusal !== undefined,
       );
       if (wasOut === isOut || (wasOut && config.weight === 0)) continue;

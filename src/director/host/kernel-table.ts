@@ -3,7 +3,7 @@ import {
   isEqualJson,
   isLvsError,
   listEdits,
-  summing,
+  createMapSum,
   withEdits,
   type IpFamily,
   type LvsError,
@@ -44,8 +44,8 @@ export class KernelTable {
   readonly #client: IpvsClient;
   readonly #readFingerprint: () => string | undefined;
   readonly #readInBackground: (() => Promise<string | undefined>) | undefined;
-  readonly #countServers = summing(({ realServers }: ObservedVirtualService) => realServers.size);
-  readonly #countOwn = { IPv4: summing(isOwnIn('IPv4')), IPv6: summing(isOwnIn('IPv6')) };
+  readonly #countServers = createMapSum(({ realServers }: ObservedVirtualService) => realServers.size);
+  readonly #countOwn = { IPv4: createMapSum(isOwnIn('IPv4')), IPv6: createMapSum(isOwnIn('IPv6')) };
   /** The fingerprint that `withFingerprint` has read in the background. */
   #prefetchedFingerprint: string | undefined;
   #table: IpvsTable = new Map();
@@ -144,10 +144,13 @@ export class KernelTable {
     this.#isLoaded = false;
     this.#fingerprint = this.#readFingerprint();
     const before = this.#table;
-    const edits = listEdits(before, this.#dump()).filter(({ was, is }) => !isSameReading(was, is));
-    this.#table = withEdits(before, new Map(edits.map(({ key, is }) => [key, is])));
+    const edits = listEdits(before, this.#dump()).filter(
+      ({ oldValue, newValue }) => !isSameReading(oldValue, newValue),
+    );
+    this.#table = withEdits(before, new Map(edits.map(({ key, newValue }) => [key, newValue])));
     const lost = edits.filter(
-      ({ was, is }) => is === undefined && was !== undefined && hasOwnerFlag(was.config),
+      ({ oldValue, newValue }) =>
+        newValue === undefined && oldValue !== undefined && hasOwnerFlag(oldValue.config),
     );
     if (lost.length > 0) {
       this.#losses++;

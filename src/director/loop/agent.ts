@@ -1,4 +1,4 @@
-import { formatErrorForPeople } from '#base';
+import { formatErrorForUser } from '#base';
 import type { DesiredState } from '#plan';
 import { ReconcileTimer, warnUnusable } from '#runtime';
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
@@ -281,7 +281,7 @@ export class DirectorAgent {
   /** Logs each error only once, although the reconcile is retried every second. */
   #reportReconcileFailure(error: unknown): void {
     const { logger } = this.#options;
-    const reason = formatErrorForPeople(error);
+    const reason = formatErrorForUser(error);
     if (reason !== this.#reconcileFailure)
       logger.error('reconcile failed; the kernel table stays unchanged', { error });
     this.#reconcileFailure = reason;

@@ -1,4 +1,4 @@
-import { formatErrorForPeople, type Problem } from '#base';
+import { formatErrorForUser, type Problem } from '#base';
 import { retrySaving } from '#runtime';
 import type { Host } from '../host/host.ts';
 import type { Follower } from './follower.ts';
@@ -16,7 +16,7 @@ export function followFailedActions(host: Pick<Host, 'failedRepairs'>, stateDire
         ...unsaved.map((message): Problem => ({ reason: 'WriteFailed', message })),
         ...host.failedRepairs.map((error): Problem => ({
           reason: 'RepairFailed',
-          message: formatErrorForPeople(error),
+          message: formatErrorForUser(error),
         })),
       ];
       return {

@@ -1,7 +1,7 @@
 import {
   Caches,
   cacheSlot,
-  formatErrorForPeople,
+  formatErrorForUser,
   ipBits,
   isEqualJson,
   isSameInputs,
@@ -208,7 +208,7 @@ function describeRelayProblem({
   const about = { where: 'failover.relay', object: undefined, severity: 'warning' } as const;
   const problems: NonNullable<FollowerReport['problems']>[number][] = [];
   if (relayProblem !== undefined)
-    problems.push({ ...about, reason: 'ConnectionsNotRelayed', message: formatErrorForPeople(relayProblem) });
+    problems.push({ ...about, reason: 'ConnectionsNotRelayed', message: formatErrorForUser(relayProblem) });
   if (record !== 'Nftables') {
     const message =
       `${ipsetCauses[record]}, so the director's iptables rules name ipsets, and a firewall that is saved with them ` +

@@ -37,7 +37,7 @@ export class RoundLog {
     this.#services = desired.services;
     if (logger.isDebugging?.() !== true) return;
     logger.debug('reconcile round', { causes, changes: plan.changes.length, drains: plan.drains.length });
-    for (const { key, is: service } of listEdits(before, desired.services)) {
+    for (const { key, newValue: service } of listEdits(before, desired.services)) {
       if (service === undefined) continue;
       const servers = [...service.realServers].map(([name, { config, intent, isSorry, ...server }]) => {
         const isDown = health.memory.services.get(key)?.servers.get(name)?.isUp === false;

@@ -46,15 +46,15 @@ export class StaleRouteRepair {
   observe(): void {
     const [last, { table }] = [this.#table, this.#host.state];
     this.#table = table;
-    for (const { key, was, is } of listEdits(last, table))
-      for (const [name, { config }] of (last ? was : is)?.realServers ?? []) {
-        const isDirect = is?.realServers.get(name)?.config.forwarding === 'DR';
+    for (const { key, oldValue, newValue } of listEdits(last, table))
+      for (const [name, { config }] of (last ? oldValue : newValue)?.realServers ?? []) {
+        const isDirect = newValue?.realServers.get(name)?.config.forwarding === 'DR';
         if (!isDirect && this.#suspects.size > 0 && this.#suspects.delete(formatEntry(key, name)))
           this.#scheduleReturn();
         if (!isDirect || (last && config.forwarding === 'DR')) continue;
         this.#suspects.set(formatEntry(key, name), last !== undefined);
         // A UDP server leaves at once, because a flow would keep its old forwarding method for as long as it sends.
-        if (last && is.key.kind === 'address' && is.key.protocol === 'UDP')
+        if (last && newValue.key.kind === 'address' && newValue.key.protocol === 'UDP')
           this.#toRepair.add(formatEntry(key, name));
       }
     if (this.#toRepair.size > 0) this.dueAtMs ??= this.#clock.monotonicMs();

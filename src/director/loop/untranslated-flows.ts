@@ -1,4 +1,4 @@
-import { isLvsError, formatErrorForPeople, type Clock, type LvsError } from '#base';
+import { isLvsError, formatErrorForUser, type Clock, type LvsError } from '#base';
 import { hasTrait, rulesOfVip, type ConntrackTable, type PacketRules } from '#host-network';
 import type { Change } from '#plan';
 import { readConntrack } from '#runtime';
@@ -35,7 +35,7 @@ export class UntranslatedFlows implements Follower {
     if (packetRules === undefined || !hasTrait(packetRules, 'sourceNat')) this.#failure = undefined;
     else if (this.#isNeeded && this.#clock.monotonicMs() >= this.#earliestMs) void this.#search(packetRules);
     if (this.#failure === undefined) return {};
-    const message = formatErrorForPeople(this.#failure);
+    const message = formatErrorForUser(this.#failure);
     return {
       problems: [
         { where: 'this host', object: undefined, severity: 'warning', reason: 'RepairFailed', message },

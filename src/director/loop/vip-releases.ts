@@ -25,8 +25,8 @@ export class VipReleases {
     nowMs: number,
   ): readonly Change[] {
     for (const [vip, dueMs] of this.#dueMs) if (dueMs <= nowMs || vips.has(vip)) this.#dueMs.delete(vip);
-    for (const { key, is } of listEdits(this.#served ?? vips, vips))
-      if (is === undefined && this.#isShared(key)) this.#dueMs.set(key, nowMs + maxEditMs);
+    for (const { key, newValue } of listEdits(this.#served ?? vips, vips))
+      if (newValue === undefined && this.#isShared(key)) this.#dueMs.set(key, nowMs + maxEditMs);
     this.#served = vips;
     if (this.#dueMs.size === 0) return changes;
     const isKept = (vip: IpAddress): boolean =>

@@ -1,5 +1,5 @@
 import type { DirectorConfiguration } from '#api';
-import { formatErrorForPeople, isEqualJson, isLvsError, type Logger, type Timers } from '#base';
+import { formatErrorForUser, isEqualJson, isLvsError, type Logger, type Timers } from '#base';
 import { readDirectorConfiguration } from '#manifests';
 import { readText } from '#runtime';
 import type { ProblemStatus } from './desired-source.ts';
@@ -65,7 +65,7 @@ export class ConfigurationMonitor {
       return { reason: 'RestartNeeded', message };
     } catch (error) {
       if (!isLvsError(error)) throw error;
-      const message = `The director keeps its settings, but its next start would fail: ${formatErrorForPeople(error)}`;
+      const message = `The director keeps its settings, but its next start would fail: ${formatErrorForUser(error)}`;
       return { reason: 'ConfigurationInvalid', message };
     }
   }

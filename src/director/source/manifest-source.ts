@@ -1,7 +1,7 @@
 import { formatObjectRef, type DirectorConfiguration, type ObjectRef } from '#api';
 import {
   formatCount,
-  formatErrorForPeople,
+  formatErrorForUser,
   formatTime,
   isEqualJson,
   isSameList,
@@ -262,6 +262,6 @@ function folderProblem(path: string, error: unknown): ProblemStatus {
     object: undefined,
     severity: 'error',
     reason: 'FolderUnreadable',
-    message: formatErrorForPeople(error),
+    message: formatErrorForUser(error),
   };
 }

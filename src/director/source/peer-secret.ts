@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { formatErrorForPeople } from '#base';
+import { formatErrorForUser } from '#base';
 import { fieldsOf, secretType, textOf, type ClusterConnection } from '#cluster';
 import { isKubeError } from '#kube';
 import { parseKeys, peersFolder, type KeyReading } from '#peers';
@@ -75,7 +75,7 @@ export class PeerSecret {
       // Other errors are not reported here, because the condition `ApiServerReachable` shows an API server that does
       // not respond.
       else if (isKubeError(error) && (error.status === 403 || error.status === 404)) {
-        const problem = `${name} cannot be used. Apply the chart again. ${formatErrorForPeople(error)}`;
+        const problem = `${name} cannot be used. Apply the chart again. ${formatErrorForUser(error)}`;
         this.#reading = { ...this.#reading, problem };
       }
     }

@@ -92,7 +92,8 @@ function isSameTable(a: KernelState, b: KernelState): boolean {
 function hasSameServices(a: IpvsTable, b: IpvsTable): boolean {
   const isOwn = (service?: ObservedVirtualService) => service !== undefined && hasOwnerFlag(service.config);
   return listEdits(a, b).every(
-    ({ was, is }) => (was !== undefined && isSameService(was, is)) || ![was, is].some(isOwn),
+    ({ oldValue, newValue }) =>
+      (oldValue !== undefined && isSameService(oldValue, newValue)) || ![oldValue, newValue].some(isOwn),
   );
 }
 

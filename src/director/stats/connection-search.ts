@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
-  formatErrorForPeople,
+  formatErrorForUser,
   formatNumber,
   ipBits,
   ipFamily,
@@ -112,7 +112,7 @@ export class ConnectionSearch {
       }
       return undefined;
     } catch (error) {
-      return `cannot read its connections: ${formatErrorForPeople(error)}.`;
+      return `cannot read its connections: ${formatErrorForUser(error)}.`;
     } finally {
       this.#isBusy = false;
     }

@@ -1,5 +1,5 @@
 import type { UndatedCondition, DirectorConditionType } from '#api';
-import { formatErrorForPeople, type Reason } from '#base';
+import { formatErrorForUser, type Reason } from '#base';
 import type { Isolation } from '#health/pure';
 import type { Change } from '#plan';
 import { noEvidence } from '../evidence/evidence.ts';
@@ -40,7 +40,7 @@ export const conditionRules: Readonly<
     failureOf(reconcile, 'releaseVip') ??
     (reconcile.announcementProblem === undefined
       ? yes('Applied', 'The virtual addresses are on their interfaces.')
-      : no('NotAnnounced', formatErrorForPeople(reconcile.announcementProblem))),
+      : no('NotAnnounced', formatErrorForUser(reconcile.announcementProblem))),
   Owner: (reconcile) => reconcile.failover && describeOwner(reconcile.failover, reconcile),
   BGPEstablished: ({ bgp }) => bgp && describeBgp(bgp),
   Programmed: (reconcile) =>
@@ -98,7 +98,7 @@ function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolea
   if (reconcile.unfit?.reason === 'NetworkUnavailable')
     return no(reconcile.unfit.reason, reconcile.unfit.message);
   if (failover?.problem !== undefined && !failover.isOwner)
-    return no('NoElection', formatErrorForPeople(failover.problem));
+    return no('NoElection', formatErrorForUser(failover.problem));
   const hasRejected =
     rejectionsAffectReady &&
     [...view.problems, ...desired.rejections].some(({ severity }) => severity === 'error');
@@ -109,7 +109,7 @@ function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolea
 
 function failureOf({ failures }: ReconcileResult, type: Change['type']): ConditionState | undefined {
   const failure = [...failures.values()].find(({ change }) => change.type === type);
-  return failure && no('Refused', formatErrorForPeople(failure.error));
+  return failure && no('Refused', formatErrorForUser(failure.error));
 }
 
 function describeFirewalls({ host, evidence = noEvidence }: ReconcileResult): ConditionState {

@@ -1,5 +1,5 @@
 import { apiVersion, againAtDeadline, findObstacle, withProgress } from '#api';
-import { formatErrorForPeople, formatTime, type Logger } from '#base';
+import { formatErrorForUser, formatTime, type Logger } from '#base';
 import { directorType, type ClusterConnection, type WatchedKind } from '#cluster';
 import {
   isKubeError,
@@ -144,7 +144,7 @@ export class DirectorObject {
 
   /** Logs each kind of failure once, although writes are repeated. */
   #logFailure(error: unknown): void {
-    const failure = isKubeError(error) ? error.code : formatErrorForPeople(error);
+    const failure = isKubeError(error) ? error.code : formatErrorForUser(error);
     if (failure === this.#lastFailure) return;
     this.#lastFailure = failure;
     this.#options.logger.warn('the Director object was not written', {

@@ -1,6 +1,6 @@
 /** The problems of a director, grouped by the object in the cluster that has to show them. */
 import { formatObjectRef, parseObjectRef, type DirectorRejection } from '#api';
-import { inTurns, lookUpReason, objectKey, type Problem } from '#base';
+import { interleaveByKey, lookUpReason, objectKey, type Problem } from '#base';
 import { reportVipFaults } from '#plan';
 import { canServe } from '../health/describe-degradation.ts';
 import { createDeadLinkFinder } from '../host/uplink-monitor.ts';
@@ -62,8 +62,8 @@ export function groupProblems(
  */
 function orderFairly(problems: readonly DirectorRejection[]): readonly DirectorRejection[] {
   const isAdvice = ({ reason }: Problem): number => Number(lookUpReason(reason).severity === 'advice');
-  return inTurns(
-    inTurns(problems, ({ object }) => object),
+  return interleaveByKey(
+    interleaveByKey(problems, ({ object }) => object),
     ({ object }) => parseObjectRef(object)?.namespace,
   )
     .toSorted((a, b) => isAdvice(a) - isAdvice(b))

@@ -1,5 +1,5 @@
 import { withRankReason, type UndatedCondition } from '#api';
-import { formatErrorForPeople, type IpAddress, type Reason } from '#base';
+import { formatErrorForUser, type IpAddress, type Reason } from '#base';
 import { formatVips } from '#failover';
 import type { SharingState } from '../host/shared-connections.ts';
 import { listContestedGateways, type ReconcileResult } from './status-parts.ts';
@@ -25,7 +25,7 @@ export function describeOwner(
     reason,
     message,
   });
-  if (problem !== undefined) return condition('False', ['NoElection', formatErrorForPeople(problem)]);
+  if (problem !== undefined) return condition('False', ['NoElection', formatErrorForUser(problem)]);
   if (groups.every(({ vips }) => vips.length === 0))
     return condition('False', [
       'NotAllowed',

@@ -1,6 +1,6 @@
 /** The faults of single IPVS services, in terms of their VirtualServices. */
 import { formatObjectRef, type ObjectRef } from '#api';
-import { formatErrorForPeople, memoize, type Problem } from '#base';
+import { formatErrorForUser, memoize, type Problem } from '#base';
 import { formatVirtualServiceKey } from '#ipvs/pure';
 import type { DesiredState } from '#plan';
 import { noEvidence } from '../evidence/evidence.ts';
@@ -67,7 +67,7 @@ export function listFailedServerChanges({
     const isClosed = [...(host.table.get(key)?.realServers.values() ?? [])].every(
       ({ config }) => config.weight === 0,
     );
-    return { owner: service.owner, reason: error.code, message: formatErrorForPeople(error), isClosed };
+    return { owner: service.owner, reason: error.code, message: formatErrorForUser(error), isClosed };
   });
 }
 

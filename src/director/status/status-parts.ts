@@ -1,5 +1,5 @@
 import { formatObjectRef, objectRefOf, virtualServiceKeyOf } from '#api';
-import { formatErrorForPeople, formatTime, memoize, summing, type LvsError, type Problem } from '#base';
+import { formatErrorForUser, formatTime, memoize, createMapSum, type LvsError, type Problem } from '#base';
 import type { BgpState } from '#bgp';
 import {
   describeHealth,
@@ -85,7 +85,7 @@ export function collectProblems(
     object: failure.owner === undefined ? undefined : formatObjectRef(failure.owner),
     severity: 'error' as const,
     reason: failure.error.code,
-    message: formatErrorForPeople(failure.error),
+    message: formatErrorForUser(failure.error),
   }));
   const gateways = listContestedGateways(reconcile).map(({ hardwareAddress, ip }) => ({
     where: 'failover.gatewayAddresses',
@@ -139,7 +139,7 @@ export const listServerErrors = memoize(
 
 function describeSync({ failover }: Pick<ReconcileResult, 'failover'>): readonly ProblemStatus[] {
   if (failover?.syncProblem === undefined) return [];
-  const message = formatErrorForPeople(failover.syncProblem);
+  const message = formatErrorForUser(failover.syncProblem);
   return [{ where: 'failover', object: undefined, severity: 'warning', reason: 'ConnectionSync', message }];
 }
 
@@ -201,8 +201,8 @@ export function describeFailing(
   }));
 }
 
-const sumServices = summing(({ isForProbes }: DesiredVirtualService) => isForProbes !== true);
-const sumRealServers = summing(({ realServers, isForProbes }: DesiredVirtualService) =>
+const sumServices = createMapSum(({ isForProbes }: DesiredVirtualService) => isForProbes !== true);
+const sumRealServers = createMapSum(({ realServers, isForProbes }: DesiredVirtualService) =>
   isForProbes === true ? 0 : realServers.size,
 );
 

@@ -1,9 +1,9 @@
 import { mergeCondition, type UndatedCondition, type DirectorConditionType, type ObjectRef } from '#api';
 import {
-  formatErrorForPeople,
+  formatErrorForUser,
   formatTime,
   objectKey,
-  summing,
+  createMapSum,
   parseObjectKey,
   type Clock,
   type Problem,
@@ -187,8 +187,8 @@ export class StatusReporter {
   }
 
   recordReconcileFailure(error: unknown): void {
-    this.#set('Programmed', 'False', 'PassFailed', formatErrorForPeople(error));
-    this.#set('Ready', 'False', 'PassFailed', formatErrorForPeople(error));
+    this.#set('Programmed', 'False', 'PassFailed', formatErrorForUser(error));
+    this.#set('Ready', 'False', 'PassFailed', formatErrorForUser(error));
     this.#writer.writeSoon();
   }
 
@@ -200,7 +200,7 @@ export class StatusReporter {
         'LedgerWritten',
         'False',
         'WriteFailed',
-        `The state file cannot be written, so drains would start again after a restart: ${formatErrorForPeople(error)}`,
+        `The state file cannot be written, so drains would start again after a restart: ${formatErrorForUser(error)}`,
       );
       this.#writer.writeSoon();
     }
@@ -335,4 +335,4 @@ export function countForeign({ table }: HostState): number {
   return sumForeign(table);
 }
 
-const sumForeign = summing(({ config }: ObservedVirtualService) => !hasOwnerFlag(config));
+const sumForeign = createMapSum(({ config }: ObservedVirtualService) => !hasOwnerFlag(config));

@@ -6,7 +6,7 @@ import {
   type ObjectRef,
   type VirtualServiceResource,
 } from '#api';
-import { formatErrorForPeople, objectKey, type IpAddress, type Problem, type Reason } from '#base';
+import { formatErrorForUser, objectKey, type IpAddress, type Problem, type Reason } from '#base';
 import { vipsByMark, type DegradedService } from '#plan';
 import type { WeightsExplanation } from '#weight-pools';
 import { canServe, describeDegradation, isWorse } from '../health/describe-degradation.ts';
@@ -140,7 +140,7 @@ function addRejections(reconcile: ReconcileResult, byOwner: ReadonlyMap<string, 
     if (rejection.severity === 'error' || degradingReasons.has(rejection.reason))
       add(formatObjectRef(rejection.object), rejection, rejection.severity === 'error');
   for (const failure of reconcile.failures.values()) {
-    const problem = { reason: failure.error.code, message: formatErrorForPeople(failure.error) };
+    const problem = { reason: failure.error.code, message: formatErrorForUser(failure.error) };
     for (const owner of failure.owner === undefined
       ? ownersOfVip(failure, reconcile.desired)
       : [failure.owner])
@@ -164,7 +164,7 @@ function findNetworkProblem(
     return { reason: noLink, message: `${deadLinks[0]} has no link, so no real server can be reached.` };
   if (failover?.problem === undefined) return undefined;
   const isUnheld = failover.unelected?.some((vip) => addresses.has(vip)) === true;
-  return isUnheld ? { reason: 'NoElection', message: formatErrorForPeople(failover.problem) } : undefined;
+  return isUnheld ? { reason: 'NoElection', message: formatErrorForUser(failover.problem) } : undefined;
 }
 
 export const noRealServers: Problem = {

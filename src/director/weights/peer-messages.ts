@@ -2,7 +2,7 @@
  * What standalone directors tell each other about weights. A datagram has two letters for its kind, and then JSON. Each
  * holds a part of the servers of one VirtualService, and is useful without the others.
  */
-import { inParts, isRecord, orUndefined } from '#base';
+import { splitIntoChunks, isRecord, orUndefined } from '#base';
 import { parseCounters, type CountersDocument } from '#load-sources';
 import { messageTags } from '#peers';
 import { weightReasons, type WeightBasis } from '#weight';
@@ -27,7 +27,7 @@ const serversPerDatagram = 12;
 const maxAdvisedWeight = 655_350;
 
 export function encodeWeights(message: WeightsMessage): readonly Buffer[] {
-  return inParts(message.weights, serversPerDatagram).map((weights) =>
+  return splitIntoChunks(message.weights, serversPerDatagram).map((weights) =>
     encode('weights', { version, ...message, weights }),
   );
 }
@@ -52,7 +52,7 @@ export function decodeWeights(bytes: Buffer): WeightsMessage | undefined {
 
 export function encodeCounters({ monotonicMs, bootId, services }: OwnCounters): readonly Buffer[] {
   return services.flatMap(({ virtualService, realServers: all }) =>
-    inParts(
+    splitIntoChunks(
       [...Map.groupBy(all, ([address]) => address)].map(([address, rows]) => sumPorts(address, rows)),
       serversPerDatagram,
     ).map((part) =>

@@ -1,4 +1,4 @@
-import { formatErrorForPeople, type Caches, type IpAddress, type Timers, type Problem } from '#base';
+import { formatErrorForUser, type Caches, type IpAddress, type Timers, type Problem } from '#base';
 import type { Failover } from '#failover';
 import type { Peers } from '#peers';
 import { applyAdvisedWeights, type DesiredState } from '#plan';
@@ -213,7 +213,7 @@ export class WeightLoop {
   }
 
   #noteFailure(error: unknown): void {
-    const failure = formatErrorForPeople(error);
+    const failure = formatErrorForUser(error);
     if (failure !== this.#failure)
       this.#options.logger.warn('the load cannot be read; weights stay as they are', { error });
     this.#failure = failure;

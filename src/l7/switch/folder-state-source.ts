@@ -1,5 +1,5 @@
 import { formatObjectRef } from '#api';
-import { formatErrorForPeople, type Clock } from '#base';
+import { formatErrorForUser, type Clock } from '#base';
 import {
   FolderSource,
   formatManifestProblem,
@@ -95,7 +95,7 @@ export class FolderStateSource implements DesiredStateSource {
     const { problems, notices, omitted, error, heldRemovals, objects } = this.#state;
     const plain = (message: string): SwitchProblem => ({ message });
     return [
-      ...(error === undefined ? [] : [plain(formatErrorForPeople(error))]),
+      ...(error === undefined ? [] : [plain(formatErrorForUser(error))]),
       ...[...problems, ...notices.filter(({ severity }) => severity === 'warning')].map((problem) => ({
         location: formatPosition(problem),
         object: problem.object && formatObjectRef(problem.object),

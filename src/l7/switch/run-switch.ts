@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import {
   formatCount,
-  formatErrorForPeople,
+  formatErrorForUser,
   isLvsError,
   isSameList,
   type Clock,
@@ -312,7 +312,7 @@ class SwitchAgent implements RunningSwitch {
     } catch (error) {
       if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
       const problems = desired === undefined ? [] : this.#source.problems(desired);
-      this.#reporter.noteReconcile(desired, false, [...problems, { message: formatErrorForPeople(error) }]);
+      this.#reporter.noteReconcile(desired, false, [...problems, { message: formatErrorForUser(error) }]);
       await unlessSilent(() => this.#reconciler.startAsBefore());
     }
   }

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { isEqualJson, isLvsError, formatErrorForPeople, type Clock, type Logger } from '#base';
+import { isEqualJson, isLvsError, formatErrorForUser, type Clock, type Logger } from '#base';
 import type { Responses } from '#overview';
 import { warnUnusable, retrySaving } from '#runtime';
 import { hasLimits } from './configuration/request-limits.ts';
@@ -138,7 +138,7 @@ export class SwitchReporter {
       ...findFullLimits(report, this.#last, limits),
       ...ofSwitch,
       ...retrySaving(stateDirectory),
-      ...(watchdog.failure === undefined ? [] : [formatErrorForPeople(watchdog.failure)]),
+      ...(watchdog.failure === undefined ? [] : [formatErrorForUser(watchdog.failure)]),
     ];
     this.#last = report;
     this.#recent.add(report, this.#writtenMs);

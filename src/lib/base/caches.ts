@@ -19,19 +19,22 @@ export function cacheSlot<Value extends object>(
 /**
  * What pure functions keep between calls. The owner passes this object down, and a new one means a fresh computation.
  *
- * Most methods derive a map from a map. They visit only the keys that were edited since their last call, and in the
- * first call that is every key, so there is no second path. A result keeps its identity while its entries do.
+ * Most methods derive a map from a map. They visit only the keys that were edited since their last call. The first call
+ * runs the same code with every key. A result keeps its identity while its entries do.
  *
- * A derived result is stored by the function that computes it, so each use needs its own. That must not be a closure,
- * which would never find its result again. Any other value has a `CacheSlot`.
+ * The function that computes a derived result is also its cache key, so each use needs its own function. It must not be
+ * a closure that is created for each call, which would never find its result again. Any other value has a `CacheSlot`.
  */
 export class Caches {
-  /** How many keys were visited. The tests of cost read it. */
+  /** How many keys were visited. Tests read it to check that the cost does not grow with the number of services. */
   readonly visits: { count: number };
   readonly #memos: WeakMap<object, WeakMap<object, { readonly inputs: object; readonly result: unknown }>>;
   readonly #slots = new Map<object, { last: unknown }>();
 
-  /** @param origin the caches to continue from, for a second line of inputs. They do not change */
+  /**
+   * @param origin caches to copy, so that a second computation with other inputs can start from their state without
+   * changing it
+   */
   constructor(origin?: Caches) {
     this.visits = origin?.visits ?? { count: 0 };
     this.#memos = origin === undefined ? new WeakMap() : origin.#memos;
@@ -40,10 +43,10 @@ export class Caches {
 
   /** The place where a step keeps its last state. The step must replace that state, and never change it. */
   slot<State>(name: CacheSlot<State>): { last: State | undefined } {
-    return this.#placeOf(name);
+    return this.#slotOf(name);
   }
 
-  #placeOf<State>(step: object): { last: State | undefined } {
+  #slotOf<State>(step: object): { last: State | undefined } {
     if (!this.#slots.has(step)) this.#slots.set(step, { last: undefined });
     return this.#slots.get(step) as { last: State | undefined };
   }
@@ -72,7 +75,7 @@ export class Caches {
 
   /** Turns a list into a map. No two items may have the same key. */
   keyed<Key, Item>(keyOf: (item: Item) => Key, list: readonly Item[]): ReadonlyMap<Key, Item> {
-    const slot = this.#placeOf<{ list: readonly Item[]; result: ReadonlyMap<Key, Item> }>(keyOf);
+    const slot = this.#slotOf<{ list: readonly Item[]; result: ReadonlyMap<Key, Item> }>(keyOf);
     const { list: before = [], result = emptyMap } = slot.last ?? {};
     if (before === list) return result;
     const { removed, added } = diffLists(before, list);
@@ -84,7 +87,7 @@ export class Caches {
   }
 
   /**
-   * Computes a value for each key, and leaves out undefined. Other `inputs` make it visit all keys.
+   * Computes a value for each key, and leaves out undefined. If `inputs` have changed, it visits all keys.
    * @param compute also gets its last result, which it may return instead of an equal one
    */
   map<Key, Value, Result, In extends object = object>(
@@ -114,12 +117,12 @@ export class Caches {
     );
   }
 
-  /** Collects the entries that the values have. No two values may have the same one. */
+  /** Merges the entries of all values into one map. No two values may have an entry with the same name. */
   flatMap<Value, Name, Item>(
     entriesOf: (value: Value) => Iterable<readonly [Name, Item]>,
     map: ReadonlyMap<unknown, Value>,
   ): ReadonlyMap<Name, Item> {
-    return this.#follow(entriesOf, map, (forEach, last: ReadonlyMap<Name, Item> = emptyMap) => {
+    return this.#foldEdits(entriesOf, map, (forEach, last: ReadonlyMap<Name, Item> = emptyMap) => {
       const items = new Map<Name, Item | undefined>();
       forEach((_key, was, is) => {
         for (const [name] of listOf(entriesOf, was)) if (!items.has(name)) items.set(name, undefined);
@@ -129,13 +132,16 @@ export class Caches {
     });
   }
 
-  /** A counted set: it has each name, as key and as value, as long as any value of the map has it. */
+  /**
+   * Returns the set of the names that any value of the map has, as a map from each name to itself. It counts
+   * references, so that a name goes with its last value.
+   */
   tally<Value, Name>(
     namesOf: (value: Value) => Iterable<Name>,
     map: ReadonlyMap<unknown, Value>,
   ): ReadonlyMap<Name, Name> {
     type Tally = { readonly counts: ReadonlyMap<Name, number>; readonly names: ReadonlyMap<Name, Name> };
-    return this.#follow(namesOf, map, (forEach, last: Tally = { counts: emptyMap, names: emptyMap }) => {
+    return this.#foldEdits(namesOf, map, (forEach, last: Tally = { counts: emptyMap, names: emptyMap }) => {
       const counts = new Map<Name, number | undefined>();
       const names = new Map<Name, Name | undefined>();
       const add = (name: Name, step: number): void => {
@@ -151,12 +157,12 @@ export class Caches {
     }).names;
   }
 
-  /** Finds the keys whose values have a name. */
+  /** Builds a reverse index: for each name, the keys whose values have that name. */
   index<Key, Value, Name>(
     namesOf: (value: Value) => Iterable<Name>,
     map: ReadonlyMap<Key, Value>,
   ): ReadonlyMap<Name, readonly Key[]> {
-    return this.#follow(namesOf, map, (forEach, last: ReadonlyMap<Name, readonly Key[]> = emptyMap) => {
+    return this.#foldEdits(namesOf, map, (forEach, last: ReadonlyMap<Name, readonly Key[]> = emptyMap) => {
       const lists = new Map<Name, readonly Key[] | undefined>();
       const sets = new Map<Name, Set<Key>>();
       const keysOf = (name: Name): Set<Key> => {
@@ -165,15 +171,15 @@ export class Caches {
         return keys;
       };
       forEach((key, was, is) => {
-        // Most names have one key, such as the address of a pod, and all of those share a list.
-        const alone = [key];
-        const gone = new Set(listOf(namesOf, was));
+        // Most names, such as the address of a pod, have only this key. They share one list to save memory.
+        const onlyThisKey = [key];
+        const removedNames = new Set(listOf(namesOf, was));
         for (const name of new Set(listOf(namesOf, is))) {
-          if (gone.delete(name)) continue;
+          if (removedNames.delete(name)) continue;
           if (lists.has(name) || last.has(name)) keysOf(name).add(key);
-          else lists.set(name, alone);
+          else lists.set(name, onlyThisKey);
         }
-        for (const name of gone) keysOf(name).delete(key);
+        for (const name of removedNames) keysOf(name).delete(key);
       });
       sets.forEach((keys, name) => lists.set(name, keys.size === 0 ? undefined : [...keys]));
       return withEdits(last, lists);
@@ -185,18 +191,18 @@ export class Caches {
     nameOf: (value: NoInfer<Value>) => string | undefined,
     map: ReadonlyMap<unknown, Value>,
   ): ReadonlyMap<string, readonly Value[]> {
-    return this.#follow(nameOf, map, (forEach, last: ReadonlyMap<string, readonly Value[]> = emptyMap) => {
+    return this.#foldEdits(nameOf, map, (forEach, last: ReadonlyMap<string, readonly Value[]> = emptyMap) => {
       const groups = new Map<string, Value[] | undefined>();
-      const successors = new Map<Value, Value | []>();
+      const replacements = new Map<Value, Value | []>();
       forEach((_key, was, is) => {
         const [from, to] = [was && nameOf(was), is && nameOf(is)];
         for (const name of [from, to])
           if (name !== undefined && !groups.has(name)) groups.set(name, [...(last.get(name) ?? [])]);
-        if (was !== undefined) successors.set(was, from === to ? (is ?? []) : []);
+        if (was !== undefined) replacements.set(was, from === to ? (is ?? []) : []);
         if (is !== undefined && to !== undefined && to !== from) groups.get(to)?.push(is);
       });
       groups.forEach((values = [], name) => {
-        const kept = values.flatMap((value) => successors.get(value) ?? value);
+        const kept = values.flatMap((value) => replacements.get(value) ?? value);
         groups.set(name, kept.length === 0 ? undefined : kept.slice());
       });
       return withEdits<string, readonly Value[]>(last, groups);
@@ -207,19 +213,20 @@ export class Caches {
   sum<Key, Value>(count: (value: Value, key: Key) => number | boolean, map: ReadonlyMap<Key, Value>): number {
     const countOf = (value: Value | undefined, key: Key) =>
       value === undefined ? 0 : Number(count(value, key));
-    return this.#follow(count, map, (forEach, last: number = 0) => {
+    return this.#foldEdits(count, map, (forEach, last: number = 0) => {
       let sum = last;
       forEach((key, was, is) => (sum += countOf(is, key) - countOf(was, key)));
       return sum;
     });
   }
 
-  #follow<Key, Value, Result>(
+  // Updates the last result of a step from the edits that the map has had since the last call.
+  #foldEdits<Key, Value, Result>(
     step: object,
     map: ReadonlyMap<Key, Value>,
     update: (forEach: (visit: EditVisitor<Key, Value>) => void, last: Result | undefined) => Result,
   ): Result {
-    const slot = this.#placeOf<{ map: ReadonlyMap<Key, Value>; result: Result }>(step);
+    const slot = this.#slotOf<{ map: ReadonlyMap<Key, Value>; result: Result }>(step);
     if (slot.last?.map === map) return slot.last.result;
     const forEach = (visit: EditVisitor<Key, Value>): void =>
       forEachEdit(slot.last?.map, map, (key, was, is) => {
@@ -235,7 +242,7 @@ export class Caches {
     inputs: object,
     compute: (key: Key, last: Result | undefined) => Result | undefined,
   ): ReadonlyMap<Key, Result> {
-    const slot = this.#placeOf<{ maps: typeof maps; inputs: object; result: ReadonlyMap<Key, Result> }>(step);
+    const slot = this.#slotOf<{ maps: typeof maps; inputs: object; result: ReadonlyMap<Key, Result> }>(step);
     const { last } = slot;
     const hasSameInputs = last === undefined || isSameInputs(last.inputs, inputs);
     if (last !== undefined && hasSameInputs && isSameList(last.maps, maps)) return last.result;
@@ -253,7 +260,7 @@ export class Caches {
 }
 
 /** `Caches.sum` for a caller without caches. */
-export function summing<Key, Value>(
+export function createMapSum<Key, Value>(
   count: (value: Value, key: Key) => number | boolean,
 ): (map: ReadonlyMap<Key, Value>) => number {
   const caches = new Caches();

@@ -11,9 +11,9 @@ export function diffLists<Element>(
   before: readonly Element[],
   after: readonly Element[],
 ): ListChanges<Element> {
-  const [was, is] = cutCommonEnds(before, after);
-  const removed = new Set(was);
-  const added = is.filter((element) => !removed.delete(element));
+  const [oldMiddle, newMiddle] = cutCommonEnds(before, after);
+  const removed = new Set(oldMiddle);
+  const added = newMiddle.filter((element) => !removed.delete(element));
   return { removed: [...removed], added };
 }
 

@@ -1,19 +1,20 @@
 /**
- * Immutable maps that share their unchanged parts. An edit costs what it touches, and so does finding it again, which
- * lets each step of a reconcile visit only the keys that have changed.
+ * Immutable maps that share their unchanged parts. Making an edit, and later listing the differences between two
+ * related maps, cost time only for the pages of values that changed. So each step of a reconcile can visit only the
+ * keys that have changed.
  */
 
 /** With 10,000 entries, an edit copies one page and a list of 79 pages. */
 const pageSize = 128;
 
 /** A map of at most this many entries is simply copied. */
-const mostCopied = 32;
+const maxCopiedSize = 32;
 
-/** Undefined stands for a missing key. */
+/** The change of one key. Undefined stands for a missing key. */
 export interface Edit<Key, Value> {
   readonly key: Key;
-  readonly was: Value | undefined;
-  readonly is: Value | undefined;
+  readonly oldValue: Value | undefined;
+  readonly newValue: Value | undefined;
 }
 
 export type EditVisitor<Key, Value> = (key: Key, was: Value | undefined, is: Value | undefined) => unknown;
@@ -30,10 +31,10 @@ export function withEdits<Key, Value>(
   edits: ReadonlyMap<Key, Value | undefined>,
 ): ReadonlyMap<Key, Value> {
   if ([...edits.keys()].every((key) => map.get(key) === edits.get(key))) return map;
-  // A map that has lost most of its keys is built anew.
+  // `keyOrder` never shrinks, so a map that has lost most of its keys is built anew instead of edited.
   if (isEdited(map) && map.keyOrder.keys.length <= 2 * (map.size + edits.size) + pageSize)
     return map.with(edits);
-  if (map.size + edits.size > mostCopied)
+  if (map.size + edits.size > maxCopiedSize)
     return new EditedMap<Key, Value>({ keys: [], positions: new Map() }, [], 0).with(map).with(edits);
   const copy = new Map(map);
   edits.forEach((value, key) => (value === undefined ? copy.delete(key) : copy.set(key, value)));
@@ -51,11 +52,11 @@ export function listEdits<Key, Value>(
   after: ReadonlyMap<Key, Value>,
 ): readonly Edit<Key, Value>[] {
   const edits: Edit<Key, Value>[] = [];
-  forEachEdit(before, after, (key, was, is) => edits.push({ key, was, is }));
+  forEachEdit(before, after, (key, oldValue, newValue) => edits.push({ key, oldValue, newValue }));
   return edits;
 }
 
-/** `listEdits` without the list, which has every key in the first reconcile. */
+/** Like `listEdits`, but allocates no list, which would have every key in the first reconcile. */
 export function forEachEdit<Key, Value>(
   before: ReadonlyMap<Key, Value> | undefined,
   after: ReadonlyMap<Key, Value>,
@@ -71,16 +72,16 @@ export function forEachEdit<Key, Value>(
     return;
   }
   const { keys } = after.keyOrder;
-  for (let number = 0; number * pageSize < keys.length; number++) {
-    const old = before.pages[number];
-    const page = after.pages[number];
+  for (let pageNumber = 0; pageNumber * pageSize < keys.length; pageNumber++) {
+    const old = before.pages[pageNumber];
+    const page = after.pages[pageNumber];
     if (Object.is(old, page)) continue;
     for (let index = 0; index < pageSize; index++)
-      compare(keys[number * pageSize + index] as Key, old?.[index], page?.[index]);
+      compare(keys[pageNumber * pageSize + index] as Key, old?.[index], page?.[index]);
   }
 }
 
-/** For two maps with the same keys. `listEdits` does not see a new order. */
+/** Whether two maps with the same keys have them in the same order. `listEdits` does not report a changed order. */
 export function haveSameOrder<Key>(a: ReadonlyMap<Key, unknown>, b: ReadonlyMap<Key, unknown>): boolean {
   if (isEdited(a) && isEdited(b) && a.keyOrder === b.keyOrder) return true;
   const keys = [...b.keys()];
@@ -130,9 +131,10 @@ class EditedMap<Key, Value> implements ReadonlyMap<Key, Value> {
       const was = position === undefined ? undefined : this.#valueAt(position);
       if (was === value) return;
       if (position === undefined) positions.set(key, (position = keys.push(key) - 1));
-      const number = Math.floor(position / pageSize);
-      let page = pages[number];
-      if (page === undefined || page === this.pages[number]) page = pages[number] = page?.slice() ?? [];
+      const pageNumber = Math.floor(position / pageSize);
+      let page = pages[pageNumber];
+      if (page === undefined || page === this.pages[pageNumber])
+        page = pages[pageNumber] = page?.slice() ?? [];
       page[position % pageSize] = value;
       size += Number(was === undefined) - Number(value === undefined);
     });
@@ -149,7 +151,7 @@ class EditedMap<Key, Value> implements ReadonlyMap<Key, Value> {
   }
 
   forEach(visit: (value: Value, key: Key, map: ReadonlyMap<Key, Value>) => void): void {
-    // A map of pending work has had every key once, and is empty for the rest of its life.
+    // An empty map may still have a long `keyOrder`, for example a map of pending work that once had every key.
     if (this.size === 0) return;
     this.keyOrder.keys.forEach((key, position) => {
       const value = this.#valueAt(position);

@@ -90,7 +90,7 @@ export function isLvsError(error: unknown, code?: ErrorCode): error is LvsError 
 }
 
 /** Formats an error as one line for users: the message, then the hint, without stack or causes. */
-export function formatErrorForPeople(error: unknown): string {
+export function formatErrorForUser(error: unknown): string {
   if (error instanceof LvsError) {
     return error.hint === undefined ? error.message : `${error.message} ${error.hint}`;
   }

@@ -1,20 +1,20 @@
 /**
  * base: types and helpers that all folders share and that know nothing of LVS, Kubernetes or the kernel.
  *
- * Owns IP addresses, the error registry, assertions, the interfaces for time and logging, and the small functions that
- * two folders need (equality, order, a heap). Promises purity: no timers, no sockets, no process. Refuses what belongs
- * to a domain and what only one folder uses.
+ * It has IP addresses, the error registry, assertions, the interfaces for time and logging, and the small functions
+ * that two folders need (equality, order, a heap). It is pure: it uses no timers, no sockets and no process. Code that
+ * belongs to one domain, or that only one folder uses, does not go here.
  */
 export { append, flatten } from './append.ts';
 export { assert, unreachable } from './assert.ts';
 export { attempt, orUndefined } from './attempt.ts';
-export { Caches, cacheSlot, isSameInputs, summing } from './caches.ts';
+export { Caches, cacheSlot, isSameInputs, createMapSum } from './caches.ts';
 export { formatTime, pause, type Clock, type Timers } from './clock.ts';
 export { cutCommonEnds, diffLists, type ListChanges } from './diff-lists.ts';
 export { emptyMap, haveSameOrder, inOrderOf, listEdits, withEdits } from './edited-map.ts';
-export { LvsError, errorCodes, formatErrorForPeople, isLvsError, type ErrorCode } from './errors.ts';
+export { LvsError, errorCodes, formatErrorForUser, isLvsError, type ErrorCode } from './errors.ts';
 export { Heap } from './heap.ts';
-export { inParts } from './in-parts.ts';
+export { splitIntoChunks } from './split-into-chunks.ts';
 export {
   compareIpAddresses,
   formatCidr,
@@ -38,7 +38,7 @@ export {
   type IpFamily,
   type IpRange,
 } from './ip-address.ts';
-export { isCovered, isEqualJson, isRecord, keepEqualItems, keepIfEqual, type Json } from './json.ts';
+export { isJsonSubset, isEqualJson, isRecord, keepEqualItems, keepIfEqual, type Json } from './json.ts';
 export type { LogKeys, Logger } from './logger.ts';
 export { evaluateRemoval, type HeldRemoval, type RemovalLimits } from './mass-removal.ts';
 export { memoize, memoizeWith } from './memoize.ts';
@@ -57,7 +57,7 @@ export {
   networksOfRange,
   overlapsNetworks,
 } from './networks.ts';
-export { harmlessReasons, type Duration } from './reasons/harmless-reasons.ts';
+export { harmlessReasons, type HarmlessReasonLimit } from './reasons/harmless-reasons.ts';
 export { reasonTable } from './reasons/reason-table.ts';
 export { lookUpReason, type Reason } from './reasons/reasons.ts';
-export { inTurns } from './in-turns.ts';
+export { interleaveByKey } from './interleave-by-key.ts';

@@ -105,7 +105,7 @@ export function ipToBigInt(ip: IpAddress): bigint {
 
 /** @param value from 0 to the last address of the family; any other value is a bug. */
 export function ipFromBigInt(value: bigint, family: IpFamily): IpAddress {
-  // The search for a free address comes here for each one that is taken.
+  // A fast path for IPv4, because the search for a free address calls this for each address that is taken.
   if (family === 'IPv4' && value >= 0n && value <= 0xffffffffn) {
     const bits = Number(value);
     return `${bits >>> 24}.${(bits >>> 16) & 0xff}.${(bits >>> 8) & 0xff}.${bits & 0xff}` as IpAddress;

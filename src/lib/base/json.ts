@@ -15,8 +15,8 @@ type WithoutCollections<Value> = Value extends ReadonlyMap<unknown, unknown> | R
       : Value;
 
 /**
- * Compares JSON values, treating an undefined field as absent. Thousands of decisions are compared on every event, so
- * this allocates nothing.
+ * Compares JSON values, treating an undefined field as absent. Thousands of values are compared on every event, so this
+ * allocates nothing.
  */
 export function isEqualJson<A, B>(a: Json<A>, b: Json<B>): boolean {
   return isEqual(a, b);
@@ -26,7 +26,8 @@ function isEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (Array.isArray(a)) return Array.isArray(b) && isEqualList(a, b);
   if (!isRecord(a) || !isRecord(b)) return false;
-  // The type `unknown` can still hide a Map or Set. To report a change is the harmless mistake.
+  // A value of type `unknown` can still be a Map or Set, whose entries are not fields. It counts as different, because
+  // a false change is harmless and a missed one is not.
   if (typeof (a['has'] ?? b['has']) === 'function') return false;
   for (const field in a) if (!isEqual(a[field], b[field])) return false;
   for (const field in b) if (b[field] !== undefined && a[field] === undefined) return false;
@@ -34,12 +35,12 @@ function isEqual(a: unknown, b: unknown): boolean {
 }
 
 /** Whether `whole` contains everything in `part`. Its objects may have more fields, but its lists must be equal. */
-export function isCovered(part: unknown, whole: unknown): boolean {
+export function isJsonSubset(part: unknown, whole: unknown): boolean {
   if (part === whole) return true;
   if (Array.isArray(part)) return Array.isArray(whole) && isEqualList(part, whole);
   if (!isRecord(part) || !isRecord(whole)) return false;
   for (const field in part)
-    if (part[field] !== undefined && !isCovered(part[field], whole[field])) return false;
+    if (part[field] !== undefined && !isJsonSubset(part[field], whole[field])) return false;
   return true;
 }
 

@@ -20,10 +20,10 @@ export interface ListedRemoval {
   readonly removed: ReadonlySet<string>;
   readonly knownCount: number;
   readonly listedCount: number;
-  /** Whether entries are expected from other evidence, although none is known yet. @default false */
+  /** Whether there are other signs that entries exist, although none is known yet. @default false */
   readonly isExpected?: boolean;
   /** When the list was requested. Its content may be that old. */
-  readonly askedMs: number;
+  readonly requestedMs: number;
   readonly nowMs: number;
 }
 
@@ -47,7 +47,7 @@ export function evaluateRemoval(
   if (!isMassRemoval(list, limits)) return undefined;
   if (held === undefined || ![...list.removed].every((key) => held.keys.has(key)))
     return { keys: list.removed, confirmableMs: list.nowMs + limits.confirmMs };
-  return list.askedMs >= held.confirmableMs ? undefined : held;
+  return list.requestedMs >= held.confirmableMs ? undefined : held;
 }
 
 function isMassRemoval(list: ListedRemoval, { fraction, entries }: RemovalLimits): boolean {

@@ -10,7 +10,10 @@ import {
   type IpRange,
 } from './ip-address.ts';
 
-/** Stands for the networks of a service wherever others have a VIP. No VIP can be an unspecified address. */
+/**
+ * The placeholder for the VIP of a service that intercepts destination networks and so has none. No real VIP can be an
+ * unspecified address.
+ */
 export const anyDestination = { IPv4: '0.0.0.0' as IpAddress, IPv6: '::' as IpAddress } as const;
 
 export function isAnyDestination(ip: IpAddress): boolean {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { formatErrorForPeople, isRecord, type Clock, type Logger } from '#base';
+import { formatErrorForUser, isRecord, type Clock, type Logger } from '#base';
 import { RateLimit, type KubeTransport } from '#kube';
 
 /** `unavailable` means that the API server did not respond, or that a limit on reviews was reached. */
@@ -102,7 +102,7 @@ export class AccessReview {
       decision = await this.#decide(token, path);
       this.#lastFailure = '';
     } catch (error) {
-      const failure = formatErrorForPeople(error);
+      const failure = formatErrorForUser(error);
       if (failure !== this.#lastFailure)
         logger.warn(
           'the API server does not respond to access reviews; new readers of the endpoint are refused',

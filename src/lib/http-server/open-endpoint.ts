@@ -6,7 +6,7 @@ import {
   type ServerResponse,
 } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
-import { formatErrorForPeople, type Logger, type Timers } from '#base';
+import { formatErrorForUser, type Logger, type Timers } from '#base';
 import type { AccessReview, AccessDecision } from './access-review.ts';
 import { ConnectionBudget, clientOf } from './connection-budget.ts';
 import type { ListenAddress } from './listen-address.ts';
@@ -92,7 +92,7 @@ export async function openEndpoint(options: EndpointOptions): Promise<Endpoint> 
       await startListening(server, listen);
       logger.info('endpoint open', { address: listen.host ?? '*', port: portOf(server) });
     } catch (error) {
-      const reason = formatErrorForPeople(error);
+      const reason = formatErrorForUser(error);
       if (reason !== failure) logger.warn('the HTTP endpoint cannot listen; retrying', { reason });
       failure = reason;
       if (!isClosed) cancelRetry = timers.after(retryMs, () => void tryToListen());

@@ -1,5 +1,5 @@
 import { StringDecoder } from 'node:string_decoder';
-import { formatErrorForPeople, type Clock, type Logger, type Timers } from '#base';
+import { formatErrorForUser, type Clock, type Logger, type Timers } from '#base';
 import type { KubeClient } from './client.ts';
 import { isKubeError, KubeError } from './kube-error.ts';
 import { apiVersionOf, type ResourceType } from './kube-object.ts';
@@ -112,7 +112,7 @@ export class EventRecorder {
         if (!isExhausted) return;
         this.#drop();
         this.#series.delete(key);
-        logger.debug('an event was dropped after several attempts', { reason: formatErrorForPeople(error) });
+        logger.debug('an event was dropped after several attempts', { reason: formatErrorForUser(error) });
       },
     });
     this.#queue.start();
@@ -211,7 +211,7 @@ export class EventRecorder {
       // The namespace is being deleted, or a permission is missing. A retry would fail too.
       this.#drop();
       this.#series.delete(key);
-      this.#options.logger.debug('an event was refused', { reason: formatErrorForPeople(error) });
+      this.#options.logger.debug('an event was refused', { reason: formatErrorForUser(error) });
     }
     return { kind: 'done' };
   }

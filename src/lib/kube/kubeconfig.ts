@@ -1,6 +1,6 @@
 import path from 'node:path';
 import type { KubeConfig } from '@kubernetes/client-node';
-import { formatErrorForPeople, isRecord, LvsError, type Clock } from '#base';
+import { formatErrorForUser, isRecord, LvsError, type Clock } from '#base';
 import {
   runCredentialPlugin,
   type CredentialPlugin,
@@ -41,7 +41,7 @@ export function kubeconfigCredentials(options: KubeconfigOptions): CredentialSou
       );
     } catch (cause) {
       if (cause instanceof LvsError) throw cause;
-      throw configError(options, formatErrorForPeople(cause), cause);
+      throw configError(options, formatErrorForUser(cause), cause);
     }
   };
   // Concurrent requests share one reading, so that a plugin asks for one login.
@@ -118,7 +118,7 @@ function loadFile(
     config.loadFromString(text, { onInvalidEntry: 'filter' });
   } catch (cause) {
     // The further lines of a YAML error quote the file, which holds secrets.
-    throw configError({ file }, formatErrorForPeople(cause).replace(/\n.*/s, ''), cause);
+    throw configError({ file }, formatErrorForUser(cause).replace(/\n.*/s, ''), cause);
   }
   const folder = path.dirname(path.resolve(file));
   config.makePathsAbsolute(folder);

@@ -1,4 +1,4 @@
-import { formatErrorForPeople, isRecord, pause, type Clock, type Logger, type Timers } from '#base';
+import { formatErrorForUser, isRecord, pause, type Clock, type Logger, type Timers } from '#base';
 import type { CallOptions, KubeClient } from './client.ts';
 import { isKubeError, KubeError } from './kube-error.ts';
 import { apiVersionOf, type KubeObject, type ResourceType } from './kube-object.ts';
@@ -288,7 +288,7 @@ export class LeaderElection {
   }
 
   #reportFailure(error: unknown): void {
-    const reason = formatErrorForPeople(error);
+    const reason = formatErrorForUser(error);
     if (reason === this.#lastFailure) return;
     this.#lastFailure = reason;
     this.#options.logger.warn('lease request failed', { lease: this.#options.name, reason });

@@ -1,11 +1,4 @@
-import {
-  formatErrorForPeople,
-  isLvsError,
-  unreachable,
-  type Clock,
-  type ErrorCode,
-  type Logger,
-} from '#base';
+import { formatErrorForUser, isLvsError, unreachable, type Clock, type ErrorCode, type Logger } from '#base';
 import { isKubeError } from './kube-error.ts';
 import type { WatcherOutcome } from './watcher.ts';
 
@@ -115,7 +108,7 @@ export class HealthRecord {
   #becomeDegraded(cause: unknown, isFailure: boolean): void {
     const { kind, clock, logger, onHealth, isOptional } = this.#options;
     const last = this.#current;
-    const error = formatErrorForPeople(cause);
+    const error = formatErrorForUser(cause);
     const code = isLvsError(cause) ? cause.code : undefined;
     const nowMs = clock.monotonicMs();
     const { sinceMs, codeSinceMs } = last.kind === 'degraded' ? last : { sinceMs: nowMs, codeSinceMs: nowMs };

@@ -1,5 +1,5 @@
 import {
-  formatErrorForPeople,
+  formatErrorForUser,
   isRecord,
   evaluateRemoval,
   objectKey,
@@ -270,7 +270,7 @@ export class Reflector<T, I extends string = never> {
     const knownCount = store.size;
     const nowMs = clock.monotonicMs();
     this.#heldRemoval = evaluateRemoval(
-      { removed, knownCount, listedCount, isExpected, askedMs, nowMs },
+      { removed, knownCount, listedCount, isExpected, requestedMs: askedMs, nowMs },
       last && { ...last, keys: store.state.kind === 'synced' ? store.heldRemovals : last.keys },
     );
     const counts = { known: knownCount, missing: removed.size };
@@ -302,7 +302,7 @@ export class Reflector<T, I extends string = never> {
     try {
       return { kind: 'good', entry: { key, uid, resourceVersion, object: parse(whole) } };
     } catch (error) {
-      const problem = { key, uid, resourceVersion, message: formatErrorForPeople(error) };
+      const problem = { key, uid, resourceVersion, message: formatErrorForUser(error) };
       this.#warn('an object cannot be read; its last good version stays in effect', {
         key,
         reason: problem.message,

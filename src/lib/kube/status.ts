@@ -1,5 +1,5 @@
 import {
-  isCovered,
+  isJsonSubset,
   isEqualJson,
   isRecord,
   objectKey,
@@ -103,7 +103,7 @@ export class StatusWriter {
     if (!isEqualJson(last.status, status)) return false;
     return (
       last.basis === subject.metadata.resourceVersion ||
-      isCovered(status, subject.status) ||
+      isJsonSubset(status, subject.status) ||
       isEqualJson(last.stored, subject.status)
     );
   }

@@ -126,7 +126,7 @@ export class FolderSource {
     if (reading?.isComplete === true) {
       const nowMs = clock.monotonicMs();
       const list = compareNames(lastGood.listNames(), reading.objects);
-      if (evaluateRemoval({ ...list, askedMs: nowMs, nowMs }, undefined, removalLimits) === undefined)
+      if (evaluateRemoval({ ...list, requestedMs: nowMs, nowMs }, undefined, removalLimits) === undefined)
         return new Map();
     }
     return lastGood.load().objects;
@@ -136,9 +136,14 @@ export class FolderSource {
   #holdMassRemoval(before: Objects, read: Objects, askedMs: number): Objects {
     const { clock, logger, removalLimits } = this.#options;
     const last = this.#held;
-    if (last === undefined && listEdits(before, read).every(({ is }) => is !== undefined)) return read;
+    if (last === undefined && listEdits(before, read).every(({ newValue }) => newValue !== undefined))
+      return read;
     const list = compareNames(before, read);
-    const held = evaluateRemoval({ ...list, askedMs, nowMs: clock.monotonicMs() }, last, removalLimits);
+    const held = evaluateRemoval(
+      { ...list, requestedMs: askedMs, nowMs: clock.monotonicMs() },
+      last,
+      removalLimits,
+    );
     const { removed, knownCount } = list;
     this.#held = held && { ...held, keys: removed };
     if (held === undefined) {

@@ -7,7 +7,7 @@ import {
   formatNumber,
   isEqualJson,
   LvsError,
-  summing,
+  createMapSum,
   withEdits,
   type Clock,
 } from '#base';
@@ -289,8 +289,8 @@ function loadWithinLimits(
   return Array.from(loaders, (load) => count(load()));
 }
 
-const sumCharacters = summing((file: ManifestFile) => sizeOf(file).characters);
-const sumDocuments = summing((file: ManifestFile) => sizeOf(file).documentCount);
+const sumCharacters = createMapSum((file: ManifestFile) => sizeOf(file).characters);
+const sumDocuments = createMapSum((file: ManifestFile) => sizeOf(file).documentCount);
 
 function sizeWithout(files: ReadonlyMap<string, ManifestFile>, left: readonly ManifestFile[]): FileSize {
   let [characters, documentCount] = [sumCharacters(files), sumDocuments(files)];

@@ -140,15 +140,17 @@ export function regroupResources(
   before: ReadonlyMap<string, ManifestObject>,
   after: ReadonlyMap<string, ManifestObject>,
 ): GroupedResources | undefined {
-  const edits = listEdits(before, after).filter(({ was, is }) => was?.resource !== is?.resource);
+  const edits = listEdits(before, after).filter(
+    ({ oldValue, newValue }) => oldValue?.resource !== newValue?.resource,
+  );
   if (edits.length > mostRegrouped || !haveSameOrder(before, after)) return undefined;
   let result = grouped;
-  for (const { was, is } of edits) {
-    if (was === undefined || is === undefined) return undefined;
-    const name = listOfKind[is.resource.kind];
+  for (const { oldValue, newValue } of edits) {
+    if (oldValue === undefined || newValue === undefined) return undefined;
+    const name = listOfKind[newValue.resource.kind];
     if (name === undefined) return undefined;
     const list: readonly Resource[] = result[name];
-    result = { ...result, [name]: list.with(list.indexOf(was.resource), is.resource) };
+    result = { ...result, [name]: list.with(list.indexOf(oldValue.resource), newValue.resource) };
   }
   return result;
 }

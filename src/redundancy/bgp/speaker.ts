@@ -13,7 +13,7 @@ import {
   type BgpSessionStatus,
 } from '#api';
 import {
-  formatErrorForPeople,
+  formatErrorForUser,
   formatTime,
   isEqualJson,
   type Clock,
@@ -169,13 +169,11 @@ export class BgpSpeaker {
     let problem: string | undefined;
     try {
       // The sessions are reported even if a new configuration cannot be written or loaded.
-      await this.#configure(sessions, input).catch(
-        (error: unknown) => (problem = formatErrorForPeople(error)),
-      );
+      await this.#configure(sessions, input).catch((error: unknown) => (problem = formatErrorForUser(error)));
       this.#options.host?.keepBfdPorts(listBfdRouters(bird.configuration));
       if (bird.configuration !== undefined) reports = await this.#observe();
     } catch (error) {
-      problem ??= formatErrorForPeople(error);
+      problem ??= formatErrorForUser(error);
     }
     const nowMs = clock.monotonicMs();
     this.#failingSinceMs = problem === undefined ? undefined : (this.#failingSinceMs ?? nowMs);

@@ -1,5 +1,5 @@
 import { maxAddresses } from '#api';
-import { inParts, ipFamily } from '#base';
+import { splitIntoChunks, ipFamily } from '#base';
 import type { FittedService } from './fit-service.ts';
 
 /** The API server checks the ports of longer lists only in part. */
@@ -11,8 +11,8 @@ const maxMergedPorts = 64;
  */
 export function mergeServices(services: readonly FittedService[]): readonly FittedService[] {
   return merge(merge(services, 'addresses'), 'ports').flatMap((service) =>
-    inParts(service.addresses, maxAddresses).flatMap((addresses) =>
-      (service.isGrouped === true ? [service.ports] : inParts(service.ports, maxMergedPorts)).map(
+    splitIntoChunks(service.addresses, maxAddresses).flatMap((addresses) =>
+      (service.isGrouped === true ? [service.ports] : splitIntoChunks(service.ports, maxMergedPorts)).map(
         (ports) => ({
           ...service,
           addresses,

@@ -2,7 +2,7 @@ import { apiVersion } from '#api';
 import {
   compareIpAddresses,
   formatCidr,
-  inParts,
+  splitIntoChunks,
   ipBits,
   ipFamily,
   ipToBigInt,
@@ -35,12 +35,12 @@ export function makePoolObjects(
   const nameUniquely = createNamer();
   return [true, false].flatMap((own) => {
     const members = services.filter(({ addresses }) => addresses.some((ip) => isOwn(ip) === own));
-    const floating = inParts(own ? sorted(table.floatingAddresses ?? []) : [], maxEntries);
+    const floating = splitIntoChunks(own ? sorted(table.floatingAddresses ?? []) : [], maxEntries);
     const at = members[0]?.at ?? (floating.length > 0 ? table.director?.at : undefined);
     if (at === undefined) return [];
     const vips = sorted(members.flatMap(({ addresses }) => addresses.filter((ip) => isOwn(ip) === own)));
-    const ranges = inParts(joinRanges(vips), maxEntries);
-    const networks = inParts(listServerNetworks(members), maxEntries);
+    const ranges = splitIntoChunks(joinRanges(vips), maxEntries);
+    const networks = splitIntoChunks(listServerNetworks(members), maxEntries);
     const hasFailover = table.director?.configuration.failover !== undefined;
     // VRRP has also announced the VIPs outside the host's subnets.
     const isByL2 = (target === 'cluster' && hasFailover) || table.loneDirector !== undefined;

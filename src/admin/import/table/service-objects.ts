@@ -1,5 +1,5 @@
 import { apiVersion } from '#api';
-import { inParts } from '#base';
+import { splitIntoChunks } from '#base';
 import type { ImportedObject } from '../importer.ts';
 import type { FittedServer, FittedService } from './fit-service.ts';
 import { settingsKey } from './merge-services.ts';
@@ -56,7 +56,7 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
   };
   const groups = [
     ...Map.groupBy(servers, (server) => settingsKey({ ...server, address: undefined })).values(),
-  ].flatMap((group) => inParts(group, maxServerAddresses));
+  ].flatMap((group) => splitIntoChunks(group, maxServerAddresses));
   const makeRealServer = (
     first: FittedServer,
     group: readonly FittedServer[],

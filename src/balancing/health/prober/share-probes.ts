@@ -102,8 +102,10 @@ export function shareProbes(
   const edits = listEdits(previous.probes, sharing.probes);
   return {
     sharing,
-    addedProbes: edits.flatMap(({ was, is }) => (was === undefined ? (is ?? []) : [])),
-    removedProbes: edits.flatMap(({ was, is }) => (is === undefined ? (was?.id ?? []) : [])),
+    addedProbes: edits.flatMap(({ oldValue, newValue }) => (oldValue === undefined ? (newValue ?? []) : [])),
+    removedProbes: edits.flatMap(({ oldValue, newValue }) =>
+      newValue === undefined ? (oldValue?.id ?? []) : [],
+    ),
     addedCounters,
     removedCounters: [...checksOf].flatMap(([id, ids]) => (ids === undefined ? id : [])),
   };

@@ -52,7 +52,7 @@ const lastOrder = cacheSlot<{ map: ReadonlyMap<string, unknown>; keys: readonly 
 function sortKeys(map: ReadonlyMap<string, unknown>, _: object, caches: Caches): readonly string[] {
   const slot = caches.slot(lastOrder);
   const edits = listEdits(slot.last?.map, map);
-  const added = edits.filter(({ was }) => was === undefined).map(({ key }) => key);
+  const added = edits.filter(({ oldValue }) => oldValue === undefined).map(({ key }) => key);
   const { keys = [] } = slot.last ?? {};
   const kept = added.length === edits.length ? keys : keys.filter((key) => map.has(key));
   return (slot.last = { map, keys: kept.concat(added).toSorted() }).keys;

@@ -97,12 +97,16 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
 
 function listAffectedAddresses(last: RuleInputs | undefined, now: RuleInputs): readonly IpAddress[] {
   return [
-    ...listEdits(last?.parts, now.parts).flatMap(({ was, is }) => [was, is].flatMap(vipsOfPart)),
-    ...listEdits(last?.leftovers, now.leftovers).flatMap(({ was, is }) => [was, is].flatMap(vipsOfLeftovers)),
+    ...listEdits(last?.parts, now.parts).flatMap(({ oldValue, newValue }) =>
+      [oldValue, newValue].flatMap(vipsOfPart),
+    ),
+    ...listEdits(last?.leftovers, now.leftovers).flatMap(({ oldValue, newValue }) =>
+      [oldValue, newValue].flatMap(vipsOfLeftovers),
+    ),
     ...[
       ...listEdits(last?.natReplyPorts, now.natReplyPorts),
       ...listEdits(last?.refusalPorts, now.refusalPorts),
-    ].flatMap(({ was, is }) => (is ?? was)?.[0]?.network ?? []),
+    ].flatMap(({ oldValue, newValue }) => (newValue ?? oldValue)?.[0]?.network ?? []),
     ...[...now.obsoleteVips, ...(last?.obsoleteVips ?? [])].filter(
       (vip) => now.obsoleteVips.has(vip) !== last?.obsoleteVips.has(vip),
     ),

@@ -164,7 +164,7 @@ function findScopes(
   const ties = new AddressTies(input, caches);
   const index = caches.index(mentionsOf, virtualServices);
   const addresses = [
-    ...edits.flatMap(({ was }) => listCompetedAddresses(was)),
+    ...edits.flatMap(({ oldValue }) => listCompetedAddresses(oldValue)),
     ...listEdits(last.input.addressRecords, addressRecords).map(({ key }) => key),
     // The state file normally has what the last decisions have allocated.
     ...listChangedKeys(last.allocations.addresses, allocations.addresses).filter(

@@ -64,8 +64,8 @@ export function bridgeEdits(input: BridgeInput, caches: Caches): DesiredState {
   const slot = caches.slot(lastMemory);
   const last = slot.last ?? { ...input, bridges: emptyMap, writtenMs: emptyMap };
   const writtenMs = new Map([...last.writtenMs].filter(([, atMs]) => nowMs - atMs < maxEditMs));
-  for (const { key, is } of listEdits(last.objects.realServers, objects.realServers))
-    if (is !== undefined) writtenMs.set(key, nowMs);
+  for (const { key, newValue } of listEdits(last.objects.realServers, objects.realServers))
+    if (newValue !== undefined) writtenMs.set(key, nowMs);
   const bridges = new Map<string, Bridge>();
   const services = new Map<string, DesiredVirtualService>();
   for (const [key, bridge] of listCandidates(last, input)) {
@@ -86,12 +86,14 @@ export function bridgeEdits(input: BridgeInput, caches: Caches): DesiredState {
 
 function listCandidates(last: BridgeMemory, { declared, nowMs }: BridgeInput): ReadonlyMap<string, Bridge> {
   const bridges = new Map([...last.bridges].filter(([, { untilMs }]) => nowMs < untilMs));
-  for (const { key, was } of listEdits(last.declared.services, declared.services)) {
-    const plan = was && last.declared.acceptedServices.plans.get(objectKey(was.owner));
-    if (was === undefined || plan === undefined || was.isForProbes) continue;
+  for (const { key, oldValue } of listEdits(last.declared.services, declared.services)) {
+    const plan = oldValue && last.declared.acceptedServices.plans.get(objectKey(oldValue.owner));
+    if (oldValue === undefined || plan === undefined || oldValue.isForProbes) continue;
     const begun = bridges.get(key);
-    const realServers = begun ? new Map([...begun.service.realServers, ...was.realServers]) : was.realServers;
-    bridges.set(key, { plan, untilMs: nowMs + maxEditMs, ...begun, service: { ...was, realServers } });
+    const realServers = begun
+      ? new Map([...begun.service.realServers, ...oldValue.realServers])
+      : oldValue.realServers;
+    bridges.set(key, { plan, untilMs: nowMs + maxEditMs, ...begun, service: { ...oldValue, realServers } });
   }
   return bridges;
 }

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { inParts, isLvsError, LvsError, type IpFamily } from '#base';
+import { splitIntoChunks, isLvsError, LvsError, type IpFamily } from '#base';
 import { errno } from '#netlink';
 import type { CommandResult, RunCommand, StartCommand, Steps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
@@ -106,7 +106,9 @@ export class IptablesCommands {
     const command = this.#command('nft', family, 'restore');
     const lines = names.map((name) => `-S ${JSON.stringify(name)}\n`);
     // iptables takes quadratic time to sort the chains of one commit.
-    const input = [...inParts(lines, 500)].map((part) => `*${table}\n${part.join('')}COMMIT\n`).join('');
+    const input = [...splitIntoChunks(lines, 500)]
+      .map((part) => `*${table}\n${part.join('')}COMMIT\n`)
+      .join('');
     const [result] = yield [[command, ['--noflush'], input]];
     const output = toOutput(command, result);
     const chains = yield* (

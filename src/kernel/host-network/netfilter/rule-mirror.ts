@@ -5,7 +5,7 @@
  * Notifications of nf_tables name those chains. kube-proxy's NAT chains matter only for whether PREROUTING leads to any
  * DNAT, so just one path to a DNAT rule is watched.
  */
-import { inParts, isLvsError, type IpFamily } from '#base';
+import { splitIntoChunks, isLvsError, type IpFamily } from '#base';
 import type { InputFirewalls } from '../firewall/catch-alls.ts';
 import { tableNames, type TableName } from '../rules/chain-parts.ts';
 import { movesJumps } from '../rules/saved-rules.ts';
@@ -240,7 +240,7 @@ export class RuleMirror {
     this.#hasNewChains = false;
     for (const family of ipFamilies) {
       for (const table of isPossible ? tableNames : []) {
-        for (const names of inParts(this.#families[family].listChains(table), chainsPerStep)) {
+        for (const names of splitIntoChunks(this.#families[family].listChains(table), chainsPerStep)) {
           const changed = names
             .filter((name) => !this.#exists({ family, table, name }))
             .flatMap((name) => [name, ...this.#families[family].listCallers(table, name)]);

@@ -5,7 +5,7 @@
  * which are then known by their handles, and deleted by netlink. The text of a jump that another process has written is
  * unknown, so that jump is replaced once.
  */
-import { inParts, LvsError } from '#base';
+import { splitIntoChunks, LvsError } from '#base';
 import { isOpeningJump, parseForeignRule, oldUnreadableModule } from '../firewall/foreign-rule.ts';
 import { isClusterRule } from '../firewall/foreign-tables.ts';
 import { ownChainPattern } from '../own-chains.ts';
@@ -193,7 +193,7 @@ export class UnreadableChains {
     const deletedHandles = rules.flatMap(({ handle, isDeleted }) =>
       isDeleted === true ? (handle ?? []) : [],
     );
-    for (const handles of inParts(deletedHandles, 200)) {
+    for (const handles of splitIntoChunks(deletedHandles, 200)) {
       for (const handle of handles) written.delete(handle);
       if (this.#nftables.commit(handles.map((handle) => encodeDeletion(chain, handle)))) continue;
       throw new LvsError(

@@ -2,7 +2,7 @@
  * The netlink messages that write a table of nftables. The command `nft` is not used, because hosts may lack it, and a
  * newer version writes sets that crash older ones.
  */
-import { inParts, type IpFamily } from '#base';
+import { splitIntoChunks, type IpFamily } from '#base';
 import type { MessageWriter, NetlinkRequest } from '#netlink';
 import { nftablesRequest } from '../netfilter/nftables-client.ts';
 import {
@@ -176,7 +176,7 @@ export function encodeElements(
     return [NFTA_LIST_ELEM, attributes];
   };
   return [...Map.groupBy(elements, ({ set }) => set)].flatMap(([set, setElements]) =>
-    inParts(setElements, elementsPerMessage).map((part) =>
+    splitIntoChunks(setElements, elementsPerMessage).map((part) =>
       nftTableRequest(table, message, {
         [NFTA_SET_ELEM_LIST.SET]: set,
         [NFTA_SET_ELEM_LIST.ELEMENTS]: part.map(encode),

@@ -1,4 +1,4 @@
-import { inParts, type IpAddress } from '#base';
+import { splitIntoChunks, type IpAddress } from '#base';
 import { fanOut } from './address-map.ts';
 import {
   nameChain,
@@ -81,6 +81,8 @@ function listFirstPorts(rules: readonly PortRule[], within: PortRange): readonly
 
 /** Returns at most `fanOut` adjacent ranges, each of which has about as many of the `starts`. */
 function cutIntoRanges(starts: readonly number[], { endPort }: PortRange): readonly PortRange[] {
-  const firsts = inParts(starts, Math.ceil(starts.length / fanOut) || 1).flatMap((part) => part.slice(0, 1));
+  const firsts = splitIntoChunks(starts, Math.ceil(starts.length / fanOut) || 1).flatMap((part) =>
+    part.slice(0, 1),
+  );
   return firsts.map((port, index) => ({ port, endPort: (firsts[index + 1] ?? endPort + 1) - 1 }));
 }

@@ -1,4 +1,4 @@
-import { inParts, isSameList } from '#base';
+import { splitIntoChunks, isSameList } from '#base';
 import { isGate } from '../firewall/foreign-rule.ts';
 import {
   isKubeProxyJump,
@@ -203,7 +203,7 @@ function stageMissing(
     const missing = listNewChains(table, other).filter(([chain]) => chain !== proxyBypassChain);
     if (missing.length <= chainsPerStage) return [];
     completed.set(name, { ...other, chains: new Map([...other.chains, ...missing]) });
-    return inParts(missing, chainsPerStage).map(
+    return splitIntoChunks(missing, chainsPerStage).map(
       (part) => new Map([[name, { chains: new Map(part), jumps: [] }]]),
     );
   });

@@ -1,4 +1,4 @@
-import { formatCidr, inParts, ipFamily, type Cidr } from '#base';
+import { formatCidr, splitIntoChunks, ipFamily, type Cidr } from '#base';
 
 export interface AllowList {
   readonly cidrs: readonly Cidr[];
@@ -82,7 +82,7 @@ function splitFamilies(
     const acl = `${name}_${family}`;
     return {
       acl,
-      acls: inParts(own, 50).map((part) => `acl ${acl} ${address} -m ip ${part.join(' ')}`),
+      acls: splitIntoChunks(own, 50).map((part) => `acl ${acl} ${address} -m ip ${part.join(' ')}`),
       isOfFamily: `${family === 'IPv4' ? '!' : ''}{ ${address},lower -m sub : }`,
     };
   });

@@ -1,4 +1,4 @@
-import { inParts } from '#base';
+import { splitIntoChunks } from '#base';
 import { sharedHostnames } from '#gateway/pure';
 
 /** A certificate that HAProxy presents, and the SNI names that select it. */
@@ -73,7 +73,7 @@ function formatExcept(names: readonly string[]): readonly string[] {
 function formatCertificateList(certificates: readonly ServedCertificate[]): string {
   return certificates
     .flatMap(({ file, hostNames, except = [] }) =>
-      (hostNames.length === 0 ? [[]] : inParts(hostNames, mostNames)).map((names) => {
+      (hostNames.length === 0 ? [[]] : splitIntoChunks(hostNames, mostNames)).map((names) => {
         const filters = names.length === 0 ? ['!*'] : [...names, ...formatExcept(except)];
         return `${file} ${filters.join(' ')}\n`;
       }),

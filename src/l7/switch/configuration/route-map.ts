@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { compareText, inParts } from '#base';
+import { compareText, splitIntoChunks } from '#base';
 import { listOutcomes, type Decision, type HostTable } from '../routes/route-table.ts';
 import { divideParts } from '../routes/share.ts';
 import { Tally, type Step } from '../routes/tally.ts';
@@ -249,7 +249,7 @@ function splitDecision(
   head: string,
   outcomes: readonly string[],
 ): readonly [value: string, rest: Entries] {
-  const [first = '', ...others] = inParts(outcomes, outcomesInEntry).map((part) => part.join('|'));
+  const [first = '', ...others] = splitIntoChunks(outcomes, outcomesInEntry).map((part) => part.join('|'));
   if (others.length === 0) return [`${head}|${first}`, []];
   // The name depends only on the key, because the map may be replaced between the two lookups.
   const more = `m/${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;

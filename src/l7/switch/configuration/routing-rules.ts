@@ -1,4 +1,4 @@
-import { inParts } from '#base';
+import { splitIntoChunks } from '#base';
 import { exactEnding } from '../routes/route-table.ts';
 import { shareParts } from '../routes/share.ts';
 import { withPath } from './conditions.ts';
@@ -214,7 +214,7 @@ function conditionRules(
 
 /** Returns one rule, or a chain of rules if there are many tests. Each records for the next that its tests matched. */
 function chainTests(tests: readonly string[], first: string, chain: string, last: string): readonly string[] {
-  return (tests.length === 0 ? [[]] : inParts(tests, mostTests)).map((part, step, { length }) => {
+  return (tests.length === 0 ? [[]] : splitIntoChunks(tests, mostTests)).map((part, step, { length }) => {
     const soFar = step === 0 ? first : `var(txn.held) -m str ${chain}.${step}`;
     const action = step === length - 1 ? last : `set-var(txn.held) str(${chain}.${step + 1})`;
     return `http-request ${action} if { ${soFar} } ${part.join(' ')}`;

@@ -1,5 +1,5 @@
 import type { HttpRouteRule } from '#api';
-import { inParts } from '#base';
+import { splitIntoChunks } from '#base';
 
 /** The idle timeout of a gRPC stream. */
 const streamTimeout = '1h';
@@ -15,7 +15,7 @@ const tenantOfRequest = 'var(txn.to),field(3,@)';
 export function declareStreams(tenants: readonly string[]): readonly string[] {
   if (tenants.length === 0) return [];
   return [
-    ...inParts(tenants, 50).map(
+    ...splitIntoChunks(tenants, 50).map(
       (part) => `acl ${besideStreams} ${tenantOfRequest} -m beg -- ${part.join(' ')}`,
     ),
     '.if !version_atleast(3.0)',

@@ -1,4 +1,4 @@
-import { inParts, tryParseNumber } from '#base';
+import { splitIntoChunks, tryParseNumber } from '#base';
 import { stored } from '#runtime';
 import { refusalTable } from '../configuration/request-limits.ts';
 import { sendCommand } from './command-socket.ts';
@@ -146,7 +146,7 @@ export async function readServerCounters(
   const asked =
     backends.length * backendsOfQuestion < all ? backends.map((backend) => `b${backend}`) : ['-1'];
   // The commands are sent in batches, because HAProxy reads only one buffer of them.
-  for (const part of inParts(asked, 100)) {
+  for (const part of splitIntoChunks(asked, 100)) {
     const commands = part.map((backend) => `show stat ${backend} 4 -1 no-maint`);
     for (const table of (await sendCommand(socket, commands.join(';'))).split('\n\n'))
       for (const row of parseRows(table))

@@ -1,5 +1,6 @@
 import type { ReasonGroup } from './reason-group.ts';
 
+/** The reasons for faults of addresses, pools and Services. A row has reasons, their meaning and a remedy. */
 export const addressReasons = [
   {
     severity: 'error',

@@ -1,5 +1,6 @@
 import type { ReasonGroup } from './reason-group.ts';
 
+/** The reasons for failed health checks and failing clients. A row has reasons, their meaning and a remedy. */
 export const checkReasons = [
   {
     severity: 'warning',

@@ -1,5 +1,6 @@
 import type { ReasonGroup } from './reason-group.ts';
 
+/** The reasons for faults of directors and their hosts. A row has reasons, their meaning and a remedy. */
 export const directorReasons = [
   {
     severity: 'error',

@@ -1,5 +1,9 @@
 import type { ReasonGroup } from './reason-group.ts';
 
+/**
+ * The reasons for faults of VRRP failover and BGP. A row has reasons, their meaning and a remedy. The condition `Owner`
+ * says whether a director is the VRRP master.
+ */
 export const failoverReasons = [
   {
     severity: 'error',

@@ -1,5 +1,6 @@
 import type { ReasonGroup } from './reason-group.ts';
 
+/** The reasons for faults of Gateways, routes and Ingresses. A row has reasons, their meaning and a remedy. */
 export const gatewayReasons = [
   {
     severity: 'error',

@@ -1,14 +1,17 @@
 import type { FaultReason } from './reason-table.ts';
 
-/** Why a state hides no outage, however long it lasts. */
-export type Duration =
-  /** Nothing is awaited. */
+/** Why a harmless reason cannot hide an outage, however long it is reported. */
+export type HarmlessReasonLimit =
+  /** The state is final: nothing is being waited for. */
   | 'Settled'
-  /** The code that reports it reads this time, and reports the fault afterwards. */
+  /**
+   * The state is temporary. The code that reports it reads `seconds` from here, and reports the fault `becomes` after
+   * that time.
+   */
   | { readonly seconds: number; readonly becomes: FaultReason }
-  /** It appears only while that fault is reported. */
+  /** The reason appears only while the fault `beside` is reported too. */
   | { readonly beside: FaultReason }
-  /** A timer ends it, which needs no other process. */
+  /** A timer ends the state, without help from another process. */
   | { readonly endsWith: string };
 
 /** The reasons that describe a state in which nothing needs a repair. */
@@ -58,4 +61,4 @@ export const harmlessReasons = {
   SupportedVersion: 'Settled',
   TableEqualsGoal: 'Settled',
   Written: 'Settled',
-} as const satisfies Record<string, Duration>;
+} as const satisfies Record<string, HarmlessReasonLimit>;

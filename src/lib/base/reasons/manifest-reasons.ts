@@ -1,5 +1,6 @@
 import type { ReasonGroup } from './reason-group.ts';
 
+/** The reasons for faults in manifests. A row has reasons, their meaning and possibly a remedy. */
 export const manifestReasons = [
   {
     severity: 'error',

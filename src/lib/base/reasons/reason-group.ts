@@ -1,6 +1,6 @@
 /**
- * An `error` keeps its object or a part of it from being served. A `warning` is a partial fault. Both make a service
- * that is ready `Degraded`, which `advice` does not.
+ * An `error` keeps its object or a part of it from being served. A `warning` is a partial fault. Both mark a ready
+ * service as `Degraded`, whereas `advice` does not.
  */
 export type ReasonSeverity = 'error' | 'warning' | 'advice';
 

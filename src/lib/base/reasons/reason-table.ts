@@ -1,4 +1,7 @@
-/** The table of reasons. Conditions, `status`, the page and docs/reference/reasons.md read it. */
+/**
+ * The table of all reasons that report a fault. Conditions, `status`, the web page of `ui` and
+ * docs/reference/reasons.md read it.
+ */
 import { addressReasons } from './address-reasons.ts';
 import { checkReasons } from './check-reasons.ts';
 import { directorReasons } from './director-reasons.ts';
@@ -7,7 +10,7 @@ import { gatewayReasons } from './gateway-reasons.ts';
 import { manifestReasons } from './manifest-reasons.ts';
 import { serverReasons } from './server-reasons.ts';
 
-/** By the heading in the reference. */
+/** The keys are the headings in docs/reference/reasons.md. */
 export const reasonTable = {
   'Addresses and Services': addressReasons,
   'Real servers': serverReasons,

@@ -3,7 +3,10 @@ import type { harmlessReasons } from './harmless-reasons.ts';
 import type { ReasonGroup } from './reason-group.ts';
 import { reasonTable, type FaultReason } from './reason-table.ts';
 
-/** What a condition or a problem may give as its reason. An error brings its own hint, so its code needs no row. */
+/**
+ * What a condition or a problem may give as its reason. An `LvsError` has its own hint, so its code needs no row in
+ * `reasonTable`.
+ */
 export type Reason = FaultReason | keyof typeof harmlessReasons | ErrorCode;
 
 interface ReasonRow extends Omit<ReasonGroup, 'rows'> {

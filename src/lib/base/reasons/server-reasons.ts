@@ -1,5 +1,6 @@
 import type { ReasonGroup } from './reason-group.ts';
 
+/** The reasons for faults of real servers and their weights. A row has reasons, their meaning and a remedy. */
 export const serverReasons = [
   {
     severity: 'error',

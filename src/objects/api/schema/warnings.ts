@@ -1,5 +1,5 @@
 /** The condition Warnings lists the problems of an object that no other condition carries, one on each line. */
-import { inTurns, type Problem, type Reason } from '#base';
+import { interleaveByKey, type Problem, type Reason } from '#base';
 import type { Condition } from './conditions.ts';
 
 export const warningsMeaning =
@@ -18,7 +18,7 @@ interface WarningsCondition extends Problem {
 export function warningsCondition(problems: readonly Problem[]): readonly WarningsCondition[] {
   const [first] = problems;
   if (first === undefined) return [];
-  const all = inTurns(problems, ({ reason }) => reason).map(({ reason, message }) =>
+  const all = interleaveByKey(problems, ({ reason }) => reason).map(({ reason, message }) =>
     `${reason}: ${message.replaceAll(/\s+/g, ' ')}`.slice(0, longestLine),
   );
   const lines = [...new Set(all)];

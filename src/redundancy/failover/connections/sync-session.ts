@@ -5,7 +5,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inParts, ipFamily, isLvsError, type LvsError, type Clock, type IpAddress } from '#base';
+import { splitIntoChunks, ipFamily, isLvsError, type LvsError, type Clock, type IpAddress } from '#base';
 import {
   findMark,
   hasTrait,
@@ -132,7 +132,7 @@ export class SyncSession {
       void sourceNat?.collect(role.held, ({ newlyEstablished, others }) => {
         // IPVS must know a connection before conntrack does, or the host would reset it instead of relaying it.
         this.#sendConnections(newlyEstablished.map((entry) => ({ ...entry, protocol: 'TCP' })));
-        for (const entries of inParts([...newlyEstablished, ...others], connectionsPerDatagram))
+        for (const entries of splitIntoChunks([...newlyEstablished, ...others], connectionsPerDatagram))
           this.#sendEntries(entries);
       });
     const silenceProblem = this.#monitor.findProblem(device, sourceNat !== undefined);
@@ -278,7 +278,7 @@ export class SyncSession {
   }
 
   #encode(connections: readonly OpenConnection[]): readonly Uint8Array[] {
-    return inParts(connections, connectionsPerDatagram).map((batch) =>
+    return splitIntoChunks(connections, connectionsPerDatagram).map((batch) =>
       encodeSyncMessage(this.#options.syncId, batch, (connection) => findMark(this.#role.rules, connection)),
     );
   }

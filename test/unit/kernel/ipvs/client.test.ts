@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { schedulerNames } from '#api';
-import { formatErrorForPeople, isLvsError } from '#base';
+import { formatErrorForUser, isLvsError } from '#base';
 import { orderRequests } from '../../../../src/kernel/ipvs/bulk-load.ts';
 import { IpvsClient, formatVirtualServiceKey } from '#ipvs';
 import {
@@ -53,7 +53,7 @@ describe('a kernel that does not let us', () => {
       const kernel = new FakeKernel(options);
       assert.throws(
         () => IpvsClient.open({ libc: kernel.libc }),
-        (error) => isLvsError(error) && error.code === code && text.test(formatErrorForPeople(error)),
+        (error) => isLvsError(error) && error.code === code && text.test(formatErrorForUser(error)),
       );
       assert.equal(kernel.openSockets, 0);
     });

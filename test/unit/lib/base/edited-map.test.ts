@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { inOrderOf, listEdits, summing, withEdits } from '#base';
+import { inOrderOf, listEdits, createMapSum, withEdits } from '#base';
 
 describe('a map with edits', () => {
   const keys = Array.from({ length: 300 }, (_, key) => key);
@@ -42,15 +42,15 @@ describe('a map with edits', () => {
       fc.property(fc.array(fc.tuple(fc.nat(), edits), { minLength: 2 }), (steps) => {
         const first = new Map(keys.map((key) => [key, { weight: 1 }]));
         const versions = [withEdits(first, new Map([[0, { weight: 2 }]]))];
-        const sum = summing(({ weight }: { weight: number }, key: number) => weight * key);
+        const sum = createMapSum(({ weight }: { weight: number }, key: number) => weight * key);
         for (const [pick, changes] of steps) {
           const [before = first, base = first] = [versions.at(-1), versions[pick % versions.length]];
           const after = withEdits(base, new Map(changes));
           versions.push(after);
-          const expected = keys.map((key) => ({ key, was: before.get(key), is: after.get(key) }));
+          const expected = keys.map((key) => ({ key, oldValue: before.get(key), newValue: after.get(key) }));
           assert.deepEqual(
             listEdits(before, after),
-            expected.filter(({ was, is }) => was !== is),
+            expected.filter(({ oldValue, newValue }) => oldValue !== newValue),
           );
           assert.equal(sum(after), sum(new Map(after)));
           assert.deepEqual(listEdits(new Map(before), after), listEdits(before, after));
@@ -72,10 +72,10 @@ describe('a map with edits', () => {
           [key - 50, undefined],
         ]),
       );
-      const gone = key < 50 ? [] : [{ key: key - 50, was: key - 50, is: undefined }];
+      const gone = key < 50 ? [] : [{ key: key - 50, oldValue: key - 50, newValue: undefined }];
       assert.deepEqual(
         listEdits(before, map).toSorted((a, b) => a.key - b.key),
-        [...gone, { key, was: undefined, is: key }],
+        [...gone, { key, oldValue: undefined, newValue: key }],
       );
       assert.deepEqual(
         [before.has(key), map.size, [...map].length],

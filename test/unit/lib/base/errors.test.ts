@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { errorCodes, formatErrorForPeople, isLvsError, LvsError } from '#base';
+import { errorCodes, formatErrorForUser, isLvsError, LvsError } from '#base';
 
 describe('LvsError', () => {
   const cause = new Error('below');
@@ -36,7 +36,7 @@ describe('LvsError', () => {
   });
 });
 
-describe('formatErrorForPeople', () => {
+describe('formatErrorForUser', () => {
   const table: [scenario: string, error: unknown, line: string][] = [
     ['a message', new LvsError('LVS_LINK_MISSING', 'No eth9 here.'), 'No eth9 here.'],
     [
@@ -49,7 +49,7 @@ describe('formatErrorForPeople', () => {
     ['nothing', undefined, 'undefined'],
   ];
   for (const [scenario, error, line] of table) {
-    it(scenario, () => assert.equal(formatErrorForPeople(error), line));
+    it(scenario, () => assert.equal(formatErrorForUser(error), line));
   }
 });
 

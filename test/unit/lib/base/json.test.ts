@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { isCovered, isEqualJson, keepEqualItems, keepIfEqual } from '#base';
+import { isJsonSubset, isEqualJson, keepEqualItems, keepIfEqual } from '#base';
 
 describe('equality of JSON', () => {
   const table: [a: unknown, b: unknown, isEqual: boolean, isACoveredByB: boolean][] = [
@@ -19,7 +19,7 @@ describe('equality of JSON', () => {
   ];
   for (const [a, b, isEqual, isACoveredByB] of table) {
     it(`${JSON.stringify(a)} and ${JSON.stringify(b)}`, () => {
-      assert.deepEqual([isEqualJson(a, b), isCovered(a, b)], [isEqual, isACoveredByB]);
+      assert.deepEqual([isEqualJson(a, b), isJsonSubset(a, b)], [isEqual, isACoveredByB]);
     });
   }
 });

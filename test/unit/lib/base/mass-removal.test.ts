@@ -13,7 +13,7 @@ const lacking = (removed: number, knownCount: number, more: Partial<List> = {}):
   removed: keys(removed),
   knownCount,
   listedCount: knownCount - removed,
-  askedMs: 100_000,
+  requestedMs: 100_000,
   nowMs: 100_000,
   ...more,
 });
@@ -43,12 +43,12 @@ describe('a removal', () => {
 
   const confirmableMs = 95_000;
   const second: [scenario: string, list: List, outcome: 'believed' | 'held on' | 'held anew'][] = [
-    ['a list 5 s later lacks the same', lacking(60, 100, { askedMs: confirmableMs }), 'believed'],
-    ['it was asked for too early', lacking(60, 100, { askedMs: confirmableMs - 1 }), 'held on'],
-    ['a list 5 s later lacks fewer of them', lacking(55, 100, { askedMs: confirmableMs }), 'believed'],
+    ['a list 5 s later lacks the same', lacking(60, 100, { requestedMs: confirmableMs }), 'believed'],
+    ['it was asked for too early', lacking(60, 100, { requestedMs: confirmableMs - 1 }), 'held on'],
+    ['a list 5 s later lacks fewer of them', lacking(55, 100, { requestedMs: confirmableMs }), 'believed'],
     ['a list lacks one more', lacking(61, 100), 'held anew'],
     ['a list lacks others', lacking(60, 100, { removed: keys(60, 30) }), 'held anew'],
-    ['all but a few are there again', lacking(3, 100, { askedMs: 90_001 }), 'believed'],
+    ['all but a few are there again', lacking(3, 100, { requestedMs: 90_001 }), 'believed'],
     ['a list is empty', lacking(100, 100), 'held anew'],
   ];
   for (const [scenario, list, outcome] of second) {
@@ -62,7 +62,7 @@ describe('a removal', () => {
   }
 
   it('of all entries is confirmed by a second empty list', () => {
-    const empty = (askedMs: number): List => lacking(0, 0, { isExpected: true, askedMs });
+    const empty = (requestedMs: number): List => lacking(0, 0, { isExpected: true, requestedMs });
     const last = evaluateRemoval(empty(100_000), undefined);
     assert.ok(last !== undefined);
     assert.equal(evaluateRemoval(empty(104_000), last), last);

@@ -1,5 +1,5 @@
 /** Splits a list into parts of at most `size` items. An empty list has no parts. */
-export function inParts<Item>(items: readonly Item[], size: number): readonly (readonly Item[])[] {
+export function splitIntoChunks<Item>(items: readonly Item[], size: number): readonly (readonly Item[])[] {
   const length = Math.ceil(items.length / size);
   return Array.from({ length }, (_, part) => items.slice(part * size, (part + 1) * size));
 }
