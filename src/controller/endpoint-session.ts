@@ -1,7 +1,13 @@
 import { virtualServiceKeyOf } from '#api';
 import { isEqualJson, objectKey, type Logger, type ObjectKey } from '#base';
 import { isOwnerOf, serviceType, type WatchedKind } from '#cluster';
-import { sidesOf, type EventRecorder, type KubeClient, type StatusWriter, type WorkQueue } from '#kube';
+import {
+  beforeAndAfterOf,
+  type EventRecorder,
+  type KubeClient,
+  type StatusWriter,
+  type WorkQueue,
+} from '#kube';
 import type { PrometheusClient } from '#load-sources';
 import { isGenerated } from '#plan';
 import type { Decisions } from './decide.ts';
@@ -120,7 +126,7 @@ export class EndpointSession {
       this.#reconciler.follow((key) => this.#enqueue(key)),
       this.#kinds.realServers.store.subscribe((change) => {
         // Its VirtualService repeats the faults, and has to drop them again.
-        for (const side of sidesOf(change)) {
+        for (const side of beforeAndAfterOf(change)) {
           const key = virtualServiceKeyOf(side);
           if (key !== undefined && faultsOfRealServer(side).length > 0)
             this.#leader.enqueueVirtualService(key);

@@ -4,7 +4,7 @@ import { isOwnerOf, type WatchedKind } from '#cluster';
 import {
   apiVersionOf,
   isKubeError,
-  sidesOf,
+  beforeAndAfterOf,
   TrackedReads,
   type EventRecorder,
   type ObjectReference,
@@ -93,7 +93,7 @@ export class WorkSession {
       for (const key of [...objects].map(ownerOf)) if (key !== undefined) this.queue.add(key);
     };
     enqueue(store.values());
-    this.#unsubscribe.push(store.subscribe((change) => enqueue(sidesOf(change))));
+    this.#unsubscribe.push(store.subscribe((change) => enqueue(beforeAndAfterOf(change))));
   }
 
   /** Resolves when every key is enqueued, or when the session stops first. */

@@ -6,6 +6,7 @@ import { parseSource, readSources } from './source-text.ts';
 const allowed = {
   // The text of another program.
   'src/cli/run.ts': 1,
+  'src/lib/kube/kube-error.ts': 1,
   'src/admin/cluster-overview/watches.ts': 2,
   'src/controller/services/owned-objects.ts': 1,
   'src/objects/manifests/yaml.ts': 1,

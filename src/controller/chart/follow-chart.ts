@@ -121,7 +121,7 @@ async function tryEach<T>(items: readonly T[], work: (item: T) => Promise<void>)
 
 async function remove({ connection, logger }: FollowChartOptions, object: KubeObject): Promise<void> {
   const { name, uid } = object.metadata;
-  await connection.client.deleteIfThere(typeOf(object), { name }, String(uid));
+  await connection.client.deleteIfExists(typeOf(object), { name }, String(uid));
   logger.info('deleted an object that has left the chart values', { kind: object.kind, name });
 }
 

@@ -52,7 +52,7 @@ export class DirectorGarbage {
     const sinceMs = this.#missingSinceMs.get(name) ?? nowMs;
     this.#missingSinceMs.set(name, sinceMs);
     if (nowMs - sinceMs < confirmMs) return { kind: 'again', afterMs: sinceMs + confirmMs - nowMs };
-    await client.deleteIfThere(directorType, { name }, entry.uid);
+    await client.deleteIfExists(directorType, { name }, entry.uid);
     this.#missingSinceMs.delete(name);
     onDeleted(name);
     return { kind: 'done' };

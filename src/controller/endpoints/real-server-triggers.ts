@@ -1,7 +1,7 @@
 import { matchesLabels, type RealServerResource } from '#api';
 import { isEqualJson, objectKey } from '#base';
 import { labelIndexValue, type EndpointSliceRecord, type NodeRecord, type PodRecord } from '#cluster';
-import { sidesOf } from '#kube';
+import { beforeAndAfterOf } from '#kube';
 import { anyPodOf, type EndpointStores } from '../stores/indexes.ts';
 import { asksTheSame, hasServers, isDown } from './virtual-service-needs.ts';
 
@@ -38,19 +38,19 @@ export function watchRealServerTriggers(
     }),
     pods.subscribe((change) => {
       if (change.kind === 'changed' && isEqualJson(change.before, change.after)) return;
-      for (const pod of sidesOf(change)) enqueueAll(keysOfPod(stores, pod));
+      for (const pod of beforeAndAfterOf(change)) enqueueAll(keysOfPod(stores, pod));
     }),
     endpointSlices.subscribe((change) => {
-      for (const slice of sidesOf(change)) enqueueAll(keysOfService(stores, slice));
+      for (const slice of beforeAndAfterOf(change)) enqueueAll(keysOfService(stores, slice));
     }),
     servicePorts.subscribe((change) => {
       if (change.kind === 'changed' && isEqualJson(change.before, change.after)) return;
-      for (const { namespace, name } of sidesOf(change))
+      for (const { namespace, name } of beforeAndAfterOf(change))
         enqueueAll(keysOfService(stores, { namespace, serviceName: name }));
     }),
     nodes.subscribe((change) => {
       const [before, after] =
-        change.kind === 'changed' ? [change.before, change.after] : [undefined, ...sidesOf(change)];
+        change.kind === 'changed' ? [change.before, change.after] : [undefined, ...beforeAndAfterOf(change)];
       if (after === undefined) return;
       const isAlike =
         drainsAlike(before, after) && before?.strayAnnotation?.message === after.strayAnnotation?.message;

@@ -113,7 +113,7 @@ export class SliceWriter {
     namespace: string,
     { name, uid }: { readonly name: string; readonly uid: string },
   ): Promise<void> {
-    await this.#options.client.deleteIfThere(realServerSliceType, { namespace, name }, uid);
+    await this.#options.client.deleteIfExists(realServerSliceType, { namespace, name }, uid);
     this.#slices.recordDeleted(objectKey({ namespace, name }), uid);
   }
 

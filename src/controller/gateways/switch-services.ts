@@ -195,7 +195,7 @@ export class SwitchServices {
     const uid = services.store.entry(objectKey(ref))?.uid ?? this.#written.get(gateway)?.uid;
     this.#written.delete(gateway);
     if (uid === undefined) return;
-    await client.deleteIfThere(serviceType, ref, uid);
+    await client.deleteIfExists(serviceType, ref, uid);
   }
 }
 

@@ -198,7 +198,7 @@ export class OwnedObjects {
   async remove(type: ResourceType, key: ObjectKey, ownerUid: string, signal: AbortSignal): Promise<void> {
     const found = await this.#find(type, key, signal);
     if (found?.owner?.uid !== ownerUid) return;
-    await this.#options.client.deleteIfThere(type, parseObjectKey(key), found.uid);
+    await this.#options.client.deleteIfExists(type, parseObjectKey(key), found.uid);
   }
 
   #isOurs(owner: ControllerRef | undefined): boolean {

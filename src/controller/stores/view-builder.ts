@@ -8,7 +8,7 @@ import {
 } from '#api';
 import { isEqualJson, objectKey, type IpAddress, type ObjectKey } from '#base';
 import { computeClusterFacts, type WatchedKind } from '#cluster';
-import { sidesOf, type ReadableStore, type StoreChange, type StoreEntry } from '#kube';
+import { beforeAndAfterOf, type ReadableStore, type StoreChange, type StoreEntry } from '#kube';
 import type { DirectorFacts } from '#plan';
 import type { AddressOwner, AddressOwners } from './address-owner.ts';
 import {
@@ -107,12 +107,12 @@ export class ViewBuilder {
       if (change.kind === 'removed') this.#virtualServiceForms.forget(change.key);
     }
     if (name === 'realServers') {
-      const sides = sidesOf(change) as readonly RealServerResource[];
+      const sides = beforeAndAfterOf(change) as readonly RealServerResource[];
       for (const key of sides.flatMap(realServerIndexes.virtualService)) services.add(key);
       if (change.kind === 'removed') this.#realServerForms.forget(change.key);
     }
     if (name === 'realServerSlices') {
-      const sides = sidesOf(change) as readonly RealServerSliceResource[];
+      const sides = beforeAndAfterOf(change) as readonly RealServerSliceResource[];
       for (const key of sides.flatMap(realServerSliceIndexes.virtualService)) services.add(key);
     }
   }

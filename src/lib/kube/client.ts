@@ -45,15 +45,15 @@ export class KubeClient {
   /** @throws KubeError LVS_KUBE_CONFLICT when it exists. */
   async create(type: ResourceType, object: KubeObject, options: CallOptions = {}): Promise<KubeObject> {
     const path = resourcePath(type, { namespace: object.metadata.namespace });
-    const answer = await this.transport.request({ method: 'POST', path, body: object, ...options });
-    return asObject(`POST ${path}`, answer);
+    const response = await this.transport.request({ method: 'POST', path, body: object, ...options });
+    return asObject(`POST ${path}`, response);
   }
 
   /** @throws KubeError LVS_KUBE_CONFLICT unless `metadata.resourceVersion` is the newest. */
   async update(type: ResourceType, object: KubeObject, options: CallOptions = {}): Promise<KubeObject> {
     const path = resourcePath(type, object.metadata);
-    const answer = await this.transport.request({ method: 'PUT', path, body: object, ...options });
-    return asObject(`PUT ${path}`, answer);
+    const response = await this.transport.request({ method: 'PUT', path, body: object, ...options });
+    return asObject(`PUT ${path}`, response);
   }
 
   /**
@@ -90,7 +90,7 @@ export class KubeClient {
   async apply(type: ResourceType, object: KubeObject, options: ApplyOptions): Promise<KubeObject> {
     const { fieldManager, isForced = true, subresource, ...call } = options;
     const path = resourcePath(type, { ...object.metadata, ...(subresource && { subresource }) });
-    const answer = await this.transport.request({
+    const response = await this.transport.request({
       method: 'PATCH',
       path,
       query: { fieldManager, force: String(isForced), fieldValidation: 'Strict' },
@@ -98,7 +98,7 @@ export class KubeClient {
       contentType: 'application/apply-patch+yaml',
       ...call,
     });
-    return asObject(`PATCH ${path}`, answer);
+    return asObject(`PATCH ${path}`, response);
   }
 
   /** Deletes the object with this uid. A new object with the same name stays. */
@@ -116,7 +116,7 @@ export class KubeClient {
   }
 
   /** Like `delete`, but the object may be gone already, or have been created again with another uid. */
-  async deleteIfThere(type: ResourceType, name: ObjectName, uid: string): Promise<void> {
+  async deleteIfExists(type: ResourceType, name: ObjectName, uid: string): Promise<void> {
     await this.delete(type, name, uid).catch((error: unknown) => {
       if (!isKubeError(error, 'LVS_KUBE_NOT_FOUND') && !isKubeError(error, 'LVS_KUBE_CONFLICT')) throw error;
     });
@@ -137,13 +137,13 @@ export class KubeClient {
       ...(page.limit === undefined ? {} : { limit: String(page.limit) }),
       ...(page.continueToken === undefined ? {} : { continue: page.continueToken }),
     };
-    const answer = await this.transport.request({
+    const response = await this.transport.request({
       method: 'GET',
       path,
       query,
       ...(page.signal && { signal: page.signal }),
     });
-    return readPage(`GET ${path}`, answer);
+    return readPage(`GET ${path}`, response);
   }
 
   /** Opens a watch that begins after this version, and returns its byte stream. */
@@ -171,9 +171,9 @@ function selectorQuery({ labelSelector, fieldSelector }: ListOptions): Record<st
 }
 
 /** Validates a list response. One without items or version is rejected rather than treated as empty. */
-function readPage(operation: string, answer: unknown): ListPage {
-  const metadata = isRecord(answer) ? answer['metadata'] : undefined;
-  const items = isRecord(answer) ? answer['items'] : undefined;
+function readPage(operation: string, response: unknown): ListPage {
+  const metadata = isRecord(response) ? response['metadata'] : undefined;
+  const items = isRecord(response) ? response['items'] : undefined;
   const version = isRecord(metadata) ? metadata['resourceVersion'] : undefined;
   if (!isRecord(metadata) || typeof version !== 'string' || version === '')
     throw kubeMalformed(operation, 'the list has no resourceVersion');
@@ -187,8 +187,12 @@ function readPage(operation: string, answer: unknown): ListPage {
   };
 }
 
-function asObject(operation: string, answer: unknown): KubeObject {
-  if (!isRecord(answer) || !isRecord(answer['metadata']) || typeof answer['metadata']['name'] !== 'string')
+function asObject(operation: string, response: unknown): KubeObject {
+  if (
+    !isRecord(response) ||
+    !isRecord(response['metadata']) ||
+    typeof response['metadata']['name'] !== 'string'
+  )
     throw kubeMalformed(operation, 'the response is not an object');
-  return { ...answer, metadata: { ...answer['metadata'], name: answer['metadata']['name'] } };
+  return { ...response, metadata: { ...response['metadata'], name: response['metadata']['name'] } };
 }

@@ -8,13 +8,16 @@ const connectMs = 10_000;
 /** TCP probes a silent connection after this time. */
 export const probeAfterMs = 60_000;
 
-/** Returns a function that connects to the API server. It waits for nothing, so that a pool can count what it opens. */
-export function connectorOf({ server, proxy, tls: material }: Credentials): () => Duplex {
+/**
+ * Returns a function that connects to the API server. That function returns the socket at once, without waiting for the
+ * connection, so that a connection pool can count what it opens.
+ */
+export function createConnector({ server, proxy, tls: material }: Credentials): () => Duplex {
   const { ca, cert, key, isUnverified, serverName } = material;
   const url = new URL(server);
   const address = addressOf(url);
   const secureContext = tls.createSecureContext({ ca, cert, key });
-  // As for kubectl, an empty name is none, and an IPv6 address may be in brackets.
+  // As in kubectl, an empty server name counts as unset, and an IPv6 address may be in brackets.
   const name = serverName?.replace(/^\[(.*)\]$/, '$1') || address.host;
   return () => {
     const tunnel = proxy === undefined ? undefined : openTunnel(new URL(proxy), url, ca, connectMs);

@@ -76,10 +76,10 @@ const perObject = { burst: 25, refillMs: 5 * 60_000 };
  * rest are paced.
  */
 const overall = { burst: 200, refillMs: 200 };
-const mostSeries = 1000;
+const maxSeries = 1000;
 /** The number of series that are evicted at once, because each eviction scans all of them. */
-const forgottenAtOnce = 20;
-const longestNote = 1024;
+const evictionBatchSize = 20;
+const maxNoteBytes = 1024;
 
 /**
  * Writes events, which `kubectl describe` shows for an object.
@@ -146,7 +146,7 @@ export class EventRecorder {
       return;
     }
     if (last !== undefined) this.#forget(key, last);
-    if (this.#series.size >= mostSeries) this.#forgetOldSeries(nowMs);
+    if (this.#series.size >= maxSeries) this.#forgetOldSeries(nowMs);
     this.#series.set(key, this.#begin(note, nowMs));
     this.#queue.add(key);
   }
@@ -184,10 +184,10 @@ export class EventRecorder {
     for (const [key, series] of this.#series)
       if (nowMs - series.lastMs >= seriesLastsMs && series.writtenCount === series.count)
         this.#forget(key, series);
-    if (this.#series.size < mostSeries) return;
+    if (this.#series.size < maxSeries) return;
     const byNamespace = Map.groupBy(this.#series, ([, { namespace }]) => namespace);
     const [largest = []] = [...byNamespace.values()].toSorted((a, b) => b.length - a.length);
-    for (const [key, series] of largest.slice(0, Math.min(forgottenAtOnce, Math.ceil(largest.length / 2))))
+    for (const [key, series] of largest.slice(0, Math.min(evictionBatchSize, Math.ceil(largest.length / 2))))
       this.#forget(key, series);
   }
 
@@ -231,7 +231,7 @@ export class EventRecorder {
         type,
         reason,
         action,
-        note: truncateBytes(note, longestNote),
+        note: truncateBytes(note, maxNoteBytes),
         ...(series.count > 1 ? { series: seriesOf(series) } : {}),
       });
     } catch (error) {
@@ -265,6 +265,6 @@ function hex(value: number, digits: number): string {
 }
 
 /** Cuts a text to the limit of the API server, which is in bytes, without splitting a character. */
-function truncateBytes(text: string, most: number): string {
-  return new StringDecoder('utf8').write(Buffer.from(text).subarray(0, most));
+function truncateBytes(text: string, maxBytes: number): string {
+  return new StringDecoder('utf8').write(Buffer.from(text).subarray(0, maxBytes));
 }

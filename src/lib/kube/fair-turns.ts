@@ -1,5 +1,5 @@
 /** The scheduling state of one group of keys. */
-interface Share {
+interface GroupState {
   /** The turn of the group's next key. */
   next: number;
   /** How long the group's last key took. */
@@ -7,7 +7,7 @@ interface Share {
 }
 
 /** Above this number of groups, idle ones are forgotten. */
-const mostRemembered = 1000;
+const maxGroups = 1000;
 
 /**
  * Orders the keys of a queue so that all busy groups get the same working time. A turn is a point in virtual time,
@@ -16,22 +16,22 @@ const mostRemembered = 1000;
  * This is start-time fair queueing (Goyal, Vin and Cheng, 1996).
  */
 export class FairTurns {
-  readonly #shares = new Map<string, Share>();
-  readonly #leastCostMs: number;
+  readonly #shares = new Map<string, GroupState>();
+  readonly #minCostMs: number;
   #now = 0;
 
-  /** @param leastCostMs the minimum cost of a key, however fast its work is */
-  constructor(leastCostMs = 1) {
-    this.#leastCostMs = leastCostMs;
+  /** @param minCostMs the minimum cost of a key, however fast its work is */
+  constructor(minCostMs = 1) {
+    this.#minCostMs = minCostMs;
   }
 
   /** @returns the turn of another key of this group. Lower turns come first. */
   take(group: string): number {
-    const share = this.#shares.get(group) ?? { next: 0, costMs: this.#leastCostMs };
+    const share = this.#shares.get(group) ?? { next: 0, costMs: this.#minCostMs };
     // An idle group accumulates no credit.
     const turn = Math.max(share.next, this.#now);
     this.#shares.set(group, { ...share, next: turn + share.costMs });
-    if (this.#shares.size > mostRemembered) this.#forgetIdle();
+    if (this.#shares.size > maxGroups) this.#forgetIdle();
     return turn;
   }
 
@@ -43,7 +43,7 @@ export class FairTurns {
   /** Records how long a key of this group took. */
   end(group: string, workedMs: number): void {
     const share = this.#shares.get(group);
-    if (share !== undefined) share.costMs = Math.max(this.#leastCostMs, workedMs);
+    if (share !== undefined) share.costMs = Math.max(this.#minCostMs, workedMs);
   }
 
   #forgetIdle(): void {

@@ -54,7 +54,7 @@ export { ServerClock } from './server-clock.ts';
 export { StatusWriter } from './status.ts';
 export {
   isOlderVersion,
-  sidesOf,
+  beforeAndAfterOf,
   Store,
   type IndexFunction,
   type MalformedObject,

@@ -9,7 +9,7 @@ export interface KubeErrorFields {
   readonly reason?: string | undefined;
   readonly retryAfterMs?: number | undefined;
   /** The API server's message. @default the error's message */
-  readonly answer?: string;
+  readonly serverMessage?: string;
   readonly cause?: unknown;
 }
 
@@ -29,7 +29,7 @@ export class KubeError extends LvsError {
     this.status = fields.status;
     this.reason = fields.reason;
     this.retryAfterMs = fields.retryAfterMs;
-    this.answer = fields.answer ?? message;
+    this.answer = fields.serverMessage ?? message;
   }
 
   /**
@@ -47,8 +47,10 @@ export class KubeError extends LvsError {
    * policies.
    */
   get isRightMissing(): boolean {
-    const { code, status, answer } = this;
-    return code === 'LVS_KUBE_DENIED' && (status === 401 || / cannot \S+ (resource|path) /.test(answer));
+    const { code, status, answer: serverMessage } = this;
+    return (
+      code === 'LVS_KUBE_DENIED' && (status === 401 || / cannot \S+ (resource|path) /.test(serverMessage))
+    );
   }
 
   get isRetryable(): boolean {
@@ -64,7 +66,7 @@ const retryableCodes: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** The upper limit for a server's Retry-After. */
-const longestRetryAfterMs = 120_000;
+const maxRetryAfterMs = 120_000;
 
 export function isKubeError(error: unknown, code?: ErrorCode): error is KubeError {
   return error instanceof KubeError && (code === undefined || error.code === code);
@@ -81,15 +83,17 @@ export function kubeErrorFromResponse(
   body: unknown,
   retryAfter?: string,
 ): KubeError {
-  const answer = isRecord(body) ? body : {};
-  const details = isRecord(answer['details']) ? answer['details'] : {};
+  const statusObject = isRecord(body) ? body : {};
+  const details = isRecord(statusObject['details']) ? statusObject['details'] : {};
   const text =
-    typeof answer['message'] === 'string' ? answer['message'].slice(0, 1024) : `HTTP status ${status}`;
+    typeof statusObject['message'] === 'string'
+      ? statusObject['message'].slice(0, 1024)
+      : `HTTP status ${status}`;
   return new KubeError(codeOfStatus(status), `${operation}: ${text}`, {
     operation,
     status,
-    reason: typeof answer['reason'] === 'string' ? answer['reason'] : undefined,
-    answer: text,
+    reason: typeof statusObject['reason'] === 'string' ? statusObject['reason'] : undefined,
+    serverMessage: text,
     retryAfterMs: readRetryAfterMs(retryAfter) ?? readRetryAfterMs(details['retryAfterSeconds']),
   });
 }
@@ -103,16 +107,23 @@ export function kubeErrorFromStatusObject(operation: string, status: unknown): K
 /** Creates the error for a request that got no complete response. */
 export function kubeErrorFromNetwork(operation: string, cause: unknown): KubeError {
   const text = cause instanceof Error ? cause.message : String(cause);
-  return new KubeError('LVS_KUBE_UNREACHABLE', `${operation}: ${text}`, { operation, cause, answer: text });
+  return new KubeError('LVS_KUBE_UNREACHABLE', `${operation}: ${text}`, {
+    operation,
+    cause,
+    serverMessage: text,
+  });
 }
 
 export function kubeTimeout(operation: string, timeoutMs: number): KubeError {
-  const answer = `no response in ${timeoutMs} ms`;
-  return new KubeError('LVS_KUBE_TIMEOUT', `${operation}: ${answer}`, { operation, answer });
+  const serverMessage = `no response in ${timeoutMs} ms`;
+  return new KubeError('LVS_KUBE_TIMEOUT', `${operation}: ${serverMessage}`, { operation, serverMessage });
 }
 
-export function kubeMalformed(operation: string, what: string): KubeError {
-  return new KubeError('LVS_KUBE_MALFORMED', `${operation}: ${what}`, { operation, answer: what });
+export function kubeMalformed(operation: string, problem: string): KubeError {
+  return new KubeError('LVS_KUBE_MALFORMED', `${operation}: ${problem}`, {
+    operation,
+    serverMessage: problem,
+  });
 }
 
 function codeOfStatus(status: number): ErrorCode {
@@ -139,5 +150,5 @@ function codeOfStatus(status: number): ErrorCode {
 function readRetryAfterMs(seconds: unknown): number | undefined {
   const value = typeof seconds === 'string' && /^\d+$/.test(seconds) ? Number(seconds) : seconds;
   if (typeof value !== 'number' || !(value > 0)) return undefined;
-  return Math.min(longestRetryAfterMs, value * 1000);
+  return Math.min(maxRetryAfterMs, value * 1000);
 }

@@ -60,8 +60,8 @@ export async function readKubeContext(
   return { name, namespace: config.getContextObject(name)?.namespace };
 }
 
-/** The fields of a cluster or user as the file has them. */
-interface Written {
+/** A cluster or user of a kubeconfig, with its fields as the file has them, including those that client-node drops. */
+interface RawEntry {
   readonly name: string;
   readonly written?: Readonly<Record<string, unknown>> | undefined;
 }
@@ -87,7 +87,7 @@ async function parseKubeconfig(
   const config = new clientNode.KubeConfig();
   // client-node looks names up from the start of each list, so the first file wins.
   config.loadFromOptions({
-    // It accepts plain http only with certificate checks off. There is no certificate to check then.
+    // client-node accepts plain http only with certificate checks off. There is no certificate to check then.
     clusters: parts
       .flatMap(({ clusters }) => clusters)
       .map((cluster) =>
@@ -123,7 +123,7 @@ function loadFile(
   const folder = path.dirname(path.resolve(file));
   config.makePathsAbsolute(folder);
   const whole = /tokenFile|as-|extension/.test(text) ? parseYaml?.(text) : undefined;
-  const withFields = <Entry extends Written>(entry: Entry, kind: 'cluster' | 'user') => ({
+  const withFields = <Entry extends RawEntry>(entry: Entry, kind: 'cluster' | 'user') => ({
     ...entry,
     written: findNamed(isRecord(whole) && whole[`${kind}s`], entry.name, kind),
   });
@@ -145,17 +145,17 @@ function loadFile(
 }
 
 /** A kubeconfig has lists of the form `[{ name: NAME, FIELD: {…} }]`. */
-function findNamed(list: unknown, name: string, field: string): Written['written'] {
-  const entry: unknown = Array.isArray(list) && list.find((one) => isRecord(one) && one['name'] === name);
+function findNamed(list: unknown, name: string, field: string): RawEntry['written'] {
+  const entry: unknown = Array.isArray(list) && list.find((item) => isRecord(item) && item['name'] === name);
   return isRecord(entry) && isRecord(entry[field]) ? entry[field] : undefined;
 }
 
-function writtenOf(entry: Written | null): NonNullable<Written['written']> {
+function writtenOf(entry: RawEntry | null): NonNullable<RawEntry['written']> {
   return entry?.written ?? {};
 }
 
-/** client-node sends only `as`. */
-function impersonationHeaders(user: Written | null): Record<string, string[]> {
+/** Returns the headers for `as-uid`, `as-groups` and `as-user-extra`, because client-node sends only `as`. */
+function impersonationHeaders(user: RawEntry | null): Record<string, string[]> {
   const { 'as-uid': uid, 'as-groups': groups, 'as-user-extra': extra } = writtenOf(user);
   const extras = Object.entries(isRecord(extra) ? extra : {}).map(
     ([key, values]) =>
@@ -163,7 +163,7 @@ function impersonationHeaders(user: Written | null): Record<string, string[]> {
   );
   return Object.fromEntries(
     [['uid', uid] as const, ['group', groups] as const, ...extras].flatMap(([name, value]) => {
-      const values = [value].flat().filter((one): one is string => typeof one === 'string' && one !== '');
+      const values = [value].flat().filter((item): item is string => typeof item === 'string' && item !== '');
       return values.length === 0 ? [] : [[`impersonate-${name}`, values]];
     }),
   );
@@ -240,7 +240,7 @@ function pem(name: 'ca' | 'cert' | 'key', value: unknown): Partial<Record<typeof
   return value instanceof Uint8Array ? { [name]: Buffer.from(value).toString('utf8') } : {};
 }
 
-function configError(options: KubeconfigOptions, what: string, cause?: unknown): LvsError {
+function configError(options: KubeconfigOptions, problem: string, cause?: unknown): LvsError {
   const subject = [options.file, ...(options.laterFiles ?? [])].join(path.delimiter);
-  return new LvsError('LVS_KUBE_CONFIG', `kubeconfig ${subject}: ${what}.`, { cause, subject });
+  return new LvsError('LVS_KUBE_CONFIG', `kubeconfig ${subject}: ${problem}.`, { cause, subject });
 }

@@ -33,7 +33,10 @@ export interface LeaderElectionOptions {
   readonly onLeading: (term: AbortSignal) => void;
 }
 
-/** A leader stops at `fenceMs` by its own clock, whatever happens. */
+/**
+ * The state of this process. A leader has a timer, the fence, which ends its term at the renew deadline by its own
+ * clock, whatever happens.
+ */
 type ElectionState =
   | { readonly kind: 'following' }
   | {
@@ -70,7 +73,7 @@ export class LeaderElection {
   readonly #retryPeriodMs: number;
   #state: ElectionState = { kind: 'following' };
   #observed: ObservedLease | undefined;
-  #life: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
+  #activeRun: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
   #lastFailure = '';
   #attemptedMs: number;
 
@@ -108,9 +111,9 @@ export class LeaderElection {
   }
 
   start(): void {
-    if (this.#life !== undefined) return;
+    if (this.#activeRun !== undefined) return;
     const stop = new AbortController();
-    this.#life = { stop, ended: this.#run(stop.signal) };
+    this.#activeRun = { stop, ended: this.#run(stop.signal) };
   }
 
   /**
@@ -118,12 +121,12 @@ export class LeaderElection {
    * the work of the leader has ended, because others may begin theirs at once.
    */
   async stop(): Promise<void> {
-    const life = this.#life;
-    if (life === undefined) return;
-    life.stop.abort();
+    const run = this.#activeRun;
+    if (run === undefined) return;
+    run.stop.abort();
     // A running request may still take the lease.
-    await life.ended;
-    this.#life = undefined;
+    await run.ended;
+    this.#activeRun = undefined;
     const wasLeading = this.isLeading;
     this.#endTerm('stopped');
     if (wasLeading) await this.#release();

@@ -9,13 +9,13 @@ const lineFeed = 0x0a;
  * decoded. Memory is bounded: of a line above the limit only the length is kept.
  */
 export class LineSplitter {
-  readonly #longestBytes: number;
+  readonly #maxBytes: number;
   #parts: Uint8Array[] = [];
   #bytes = 0;
 
-  /** @param longestBytes of one line, without its line feed */
-  constructor(longestBytes: number) {
-    this.#longestBytes = longestBytes;
+  /** @param maxBytes the limit for one line, without its line feed */
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
   }
 
   /** The lines that this chunk completes. Empty lines are left out. */
@@ -30,13 +30,13 @@ export class LineSplitter {
     }
     const rest = chunk.subarray(start);
     // Copy the rest, because the caller may reuse its buffer. Buffer's `slice` would not copy.
-    this.#keep(this.#bytes + rest.length > this.#longestBytes ? rest : new Uint8Array(rest));
+    this.#keep(this.#bytes + rest.length > this.#maxBytes ? rest : new Uint8Array(rest));
     return lines;
   }
 
   #keep(part: Uint8Array): void {
     this.#bytes += part.length;
-    if (this.#bytes > this.#longestBytes) this.#parts = [];
+    if (this.#bytes > this.#maxBytes) this.#parts = [];
     else if (part.length > 0) this.#parts.push(part);
   }
 
@@ -45,7 +45,7 @@ export class LineSplitter {
     const parts = this.#parts;
     this.#bytes = 0;
     this.#parts = [];
-    if (bytes > this.#longestBytes) return { kind: 'overlong', bytes };
+    if (bytes > this.#maxBytes) return { kind: 'overlong', bytes };
     const text = Buffer.concat(parts).toString('utf8').trim();
     return text === '' ? undefined : { kind: 'line', text };
   }

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import type * as Undici from 'undici';
 import { isRecord, type Timers } from '#base';
-import { connectorOf } from './connector.ts';
+import { createConnector } from './connector.ts';
 import type { CredentialSource } from './credentials.ts';
 import { kubeErrorFromNetwork, kubeTimeout } from './kube-error.ts';
 
@@ -45,11 +45,12 @@ export async function execInPod(
   for (const word of command) query.append('command', word);
   const identity = await credentials.read(false);
   signal?.throwIfAborted();
-  // Only here, because undici takes 7 MB of each process that loads it.
+  // undici is loaded only here, because it takes 7 MB of each process that loads it.
   const { Agent, WebSocket } = createRequire(import.meta.url)('undici') as typeof Undici;
   const connect: Undici.buildConnector.connector = (_, done) =>
-    process.nextTick(done, null, connectorOf(identity)());
-  // A WebSocket would join repeated headers into one, and the API server would take the list for one group.
+    process.nextTick(done, null, createConnector(identity)());
+  // The credential headers are added in the dispatcher. A WebSocket would join repeated `Impersonate-Group` headers
+  // into one, and the API server would take the list for one group.
   const dispatcher = new Agent({ connect, allowH2: false }).compose(
     (dispatch) => (request, handler) =>
       dispatch({ ...request, headers: Object.assign({}, request.headers, identity.headers) }, handler),
@@ -78,7 +79,9 @@ export async function execInPod(
     await dispatcher.destroy();
   }
   const textOf = (channel: number): string =>
-    Buffer.concat(messages.filter(([first]) => first === channel).map((one) => one.subarray(1))).toString();
+    Buffer.concat(
+      messages.filter(([first]) => first === channel).map((message) => message.subarray(1)),
+    ).toString();
   const status = parseStatus(textOf(channels.status));
   if (status === undefined)
     throw kubeErrorFromNetwork(operation, new Error('the connection was refused, or ended too early'));

@@ -10,7 +10,8 @@ const defaultPorts: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 
 
 /**
  * Opens a TCP connection to a server through a proxy. What is written to it waits until the proxy has agreed.
- * @param ca trusted for an HTTPS proxy beside the usual authorities, because kubectl uses that of the cluster
+ * @param ca the cluster's CA certificate. As in kubectl, it is trusted for an HTTPS proxy too, beside the usual
+ * authorities.
  */
 export function openTunnel(proxy: URL, server: URL, ca: string | undefined, timeoutMs: number): Duplex {
   const address = addressOf(proxy);
@@ -24,13 +25,13 @@ export function openTunnel(proxy: URL, server: URL, ca: string | undefined, time
       : net.connect(address);
   socket.setTimeout(timeoutMs, () => socket.destroy(new Error('it does not respond')));
   const login = { userId: unescape(proxy.username), password: unescape(proxy.password) };
-  const [near, far] = duplexPair();
+  const [callerSide, proxySide] = duplexPair();
   const fail = (cause: Error) =>
-    near.destroy(new Error(`the proxy ${proxy.host} failed: ${cause.message}`, { cause }));
-  (proxy.protocol === 'socks5:' ? askSocks : askHttp)(socket, addressOf(server), login)
-    .then(() => far.pipe(socket.setTimeout(0).setNoDelay().on('error', fail)).pipe(far))
+    callerSide.destroy(new Error(`the proxy ${proxy.host} failed: ${cause.message}`, { cause }));
+  (proxy.protocol === 'socks5:' ? socksHandshake : httpHandshake)(socket, addressOf(server), login)
+    .then(() => proxySide.pipe(socket.setTimeout(0).setNoDelay().on('error', fail)).pipe(proxySide))
     .catch(fail);
-  return near.on('close', () => socket.destroy());
+  return callerSide.on('close', () => socket.destroy());
 }
 
 type Handshake = (
@@ -40,7 +41,7 @@ type Handshake = (
 ) => Promise<void>;
 
 /** RFC 9110, 9.3.6. */
-const askHttp: Handshake = async (socket, { host, port }, { userId, password }) => {
+const httpHandshake: Handshake = async (socket, { host, port }, { userId, password }) => {
   const target = `${host.includes(':') ? `[${host}]` : host}:${port}`;
   const basic = Buffer.from(`${userId}:${password}`).toString('base64');
   const authorization = userId === '' ? '' : `Proxy-Authorization: Basic ${basic}\r\n`;
@@ -60,7 +61,7 @@ async function readHeaders(socket: Socket): Promise<string> {
   throw new Error('its response is incomplete');
 }
 
-const askSocks: Handshake = async (socket, destination, login) => {
+const socksHandshake: Handshake = async (socket, destination, login) => {
   await once(socket, 'connect');
   const proxy = {
     type: 5,

@@ -34,9 +34,9 @@ function isExempt(server: URL, noProxy: string): boolean {
   const matches = (entry: string): boolean => {
     if (entry === '*') return true;
     if (entry.includes('/')) return ip !== undefined && isInNetwork(ip, entry);
-    const [, bracketed, plain, ofPort = port] = /^(?:\[(.*)\]|([^:]*))(?::(\d+))?$/.exec(entry) ?? [];
+    const [, bracketed, plain, entryPort = port] = /^(?:\[(.*)\]|([^:]*))(?::(\d+))?$/.exec(entry) ?? [];
     const name = (bracketed ?? plain ?? entry).replace(/^\*\./, '.');
-    if (name === '' || ofPort !== port) return false;
+    if (name === '' || entryPort !== port) return false;
     if (ip !== undefined) return tryParseIpAddress(name) === ip;
     return name.startsWith('.') ? host.endsWith(name) : `.${host}`.endsWith(`.${name}`);
   };

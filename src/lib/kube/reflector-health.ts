@@ -81,7 +81,10 @@ export class HealthRecord {
     }
   }
 
-  /** Records a complete list. Listeners of the store read the health while they are notified of its objects. */
+  /**
+   * Records a complete list. Call it before the store gets the list, because the store's listeners read the health
+   * while they are notified.
+   */
   noteList(): void {
     this.#becomeHealthy();
   }

@@ -29,7 +29,7 @@ import { parseWatchEvent, type WatchEvent } from './watch-event.ts';
 import {
   decideNext,
   firstState,
-  mostStaleLists,
+  maxStaleLists,
   type ListingState,
   type WatcherOutcome,
   type WatcherState,
@@ -53,7 +53,9 @@ export interface ReflectorOptions<T, I extends string> extends ListOptions {
   readonly logger: Logger;
   /** @default 500 */
   readonly pageSize?: number;
-  /** Whether objects should exist by other evidence. Then an empty first list must be confirmed by a second one. */
+  /**
+   * Whether the caller has other reasons to expect objects. Then an empty first list must be confirmed by a second one.
+   */
   readonly expectsEntries?: () => boolean;
   /** Whether the API server may lack this kind. The reflector keeps retrying. @default false */
   readonly isOptional?: boolean | undefined;
@@ -101,11 +103,12 @@ export class Reflector<T, I extends string = never> {
   readonly #options: ReflectorOptions<T, I>;
   readonly #backoff: Backoff;
   #type: ResourceType;
-  #life: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
+  #activeRun: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
   readonly #health: HealthRecord;
   #hasBookmarks = false;
   /** The newest known version, to recognise an older list. */
   #newestVersion = '';
+  /** The objects that a list lacked in large numbers, and whose removal waits until a second list agrees. */
   #heldRemoval: HeldRemoval | undefined;
 
   constructor(options: ReflectorOptions<T, I>) {
@@ -139,26 +142,26 @@ export class Reflector<T, I extends string = never> {
 
   /** Starts. Does nothing if it runs already. */
   start(): void {
-    if (this.#life !== undefined) return;
+    if (this.#activeRun !== undefined) return;
     const stop = new AbortController();
-    this.#life = { stop, ended: this.#run(stop.signal) };
+    this.#activeRun = { stop, ended: this.#run(stop.signal) };
   }
 
   /** Lists again, and takes nothing more from earlier requests. Does nothing once `stop` has been called. */
   restart(): void {
-    const last = this.#life;
+    const last = this.#activeRun;
     if (last === undefined || last.stop.signal.aborted) return;
     last.stop.abort();
     const stop = new AbortController();
-    this.#life = { stop, ended: last.ended.then(() => this.#run(stop.signal)) };
+    this.#activeRun = { stop, ended: last.ended.then(() => this.#run(stop.signal)) };
   }
 
   /** Stops. After that the store does not change any more. */
   async stop(): Promise<void> {
-    const life = this.#life;
-    life?.stop.abort();
-    await life?.ended;
-    this.#life = undefined;
+    const run = this.#activeRun;
+    run?.stop.abort();
+    await run?.ended;
+    this.#activeRun = undefined;
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -171,7 +174,7 @@ export class Reflector<T, I extends string = never> {
       state = next;
       if (!isDelayed) continue;
       const delayMs = this.#backoff.nextDelayMs(this.#options.clock.monotonicMs());
-      await pause(this.#options.timers, Math.max(delayMs, leastDelayMs(outcome)), signal);
+      await pause(this.#options.timers, Math.max(delayMs, minDelayMs(outcome)), signal);
     }
   }
 
@@ -205,7 +208,7 @@ export class Reflector<T, I extends string = never> {
 
   async #list(type: ResourceType, state: ListingState, signal: AbortSignal): Promise<WatcherOutcome> {
     const { client, clock, pageSize = 500 } = this.#options;
-    const askedMs = clock.monotonicMs();
+    const listStartedMs = clock.monotonicMs();
     const list: ParsedList<T> = { entries: new Map(), malformed: new Map(), isComplete: true, items: 0 };
     let continueToken: string | undefined;
     let resourceVersion: string;
@@ -222,13 +225,13 @@ export class Reflector<T, I extends string = never> {
       this.#health.noteData();
       ({ continueToken, resourceVersion } = page);
       if (signal.aborted) return { kind: 'ended', resourceVersion, isAtOnce: true };
-      if (isOlderVersion(resourceVersion, this.#newestVersion) && state.staleLists < mostStaleLists)
+      if (isOlderVersion(resourceVersion, this.#newestVersion) && state.staleLists < maxStaleLists)
         return { kind: 'stale-list' };
       this.#parsePage(type, page, list);
     } while (continueToken !== undefined);
     this.#newestVersion = resourceVersion;
     this.#type = type;
-    return this.#takeList(list, { resourceVersion, askedMs });
+    return this.#applyList(list, { resourceVersion, listStartedMs });
   }
 
   /** Each page is parsed as it arrives. All raw pods of a large cluster would take gigabytes, and seconds to parse. */
@@ -247,14 +250,14 @@ export class Reflector<T, I extends string = never> {
     }
   }
 
-  #takeList(
+  #applyList(
     { entries, malformed, isComplete, items }: ParsedList<T>,
-    { resourceVersion, askedMs }: { readonly resourceVersion: string; readonly askedMs: number },
+    { resourceVersion, listStartedMs }: { readonly resourceVersion: string; readonly listStartedMs: number },
   ): WatcherOutcome {
     const { store, clock } = this.#options;
     const removed = [...store.keys()].filter((key) => !entries.has(key) && !malformed.has(key));
     // An incomplete list proves no removal: it neither begins a wait nor ends one.
-    if (isComplete) this.#holdMassRemoval(new Set(removed), items, askedMs);
+    if (isComplete) this.#holdMassRemoval(new Set(removed), items, listStartedMs);
     const held = this.#heldRemoval;
     if (held !== undefined && store.state.kind === 'unsynced')
       return { kind: 'unconfirmed', afterMs: held.confirmableMs - clock.monotonicMs() };
@@ -263,14 +266,14 @@ export class Reflector<T, I extends string = never> {
     return { kind: 'listed', resourceVersion };
   }
 
-  #holdMassRemoval(removed: ReadonlySet<ObjectKey>, listedCount: number, askedMs: number): void {
+  #holdMassRemoval(removed: ReadonlySet<ObjectKey>, listedCount: number, listStartedMs: number): void {
     const { store, clock, expectsEntries } = this.#options;
     const last = this.#heldRemoval;
     const isExpected = store.state.kind === 'unsynced' && expectsEntries?.() === true;
     const knownCount = store.size;
     const nowMs = clock.monotonicMs();
     this.#heldRemoval = evaluateRemoval(
-      { removed, knownCount, listedCount, isExpected, requestedMs: askedMs, nowMs },
+      { removed, knownCount, listedCount, isExpected, requestedMs: listStartedMs, nowMs },
       last && { ...last, keys: store.state.kind === 'synced' ? store.heldRemovals : last.keys },
     );
     const counts = { known: knownCount, missing: removed.size };
@@ -329,33 +332,33 @@ export class Reflector<T, I extends string = never> {
     let cancelSilence = (): void => {};
     const progress = { resourceVersion: from, events: 0 };
     try {
-      const life = AbortSignal.any([signal, dead.signal, silent.signal, confirmation.signal]);
+      const watchSignal = AbortSignal.any([signal, dead.signal, silent.signal, confirmation.signal]);
       const stream = await client.watch(type, this.#options, {
         resourceVersion: from,
         timeoutSeconds,
-        signal: life,
+        signal: watchSignal,
       });
       this.#health.noteWatch();
       const splitter = new LineSplitter(longestLineBytes);
-      const listen = (): void => {
+      const restartSilenceTimer = (): void => {
         cancelSilence();
         if (this.#hasBookmarks) cancelSilence = timers.after(silenceMs, () => silent.abort());
       };
-      listen();
+      restartSilenceTimer();
       for await (const chunk of stream) {
-        if (life.aborted) break;
+        if (watchSignal.aborted) break;
         this.#health.noteData();
         for (const line of splitter.push(chunk)) {
           const event: WatchEvent =
             line.kind === 'line'
               ? parseWatchEvent(this.#operation, line.text)
               : { kind: 'unreadable', message: `a line of ${line.bytes} bytes` };
-          const end = this.#take(event, progress);
+          const end = this.#applyEvent(event, progress);
           if (end !== undefined) return end;
         }
-        listen();
+        restartSilenceTimer();
       }
-      life.throwIfAborted();
+      watchSignal.throwIfAborted();
     } catch (error) {
       if (confirmation.signal.aborted) return { kind: 'unconfirmed', afterMs: 0 };
       if (silent.signal.aborted)
@@ -384,7 +387,7 @@ export class Reflector<T, I extends string = never> {
   }
 
   /** Applies one event. @returns the outcome if the watch ends with it */
-  #take(
+  #applyEvent(
     event: WatchEvent,
     progress: { resourceVersion: string; events: number },
   ): WatcherOutcome | undefined {
@@ -433,7 +436,7 @@ export class Reflector<T, I extends string = never> {
 }
 
 /** Returns the minimum delay that Retry-After or a held removal requires, regardless of the backoff. */
-function leastDelayMs(outcome: WatcherOutcome): number {
+function minDelayMs(outcome: WatcherOutcome): number {
   if (outcome.kind === 'unconfirmed') return outcome.afterMs;
   return outcome.kind === 'failed' && outcome.error instanceof KubeError
     ? (outcome.error.retryAfterMs ?? 0)

@@ -18,7 +18,7 @@ export class ServerClock implements Clock {
   }
 
   /** @param date the `Date` header of a response that has just arrived */
-  note(date: string | undefined): void {
+  observeDate(date: string | undefined): void {
     const serverMs = Date.parse(date ?? '');
     if (Number.isNaN(serverMs) || Math.abs(serverMs - this.wallMs()) <= toleranceMs) return;
     this.#offsetMs = serverMs - this.monotonicMs();

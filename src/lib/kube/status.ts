@@ -42,15 +42,15 @@ export type StatusOutcome = 'unchanged' | 'written' | 'gone';
 interface LastWrite {
   readonly uid: string;
   /** The stored version when the status was written. */
-  readonly basis: string;
+  readonly baseVersion: string;
   /** The version after the write. */
-  readonly made: string;
+  readonly writtenVersion: string;
   readonly status: unknown;
   /** The status that the API server stored, which may differ; see `write`. */
   readonly stored: unknown;
 }
 
-const attempts = 5;
+const maxAttempts = 5;
 
 /**
  * Writes a status by server-side apply, and only if it has changed.
@@ -78,14 +78,14 @@ export class StatusWriter {
     const status = withoutEmptyObjects(desired) as object;
     const id = `${subject.type.plural}/${objectKey(subject.metadata)}`;
     if (this.#isWritten(this.#lastWrites.get(id), subject, status)) return 'unchanged';
-    const { uid, resourceVersion: basis } = subject.metadata;
+    const { uid, resourceVersion: baseVersion } = subject.metadata;
     const last = this.#lastWrites.get(id);
     // If the store does not have the last write yet, the version of that write is the newest.
-    const version = last?.uid === uid && last.basis === basis ? last.made : basis;
-    const made = await this.#apply(subject, { status, version, signal });
-    if (made === undefined) this.#lastWrites.delete(id);
-    else this.#lastWrites.set(id, { uid, basis, status, ...made });
-    return made === undefined ? 'gone' : 'written';
+    const version = last?.uid === uid && last.baseVersion === baseVersion ? last.writtenVersion : baseVersion;
+    const result = await this.#apply(subject, { status, version, signal });
+    if (result === undefined) this.#lastWrites.delete(id);
+    else this.#lastWrites.set(id, { uid, baseVersion, status, ...result });
+    return result === undefined ? 'gone' : 'written';
   }
 
   /** Forgets a deleted object. */
@@ -102,7 +102,7 @@ export class StatusWriter {
     }
     if (!isEqualJson(last.status, status)) return false;
     return (
-      last.basis === subject.metadata.resourceVersion ||
+      last.baseVersion === subject.metadata.resourceVersion ||
       isJsonSubset(status, subject.status) ||
       isEqualJson(last.stored, subject.status)
     );
@@ -112,7 +112,7 @@ export class StatusWriter {
   async #apply(
     { type, metadata }: StatusSubject,
     { status, version, signal }: { status: object; version: string; signal: AbortSignal },
-  ): Promise<Pick<LastWrite, 'made' | 'stored'> | undefined> {
+  ): Promise<Pick<LastWrite, 'writtenVersion' | 'stored'> | undefined> {
     const { clock, timers, random } = this.#options;
     const { name, namespace, uid } = metadata;
     const backoff = new Backoff({
@@ -133,12 +133,12 @@ export class StatusWriter {
         const written = await this.#applyDeclared(type, object, signal);
         const whole = await this.#removeForeign(type, written, { status, signal });
         return {
-          made: whole.metadata.resourceVersion ?? resourceVersion,
-          stored: keep(whole['status'], status),
+          writtenVersion: whole.metadata.resourceVersion ?? resourceVersion,
+          stored: shareIfEqual(whole['status'], status),
         };
       } catch (error) {
         if (isKubeError(error, 'LVS_KUBE_NOT_FOUND')) return undefined;
-        if (!isKubeError(error, 'LVS_KUBE_CONFLICT') || attempt === attempts) throw error;
+        if (!isKubeError(error, 'LVS_KUBE_CONFLICT') || attempt === maxAttempts) throw error;
       }
       const current = await this.#readCurrent(type, metadata, signal);
       if (current?.uid !== uid) return undefined;
@@ -149,7 +149,10 @@ export class StatusWriter {
     }
   }
 
-  /** During an upgrade or a rollback, the CRD may be older than this program. An apply then rejects newer fields. */
+  /**
+   * Applies the status without the fields that the CRD does not declare. During an upgrade or a rollback, the CRD may
+   * be older than this program, and an apply then rejects newer fields.
+   */
   async #applyDeclared(type: ResourceType, object: KubeObject, signal: AbortSignal): Promise<KubeObject> {
     const { client, fieldManager } = this.#options;
     try {
@@ -230,7 +233,7 @@ function withoutField(value: unknown, path: readonly string[]): unknown {
 }
 
 /** Returns one object for both if they are equal, to save memory. */
-function keep(stored: unknown, status: object): unknown {
+function shareIfEqual(stored: unknown, status: object): unknown {
   return isEqualJson(stored, status) ? status : stored;
 }
 

@@ -44,8 +44,11 @@ export type StoreChange<T> =
   | { readonly kind: 'malformed'; readonly key: ObjectKey; readonly problem: MalformedObject }
   | { readonly kind: 'listed'; readonly resourceVersion: string };
 
-/** The object before and after a change, as far as it exists. */
-export function sidesOf<T>(change: StoreChange<T>): readonly T[] {
+/**
+ * Returns the object as it was before and as it is after a change. An addition has only the second, and a removal only
+ * the first.
+ */
+export function beforeAndAfterOf<T>(change: StoreChange<T>): readonly T[] {
   switch (change.kind) {
     case 'added':
       return [change.after];
@@ -93,8 +96,9 @@ export interface ReadableStore<T, I extends string = never> {
    */
   readonly observedVersion: string | undefined;
   /**
-   * The newest version of an object or event, which the `observedVersion` of every other process reaches. The version
-   * of a list belongs to no object, so a process that has listed earlier never reaches that.
+   * The newest resource version of any object or event. The `observedVersion` of every other process that watches this
+   * kind will reach it. That is not true of a list's version, which belongs to no object: a process that has listed
+   * earlier may never see it.
    */
   readonly changedVersion: string;
   subscribe(listener: (change: StoreChange<T>) => void): () => void;
@@ -225,7 +229,8 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
     }
     this.#hasGap = !list.isComplete;
     if (this.#hasEveryChange) this.#observedVersion = list.resourceVersion;
-    // A restored backup has older versions. Otherwise the last change may have been a deletion, which no list shows.
+    // If the list is older than the newest change, etcd was restored from a backup, and the count starts again.
+    // Otherwise the version is kept, because the last change may have been a deletion, which no list shows.
     if (isOlderVersion(list.resourceVersion, this.#changedVersion)) this.#changedVersion = '0';
     for (const { resourceVersion } of list.entries.values()) this.#noteChange(resourceVersion);
     const lists = this.#state.kind === 'synced' ? this.#state.lists : 0;
@@ -236,7 +241,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
 
   /** Applies one new version. A late event with an older version changes nothing. */
   put(entry: StoreEntry<T>): void {
-    if (this.#isEcho(entry)) return;
+    if (this.#isStale(entry)) return;
     const changes = this.#set(entry);
     this.#observe(entry.key, entry.resourceVersion);
     for (const change of changes) this.#notify(change);
@@ -244,7 +249,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
 
   /** Remembers a version that could not be parsed. */
   putMalformed(problem: MalformedObject): void {
-    if (this.#isEcho(problem)) return;
+    if (this.#isStale(problem)) return;
     const changes = this.#setMalformed(problem);
     this.#observe(problem.key, problem.resourceVersion);
     for (const change of changes) this.#notify(change);
@@ -255,10 +260,10 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
    * @param resourceVersion of the deletion
    */
   remove(key: ObjectKey, uid: string, resourceVersion: string): void {
-    const isEcho = this.#entries.has(key) && this.#entries.get(key)?.uid !== uid;
+    const isStale = this.#entries.has(key) && this.#entries.get(key)?.uid !== uid;
     const changes = this.#malformed.get(key)?.uid === uid ? this.#unsetMalformed(key) : [];
-    if (!isEcho) changes.push(...this.#unset(key, false));
-    if (!isEcho) this.#observe(key, resourceVersion);
+    if (!isStale) changes.push(...this.#unset(key, false));
+    if (!isStale) this.#observe(key, resourceVersion);
     for (const change of changes) this.#notify(change);
   }
 
@@ -280,7 +285,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
     if (isOlderVersion(this.#changedVersion, version)) this.#changedVersion = version;
   }
 
-  #isEcho({ key, uid, resourceVersion }: StoreEntry<T> | MalformedObject): boolean {
+  #isStale({ key, uid, resourceVersion }: StoreEntry<T> | MalformedObject): boolean {
     const known = this.#malformed.get(key) ?? this.#entries.get(key);
     return known?.uid === uid && isOlderVersion(resourceVersion, known.resourceVersion);
   }

@@ -1,16 +1,17 @@
 /**
  * Records what each reconcile reads, and enqueues its key when any of that changes. Istio's krt is the model.
  *
- * The asynchronous context assigns each read to its reconcile, so helpers need not know the key. A result
- * that is cached between reconciles hides its reads: the cache must then enqueue its users.
+ * The asynchronous context assigns each read to its reconcile, so helpers need not know the key. A result that is
+ * cached between reconciles hides its reads: the cache must then enqueue its users.
  *
- * A separate list of triggers would fall behind the code. Only the controller's endpoints have one, as the hot path.
+ * A hand-written list of which change triggers which reconcile would get out of step with the code. Only the
+ * controller's reconcile of endpoints has such a list, because it is the hot path.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { isDeepStrictEqual } from 'node:util';
 import type { ObjectKey } from '#base';
 import { KeyIndex } from './key-index.ts';
-import { sidesOf, type ReadableStore, type StoreChange } from './store.ts';
+import { beforeAndAfterOf, type ReadableStore, type StoreChange } from './store.ts';
 
 /** Reads that are recorded, also when they find nothing. */
 export interface TrackedView<T, I extends string = never> {
@@ -63,13 +64,14 @@ export class TrackedReads {
       ...view,
       entry: (key) => store.entry(readKey(key)),
       malformed: { has: (key) => store.malformed.has(readKey(key)) },
-      // Callers ask whether a write of theirs has arrived. If it sends no event for its key, a list has skipped it.
+      // Callers read this version to learn whether their write has arrived. A new list may deliver that write without
+      // an event for its key, so each list wakes them.
       get observedVersion() {
         readList();
         return store.observedVersion;
       },
       part: <Part>(partOf: (object: T) => Part) => {
-        if (!parts.has(partOf)) parts.set(partOf, this.#watch(store, once(partOf), true).view);
+        if (!parts.has(partOf)) parts.set(partOf, this.#watch(store, memoizeByObject(partOf), true).view);
         return parts.get(partOf) as TrackedView<Part, I>;
       },
     };
@@ -120,17 +122,19 @@ export class TrackedReads {
     partOf: (object: T) => Part,
     isPart: boolean,
   ) {
-    const [ofKeys, ofStore] = [new KeyIndex(), new KeyIndex()];
-    const ofIndexes = new Map<I, KeyIndex>();
-    const readKey = (key: ObjectKey): ObjectKey => this.#record(ofKeys, key);
+    const [keyReaders, storeReaders] = [new KeyIndex(), new KeyIndex()];
+    const indexReaders = new Map<I, KeyIndex>();
+    const readKey = (key: ObjectKey): ObjectKey => this.#record(keyReaders, key);
     const onChange = (change: StoreChange<T>): void => {
-      if (change.kind === 'listed') return this.#wake(ofStore, 'list');
+      if (change.kind === 'listed') return this.#wake(storeReaders, 'list');
       const isSame =
         isPart && change.kind === 'changed' && isDeepStrictEqual(partOf(change.before), partOf(change.after));
-      if (!isSame) this.#wake(ofKeys, change.key);
-      if (!isSame) this.#wake(ofStore, 'values');
-      for (const [index, readers] of ofIndexes) {
-        const [before = [], after = []] = sidesOf(change).map((object) => store.indexValues(index, object));
+      if (!isSame) this.#wake(keyReaders, change.key);
+      if (!isSame) this.#wake(storeReaders, 'values');
+      for (const [index, readers] of indexReaders) {
+        const [before = [], after = []] = beforeAndAfterOf(change).map((object) =>
+          store.indexValues(index, object),
+        );
         if (!isSame || !isDeepStrictEqual(before, after))
           for (const value of [...before, ...after]) this.#wake(readers, value);
       }
@@ -142,16 +146,16 @@ export class TrackedReads {
         return object === undefined ? undefined : partOf(object);
       },
       values: () => {
-        this.#record(ofStore, 'values');
+        this.#record(storeReaders, 'values');
         return [...store.values()].map(partOf);
       },
       byIndex: (index, value) => {
-        const readers = ofIndexes.get(index) ?? new KeyIndex();
-        ofIndexes.set(index, readers);
+        const readers = indexReaders.get(index) ?? new KeyIndex();
+        indexReaders.set(index, readers);
         return store.byIndex(index, this.#record(readers, value)).map(partOf);
       },
     };
-    return { view, readKey, readList: () => this.#record(ofStore, 'list') };
+    return { view, readKey, readList: () => this.#record(storeReaders, 'list') };
   }
 
   #record(readers: KeyIndex, value: string): string {
@@ -169,8 +173,8 @@ export class TrackedReads {
   }
 }
 
-/** An unchanged object keeps the identity of its part. */
-function once<T extends object, Part>(partOf: (object: T) => Part): (object: T) => Part {
+/** Caches the part of each object, so that an unchanged object yields the identical part. */
+function memoizeByObject<T extends object, Part>(partOf: (object: T) => Part): (object: T) => Part {
   const parts = new WeakMap<T, Part>();
   return (object) => {
     if (!parts.has(object)) parts.set(object, partOf(object));

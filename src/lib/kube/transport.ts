@@ -1,7 +1,7 @@
 import { Agent, request as sendRequest, type IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isEqualJson, isLvsError, type Clock, type Timers } from '#base';
-import { connectorOf, probeAfterMs } from './connector.ts';
+import { createConnector, probeAfterMs } from './connector.ts';
 import type { CredentialSource, Credentials, TlsMaterial } from './credentials.ts';
 import {
   KubeError,
@@ -62,15 +62,18 @@ export interface TransportOptions {
   /** The user agent in the API server's audit log. @default lvs-operator */
   readonly userAgent?: string;
   /** Called after every request. */
-  readonly onResponse?: ((answer: ApiResponse) => void) | undefined;
+  readonly onResponse?: ((response: ApiResponse) => void) | undefined;
 }
 
 /** How often credentials are read again, as in client-go. The kubelet renews a token long before it expires. */
 const credentialsLastMs = 60_000;
 /** A page of 500 large objects is a few megabytes. */
-const longestAnswerBytes = 64 * 1024 * 1024;
+const maxResponseBytes = 64 * 1024 * 1024;
 const callConnections = 16;
-/** With a few seconds, most changes in a quiet cluster would wait for TLS. Proxies allow about a minute. */
+/**
+ * How long an idle connection is kept. With only a few seconds, most requests in a quiet cluster would wait for a TLS
+ * handshake. Proxies allow about a minute.
+ */
 const idleConnectionMs = 30_000;
 
 export function openTransport(options: TransportOptions): KubeTransport {
@@ -84,7 +87,10 @@ interface Connections {
   readonly pools: Readonly<Record<Pool, Agent>>;
 }
 
-/** Watches keep their connections for minutes, and calls may hang. A renewal of the Lease must wait for neither. */
+/**
+ * The connection pools. Watches keep their connections for minutes and calls may hang, so the renewal of the Lease has
+ * a reserved connection.
+ */
 type Pool = 'calls' | 'watches' | 'reserved';
 
 class Transport implements KubeTransport {
@@ -101,19 +107,19 @@ class Transport implements KubeTransport {
     const operation = `${request.method} ${request.path}`;
     const timeoutMs = request.timeoutMs ?? this.#options.timeoutMs ?? 30_000;
     return this.#withDeadline(operation, timeoutMs, request.signal, async (signal) => {
-      const answer = await this.#send(request, signal, request.isReserved === true ? 'reserved' : 'calls');
-      return decode(operation, await readText(answer));
+      const response = await this.#send(request, signal, request.isReserved === true ? 'reserved' : 'calls');
+      return decode(operation, await readText(response));
     });
   }
 
   async stream(request: KubeStreamRequest): Promise<AsyncIterable<Uint8Array>> {
     const operation = `WATCH ${request.path}`;
     const timeoutMs = this.#options.timeoutMs ?? 30_000;
-    const life = AbortSignal.any([this.#closing.signal, ...(request.signal ? [request.signal] : [])]);
-    const answer = await this.#withDeadline(operation, timeoutMs, life, (signal) =>
-      this.#send({ method: 'GET', ...request }, AbortSignal.any([signal, life]), 'watches'),
+    const streamSignal = AbortSignal.any([this.#closing.signal, ...(request.signal ? [request.signal] : [])]);
+    const response = await this.#withDeadline(operation, timeoutMs, streamSignal, (signal) =>
+      this.#send({ method: 'GET', ...request }, AbortSignal.any([signal, streamSignal]), 'watches'),
     );
-    return readBody(operation, answer, life);
+    return readBody(operation, response, streamSignal);
   }
 
   async close(): Promise<void> {
@@ -128,15 +134,15 @@ class Transport implements KubeTransport {
    */
   async #send(request: KubeRequest, signal: AbortSignal, pool: Pool): Promise<IncomingMessage> {
     let credentials = await this.#readCredentials(false);
-    let isRead = false;
+    let hasRereadCredentials = false;
     let isRepeated = false;
     for (;;) {
       try {
         return await this.#sendOnce(request, credentials, signal, pool);
       } catch (error) {
         if (signal.aborted) throw error;
-        if (!isRead && isCredentialFailure(error)) {
-          isRead = true;
+        if (!hasRereadCredentials && isCredentialFailure(error)) {
+          hasRereadCredentials = true;
           const fresh = await this.#readCredentials(true);
           if (isSameIdentity(credentials, fresh)) throw error;
           credentials = fresh;
@@ -158,7 +164,7 @@ class Transport implements KubeTransport {
     const operation = `${request.method} ${request.path}`;
     const server = new URL(credentials.server);
     const query = request.query === undefined ? '' : `?${new URLSearchParams(request.query).toString()}`;
-    let answer: IncomingMessage;
+    let response: IncomingMessage;
     const sentMs = this.#options.clock.monotonicMs();
     const report = (code: ApiResponse['code'], date?: string): void => {
       this.#options.onResponse?.({
@@ -184,21 +190,22 @@ class Transport implements KubeTransport {
           'content-length': body.length,
         }),
       };
-      answer = await new Promise((resolve, reject) => {
+      response = await new Promise((resolve, reject) => {
         sendRequest({ agent, method: request.method, path, headers, signal }, resolve)
           .on('error', reject)
           .end(body);
-        // A request that waits for a connection would fail only once it has one.
+        // Node.js would abort a request that waits for a free connection only once it has one, so the promise is
+        // rejected directly.
         signal.addEventListener('abort', reject);
       });
     } catch (cause) {
       report('error');
       throw signal.aborted ? abortReason(operation, signal) : kubeErrorFromNetwork(operation, cause);
     }
-    const { statusCode: status = 0 } = answer;
-    report(status, answer.headers.date);
-    if (status < 200 || status > 299) throw await readRejection(operation, status, answer);
-    return answer;
+    const { statusCode: status = 0 } = response;
+    report(status, response.headers.date);
+    if (status < 200 || status > 299) throw await readRejection(operation, status, response);
+    return response;
   }
 
   async #readCredentials(isRejected: boolean): Promise<Credentials> {
@@ -222,12 +229,16 @@ class Transport implements KubeTransport {
     if (last !== undefined && last.server === server && last.proxy === proxy && isEqualJson(last.tls, tls))
       return last;
     // Running requests finish on the replaced connections, which then close like any idle one.
-    const connect = connectorOf(credentials);
-    // The stream of a tunnel lacks what the agent needs to keep it, unless TLS is on top.
+    const connect = createConnector(credentials);
+    // The stream of a proxy tunnel lacks the socket methods that the agent needs for keep-alive, unless TLS is on top.
     const isKept = proxy === undefined || server.startsWith('https:');
-    const keeping = isKept && { keepAlive: true, keepAliveMsecs: probeAfterMs, timeout: idleConnectionMs };
+    const keepAliveOptions = isKept && {
+      keepAlive: true,
+      keepAliveMsecs: probeAfterMs,
+      timeout: idleConnectionMs,
+    };
     const open = (maxSockets: number): Agent =>
-      Object.assign(new Agent({ ...keeping, maxSockets }), { createConnection: () => connect() });
+      Object.assign(new Agent({ ...keepAliveOptions, maxSockets }), { createConnection: () => connect() });
     const pools = { calls: open(callConnections), watches: open(Infinity), reserved: open(1) };
     return (this.#connections = { tls, server, proxy, pools });
   }
@@ -243,7 +254,8 @@ class Transport implements KubeTransport {
       deadline.abort(kubeTimeout(operation, timeoutMs)),
     );
     const { signal } = deadline;
-    // `AbortSignal.any` costs several times as much, and only the garbage collector takes it off its sources.
+    // `AbortSignal.any` is avoided here. It costs several times as much, and its listeners stay on the source signals
+    // until garbage collection.
     const sources = [this.#closing.signal, ...(caller ? [caller] : [])];
     const follow = (): void => deadline.abort(sources.find(({ aborted }) => aborted)?.reason);
     for (const source of sources)
@@ -267,21 +279,25 @@ async function readText(body: AsyncIterable<Buffer>): Promise<string> {
   let bytes = 0;
   for await (const chunk of body) {
     bytes += chunk.length;
-    if (bytes > longestAnswerBytes) throw new Error(`the response has more than ${longestAnswerBytes} bytes`);
+    if (bytes > maxResponseBytes) throw new Error(`the response has more than ${maxResponseBytes} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString();
 }
 
-async function readRejection(operation: string, status: number, answer: IncomingMessage): Promise<KubeError> {
-  const text = await readText(answer).catch(() => '');
+async function readRejection(
+  operation: string,
+  status: number,
+  response: IncomingMessage,
+): Promise<KubeError> {
+  const text = await readText(response).catch(() => '');
   let body: unknown;
   try {
     body = JSON.parse(text);
   } catch {
     body = { message: text.slice(0, 200).trim() || `HTTP status ${status}` };
   }
-  return kubeErrorFromResponse(operation, status, body, answer.headers['retry-after']);
+  return kubeErrorFromResponse(operation, status, body, response.headers['retry-after']);
 }
 
 async function* readBody(

@@ -28,9 +28,12 @@ export type WatcherOutcome =
   | { readonly kind: 'token-expired' }
   /** The list is older than the known objects, because this API server is behind. It was not applied. */
   | { readonly kind: 'stale-list' }
-  /** @property resourceVersion of the last event, from which the next watch continues */
+  /**
+   * The watch has ended without an error. `resourceVersion` is that of the last event, from which the next watch
+   * continues. `isAtOnce`: it ended right after its start, without an event.
+   */
   | { readonly kind: 'ended'; readonly resourceVersion: string; readonly isAtOnce: boolean }
-  /** A second list must confirm a held removal, not before `afterMs`. */
+  /** A list lacked most objects, so their removal is held back. A second list must confirm it, not before `afterMs`. */
   | { readonly kind: 'unconfirmed'; readonly afterMs: number }
   /** An event could not be read, so the store may lack a change. */
   | { readonly kind: 'lost' }
@@ -48,7 +51,7 @@ export const firstState: ListingState = { kind: 'listing', isPaged: true, expire
  * After this many old lists in a row, with backoff between them, etcd was restored from a backup, and the old state
  * is the valid one.
  */
-export const mostStaleLists = 6;
+export const maxStaleLists = 6;
 
 export function decideNext(state: WatcherState, outcome: WatcherOutcome): WatcherStep {
   switch (outcome.kind) {
@@ -87,9 +90,9 @@ function afterFailure(
 ): WatcherStep {
   if (state.kind === 'listing') return { next: state, isDelayed: true };
   // If the version has expired or the server rejects it (400, 422), the watch cannot resume from it.
-  const isUseless = isKubeError(error, 'LVS_KUBE_EXPIRED') || isKubeError(error, 'LVS_KUBE_REFUSED');
+  const cannotResume = isKubeError(error, 'LVS_KUBE_EXPIRED') || isKubeError(error, 'LVS_KUBE_REFUSED');
   return {
-    next: isUseless
+    next: cannotResume
       ? firstState
       : { kind: 'watching', resourceVersion: resourceVersion ?? state.resourceVersion },
     isDelayed: true,

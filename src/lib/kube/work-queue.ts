@@ -61,15 +61,17 @@ interface Item {
 interface ReadyItem {
   readonly item: Item;
   readonly group: string;
+  /** Its place in the fair order among the groups (`FairTurns`). Lower turns come first. */
   readonly turn: number;
 }
 
 /**
- * Work that sends no request never returns to the event loop. Thousands of such keys in a row, as after a start, would
- * hold up the watches and the renewal of the Lease.
+ * How many keys may start in one iteration of the event loop. Work that sends no request never returns to the event
+ * loop, so thousands of such keys in a row, as after a start, would hold up the watches and the renewal of the Lease.
  */
-const keysPerTurn = 50;
+const maxKeysPerTick = 50;
 
+/** A key that asks to run again after more than this time does not count as backlog. */
 const muchLaterMs = 60_000;
 
 function compareReady(a: ReadyItem, b: ReadyItem): number {
@@ -98,7 +100,10 @@ export class WorkQueue {
   readonly #running = new Map<string, Promise<void>>();
   readonly #runningOfGroup = new Map<string, number>();
   readonly #failures = new Map<string, number>();
-  /** The waiting or running keys that no change has added: only a resync, or their own wish to run much later. */
+  /**
+   * The waiting or running keys that no change has added. `resync`: a resync has. `later`: their own work has asked to
+   * run again after more than `muchLaterMs`.
+   */
   readonly #unchanged = new Map<string, 'resync' | 'later'>();
   readonly #stop = new AbortController();
   readonly #pace: RateLimit | undefined;
@@ -106,8 +111,8 @@ export class WorkQueue {
   #resumeMs: number | undefined;
   #sequence = 0;
   #added = 0;
-  /** How many keys were started in this turn of the event loop. */
-  #startedInTurn = 0;
+  /** How many keys were started in this iteration of the event loop. */
+  #startedInTick = 0;
   #isStarted = false;
   #timer: { readonly dueMs: number; readonly cancel: () => void } | undefined;
 
@@ -202,7 +207,7 @@ export class WorkQueue {
     while (
       this.#running.size < workers &&
       this.#resumeMs === undefined &&
-      this.#startedInTurn < keysPerTurn
+      this.#startedInTick < maxKeysPerTick
     ) {
       const next = this.#ready.pop();
       if (next === undefined) break;
@@ -223,7 +228,7 @@ export class WorkQueue {
         this.#resumeMs = nowMs + pace.refillMs;
         break;
       }
-      if (this.#startedInTurn++ === 0) setImmediate(() => this.#beginTurn());
+      if (this.#startedInTick++ === 0) setImmediate(() => this.#beginTick());
       this.#turns.begin(turn);
       this.#runningOfGroup.set(group, running + 1);
       this.#running.set(item.key, this.#run(item, group));
@@ -231,9 +236,9 @@ export class WorkQueue {
     this.#armTimer(nowMs);
   }
 
-  #beginTurn(): void {
-    const wasFull = this.#startedInTurn === keysPerTurn;
-    this.#startedInTurn = 0;
+  #beginTick(): void {
+    const wasFull = this.#startedInTick === maxKeysPerTick;
+    this.#startedInTick = 0;
     if (wasFull) this.#dispatch();
   }
 
@@ -323,8 +328,8 @@ export class WorkQueue {
     else {
       this.#failures.set(key, failures + 1);
       const step = backoffStepMs(failures, firstDelayMs, longestDelayMs);
-      const askedMs = error instanceof KubeError ? (error.retryAfterMs ?? 0) : 0;
-      this.add(key, { priority, delayMs: Math.max(askedMs, step / 2 + (random() * step) / 2) });
+      const retryAfterMs = error instanceof KubeError ? (error.retryAfterMs ?? 0) : 0;
+      this.add(key, { priority, delayMs: Math.max(retryAfterMs, step / 2 + (random() * step) / 2) });
     }
     onFailure(key, error, isExhausted);
   }

@@ -63,7 +63,7 @@ export function connectCluster(options: ConnectClusterOptions): ClusterConnectio
     timers,
     userAgent,
     onResponse: (answer) => {
-      serverClock.note(answer.date);
+      serverClock.observeDate(answer.date);
       options.onResponse?.(answer);
     },
   });

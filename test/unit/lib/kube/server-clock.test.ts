@@ -7,12 +7,12 @@ it('the time of day is that of the API server, whatever happens to the clock of 
   const host = { nowMs: 1000, wallMs: Date.UTC(2026, 0, 1) };
   const clock = new ServerClock({ monotonicMs: () => host.nowMs, wallMs: () => host.wallMs });
   const now = () => formatTime(clock.wallMs());
-  clock.note(undefined);
-  clock.note('nonsense');
+  clock.observeDate(undefined);
+  clock.observeDate('nonsense');
   assert.equal(now(), '2026-01-01T00:00:00Z');
-  clock.note('Thu, 01 Jan 2026 00:00:02 GMT');
+  clock.observeDate('Thu, 01 Jan 2026 00:00:02 GMT');
   assert.equal(now(), '2026-01-01T00:00:00Z', 'an answer takes a moment');
-  clock.note('Thu, 01 Jan 2026 05:00:00 GMT');
+  clock.observeDate('Thu, 01 Jan 2026 05:00:00 GMT');
   assert.equal(now(), '2026-01-01T05:00:00Z');
   host.wallMs -= 86_400_000;
   host.nowMs += 60_000;
