@@ -1,7 +1,7 @@
 import { defaultFailover } from '#api';
 import { LvsError } from '#base';
 import { connectCluster, countResponses, type ConnectClusterOptions } from '#cluster';
-import { makeGuard } from '#http-server';
+import { makeEndpointGuard } from '#http-server';
 import { acquireDirectorLock } from '#restart';
 import { Metrics, clusterMetrics } from '#metrics';
 import { ClusterDirector } from './cluster-director.ts';
@@ -57,7 +57,7 @@ export async function runClusterDirector(givenOptions: RunClusterDirectorOptions
   });
   const lock = await acquireDirectorLock(options);
   const { listen, nodeName } = options;
-  const endpointSecurity = listen && makeGuard(listen, nodeName, clock, connection.client.transport);
+  const endpointSecurity = listen && makeEndpointGuard(listen, nodeName, clock, connection.client.transport);
   const director = new ClusterDirector({
     ...options,
     connection,

@@ -1,7 +1,7 @@
 import { hostname, cpus } from 'node:os';
 import type { Logger } from '#base';
 import { connectCluster, type ClusterConnection } from '#cluster';
-import { makeGuard } from '#http-server';
+import { makeEndpointGuard } from '#http-server';
 import { systemTimers } from '#kube';
 import { finishHaproxy, openSwitchEndpoint, runSwitch, switchFolderOf, type RunningSwitch } from '#switch';
 import {
@@ -182,7 +182,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
     listen &&
     (await openSwitchEndpoint({
       listen,
-      guard: connection && makeGuard(listen, hostname(), systemClock, connection.client.transport),
+      guard: connection && makeEndpointGuard(listen, hostname(), systemClock, connection.client.transport),
       clock: systemClock,
       timers: systemTimers,
       logger,

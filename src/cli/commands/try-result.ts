@@ -8,7 +8,7 @@ import { findHolder, findModule, tryHealthCheck, tryStart, type TrialOptions } f
 import { changed, formatImport, withoutUndefined, type ImportResult, type Note } from '#import';
 import { systemTimers } from '#kube';
 import { groupResources, readManifestPaths } from '#manifests';
-import { findExposure, readText } from '#runtime';
+import { findUntrustedWriteAccess, readText } from '#runtime';
 import type { FirstService } from '../flags/first-service-flags.ts';
 import { listHostAddresses } from '../process/host-addresses.ts';
 import { createLogger } from '../process/logger.ts';
@@ -49,7 +49,9 @@ export async function tryImport(
     return changed(at, `On this host: ${message}`);
   });
   const exposure =
-    configuration.scripts && folder !== undefined ? findExposure(findExisting(resolve(folder))) : undefined;
+    configuration.scripts && folder !== undefined
+      ? findUntrustedWriteAccess(findExisting(resolve(folder)))
+      : undefined;
   if (exposure === undefined) return notes;
   return [
     ...notes,

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { defaultDirectorConfiguration, type DirectorConfiguration } from '#api';
 import { isEqualJson, LvsError } from '#base';
 import { readDirectorConfiguration } from '#manifests';
-import { findExposure, readText } from '#runtime';
+import { findUntrustedWriteAccess, readText } from '#runtime';
 import type { CommandIo } from '../command.ts';
 import { packaged } from './packaged-paths.ts';
 
@@ -18,7 +18,8 @@ export function readConfiguration(path: string | undefined): DirectorConfigurati
 export function readProtectedConfiguration(path: string | undefined): DirectorConfiguration {
   const configuration = readConfiguration(path);
   const isFile = path !== undefined && path !== '-';
-  const exposure = isFile && configuration.scripts !== undefined ? findExposure(resolve(path)) : undefined;
+  const exposure =
+    isFile && configuration.scripts !== undefined ? findUntrustedWriteAccess(resolve(path)) : undefined;
   if (exposure === undefined) return configuration;
   throw new LvsError('LVS_CONFIG_INVALID', `${path} declares scripts, and ${exposure}.`, {
     hint: 'Make root its owner, and the only one who can write it and its folders.',

@@ -57,7 +57,7 @@ export interface CountersSource {
 export function countersPage(node: string, read: () => Promise<CountersSource> | undefined): Page {
   return {
     isPublic: false,
-    answer: async () => {
+    respond: async () => {
       const source = await read();
       if (source === undefined) return textResponse(503, 'This director does not serve now.');
       return {

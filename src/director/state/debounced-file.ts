@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import type { Logger } from '#base';
-import { writeFileAtomicallyAsync, noteWrite } from '#runtime';
+import { writeFileAtomicallyAsync, recordWriteResult } from '#runtime';
 import { DelayedWriter, rewriteDelayMs } from './delayed-writer.ts';
 
 /** The file is written after this long without a change, and at the latest after `longestDelayMs`. */
@@ -64,9 +64,9 @@ export class DebouncedFile<State> {
     try {
       await writeFileAtomicallyAsync(path, this.#formatAndMeasure(state));
       this.#isFailing = false;
-      noteWrite(path);
+      recordWriteResult(path);
     } catch (error) {
-      noteWrite(path, error);
+      recordWriteResult(path, error);
       // This is logged once, because the write is repeated and the disk may be full.
       if (!this.#isFailing) logger.warn(failure, { error });
       this.#isFailing = true;

@@ -11,22 +11,22 @@ export interface AccessReviewOptions {
   readonly logger: Logger;
 }
 
-interface Known {
+interface CachedDecision {
   readonly decision: AccessDecision;
   readonly untilMs: number;
 }
 
 /** How long a decision is cached. A denial expires sooner, because an administrator may be granting the permission. */
-const allowedLastsMs = 60_000;
-const rejectedLastsMs = 10_000;
+const allowedTtlMs = 60_000;
+const deniedTtlMs = 10_000;
 /** ServiceAccount tokens are shorter than this. */
-const longestToken = 16 * 1024;
+const maxTokenLength = 16 * 1024;
 /** Allowed and denied decisions have separate caches of this size, so a flood of bad tokens cannot evict valid ones. */
-const mostKnown = 256;
+const maxCachedDecisions = 256;
 /** The limits of concurrent reviews: in total, for unknown tokens, and for the unknown tokens of one client. */
-const mostReviews = 48;
-const mostForUnknown = 32;
-const mostForUnknownOfClient = 2;
+const maxReviews = 48;
+const maxUnknownReviews = 32;
+const maxUnknownPerClient = 2;
 /** Limits the reviews that one client can cause with unknown tokens. */
 const unknownTokenRate = { burst: 10, refillMs: 500 };
 const timeoutMs = 5000;
@@ -48,8 +48,8 @@ const directorPaths = new Set(['/v1/counters']);
  */
 export class AccessReview {
   readonly #options: AccessReviewOptions;
-  readonly #allowed = new Map<string, Known>();
-  readonly #refused = new Map<string, Known>();
+  readonly #allowed = new Map<string, CachedDecision>();
+  readonly #denied = new Map<string, CachedDecision>();
   readonly #running = new Map<string, Promise<AccessDecision>>();
   /** Running reviews by client. */
   readonly #runningOf = new Map<string, number>();
@@ -68,16 +68,16 @@ export class AccessReview {
    */
   async review(authorization: string | undefined, path: string, client = ''): Promise<AccessDecision> {
     const token = /^Bearer +(\S+)$/i.exec(authorization ?? '')?.[1] ?? '';
-    if (token === '' || token.length > longestToken) return 'unauthenticated';
+    if (token === '' || token.length > maxTokenLength) return 'unauthenticated';
     const key = `${createHash('sha256').update(token).digest('base64')} ${path}`;
     const nowMs = this.#options.clock.monotonicMs();
     const wasAllowed = this.#allowed.get(key);
-    const known = wasAllowed ?? this.#refused.get(key);
-    if (known !== undefined && nowMs < known.untilMs) return known.decision;
+    const cached = wasAllowed ?? this.#denied.get(key);
+    if (cached !== undefined && nowMs < cached.untilMs) return cached.decision;
     const running = this.#running.get(key);
     if (running !== undefined) return running;
     if (wasAllowed === undefined && !this.#mayReview(client, nowMs)) return 'unavailable';
-    if (this.#running.size >= mostReviews) return 'unavailable';
+    if (this.#running.size >= maxReviews) return 'unavailable';
     this.#runningOf.set(client, (this.#runningOf.get(client) ?? 0) + 1);
     const review = this.#review(key, token, path).finally(() => {
       this.#running.delete(key);
@@ -90,8 +90,8 @@ export class AccessReview {
   }
 
   #mayReview(client: string, nowMs: number): boolean {
-    if (this.#running.size >= mostForUnknown) return false;
-    if ((this.#runningOf.get(client) ?? 0) >= mostForUnknownOfClient) return false;
+    if (this.#running.size >= maxUnknownReviews) return false;
+    if ((this.#runningOf.get(client) ?? 0) >= maxUnknownPerClient) return false;
     return this.#unknownTokens.take(client, nowMs);
   }
 
@@ -113,9 +113,9 @@ export class AccessReview {
     }
     const isAllowed = decision === 'allowed';
     this.#allowed.delete(key);
-    this.#refused.delete(key);
-    const untilMs = clock.monotonicMs() + (isAllowed ? allowedLastsMs : rejectedLastsMs);
-    remember(isAllowed ? this.#allowed : this.#refused, key, { decision, untilMs });
+    this.#denied.delete(key);
+    const untilMs = clock.monotonicMs() + (isAllowed ? allowedTtlMs : deniedTtlMs);
+    remember(isAllowed ? this.#allowed : this.#denied, key, { decision, untilMs });
     return decision;
   }
 
@@ -126,8 +126,11 @@ export class AccessReview {
     const review = await this.#create('authentication.k8s.io', 'TokenReview', spec);
     if (review['authenticated'] !== true || !isRecord(review['user'])) return 'unauthenticated';
     // An authenticator without support for audiences accepts the token, but returns no audience.
-    const valid: unknown = review['audiences'];
-    if (audiences !== undefined && !(Array.isArray(valid) && valid.includes(directorAudience)))
+    const validAudiences: unknown = review['audiences'];
+    if (
+      audiences !== undefined &&
+      !(Array.isArray(validAudiences) && validAudiences.includes(directorAudience))
+    )
       return 'unauthenticated';
     const { username, uid, groups, extra } = review['user'];
     if (typeof username !== 'string') return 'unauthenticated';
@@ -143,22 +146,22 @@ export class AccessReview {
 
   /** @returns the status of the created review; empty when it has none. */
   async #create(group: string, kind: string, spec: unknown): Promise<Readonly<Record<string, unknown>>> {
-    const answer = await this.#options.transport.request({
+    const response = await this.#options.transport.request({
       method: 'POST',
       path: `/apis/${group}/v1/${kind.toLowerCase()}s`,
       body: { apiVersion: `${group}/v1`, kind, metadata: {}, spec },
       timeoutMs,
     });
-    const status = isRecord(answer) ? answer['status'] : undefined;
+    const status = isRecord(response) ? response['status'] : undefined;
     return isRecord(status) ? status : {};
   }
 }
 
 /** Drops the oldest entries above the limit. */
-function remember(known: Map<string, Known>, key: string, entry: Known): void {
-  known.set(key, entry);
-  for (const oldest of known.keys()) {
-    if (known.size <= mostKnown) return;
-    known.delete(oldest);
+function remember(cache: Map<string, CachedDecision>, key: string, entry: CachedDecision): void {
+  cache.set(key, entry);
+  for (const oldest of cache.keys()) {
+    if (cache.size <= maxCachedDecisions) return;
+    cache.delete(oldest);
   }
 }

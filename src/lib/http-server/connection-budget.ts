@@ -2,8 +2,8 @@ import type { Socket } from 'node:net';
 import { formatCidr, ipFamily, maskAddress, tryParseIpAddress } from '#base';
 
 /** The connection limits per client and in total. */
-const mostPerClient = 16;
-const mostTogether = 128;
+const maxPerClient = 16;
+const maxConnections = 128;
 
 /**
  * Limits the number of connections. A new connection is always accepted; above the limit, the oldest one of the
@@ -16,19 +16,19 @@ export class ConnectionBudget {
 
   take(socket: Socket): void {
     const client = clientOf(socket.remoteAddress);
-    const own = this.#open.get(client) ?? new Set();
-    if (own.size >= mostPerClient) this.#endOldest(client);
-    else if (this.#count >= mostTogether) this.#endOldest(this.#busiest());
-    // An eviction removes a client that has no other connection, so it is entered afterwards.
-    this.#open.set(client, own.add(socket));
+    const sockets = this.#open.get(client) ?? new Set();
+    if (sockets.size >= maxPerClient) this.#endOldest(client);
+    else if (this.#count >= maxConnections) this.#endOldest(this.#busiest());
+    // Closing the last connection of a client removes that client from the map, so the new socket is added afterwards.
+    this.#open.set(client, sockets.add(socket));
     this.#count++;
     socket.once('close', () => this.#forget(client, socket));
   }
 
   #busiest(): string {
     let busiest = '';
-    let most = 0;
-    for (const [client, { size }] of this.#open) if (size > most) [busiest, most] = [client, size];
+    let maxCount = 0;
+    for (const [client, { size }] of this.#open) if (size > maxCount) [busiest, maxCount] = [client, size];
     return busiest;
   }
 
@@ -40,10 +40,10 @@ export class ConnectionBudget {
   }
 
   #forget(client: string, socket: Socket): void {
-    const own = this.#open.get(client);
-    if (own?.delete(socket) !== true) return;
+    const sockets = this.#open.get(client);
+    if (sockets?.delete(socket) !== true) return;
     this.#count--;
-    if (own.size === 0) this.#open.delete(client);
+    if (sockets.size === 0) this.#open.delete(client);
   }
 }
 

@@ -39,10 +39,10 @@ export class EventLoopWatch {
   /** The longest pause of the last ten seconds, including one that still lasts. */
   longestPauseMs(): number {
     const nowMs = this.#clock.monotonicMs();
-    const open = this.#cancel === undefined ? 0 : nowMs - this.#dueMs;
+    const currentPauseMs = this.#cancel === undefined ? 0 : nowMs - this.#dueMs;
     return this.#pauses
       .filter(({ endedMs }) => nowMs - endedMs <= rememberedMs)
-      .reduce((longest, { lastedMs }) => Math.max(longest, lastedMs), Math.max(0, open));
+      .reduce((longest, { lastedMs }) => Math.max(longest, lastedMs), Math.max(0, currentPauseMs));
   }
 
   #sample(): void {

@@ -11,7 +11,7 @@ export interface HealthCheck {
 export function healthPage(check: () => readonly HealthCheck[]): Page {
   return {
     isPublic: true,
-    answer: () => {
+    respond: () => {
       const checks = check();
       const isHealthy = checks.every(({ problem }) => problem === undefined);
       const lines = checks.map(({ name, problem }) =>

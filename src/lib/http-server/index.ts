@@ -10,7 +10,7 @@ export { healthPage, type HealthCheck } from './health-page.ts';
 export { isLoopback, parseListenAddress, type ListenAddress } from './listen-address.ts';
 export { openEndpoint, type Endpoint } from './open-endpoint.ts';
 export {
-  makeGuard,
+  makeEndpointGuard,
   openProcessEndpoint,
   type EndpointGuard,
   type ProcessEndpointOptions,

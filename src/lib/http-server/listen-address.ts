@@ -17,8 +17,8 @@ export function parseListenAddress(text: string): ListenAddress | undefined {
   const port = Number(digits);
   const name = v6 ?? v4;
   const host = name === '' ? undefined : tryParseIpAddress(name);
-  const isMeant = v6 === undefined ? name === '' || isOfFamily(host, 'IPv4') : isOfFamily(host, 'IPv6');
-  if (!isMeant || port < 1 || port > 65535) {
+  const isValidHost = v6 === undefined ? name === '' || isOfFamily(host, 'IPv4') : isOfFamily(host, 'IPv6');
+  if (!isValidHost || port < 1 || port > 65535) {
     throw new LvsError('LVS_CONFIG_INVALID', `"${text}" is not an address to listen on.`, {
       subject: text,
       hint: 'Write ADDRESS:PORT, such as 127.0.0.1:9441 or [::1]:9441, :PORT for all addresses, or off.',

@@ -5,15 +5,15 @@ import type { Page } from './page.ts';
 export function metricsPage(metrics: Pick<Metrics<typeof processMetrics>, 'contentType' | 'text'>): Page {
   return {
     isPublic: false,
-    answer: () => ({ status: 200, contentType: metrics.contentType, body: metrics.text() }),
+    respond: () => ({ status: 200, contentType: metrics.contentType, body: metrics.text() }),
   };
 }
 
 export function provideResponseMetrics(
   metrics: Metrics<typeof processMetrics>,
-  endpoint: Pick<Endpoint, 'answers'>,
+  endpoint: Pick<Endpoint, 'responseCounts'>,
 ): void {
   metrics.provide('lvs_operator_http_requests_total', () =>
-    endpoint.answers.map(({ path, status, count }) => [{ path, code: String(status) }, count]),
+    endpoint.responseCounts.map(({ path, status, count }) => [{ path, code: String(status) }, count]),
   );
 }

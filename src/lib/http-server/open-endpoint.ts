@@ -32,7 +32,11 @@ export interface Endpoint {
   /** Undefined while the port is taken. */
   readonly port: number | undefined;
   /** Responses so far, by path and status. Unknown paths are counted as `other`. */
-  readonly answers: readonly { readonly path: string; readonly status: number; readonly count: number }[];
+  readonly responseCounts: readonly {
+    readonly path: string;
+    readonly status: number;
+    readonly count: number;
+  }[];
   /** Closes all connections. */
   close(): Promise<void>;
 }
@@ -48,7 +52,7 @@ const limits: ServerOptions = {
 /** Connections without traffic are closed after this time. */
 const idleMs = 30_000;
 /** The limit of concurrent responses for protected pages, each of which may be long. */
-const mostAnswers = 8;
+const maxConcurrentResponses = 8;
 const retryMs = 5000;
 
 /**
@@ -57,12 +61,12 @@ const retryMs = 5000;
  */
 export async function openEndpoint(options: EndpointOptions): Promise<Endpoint> {
   const { certificate, listen, timers, logger } = options;
-  const answers = new Map<string, { path: string; status: number; count: number }>();
+  const responseCounts = new Map<string, { path: string; status: number; count: number }>();
   const handler = new RequestHandler(options, (path, status) => {
     const key = `${path} ${status}`;
-    const known = answers.get(key);
-    if (known === undefined) answers.set(key, { path, status, count: 1 });
-    else known.count++;
+    const entry = responseCounts.get(key);
+    if (entry === undefined) responseCounts.set(key, { path, status, count: 1 });
+    else entry.count++;
   });
   const handle = (request: IncomingMessage, response: ServerResponse): void =>
     void handler.handle(request, response);
@@ -103,8 +107,8 @@ export async function openEndpoint(options: EndpointOptions): Promise<Endpoint> 
     get port() {
       return server.listening ? portOf(server) : undefined;
     },
-    get answers() {
-      return [...answers.values()];
+    get responseCounts() {
+      return [...responseCounts.values()];
     },
     close: async () => {
       isClosed = true;
@@ -129,18 +133,18 @@ class RequestHandler {
   /** Never rejects. */
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const path = (request.url ?? '').replace(/\?.*$/s, '');
-    const fixed = this.#options.pages.get(path);
-    const page = fixed ?? this.#options.findPage?.(path);
-    const send = (answer: PageResponse): Promise<void> => {
-      this.#count(fixed === undefined ? 'other' : path, answer.status);
-      return sendResponse(request, response, answer);
+    const fixedPage = this.#options.pages.get(path);
+    const page = fixedPage ?? this.#options.findPage?.(path);
+    const send = (pageResponse: PageResponse): Promise<void> => {
+      this.#count(fixedPage === undefined ? 'other' : path, pageResponse.status);
+      return sendResponse(request, response, pageResponse);
     };
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       response.setHeader('Allow', 'GET, HEAD');
       return send(textResponse(405, 'Use GET or HEAD.'));
     }
     if (page === undefined) return send(textResponse(404, 'Page not found.'));
-    if (page.isPublic) return send(await this.#ask(page));
+    if (page.isPublic) return send(await this.#render(page));
     const { access } = this.#options;
     const decision =
       access === undefined
@@ -148,21 +152,21 @@ class RequestHandler {
         : await access.review(request.headers.authorization, path, clientOf(request.socket.remoteAddress));
     if (decision !== 'allowed') {
       if (decision === 'unauthenticated') response.setHeader('WWW-Authenticate', 'Bearer');
-      return send(refusals[decision]);
+      return send(rejections[decision]);
     }
-    if (this.#running >= mostAnswers)
+    if (this.#running >= maxConcurrentResponses)
       return send(textResponse(503, 'Too many requests at a time; try again.'));
     this.#running++;
     try {
-      await send(await this.#ask(page));
+      await send(await this.#render(page));
     } finally {
       this.#running--;
     }
   }
 
-  async #ask(page: Page): Promise<PageResponse> {
+  async #render(page: Page): Promise<PageResponse> {
     try {
-      return await page.answer();
+      return await page.respond();
     } catch (error) {
       this.#options.logger.warn('a page failed', { error });
       return textResponse(500, 'This page failed. The log of the process shows the reason.');
@@ -170,7 +174,7 @@ class RequestHandler {
   }
 }
 
-const refusals: Readonly<Record<Exclude<AccessDecision, 'allowed'>, PageResponse>> = {
+const rejections: Readonly<Record<Exclude<AccessDecision, 'allowed'>, PageResponse>> = {
   unauthenticated: textResponse(401, 'Send a ServiceAccount token: Authorization: Bearer TOKEN.'),
   forbidden: textResponse(
     403,

@@ -2,7 +2,7 @@ export interface Page {
   /** Whether the page is served without authentication. Other pages require permission to `get` their path. */
   readonly isPublic: boolean;
   /** A long body is streamed in parts, which are generated while the response is sent. */
-  answer(): PageResponse | Promise<PageResponse>;
+  respond(): PageResponse | Promise<PageResponse>;
 }
 
 export interface PageResponse {

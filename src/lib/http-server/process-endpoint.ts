@@ -13,7 +13,7 @@ import { makeCertificate, type SelfSignedCertificate } from './self-signed-certi
 
 export interface ProcessEndpointOptions {
   readonly listen: ListenAddress;
-  /** Without a guard, the server uses plain HTTP and no authentication. */
+  /** TLS and access control. Without them, the server uses plain HTTP and no authentication. */
   readonly guard: EndpointGuard | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -36,10 +36,12 @@ export interface EndpointGuard {
 }
 
 /** The kubelet restarts a process that was blocked for this long. The kernel keeps forwarding meanwhile. */
-const longestPauseMs = 5000;
+const maxPauseMs = 5000;
 
-/** @returns undefined on a loopback address, which only this host can reach. */
-export function makeGuard(
+/**
+ * Creates a self-signed certificate for TLS. @returns undefined on a loopback address, which only this host can reach.
+ */
+export function makeEndpointGuard(
   listen: ListenAddress,
   name: string,
   clock: Pick<Clock, 'wallMs'>,
@@ -84,8 +86,8 @@ export async function openProcessEndpoint(options: ProcessEndpointOptions): Prom
     get port() {
       return endpoint.port;
     },
-    get answers() {
-      return endpoint.answers;
+    get responseCounts() {
+      return endpoint.responseCounts;
     },
     close: async () => {
       loop.stop();
@@ -98,7 +100,6 @@ function checkEventLoop(loop: EventLoopWatch): HealthCheck {
   const pauseMs = loop.longestPauseMs();
   return {
     name: 'event-loop',
-    problem:
-      pauseMs < longestPauseMs ? undefined : `the event loop was blocked for ${Math.round(pauseMs)} ms`,
+    problem: pauseMs < maxPauseMs ? undefined : `the event loop was blocked for ${Math.round(pauseMs)} ms`,
   };
 }

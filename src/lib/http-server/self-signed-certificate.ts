@@ -1,6 +1,9 @@
 import { X509Certificate, createHash, createSign, generateKeyPairSync } from 'node:crypto';
 
-/** Clients trust it by its SHA-256, which they get from the Director's status. */
+/**
+ * A certificate for the HTTP server of a process. Clients trust it by its SHA-256, which they get from the Director's
+ * status.
+ */
 export interface SelfSignedCertificate {
   /** The private key in PEM. It never leaves the process. */
   readonly key: string;
@@ -23,7 +26,7 @@ const serverAuthentication = objectId('2b06010505070301');
 
 const dayMs = 24 * 3600 * 1000;
 /** Ten years, so that clients with a wrong clock accept it. It is replaced when the process restarts. */
-const lastsMs = 3650 * dayMs;
+const validityMs = 3650 * dayMs;
 
 /** @param name DNS name of the host; its first 63 characters become the common name. */
 export function makeCertificate(name: string, nowMs: number, serial: Uint8Array): SelfSignedCertificate {
@@ -38,7 +41,7 @@ export function makeCertificate(name: string, nowMs: number, serial: Uint8Array)
     der(0x02, Buffer.from([0x01]), serial),
     sequence(ecdsaWithSha256),
     subject,
-    sequence(time(nowMs - dayMs), time(nowMs + lastsMs)),
+    sequence(time(nowMs - dayMs), time(nowMs + validityMs)),
     subject,
     spki,
     der(

@@ -5,16 +5,16 @@ import { createGzip } from 'node:zlib';
 import { plainText, type PageResponse } from './page.ts';
 
 /** Shorter bodies are not compressed. */
-const leastGzipLength = 4096;
-const longestAnswerMs = 60_000;
+const minGzipLength = 4096;
+const responseTimeoutMs = 60_000;
 
 /** Closes the connection of a client that reads too slowly. Never rejects. */
 export async function sendResponse(
   request: IncomingMessage,
   response: ServerResponse,
-  answer: PageResponse,
+  pageResponse: PageResponse,
 ): Promise<void> {
-  const { status, contentType, body } = answer;
+  const { status, contentType, body } = pageResponse;
   response.statusCode = status;
   response.setHeader('Content-Type', contentType);
   response.setHeader('Cache-Control', 'no-store');
@@ -25,13 +25,13 @@ export async function sendResponse(
     response.end();
     return;
   }
-  const isShort = typeof body === 'string' && body.length < leastGzipLength;
+  const isShort = typeof body === 'string' && body.length < minGzipLength;
   if (isShort) {
     response.end(body);
     return;
   }
   const source = Readable.from(typeof body === 'string' ? [body] : body);
-  const signal = AbortSignal.timeout(longestAnswerMs);
+  const signal = AbortSignal.timeout(responseTimeoutMs);
   try {
     if (acceptsGzip(request)) {
       response.setHeader('Content-Encoding', 'gzip');

@@ -9,7 +9,10 @@ export interface MetricDefinition {
   readonly labels?: readonly string[];
   /** Counters and histograms: series that start at zero. Without them, a series starts with its first event. */
   readonly seeds?: readonly Readonly<Record<string, string>>[];
-  /** Histograms: upper bounds, ascending. Absent where another folder counts the histogram and passes its bounds. */
+  /**
+   * Histograms: upper bounds, ascending. Absent if the code that provides the histogram counts it itself, with its own
+   * bounds.
+   */
   readonly buckets?: readonly number[];
 }
 

@@ -3,7 +3,10 @@ import { assert } from '#base';
 import { withDeprecatedNames, type MetricDefinition, type MetricDefinitions } from './definition.ts';
 import { writeStreams, type Series, type AnySeries } from './streams.ts';
 
-/** Families with a series for each virtual service or real server, and histograms that another folder counts. */
+/**
+ * The families that are streamed at each scrape instead of being kept in prom-client: those with a series for each
+ * virtual service or real server, and histograms that their provider counts itself.
+ */
 type Streamed =
   | { readonly labels: readonly ['virtual_service', ...string[]] }
   | { readonly type: 'histogram'; readonly buckets?: never };
@@ -12,7 +15,7 @@ type StreamedNames<D extends MetricDefinitions> = {
   [Name in keyof D & string]: D[Name] extends Streamed ? Name : never;
 }[keyof D & string];
 
-type SmallNames<D extends MetricDefinitions, Type extends MetricDefinition['type']> = {
+type RegisteredNames<D extends MetricDefinitions, Type extends MetricDefinition['type']> = {
   [Name in keyof D & string]: D[Name] extends Streamed ? never : D[Name]['type'] extends Type ? Name : never;
 }[keyof D & string];
 
@@ -49,40 +52,41 @@ export class Metrics<D extends MetricDefinitions> {
   }
 
   /** Adds to a counter. @param by @default 1 */
-  count<Name extends SmallNames<D, 'counter'>>(name: Name, labels: LabelsOf<D[Name]>, by = 1): void {
-    for (const one of this.#namesOf(name)) {
-      const counter = this.#counters.get(one);
-      assert(counter !== undefined, `${one} is a counter`);
+  count<Name extends RegisteredNames<D, 'counter'>>(name: Name, labels: LabelsOf<D[Name]>, by = 1): void {
+    for (const metricName of this.#namesOf(name)) {
+      const counter = this.#counters.get(metricName);
+      assert(counter !== undefined, `${metricName} is a counter`);
       counter.inc(labels, by);
     }
   }
 
-  observe<Name extends SmallNames<D, 'histogram'>>(
+  observe<Name extends RegisteredNames<D, 'histogram'>>(
     name: Name,
     labels: LabelsOf<D[Name]>,
     value: number,
   ): void {
-    for (const one of this.#namesOf(name)) {
-      const histogram = this.#histograms.get(one);
-      assert(histogram !== undefined, `${one} is a histogram`);
+    for (const metricName of this.#namesOf(name)) {
+      const histogram = this.#histograms.get(metricName);
+      assert(histogram !== undefined, `${metricName} is a histogram`);
       histogram.observe(labels, value);
     }
   }
 
-  /**
-   * Registers a reader for values that another folder holds. `read` returns all series of the family at each scrape.
-   */
-  provide<Name extends SmallNames<D, 'counter' | 'gauge'>>(name: Name, read: () => Samples<D[Name]>): void {
-    for (const one of this.#namesOf(name)) this.#readers.set(one, read);
+  /** Registers a reader for values that the caller holds. `read` returns all series of the family at each scrape. */
+  provide<Name extends RegisteredNames<D, 'counter' | 'gauge'>>(
+    name: Name,
+    read: () => Samples<D[Name]>,
+  ): void {
+    for (const metricName of this.#namesOf(name)) this.#readers.set(metricName, read);
   }
 
   /** Like `provide`, for a family without labels. `read` returns undefined if the value is unknown. */
-  provideValue<Name extends SmallNames<D, 'counter' | 'gauge'>>(
+  provideValue<Name extends RegisteredNames<D, 'counter' | 'gauge'>>(
     name: Name,
     read: () => number | undefined,
   ): void {
-    for (const one of this.#namesOf(name))
-      this.#readers.set(one, () => {
+    for (const metricName of this.#namesOf(name))
+      this.#readers.set(metricName, () => {
         const value = read();
         return value === undefined ? [] : [[{}, value]];
       });
@@ -93,7 +97,7 @@ export class Metrics<D extends MetricDefinitions> {
     name: Name,
     read: () => Series<keyof LabelsOf<D[Name]> & string>,
   ): void {
-    for (const one of this.#namesOf(name)) this.#streams.set(one, read);
+    for (const metricName of this.#namesOf(name)) this.#streams.set(metricName, read);
   }
 
   /** Adds the default metrics of prom-client: `process_*` and `nodejs_*`. */

@@ -35,7 +35,8 @@ export async function* writeStreams(
 }
 
 /**
- * The series of a histogram that another folder counts.
+ * Returns the series of a histogram that the caller has counted. Each label text begins with the suffix of its series,
+ * such as `_bucket`.
  * @param counts for each upper bound, how many values are not above it. The last bound is Infinity.
  */
 export function* histogramSeries<Name extends string>(

@@ -23,7 +23,7 @@ const weightReasons = [
 ];
 
 /** The reasons of `src/balancing/weight` for ignoring an input, compared by the same test. */
-const rejections = [
+const ignoredInputReasons = [
   'NotANumber',
   'Negative',
   'Huge',
@@ -90,7 +90,7 @@ export const weightMetrics = {
     type: 'counter',
     help: 'Metric samples and connection counts that could not be used, by reason. Repeated samples are not counted.',
     labels: ['reason'],
-    seeds: rejections.map((reason) => ({ reason })),
+    seeds: ignoredInputReasons.map((reason) => ({ reason })),
   },
   lvs_controller_weight_source_errors_total: {
     type: 'counter',

@@ -33,7 +33,10 @@ function readDrops(): number {
   }
 }
 
-/** A full table is harmless while the kernel finds unconfirmed entries to evict (early_drop), as in a SYN flood. */
+/**
+ * Whether conntrack has dropped packets because its table is full. A full table alone is harmless while the kernel
+ * finds entries to evict that are not assured (early_drop), as in a SYN flood.
+ */
 export function isDropping(
   before: ConntrackReading | undefined,
   after: ConntrackReading | undefined,

@@ -13,7 +13,7 @@ export function findDaemonProgram(name: string): string | undefined {
 interface DaemonOptions {
   readonly pidFile: string;
   readonly logFile: string;
-  /** The code of the error for a denied signal. */
+  /** The code of the error that is thrown if this process may not signal the daemon. */
   readonly errorCode: ErrorCode;
 }
 
@@ -62,7 +62,7 @@ export class Daemon {
   /** @throws the file system's error if the log cannot be created */
   start(program: string, args: readonly string[]): ChildProcess {
     rmSync(this.logFile, { force: true });
-    // In append mode, the daemon continues at the beginning after the file is truncated.
+    // In append mode, the daemon writes from the beginning again once the file has been truncated to limit its size.
     const log = openSync(this.logFile, 'a', 0o600);
     const child = spawn(program, args, { detached: true, stdio: ['ignore', log, log] });
     closeSync(log);

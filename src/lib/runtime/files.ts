@@ -70,7 +70,7 @@ export async function writeFileAtomicallyAsync(
   const temporary = `${path}.soon`;
   const file = await open(temporary, 'w', 0o600);
   try {
-    await file.writeFile(typeof content === 'string' ? content : encodeInTurn(content));
+    await file.writeFile(typeof content === 'string' ? content : encodeChunks(content));
     await file.sync();
     if (isSuperseded?.() === true) return;
     renameSync(temporary, path);
@@ -87,11 +87,15 @@ export async function writeFileAtomicallyAsync(
   }
 }
 
-/** Each part is valid until the next is taken. New buffers would cost page faults, and memory until a collection. */
-function* encodeInTurn(texts: Iterable<string>): Generator<Uint8Array> {
+/**
+ * Encodes the texts into one reused buffer, so each result is valid only until the next is taken. A new buffer for each
+ * would cost page faults, and hold memory until the garbage collector runs.
+ */
+function* encodeChunks(texts: Iterable<string>): Generator<Uint8Array> {
   let buffer = Buffer.alloc(0);
   for (const text of texts) {
-    // A code unit has at most three bytes, and untouched pages take no memory.
+    // A UTF-16 code unit takes at most three bytes in UTF-8. The buffer can be generous, because untouched pages take
+    // no memory.
     if (buffer.length < 3 * text.length) buffer = Buffer.allocUnsafe(4 * text.length);
     yield buffer.subarray(0, buffer.write(text));
   }

@@ -18,14 +18,14 @@ export {
 export { ReconcileTimer } from './reconcile-timer.ts';
 export {
   dropInFile,
-  findExposure,
+  findUntrustedWriteAccess,
   findScriptProblem,
   listDropInLines,
   startScript,
   type Script,
   type ScriptResult,
 } from './script.ts';
-export { noteWrite, retrySaving, saveFile } from './saved-files.ts';
+export { recordWriteResult, retrySaving, saveFile } from './saved-files.ts';
 export { checkSchema, stored, type Schema } from './schema.ts';
 export {
   copyAside,

@@ -5,7 +5,7 @@ export interface ReconcileTimerOptions {
   readonly nextInMs: () => number;
 }
 
-const shortestWaitMs = 10;
+const minWaitMs = 10;
 
 /** Runs one reconcile at a time: at once after a wake-up, and otherwise when the next one is due. */
 export class ReconcileTimer {
@@ -63,6 +63,6 @@ export class ReconcileTimer {
   #schedule(): void {
     if (this.#isStopped) return;
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.wake(), Math.max(shortestWaitMs, this.#options.nextInMs()));
+    this.#timer = setTimeout(() => this.wake(), Math.max(minWaitMs, this.#options.nextInMs()));
   }
 }

@@ -1,9 +1,12 @@
-/** Small files that only another process reads. A failed write must not stop this one, and must not be forgotten. */
+/**
+ * Saves small files that only another process reads. A failed write must not stop this process, so it is recorded,
+ * retried and reported in the status.
+ */
 import { rmSync } from 'node:fs';
 import { dirname, relative } from 'node:path';
 import { ensureDirectory, errnoOf, writeFileAtomically, type WriteOptions } from './files.ts';
 
-/** By path. Like the file system, it is shared by the whole process. */
+/** The failed writes, by path. Like the file system, this map is shared by the whole process. */
 const unsaved = new Map<string, { readonly code: string; readonly retry: (() => void) | undefined }>();
 
 /**
@@ -25,8 +28,11 @@ export function saveFile(path: string, content: string | undefined, options?: Wr
   return !unsaved.has(path);
 }
 
-/** For a writer that repeats its own writes. @param error undefined after a success */
-export function noteWrite(path: string, error?: unknown): void {
+/**
+ * Records the result of a write whose caller retries by itself, so that `retrySaving` reports it. @param error
+ * undefined after a success
+ */
+export function recordWriteResult(path: string, error?: unknown): void {
   if (error === undefined) unsaved.delete(path);
   else unsaved.set(path, { code: errnoOf(error), retry: undefined });
 }

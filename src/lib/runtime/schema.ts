@@ -26,18 +26,18 @@ export function checkSchema<Value>(schema: Schema<Value>, value: unknown): Value
   throw new Error(mismatch.startsWith(' ') ? `the document${mismatch}` : mismatch.replace(/^\./, ''));
 }
 
-function leaf<Value>(what: string, matches: (value: unknown) => boolean): Schema<Value> {
+function leaf<Value>(description: string, matches: (value: unknown) => boolean): Schema<Value> {
   return {
-    findMismatch: (value) => (matches(value) ? undefined : ` is not ${what}`),
-    describe: (path) => [`${path}: ${what}`],
+    findMismatch: (value) => (matches(value) ? undefined : ` is not ${description}`),
+    describe: (path) => [`${path}: ${description}`],
   };
 }
 
 function textThat<Value extends string = string>(
-  what: string,
+  description: string,
   matches: (text: string) => boolean,
 ): Schema<Value> {
-  return leaf(what, (value) => typeof value === 'string' && matches(value));
+  return leaf(description, (value) => typeof value === 'string' && matches(value));
 }
 
 function oneOf<const Value extends string>(...values: readonly Value[]): Schema<Value> {
@@ -92,14 +92,14 @@ function map<Item>(item: Schema<Item>): Schema<Readonly<Record<string, Item>>> {
 type Fields<Value> = { readonly [Name in keyof Required<Value>]: Schema<Value[Name]> };
 
 function withFields<Value>(
-  what: string,
+  description: string,
   matches: (value: unknown) => boolean,
   fields: object,
 ): Schema<Value> {
   const entries = Object.entries(fields) as readonly [string, Schema<unknown>][];
   return {
     findMismatch(value) {
-      if (!matches(value)) return ` is not ${what}`;
+      if (!matches(value)) return ` is not ${description}`;
       for (const entry of entries) {
         const mismatch = entry[1].findMismatch((value as Record<string, unknown>)[entry[0]]);
         if (mismatch !== undefined) return `.${entry[0]}${mismatch}`;
@@ -107,7 +107,7 @@ function withFields<Value>(
       return undefined;
     },
     describe: (path) => [
-      `${path}: ${what}`,
+      `${path}: ${description}`,
       ...entries.flatMap(([name, field]) => field.describe(`${path}.${name}`)),
     ],
   };

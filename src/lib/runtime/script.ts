@@ -29,9 +29,9 @@ const searchPath = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin'
 const interpreter = /^(?:(?:ba|da|k|z)?sh|node|(?:perl|php|python|ruby)[\d.]*)$/;
 /** These programs run the command that follows their own arguments. */
 const wrapper = /^(?:env|nice|nohup|timeout)$/;
-const mostLinks = 40;
+const maxLinks = 40;
 /** The kernel's limits for `#!` lines (fs/exec.c, BINPRM_BUF_SIZE). */
-const mostInterpreters = 5;
+const maxInterpreters = 5;
 const shebangBytes = 256;
 
 /**
@@ -45,12 +45,12 @@ export function startScript(
   variables: Readonly<Record<string, string>>,
   onEnd: (result: ScriptResult) => void,
 ): () => void {
-  const refuse = (why: string): (() => void) => {
+  const reject = (why: string): (() => void) => {
     queueMicrotask(() => onEnd({ kind: 'refused', why }));
     return () => {};
   };
   const launch = prepareLaunch(script);
-  if (typeof launch === 'string') return refuse(launch);
+  if (typeof launch === 'string') return reject(launch);
   const { program, uid, gid, home } = launch;
   const args = script.command
     .slice(1)
@@ -75,7 +75,7 @@ export function startScript(
       if (child.pid !== undefined && (child.exitCode ?? child.signalCode) === null) killGroup(child.pid);
     };
   } catch (error) {
-    return refuse(describeStartError(error, script));
+    return reject(describeStartError(error, script));
   }
 }
 
@@ -106,13 +106,15 @@ function prepareLaunch({ command: [name = '', ...args], user, group }: Script): 
   );
   if (Number.isNaN(uid)) return `has the user ${user}, which is not in /etc/passwd`;
   if (Number.isNaN(gid)) return `has the group ${group}, which is not in /etc/group`;
-  // Without CAP_KILL, a script of another user could never be stopped.
+  // Starting a script as another user needs CAP_SETUID. CAP_KILL is required too, or the script could never be stopped.
   if (process.geteuid?.() === 0 && uid !== 0 && !canSwitchUsers())
     return `runs as ${user}, which needs CAP_SETUID and CAP_KILL; "lvs-operator doctor" prints a systemd drop-in`;
   const program = findProgram(name);
   if (program === undefined) return `runs ${name}, which is not installed`;
-  const [exposure] = listCode(program, args).flatMap((file) => findExposure(file, uid) ?? []);
-  if (exposure !== undefined) return `is refused, because ${exposure}`;
+  const [writeAccess] = listExecutedFiles(program, args).flatMap(
+    (file) => findUntrustedWriteAccess(file, uid) ?? [],
+  );
+  if (writeAccess !== undefined) return `is refused, because ${writeAccess}`;
   const stats = statSync(program, { throwIfNoEntry: false });
   if (stats?.isFile() !== true || (stats.mode & 0o111) === 0)
     return `runs ${program}, which is not executable`;
@@ -128,11 +130,14 @@ function findProgram(name: string): string | undefined {
 }
 
 /** Returns the program and the files that it runs. Later arguments are data, which others may write. */
-function listCode(program: string, args: readonly string[], depth = 0): readonly string[] {
-  const [named, ...options] = depth < mostInterpreters ? readShebang(program) : [];
-  const own = [program, ...(named === undefined ? [] : listCode(fromRoot(named), options, depth + 1))];
+function listExecutedFiles(program: string, args: readonly string[], depth = 0): readonly string[] {
+  const [shebangProgram, ...options] = depth < maxInterpreters ? readShebang(program) : [];
+  const files = [
+    program,
+    ...(shebangProgram === undefined ? [] : listExecutedFiles(fromRoot(shebangProgram), options, depth + 1)),
+  ];
   const wraps = wrapper.test(basename(program));
-  if (!wraps && !interpreter.test(basename(program))) return own;
+  if (!wraps && !interpreter.test(basename(program))) return files;
   for (const [index, word] of args.entries()) {
     if (word.startsWith('-')) continue;
     const isInline = !wraps && /^-\w*[cem]$/.test(args[index - 1] ?? '');
@@ -142,10 +147,13 @@ function listCode(program: string, args: readonly string[], depth = 0): readonly
     ).find(isFile);
     // An interpreter reads its file, so the `#!` line of that file is only a comment.
     if (file !== undefined)
-      return [...own, ...(wraps || isInline ? listCode(file, args.slice(index + 1), depth) : [file])];
+      return [
+        ...files,
+        ...(wraps || isInline ? listExecutedFiles(file, args.slice(index + 1), depth) : [file]),
+      ];
     if (isInline) break;
   }
-  return own;
+  return files;
 }
 
 /** Returns the words of the `#!` line of a file, or none. */
@@ -158,7 +166,7 @@ function readShebang(file: string): readonly string[] {
     const text = head.toString('utf8', 0, readSync(descriptor, head));
     return /^#!([^\n]*)/.exec(text)?.[1]?.match(/[^ \t]+/g) ?? [];
   } catch {
-    // A program that can only be executed is no script.
+    // A file that may be executed but not read cannot be a script.
     return [];
   } finally {
     if (descriptor !== undefined) closeSync(descriptor);
@@ -184,7 +192,7 @@ function canSwitchUsers(): boolean {
  * above it, or a symbolic link on the way.
  * @param path an absolute path
  */
-export function findExposure(path: string, uid = 0): string | undefined {
+export function findUntrustedWriteAccess(path: string, uid = 0): string | undefined {
   const trusted = new Set([0, uid, process.geteuid?.()]);
   const pending = path.split('/');
   let [folder, links] = ['/', 0];
@@ -194,7 +202,7 @@ export function findExposure(path: string, uid = 0): string | undefined {
       const stats = lstatSync(here);
       if (!trusted.has(stats.uid)) return `${here} belongs to user ${stats.uid}`;
       if (stats.isSymbolicLink()) {
-        if (++links > mostLinks) return `${path} is a loop of links`;
+        if (++links > maxLinks) return `${path} is a loop of links`;
         const target = readlinkSync(here);
         if (target.startsWith('/')) folder = '/';
         pending.unshift(...target.split('/'));
@@ -214,7 +222,10 @@ export function findExposure(path: string, uid = 0): string | undefined {
 
 export const dropInFile = '/etc/systemd/system/lvs-operator-director.service.d/scripts.conf';
 
-/** Undoes the whole sandbox. Any mount namespace that is left would hide the mounts of a hook from the host. */
+/**
+ * The systemd settings that undo the director's whole sandbox. Any mount namespace that is left would hide from the
+ * host what a script mounts.
+ */
 const withoutSandbox = [
   'CapabilityBoundingSet=~',
   ...['ReadWritePaths', 'RestrictAddressFamilies', 'SystemCallArchitectures', 'SystemCallFilter'].map(

@@ -4,7 +4,10 @@ import { errnoOf, readText } from './files.ts';
 import { decodeDocument, type StoredFormat } from './stored-format.ts';
 
 export interface ReadOptions {
-  /** Whether a file that cannot be used is moved aside. Only the process that is about to write it may do that. */
+  /**
+   * Whether a file that cannot be used is renamed to `NAME.unreadable`. Only the process that is about to write it may
+   * do that.
+   */
   readonly keepAside: boolean;
   /** The prefix for the name of the moved file. @default its path */
   readonly asidePath?: string;
@@ -21,6 +24,7 @@ export interface StoredFile<Value> {
   readonly text?: string;
   /** If the file is unusable, a message with its name, the reason and the fallback. */
   readonly problem?: string;
+  /** Set if this user may not read the file (EACCES). */
   readonly isForbidden?: true;
 }
 
@@ -71,10 +75,10 @@ export function reportUnusable(
 ): string {
   const problem = `${path} ${reason}. ${fallback}`;
   if (!keepAside) return problem;
-  const aside = findAsideName(asidePath, readText(path));
+  const movedPath = findAsideName(asidePath, readText(path));
   try {
-    renameSync(path, aside);
-    return `${problem} The file was moved to ${aside}.`;
+    renameSync(path, movedPath);
+    return `${problem} The file was moved to ${movedPath}.`;
   } catch (error) {
     return `${problem} The file could not be moved aside (${errnoOf(error)}).`;
   }
@@ -82,10 +86,10 @@ export function reportUnusable(
 
 /** Keeps a copy of a file that is only partly usable. @returns a sentence that tells where the copy is */
 export function copyAside(path: string): string {
-  const aside = findAsideName(path, readText(path));
+  const copyPath = findAsideName(path, readText(path));
   try {
-    copyFileSync(path, aside);
-    return `The file was copied to ${aside}.`;
+    copyFileSync(path, copyPath);
+    return `The file was copied to ${copyPath}.`;
   } catch (error) {
     return `The file could not be copied (${errnoOf(error)}).`;
   }

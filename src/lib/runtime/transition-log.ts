@@ -1,11 +1,13 @@
 import type { LogKeys, Logger, Timers } from '#base';
 
-/** The first transitions of a period get a line each, and one more line sums up the others. */
+/**
+ * In each period, the first `maxLines` transitions get a line each. The others are summed up by their cause at its end.
+ */
 const periodMs = 5000;
-const mostLines = 20;
+const maxLines = 20;
 /** Limits on the lists in a summary. */
-const mostGroups = 10;
-const mostExamples = 3;
+const maxGroups = 10;
+const maxExamples = 3;
 
 export interface TransitionKeys extends LogKeys {
   readonly service?: string | undefined;
@@ -25,8 +27,9 @@ interface Period {
 }
 
 /**
- * Logs transitions of servers and services, and sums up those of a burst, such as when a rack fails. Each message has
- * its own limit, so drains cannot hide failures. What is summed up has its own line at the debug level.
+ * Logs changes of state of servers and services, and sums up those of a burst, such as when a rack fails. Each message
+ * text has its own limit, so a burst of drains cannot hide failures. A transition that goes into a summary is still
+ * logged at the debug level.
  */
 export class TransitionLog {
   readonly #logger: Logger;
@@ -41,12 +44,12 @@ export class TransitionLog {
   /** @param message a constant */
   write(level: Level, message: string, keys: TransitionKeys): void {
     const period = this.#periodOf(level, message);
-    if (++period.count <= mostLines) return this.#logger[level](message, keys);
+    if (++period.count <= maxLines) return this.#logger[level](message, keys);
     this.#logger.debug(message, keys);
     const { service, realServer, cause = '' } = keys;
     const group = period.groups.get(cause) ?? { count: 0, examples: [] };
     period.groups.set(cause, group);
-    if (++group.count <= mostExamples)
+    if (++group.count <= maxExamples)
       group.examples.push([realServer, service].filter((part) => part !== undefined).join(' of '));
   }
 
@@ -72,13 +75,13 @@ export class TransitionLog {
     const period = this.#periods.get(id);
     this.#periods.delete(id);
     period?.cancel();
-    if (period === undefined || period.count <= mostLines) return;
+    if (period === undefined || period.count <= maxLines) return;
     const groups = [...period.groups].toSorted(([, a], [, b]) => b.count - a.count);
     const message = `${period.message} (summary)`;
-    for (const [cause, { count, examples }] of groups.slice(0, mostGroups))
+    for (const [cause, { count, examples }] of groups.slice(0, maxGroups))
       this.#logger[period.level](message, { count, ...(cause !== '' && { cause }), examples });
-    const count = groups.slice(mostGroups).reduce((sum, [, group]) => sum + group.count, 0);
+    const count = groups.slice(maxGroups).reduce((sum, [, group]) => sum + group.count, 0);
     if (count > 0)
-      this.#logger[period.level](message, { count, cause: `${groups.length - mostGroups} other causes` });
+      this.#logger[period.level](message, { count, cause: `${groups.length - maxGroups} other causes` });
   }
 }

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { ipBits, ipFamily, isSameList, type IpAddress } from '#base';
 import { isOwnAddress, routedVipDevice, type HostNetwork, type VipBinding } from '#host-network';
-import { writeFileAtomically, noteWrite } from '#runtime';
+import { writeFileAtomically, recordWriteResult } from '#runtime';
 import type { RoutedMaster } from '../keepalived/keepalived-configuration.ts';
 
 type RoutedLink = Pick<HostNetwork, 'observeAddresses' | 'setVipLifetime' | 'keepLocalRoutes'>;
@@ -99,11 +99,11 @@ export class RoutedAddresses {
       ] as const)
         replaceFile(file, vips.map((vip) => formatCommand(vip, lifetime)).join(''));
       this.#vipsInCommands = vips;
-      noteWrite(keep);
+      recordWriteResult(keep);
     } catch (error) {
       // The next reconcile retries. The director itself needs none of these files.
       this.#vipsInCommands = undefined;
-      noteWrite(keep, error);
+      recordWriteResult(keep, error);
     }
   }
 }

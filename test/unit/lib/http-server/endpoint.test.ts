@@ -29,8 +29,8 @@ const log: string[] = [];
 const note = (message: string): void => void log.push(message);
 const logger: Logger = { debug: note, info: note, warn: note, error: note, child: () => logger };
 
-const open: Page = { isPublic: true, answer: () => textResponse(200, 'open') };
-const guarded: Page = { isPublic: false, answer: () => textResponse(200, 'guarded') };
+const open: Page = { isPublic: true, respond: () => textResponse(200, 'open') };
+const guarded: Page = { isPublic: false, respond: () => textResponse(200, 'guarded') };
 
 async function start(
   t: TestContext,
@@ -91,7 +91,7 @@ describe('an endpoint', () => {
   it('counts its answers by page; unknown paths are counted together', async (t) => {
     const { endpoint, port } = await start(t, { '/healthz': open });
     for (const path of ['/healthz', '/healthz', '/a', '/b']) await ask(port, path);
-    assert.deepEqual(endpoint.answers, [
+    assert.deepEqual(endpoint.responseCounts, [
       { path: '/healthz', status: 200, count: 2 },
       { path: 'other', status: 404, count: 2 },
     ]);
@@ -141,7 +141,7 @@ describe('an endpoint', () => {
     const part = 'lvs_director_passes_total 1\n'.repeat(1000);
     const long: Page = {
       isPublic: true,
-      answer: () => ({
+      respond: () => ({
         status: 200,
         contentType: 'text/plain',
         body: (async function* () {
@@ -164,7 +164,7 @@ describe('an endpoint', () => {
   });
 
   it('says 500 for a page that fails, and goes on', async (t) => {
-    const broken: Page = { isPublic: true, answer: () => Promise.reject(new Error('secret path')) };
+    const broken: Page = { isPublic: true, respond: () => Promise.reject(new Error('secret path')) };
     const { port } = await start(t, { '/healthz': open, '/broken': broken });
     const answer = await ask(port, '/broken');
     assert.equal(answer.status, 500);
@@ -177,7 +177,7 @@ describe('an endpoint', () => {
     const gate = new Promise<void>((resolve) => (finish = resolve));
     const slow: Page = {
       isPublic: false,
-      answer: async () => {
+      respond: async () => {
         await gate;
         return textResponse(200, 'done');
       },
@@ -242,13 +242,13 @@ describe('a page about health', () => {
       { name: 'a', problem: undefined },
       { name: 'b', problem },
     ]);
-    assert.deepEqual(await page.answer(), {
+    assert.deepEqual(await page.respond(), {
       status: 200,
       contentType: 'text/plain; charset=utf-8',
       body: '[+]a ok\n[+]b ok\nok\n',
     });
     problem = 'stuck';
-    const bad = await page.answer();
+    const bad = await page.respond();
     assert.deepEqual([bad.status, bad.body], [503, '[+]a ok\n[-]b failed: stuck\nfailed\n']);
   });
 });

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import { after, it, mock } from 'node:test';
-import { findExposure, findScriptProblem } from '../../../../src/lib/runtime/script.ts';
+import { findUntrustedWriteAccess, findScriptProblem } from '../../../../src/lib/runtime/script.ts';
 import { temporaryFolder } from '../../objects/manifests/temporary-folder.ts';
 
 const [director, runner, stranger, staff] = [41_001, 41_002, 41_003, 50];
@@ -60,6 +60,6 @@ for (const [what, paths, given, why] of table)
 it('follows 40 links, as the kernel does', () => {
   rights = {};
   for (let hop = 1; hop <= 41; hop++) fs.symlinkSync(hop === 1 ? 'check' : `${hop - 1}`, `${folder}/${hop}`);
-  assert.equal(findExposure(`${folder}/40`), undefined);
-  assert.match(findExposure(`${folder}/41`) ?? '', /loop of links/);
+  assert.equal(findUntrustedWriteAccess(`${folder}/40`), undefined);
+  assert.match(findUntrustedWriteAccess(`${folder}/41`) ?? '', /loop of links/);
 });
