@@ -1,4 +1,4 @@
-import { applyMs, patience } from '#api';
+import { applyGraceMs, stallTimeouts } from '#api';
 import { reasonTable, harmlessReasons, type HarmlessReasonLimit } from '#base';
 import { failureReasons, voidReasons } from '#health/pure';
 import { weightReasons } from '#weight';
@@ -34,8 +34,8 @@ An object that is not ready is \`Reconciling\`, and tools such as Helm and Flux 
 
 | Reason | Seconds |
 | --- | --- |
-${[...Map.groupBy(patience, ([ms]) => ms)].map(([ms, rows]) => `| \`${rows.flatMap(([, names]) => names).join('`, `')}\` | ${ms / 1000} |`).join('\n')}
-| any other | ${applyMs / 1000} |
+${[...Map.groupBy(stallTimeouts, ([ms]) => ms)].map(([ms, rows]) => `| \`${rows.flatMap(([, names]) => names).join('`, `')}\` | ${ms / 1000} |`).join('\n')}
+| any other | ${applyGraceMs / 1000} |
 
 ## Failed probes
 

@@ -1,6 +1,6 @@
 import { virtualServiceKeyOf } from '#api';
 import { isEqualJson, objectKey, type Logger, type ObjectKey } from '#base';
-import { isOwnerOf, serviceType, type WatchedKind } from '#cluster';
+import { isOwnerOfType, serviceType, type WatchedKind } from '#cluster';
 import {
   beforeAndAfterOf,
   type EventRecorder,
@@ -162,7 +162,7 @@ export class EndpointSession {
     const { realServers, virtualServices } = this.#kinds;
     const own = realServers.store.byIndex('virtualService', virtualService);
     if (own.length === 0)
-      return isOwnerOf(serviceType, virtualServices.store.get(virtualService)?.metadata.controller);
+      return isOwnerOfType(serviceType, virtualServices.store.get(virtualService)?.metadata.controller);
     return own.some(({ metadata }) => !this.#reconciler.isEmpty(objectKey(metadata)));
   }
 

@@ -1,6 +1,6 @@
 import {
   virtualServiceKeyOf,
-  againAtDeadline,
+  requeueAtDeadline,
   type Condition,
   type RealServerResource,
   type RealServerStatus,
@@ -330,7 +330,7 @@ export class RealServerReconciler {
     memory.sent = status;
     const outcome = await statusWriter.write(subject, status, signal);
     if (outcome === 'unchanged') memory.sent = undefined;
-    const result = againAtDeadline(status.conditions, now);
+    const result = requeueAtDeadline(status.conditions, now);
     if (outcome !== 'written') return result;
     memory.statusMs = nowMs;
     if (memory.conditions !== status.conditions) onStatus?.(realServer, status.conditions);

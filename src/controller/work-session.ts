@@ -1,6 +1,6 @@
 import type { VirtualServiceResource } from '#api';
 import { objectKey, parseObjectKey, pause, type Logger, type ObjectKey } from '#base';
-import { isOwnerOf, type WatchedKind } from '#cluster';
+import { isOwnerOfType, type WatchedKind } from '#cluster';
 import {
   apiVersionOf,
   isKubeError,
@@ -113,7 +113,7 @@ export class WorkSession {
       );
     const ownerOf = ({ metadata }: { readonly metadata: Owned }): string | undefined => {
       const { namespace, controller } = metadata;
-      const isOurs = this.#subjects.some(({ type }) => isOwnerOf(type, controller));
+      const isOurs = this.#subjects.some(({ type }) => isOwnerOfType(type, controller));
       return isOurs && controller
         ? `${controller.kind} ${objectKey({ namespace, name: controller.name })}`
         : undefined;

@@ -4,7 +4,7 @@ import {
   formatPosition,
   groupResources,
   readManifestPaths,
-  Shortlist,
+  CappedProblemList,
   type Counts,
   type GroupedResources,
   type ManifestReading,
@@ -106,8 +106,8 @@ function listRejections(
   desired: DesiredState,
   reading: ManifestReading,
   knownConfiguration: DirectorConfiguration | undefined,
-): Shortlist<FolderProblem> {
-  const list = new Shortlist<FolderProblem>();
+): CappedProblemList<FolderProblem> {
+  const list = new CappedProblemList<FolderProblem>();
   const hasSync =
     knownConfiguration !== undefined &&
     describeFailover(knownConfiguration) !== undefined &&

@@ -1,6 +1,6 @@
 import { formatObjectRef, objectRefOf, warnOfEmptySelector, readWarnings, type ObjectRef } from '#api';
 import { compareText, formatCidr, formatTime, objectKey, parseObjectKey } from '#base';
-import { gatewayType, isOwnerOf, serviceType } from '#cluster';
+import { gatewayType, isOwnerOfType, serviceType } from '#cluster';
 import { isOurListenerSet } from '#controller';
 import {
   findService,
@@ -172,7 +172,7 @@ function describeServices(
 export function ownerOf(virtualService: VirtualServiceRecord): ObjectRef {
   const { namespace, controller } = virtualService.metadata;
   const isGenerated =
-    controller !== undefined && [serviceType, gatewayType].some((type) => isOwnerOf(type, controller));
+    controller !== undefined && [serviceType, gatewayType].some((type) => isOwnerOfType(type, controller));
   return isGenerated
     ? { kind: controller.kind, namespace, name: controller.name }
     : objectRefOf(virtualService);

@@ -2,7 +2,7 @@ import {
   findUnannouncedVip,
   formatObjectRef,
   isSplitBrain,
-  isTrouble,
+  isFaultCondition,
   listDestinations,
   readRankReason,
 } from '#api';
@@ -56,7 +56,7 @@ export function problemsOfDirector({
   const ready = conditionOf(conditions, 'Ready');
   const troubles = isAbsent
     ? []
-    : conditions.filter((one) => one !== ready && isTrouble(one) && one.reason !== clientsFailing);
+    : conditions.filter((one) => one !== ready && isFaultCondition(one) && one.reason !== clientsFailing);
   // Incomplete only refers to the other conditions.
   const isReported = ready?.reason === 'Incomplete' && troubles.length > 0;
   const own = ready === undefined || ready.status === 'True' || isReported ? [] : [ready];

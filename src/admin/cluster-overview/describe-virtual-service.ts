@@ -2,7 +2,7 @@ import {
   blocksReady,
   describeRequest,
   hasWorkingPort,
-  isOfRealServer,
+  isRealServerWarning,
   listDestinations,
   objectRefOf,
   isStalled,
@@ -105,7 +105,7 @@ function problemsOf(
     ...around.realServers.flatMap(warningsOfRealServer),
     ...problemsOfServers(virtualService, around),
     ...[...outside, ...(blind ? [blind] : [])].map((one) => problemOf('warning', object, one)),
-    ...warningsOf(object, conditions).filter((one) => !isOfRealServer(one)),
+    ...warningsOf(object, conditions).filter((one) => !isRealServerWarning(one)),
   ];
 }
 

@@ -1,6 +1,6 @@
 import { formatObjectRef, objectRefOf, type ObjectRef } from '#api';
 import { objectKey } from '#base';
-import { fieldsOf, gatewayType, isOwnerOf, isSwitchServer, parseGateway, realServerType } from '#cluster';
+import { fieldsOf, gatewayType, isOwnerOfType, isSwitchServer, parseGateway, realServerType } from '#cluster';
 import {
   findService,
   formatStatsArguments,
@@ -100,7 +100,7 @@ export class GatewayDetails {
       const { metadata, spec, status } = realServer;
       const namespace = spec.serviceRef?.namespace ?? metadata.namespace;
       const isOfGateway =
-        isOwnerOf(gatewayType, metadata.controller) &&
+        isOwnerOfType(gatewayType, metadata.controller) &&
         focus.includes(objectKey({ namespace: metadata.namespace, name: metadata.controller.name }));
       if (!isOfGateway || !isSwitchServer(objectRefOf(realServer))) continue;
       for (const { podName: name, phase, checkFailure } of status.endpoints) {

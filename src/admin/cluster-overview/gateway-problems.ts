@@ -2,7 +2,7 @@
 import type { ObjectRef } from '#api';
 import { isSwitchServer, type GatewayRecord } from '#cluster';
 import { needsSwitch } from '#gateway';
-import { isOfPortWithoutCertificate, type ListenerOverview, type ReportedProblem } from '#overview';
+import { isDueToMissingCertificate, type ListenerOverview, type ReportedProblem } from '#overview';
 import { isFailed } from './describe-routes.ts';
 import { conditionOf, notReconciled, problemOf } from './findings.ts';
 
@@ -81,7 +81,7 @@ function ownProblems(
   const inherited = parts.generated
     .filter(
       (problem) =>
-        !isEffect(problem, parts) && !isOfPortWithoutCertificate(problem, parts.generated, parts.listeners),
+        !isEffect(problem, parts) && !isDueToMissingCertificate(problem, parts.generated, parts.listeners),
     )
     .map((problem) => ({ ...problem, ...reword(problem), object }));
   const rejection = conditionOf(status.conditions, 'Accepted', 'False');

@@ -1,4 +1,4 @@
-import { isTrouble } from '#api';
+import { isFaultCondition } from '#api';
 import { error, ok, skipped, type Outcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
 import type { Subject } from './subject.ts';
@@ -9,7 +9,7 @@ export function checkElection({ stateDirectory }: Pick<Subject, 'stateDirectory'
   if (problem !== undefined) return [skipped(`The state of the election is unknown: ${problem}`)];
   const owner = status?.conditions.find(({ type }) => type === 'Owner');
   if (owner === undefined) return [];
-  if (!isTrouble(owner)) return [ok(owner.message)];
+  if (!isFaultCondition(owner)) return [ok(owner.message)];
   const remedy = 'Correct that, and compare "lvs-operator status" on all directors.';
   return [error(`${owner.reason}: ${owner.message}`, remedy)];
 }

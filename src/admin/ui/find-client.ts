@@ -11,7 +11,7 @@ export function findClient(
   return source.findConnections({
     client: formatCidr({ address, prefixLength: ipBits(ipFamily(address)) }),
     namespace,
-    limit: searchLimits.limit.usual,
-    seconds: searchLimits.seconds.usual,
+    limit: searchLimits.limit.defaultValue,
+    seconds: searchLimits.seconds.defaultValue,
   });
 }

@@ -1,4 +1,4 @@
-import { firstOf, metricsOf, type WeightPolicySpec } from '#api';
+import { joinFirstEntries, metricsOf, type WeightPolicySpec } from '#api';
 import type { Problem, Reason } from '#base';
 import type { MissingInputs, UnreportedServer } from '#weight';
 
@@ -94,7 +94,7 @@ function listFaults(
 const notCounted = 'No director has these servers in its kernel; check that they are programmed and healthy.';
 
 function describeUnreported(servers: readonly UnreportedServer[]): string {
-  const names = firstOf(servers.map(({ title }) => title).toSorted(), 3);
+  const names = joinFirstEntries(servers.map(({ title }) => title).toSorted(), 3);
   const rejection = servers.find((one) => one.rejection !== undefined)?.rejection;
   return `The weights lack fresh metrics of ${names}.${rejection === undefined ? '' : ` A sample was left out: ${rejection}.`}`;
 }

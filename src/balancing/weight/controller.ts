@@ -1,4 +1,4 @@
-import { rejectDynamicWeights, schedulerTraits } from '#api';
+import { findLoadWeightProblem, schedulerTraits } from '#api';
 import { computeStartShares, defaultWeight, toShares } from './member/start-shares.ts';
 import { CpuLimitWeights } from './policies/cpu-limit-weights.ts';
 import { explainAbsent, explainMember } from './explain.ts';
@@ -212,7 +212,7 @@ function createEngine({
   leavesRamp = false,
   countsRequests = false,
 }: WeightControllerOptions): PolicyEngine {
-  const obstacle = rejectDynamicWeights(scheduler);
+  const obstacle = findLoadWeightProblem(scheduler);
   if (policy.type === 'Static' || obstacle !== undefined) return new StaticWeights(policy, obstacle);
   const meanWeight = meanEffectiveWeight(scheduler);
   if (policy.type === 'CPULimit') return new CpuLimitWeights(meanWeight);

@@ -38,14 +38,14 @@ Exit status: 1 if a director cannot be asked, and otherwise 0, even if nothing m
       type: 'string',
       placeholder: 'N',
       description: 'Most entries from each director.',
-      default: String(searchLimits.limit.usual),
+      default: String(searchLimits.limit.defaultValue),
     },
     {
       name: 'seconds',
       type: 'string',
       placeholder: 'N',
       description: 'How long each director may search.',
-      default: String(searchLimits.seconds.usual),
+      default: String(searchLimits.seconds.defaultValue),
     },
     ...outputFlags,
     ...viewFlags,
@@ -112,10 +112,8 @@ function readServer(text: string): string {
 
 function readLimit(input: CommandInput, name: keyof typeof searchLimits): number {
   const text = requireString(input, name);
-  if (/^[1-9]\d*$/.test(text) && Number(text) <= searchLimits[name].most) return Number(text);
-  throw new UsageError(
-    `--${name} must be a whole number from 1 to ${searchLimits[name].most}, not "${text}"`,
-  );
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= searchLimits[name].max) return Number(text);
+  throw new UsageError(`--${name} must be a whole number from 1 to ${searchLimits[name].max}, not "${text}"`);
 }
 
 function formatConnections({ connections, gaps }: ConnectionList, isCluster: boolean): string {

@@ -249,7 +249,7 @@ function connect({ strings: { kubeconfig } }: CommandInput, { env }: CommandIo):
   return connectCluster({
     ...(kubeconfig === undefined ? {} : { kubeconfig: { file: kubeconfig, parseYaml } }),
     ...(host === undefined || port === undefined ? {} : { service: { host, port } }),
-    withoutCluster: 'Name a folder with --manifests, or a kubeconfig with --kubeconfig.',
+    noCredentialsHint: 'Name a folder with --manifests, or a kubeconfig with --kubeconfig.',
     userAgent: `lvs-switch/${version}`,
     clock: systemClock,
     timers: systemTimers,

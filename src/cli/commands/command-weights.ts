@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { hasAdvisedWeights, rejectDynamicWeights } from '#api';
+import { hasAdvisedWeights, findLoadWeightProblem } from '#api';
 import { formatErrorForUser, objectKey, tryParseIpAddress } from '#base';
 import type { ClusterConnection } from '#cluster';
 import { defaultLeaseName } from '#controller';
@@ -205,7 +205,7 @@ async function explainFromStatuses(
     );
     const { metadata, spec } = virtualService;
     const question = { namespace: metadata.namespace, name: metadata.name, addresses };
-    if (!asJson && (!hasAdvisedWeights(spec) || rejectDynamicWeights(spec.scheduler) !== undefined)) {
+    if (!asJson && (!hasAdvisedWeights(spec) || findLoadWeightProblem(spec.scheduler) !== undefined)) {
       io.out(formatStatic(virtualService, realServers));
       return 0;
     }

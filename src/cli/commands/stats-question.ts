@@ -45,7 +45,7 @@ function readSearch(line: string): ConnectionQuery | undefined {
     if (!isRecord(query)) return undefined;
     const { client, namespace, virtualServices, servers } = query;
     const bounded = (name: keyof typeof searchLimits): number =>
-      Math.min(searchLimits[name].most, Math.max(1, Number(query[name]) || searchLimits[name].usual));
+      Math.min(searchLimits[name].max, Math.max(1, Number(query[name]) || searchLimits[name].defaultValue));
     return {
       client: typeof client === 'string' ? formatCidr(parseCidr(client)) : undefined,
       namespace: typeof namespace === 'string' ? namespace : undefined,

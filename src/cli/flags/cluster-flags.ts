@@ -42,7 +42,7 @@ export function connectAsPerson(
   return connectCluster({
     kubeconfig: findKubeconfig(input, io),
     ...(host === undefined || port === undefined ? {} : { service: { host, port } }),
-    withoutCluster: `In a cluster, name a kubeconfig with --kubeconfig. ${withoutCluster}`,
+    noCredentialsHint: `In a cluster, name a kubeconfig with --kubeconfig. ${withoutCluster}`,
     userAgent: `lvs-operator/${version}`,
     clock: systemClock,
     timers: systemTimers,

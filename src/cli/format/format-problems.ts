@@ -1,4 +1,4 @@
-import { formatOmitted, Shortlist, type Counts, type Severity } from '#manifests';
+import { formatOmitted, CappedProblemList, type Counts, type Severity } from '#manifests';
 
 /**
  * Returns a line for each of the first problems, and one that counts the rest.
@@ -14,7 +14,7 @@ export function formatProblems(
   label: (severity: Severity) => string = () => '',
   omitted: Partial<Counts> = {},
 ): string {
-  const lines = new Shortlist<string>();
+  const lines = new CappedProblemList<string>();
   lines.addOmitted(omitted);
   for (const { where, severity, message, isAlwaysListed = false } of problems) {
     const line = `${where}: ${label(severity)}${message}`;

@@ -2,7 +2,7 @@ import {
   countsConnections,
   readRealServerStatus,
   readVirtualServiceStatus,
-  rejectDynamicWeights,
+  findLoadWeightProblem,
   type RealServerResource,
   type VirtualServiceResource,
 } from '#api';
@@ -42,7 +42,7 @@ export function formatStatic(
   const why =
     type === 'Static'
       ? 'its weights are static'
-      : `its weights are static: ${rejectDynamicWeights(spec.scheduler)}`;
+      : `its weights are static: ${findLoadWeightProblem(spec.scheduler)}`;
   const rows = realServers.map((realServer) => [
     realServer.metadata.name,
     realServer.spec.state === 'Drained'

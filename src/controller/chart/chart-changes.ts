@@ -1,4 +1,4 @@
-import { apiGroup, apiVersion, describeLeftPool, leftValues } from '#api';
+import { apiGroup, apiVersion, describeRemovedChartPool, removedFromValuesAnnotation } from '#api';
 import { fieldsOf, isRestored } from '#cluster';
 import type { KubeObject } from '#kube';
 import {
@@ -88,7 +88,7 @@ export function planChartChanges(
     handovers: used.map((pool) => ({
       ...asUser(pool, {
         [resourcePolicy]: 'keep',
-        [leftValues]: describeLeftPool(pool.metadata.name, false),
+        [removedFromValuesAnnotation]: describeRemovedChartPool(pool.metadata.name, false),
       }),
       demotion: fieldsOf(pool['spec'])['default'] === true ? endDefault(pool) : undefined,
     })),

@@ -1,4 +1,4 @@
-import { describeLeftPool } from '#api';
+import { describeRemovedChartPool } from '#api';
 import { LvsError, formatErrorForUser, objectKey, type Logger } from '#base';
 import {
   addressPoolType,
@@ -129,7 +129,7 @@ async function handOver({ connection, logger }: FollowChartOptions, handover: Ha
   if (handover.demotion !== undefined) await apply(connection.client, handover.demotion);
   await apply(connection.client, handover);
   const { name } = handover.object.metadata;
-  logger.warn('kept an AddressPool', { name, reason: describeLeftPool(name, false) });
+  logger.warn('kept an AddressPool', { name, reason: describeRemovedChartPool(name, false) });
 }
 
 async function apply(client: KubeClient, { object, fieldManager, preparation }: ChartApply): Promise<void> {

@@ -1,4 +1,4 @@
-import { findObstacle, listNodeAddresses, type AddressPoolResource, type DirectorResource } from '#api';
+import { findBlocker, listNodeAddresses, type AddressPoolResource, type DirectorResource } from '#api';
 import { compareText, isEqualJson, harmlessReasons } from '#base';
 import { isDirectorNode, type DirectorPodRecord, type NodeRecord } from '#cluster';
 import type { ReadableStore, StoreEntry } from '#kube';
@@ -191,7 +191,7 @@ function patienceFor({ kind, detail }: DirectorTrouble, hasReported: boolean): n
 }
 
 function reportsFault(entry: StoreEntry<DirectorResource> | undefined): boolean {
-  return entry !== undefined && findObstacle(statusOfDirector(entry.object).conditions) !== undefined;
+  return entry !== undefined && findBlocker(statusOfDirector(entry.object).conditions) !== undefined;
 }
 
 /** Checks both spec and status, because a dead director cannot report that its maintenance has ended. */

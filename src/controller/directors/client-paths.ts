@@ -1,6 +1,6 @@
 import {
   maxAddressRoles,
-  usualRole,
+  defaultAddressRole,
   findUnannouncedVip,
   type AddressRole,
   type VirtualServiceStatusAddress,
@@ -55,5 +55,5 @@ function roleOf(
   if (findUnannouncedVip(unannouncedPools, [address]) !== undefined) return 'Standby';
   // If the list is cut, the director may get these clients, and so may any other.
   const isCut = (roles?.size ?? 0) >= maxAddressRoles;
-  return roles?.get(address.ip) ?? usualRole(owner, isCut || routedPools.has(address.pool ?? ''));
+  return roles?.get(address.ip) ?? defaultAddressRole(owner, isCut || routedPools.has(address.pool ?? ''));
 }

@@ -6,11 +6,11 @@ import {
   type DirectorResource,
 } from '#api';
 import { objectKey, type Reason } from '#base';
-import { directorLabel, type DirectorPodRecord, type DirectorPodTrouble } from '#cluster';
+import { directorLabel, type DirectorPodRecord, type DirectorPodFault } from '#cluster';
 
 /** Why a node has no working director. */
 export interface DirectorTrouble {
-  readonly kind: DirectorPodTrouble['kind'] | 'NodeNotReady' | 'NoPod' | 'Silent';
+  readonly kind: DirectorPodFault['kind'] | 'NodeNotReady' | 'NoPod' | 'Silent';
   readonly pod?: Pick<DirectorPodRecord, 'namespace' | 'name'> | undefined;
   readonly detail?: string | undefined;
 }

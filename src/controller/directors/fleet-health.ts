@@ -1,4 +1,4 @@
-import type { DirectorTroubledService } from '#api';
+import type { DirectorFailingService } from '#api';
 import type { ObjectKey, Problem } from '#base';
 import {
   describeDirectors,
@@ -13,7 +13,7 @@ import {
 export interface ServiceHealth {
   /** The highest number of failing servers on one port of one address that a director reports. */
   readonly failing: number;
-  readonly worst: DirectorTroubledService;
+  readonly worst: DirectorFailingService;
   /** Directors that report this state, by name. */
   readonly directors: readonly string[];
   /** The reasons of the failed probes. @default unknown */

@@ -5,7 +5,7 @@ import {
   type DirectorRejection,
   type DirectorResource,
   type DirectorStatus,
-  type DirectorTroubledService,
+  type DirectorFailingService,
   type DirectorUnservedService,
   type UnannouncedPool,
 } from '#api';
@@ -15,15 +15,15 @@ import { isDirectorNode, type NodeRecord } from '#cluster';
 /** Ordered from least to most severe for clients. An unknown reason from a newer director ranks lowest. */
 const severities = ['Degraded', 'HealthIgnored', 'QuorumLost', 'SorryServer', 'NoneUp'];
 
-function severityOf({ reason }: DirectorTroubledService): number {
+function severityOf({ reason }: DirectorFailingService): number {
   return severities.indexOf(reason);
 }
 
 /** The worst of several states of one VirtualService on one director. */
 export function worstOf(
-  a: DirectorTroubledService | undefined,
-  b: DirectorTroubledService,
-): DirectorTroubledService {
+  a: DirectorFailingService | undefined,
+  b: DirectorFailingService,
+): DirectorFailingService {
   return a === undefined || severityOf(b) > severityOf(a) ? b : a;
 }
 
@@ -59,7 +59,7 @@ export interface LiveDirector {
   /** The number of VIPs that it holds, claimed or not, or undefined if unknown. */
   readonly boundVips: number | undefined;
   /** VirtualServices with failing servers there, by `namespace/name`, each with the worst state of its services. */
-  readonly troubledServices: ReadonlyMap<string, DirectorTroubledService>;
+  readonly troubledServices: ReadonlyMap<string, DirectorFailingService>;
   /** VirtualServices with failing clients there, by `namespace/name`. @default none */
   readonly unservedServices?: ReadonlyMap<string, DirectorUnservedService> | undefined;
   /** Number of addresses that fail there, by RealServer (`namespace/name`). */
@@ -74,7 +74,7 @@ export interface LiveDirector {
   readonly problems?: ReadonlyMap<string, readonly Problem[]> | undefined;
   /** The status of its condition Owner, if it shares VIPs by VRRP. */
   readonly owner?: Condition['status'] | undefined;
-  /** The exceptions to `usualRole`, by VIP. @default none */
+  /** The exceptions to `defaultAddressRole`, by VIP. @default none */
   readonly roles?: ReadonlyMap<string, AddressRole> | undefined;
   /** What affects all its services. @default none */
   readonly faults?: readonly DirectorFault[] | undefined;
@@ -206,7 +206,7 @@ function readHealth({
   LiveDirector,
   'troubledServices' | 'troubledRealServers'
 > {
-  const services = new Map<string, DirectorTroubledService>();
+  const services = new Map<string, DirectorFailingService>();
   for (const troubled of failingServices) {
     const key = nameOf(troubled.object);
     services.set(key, worstOf(services.get(key), troubled));

@@ -1,6 +1,6 @@
 import type { RealServerResource } from '#api';
 import { objectKey, type ObjectKey } from '#base';
-import { gatewayType, isOwnerOf } from '#cluster';
+import { gatewayType, isOwnerOfType } from '#cluster';
 
 /** Unknown: the routes of the Gateway that owns the RealServer have not been read yet. */
 export type GrantState = 'granted' | 'refused' | 'unknown';
@@ -49,5 +49,5 @@ export class GrantedServices {
 }
 
 function gatewayOf({ metadata: { namespace, controller } }: RealServerResource): ObjectKey | undefined {
-  return isOwnerOf(gatewayType, controller) ? objectKey({ namespace, name: controller.name }) : undefined;
+  return isOwnerOfType(gatewayType, controller) ? objectKey({ namespace, name: controller.name }) : undefined;
 }

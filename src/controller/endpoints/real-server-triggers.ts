@@ -53,7 +53,7 @@ export function watchRealServerTriggers(
         change.kind === 'changed' ? [change.before, change.after] : [undefined, ...beforeAndAfterOf(change)];
       if (after === undefined) return;
       const isAlike =
-        drainsAlike(before, after) && before?.strayAnnotation?.message === after.strayAnnotation?.message;
+        drainsAlike(before, after) && before?.annotationWarning?.message === after.annotationWarning?.message;
       if (!isAlike) enqueueAll(keysOnNode(stores, after.name));
     }),
   ];

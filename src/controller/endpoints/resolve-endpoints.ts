@@ -81,7 +81,7 @@ export interface EndpointWorld extends ForwardingWorld {
   podsWithAddress(ip: IpAddress): readonly PodRecord[];
   endpointSlicesOf(namespace: string, serviceName: string): readonly EndpointSliceRecord[];
   service(namespace: string, name: string): ServicePortsRecord | undefined;
-  node(name: string): Pick<NodeRecord, 'isDraining' | 'isUnschedulable' | 'strayAnnotation'> | undefined;
+  node(name: string): Pick<NodeRecord, 'isDraining' | 'isUnschedulable' | 'annotationWarning'> | undefined;
   /** The ports of the RealServer's slices. */
   storedPorts?(): readonly SlicePort[];
   readonly policy: ServerPolicy;
@@ -368,8 +368,8 @@ function add(
     const node = nodeName === undefined ? undefined : world.node(nodeName);
     warnings.push(
       pod && warnOfPodForwarding(realServer, world, pod),
-      pod?.strayAnnotation,
-      node?.strayAnnotation,
+      pod?.annotationWarning,
+      node?.annotationWarning,
     );
     candidates.push({
       ...found,

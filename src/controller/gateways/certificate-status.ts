@@ -1,8 +1,8 @@
 import { objectKey, type Reason } from '#base';
 import {
-  caCertificatesName,
-  lastGoodName,
-  listenerName,
+  caCertificatesKey,
+  lastGoodKey,
+  listenerReportKey,
   describeMissing,
   type CertificateReport,
   type GatewayListener,
@@ -38,7 +38,7 @@ export function remarkOnCertificates(
   listener: GatewayListener,
   { report }: Pick<CertificateWorld, 'report'>,
 ): string {
-  const remark = report.get(listenerName(objectKey(gateway), listener.name));
+  const remark = report.get(listenerReportKey(objectKey(gateway), listener.name));
   return remark === undefined ? '' : ` ${remark}`;
 }
 
@@ -67,8 +67,8 @@ export function checkClientCas(
   const troubles = refs.flatMap<Omit<CertificateTrouble, 'isWithout'>>((ref) =>
     typeof ref === 'string'
       ? (checkReported(
-          caCertificatesName(ref),
-          world.report.get(caCertificatesName(ref)),
+          caCertificatesKey(ref),
+          world.report.get(caCertificatesKey(ref)),
           'InvalidCACertificateRef',
         ) ?? [])
       : [{ ...ref, status: 'False' as const }],
@@ -135,7 +135,7 @@ function checkServed(
   if (!endsTls(listener) || isUnused(attached)) return undefined;
   const refs = findCertificateRefs(gateway, listener, rights);
   const isUsable = (secret: string): boolean =>
-    report.get(secret) === '' || report.get(lastGoodName(secret)) !== undefined;
+    report.get(secret) === '' || report.get(lastGoodKey(secret)) !== undefined;
   // The events of each Ingress report the problems of its own Secrets.
   const hasOthers =
     (ingresses?.passed?.size ?? 0) > 0 || [...(ingresses?.secrets.keys() ?? [])].some(isUsable);

@@ -12,7 +12,7 @@ import {
 } from '#base';
 import {
   backendTlsPolicyType,
-  caCertificatesName,
+  caCertificatesKey,
   gatewayClassType,
   gatewayController,
   gatewayType,
@@ -58,7 +58,7 @@ import {
 } from '#kube';
 import {
   readVirtualServiceStatus,
-  againAtDeadline,
+  requeueAtDeadline,
   type RealServerResource,
   type VirtualServiceResource,
   type VirtualServiceSpec,
@@ -349,7 +349,7 @@ export class GatewayReconciler {
       await this.#writeStatus(gatewayType, entry, status, signal);
     if (sets.length > 0) await this.#listenerSets(sets, listenerSetStatuses(input, status), signal);
     if (rejection !== undefined) throw rejection;
-    const waits = [result, this.#warn(gateway, status), againAtDeadline(status.conditions, input.now)].map(
+    const waits = [result, this.#warn(gateway, status), requeueAtDeadline(status.conditions, input.now)].map(
       (one) => (one.kind === 'again' ? one.afterMs : Infinity),
     );
     const afterMs = Math.min(...waits, snatMs, waitMs ?? Infinity);
@@ -602,7 +602,7 @@ export class GatewayReconciler {
     const ancestors = policyAncestors(policy, {
       gateways,
       policies: policies.store.byIndex('namespace', namespace),
-      problemOf: (key) => certificateReport(kinds).get(caCertificatesName(key)),
+      problemOf: (key) => certificateReport(kinds).get(caCertificatesKey(key)),
       service: (name) => kinds.servicePorts.store.get(objectKey({ namespace, name })),
       now: this.#now(),
     });

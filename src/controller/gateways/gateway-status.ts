@@ -1,5 +1,5 @@
 import {
-  isOfRealServer,
+  isRealServerWarning,
   readVirtualServiceStatus,
   isProgress,
   readWarnings,
@@ -8,7 +8,7 @@ import {
   isStalled,
   type VirtualServiceResource,
   type VirtualServiceStatus,
-  type Obstacle,
+  type Blocker,
 } from '#api';
 import { isEqualJson, type Problem, type Reason } from '#base';
 import type {
@@ -113,7 +113,7 @@ export function listenerStatuses(input: GatewayStatusInput) {
 
 /** Listeners and routes report the faults of single ports and backends themselves. */
 function isOfGateway(warning: Problem): boolean {
-  return !isOfRealServer(warning) && warning.reason !== 'PortDown';
+  return !isRealServerWarning(warning) && warning.reason !== 'PortDown';
 }
 
 function isOwn({ listener }: AttachedListener): boolean {
@@ -155,7 +155,7 @@ const passingTypes: readonly string[] = [
 ];
 
 /** The reasons of the Gateway API are few. Where the message is that of the VirtualService, its verdict is more exact. */
-function toObstacle({ reason, message }: Problem, served: VirtualServiceStatus | undefined): Obstacle {
+function toObstacle({ reason, message }: Problem, served: VirtualServiceStatus | undefined): Blocker {
   const cause = served?.conditions.find((one) => isProgress(one) && one.message === message);
   const mayEnd =
     cause === undefined ? reason === 'Pending' || reason === 'NoResources' : cause.type === 'Reconciling';

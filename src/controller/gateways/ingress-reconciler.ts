@@ -3,7 +3,7 @@ import { isEqualJson, objectKey, parseObjectKey, type Clock, type ObjectKey, typ
 import {
   gatewayController,
   ingressType,
-  passwordsName,
+  passwordsReportKey,
   type GatewayRecord,
   type HttpRoute,
   type Ingress,
@@ -133,7 +133,7 @@ export class IngressReconciler {
       return message ? [{ reason: 'InvalidCertificateRef' as const, message }] : [];
     });
     const ofPasswords = listPasswordSecrets(routes)
-      .flatMap((secret) => certificateReport(kinds).get(passwordsName(secret)) || [])
+      .flatMap((secret) => certificateReport(kinds).get(passwordsReportKey(secret)) || [])
       .map(describeMissingPasswords);
     const isBlind = snatRemedy !== undefined && routes.some(({ sourceRanges }) => sourceRanges);
     return {

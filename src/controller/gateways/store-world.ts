@@ -1,6 +1,6 @@
 import { objectKey, parseObjectKey, type ObjectKey } from '#base';
 import {
-  dnsBackendName,
+  dnsBackendKey,
   type CertificateReport,
   type GatewayRecord,
   type Ingress,
@@ -70,7 +70,7 @@ export function certificateReport({ certificateReports }: TrackedKinds): Certifi
 /** Returns what the L7 switches report about the DNS name of a backend. */
 export function nameProblemOf(kinds: TrackedKinds, backend: Backend): string | undefined {
   if (backend.kind !== 'found' || backend.externalName === undefined) return undefined;
-  return certificateReport(kinds).get(dnsBackendName(backend.ref, backend.port.port));
+  return certificateReport(kinds).get(dnsBackendKey(backend.ref, backend.port.port));
 }
 
 /** The routes that name a Gateway or one of its ListenerSets as a parent, or use a Service. */

@@ -1,6 +1,6 @@
 import {
   formatObjectRef,
-  maxDirectorExceptions,
+  maxDirectorListLength,
   objectRefOf,
   readVirtualServiceStatus,
   type VirtualServiceResource,
@@ -179,7 +179,7 @@ function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQ
     const down = none.filter((one) => one.object === object && one.service.endsWith(`:${port}`)).length;
     const isCurrent =
       programmed > 0 &&
-      none.length < maxDirectorExceptions &&
+      none.length < maxDirectorListLength &&
       !director.refused.has(object) &&
       versions.every((version) => hasProgrammed(director, 'realServerSlices', version));
     return { name: director.name, down, isCurrent };

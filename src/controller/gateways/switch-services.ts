@@ -5,7 +5,7 @@ import {
   gatewayAnnotation,
   keepsClientsAnnotation,
   gatewayClassType,
-  portsOfSwitches,
+  mapSwitchPorts,
   serviceType,
   switchPodLabels,
   switchServiceLabels,
@@ -121,7 +121,7 @@ export class SwitchServices {
       ),
     );
     const isTaken = (port: number): boolean => {
-      const owner = portsOfSwitches(services.store.byIndex('targetPort', `${port}`)).get(port);
+      const owner = mapSwitchPorts(services.store.byIndex('targetPort', `${port}`)).get(port);
       return justTaken.has(port) || (owner !== undefined && owner.gateway !== gateway);
     };
     const chosen = choosePorts(gateway, ports, {

@@ -1,6 +1,6 @@
 import { apiVersion, type ControllerRef, type RealServerSpec, type VirtualServiceSpec } from '#api';
 import { formatCidr, isEqualJson, objectKey, parseObjectKey, type ObjectKey, type Problem } from '#base';
-import { fieldsOf, isOwnerOf, listOf, parserOf, virtualServiceType } from '#cluster';
+import { fieldsOf, isOwnerOfType, listOf, parserOf, virtualServiceType } from '#cluster';
 import {
   apiVersionOf,
   isKubeError,
@@ -202,7 +202,7 @@ export class OwnedObjects {
   }
 
   #isOurs(owner: ControllerRef | undefined): boolean {
-    return isOwnerOf(this.#options.ownerType, owner);
+    return isOwnerOfType(this.#options.ownerType, owner);
   }
 
   #store(type: ResourceType) {

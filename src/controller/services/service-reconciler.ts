@@ -13,7 +13,7 @@ import {
   assignedAnnotation,
   fieldsOf,
   isDirectorNode,
-  isOwnerOf,
+  isOwnerOfType,
   parseService,
   realServerType,
   serviceType,
@@ -130,7 +130,7 @@ export class ServiceReconciler {
   #isOwned(key: ObjectKey): boolean {
     const { virtualServices, realServers } = this.#options.kinds;
     return [virtualServices.store, realServers.store].some((store) =>
-      isOwnerOf(serviceType, store.get(key)?.metadata.controller),
+      isOwnerOfType(serviceType, store.get(key)?.metadata.controller),
     );
   }
 
@@ -257,7 +257,7 @@ export class ServiceReconciler {
   #rejectedEndpoints(key: ObjectKey): readonly Problem[] {
     const { directors, realServers } = this.#options.kinds;
     const realServer = realServers.store.get(key);
-    const isOwned = isOwnerOf(serviceType, realServer?.metadata.controller);
+    const isOwned = isOwnerOfType(serviceType, realServer?.metadata.controller);
     const rejection = isOwned ? rejectionOfAll(realServer) : undefined;
     if (rejection !== undefined) return [{ reason: endpointsRefused, message: rejection }];
     const object = `RealServer ${key}`;

@@ -1,5 +1,5 @@
 import {
-  findObstacle,
+  findBlocker,
   warningsCondition,
   withProgress,
   type AddressPoolConditionType,
@@ -34,7 +34,7 @@ export function addressPoolStatus(
   const conditions = mergeConditions(stored.conditions, desired, now);
   return {
     ...observed,
-    conditions: withProgress(conditions, findObstacle(conditions), { stored: stored.conditions, now }),
+    conditions: withProgress(conditions, findBlocker(conditions), { stored: stored.conditions, now }),
     counts: { addresses, allocated, released, quarantined: released },
     quarantined: releasedAddresses,
   };

@@ -1,11 +1,11 @@
 import {
   describeRealServerStatus,
   drainsAddress,
-  firstOf,
+  joinFirstEntries,
   formatWeightRange,
   healthCheckTypeOf,
   readRealServerStatus,
-  findObstacle,
+  findBlocker,
   warningsCondition,
   withProgress,
   type HealthCheckType,
@@ -90,7 +90,7 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
   const failingNames = new Set([...failures.keys()].map((address) => podNames.get(address) ?? address));
   return describeRealServerStatus({
     ...(generation === undefined ? {} : { observedGeneration: generation }),
-    conditions: withProgress(conditions, findObstacle(conditions), { stored, now }),
+    conditions: withProgress(conditions, findBlocker(conditions), { stored, now }),
     counts: {
       endpoints: refused.length + draining.length + serving.length,
       serving: serving.length,
@@ -105,7 +105,7 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
       input,
       accepted.holds || accepted.reason === 'TooManyEntries' ? serving : [],
     ),
-    ...(failures.size > 0 && { failingList: firstOf([...failingNames].toSorted(), 3) }),
+    ...(failures.size > 0 && { failingList: joinFirstEntries([...failingNames].toSorted(), 3) }),
     endpoints: [
       ...refused.slice(0, mostEndpoints).map(describeRejected),
       ...draining.slice(0, mostEndpoints).map((one) => describeEndpoint(one, input.weights)),

@@ -2,8 +2,8 @@ import {
   apiVersion,
   hasAdvisedWeights,
   readAddressPoolStatus,
-  againAtDeadline,
-  findObstacle,
+  requeueAtDeadline,
+  findBlocker,
   withProgress,
   type AddressPoolConditionType,
   type AddressPoolResource,
@@ -13,7 +13,7 @@ import {
   type VirtualServiceResource,
 } from '#api';
 import { formatTime, type Clock, type IpAddress, type ObjectKey } from '#base';
-import { addressPoolType, gatewayType, isOwnerOf, serviceType, virtualServiceType } from '#cluster';
+import { addressPoolType, gatewayType, isOwnerOfType, serviceType, virtualServiceType } from '#cluster';
 import type { KubeObject, ResourceType, StatusWriter, StoreEntry, WorkResult } from '#kube';
 import type { WeightVerdict } from '../weights/weight-loop.ts';
 import { addressPoolStatus } from './address-pool-status.ts';
@@ -157,7 +157,7 @@ export class StatusReconciler {
       realServers: this.#options.kinds.realServers.store.byIndex('virtualService', key),
     });
     await this.#write(virtualServiceType, entry, { before: conditions, status, signal });
-    return againAtDeadline(status.conditions, this.#now);
+    return requeueAtDeadline(status.conditions, this.#now);
   }
 
   async addressPool(name: string, signal: AbortSignal): Promise<WorkResult> {
@@ -209,12 +209,12 @@ export class StatusReconciler {
     const others = stored.filter((condition) => !desired.some(({ type: own }) => own === condition.type));
     const now = this.#now;
     const merged = mergeConditions(stored, [...desired, ...others], now);
-    const conditions = withProgress(merged, findObstacle(merged), { stored, now });
+    const conditions = withProgress(merged, findBlocker(merged), { stored, now });
     const metadata = { name, ...(namespace === undefined ? {} : { namespace }), uid, resourceVersion };
     const status = { ...(object['status'] as object | undefined), ...observed, conditions };
     const subject = { type, metadata, status: object['status'] };
     await this.#options.statusWriter.write(subject, status, signal);
-    return againAtDeadline(conditions, now);
+    return requeueAtDeadline(conditions, now);
   }
 
   get #now(): string {
@@ -260,7 +260,7 @@ export class StatusReconciler {
     events.record(regarding, before, status.conditions);
     const owner = 'controller' in object.metadata ? object.metadata.controller : undefined;
     // The user looks for events on the owning Service or Gateway.
-    if (isOwnerOf(serviceType, owner) || isOwnerOf(gatewayType, owner))
+    if (isOwnerOfType(serviceType, owner) || isOwnerOfType(gatewayType, owner))
       events.record({ ...namespace, ...owner }, before, status.conditions.map(forOwner));
   }
 

@@ -1,6 +1,6 @@
 import {
   apiVersion,
-  isOfRealServer,
+  isRealServerWarning,
   readWarnings,
   type AddressPoolConditionType,
   type Condition,
@@ -52,7 +52,7 @@ function describeNewWarnings(
 ): readonly TransitionNote[] {
   const known = new Set([...withoutEvent, ...readWarnings(before).map(({ reason }) => reason)]);
   return readWarnings(after)
-    .filter((one) => !known.has(one.reason) && !isOfRealServer(one))
+    .filter((one) => !known.has(one.reason) && !isRealServerWarning(one))
     .map(({ reason, message }) => ({ type: 'Warning', reason, action: 'Check', note: message }));
 }
 

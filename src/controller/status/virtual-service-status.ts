@@ -2,7 +2,7 @@ import {
   describeVirtualServiceStatus,
   listDestinations,
   noBgpSession,
-  findObstacle,
+  findBlocker,
   warningsCondition,
   withProgress,
   warnOfAnnotations,
@@ -56,7 +56,7 @@ export function virtualServiceStatus(
     ...weightConditions(weights, stored.conditions),
   ].map((verdict) => ({ ...verdict, ...observed }));
   const conditions = mergeConditions(stored.conditions, desired, now);
-  const found = findObstacle(conditions);
+  const found = findBlocker(conditions);
   const obstacle = found && { ...found, message: withoutRemedy(found.message), isFinal: isRefused(decision) };
   return describeVirtualServiceStatus({
     ...observed,

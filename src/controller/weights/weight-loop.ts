@@ -1,7 +1,7 @@
 import {
   countsConnections,
   hasAdvisedWeights,
-  rejectDynamicWeights,
+  findLoadWeightProblem,
   drainsAddress,
   virtualServiceKeyOf,
   readDirectorStatus,
@@ -43,7 +43,7 @@ import {
   type WeightsExplanation,
   type WeightSource,
 } from '#weight-pools';
-import { applicationOf, type NodeRecord } from '#cluster';
+import { findApplicationContainer, type NodeRecord } from '#cluster';
 import { effectivePorts } from '../endpoints/virtual-service-needs.ts';
 import { nodeOf } from '../directors/live-directors.ts';
 
@@ -359,7 +359,7 @@ export class WeightLoop {
       podNamespace: record?.namespace,
       resources:
         record &&
-        applicationOf(
+        findApplicationContainer(
           record.resources,
           container,
           targets.map(({ port }) => port),
@@ -397,7 +397,7 @@ function withoutMessages({ isFromLoad, reason, fault, awaitsSources }: WeightVer
 }
 
 function isAdaptive({ spec }: VirtualServiceResource): boolean {
-  return hasAdvisedWeights(spec) && rejectDynamicWeights(spec.scheduler) === undefined;
+  return hasAdvisedWeights(spec) && findLoadWeightProblem(spec.scheduler) === undefined;
 }
 
 function podOf({ podUID }: Endpoint): ResolvedEndpoint['pod'] {

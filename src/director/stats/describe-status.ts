@@ -1,4 +1,4 @@
-import { isSplitBrain, isTrouble, formatObjectRef, parseObjectRef, type ObjectRef } from '#api';
+import { isSplitBrain, isFaultCondition, formatObjectRef, parseObjectRef, type ObjectRef } from '#api';
 import { objectKey, type Reason } from '#base';
 import { failureReasons } from '#health/pure';
 import { parseAddressKey } from '#ipvs';
@@ -212,7 +212,8 @@ function listDirectorProblems({ conditions }: DirectorStatus, name: string): rea
     .filter(({ reason }) => reason !== clientsFailing)
     .filter(
       (condition) =>
-        (isTrouble(condition) && condition.reason !== 'Incomplete') || condition.reason === otherFirewall,
+        (isFaultCondition(condition) && condition.reason !== 'Incomplete') ||
+        condition.reason === otherFirewall,
     )
     .map(({ type, reason, message, lastTransitionTime }) => ({
       severity:

@@ -1,4 +1,4 @@
-import { apiVersion, againAtDeadline, findObstacle, withProgress } from '#api';
+import { apiVersion, requeueAtDeadline, findBlocker, withProgress } from '#api';
 import { formatErrorForUser, formatTime, type Logger } from '#base';
 import { directorType, type ClusterConnection, type WatchedKind } from '#cluster';
 import {
@@ -119,7 +119,7 @@ export class DirectorObject {
     const generation = report.observedGeneration ?? stored.spec?.generation;
     const now = formatTime(connection.clock.wallMs());
     const carried = carryConditions(stored.conditions, report.conditions, generation);
-    const conditions = withProgress(carried, findObstacle(carried), { stored: stored.conditions, now });
+    const conditions = withProgress(carried, findBlocker(carried), { stored: stored.conditions, now });
     const observed = generation === undefined ? {} : { observedGeneration: generation };
     const outcome = await this.#writer.write(
       { type: directorType, metadata: { name: nodeName, uid, resourceVersion }, status },
@@ -129,7 +129,9 @@ export class DirectorObject {
     if (this.#lastFailure !== undefined)
       logger.info('the Director object can be written again', { director: nodeName });
     this.#lastFailure = undefined;
-    return outcome === 'gone' ? { kind: 'again', afterMs: minIntervalMs } : againAtDeadline(conditions, now);
+    return outcome === 'gone'
+      ? { kind: 'again', afterMs: minIntervalMs }
+      : requeueAtDeadline(conditions, now);
   }
 
   async #create(signal: AbortSignal): Promise<void> {

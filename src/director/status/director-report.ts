@@ -1,9 +1,9 @@
 import {
   maxAddressRoles,
   maxBgpSessions,
-  maxDirectorExceptions,
+  maxDirectorListLength,
   mergeCondition,
-  usualRole,
+  defaultAddressRole,
   warningsCondition,
   type AddressRole,
   type Condition,
@@ -86,13 +86,13 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
     ...describeSharing(reconcile),
     ...describeSessions(reconcile),
     programmedThrough: programmedThrough(input),
-    releasing: releasing.slice(0, maxDirectorExceptions),
-    addressesInUse: listAddressesInUse(reconcile).slice(0, maxDirectorExceptions),
+    releasing: releasing.slice(0, maxDirectorListLength),
+    addressesInUse: listAddressesInUse(reconcile).slice(0, maxDirectorListLength),
     drains: describeDrains(reconcile),
     ...describeFailures(reconcile),
-    unservedServices: listUnservedServices(reconcile).slice(0, maxDirectorExceptions),
-    refused: refused.slice(0, maxDirectorExceptions),
-    ...(warnings.length > 0 && { warnings: warnings.slice(0, maxDirectorExceptions) }),
+    unservedServices: listUnservedServices(reconcile).slice(0, maxDirectorListLength),
+    refused: refused.slice(0, maxDirectorListLength),
+    ...(warnings.length > 0 && { warnings: warnings.slice(0, maxDirectorListLength) }),
     ...(addressRoles.length > 0 && { addressRoles }),
     counts: {
       virtualServices: desired.accepted.virtualServices.length,
@@ -123,7 +123,7 @@ function describeSharing({ failover }: ReconcileResult): Pick<DirectorReport, 's
 function describeSessions({ bgp }: ReconcileResult): Pick<DirectorReport, 'bgp' | 'bgpEstablished'> {
   if (bgp === undefined) return {};
   const unannouncedPools = bgp.unannounced
-    .slice(0, maxDirectorExceptions)
+    .slice(0, maxDirectorListLength)
     .map(({ name, family, message }) => ({ name, family, message }));
   const established = bgp.sessions.filter(({ state }) => state === 'Established');
   return {
@@ -138,11 +138,11 @@ function describeFailures(
 ): Pick<DirectorReport, 'failing' | 'failingRealServers' | 'failingServices'> {
   const { services, realServers } = summarizeHealth(reconcile);
   return {
-    failing: describeFailing(reconcile, maxDirectorExceptions, 'Cluster'),
-    failingRealServers: realServers.slice(0, maxDirectorExceptions),
+    failing: describeFailing(reconcile, maxDirectorListLength, 'Cluster'),
+    failingRealServers: realServers.slice(0, maxDirectorListLength),
     failingServices: services
       .toSorted((a, b) => Number(isWorse(b, a)) - Number(isWorse(a, b)))
-      .slice(0, maxDirectorExceptions)
+      .slice(0, maxDirectorListLength)
       .map(({ fault: reason, ...service }) => ({ ...service, reason })),
   };
 }
@@ -272,6 +272,6 @@ function listAddressRoles({ reconcile, conditions }: ReportInput): DirectorObjec
     // A backup may not have added a new VIP to its election yet.
     const unelected = owner === 'False' && announce?.l2 !== undefined ? 'Standby' : 'Routed';
     const role = roles.get(ip) ?? (isExcluded ? 'Excluded' : unelected);
-    return role === usualRole(owner, announce?.routed !== undefined) ? [] : { ip, role };
+    return role === defaultAddressRole(owner, announce?.routed !== undefined) ? [] : { ip, role };
   });
 }

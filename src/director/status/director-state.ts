@@ -1,4 +1,4 @@
-import { isTrouble, readRankReason } from '#api';
+import { isFaultCondition, readRankReason } from '#api';
 import type { DirectorOverview } from '#overview';
 import type { DirectorCondition } from './director-status.ts';
 
@@ -13,7 +13,7 @@ export function describeState(
   // With `Incomplete`, the director serves all other objects.
   const isServing = ready?.status === 'True' || reason === 'Incomplete';
   return {
-    state: isServing ? (conditions.some(isTrouble) ? 'Degraded' : 'Ready') : 'NotReady',
+    state: isServing ? (conditions.some(isFaultCondition) ? 'Degraded' : 'Ready') : 'NotReady',
     reason,
     message,
     ...(owner && { role: owner.status === 'True' ? 'Master' : 'Backup' }),

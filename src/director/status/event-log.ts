@@ -1,4 +1,4 @@
-import { directorConditionOf, isTrouble, type ObjectRef } from '#api';
+import { directorConditionOf, isFaultCondition, type ObjectRef } from '#api';
 import { formatTime, objectKey, type Clock } from '#base';
 import type { OverviewEvent } from '#overview';
 import { formatEntry, type DrainRecord } from '#plan';
@@ -71,7 +71,7 @@ export class EventLog {
     const { type, status, reason, message } = after;
     if (before === undefined || before.status === status || directorConditionOf(type).aliasOf !== undefined)
       return;
-    this.#add({ type: isTrouble(after) ? 'Warning' : 'Normal', reason, message });
+    this.#add({ type: isFaultCondition(after) ? 'Warning' : 'Normal', reason, message });
   }
 
   #report({ owner, type, reason, message, line, keys }: Transition): void {

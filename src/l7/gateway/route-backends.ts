@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { mostPasswordBytes, type HttpRouteFilter, type HttpRouteRule, type IngressActions } from '#api';
+import { maxPasswordBytes, type HttpRouteFilter, type HttpRouteRule, type IngressActions } from '#api';
 import { formatCidr, memoize, objectKey, type Cidr } from '#base';
 import type { BackendRef, HttpRoute, TlsRoute } from '#cluster';
 import { countSegments, prefixOf } from './paths.ts';
@@ -101,7 +101,7 @@ function measureActions({
   const ofLimits = (maxBodyBytes ? 5 : 0) + (rateLimit ? 20 + Math.ceil(rateLimit.exempt.length / 2) : 0);
   return {
     cost: responseHeaders.length + 10 * groups + (template === '' ? 0 : 5) + ofLimits,
-    bytes: texts.join('').length + (basicAuth ? mostPasswordBytes : 0),
+    bytes: texts.join('').length + (basicAuth ? maxPasswordBytes : 0),
   };
 }
 

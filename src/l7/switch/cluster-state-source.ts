@@ -1,11 +1,11 @@
 import type { Certificate, Passwords } from '#api';
 import { isSameList, objectKey, type IpAddress, type Logger } from '#base';
 import {
-  caCertificatesName,
+  caCertificatesKey,
   computeClusterFacts,
-  dnsBackendName,
-  lastGoodName,
-  passwordsName,
+  dnsBackendKey,
+  lastGoodKey,
+  passwordsReportKey,
   type ClusterConnection,
   type GatewayRecord,
   type HttpRoute,
@@ -194,7 +194,7 @@ export class ClusterStateSource implements DesiredStateSource {
     const problems = new Map(
       names.flatMap((use) =>
         listNameProblems([use]).map(
-          ({ object, message }) => [dnsBackendName(use.object, use.port), `${object}: ${message}`] as const,
+          ({ object, message }) => [dnsBackendKey(use.object, use.port), `${object}: ${message}`] as const,
         ),
       ),
     );
@@ -297,14 +297,16 @@ export class ClusterStateSource implements DesiredStateSource {
     const remarks = findCertificateRemarks({ ...this.#world(), certificate }, clock.wallMs());
     const ofNames = reportNameProblems(this.#followed?.translation.desired.names ?? []);
     const report = new Map([...this.#certificates.problems, ...remarks, ...ofNames]);
-    for (const [key, problem] of this.#caCertificates.problems) report.set(caCertificatesName(key), problem);
-    for (const [key, problem] of this.#passwords.problems) report.set(passwordsName(key), problem);
+    for (const [key, problem] of this.#caCertificates.problems) report.set(caCertificatesKey(key), problem);
+    for (const [key, problem] of this.#passwords.problems) report.set(passwordsReportKey(key), problem);
     for (const key of this.#surplusPasswords)
-      report.set(passwordsName(key), `A namespace can use ${mostPasswordSecrets} Secrets with passwords.`);
+      report.set(
+        passwordsReportKey(key),
+        `A namespace can use ${mostPasswordSecrets} Secrets with passwords.`,
+      );
     for (const [secret, one] of refused) report.set(secret, describeRejectedCertificate(secret, one));
     for (const secret of this.#certificates.problems.keys())
-      if (report.get(secret) !== '' && certificate(secret) !== undefined)
-        report.set(lastGoodName(secret), '');
+      if (report.get(secret) !== '' && certificate(secret) !== undefined) report.set(lastGoodKey(secret), '');
     this.#reporter.publish(report);
   }
 

@@ -2,7 +2,7 @@ import { kindDescriptions, type KindDescription } from './kinds.ts';
 import { apiGroup, apiVersion } from './schema/metadata.ts';
 import { openApiSchema, withRules, type OpenApiSchema } from './schema/open-api.ts';
 import type { PrinterColumn } from './printer-columns.ts';
-import { withSpokenDefaults, withoutDefaultsInLists } from './schema/spoken-defaults.ts';
+import { withDescribedDefaults, withoutDefaultsInLists } from './schema/described-defaults.ts';
 import { statusOpenApi } from './schema/status-open-api.ts';
 import { withForeignWords } from './schema/foreign-words.ts';
 
@@ -62,7 +62,8 @@ function customResourceDefinition(description: KindDescription): CustomResourceD
         plural,
         singular,
         shortNames: [shortName],
-        // Backups use `kubectl get lvs`. The category for tenants omits the kinds that they may not list.
+        // Backups use `kubectl get lvs`, so every kind is in that category. `lvs-tenant` has only the kinds that
+        // tenants may list.
         categories: ['lvs', scope === 'Namespaced' && !isInternal ? 'lvs-tenant' : 'lvs-admin'],
       },
       scope,
@@ -102,7 +103,7 @@ function objectSchema({
       metadata: { type: 'object' },
       spec: {
         description: isInternal ? `Contents of the ${kind}.` : `Desired state of the ${kind}.`,
-        ...withoutDefaultsInLists(withSpokenDefaults(specSchema)),
+        ...withoutDefaultsInLists(withDescribedDefaults(specSchema)),
       },
       ...(status === undefined ? {} : { status: statusOpenApi(status, { forms: false }) }),
     },

@@ -13,20 +13,21 @@ import { parsePasswords } from './secret/secret.ts';
 export interface ForeignObject {
   /** Such as `Deployment shop/web (apps/v1)`. */
   readonly name: string;
-  readonly why: string;
-  /** Whether users may expect it to take effect. */
+  readonly skipReason: string;
+  /** Whether users may expect the object to take effect, so that skipping it deserves a warning. */
   readonly isSurprising: boolean;
   /** A Service of type LoadBalancer as it was written, which `validate` can check for a cluster. */
   readonly service?: Fields;
-  /** The objects that it would be a policy for, if they are ours. */
+  /** The objects that its `targetRef` or `targetRefs` name, as a policy does. Only kinds that we read are listed. */
   readonly targets: readonly { readonly ref: ObjectRef; readonly path: FieldPath }[];
 }
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /**
- * Returns undefined for an object that is ours, or may be ours with a typo. Skipping that would remove what it serves,
- * whereas an error keeps its last good version.
+ * Describes an object that is meant for another program, so that the caller can skip it.
+ * Returns undefined for an object that we read, or that may be a misspelt one of those. Skipping such an object would
+ * remove what it serves, whereas a parse error keeps its last good version.
  */
 export function readForeignObject(value: unknown): ForeignObject | undefined {
   const { apiVersion, kind, metadata, spec } = fieldsOf(value);
@@ -35,19 +36,25 @@ export function readForeignObject(value: unknown): ForeignObject | undefined {
     return undefined;
   if (isExternalService(fieldsOf(value))) return undefined;
   const group = groupOf(apiVersion);
-  const why = apiVersion === 'v1' ? whyUnused(kind, fieldsOf(value)) : undefined;
+  const unusedReason = apiVersion === 'v1' ? explainUnusedData(kind, fieldsOf(value)) : undefined;
   const isIngress = kind === 'Ingress' || kind === 'IngressClass';
-  if (isIngress ? apiVersion === ingressApiVersion : why === undefined && mayBeOurs(group, kind))
+  if (
+    isIngress
+      ? apiVersion === ingressApiVersion
+      : unusedReason === undefined && mayBeReadableKind(group, kind)
+  )
     return undefined;
   const { name, namespace } = fieldsOf(metadata);
   const names = [namespace, name].filter((part) => typeof part === 'string' && /^[\w.:-]{1,253}$/.test(part));
-  const isBalanced = kind === 'Service' && fieldsOf(spec)['type'] === 'LoadBalancer';
-  const needsCluster = group === gatewayApiGroup || isBalanced;
+  const isLoadBalancer = kind === 'Service' && fieldsOf(spec)['type'] === 'LoadBalancer';
+  const needsCluster = group === gatewayApiGroup || isLoadBalancer;
   return {
     name: `${[kind, names.join('/')].join(' ').trim()} (${apiVersion})`,
-    why: why ?? (needsCluster ? 'this kind takes effect only in a cluster' : 'it is for another program'),
+    skipReason:
+      unusedReason ??
+      (needsCluster ? 'this kind takes effect only in a cluster' : 'it is for another program'),
     isSurprising: group === gatewayApiGroup,
-    ...(isBalanced && { service: fieldsOf(value) }),
+    ...(isLoadBalancer && { service: fieldsOf(value) }),
     targets: listTargets(
       fieldsOf(spec),
       typeof namespace === 'string' && namespace !== '' ? namespace : defaultNamespace,
@@ -58,7 +65,8 @@ export function readForeignObject(value: unknown): ForeignObject | undefined {
 const coreKinds = ['Namespace', 'ConfigMap', 'Secret'];
 const clusterOnlyKinds = ['TCPRoute', 'UDPRoute', 'BackendLBPolicy'];
 
-function mayBeOurs(group: string, kind: string): boolean {
+/** Whether the group and kind are those of an object that we read, or look like a misspelling of them. */
+function mayBeReadableKind(group: string, kind: string): boolean {
   if (group === gatewayApiGroup) return !clusterOnlyKinds.includes(kind);
   if (group.includes('lvs-operator') || (group === '' && nearestWord(kind, coreKinds) !== undefined))
     return true;
@@ -71,11 +79,14 @@ function mayBeOurs(group: string, kind: string): boolean {
   );
 }
 
-/** Most Secrets and ConfigMaps belong to applications. */
-function whyUnused(kind: string, object: Fields): string | undefined {
+/**
+ * Returns why we do not read a Secret or ConfigMap; most belong to applications. Returns undefined if it may be meant
+ * for us.
+ */
+function explainUnusedData(kind: string, object: Fields): string | undefined {
   const { apiVersion: _version, kind: _kind, metadata: _metadata, immutable: _immutable, ...rest } = object;
-  const { type, data, stringData, binaryData: _binary, ...unknown } = rest;
-  if (Object.keys(unknown).length > 0 || ![data, stringData].every((map) => isRecord(map ?? {})))
+  const { type, data, stringData, binaryData: _binary, ...unknownFields } = rest;
+  if (Object.keys(unknownFields).length > 0 || ![data, stringData].every((map) => isRecord(map ?? {})))
     return undefined;
   const keys = Object.keys({ ...fieldsOf(data), ...fieldsOf(stringData) });
   if (kind === 'ConfigMap' && !keys.some((key) => nearestWord(key, ['ca.crt']) !== undefined))
@@ -87,15 +98,15 @@ function whyUnused(kind: string, object: Fields): string | undefined {
 }
 
 function listTargets({ targetRef, targetRefs }: Fields, ownNamespace: string): ForeignObject['targets'] {
-  const written = [
+  const writtenTargets = [
     { target: targetRef, path: ['spec', 'targetRef'] },
     ...[targetRefs ?? []].flat().map((target, index) => ({ target, path: ['spec', 'targetRefs', index] })),
   ];
-  return written.flatMap(({ target, path }) => {
+  return writtenTargets.flatMap(({ target, path }) => {
     const { apiVersion, kind: writtenKind, name, namespace = ownNamespace } = fieldsOf(target);
     // Autoscalers and others name the group of their target by its apiVersion.
     const { group = typeof apiVersion === 'string' ? groupOf(apiVersion) : '' } = fieldsOf(target);
-    // From files, a RealServer stands for the Service of its name.
+    // Without a cluster, a reference to a Service means the RealServer of the same name.
     const kind =
       writtenKind === 'Service' ? 'RealServer' : readableKinds.find((known) => known === writtenKind);
     const isOurGroup = [apiGroup, gatewayApiGroup, '', 'core', null].some((known) => known === group);

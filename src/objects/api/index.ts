@@ -62,7 +62,7 @@ export {
 export {
   hasFixedShares,
   isRampedByDirectors,
-  rejectDynamicWeights,
+  findLoadWeightProblem,
   schedulerModule,
   schedulerNames,
   schedulerTraits,
@@ -103,10 +103,15 @@ export {
   type RealServerSliceSpec,
 } from './real-server/real-server-slice.ts';
 export { certificatesOption, takesIngressCertificates, type GatewayResource } from './gateway/gateway.ts';
-export { findWeakLink, readCaCertificates, readCertificate, type Certificate } from './secret/certificate.ts';
+export {
+  findWeakCertificate,
+  readCaCertificates,
+  readCertificate,
+  type Certificate,
+} from './secret/certificate.ts';
 export {
   isCryptHash,
-  mostPasswordBytes,
+  maxPasswordBytes,
   readPasswords,
   readSecretEntries,
   type Passwords,
@@ -188,13 +193,13 @@ export {
   maxAnnouncedPrefixes,
   noBgpSession,
   maxBgpSessions,
-  maxDirectorExceptions,
+  maxDirectorListLength,
   type BgpSessionStatus,
   type UnannouncedPool,
   readDirectorStatus,
   type DirectorRejection,
   type DirectorStatus,
-  type DirectorTroubledService,
+  type DirectorFailingService,
   type DirectorUnservedService,
 } from './director/director-status.ts';
 export {
@@ -202,7 +207,7 @@ export {
   isSplitBrain,
   readRankReason,
   withRankReason,
-  isTrouble,
+  isFaultCondition,
   type DirectorConditionType,
 } from './director/director-conditions.ts';
 export { readForeignObject, type ForeignObject } from './foreign-object.ts';
@@ -224,16 +229,16 @@ export {
 export { findPrometheusMistake, type PrometheusSettings } from './director/prometheus-settings.ts';
 export { preferenceId, routedMasterId } from './director/router-ids.ts';
 export { blocksReady, mergeCondition, type Condition, type UndatedCondition } from './schema/conditions.ts';
-export { firstOf, formatWeightRange } from './schema/column-texts.ts';
+export { joinFirstEntries, formatWeightRange } from './schema/column-texts.ts';
 export {
-  againAtDeadline,
-  applyMs,
-  findObstacle,
+  requeueAtDeadline,
+  applyGraceMs,
+  findBlocker,
   isProgress,
   isStalled,
-  patience,
+  stallTimeouts,
   withProgress,
-  type Obstacle,
+  type Blocker,
 } from './schema/progress.ts';
 export { customResourceDefinitions } from './custom-resource.ts';
 export { kindReferences, type KindReference } from './reference.ts';
@@ -241,13 +246,13 @@ export type { OpenApiSchema } from './schema/open-api.ts';
 export { parseChartValues, type ChartValues } from './ingress/chart-values.ts';
 export { validateIngress, type IngressResource } from './ingress/ingress.ts';
 export { readBgpPeerStatus, type BgpPeerStatus } from './bgp-peer/bgp-peer-status.ts';
-export { hasWorkingPort, isOfRealServer, readWarnings, warningsCondition } from './schema/warnings.ts';
-export { maxAddressRoles, usualRole, type AddressRole } from './director/address-roles.ts';
+export { hasWorkingPort, isRealServerWarning, readWarnings, warningsCondition } from './schema/warnings.ts';
+export { maxAddressRoles, defaultAddressRole, type AddressRole } from './director/address-roles.ts';
 export { defaultCookieName } from './balancing-policy/requests.ts';
 export {
-  describeLeftPool,
+  describeRemovedChartPool,
   lacksAnnounce,
-  leftValues,
+  removedFromValuesAnnotation,
   warnOfPool,
 } from './address-pool/address-pool-warnings.ts';
-export { warnOfAnnotations } from './stray-annotations.ts';
+export { warnOfAnnotations } from './misplaced-annotations.ts';

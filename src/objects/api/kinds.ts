@@ -43,6 +43,10 @@ export interface KindDescription {
   readonly spec: z.ZodType;
   /** Undefined if the kind has no status. */
   readonly status: z.ZodObject | undefined;
+  /**
+   * The validation rules. `promise` says what holds for every valid object, and `beyondApiServer` what the CEL rules
+   * cannot check. Both are sentences for the reference.
+   */
   readonly rules: readonly {
     readonly name: string;
     readonly promise: string;

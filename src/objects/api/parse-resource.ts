@@ -131,7 +131,7 @@ export type ResourceKind = Resource['kind'];
 
 /** Kinds that only the operator writes. Error messages do not suggest them to users. */
 const internalKinds: readonly ResourceKind[] = ['RealServerSlice', 'VirtualAddress'];
-const writtenKinds = resourceKinds.filter((kind) => !internalKinds.includes(kind)).join(', ');
+const userKindNames = resourceKinds.filter((kind) => !internalKinds.includes(kind)).join(', ');
 
 type Scope = 'Namespaced' | 'Cluster';
 
@@ -142,7 +142,7 @@ interface KindReader<Parsed> {
   parse(value: unknown, options: ParseOptions | undefined): ParseResult<Parsed>;
 }
 
-const own = [apiVersion] as const;
+const ownVersions = [apiVersion] as const;
 const gatewayVersions = (...older: readonly string[]) =>
   [gatewayApiVersion, ...older.map((version) => `${gatewayApiGroup}/${version}`)] as const;
 const grpcRouteRules = httpRouteRules.map((rule) => ({
@@ -152,82 +152,103 @@ const grpcRouteRules = httpRouteRules.map((rule) => ({
 
 /** Every kind of `Resource` needs its row here. */
 const readers: { readonly [Kind in ResourceKind]: KindReader<Extract<Resource, { kind: Kind }>> } = {
-  VirtualService: reader('VirtualService', own, 'Namespaced', virtualServiceSpecSchema, virtualServiceRules),
-  RealServer: reader('RealServer', own, 'Namespaced', realServerSpecSchema, realServerRules),
-  RealServerSlice: reader(
+  VirtualService: createReader(
+    'VirtualService',
+    ownVersions,
+    'Namespaced',
+    virtualServiceSpecSchema,
+    virtualServiceRules,
+  ),
+  RealServer: createReader('RealServer', ownVersions, 'Namespaced', realServerSpecSchema, realServerRules),
+  RealServerSlice: createReader(
     'RealServerSlice',
-    own,
+    ownVersions,
     'Namespaced',
     realServerSliceSpecSchema,
     realServerSliceRules,
   ),
-  AddressPool: reader('AddressPool', own, 'Cluster', addressPoolSpecSchema, addressPoolRules),
-  VirtualAddress: reader('VirtualAddress', own, 'Cluster', virtualAddressSpecSchema),
-  Director: reader('Director', own, 'Cluster', directorSpecSchema.prefault({}), directorRules),
-  BalancingPolicy: reader(
+  AddressPool: createReader('AddressPool', ownVersions, 'Cluster', addressPoolSpecSchema, addressPoolRules),
+  VirtualAddress: createReader('VirtualAddress', ownVersions, 'Cluster', virtualAddressSpecSchema),
+  Director: createReader('Director', ownVersions, 'Cluster', directorSpecSchema.prefault({}), directorRules),
+  BalancingPolicy: createReader(
     'BalancingPolicy',
-    own,
+    ownVersions,
     'Namespaced',
     balancingPolicySpecSchema as z.ZodType<BalancingPolicyResource['spec']>,
     balancingPolicyRules,
   ),
-  BGPPeer: reader('BGPPeer', own, 'Cluster', bgpPeerSpecSchema, bgpPeerRules),
-  HTTPRoute: reader(
+  BGPPeer: createReader('BGPPeer', ownVersions, 'Cluster', bgpPeerSpecSchema, bgpPeerRules),
+  HTTPRoute: createReader(
     'HTTPRoute',
     gatewayVersions('v1beta1', 'v1alpha2'),
     'Namespaced',
     httpRouteSpecSchema,
     httpRouteRules,
   ),
-  GRPCRoute: reader(
+  GRPCRoute: createReader(
     'GRPCRoute',
     gatewayVersions('v1alpha2'),
     'Namespaced',
     grpcRouteSpecSchema,
     grpcRouteRules,
   ),
-  TLSRoute: reader('TLSRoute', gatewayVersions('v1alpha3', 'v1alpha2'), 'Namespaced', tlsRouteSpecSchema),
-  BackendTLSPolicy: reader(
+  TLSRoute: createReader(
+    'TLSRoute',
+    gatewayVersions('v1alpha3', 'v1alpha2'),
+    'Namespaced',
+    tlsRouteSpecSchema,
+  ),
+  BackendTLSPolicy: createReader(
     'BackendTLSPolicy',
     gatewayVersions('v1alpha3'),
     'Namespaced',
     backendTlsPolicySpecSchema,
     backendTlsPolicyRules,
   ),
-  Gateway: reader(
+  Gateway: createReader(
     'Gateway',
     gatewayVersions('v1beta1', 'v1alpha2'),
     'Namespaced',
     gatewaySpecSchema,
     gatewayRules,
   ),
-  ListenerSet: reader('ListenerSet', gatewayVersions(), 'Namespaced', listenerSetSpecSchema, gatewayRules),
-  GatewayClass: reader(
+  ListenerSet: createReader(
+    'ListenerSet',
+    gatewayVersions(),
+    'Namespaced',
+    listenerSetSpecSchema,
+    gatewayRules,
+  ),
+  GatewayClass: createReader(
     'GatewayClass',
     gatewayVersions('v1beta1', 'v1alpha2'),
     'Cluster',
     gatewayClassSpecSchema,
   ),
-  ReferenceGrant: reader(
+  ReferenceGrant: createReader(
     'ReferenceGrant',
     gatewayVersions('v1beta1', 'v1alpha2'),
     'Namespaced',
     referenceGrantSpecSchema,
   ),
-  Ingress: tolerant(reader('Ingress', [ingressApiVersion], 'Namespaced', uncheckedSpecSchema)),
-  IngressClass: tolerant(reader('IngressClass', [ingressApiVersion], 'Cluster', uncheckedSpecSchema)),
-  Service: tolerant(reader('Service', ['v1'], 'Namespaced', externalServiceSpecSchema)),
-  Namespace: reader('Namespace', ['v1'], 'Cluster', namespaceSpecSchema),
+  Ingress: allowUnquotedAnnotations(
+    createReader('Ingress', [ingressApiVersion], 'Namespaced', uncheckedSpecSchema),
+  ),
+  IngressClass: allowUnquotedAnnotations(
+    createReader('IngressClass', [ingressApiVersion], 'Cluster', uncheckedSpecSchema),
+  ),
+  Service: allowUnquotedAnnotations(createReader('Service', ['v1'], 'Namespaced', externalServiceSpecSchema)),
+  Namespace: createReader('Namespace', ['v1'], 'Cluster', namespaceSpecSchema),
   ConfigMap: { versions: ['v1'], scope: 'Namespaced', parse: parseConfigMap },
   Secret: { versions: ['v1'], scope: 'Namespaced', parse: parseSecret },
 };
 
-/** Without Service, because most Services are for another program. */
+/** The kinds that are read from files. Service is left out, because most Services are for another program. */
 export const readableKinds = (Object.keys(readers) as readonly ResourceKind[]).filter(
   (kind) => kind !== 'Service',
 );
 /** Kinds of other groups, which the L7 switch reads. */
-const foreignKinds = readableKinds.filter((kind) => readers[kind].versions !== own);
+const foreignKinds = readableKinds.filter((kind) => readers[kind].versions !== ownVersions);
 
 /**
  * Parses one object: validates its structure and limits, applies defaults, and checks every rule that concerns only
@@ -268,16 +289,16 @@ export function readListItems(value: unknown): readonly unknown[] | undefined {
   );
 }
 
-function reader<Kind extends string, Version extends string, Of extends Scope, Spec>(
+function createReader<Kind extends string, Version extends string, KindScope extends Scope, Spec>(
   kind: Kind,
   versions: readonly [Version, ...string[]],
-  scope: Of,
+  scope: KindScope,
   spec: z.ZodType<Spec>,
   rules: readonly ObjectRule<NoInfer<Spec>>[] = [],
 ): KindReader<{
   apiVersion: Version;
   kind: Kind;
-  metadata: Of extends 'Cluster' ? Metadata : NamespacedMetadata;
+  metadata: KindScope extends 'Cluster' ? Metadata : NamespacedMetadata;
   spec: Spec;
 }> {
   const schema = fields({
@@ -294,12 +315,12 @@ function reader<Kind extends string, Version extends string, Of extends Scope, S
     parse: (value, options) => {
       const parsed = parseWith(schema, value, options);
       if (!parsed.ok) return parsed;
-      const { metadata: written, spec: valid, status } = parsed.value;
-      const problems = checkRules(rules, valid, options);
+      const { metadata: parsedMetadata, spec: validSpec, status } = parsed.value;
+      const problems = checkRules(rules, validSpec, options);
       if (problems.length > 0) return { ok: false, problems };
       const metadata = {
-        ...selectMetadata(written),
-        ...('namespace' in written && { namespace: written.namespace }),
+        ...selectMetadata(parsedMetadata),
+        ...('namespace' in parsedMetadata && { namespace: parsedMetadata.namespace }),
       };
       return {
         ok: true,
@@ -307,7 +328,7 @@ function reader<Kind extends string, Version extends string, Of extends Scope, S
           apiVersion: versions[0],
           kind,
           metadata: metadata as NamespacedMetadata,
-          spec: valid,
+          spec: validSpec,
           ...(status && { status }),
         },
       };
@@ -315,7 +336,7 @@ function reader<Kind extends string, Version extends string, Of extends Scope, S
   };
 }
 
-function tolerant<Parsed>(strict: KindReader<Parsed>): KindReader<Parsed> {
+function allowUnquotedAnnotations<Parsed>(strict: KindReader<Parsed>): KindReader<Parsed> {
   return { ...strict, parse: (value, options) => strict.parse(withTextAnnotations(value), options) };
 }
 
@@ -343,7 +364,7 @@ function readKind(value: unknown): ResourceKind | FieldProblem {
     return problem(['apiVersion'], `is required: write apiVersion: ${apiVersion}`, 'MissingField');
   }
   if (typeof kind !== 'string') {
-    return problem(['kind'], `is required: one of ${writtenKinds}`, 'MissingField');
+    return problem(['kind'], `is required: one of ${userKindNames}`, 'MissingField');
   }
   if (isExternalService(value)) return 'Service';
   const foreignKind = foreignKinds.find((known) => known === kind);
@@ -359,8 +380,9 @@ function readKind(value: unknown): ResourceKind | FieldProblem {
   if (!version.startsWith(`${apiGroup}/`)) {
     const isOurKind = resourceKinds.some((known) => known === kind);
     const nearest = nearestWord(kind, readableKinds);
-    const other = nearest === undefined ? 'correct them, or remove the object' : `did you mean "${nearest}"?`;
-    const advice = isOurKind ? `write apiVersion: ${apiVersion}` : other;
+    const foreignKindAdvice =
+      nearest === undefined ? 'correct them, or remove the object' : `did you mean "${nearest}"?`;
+    const advice = isOurKind ? `write apiVersion: ${apiVersion}` : foreignKindAdvice;
     return problem(
       ['apiVersion'],
       `${describeValue(version)} with kind ${describeValue(kind)} is not one of ours; ${advice}`,
@@ -374,10 +396,10 @@ function readKind(value: unknown): ResourceKind | FieldProblem {
       'UnknownVersion',
     );
   }
-  const known = resourceKinds.find((candidate) => candidate === kind);
-  if (known !== undefined) return known;
+  const ownKind = resourceKinds.find((candidate) => candidate === kind);
+  if (ownKind !== undefined) return ownKind;
   const nearest = nearestWord(kind, resourceKinds);
-  const advice = nearest === undefined ? `known kinds are ${writtenKinds}` : `did you mean "${nearest}"?`;
+  const advice = nearest === undefined ? `known kinds are ${userKindNames}` : `did you mean "${nearest}"?`;
   return problem(
     ['kind'],
     `${describeValue(kind)} does not exist in ${apiVersion}; ${advice}`,

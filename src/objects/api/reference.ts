@@ -24,6 +24,10 @@ export interface KindReference {
   readonly schema: OpenApiSchema;
   /** The schema of the status, or undefined if the kind has none. */
   readonly status: OpenApiSchema | undefined;
+  /**
+   * The validation rules. `promise` says what holds for every valid object, and `beyondApiServer` what the API server
+   * cannot check.
+   */
   readonly rules: readonly {
     readonly name: string;
     readonly promise: string;

@@ -1,6 +1,7 @@
 /**
- * Stand-ins for rejected objects of manifest files. If a rejected route, Ingress or BackendTLSPolicy were merely
- * absent, its requests would go to a wider route, or to their servers in cleartext.
+ * Stand-ins for rejected objects of manifest files. A stand-in is a generated object that takes the place of the
+ * rejected one and closes it: the affected requests get an error. If a rejected route, Ingress or BackendTLSPolicy were
+ * merely absent, its requests would go to a wider route, or to their servers in cleartext.
  */
 import { isRecord } from '#base';
 import type { BackendTlsPolicyResource } from './backend-tls-policy/backend-tls-policy.ts';
@@ -14,13 +15,16 @@ import type { ObjectRef } from './schema/object-ref.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-const kinds = ['HTTPRoute', 'GRPCRoute', 'BackendTLSPolicy'] as const;
+const standInKinds = ['HTTPRoute', 'GRPCRoute', 'BackendTLSPolicy'] as const;
 
-/** Returns the reference of an object that needs a stand-in if it is rejected, even for its API version. */
+/**
+ * Returns the reference of an object of a kind that gets a stand-in when it is rejected. A wrong version of the Gateway
+ * API is accepted here, because that may be the cause of the rejection.
+ */
 export function readStandInRef(value: unknown): ObjectRef | undefined {
   const { apiVersion, kind, metadata } = fieldsOf(value);
   if (kind === 'Ingress' && apiVersion === ingressApiVersion) return readObjectRef(value);
-  if (!kinds.some((known) => known === kind) || !String(apiVersion).startsWith(gatewayApiGroup))
+  if (!standInKinds.some((known) => known === kind) || !String(apiVersion).startsWith(gatewayApiGroup))
     return undefined;
   return readObjectRef({ apiVersion: gatewayApiVersion, kind, metadata });
 }
@@ -43,15 +47,19 @@ export function makeStandIn(
   if (kind === 'Ingress') return lastGood === undefined ? closeIngress(metadata, written) : undefined;
   if (kind !== 'HTTPRoute' && kind !== 'GRPCRoute')
     return closeTargets(head, spec, lastGood?.kind === 'BackendTLSPolicy' ? lastGood : undefined);
-  const served = lastGood === undefined && !isDuplicate ? serveRules(kind, written, spec) : undefined;
-  return served ?? closeGuardedRules(kind, head, spec, hasRanges(written));
+  const validRulesRoute =
+    lastGood === undefined && !isDuplicate ? keepValidRules(kind, written, spec) : undefined;
+  return validRulesRoute ?? closeGuardedRules(kind, head, spec, hasSourceRanges(written));
 }
 
-function hasRanges(route: Fields): boolean {
+function hasSourceRanges(route: Fields): boolean {
   return routeRangesAnnotation in fieldsOf(fieldsOf(route['metadata'])['annotations']);
 }
 
-/** Keeps the annotations, because they may name the class and say how paths match. */
+/**
+ * Returns a stand-in whose requests all fail. It keeps the annotations of the Ingress, because they may name the class
+ * and say how paths match.
+ */
 function closeIngress(names: Fields, { metadata, spec }: Fields): Resource | undefined {
   const annotations = fieldsOf(fieldsOf(metadata)['annotations']);
   const parsed = tryParse({
@@ -63,14 +71,17 @@ function closeIngress(names: Fields, { metadata, spec }: Fields): Resource | und
   return parsed?.kind === 'Ingress' ? { ...parsed, isStandIn: true } : undefined;
 }
 
-/** As in a cluster, the valid rules are served and the others fail. Returns undefined if the mistake is elsewhere. */
-function serveRules(kind: RouteKind, route: Fields, spec: Fields): Resource | undefined {
+/**
+ * Returns the route with its valid rules, and with rules that fail the requests of the invalid ones, as in a cluster.
+ * Returns undefined if the mistake is outside the rules.
+ */
+function keepValidRules(kind: RouteKind, route: Fields, spec: Fields): Resource | undefined {
   const parseRule = (rule: unknown) => tryParse({ ...route, spec: { ...spec, rules: [rule] } });
   return joinRules(
     listOf(spec['rules']).flatMap(
       (rule) =>
         parseRule(rule) ??
-        listClosedMatches(kind, rule, hasRanges(route)).flatMap(
+        listClosedMatches(kind, rule, hasSourceRanges(route)).flatMap(
           (match) => parseRule({ matches: [match] }) ?? [],
         ),
     ),
@@ -78,28 +89,30 @@ function serveRules(kind: RouteKind, route: Fields, spec: Fields): Resource | un
 }
 
 /**
- * Closes only the rules that may turn clients away, for those parents and hostnames that can be read.
- * @param isAll whether the route has an allow-list, which guards all of its rules
+ * Returns a route that fails the requests of the guarded rules: those with an authentication filter or source ranges.
+ * It has only the parents and hostnames that can be parsed.
+ * @param guardsAllRules whether the route has source ranges, which guard all of its rules
  */
 function closeGuardedRules(
   kind: RouteKind,
   head: Fields,
   spec: Fields,
-  isAll: boolean,
+  guardsAllRules: boolean,
 ): Resource | undefined {
-  const guarded = listOf(spec['rules']).filter((rule) => isAll || isGuarded(rule));
+  const guarded = listOf(spec['rules']).filter((rule) => guardsAllRules || isGuarded(rule));
   if (guarded.length === 0) return undefined;
-  // As the oldest route, it wins against the same match in its last good version.
+  // The Gateway API gives a match to the oldest route, so this date makes the stand-in win against the last good
+  // version.
   const metadata = { ...fieldsOf(head['metadata']), creationTimestamp: '1970-01-01T00:00:00Z' };
   const parseSpec = (fields: Fields) =>
     tryParse({ ...head, metadata, spec: fields }, { unknownFields: 'ignore' });
   const parentRefs = listOf(spec['parentRefs']).filter((parent) => parseSpec({ parentRefs: [parent] }));
-  const named = listOf(spec['hostnames']).map((name) => String(name).toLowerCase());
-  const hostnames = named.filter((name) => parseSpec({ parentRefs, hostnames: [name] }));
-  if (named.length > 0 && hostnames.length === 0) return undefined;
+  const writtenHostnames = listOf(spec['hostnames']).map((name) => String(name).toLowerCase());
+  const hostnames = writtenHostnames.filter((name) => parseSpec({ parentRefs, hostnames: [name] }));
+  if (writtenHostnames.length > 0 && hostnames.length === 0) return undefined;
   return joinRules(
     guarded
-      .flatMap((rule) => listClosedMatches(kind, rule, isAll))
+      .flatMap((rule) => listClosedMatches(kind, rule, guardsAllRules))
       .flatMap((match) => parseSpec({ parentRefs, hostnames, rules: [{ matches: [match] }] }) ?? []),
   );
 }
@@ -111,7 +124,10 @@ function joinRules(routes: readonly Resource[]): Resource | undefined {
   return first && ({ ...first, spec: { ...fieldsOf(first.spec), rules } } as Resource);
 }
 
-/** Returns a policy without CA certificates, so that servers get no requests unless the last good version covers them. */
+/**
+ * Returns a stand-in for a BackendTLSPolicy. It has no CA certificates, so its targets get no requests. Targets that
+ * the last good version covers are left out.
+ */
 function closeTargets(
   head: Fields,
   spec: Fields,
@@ -139,7 +155,7 @@ function closeTargets(
         ),
     );
   if (targetRefs.length === 0) return undefined;
-  // As the newest policy, it loses to a valid one for the same target.
+  // The oldest policy for a target wins, so this date makes the stand-in lose to any valid policy.
   const metadata = { ...fieldsOf(head['metadata']), creationTimestamp: '9999-01-01T00:00:00Z' };
   const validation = { hostname: 'invalid', caCertificateRefs: [], subjectAltNames: [] };
   return { ...head, metadata, spec: { targetRefs, validation } } as unknown as Resource;

@@ -5,10 +5,10 @@ import type { WatchedKind } from './watch-kind.ts';
 
 export type ClusterMetrics = Metrics<typeof clusterMetrics>;
 
-type Watched = Pick<WatchedKind<unknown>, 'store' | 'health' | 'counters' | 'isAbsent'>;
+type WatchSource = Pick<WatchedKind<unknown>, 'store' | 'health' | 'counters' | 'isAbsent'>;
 
 /** Returns an `onResponse` callback for `connectCluster` that counts and times every request. */
-export function countResponses(metrics: ClusterMetrics): (answer: ApiResponse) => void {
+export function countResponses(metrics: ClusterMetrics): (response: ApiResponse) => void {
   return ({ verb, code, tookMs }) => {
     metrics.count('lvs_operator_api_requests_total', { verb, code: String(code) });
     metrics.observe('lvs_operator_api_request_duration_seconds', { verb }, tookMs / 1000);
@@ -18,17 +18,17 @@ export function countResponses(metrics: ClusterMetrics): (answer: ApiResponse) =
 /** Provides the metrics of watches, labelled with their keys in `watches`. */
 export function provideWatchMetrics(
   metrics: ClusterMetrics,
-  watches: Readonly<Record<string, Watched>>,
+  watches: Readonly<Record<string, WatchSource>>,
   clock: Pick<Clock, 'monotonicMs'>,
 ): void {
   const provide = (
     name: Extract<keyof typeof clusterMetrics, `lvs_operator_watch_${string}`>,
-    value: (kind: Watched) => number | undefined,
+    value: (kind: WatchSource) => number | undefined,
   ): void =>
     metrics.provide(name, function* () {
       for (const [watch, kind] of Object.entries(watches)) {
-        const now = kind.isAbsent ? undefined : value(kind);
-        if (now !== undefined) yield [{ watch }, now];
+        const currentValue = kind.isAbsent ? undefined : value(kind);
+        if (currentValue !== undefined) yield [{ watch }, currentValue];
       }
     });
   provide('lvs_operator_watch_synced', ({ store }) => (store.state.kind === 'synced' ? 1 : 0));

@@ -21,7 +21,7 @@ export interface ConnectClusterOptions {
   /** Where the service account is mounted. @default /var/run/secrets/kubernetes.io/serviceaccount */
   readonly serviceAccountFolder?: string;
   /** The hint in the error for missing credentials. @default the hint for a director */
-  readonly withoutCluster?: string | undefined;
+  readonly noCredentialsHint?: string | undefined;
   /** The user agent that appears in the API server's audit log. */
   readonly userAgent: string;
   readonly clock: Clock;
@@ -29,7 +29,7 @@ export interface ConnectClusterOptions {
   /** 0 ≤ random() < 1 */
   readonly random: () => number;
   /** Called for every request. */
-  readonly onResponse?: ((answer: ApiResponse) => void) | undefined;
+  readonly onResponse?: ((response: ApiResponse) => void) | undefined;
 }
 
 /** A connection to one cluster, with the clocks and timers that its users share. */
@@ -62,9 +62,9 @@ export function connectCluster(options: ConnectClusterOptions): ClusterConnectio
     clock,
     timers,
     userAgent,
-    onResponse: (answer) => {
-      serverClock.observeDate(answer.date);
-      options.onResponse?.(answer);
+    onResponse: (response) => {
+      serverClock.observeDate(response.date);
+      options.onResponse?.(response);
     },
   });
   return {
@@ -88,7 +88,7 @@ function findCredentials(options: ConnectClusterOptions): CredentialSource {
   if (service === undefined || service.host === '' || service.port === '') {
     throw new LvsError('LVS_KUBE_CONFIG', 'There is no kubeconfig, and this process does not run in a pod.', {
       hint:
-        options.withoutCluster ??
+        options.noCredentialsHint ??
         'Name a kubeconfig with --kubeconfig, or run without a cluster by --manifests.',
     });
   }

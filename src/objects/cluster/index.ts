@@ -13,16 +13,16 @@ export {
   type PolicyAncestor,
 } from './gateway-api/backend-tls-policy.ts';
 export {
-  caCertificatesName,
-  passwordsName,
+  caCertificatesKey,
+  passwordsReportKey,
   certificateReportName,
   certificateReports,
-  dnsBackendName,
+  dnsBackendKey,
   formatCertificateReport,
-  lastGoodInUse,
-  lastGoodName,
+  lastGoodSentence,
+  lastGoodKey,
   describeMissing,
-  listenerName,
+  listenerReportKey,
   parseCertificateReport,
   type CertificateReport,
 } from './gateway-api/certificate-report.ts';
@@ -39,7 +39,7 @@ export {
   directorPods,
   parseDirectorPod,
   type DirectorPodRecord,
-  type DirectorPodTrouble,
+  type DirectorPodFault,
 } from './core/director-pod.ts';
 export {
   canRespond,
@@ -102,7 +102,7 @@ export {
 export { readNetworks } from './core/networks.ts';
 export { parseNamespace, type NamespaceRecord } from './core/namespace.ts';
 export { directorLabel, drainAnnotation, isDirectorNode, parseNode, type NodeRecord } from './core/node.ts';
-export { isOwnerOf } from './owner.ts';
+export { isOwnerOfType } from './owner.ts';
 export {
   labelIndexValue,
   livePods,
@@ -111,7 +111,11 @@ export {
   type PodIndex,
   type PodRecord,
 } from './core/pod.ts';
-export { applicationOf, type ContainerResources, type PodResources } from './core/pod-resources.ts';
+export {
+  findApplicationContainer,
+  type ContainerResources,
+  type PodResources,
+} from './core/pod-resources.ts';
 export { parseQuantity } from './core/quantity.ts';
 export { parserOf, type ResourceOf } from './own-kinds.ts';
 export { fieldsOf, listOf, textOf } from './read-fields.ts';
@@ -170,7 +174,7 @@ export {
   keepsClientsAnnotation,
   isSwitchServer,
   parseSwitchService,
-  portsOfSwitches,
+  mapSwitchPorts,
   switchPodLabels,
   switchServiceLabels,
   switchServices,

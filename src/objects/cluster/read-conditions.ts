@@ -7,12 +7,16 @@ export function conditionsOf(status: unknown): readonly Condition[] {
   const { conditions } = fieldsOf(status as Unchecked<{ conditions: V1Condition[] }>);
   return listOf(conditions).flatMap((entry) => {
     const condition = fieldsOf(entry);
-    const { type, status: holds, observedGeneration } = condition;
-    if (typeof type !== 'string' || (holds !== 'True' && holds !== 'False' && holds !== 'Unknown')) return [];
+    const { type, status: conditionStatus, observedGeneration } = condition;
+    if (
+      typeof type !== 'string' ||
+      (conditionStatus !== 'True' && conditionStatus !== 'False' && conditionStatus !== 'Unknown')
+    )
+      return [];
     return [
       {
         type,
-        status: holds,
+        status: conditionStatus,
         reason: (textOf(condition.reason) ?? '') as Condition['reason'],
         message: textOf(condition.message) ?? '',
         lastTransitionTime: textOf(condition.lastTransitionTime) ?? '',

@@ -24,15 +24,17 @@ export interface WatchKindOptions<T, I extends string> extends ListOptions {
   readonly onHealth?: (health: ReflectorHealth) => void;
   /** The API server may lack this kind, or get it later. @default false */
   readonly isOptional?: boolean;
-  /** Whether an optional kind also counts as absent if we may not read it, as with a role of an earlier release. */
+  /**
+   * Whether an optional kind also counts as absent if RBAC denies reading it, as the role of an earlier release may.
+   */
   readonly mayBeDenied?: boolean;
-  /** Whether other evidence suggests that objects exist. If so, an empty first list must be confirmed by a second. */
+  /** Whether there are other signs that objects exist. If so, an empty first list must be confirmed by a second. */
   readonly expectsEntries?: () => boolean;
 }
 
 /** The watched objects of one kind. Store listeners get every change, and `health` says how stale it may be. */
 export interface WatchedKind<T, I extends string = never> {
-  /** Has the version that the API server serves, which writes must use. */
+  /** The type in the API version that the API server serves, which writes must use. */
   readonly type: ResourceType;
   readonly store: ReadableStore<T, I>;
   readonly health: ReflectorHealth;
@@ -51,7 +53,7 @@ export interface WatchedKind<T, I extends string = never> {
  * How long a kind with stored objects must be missing to count as absent. A starting API server briefly does not know
  * its CRDs. When a CRD is really deleted, its objects are deleted first, which empties the store.
  */
-const forgottenMs = 60_000;
+const absentAfterMs = 60_000;
 
 /** Creates a store and the reflector that keeps it in sync with the API server. Call `start` to begin. */
 export function watchKind<T, I extends string = never>(options: WatchKindOptions<T, I>): WatchedKind<T, I> {
@@ -93,7 +95,7 @@ export function watchKind<T, I extends string = never>(options: WatchKindOptions
       if (!isOptional || health.kind !== 'degraded') return false;
       const isDenied = options.mayBeDenied === true && health.code === 'LVS_KUBE_DENIED';
       if (health.code !== 'LVS_KUBE_NOT_FOUND' && !isDenied) return false;
-      return store.size === 0 || clock.monotonicMs() - health.codeSinceMs > forgottenMs;
+      return store.size === 0 || clock.monotonicMs() - health.codeSinceMs > absentAfterMs;
     },
     get counters() {
       return reflector.counters;

@@ -5,7 +5,7 @@ import { maxListed } from './limits.ts';
 import { isConfiguration } from './manifest-entry.ts';
 import { formatPosition, positionInDocument, type DocumentText } from './position.ts';
 import { nameOfInput, readInput } from './read-file.ts';
-import { formatOmitted, Shortlist } from './shortlist.ts';
+import { formatOmitted, CappedProblemList } from './capped-problem-list.ts';
 import { splitDocuments } from './split-documents.ts';
 import { locateInYaml, parseYaml } from './yaml.ts';
 
@@ -15,21 +15,22 @@ import { locateInYaml, parseYaml } from './yaml.ts';
  */
 export function readDirectorConfiguration(path: string): DirectorConfiguration {
   const file = nameOfInput(path);
-  const read = readInput(path);
-  if (!read.ok) throw reject(file, [`${formatPosition({ file, ...read })}: ${read.message}`]);
-  const whole = { text: read.text, firstLine: 1, firstColumn: 1 };
+  const input = readInput(path);
+  if (!input.ok) throw reject(file, [`${formatPosition({ file, ...input })}: ${input.message}`]);
+  const wholeFile = { text: input.text, firstLine: 1, firstColumn: 1 };
   const rejectAt = (piece: DocumentText, problems: readonly SettingError[]): LvsError => {
-    const lines = new Shortlist<string>();
+    const lines = new CappedProblemList<string>();
     for (const { offset, message } of problems) {
       const at = () => positionInDocument(piece, typeof offset === 'number' ? offset : offset());
       lines.add('error', file, () => `${formatPosition({ file, ...at() })}: ${message}`);
     }
     return reject(file, [...lines.listed, ...formatOmitted(lines.omitted)]);
   };
-  // A mistake in a manifest must not keep the director from starting.
+  // The file may also contain manifests, and a mistake in one must not keep the director from starting. So only the
+  // documents that mention the kind are parsed.
   const candidates =
-    splitDocuments(whole.text)?.filter(({ text }) => text.includes('DirectorConfiguration')) ?? [];
-  const documents = (candidates.length === 0 ? [whole] : candidates.slice(0, maxListed.total)).flatMap(
+    splitDocuments(wholeFile.text)?.filter(({ text }) => text.includes('DirectorConfiguration')) ?? [];
+  const documents = (candidates.length === 0 ? [wholeFile] : candidates.slice(0, maxListed.total)).flatMap(
     (piece) => parseYaml(piece.text).map((document, index) => ({ ...document, piece, index })),
   );
   for (const { piece, problem } of documents) if (problem !== undefined) throw rejectAt(piece, [problem]);
@@ -41,10 +42,11 @@ export function readDirectorConfiguration(path: string): DirectorConfiguration {
       documents.length === 0
         ? 'the file is empty; omit the option for the defaults'
         : `needs one document of kind DirectorConfiguration, and has ${count}`;
-    throw rejectAt(whole, [{ offset: 0, message }]);
+    throw rejectAt(wholeFile, [{ offset: 0, message }]);
   }
   const { piece, index, value, warnings, ambiguous } = document;
-  // kubectl never reads a configuration, so a duplicate key or an unknown tag need not be tolerated.
+  // In manifests, a duplicate key or an unknown tag is tolerated, as kubectl does. kubectl never reads a configuration,
+  // so here they are errors.
   const mistakes = warnings.filter(({ isMistake }) => isMistake);
   if (mistakes.length > 0) throw rejectAt(piece, mistakes);
   const { result } = parseAsKubectl(value, ambiguous, parseDirectorConfiguration);

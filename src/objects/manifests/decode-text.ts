@@ -59,7 +59,8 @@ function decodeUtf8(bytes: Buffer, { acceptsAnyBytes, replacesInvalidBytes }: De
   const text = bytes.toString('utf8');
   if (replacesInvalidBytes === true || isUtf8(bytes)) return { ok: true, text };
   if (acceptsAnyBytes === true) return { ok: true, text: bytes.toString('latin1') };
-  // The replacement character differs from the invalid bytes, except from a beginning of itself.
+  // Finds the first invalid byte: decoding has replaced it by U+FFFD, so the re-encoded text differs there. The offset
+  // is a little too high if the invalid bytes begin like the encoding of U+FFFD.
   const offset = Buffer.from(text).findIndex((byte, index) => byte !== bytes[index]);
   return rejectAt(bytes.toString('latin1'), offset, 'not valid UTF-8; save the file as UTF-8');
 }
@@ -68,8 +69,12 @@ function decodeUtf16(bytes: Buffer, isBigEndian: boolean): Decoded {
   const pairs = bytes.subarray(0, bytes.length & ~1);
   const text = (isBigEndian ? Buffer.from(pairs).swap16() : pairs).toString('utf16le');
   if (pairs.length === bytes.length && text.isWellFormed()) return { ok: true, text };
-  const lone = text.search(/\p{Surrogate}/u);
-  return rejectAt(text, lone < 0 ? text.length : lone, 'not valid UTF-16; save the file as UTF-8');
+  const loneSurrogate = text.search(/\p{Surrogate}/u);
+  return rejectAt(
+    text,
+    loneSurrogate < 0 ? text.length : loneSurrogate,
+    'not valid UTF-16; save the file as UTF-8',
+  );
 }
 
 function rejectAt(text: string, offset: number, message: string): TextFailure {

@@ -16,7 +16,7 @@ interface DrainedList {
 }
 
 export const drainedServersFile = 'drained-servers.json';
-/** Commands lock it while they change the list. */
+/** The lock file that commands hold while they change the list. */
 export const drainedServersLock = 'drained-servers.lock';
 
 export const drainedServersFormat: StoredFormat<DrainedList> = {
@@ -51,8 +51,8 @@ export class DrainedServers {
   readonly #options: { readonly stateDirectory: string; readonly timers: Timers; readonly logger: Logger };
   #addresses: readonly IpAddress[] = [];
   #problem: string | undefined;
-  /** An unchanged RealServer must keep its identity. */
-  #changed = new WeakMap<RealServerResource, RealServerResource>();
+  /** Caches the drained copy of each RealServer, so that an unchanged RealServer keeps its identity. */
+  #drainedCopies = new WeakMap<RealServerResource, RealServerResource>();
   #cancel = (): void => {};
 
   constructor(options: {
@@ -77,7 +77,7 @@ export class DrainedServers {
 
   apply<Objects extends { readonly realServers: readonly RealServerResource[] }>(objects: Objects): Objects {
     if (this.#addresses.length === 0) return objects;
-    return { ...objects, realServers: objects.realServers.map((one) => this.#drain(one)) };
+    return { ...objects, realServers: objects.realServers.map((realServer) => this.#drain(realServer)) };
   }
 
   close(): void {
@@ -86,12 +86,15 @@ export class DrainedServers {
 
   #drain(resource: RealServerResource): RealServerResource {
     const { spec } = resource;
-    const own = this.#addresses.filter((ip) => spec.addresses?.includes(ip));
-    if (own.length === 0) return resource;
-    const drainedAddresses = [...new Set([...(spec.drainedAddresses ?? []), ...own])];
-    const changed = this.#changed.get(resource) ?? { ...resource, spec: { ...spec, drainedAddresses } };
-    this.#changed.set(resource, changed);
-    return changed;
+    const matchingAddresses = this.#addresses.filter((ip) => spec.addresses?.includes(ip));
+    if (matchingAddresses.length === 0) return resource;
+    const drainedAddresses = [...new Set([...(spec.drainedAddresses ?? []), ...matchingAddresses])];
+    const drainedCopy = this.#drainedCopies.get(resource) ?? {
+      ...resource,
+      spec: { ...spec, drainedAddresses },
+    };
+    this.#drainedCopies.set(resource, drainedCopy);
+    return drainedCopy;
   }
 
   /** An unusable file changes nothing. @returns whether the list has changed */
@@ -103,7 +106,7 @@ export class DrainedServers {
     if (problem !== undefined || isSameList(addresses, this.#addresses)) return false;
     logger.info('the list of drained servers has changed', { addresses: addresses.join() });
     this.#addresses = addresses;
-    this.#changed = new WeakMap();
+    this.#drainedCopies = new WeakMap();
     return true;
   }
 }

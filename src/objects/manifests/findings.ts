@@ -6,7 +6,7 @@ import type { ManifestEntry } from './manifest-entry.ts';
 import type { LocatedDocument } from './manifest-file.ts';
 import { formatPosition, positionInDocument, type SourcePosition } from './position.ts';
 import type { SkippedFile } from './scan-folder.ts';
-import { Shortlist, type Counts, type Severity } from './shortlist.ts';
+import { CappedProblemList, type Counts, type Severity } from './capped-problem-list.ts';
 
 /** A mistake in a file, or something in it that is skipped. */
 export interface ManifestProblem extends SourcePosition, Problem {
@@ -15,7 +15,7 @@ export interface ManifestProblem extends SourcePosition, Problem {
   readonly object: ObjectRef | undefined;
 }
 
-/** What a reading has to tell users. */
+/** The errors, warnings and other findings from one read of the manifest files. */
 export interface ManifestReport {
   /** The errors. */
   readonly problems: readonly ManifestProblem[];
@@ -43,24 +43,27 @@ export function formatManifestProblem(problem: ManifestProblem): string {
   return `${formatPosition(problem)}: ${subject}${problem.message}`;
 }
 
-/** An entry with the place where it is written. */
+/** An object of a manifest file, with its location in that file. */
 export class WrittenObject {
   readonly file: string;
-  readonly placed: LocatedDocument;
+  readonly located: LocatedDocument;
   readonly entry: ManifestEntry;
 
-  constructor(file: string, placed: LocatedDocument, entry: ManifestEntry) {
+  constructor(file: string, located: LocatedDocument, entry: ManifestEntry) {
     this.file = file;
-    this.placed = placed;
+    this.located = located;
     this.entry = entry;
   }
 
   locate(path: FieldPath): SourcePosition {
-    return positionIn(this.file, this.placed, locateInDocument(this.placed.document, this.entry, path));
+    return positionIn(this.file, this.located, locateInDocument(this.located.document, this.entry, path));
   }
 
-  /** Whether it is certainly no object of ours. A kustomization need not say its kind. */
-  get isOther(): boolean {
+  /**
+   * Whether the entry is certainly not one of our resources: an object of another program, a DirectorConfiguration or a
+   * kustomization, which need not state its kind.
+   */
+  get isNonResource(): boolean {
     const { foreign, configuration, ref, problems } = this.entry;
     if (foreign !== undefined || configuration !== undefined) return true;
     return (
@@ -71,8 +74,8 @@ export class WrittenObject {
   }
 }
 
-function positionIn(file: string, placed: LocatedDocument, offset: number): SourcePosition {
-  return { file, ...positionInDocument({ ...placed, text: placed.document.text }, offset) };
+function positionIn(file: string, located: LocatedDocument, offset: number): SourcePosition {
+  return { file, ...positionInDocument({ ...located, text: located.document.text }, offset) };
 }
 
 type UnplacedProblem = Pick<ManifestProblem, 'severity' | 'reason' | 'message'> & {
@@ -81,7 +84,7 @@ type UnplacedProblem = Pick<ManifestProblem, 'severity' | 'reason' | 'message'> 
 
 /** Collects the findings of a reading. */
 export class ProblemList {
-  readonly #list = new Shortlist<ManifestProblem>();
+  readonly #list = new CappedProblemList<ManifestProblem>();
   readonly #configurations: ManifestReport['configurations'][number][] = [];
   readonly #services: WrittenService[] = [];
 
@@ -96,15 +99,15 @@ export class ProblemList {
     this.#add(file, { ...finding, reason: 'FileSkipped' }, () => ({ file, line: 1, column: 1 }));
   }
 
-  addDocument(file: string, placed: LocatedDocument): void {
-    const { yamlProblems, warnings } = placed.document;
+  addDocument(file: string, located: LocatedDocument): void {
+    const { yamlProblems, warnings } = located.document;
     for (const { offset, message, ref: object } of yamlProblems)
       this.#add(file, { severity: 'error', reason: 'InvalidYaml', message, object }, () =>
-        positionIn(file, placed, offset),
+        positionIn(file, located, offset),
       );
     for (const { offset, message, ref: object } of warnings)
       this.#add(file, { severity: 'warning', reason: 'AmbiguousYaml', message, object }, () =>
-        positionIn(file, placed, offset),
+        positionIn(file, located, offset),
       );
   }
 
@@ -117,29 +120,36 @@ export class ProblemList {
       this.#configurations.push({ position: written.locate(['kind']), value: configuration });
   }
 
-  /** @param isOurs whether the files define an object with this key */
-  addOther(written: WrittenObject, isOurs: (key: string) => boolean): void {
+  /**
+   * Reports an entry that is not one of our resources. @param isDefined whether the files define a resource with this
+   * key
+   */
+  addNonResource(written: WrittenObject, isDefined: (key: string) => boolean): void {
     const { foreign, configuration } = written.entry;
     if (configuration !== undefined) return this.addObject(written);
     const {
       name = 'Kustomization',
-      why = 'it is for another program',
+      skipReason = 'it is for another program',
       isSurprising = false,
       targets = [],
     } = foreign ?? {};
     if (foreign?.service !== undefined)
       this.#services.push({
         value: foreign.service,
-        // Only `validate` needs it, and it takes a second parse.
+        // The position is computed lazily, because only `validate` needs it and it takes a second parse.
         get position() {
           return written.locate(['kind']);
         },
       });
     const reason = 'ForeignKind';
-    const target = targets.find(({ ref }) => isOurs(formatObjectRef(ref)));
+    const target = targets.find(({ ref }) => isDefined(formatObjectRef(ref)));
     if (target === undefined) {
       const severity = isSurprising ? 'warning' : 'note';
-      return this.#addAt(written, ['kind'], { severity, reason, message: `${name} is skipped: ${why}` });
+      return this.#addAt(written, ['kind'], {
+        severity,
+        reason,
+        message: `${name} is skipped: ${skipReason}`,
+      });
     }
     const message =
       `${name} is for another program, so ${formatObjectRef(target.ref)} is served without it; ` +

@@ -55,7 +55,7 @@ export class FolderSource {
   readonly #options: FolderSourceOptions;
   readonly #onReading: (state: FolderState) => void;
   #state: FolderState | undefined;
-  #held: HeldRemoval | undefined;
+  #heldRemoval: HeldRemoval | undefined;
   #lastReading: ManifestReading | LvsError | undefined;
   #onChange: (() => void) | undefined;
   #cancelRecheck = (): void => {};
@@ -72,14 +72,19 @@ export class FolderSource {
     const { folder } = this.#options;
     folder.watch(() => {
       // Only a complete reading can confirm a removal.
-      if (this.#take(() => (this.#held === undefined ? folder.readChanged() : folder.read()), true))
+      if (
+        this.#applyReading(
+          () => (this.#heldRemoval === undefined ? folder.readChanged() : folder.read()),
+          true,
+        )
+      )
         onChange();
     });
   }
 
   /** Reads the whole folder now. */
   refresh(): void {
-    this.#take(() => this.#options.folder.read());
+    this.#applyReading(() => this.#options.folder.read());
   }
 
   close(): void {
@@ -89,19 +94,21 @@ export class FolderSource {
   }
 
   /**
-   * @param isHint whether the read follows a watch event, in which case an unchanged result produces no new state
+   * @param isAfterEvent whether the read follows a watch event, in which case an unchanged result produces no new state
    * @returns whether there is a new state
    */
-  #take(read: () => ManifestReading, isHint = false): boolean {
-    const askedMs = this.#options.clock.monotonicMs();
+  #applyReading(read: () => ManifestReading, isAfterEvent = false): boolean {
+    const requestedMs = this.#options.clock.monotonicMs();
     const result = tryReading(read);
-    if (isHint && result === this.#lastReading) return false;
+    if (isAfterEvent && result === this.#lastReading) return false;
     this.#lastReading = result;
     const [reading, error] = result instanceof LvsError ? [undefined, result] : [result, undefined];
     const last = this.#state;
     const before = last?.objects ?? this.#loadLastGood(reading);
     const objects =
-      reading === undefined ? before : this.#holdMassRemoval(before, keepLastGood(before, reading), askedMs);
+      reading === undefined
+        ? before
+        : this.#holdMassRemoval(before, keepLastGood(before, reading), requestedMs);
     const { problems, notices, omitted, configurations } = reading ?? new ProblemList().finish();
     this.#state = {
       objects,
@@ -112,7 +119,7 @@ export class FolderSource {
       omitted,
       configurations,
       error,
-      heldRemovals: this.#held?.keys.size ?? 0,
+      heldRemovals: this.#heldRemoval?.keys.size ?? 0,
       isComplete: (last?.isComplete ?? before.size > 0) || reading?.isComplete === true,
     };
     this.#onReading(this.#state);
@@ -133,23 +140,19 @@ export class FolderSource {
   }
 
   /** @returns the objects of the reading, and the missing ones while their removal is held */
-  #holdMassRemoval(before: Objects, read: Objects, askedMs: number): Objects {
+  #holdMassRemoval(before: Objects, readObjects: Objects, requestedMs: number): Objects {
     const { clock, logger, removalLimits } = this.#options;
-    const last = this.#held;
-    if (last === undefined && listEdits(before, read).every(({ newValue }) => newValue !== undefined))
-      return read;
-    const list = compareNames(before, read);
-    const held = evaluateRemoval(
-      { ...list, requestedMs: askedMs, nowMs: clock.monotonicMs() },
-      last,
-      removalLimits,
-    );
+    const last = this.#heldRemoval;
+    if (last === undefined && listEdits(before, readObjects).every(({ newValue }) => newValue !== undefined))
+      return readObjects;
+    const list = compareNames(before, readObjects);
+    const held = evaluateRemoval({ ...list, requestedMs, nowMs: clock.monotonicMs() }, last, removalLimits);
     const { removed, knownCount } = list;
-    this.#held = held && { ...held, keys: removed };
+    this.#heldRemoval = held && { ...held, keys: removed };
     if (held === undefined) {
       if (last !== undefined)
         logger.info('a second reading decided which objects are removed', { removed: removed.size });
-      return read;
+      return readObjects;
     }
     // A read that lacks a different set of objects restarts the wait.
     if (held !== last)
@@ -157,14 +160,14 @@ export class FolderSource {
         known: knownCount,
         missing: removed.size,
       });
-    return new Map([...read, ...[...before].filter(([name]) => removed.has(name))]);
+    return new Map([...readObjects, ...[...before].filter(([name]) => removed.has(name))]);
   }
 
   #scheduleRecheck(): void {
     this.#cancelRecheck();
     const { clock, timers } = this.#options;
-    if (this.#held === undefined || this.#onChange === undefined) return;
-    const waitMs = this.#held.confirmableMs - clock.monotonicMs() + timerSlackMs;
+    if (this.#heldRemoval === undefined || this.#onChange === undefined) return;
+    const waitMs = this.#heldRemoval.confirmableMs - clock.monotonicMs() + timerSlackMs;
     this.#cancelRecheck = timers.after(Math.max(waitMs, recheckMs), () => {
       this.refresh();
       this.#onChange?.();

@@ -29,7 +29,7 @@ export {
   type ManifestReading,
 } from './reading.ts';
 export { readSavedObjects } from './saved-objects.ts';
-export { formatOmitted, Shortlist, type Counts, type Severity } from './shortlist.ts';
+export { formatOmitted, CappedProblemList, type Counts, type Severity } from './capped-problem-list.ts';
 export { withStandIns } from './stand-ins.ts';
 export { readYamlDocuments } from './yaml-documents.ts';
 export {

@@ -20,13 +20,17 @@ export function parseAsKubectl<Parsed extends Result>(
 ): { readonly result: Parsed; readonly ambiguous: readonly AmbiguousScalar[] } {
   let result = parse(value);
   if (result.ok) return { result, ambiguous };
-  const left = new Map(ambiguous.map((scalar) => [formatFieldPath(scalar.path), scalar]));
+  const remainingScalars = new Map(ambiguous.map((scalar) => [formatFieldPath(scalar.path), scalar]));
   for (let round = 0; round < maxRounds; round++) {
     const current: Result = result;
-    if (current.ok || current.problems.filter((problem) => convert(value, problem, left)).length === 0) break;
+    if (
+      current.ok ||
+      current.problems.filter((problem) => convert(value, problem, remainingScalars)).length === 0
+    )
+      break;
     result = parse(value);
   }
-  return { result, ambiguous: [...left.values()] };
+  return { result, ambiguous: [...remainingScalars.values()] };
 }
 
 /** @returns whether the field has changed */

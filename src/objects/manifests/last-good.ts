@@ -33,11 +33,19 @@ export function keepRejected(
     const ref = readStandInRef(value);
     return ref === undefined ? '' : formatObjectRef(ref);
   };
-  const read = new Set(reading.rejected.map(keyOf));
-  const isLost = (one: RejectedObject) => !read.has(keyOf(one)) && !reading.objects.has(keyOf(one));
-  return [...reading.rejected, ...last.filter((one) => isUnknown(one.file) && isLost(one))];
+  const rejectedKeys = new Set(reading.rejected.map(keyOf));
+  const isMissingNow = (rejected: RejectedObject) =>
+    !rejectedKeys.has(keyOf(rejected)) && !reading.objects.has(keyOf(rejected));
+  return [
+    ...reading.rejected,
+    ...last.filter((rejected) => isUnknown(rejected.file) && isMissingNow(rejected)),
+  ];
 }
 
+/**
+ * Returns a test for files whose objects are unknown now: the file is incomplete, or it is gone while another path is
+ * incomplete.
+ */
 function unknownFilesOf({ files, incompletePaths }: ManifestReading): (file: string) => boolean {
   const present = new Set(files);
   return (file) =>

@@ -13,7 +13,10 @@ export const maxTotalBytes = 128 * mebibyte;
 /** Each item of a long List counts as a document. */
 export const maxFileDocuments = 100_000;
 export const maxTotalDocuments = 200_000;
-/** A file with more documents that are no objects, or with more text in them, is not read to its end. */
+/**
+ * Limits on the documents of a file that cannot be parsed as objects, and on their total text. Beyond either, the rest
+ * of the file is not read.
+ */
 export const maxUnreadable = { documents: 1000, characters: 4 * mebibyte };
 
 /** No valid object is nested this deep. Deeper nesting could make the parser exhaust memory. */
@@ -22,7 +25,7 @@ export const maxNesting = 100;
 export const maxObjectTokens = 400_000;
 /** The parser needs 30 bytes for each character in quotes. An API server takes objects of up to 3 MiB. */
 export const maxObjectCharacters = 4 * mebibyte;
-/** A List that cannot be split, because its items share anchors. One of 4 MiB fits. */
+/** The limit for a List that cannot be split into its items, because they share YAML anchors. A List of 4 MiB fits. */
 export const maxDocumentTokens = 2_500_000;
 /** Far above the limit of any field. */
 export const maxListEntries = 10_000;

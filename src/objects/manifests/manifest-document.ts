@@ -58,44 +58,50 @@ function digestOf(text: string): string {
 }
 
 export function parseManifestDocument(text: string, known?: KnownDocuments): ManifestDocument {
-  return recallDocument(text, known) ?? parseDocument(text);
+  return reuseKnownDocument(text, known) ?? parseDocument(text);
 }
 
 /** Returns undefined if the text is new or the object is now rejected. Parsing the text then locates the mistake. */
-function recallDocument(text: string, known: KnownDocuments | undefined): ManifestDocument | undefined {
+function reuseKnownDocument(text: string, known: KnownDocuments | undefined): ManifestDocument | undefined {
   const value = known === undefined || known.size === 0 ? undefined : known.get(digestOf(text));
   // Earlier releases also saved documents with octal numbers, which need a warning.
   if (value === undefined || /:\s+0\d/.test(text)) return undefined;
   const entries = parseEntries(value, [], { documentIndex: 0, prefix: [] });
   if (entries.some(({ resource }) => resource === undefined)) return undefined;
   rememberSource(text, value, entries);
-  return { text, entries, yamlProblems: none, warnings: none };
+  return { text, entries, yamlProblems: noYamlErrors, warnings: noYamlErrors };
 }
 
-const none: readonly ObjectYamlError[] = [];
+const noYamlErrors: readonly ObjectYamlError[] = [];
 
 function parseDocument(text: string): ManifestDocument {
   const entries: ManifestEntry[] = [];
   const yamlProblems: ObjectYamlError[] = [];
   const warnings: ObjectYamlError[] = [];
   const documents = parseYaml(text);
-  for (const [documentIndex, { value, problem, ambiguous, warnings: general }] of documents.entries()) {
+  for (const [
+    documentIndex,
+    { value, problem, ambiguous, warnings: documentWarnings },
+  ] of documents.entries()) {
     if (problem !== undefined) {
       yamlProblems.push({ ...problem, ref: readObjectRef(value) });
       continue;
     }
-    const found = parseEntries(value, ambiguous, { documentIndex, prefix: [] });
-    append(entries, found);
-    if (found.every(({ foreign }) => foreign !== undefined)) continue;
-    for (const warning of general) warnings.push({ ...warning, ref: readObjectRef(value) });
-    for (const { ref, warnings: own = [] } of found)
-      for (const { offset, message } of own) warnings.push({ offset, message, ref });
+    const documentEntries = parseEntries(value, ambiguous, { documentIndex, prefix: [] });
+    append(entries, documentEntries);
+    if (documentEntries.every(({ foreign }) => foreign !== undefined)) continue;
+    for (const warning of documentWarnings) warnings.push({ ...warning, ref: readObjectRef(value) });
+    for (const { ref, warnings: entryWarnings = [] } of documentEntries)
+      for (const { offset, message } of entryWarnings) warnings.push({ offset, message, ref });
   }
   if (documents.length === 1 && warnings.length === 0) rememberSource(text, documents[0]?.value, entries);
-  return { text, entries, yamlProblems, warnings: warnings.length === 0 ? none : warnings };
+  return { text, entries, yamlProblems, warnings: warnings.length === 0 ? noYamlErrors : warnings };
 }
 
-/** Whether the text is far from being an object. */
+/**
+ * Whether the text hardly resembles an object: it is not valid YAML, has an object without a readable name, or has over
+ * 100 unlisted problems.
+ */
 export function isUnreadable({ yamlProblems, entries }: ManifestDocument): boolean {
   return (
     yamlProblems.length > 0 ||

@@ -29,10 +29,13 @@ export interface ManifestEntry {
   readonly documentIndex: number;
   readonly prefix: FieldPath;
   readonly ref?: ObjectRef | undefined;
-  /** `formatObjectRef(ref)`, computed once because every reading needs it. Missing if a typo may have changed it. */
+  /**
+   * `formatObjectRef(ref)`, computed once because every reading needs it. Missing if a typo may have changed the name
+   * or namespace.
+   */
   readonly key?: string | undefined;
   readonly resource?: Resource;
-  /** A rejected object as it was written, if it needs a stand-in. */
+  /** A rejected object as it was written, if it needs a stand-in: a generated object that makes its requests fail. */
   readonly rejected?: unknown;
   readonly foreign?: ForeignObject;
   readonly configuration?: DirectorConfiguration | 'rejected';
@@ -65,16 +68,20 @@ export function parseEntries(
   );
 }
 
-function parseEntry(value: unknown, written: readonly AmbiguousScalar[], place: Place): ManifestEntry {
+function parseEntry(
+  value: unknown,
+  ambiguousScalars: readonly AmbiguousScalar[],
+  place: Place,
+): ManifestEntry {
   const foreign = readForeignObject(value);
   if (foreign !== undefined) return { ...place, foreign, problems: noProblems };
   if (isConfiguration(value)) {
-    const { result } = parseAsKubectl(value, written, parseDirectorConfiguration);
+    const { result } = parseAsKubectl(value, ambiguousScalars, parseDirectorConfiguration);
     return result.ok
       ? { ...place, configuration: result.value, problems: noProblems }
       : { ...place, configuration: 'rejected', ...limitProblems(result.problems) };
   }
-  const { result: parsed, ambiguous } = parseAsKubectl(value, written, parseBounded);
+  const { result: parsed, ambiguous } = parseAsKubectl(value, ambiguousScalars, parseBounded);
   const result = rejectInternalKinds(parsed);
   if (result.ok) {
     const ref = objectRefOf(result.resource);
@@ -91,7 +98,7 @@ function parseEntry(value: unknown, written: readonly AmbiguousScalar[], place: 
   return {
     ...place,
     ref,
-    key: ref === undefined || isNameInDoubt(value, result.problems) ? undefined : formatObjectRef(ref),
+    key: ref === undefined || isNameUncertain(value, result.problems) ? undefined : formatObjectRef(ref),
     rejected: readStandInRef(value) === undefined ? undefined : value,
     ...limitProblems(result.problems),
   };
@@ -123,12 +130,12 @@ function limitProblems(all: readonly FieldProblem[]): Pick<ManifestEntry, 'probl
   // A misspelt field is not also missing.
   const parentOf = ({ path }: FieldProblem): string => formatFieldPath(path.slice(0, -1));
   const nameOf = ({ path }: FieldProblem): string => String(path.at(-1));
-  const unknown = Map.groupBy(
+  const unknownFields = Map.groupBy(
     all.filter(({ reason }) => reason === 'UnknownField'),
     parentOf,
   );
   const isMisspelt = (missing: FieldProblem): boolean =>
-    unknown
+    unknownFields
       .get(parentOf(missing))
       ?.some((other) => nearestWord(nameOf(other), [nameOf(missing)]) !== undefined) === true;
   const problems = all.filter((problem) => problem.reason !== 'MissingField' || !isMisspelt(problem));
@@ -145,7 +152,7 @@ export function isConfiguration(value: unknown): boolean {
 }
 
 /** Whether the name or namespace is invalid, or the key `namespace` may be misspelt or wrongly indented. */
-function isNameInDoubt(value: unknown, problems: readonly FieldProblem[]): boolean {
+function isNameUncertain(value: unknown, problems: readonly FieldProblem[]): boolean {
   const metadata = isRecord(value) ? value['metadata'] : undefined;
   const hasNamespace = isRecord(metadata) && metadata['namespace'] !== undefined;
   return problems.some(({ path: [first, second, ...deeper] }) => {

@@ -14,7 +14,7 @@ import { splitDocuments } from './split-documents.ts';
 /** One file, as it was last read. */
 export interface ManifestFile {
   readonly path: string;
-  /** The file's signature from before it was read, or undefined if it could not be read. */
+  /** The attributes of the file from before it was read, or undefined if it could not be read. */
   readonly scanned: ScannedFile | undefined;
   /** The wall-clock time of the read, in milliseconds since 1970, or undefined without a clock. */
   readonly readAtMs: number | undefined;
@@ -43,13 +43,13 @@ export interface LoadedFile extends FileSize {
 }
 
 /**
- * File timestamps can be as coarse as a second, and a second edit within that time leaves the same signature. A
- * signature is therefore trusted only if the file was older than this when it was read.
+ * File timestamps can be as coarse as a second, so a second edit within that time leaves the same signature (inode,
+ * size and timestamps). A signature is therefore trusted only if the file was older than this when it was read.
  */
 const signatureStepMs = 2000;
 
 /** A comment in a legacy encoding is harmless. A value in one gets a warning when it is parsed. */
-const asKubectl = { replacesInvalidBytes: true };
+const kubectlDecoding = { replacesInvalidBytes: true };
 
 /**
  * Reads a file again, or keeps the known content if its signature proves that nothing has changed. Unchanged
@@ -61,12 +61,12 @@ export function loadManifestFile(
   nowMs: number | undefined,
 ): LoadedFile {
   if (previous !== undefined && isUnchanged(scanned, previous)) return asLoaded(previous);
-  return load(scanned.path, readTextFile(scanned.path, asKubectl), previous, nowMs);
+  return load(scanned.path, readTextFile(scanned.path, kubectlDecoding), previous, nowMs);
 }
 
 /** Reads a file that the command line names, which may be standard input. */
 export function loadManifestInput(path: string): LoadedFile {
-  return load(nameOfInput(path), readInput(path, asKubectl), undefined, undefined);
+  return load(nameOfInput(path), readInput(path, kubectlDecoding), undefined, undefined);
 }
 
 export function sizeOf({ documents, scanned }: ManifestFile): FileSize {
@@ -114,7 +114,7 @@ const noKeys: ManifestFile['keys'] = new Set();
 function parsePieces(
   pieces: readonly DocumentText[],
   previous: ManifestFile | undefined,
-  recalled: KnownDocuments | undefined,
+  savedDocuments: KnownDocuments | undefined,
 ): Pick<ManifestFile, 'documents' | 'keys' | 'failure'> {
   const before = previous?.documents ?? [];
   const isSame = ({ text, firstLine, firstColumn }: DocumentText, index: number) => {
@@ -123,7 +123,7 @@ function parsePieces(
   };
   if (previous !== undefined && pieces.length === before.length && pieces.every(isSame))
     return { documents: before, keys: previous.keys, failure: undefined };
-  const known = new Map(before.map(({ document }) => [document.text, document]));
+  const previousByText = new Map(before.map(({ document }) => [document.text, document]));
   const documents: LocatedDocument[] = [];
   const unreadable = { documents: 0, characters: 0 };
   let failure: ManifestFile['failure'];
@@ -137,9 +137,10 @@ function parsePieces(
       };
       break;
     }
-    // Even an empty map would hash the whole text.
+    // A lookup hashes the whole text even in an empty map, so it is skipped then.
     const document =
-      (known.size === 0 ? undefined : known.get(text)) ?? parseManifestDocument(detach(text), recalled);
+      (previousByText.size === 0 ? undefined : previousByText.get(text)) ??
+      parseManifestDocument(detach(text), savedDocuments);
     documents.push({ document, firstLine, firstColumn });
     if (!isUnreadable(document)) continue;
     unreadable.documents++;

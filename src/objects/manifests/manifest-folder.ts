@@ -33,8 +33,8 @@ import {
 import { watchFolder, type FolderChanges, type FolderWatch } from './watch-folder.ts';
 
 /**
- * A file that was written or removed this recently may be partly saved. Objects that it had before and lacks now
- * count as removed only after this time without a change. Nothing else waits.
+ * A file that was written or removed this recently may be partly saved. Objects that it had before and lacks now count
+ * as removed only after this time without a change. New and edited objects apply at once.
  */
 const quietMs = 100;
 
@@ -65,15 +65,15 @@ export interface ManifestFolder {
 /**
  * Opens a folder of manifests for repeated reading.
  * @param clock its wall time is compared with the times of files. Without one, all files are read every time, and
- *   partly saved files are not recognised. That is right for a single reading, and wrong for a director.
- * @param recall called at the first reading. Documents that it returns are not parsed as YAML again
+ * partly saved files are not recognised. That is right for a single reading, and wrong for a director.
+ * @param loadKnownDocuments called at the first reading. Documents that it returns are not parsed as YAML again
  */
 export function openManifestFolder(
   folder: string,
   clock?: Clock,
-  recall?: () => KnownDocuments,
+  loadKnownDocuments?: () => KnownDocuments,
 ): ManifestFolder {
-  const memory = new FolderMemory(clock, recall);
+  const memory = new FolderMemory(clock, loadKnownDocuments);
   let watch: FolderWatch | undefined;
   let changed: FolderChanges = 'all';
   const readChanges = (changes: FolderChanges): ManifestReading => {
@@ -106,9 +106,12 @@ export function openManifestFolder(
 /** The state that is cached between reads. */
 class FolderMemory {
   readonly #clock: Clock | undefined;
-  #recall: (() => KnownDocuments) | undefined;
+  #loadKnownDocuments: (() => KnownDocuments) | undefined;
   #files: ReadonlyMap<string, ManifestFile> = new Map();
-  /** The object keys of each file when it was last at rest, by path. A file stays until its removal has lasted. */
+  /**
+   * The object keys of each file when it last was not changing, by path. The entry of a removed file stays for
+   * `quietMs`.
+   */
   readonly #stableKeys = new Map<string, ReadonlySet<string>>();
   #vanishedAtMs = new Map<string, number>();
   #changingPaths: readonly string[] = [];
@@ -116,9 +119,9 @@ class FolderMemory {
   #sharedPaths: Set<string> | undefined;
   #last: { readonly input: ReadingInput; readonly reading: ManifestReading } | undefined;
 
-  constructor(clock: Clock | undefined, recall?: () => KnownDocuments) {
+  constructor(clock: Clock | undefined, loadKnownDocuments?: () => KnownDocuments) {
     this.#clock = clock;
-    this.#recall = recall;
+    this.#loadKnownDocuments = loadKnownDocuments;
   }
 
   get changingPaths(): readonly string[] {
@@ -129,8 +132,8 @@ class FolderMemory {
     const nowMs = this.#clock?.wallMs();
     this.#sharedPaths = undefined;
     const scan = scanOrReject(folder);
-    const known = this.#recall?.();
-    this.#recall = undefined;
+    const known = this.#loadKnownDocuments?.();
+    this.#loadKnownDocuments = undefined;
     const loaders = scan.files.map((file) => () => loadManifestFile(file, this.#files.get(file.path), nowMs));
     const files = loadWithinLimits(loaders).map((file) => file.parse(known));
     if (scan.problems.length === 0) this.#sharedPaths = new Set(scan.sharedPaths);
@@ -174,8 +177,9 @@ class FolderMemory {
     const { files: last, skipped } = this.#last.input;
     const files = last.slice();
     // The list keeps the order of a scan, by code point.
-    for (const path of gone) files.splice(findPlace(files, path), 1);
-    for (const file of reread) files.splice(findPlace(files, file.path), before.has(file.path) ? 1 : 0, file);
+    for (const path of gone) files.splice(findInsertIndex(files, path), 1);
+    for (const file of reread)
+      files.splice(findInsertIndex(files, file.path), before.has(file.path) ? 1 : 0, file);
     const hasSamePaths = gone.size === 0 && count === before.size;
     this.#files = hasSamePaths ? withEdits(before, byPath(reread)) : byPath(files);
     return this.#accept(folder, { files, reread, unreadable: [], skipped, nowMs });
@@ -199,7 +203,10 @@ class FolderMemory {
     return reading;
   }
 
-  /** @param files those that were read now, which include all that were still changing */
+  /**
+   * Returns the paths that may be partly saved: files that have lost objects, or have vanished, within `quietMs`.
+   * @param files the files that were read now, which include all that were still changing
+   */
   #findChanging(files: readonly ManifestFile[], nowMs: number): readonly string[] {
     const changing: string[] = [];
     const vanishedAtMs = new Map<string, number>();
@@ -244,7 +251,7 @@ export function readManifestPaths(paths: readonly string[]): ManifestReading {
   const folders = [...scans.values()].filter((scan) => scan !== undefined);
   const unreadable = folders.flatMap(({ problems }) => problems);
   // A director serves the part that it has found, but checking a part would take long and prove nothing.
-  if (folders.some(({ isCut }) => isCut))
+  if (folders.some(({ isTruncated }) => isTruncated))
     return combineFiles({ files: [], unreadable, skipped: [], changingPaths: [] });
   const loaders = new Map<string, () => LoadedFile>();
   for (const [path, scan] of scans) {
@@ -292,9 +299,12 @@ function loadWithinLimits(
 const sumCharacters = createMapSum((file: ManifestFile) => sizeOf(file).characters);
 const sumDocuments = createMapSum((file: ManifestFile) => sizeOf(file).documentCount);
 
-function sizeWithout(files: ReadonlyMap<string, ManifestFile>, left: readonly ManifestFile[]): FileSize {
+function sizeWithout(
+  files: ReadonlyMap<string, ManifestFile>,
+  excludedFiles: readonly ManifestFile[],
+): FileSize {
   let [characters, documentCount] = [sumCharacters(files), sumDocuments(files)];
-  for (const size of left.map(sizeOf)) {
+  for (const size of excludedFiles.map(sizeOf)) {
     characters -= size.characters;
     documentCount -= size.documentCount;
   }
@@ -306,7 +316,7 @@ function byPath(files: readonly ManifestFile[]): Map<string, ManifestFile> {
 }
 
 /** Returns the number of files that sort before a path. */
-function findPlace(files: readonly ManifestFile[], path: string): number {
+function findInsertIndex(files: readonly ManifestFile[], path: string): number {
   let [low, high] = [0, files.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -339,8 +349,8 @@ function noObjects(folder: string, fileCount: number, skipped: FolderScan['skipp
     fileCount === 0
       ? 'no *.yaml, *.yml or *.json file'
       : `no object in its ${formatCount(fileCount, 'file')}`;
-  const meant = skipped.find(({ severity }) => severity === 'warning');
-  const cause = meant === undefined ? '' : ` ${meant.path} ${meant.message}.`;
+  const likelyManifest = skipped.find(({ severity }) => severity === 'warning');
+  const cause = likelyManifest === undefined ? '' : ` ${likelyManifest.path} ${likelyManifest.message}.`;
   return new LvsError('LVS_MANIFEST_FOLDER', `The manifest folder ${folder} holds ${found}.${cause}`, {
     subject: folder,
     hint: 'An empty folder does not remove anything. To remove what a director set up, run lvs-operator cleanup.',

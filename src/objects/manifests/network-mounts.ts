@@ -11,7 +11,7 @@ export interface NetworkMount {
 const networkTypes =
   /^(?:9p|afs|autofs|ceph|cifs|coda|davfs|fuse(?:blk)?(?:\..+)?|gfs2|glusterfs|lustre|ncpfs|nfs4?|ocfs2|smb3|smbfs)$/;
 /** The kernel's limit on following symbolic links (MAXSYMLINKS). */
-const mostLinks = 40;
+const maxLinks = 40;
 
 /** Tells whether a path leads to a network file system, without accessing that file system. */
 export class NetworkMounts {
@@ -39,22 +39,22 @@ export class NetworkMounts {
   /** The first network file system on the way to a file. Links are followed. */
   find(path: string): NetworkMount | undefined {
     if (this.#mounts.size === 0) return undefined;
-    let place = '/';
+    let folder = '/';
     let names = namesOf(resolve(path));
-    for (let links = 0; links <= mostLinks;) {
+    for (let links = 0; links <= maxLinks;) {
       const [name, ...rest] = names;
       if (name === undefined) return undefined;
-      const next = name === '..' ? dirname(place) : join(place, name);
+      const next = name === '..' ? dirname(folder) : join(folder, name);
       const mount = this.#mounts.get(next);
       if (mount !== undefined) return mount;
       const target = readLink(next);
       if (target === undefined) {
-        place = next;
+        folder = next;
         names = rest;
         continue;
       }
       links++;
-      if (target.startsWith('/')) place = '/';
+      if (target.startsWith('/')) folder = '/';
       names = [...namesOf(target), ...rest];
     }
     return undefined;

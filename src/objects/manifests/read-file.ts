@@ -63,7 +63,7 @@ function readToEnd(
   stats = fstatSync(fd, { bigint: true }),
 ): FileText {
   const expected = Math.min(Number(stats.size), maxFileBytes);
-  const bytes = readAtMost(fd, expected, stats.isFile() ? readSync : readWaiting);
+  const bytes = readWithinLimit(fd, expected, stats.isFile() ? readSync : readWaiting);
   if (bytes === undefined) return reject(tooLarge);
   const decoded = decodeText(bytes, options);
   return decoded.ok ? { ...decoded, file: describeFile(path, stats) } : decoded;
@@ -90,9 +90,13 @@ function problemOf(stats: BigIntStats): string | undefined {
 }
 
 /** @returns undefined if the file exceeds `maxFileBytes` */
-function readAtMost(fd: number, expected: number, read: typeof readWaiting): Uint8Array | undefined {
+function readWithinLimit(
+  fd: number,
+  expectedBytes: number,
+  read: typeof readWaiting,
+): Uint8Array | undefined {
   // Some kernel files reject reads of other sizes, so the buffer is a multiple of 4096 bytes.
-  let buffer = Buffer.allocUnsafe(Math.ceil((expected + 1) / 4096) * 4096);
+  let buffer = Buffer.allocUnsafe(Math.ceil((expectedBytes + 1) / 4096) * 4096);
   for (let length = 0; ;) {
     const count = read(fd, buffer.subarray(length));
     if (count === 0) return buffer.subarray(0, length);

@@ -119,12 +119,12 @@ export function groupResources(
     backendTlsPolicies: listOf('BackendTLSPolicy'),
     namespaces: listOf('Namespace'),
     configMaps: listOf('ConfigMap'),
-    secrets: listOf('Secret').filter((one) => one.type !== 'Opaque'),
-    passwords: listOf('Secret').filter((one) => one.type === 'Opaque'),
+    secrets: listOf('Secret').filter((secret) => secret.type !== 'Opaque'),
+    passwords: listOf('Secret').filter((secret) => secret.type === 'Opaque'),
   };
 }
 
-/** The lists that hold resources as they are. */
+/** The fields of `GroupedResources` that `regroupResources` can update in place. */
 const listOfKind: Partial<Record<Resource['kind'], 'virtualServices' | 'realServers'>> = {
   VirtualService: 'virtualServices',
   RealServer: 'realServers',
@@ -143,7 +143,7 @@ export function regroupResources(
   const edits = listEdits(before, after).filter(
     ({ oldValue, newValue }) => oldValue?.resource !== newValue?.resource,
   );
-  if (edits.length > mostRegrouped || !haveSameOrder(before, after)) return undefined;
+  if (edits.length > maxRegroupedEdits || !haveSameOrder(before, after)) return undefined;
   let result = grouped;
   for (const { oldValue, newValue } of edits) {
     if (oldValue === undefined || newValue === undefined) return undefined;
@@ -155,8 +155,8 @@ export function regroupResources(
   return result;
 }
 
-/** Each edit copies a list, so grouping anew is faster for more. */
-const mostRegrouped = 16;
+/** Each edit copies a list, so with more edits than this, grouping everything again is faster. */
+const maxRegroupedEdits = 16;
 
 export interface ReadingInput {
   readonly files: readonly ManifestFile[];
@@ -201,16 +201,18 @@ function replaceFiles(
     ),
   );
   const edits = new Map<string, ManifestObject>();
-  for (const one of written) {
-    const object = describeObject(one);
-    if (one.entry.key !== undefined && object !== undefined) edits.set(one.entry.key, object);
+  for (const writtenObject of written) {
+    const object = describeObject(writtenObject);
+    if (writtenObject.entry.key !== undefined && object !== undefined)
+      edits.set(writtenObject.entry.key, object);
   }
   if (edits.size < written.length) return undefined;
   const isInPlace =
     files.length === before.files.length &&
     added.every((file, index) => file.path === removed[index]?.path && holdsSameNames(file, removed[index]));
   if (isInPlace) return { ...reading, objects: withEdits(reading.objects, edits) };
-  // What is said about an object of another program depends on the names of ours.
+  // Whether an object of another program is an error depends on whether its target is among our objects. So new or
+  // removed names need the full path if there may be such objects.
   const { notices, omitted } = reading;
   if (omitted.warning + omitted.note > 0 || notices.some(({ reason }) => reason === 'ForeignKind'))
     return undefined;
@@ -251,7 +253,7 @@ function holdsSameNames(a: ManifestFile, b: ManifestFile): boolean {
   return isSameList([...a.keys], [...b.keys]);
 }
 
-/** Returns the objects in the order of the files, or undefined if two files have the same name. */
+/** Returns the objects in the order of the files, or undefined if two files define the same object. */
 function listObjects(
   files: readonly ManifestFile[],
   find: (key: string) => ManifestObject | undefined,
@@ -281,7 +283,7 @@ function isFullyValid({ document }: LocatedDocument): boolean {
 function combineAll({ files, unreadable, skipped, changingPaths }: ReadingInput): ManifestReading {
   const findings = new ProblemList();
   for (const { path, message } of unreadable) findings.addFailure(path, { message, line: 1, column: 1 });
-  const { named, unnamed, others, incomplete } = sortObjects(files, findings);
+  const { named, unnamed, others, incomplete } = classifyObjects(files, findings);
   const objects = new Map<string, ManifestObject>();
   const brokenObjects = new Map<string, ObjectRef>();
   const rejected = unnamed.flatMap((object) => describeRejected(object, false));
@@ -300,10 +302,10 @@ function combineAll({ files, unreadable, skipped, changingPaths }: ReadingInput)
       for (const copy of more) findings.addDuplicate(first, copy);
     }
   }
-  // A name that is in doubt must not harm the object that really has it.
+  // An object whose name may be a typo counts as broken only if no other object has that name.
   for (const { ref } of unnamed.map(({ entry }) => entry))
     if (ref !== undefined && !named.has(formatObjectRef(ref))) brokenObjects.set(formatObjectRef(ref), ref);
-  for (const other of others) findings.addOther(other, (key) => named.has(key));
+  for (const other of others) findings.addNonResource(other, (key) => named.has(key));
   for (const file of skipped) findings.addSkippedFile(file);
   const incompletePaths = new Set([...changingPaths, ...unreadable.map(({ path }) => path), ...incomplete]);
   return {
@@ -317,14 +319,17 @@ function combineAll({ files, unreadable, skipped, changingPaths }: ReadingInput)
   };
 }
 
-/** Sorts the objects into ours by key, those with an unknown key, and others. Reports what is wrong with ours. */
-function sortObjects(files: readonly ManifestFile[], findings: ProblemList) {
+/**
+ * Divides the entries into our resources by key (`named`), those with an unknown key (`unnamed`), and entries that are
+ * not our resources (`others`). Adds the problems of our resources to `findings`.
+ */
+function classifyObjects(files: readonly ManifestFile[], findings: ProblemList) {
   const named = new Map<string, WrittenObject[]>();
   const unnamed: WrittenObject[] = [];
   const others: WrittenObject[] = [];
   const incomplete = new Set<string>();
-  const sort = (object: WrittenObject): void => {
-    if (object.isOther) return void others.push(object);
+  const classify = (object: WrittenObject): void => {
+    if (object.isNonResource) return void others.push(object);
     findings.addObject(object);
     const { key } = object.entry;
     if (key === undefined) {
@@ -340,7 +345,7 @@ function sortObjects(files: readonly ManifestFile[], findings: ProblemList) {
     for (const placed of documents) {
       findings.addDocument(path, placed);
       if (placed.document.yamlProblems.length > 0) incomplete.add(path);
-      for (const entry of placed.document.entries) sort(new WrittenObject(path, placed, entry));
+      for (const entry of placed.document.entries) classify(new WrittenObject(path, placed, entry));
     }
   }
   return { named, unnamed, others, incomplete };

@@ -3,7 +3,7 @@ import { copyAside, warnUnusable, type LoadOptions } from '#runtime';
 import type { ManifestObject } from './reading.ts';
 
 /** The warning names at most this many invalid objects. */
-const namedObjects = 10;
+const maxNamedObjects = 10;
 
 /**
  * Parses the objects of a last-good file, keyed by `formatObjectRef`. If an object occurs twice, the later entry wins.
@@ -34,7 +34,7 @@ export function readSavedObjects(
     }
   }
   if (invalid.length > 0) {
-    const names = [...invalid.slice(0, namedObjects), ...(invalid.length > namedObjects ? ['…'] : [])];
+    const names = [...invalid.slice(0, maxNamedObjects), ...(invalid.length > maxNamedObjects ? ['…'] : [])];
     const problem = `${path} has invalid objects: ${names.join(', ')}. Only the other objects are used.`;
     warnUnusable(logger, keepAside ? `${problem} ${copyAside(path)}` : problem);
   }

@@ -5,7 +5,7 @@ import { maxFiles, maxFolderDepth, maxNames } from './limits.ts';
 import { NetworkMounts } from './network-mounts.ts';
 
 /** The scan yields after this many entries, which take a millisecond or two. */
-const namesOfPart = 50;
+const entriesPerChunk = 50;
 
 export interface ScannedFile {
   readonly path: string;
@@ -40,7 +40,7 @@ export interface FolderScan {
   readonly problems: readonly FileError[];
   readonly skipped: readonly SkippedFile[];
   /** Whether the scan stopped at a limit. */
-  readonly isCut: boolean;
+  readonly isTruncated: boolean;
   /** Files with several names (hard links). Their content may change without an event for this name. */
   readonly sharedPaths: readonly string[];
   /** Whether other hosts can change the files, which causes no event here. */
@@ -69,37 +69,41 @@ export function* scanFolderInParts(
   folder: string,
   mounts = NetworkMounts.ofThisHost(),
 ): Generator<void, FolderScan> {
-  const own = mounts.find(folder);
-  const checkPlace = (path: string): void => {
+  const folderMount = mounts.find(folder);
+  const assertLocalPath = (path: string): void => {
     const mount = mounts.find(path);
-    if (mount === undefined || mount === own) return;
+    if (mount === undefined || mount === folderMount) return;
     throw new Error(
       `leads into the network file system at ${mount.path} (${mount.type}), which could block the director; ` +
         'copy it here',
     );
   };
   const hasLinks = realpathSync.native(folder) !== resolve(folder);
-  const scan: Collected = {
+  const scan: PartialScan = {
     files: [],
     folders: [],
     problems: [],
     skipped: [],
     sharedPaths: [],
     hasLinks,
-    names: 0,
-    checkPlace,
+    entryCount: 0,
+    assertLocalPath,
   };
   const visited = new Set<string>();
-  const plain: FolderToEnter[] = [{ path: folder, depth: 0, isLinked: false }];
-  const linked: FolderToEnter[] = [];
-  for (let next = plain.shift(); next !== undefined; next = plain.shift() ?? linked.shift()) {
+  const plainFolders: FolderToEnter[] = [{ path: folder, depth: 0, isLinked: false }];
+  const linkedFolders: FolderToEnter[] = [];
+  for (
+    let next = plainFolders.shift();
+    next !== undefined;
+    next = plainFolders.shift() ?? linkedFolders.shift()
+  ) {
     try {
-      yield* enterFolder(next, visited, scan, { plain, linked });
+      yield* enterFolder(next, visited, scan, { plain: plainFolders, linked: linkedFolders });
     } catch (error) {
       if (next.depth === 0) throw error;
       if (!isGone(next.path)) scan.problems.push({ path: next.path, message: describeFileError(error) });
     }
-    if (scan.names <= maxNames && scan.files.length <= maxFiles) continue;
+    if (scan.entryCount <= maxNames && scan.files.length <= maxFiles) continue;
     const message = `leads to more than ${maxFiles} files or ${maxNames} names; the rest is not read`;
     scan.problems.push({ path: next.path, message });
     break;
@@ -107,8 +111,8 @@ export function* scanFolderInParts(
   // By code point and not by locale, so that the order is the same on every host.
   scan.files.sort((a, b) => compareText(a.path, b.path));
   scan.skipped.sort((a, b) => compareText(a.path, b.path));
-  const isCut = scan.names > maxNames || scan.files.length > maxFiles;
-  return { ...scan, isCut, isOnNetwork: own !== undefined };
+  const isTruncated = scan.entryCount > maxNames || scan.files.length > maxFiles;
+  return { ...scan, isTruncated, isOnNetwork: folderMount !== undefined };
 }
 
 /** Whether a file with this name can be a manifest. */
@@ -133,16 +137,16 @@ export function scanFile(path: string): (ScannedFile & { readonly isShared: bool
   }
 }
 
-interface Collected {
+interface PartialScan {
   readonly files: ScannedFile[];
   readonly folders: ScannedFolder[];
   readonly problems: FileError[];
   readonly skipped: SkippedFile[];
   readonly sharedPaths: string[];
   hasLinks: boolean;
-  names: number;
+  entryCount: number;
   /** @throws if the path leads into a network file system */
-  readonly checkPlace: (path: string) => void;
+  readonly assertLocalPath: (path: string) => void;
 }
 
 interface FolderToEnter {
@@ -155,7 +159,7 @@ interface FolderToEnter {
 function* enterFolder(
   { path: folder, depth, isLinked }: FolderToEnter,
   visited: Set<string>,
-  scan: Collected,
+  scan: PartialScan,
   found: { readonly plain: FolderToEnter[]; readonly linked: FolderToEnter[] },
 ): Generator<void> {
   const { dev, ino } = statSync(folder, { bigint: true });
@@ -165,8 +169,8 @@ function* enterFolder(
   const entries = readdirSync(folder, { withFileTypes: true });
   scan.folders.push({ path: folder, identity });
   for (const entry of entries) {
-    if (++scan.names > maxNames || scan.files.length > maxFiles) return;
-    if (scan.names % namesOfPart === 0) yield;
+    if (++scan.entryCount > maxNames || scan.files.length > maxFiles) return;
+    if (scan.entryCount % entriesPerChunk === 0) yield;
     const { name } = entry;
     const path = join(folder, name);
     if (name.startsWith('.')) {
@@ -176,7 +180,7 @@ function* enterFolder(
     const isManifest = isManifestPath(name);
     scan.hasLinks ||= entry.isSymbolicLink();
     try {
-      if (!entry.isFile()) scan.checkPlace(path);
+      if (!entry.isFile()) scan.assertLocalPath(path);
       const stats = statSync(path, { bigint: true });
       if (stats.isDirectory()) {
         if (depth >= maxFolderDepth) throw new Error(`more than ${maxFolderDepth} folders deep`);
@@ -201,19 +205,24 @@ function isKubeletName(name: string): boolean {
   return /^\.\.(data(_tmp)?|[\d_.]+)$/.test(name);
 }
 
-/** Warns if the name suggests that the file was meant to be read, as Windows and its editors spell it. */
+/**
+ * The severity is a warning if the name suggests a manifest, such as `web.YAML` or `web.yaml.txt` from Windows and its
+ * editors.
+ */
 function describeSkipped(path: string, name: string): SkippedFile {
   const isHidden = name.startsWith('.');
-  const isMeant = (isHidden ? /^\.[^_#].*\.(ya?ml|json)$/ : /\.(ya?ml|json)(\.txt|[ .]+)?$/i).test(name);
+  const looksLikeManifest = (isHidden ? /^\.[^_#].*\.(ya?ml|json)$/ : /\.(ya?ml|json)(\.txt|[ .]+)?$/i).test(
+    name,
+  );
   const why = isHidden ? 'its name begins with a dot' : 'its name does not end in .yaml, .yml or .json';
   return {
     path,
-    severity: isMeant ? 'warning' : 'note',
-    message: `is skipped: ${why}${isMeant ? '; rename it to have it read' : ''}`,
+    severity: looksLikeManifest ? 'warning' : 'note',
+    message: `is skipped: ${why}${looksLikeManifest ? '; rename it to have it read' : ''}`,
   };
 }
 
-function addFile(path: string, stats: BigIntStats, scan: Collected): void {
+function addFile(path: string, stats: BigIntStats, scan: PartialScan): void {
   if (!stats.isFile()) throw new Error('not a regular file');
   scan.files.push(describeFile(path, stats));
 }
@@ -221,7 +230,7 @@ function addFile(path: string, stats: BigIntStats, scan: Collected): void {
 export function describeFile(path: string, stats: BigIntStats): ScannedFile {
   return {
     path,
-    // A template would keep each of its parts in memory.
+    // `join` makes one flat string, whereas V8 would keep each part of a template literal in memory.
     signature: [stats.dev, stats.ino, stats.size, stats.mtimeNs, stats.ctimeNs].join(':'),
     mtimeMs: Number(stats.mtimeMs),
     sizeBytes: Number(stats.size),

@@ -14,7 +14,7 @@ const maxKeyLength = 512;
 
 /** Tabs, carriage returns, control characters, other spaces and most characters beyond the alphabets. */
 const unusualCharacter = /[^\n -~\u00a1-\u167f\u2010-\u2027]/;
-const marker = /---(?: +(?:#.*)?)?\n/y;
+const documentMarker = /---(?: +(?:#.*)?)?\n/y;
 const quoted = /"[^"\\\n]*"|'[^'\n]*'/y;
 const plainKey = /[A-Za-z][\w./-]*/y;
 const plainInBlock = /[\w/](?:[^\n:#]|:(?=[^ \n#])){0,1000}/y;
@@ -23,7 +23,7 @@ const decimal = /^(?:0|[1-9]\d{0,14})(?:\.\d{1,15})?$/;
 /** Words that YAML 1.2 or kubectl's YAML 1.1 may not take for text. */
 const specialWord = /^(?:[yn]|yes|no|on|off|true|false|null)$/i;
 
-const giveUp = new Error('the text is not simple');
+const notSimpleError = new Error('the text is not simple');
 
 /** Returns the mapping that is the only document of the text, or undefined if the library has to parse it. */
 export function parseSimpleYaml(text: string): Record<string, unknown> | undefined {
@@ -31,7 +31,7 @@ export function parseSimpleYaml(text: string): Record<string, unknown> | undefin
   try {
     return new SimpleParser(text).parseDocument();
   } catch (error) {
-    if (error === giveUp) return undefined;
+    if (error === notSimpleError) return undefined;
     throw error;
   }
 }
@@ -48,7 +48,7 @@ class SimpleParser {
   }
 
   parseDocument(): Record<string, unknown> {
-    this.#take(marker);
+    this.#take(documentMarker);
     this.#findContent();
     let value: Record<string, unknown>;
     if (this.#next === '{') {
@@ -57,7 +57,7 @@ class SimpleParser {
       value = this.#bracedMapping(0);
       this.#endLine();
     } else value = this.#blockMapping(0);
-    if (this.#indent !== -1) throw giveUp;
+    if (this.#indent !== -1) throw notSimpleError;
     return value;
   }
 
@@ -75,17 +75,17 @@ class SimpleParser {
   }
 
   #blockMapping(depth: number): Record<string, unknown> {
-    if (depth > maxDepth) throw giveUp;
+    if (depth > maxDepth) throw notSimpleError;
     const indent = this.#indent;
     const mapping: Record<string, unknown> = {};
     do {
       const key = this.#key();
-      if (key === undefined || Object.hasOwn(mapping, key)) throw giveUp;
+      if (key === undefined || Object.hasOwn(mapping, key)) throw notSimpleError;
       this.#skipSpaces();
       mapping[key] = this.#isAtLineEnd ? this.#blockBelow(indent, depth + 1) : this.#restOfLine(depth + 1);
     } while (this.#indent === indent);
     // A line that is indented further continues a scalar, or is a mistake.
-    if (this.#indent > indent) throw giveUp;
+    if (this.#indent > indent) throw notSimpleError;
     return mapping;
   }
 
@@ -108,7 +108,7 @@ class SimpleParser {
       this.#indent = indent + start - dash;
       list.push(isMapping ? this.#blockMapping(depth + 1) : this.#restOfLine(depth + 1));
     } while (this.#indent === indent && this.#isAtDash);
-    if (this.#indent > indent) throw giveUp;
+    if (this.#indent > indent) throw notSimpleError;
     return list;
   }
 
@@ -119,13 +119,13 @@ class SimpleParser {
   }
 
   #value(plain: RegExp, depth: number): unknown {
-    if (depth > maxDepth) throw giveUp;
+    if (depth > maxDepth) throw notSimpleError;
     const next = this.#next;
     if (next === '{') return this.#bracedMapping(depth);
     if (next === '[') return this.#bracketedList(depth);
     const isQuoted = next === '"' || next === "'";
     const source = this.#take(isQuoted ? quoted : plain);
-    if (source === undefined) throw giveUp;
+    if (source === undefined) throw notSimpleError;
     return isQuoted ? source.slice(1, -1) : resolvePlain(source.trimEnd());
   }
 
@@ -133,7 +133,7 @@ class SimpleParser {
     const mapping: Record<string, unknown> = {};
     for (let hasEntry = this.#open('}'); hasEntry; hasEntry = this.#continue('}')) {
       const key = this.#key(true);
-      if (key === undefined || Object.hasOwn(mapping, key)) throw giveUp;
+      if (key === undefined || Object.hasOwn(mapping, key)) throw notSimpleError;
       this.#skipSpaces();
       mapping[key] = this.#value(plainInBrackets, depth + 1);
     }
@@ -160,7 +160,7 @@ class SimpleParser {
   #continue(closing: string): boolean {
     this.#skipInBrackets();
     if (this.#next === ',') return this.#open(closing);
-    if (this.#next !== closing) throw giveUp;
+    if (this.#next !== closing) throw notSimpleError;
     this.#at++;
     return false;
   }
@@ -172,13 +172,14 @@ class SimpleParser {
     if (source === undefined || this.#text[this.#at++] !== ':') return undefined;
     if (this.#next !== ' ' && !this.#isAtLineEnd && !(isQuoted && isInBrackets)) return undefined;
     const key = isQuoted ? source.slice(1, -1) : source;
-    if (key.length > maxKeyLength || (isQuoted ? key === '__proto__' : specialWord.test(key))) throw giveUp;
+    if (key.length > maxKeyLength || (isQuoted ? key === '__proto__' : specialWord.test(key)))
+      throw notSimpleError;
     return key;
   }
 
   #endLine(): void {
     this.#skipSpaces();
-    if (!this.#isAtLineEnd) throw giveUp;
+    if (!this.#isAtLineEnd) throw notSimpleError;
     this.#skipLine();
     this.#findContent();
   }
@@ -222,6 +223,6 @@ function resolvePlain(source: string): unknown {
   if (source === 'null') return null;
   if (decimal.test(source)) return Number(source);
   // Any other number may be octal, or mean something else to kubectl.
-  if (specialWord.test(source) || !Number.isNaN(Number(source.replaceAll('_', '')))) throw giveUp;
+  if (specialWord.test(source) || !Number.isNaN(Number(source.replaceAll('_', '')))) throw notSimpleError;
   return source;
 }

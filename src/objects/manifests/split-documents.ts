@@ -9,7 +9,7 @@ interface Piece {
 }
 
 /** A List is split into its items from this length on, because the parser needs 100 times its size in memory. */
-const longList = 256 * 1024;
+const minSplitListLength = 256 * 1024;
 
 /**
  * Splits a file into documents, JSON objects and the items of long Lists. Results are cached by piece, so an edit
@@ -83,7 +83,7 @@ function endOfJson(text: string, start: number): number {
   return text.length;
 }
 
-/** The items of a List, and the text that remains without them. */
+/** The items of a List. `frame` is the text that remains without them. */
 interface Items {
   readonly items: readonly Piece[];
   readonly frame: string;
@@ -91,12 +91,13 @@ interface Items {
 
 function splitList(piece: Piece): readonly Piece[] {
   const { text, offset } = piece;
-  if (text.length < longList) return [piece];
+  if (text.length < minSplitListLength) return [piece];
   const found = isJson(text) ? findJsonItems(text) : findBlockItems(text);
   if (found === undefined) return [piece];
   if (found.items.length > maxFileDocuments || isEmptyList(found.frame))
     return found.items.map((item) => ({ text: item.text, offset: offset + item.offset }));
-  // The beginning shows the mistake, and parsing all items at once could exhaust memory.
+  // A List that is cut off is invalid. The text before its items is enough to report that, and parsing all items at
+  // once could exhaust memory.
   return text.length > maxObjectCharacters && isCutOff(text, found.frame)
     ? [{ text: found.frame, offset }]
     : [piece];

@@ -2,7 +2,8 @@ import { formatObjectRef, makeStandIn, readStandInRef, type Resource } from '#ap
 import type { ManifestObject, RejectedObject } from './reading.ts';
 
 /**
- * Lists the objects for an L7 switch: the accepted ones, and the stand-ins that make rejected ones fail closed.
+ * Lists the objects for an L7 switch: the accepted ones, and stand-ins for rejected ones. A stand-in is a generated
+ * object that makes the requests of a rejected route, Ingress or policy fail, so that they are not served unprotected.
  * @param objects includes the last good versions of rejected objects
  */
 export function withStandIns({

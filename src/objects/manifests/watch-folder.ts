@@ -3,17 +3,17 @@ import { basename, dirname, join, resolve } from 'node:path';
 import type { Clock } from '#base';
 import { isManifestPath, scanFolderInParts, type FolderScan, type ScannedFolder } from './scan-folder.ts';
 
-/** Events are debounced by `quietMs`, for at most `longestBurstMs`, because an editor or `git pull` causes many. */
+/** Events are debounced by `quietMs`, for at most `maxBurstMs`, because an editor or `git pull` causes many. */
 const quietMs = 5;
-const longestBurstMs = 100;
+const maxBurstMs = 100;
 /**
  * How often all files are compared, which finds changes without events (network file systems, links out of the
  * folder). It uses at most half a percent of one CPU, so a folder with thousands of files is compared less often.
  */
-const shortestPollMs = 2000;
-const neededPoll = { share: 1 / 200, longestMs: 10_000 };
+const minPollMs = 2000;
+const fastPoll = { cpuShare: 1 / 200, maxIntervalMs: 10_000 };
 /** Where inotify should report every change, the poll only has to catch events that the kernel dropped. */
-const sparePoll = { share: 1 / 1000, longestMs: 60_000 };
+const slowPoll = { cpuShare: 1 / 1000, maxIntervalMs: 60_000 };
 /** The pause between two chunks of a poll, so that an edit does not wait for thousands of files. */
 const pollPauseMs = 5;
 /** With more changed files than this, comparing everything is cheaper, and events may have been lost. */
@@ -50,8 +50,8 @@ export function watchFolder(
 /** The state that a poll compares. */
 interface ScanSummary {
   readonly signatures: ReadonlyMap<string, string>;
-  /** Folders, and paths that could not be read. */
-  readonly frame: string;
+  /** The folders, and the paths that could not be read, as one text to compare. */
+  readonly layout: string;
 }
 
 class FolderWatcher implements FolderWatch {
@@ -63,12 +63,12 @@ class FolderWatcher implements FolderWatch {
   #folders: ReadonlySet<string> = new Set();
   /** Whether the last scan had problems. Paths behind a problem have no watch. */
   #hasProblems = false;
-  #pace = neededPoll;
+  #pace = fastPoll;
   #pending: Set<string> | 'all' = new Set();
-  #poll: NodeJS.Timeout;
-  #quiet: NodeJS.Timeout | undefined;
-  #longest: NodeJS.Timeout | undefined;
-  #later: NodeJS.Timeout | undefined;
+  #pollTimer: NodeJS.Timeout;
+  #debounceTimer: NodeJS.Timeout | undefined;
+  #maxBurstTimer: NodeJS.Timeout | undefined;
+  #notifyTimer: NodeJS.Timeout | undefined;
   #lastPoll: ScanSummary;
   /** The poll that is under way. */
   #scan: { readonly parts: Generator<void, FolderScan>; tookMs: number } | undefined;
@@ -79,20 +79,20 @@ class FolderWatcher implements FolderWatch {
     this.#onChange = onChange;
     this.#clock = clock;
     this.#lastPoll = this.#scanNow();
-    this.#poll = setTimeout(() => this.#compare(), shortestPollMs);
+    this.#pollTimer = setTimeout(() => this.#compare(), minPollMs);
   }
 
   notifyIn(delayMs: number): void {
-    clearTimeout(this.#later);
-    this.#later = setTimeout(() => this.#notify(new Set()), delayMs);
+    clearTimeout(this.#notifyTimer);
+    this.#notifyTimer = setTimeout(() => this.#notify(new Set()), delayMs);
   }
 
   close(): void {
     this.#isClosed = true;
-    clearTimeout(this.#poll);
-    clearTimeout(this.#quiet);
-    clearTimeout(this.#longest);
-    clearTimeout(this.#later);
+    clearTimeout(this.#pollTimer);
+    clearTimeout(this.#debounceTimer);
+    clearTimeout(this.#maxBurstTimer);
+    clearTimeout(this.#notifyTimer);
     for (const { watcher } of this.#watchers.values()) watcher.close();
     this.#watchers.clear();
   }
@@ -102,15 +102,15 @@ class FolderWatcher implements FolderWatch {
     if (path === undefined || this.#pending === 'all' || this.#pending.size >= maxPathsPerBurst)
       this.#pending = 'all';
     else this.#pending.add(path);
-    clearTimeout(this.#quiet);
-    this.#quiet = setTimeout(() => this.#endBurst(), quietMs);
-    this.#longest ??= setTimeout(() => this.#endBurst(), longestBurstMs);
+    clearTimeout(this.#debounceTimer);
+    this.#debounceTimer = setTimeout(() => this.#endBurst(), quietMs);
+    this.#maxBurstTimer ??= setTimeout(() => this.#endBurst(), maxBurstMs);
   }
 
   #endBurst(): void {
-    clearTimeout(this.#quiet);
-    clearTimeout(this.#longest);
-    this.#longest = undefined;
+    clearTimeout(this.#debounceTimer);
+    clearTimeout(this.#maxBurstTimer);
+    this.#maxBurstTimer = undefined;
     const pending = this.#pending;
     this.#pending = new Set();
     if (pending !== 'all' && !this.#hasProblems && ![...pending].some((path) => this.#mayBeFolder(path))) {
@@ -118,17 +118,17 @@ class FolderWatcher implements FolderWatch {
       if (files.size > 0) this.#notify(files);
       return;
     }
-    const watchedBefore = this.#watched();
+    const watchedBefore = this.#describeWatches();
     // The callback comes first, and the watches are updated afterwards. A new folder is therefore watched a moment
-    // late, which one more call makes up for.
+    // late, so `onChange` is called once more if the watches have changed.
     this.#notify('all');
     if (this.#isClosed) return;
-    // The state for the poll is not updated here, because a change that only the poll can see may have happened
-    // before this scan.
+    // `#lastPoll` is not updated here. A change without an event may have happened before this scan, and the next poll
+    // must still find it.
     this.#scanNow();
     // A poll in progress has an outdated list of folders, so it restarts.
     this.#scan = undefined;
-    if (this.#watched() !== watchedBefore) this.#notify('all');
+    if (this.#describeWatches() !== watchedBefore) this.#notify('all');
   }
 
   #mayBeFolder(path: string): boolean {
@@ -140,29 +140,29 @@ class FolderWatcher implements FolderWatch {
     }
   }
 
-  #watched(): string {
+  #describeWatches(): string {
     return [...this.#watchers].map(([path, { identity }]) => `${path}\0${identity}`).join('\n');
   }
 
   #compare(): void {
     const scan = (this.#scan ??= { parts: scanFolderInParts(this.#folder), tookMs: 0 });
     const startMs = this.#clock.monotonicMs();
-    const scanNow = this.#scanFurther(scan.parts);
+    const summary = this.#scanFurther(scan.parts);
     scan.tookMs += this.#clock.monotonicMs() - startMs;
-    if (scanNow === undefined) {
-      this.#poll = setTimeout(() => this.#compare(), pollPauseMs);
+    if (summary === undefined) {
+      this.#pollTimer = setTimeout(() => this.#compare(), pollPauseMs);
       return;
     }
     const before = this.#lastPoll;
     this.#scan = undefined;
-    this.#lastPoll = scanNow;
-    this.#poll = setTimeout(
+    this.#lastPoll = summary;
+    this.#pollTimer = setTimeout(
       () => this.#compare(),
-      Math.min(this.#pace.longestMs, Math.max(shortestPollMs, scan.tookMs / this.#pace.share)),
+      Math.min(this.#pace.maxIntervalMs, Math.max(minPollMs, scan.tookMs / this.#pace.cpuShare)),
     );
-    if (scanNow.frame !== before.frame) this.#notify('all');
+    if (summary.layout !== before.layout) this.#notify('all');
     else {
-      const changed = differences(before.signatures, scanNow.signatures);
+      const changed = differences(before.signatures, summary.signatures);
       if (changed.size > 0) this.#notify(changed);
     }
   }
@@ -174,9 +174,9 @@ class FolderWatcher implements FolderWatch {
   /** Watches the existing folders, and returns the state of all files. A missing folder is a state too. */
   #scanNow(): ScanSummary {
     const parts = scanFolderInParts(this.#folder);
-    let scanNow: ScanSummary | undefined;
-    while (scanNow === undefined) scanNow = this.#scanFurther(parts);
-    return scanNow;
+    let summary: ScanSummary | undefined;
+    while (summary === undefined) summary = this.#scanFurther(parts);
+    return summary;
   }
 
   /** Advances the scan by one chunk. @returns undefined until the scan is complete */
@@ -190,15 +190,15 @@ class FolderWatcher implements FolderWatch {
       const isWatched = folders.every(({ path }) => this.#watchers.has(path));
       const changesElsewhere = isOnNetwork || hasLinks || sharedPaths.length > 0;
       const hasEvents = isWatched && !this.#hasProblems && !changesElsewhere;
-      this.#pace = hasEvents ? sparePoll : neededPoll;
+      this.#pace = hasEvents ? slowPoll : fastPoll;
       return {
         signatures: new Map(files.map(({ path, signature }) => [path, signature])),
-        frame: JSON.stringify([folders, problems]),
+        layout: JSON.stringify([folders, problems]),
       };
     } catch (error) {
       this.#watchOnly([]);
-      this.#pace = neededPoll;
-      return { signatures: new Map(), frame: `unreadable: ${String(error)}` };
+      this.#pace = fastPoll;
+      return { signatures: new Map(), layout: `unreadable: ${String(error)}` };
     }
   }
 

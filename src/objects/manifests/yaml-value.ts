@@ -52,7 +52,7 @@ export function convertDocument(document: Document): YamlValue {
 }
 
 class Converter {
-  /** By offset, because an alias repeats them. */
+  /** The warnings by offset, because each alias of a node repeats the warnings of that node. */
   readonly warnings = new Map<number, YamlError>();
   readonly ambiguous: AmbiguousScalar[] = [];
   readonly #path: (string | number)[] = [];
@@ -136,9 +136,9 @@ class Converter {
   }
 
   #convertKey(key: unknown): string {
-    const known = this.ambiguous.length;
+    const ambiguousCount = this.ambiguous.length;
     const name = this.convert(key);
-    for (const { offset, message } of this.ambiguous.splice(known))
+    for (const { offset, message } of this.ambiguous.splice(ambiguousCount))
       this.warnings.set(offset, { offset, message });
     if (typeof name === 'string') return name;
     if (typeof name !== 'object' || name === null) return name === null ? '' : JSON.stringify(name);
@@ -181,11 +181,11 @@ function offsetOf(node: unknown): number {
 /** Returns the value of a scalar for kubectl, if that is a different one. */
 function readAsKubectl({ type, tag, value, source = '' }: Scalar): boolean | number | undefined {
   if (type !== 'PLAIN' || tag !== undefined) return undefined;
-  let other: boolean | number | undefined;
-  if (/^([yY]|[yY]es|YES|[oO]n|ON)$/.test(source)) other = true;
-  else if (/^([nN]|[nN]o|NO|[oO]ff|OFF)$/.test(source)) other = false;
-  else if (/^[-+]?\d[\w.+-]*$/.test(source)) other = readNumber(source.replaceAll('_', ''));
-  return other === value || !Number.isFinite(Number(other)) ? undefined : other;
+  let kubectlValue: boolean | number | undefined;
+  if (/^([yY]|[yY]es|YES|[oO]n|ON)$/.test(source)) kubectlValue = true;
+  else if (/^([nN]|[nN]o|NO|[oO]ff|OFF)$/.test(source)) kubectlValue = false;
+  else if (/^[-+]?\d[\w.+-]*$/.test(source)) kubectlValue = readNumber(source.replaceAll('_', ''));
+  return kubectlValue === value || !Number.isFinite(Number(kubectlValue)) ? undefined : kubectlValue;
 }
 
 function readNumber(text: string): number {

@@ -54,13 +54,13 @@ export function parseAnyYaml(text: string): readonly YamlDocument[] {
  * merged field it returns the offset of the deepest existing key of the path.
  */
 export function locateInYaml(text: string, documentIndex: number, path: FieldPath): number {
-  const documents = composeForPlaces(text);
+  const documents = composeCached(text);
   const document = documents[documentIndex];
   let offset = document?.contents?.range?.[0] ?? 0;
   let node = document?.contents ?? undefined;
   for (const step of path) {
     if (isAlias(node) && document !== undefined) node = node.resolve(document);
-    const found: Found | undefined = findStep(node, step);
+    const found: LocatedNode | undefined = findStep(node, step);
     if (found === undefined) break;
     offset = found.offset;
     node = found.node;
@@ -71,7 +71,7 @@ export function locateInYaml(text: string, documentIndex: number, path: FieldPat
 /** Weakly caches the last composed text, so that locating thousands of mistakes in it composes it only once. */
 let composed: { readonly text: string; readonly documents: WeakRef<readonly Document[]> } | undefined;
 
-function composeForPlaces(text: string): readonly Document[] {
+function composeCached(text: string): readonly Document[] {
   const known = composed?.text === text ? composed.documents.deref() : undefined;
   if (known !== undefined) return known;
   let documents: readonly Document[] = [];
@@ -84,12 +84,12 @@ function composeForPlaces(text: string): readonly Document[] {
   return documents;
 }
 
-interface Found {
+interface LocatedNode {
   readonly offset: number;
   readonly node: Node | undefined;
 }
 
-function findStep(node: Node | null | undefined, step: string | number): Found | undefined {
+function findStep(node: Node | null | undefined, step: string | number): LocatedNode | undefined {
   if (isSeq<Node>(node) && typeof step === 'number') {
     const item = node.items[step];
     const offset = item?.range?.[0];
@@ -138,7 +138,10 @@ function compose(text: string, lexer: Lexer): readonly Document[] {
   }
 }
 
-/** The library has no option for this, so the indentation that its lexer expects is overridden. */
+/**
+ * Creates a lexer that tolerates missing indentation inside brackets and quotes. The library has no option for this, so
+ * the indentation that its lexer expects is overridden.
+ */
 function createLenientLexer(): Lexer {
   let expected = 0;
   return Object.defineProperty(new Lexer(), 'indentNext', {
@@ -161,7 +164,7 @@ function checkSize(text: string): void {
   for (const lexeme of new Lexer().lex(text)) {
     if (isControlLexeme(lexeme)) continue;
     nesting.check(lexeme, offset);
-    // Each object of a List has this key.
+    // Each object of a List has the key `metadata`, so the count for one object restarts there.
     if (lexeme === 'metadata' || lexeme === '"metadata"') object = { tokens: 0, offset };
     if (++object.tokens > maxObjectTokens) {
       const message = `the object has more than ${formatNumber(maxObjectTokens)} YAML tokens; divide its longest list among several objects`;
@@ -181,7 +184,8 @@ function checkSize(text: string): void {
 
 /**
  * Checks the nesting one lexeme at a time, because the parser reads to the end of the text before it reports an error.
- * Nesting by indentation can wait, since its text grows with the square of the depth.
+ * Nesting by indentation needs no early check: its text grows with the square of the depth, so the size limits bound
+ * it.
  */
 class Nesting {
   #flowDepth = 0;
@@ -225,7 +229,7 @@ function readDocument(document: Document, text: string): YamlDocument {
     const { value, warnings, ambiguous } = convertDocument(document);
     const tags = document.warnings
       .filter(({ code }) => code !== 'BAD_INDENT')
-      .map((each) => ({ ...describeError(each, text), isMistake: true }));
+      .map((warning) => ({ ...describeError(warning, text), isMistake: true }));
     return { value, warnings: [...tags, ...warnings], ambiguous, problem };
   } catch (failure) {
     return unreadable(problem ?? describeFailure(failure));
@@ -236,7 +240,10 @@ function unreadable(problem: YamlError): YamlDocument {
   return { value: undefined, warnings: [], ambiguous: [], problem };
 }
 
-/** What programs leave in a line, and the parser describes only in terms of its grammar. */
+/**
+ * Common causes of syntax errors, each with the pattern that it leaves in a line. The parser describes them only in
+ * terms of its grammar.
+ */
 const causes = [
   {
     sign: /\u00a0/,

@@ -1,6 +1,6 @@
 import type { ListenerOverview, ReportedProblem } from './overview.ts';
 
-const ofCertificates: ReadonlySet<string> = new Set([
+const certificateReasons: ReadonlySet<string> = new Set([
   'InvalidCertificateRef',
   'NoValidCACertificate',
   'RefNotPermitted',
@@ -11,21 +11,24 @@ const ofCertificates: ReadonlySet<string> = new Set([
  * Returns whether a problem says only that. The listeners name the cause, and the other ports are not affected.
  * @param siblings all problems of the same service
  */
-export function isOfPortWithoutCertificate(
+export function isDueToMissingCertificate(
   problem: ReportedProblem,
   siblings: readonly ReportedProblem[],
   listeners: readonly ListenerOverview[] = [],
 ): boolean {
-  const closed = [...Map.groupBy(listeners, ({ port }) => Number.parseInt(port))].filter(([, own]) =>
-    own.every(lacksCertificate),
+  const closedPorts = [...Map.groupBy(listeners, ({ port }) => Number.parseInt(port))].filter(
+    ([, portListeners]) => portListeners.every(lacksCertificate),
   );
-  const isOfClosed = ({ object }: ReportedProblem): boolean =>
-    closed.some(([port]) => object?.name.endsWith(`-${port}.switches`));
-  if (problem.reason === 'ConnectionRefused') return isOfClosed(problem);
-  if ((problem.reason !== 'NoneUp' && problem.reason !== 'PortDown') || closed.length === 0) return false;
-  return siblings.filter(({ object }) => object?.name.endsWith('.switches')).every(isOfClosed);
+  // The controller generates one RealServer with the L7 switches for each port of a Gateway. Its name ends in
+  // `-PORT.switches`.
+  const isOfClosedPort = ({ object }: ReportedProblem): boolean =>
+    closedPorts.some(([port]) => object?.name.endsWith(`-${port}.switches`));
+  if (problem.reason === 'ConnectionRefused') return isOfClosedPort(problem);
+  if ((problem.reason !== 'NoneUp' && problem.reason !== 'PortDown') || closedPorts.length === 0)
+    return false;
+  return siblings.filter(({ object }) => object?.name.endsWith('.switches')).every(isOfClosedPort);
 }
 
 function lacksCertificate({ state, reason }: ListenerOverview): boolean {
-  return reason === 'NoIngressWithTLS' || (state === 'NotReady' && ofCertificates.has(reason));
+  return reason === 'NoIngressWithTLS' || (state === 'NotReady' && certificateReasons.has(reason));
 }

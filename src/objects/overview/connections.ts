@@ -15,7 +15,10 @@ export interface Connection {
   readonly virtualService?: string | undefined;
   readonly server: string;
   readonly podName?: string | undefined;
-  /** The kernel's, or `STICKY` for a persistence entry, which chooses the server of the client's next connections. */
+  /**
+   * The state in the kernel, or `STICKY` for a persistence entry, which chooses the server of the client's next
+   * connections.
+   */
   readonly state: string;
   readonly expiresSeconds: number;
 }
@@ -26,7 +29,7 @@ export interface ConnectionList {
   readonly connections: readonly Connection[];
   /** Includes the entries beyond the limit. */
   readonly matched: number;
-  /** Empty unless the answer is partial. */
+  /** What could not be searched. Empty if the result is complete. */
   readonly gaps: readonly Gap[];
 }
 
@@ -34,7 +37,7 @@ interface Search {
   /** A CIDR. */
   readonly client?: string | undefined;
   readonly namespace?: string | undefined;
-  /** Both are for each director. */
+  /** `limit` (of entries) and `seconds` (of searching) apply to each director separately. */
   readonly limit: number;
   readonly seconds: number;
 }
@@ -46,15 +49,15 @@ export interface ConnectionFilter extends Search {
   readonly server?: string | undefined;
 }
 
-/** The same in the terms of a director. */
+/** A `ConnectionFilter` with its names resolved to VirtualServices and addresses, as a director needs it. */
 export interface ConnectionQuery extends Search {
   readonly virtualServices?: readonly string[] | undefined;
   readonly servers?: readonly string[] | undefined;
 }
 
 export const searchLimits = {
-  limit: { usual: 100, most: 10_000 },
-  seconds: { usual: 3, most: 120 },
+  limit: { defaultValue: 100, max: 10_000 },
+  seconds: { defaultValue: 3, max: 120 },
 } as const;
 
 /** @throws LvsError LVS_CONFIG_INVALID for a name that the overview lacks */
@@ -62,13 +65,13 @@ export function resolveFilter(
   { service, server, ...search }: ConnectionFilter,
   overview: Overview,
 ): ConnectionQuery {
-  const unknown = (what: string, hint: string): LvsError =>
-    new LvsError('LVS_CONFIG_INVALID', `There is no ${what}.`, { hint });
+  const notFoundError = (subject: string, hint: string): LvsError =>
+    new LvsError('LVS_CONFIG_INVALID', `There is no ${subject}.`, { hint });
   const found =
     service &&
     (findService(overview, service) ?? findService(overview, { ...service, kind: 'VirtualService' }));
   if (service !== undefined && found === undefined)
-    throw unknown(keyOf(service), '"lvs-operator status" lists the services.');
+    throw notFoundError(keyOf(service), '"lvs-operator status" lists the services.');
   const virtualServices = found?.virtualServices.map((name) => objectKey({ ...found.object, name }));
   if (server === undefined) return { ...search, virtualServices };
   const isAddress = server.includes(':') || tryParseIpAddress(server) !== undefined;
@@ -76,29 +79,29 @@ export function resolveFilter(
     ? [server]
     : listPods(overview).flatMap(({ ip, podName }) => (podName === server ? ip : []));
   if (servers.length === 0)
-    throw unknown(`pod ${server} among the real servers`, 'Name the server by its address.');
+    throw notFoundError(`pod ${server} among the real servers`, 'Name the server by its address.');
   return { ...search, virtualServices, servers: [...new Set(servers)] };
 }
 
-/** Joins the answers of directors, and names the pods. */
+/** Joins the responses of directors, and names the pods. */
 export function joinConnections(
   lists: readonly (ConnectionList | Gap)[],
   overview: Overview,
 ): ConnectionList {
-  const answers = lists.filter((one) => 'connections' in one);
-  const gaps = lists.flatMap((one) => ('connections' in one ? one.gaps : one));
+  const responses = lists.filter((list) => 'connections' in list);
+  const gaps = lists.flatMap((list) => ('connections' in list ? list.gaps : list));
   const pods = new Map(
     listPods(overview).map(({ virtualService, ip, podName }) => [`${virtualService} ${ip}`, podName]),
   );
   return {
     schemaVersion: 1,
-    connections: answers
+    connections: responses
       .flatMap(({ connections }) => connections)
-      .map((one) => ({
-        ...one,
-        podName: pods.get(`${one.virtualService} ${ipOf({ address: one.server })}`),
+      .map((connection) => ({
+        ...connection,
+        podName: pods.get(`${connection.virtualService} ${ipOf({ address: connection.server })}`),
       })),
-    matched: answers.reduce((sum, { matched }) => sum + matched, 0),
+    matched: responses.reduce((sum, { matched }) => sum + matched, 0),
     // A missing permission is the same gap for all directors.
     gaps: [...new Map(gaps.map((gap) => [gap.message, gap])).values()],
   };

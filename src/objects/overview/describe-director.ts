@@ -1,6 +1,8 @@
 import type { DirectorOverview } from './overview.ts';
 
-/** Returns words such as "Backup: drained", or undefined if nothing is to be said about its rank. */
+/**
+ * Returns the VRRP role with the reason for its priority, such as "Backup: drained", or undefined if either is missing.
+ */
 export function formatRank({
   role,
   rankReason,

@@ -1,6 +1,9 @@
 import type { ServiceOverview } from './overview.ts';
 
-/** Says what has shown that a service serves clients. Returns undefined if it is not ready, or no director has told. */
+/**
+ * Says what has shown that a service serves clients. Returns undefined if it is not ready, or no director has reported
+ * that.
+ */
 export function describeProof({
   state,
   directors,

@@ -11,7 +11,7 @@ export interface DirectorStats {
   readonly schemaVersion: 1;
   readonly readAt: string;
   readonly director: DirectorOverview;
-  /** The other directors of `failover.directors`, as this one hears them. */
+  /** The other directors of `failover.directors`, as this director knows them from their messages. */
   readonly peers?: readonly DirectorOverview[] | undefined;
   readonly problems: readonly ReportedProblem[];
   readonly pools: readonly PoolOverview[];

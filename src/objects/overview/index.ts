@@ -33,7 +33,7 @@ export type {
   State,
   Traffic,
 } from './overview.ts';
-export { isOfPortWithoutCertificate } from './closed-ports.ts';
+export { isDueToMissingCertificate } from './closed-ports.ts';
 export { finishOverview } from './finish-overview.ts';
 export { findService, isAttachedKind, isMeantToServe, isRouteKind } from './objects.ts';
 export { pollOverview } from './poll-overview.ts';

@@ -18,11 +18,11 @@ export function isAttachedKind(kind = ''): boolean {
   return isRouteKind(kind) || kind === 'ListenerSet';
 }
 
-const notOurs: ReadonlySet<string> = new Set(['OtherClass', 'NoClass', 'ClassNotFound', 'Deleted']);
+const unservedReasons: ReadonlySet<string> = new Set(['OtherClass', 'NoClass', 'ClassNotFound', 'Deleted']);
 
 /** False for a service that is deleted or belongs to another controller. It is listed last, and is not counted. */
 export function isMeantToServe({ reason }: Pick<ServiceOverview, 'reason'>): boolean {
-  return !notOurs.has(reason);
+  return !unservedReasons.has(reason);
 }
 
 /** Finds a service by its object, or by one of its VirtualServices. */
@@ -31,7 +31,7 @@ export function findService(
   ref: ObjectRef,
 ): ServiceOverview | undefined {
   const key = keyOf(ref);
-  const isItsOwner = ({ object, virtualServices }: ServiceOverview): boolean =>
+  const ownsVirtualService = ({ object, virtualServices }: ServiceOverview): boolean =>
     ref.kind === 'VirtualService' && object.namespace === ref.namespace && virtualServices.includes(ref.name);
-  return services.find(({ object }) => keyOf(object) === key) ?? services.find(isItsOwner);
+  return services.find(({ object }) => keyOf(object) === key) ?? services.find(ownsVirtualService);
 }

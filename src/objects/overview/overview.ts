@@ -6,7 +6,9 @@ import type { BgpSessionStatus, Condition, ObjectRef, RequestDescription } from 
 import type { Problem, Reason } from '#base';
 
 export interface Overview {
-  /** Both have this shape. With 1, `status` on a host prints its status file instead. */
+  /**
+   * Versions 1 and 2 both have this shape. On a host, version 1 of the output of `status` is the status file instead.
+   */
   readonly schemaVersion: 1 | 2;
   /** `name` is the host name, or the context of the kubeconfig. With `namespace`, only its services were read. */
   readonly source: {
@@ -78,7 +80,7 @@ export interface DirectorOverview extends ExplainedState {
   readonly isInMaintenance: boolean;
   /** Its VRRP role; `Master` if it holds any shared VIP. Absent without failover. */
   readonly role?: 'Master' | 'Backup' | undefined;
-  /** Why it ranks where it does, in a few words for people. Absent without a fault or a preference. */
+  /** Why it has its VRRP priority, in a few words for users. Absent without a fault or a preference. */
   readonly rankReason?: string | undefined;
   /** The VIPs that it holds now. */
   readonly addresses?: readonly string[] | undefined;
@@ -139,7 +141,10 @@ export interface ServiceOverview extends ExplainedState {
   /** Only a Gateway and a VirtualService of the L7 switch have listeners and routes. */
   readonly listeners?: readonly ListenerOverview[] | undefined;
   readonly routes?: readonly RouteOverview[] | undefined;
-  /** Whether `counts` is about pods of the L7 switch. With `Some`, it includes the pods of TCP and UDP routes. */
+  /**
+   * Set if `counts` includes pods of the L7 switch. With `Only`, it has no others. With `Some`, it also has the pods of
+   * TCP and UDP routes.
+   */
   readonly countsSwitches?: 'Only' | 'Some' | undefined;
   /** The sum over all L7 switches that sent live figures. */
   readonly responses?: Responses | undefined;

@@ -2,7 +2,7 @@ import { pause, type Timers } from '#base';
 import type { Gap, Overview } from './overview.ts';
 
 /**
- * Implements `OverviewSource.follow` by reading again and again. A failed reading repeats the last
+ * Implements `OverviewSource.follow` by reading again and again. If a reading fails, it yields the last overview again,
  * with a gap and unknown states.
  */
 export async function* pollOverview(

@@ -49,7 +49,7 @@ export function withBackendResponses(
     responses: sumResponses(
       switches.map((listeners) =>
         listeners
-          .map((one) => one.backendResponses?.[aliases?.get(backend.name) ?? backend.name])
+          .map((listener) => listener.backendResponses?.[aliases?.get(backend.name) ?? backend.name])
           .find(Boolean),
       ),
     ),

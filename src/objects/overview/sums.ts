@@ -29,12 +29,16 @@ export function compareStates(a: ExplainedState, b: ExplainedState): number {
   return stateRanks[a.state] - stateRanks[b.state];
 }
 
-/** One real server of one IPVS service on all directors. All but `traffic` is from the director where it fares worst. */
+/**
+ * One real server of one IPVS service on all directors. `traffic` is their sum, and the other fields are from the
+ * director with the worst state.
+ */
 export interface SummedRealServer extends RealServerOverview {
   /** Its rows, the worst first. */
   readonly rows: readonly RealServerOverview[];
 }
 
+/** Lower ranks are listed first. Rank 3 is for a serving server whose last probe has failed. */
 const serverRanks = { Failing: 0, Draining: 1, Idle: 2, Serving: 4 } as const;
 
 function rankServer({ state, health }: RealServerOverview): number {
@@ -42,7 +46,7 @@ function rankServer({ state, health }: RealServerOverview): number {
   return state === 'Serving' && isSuspect ? 3 : serverRanks[state];
 }
 
-/** Joins the rows of all directors. Servers in trouble come first. */
+/** Joins the rows of all directors. Failing and draining servers come first. */
 export function sumRealServers(all: readonly RealServerOverview[]): readonly SummedRealServer[] {
   const byAddress = new Intl.Collator('en', { numeric: true }).compare;
   const groups = Map.groupBy(

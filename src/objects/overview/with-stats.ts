@@ -1,4 +1,4 @@
-import { isOfPortWithoutCertificate } from './closed-ports.ts';
+import { isDueToMissingCertificate } from './closed-ports.ts';
 import type { DirectorStats } from './director-stats.ts';
 import { findService, keyOf } from './objects.ts';
 import type {
@@ -16,57 +16,61 @@ import { compareStates, sumTraffic } from './sums.ts';
  * Adds the live figures of directors to an overview that was built from statuses. Whatever belongs to other
  * namespaces is left out.
  */
-export function withStats(statuses: Overview, all: readonly DirectorStats[]): Overview {
-  const overview = { ...statuses, services: [...statuses.services, ...listDeleted(statuses, all)] };
+export function withStats(statuses: Overview, allStats: readonly DirectorStats[]): Overview {
+  const overview = { ...statuses, services: [...statuses.services, ...listDeleted(statuses, allStats)] };
   const owners = new Map(
     overview.services.flatMap(({ object, virtualServices }) =>
       virtualServices.map((name) => [keyOf({ ...object, kind: 'VirtualService', name }), object] as const),
     ),
   );
   const { namespace } = overview.source;
-  const adopt = <Item extends Pick<ReportedProblem, 'object' | 'service'>>(item: Item): readonly Item[] => {
+  // Directors name VirtualServices. This replaces them by the Service or Gateway that they belong to, and drops the
+  // items of other namespaces.
+  const assignToService = <Item extends Pick<ReportedProblem, 'object' | 'service'>>(
+    item: Item,
+  ): readonly Item[] => {
     const isForeign = namespace !== undefined && (item.object?.namespace ?? namespace) !== namespace;
     if (item.service === undefined) return isForeign ? [] : [item];
     const service = owners.get(keyOf(item.service));
     return service === undefined ? [] : [{ ...item, service }];
   };
-  const live = Map.groupBy(
-    all.flatMap(({ services }) => services),
+  const liveServices = Map.groupBy(
+    allStats.flatMap(({ services }) => services),
     ({ object }) => keyOf(owners.get(keyOf(object))),
   );
-  const reported = new Set(overview.problems.flatMap(subjectsOf));
-  const listeners = new Map(overview.services.map((one) => [keyOf(one.object), one.listeners]));
-  const adopted = all.flatMap((stats) => stats.problems.flatMap(adopt));
-  const siblings = Map.groupBy(adopted, ({ service }) => keyOf(service));
-  const problems = adopted
-    .filter((problem) => !subjectsOf(problem).some((subject) => reported.has(subject)))
+  const reportedSubjects = new Set(overview.problems.flatMap(subjectsOf));
+  const listeners = new Map(overview.services.map((service) => [keyOf(service.object), service.listeners]));
+  const directorProblems = allStats.flatMap((stats) => stats.problems.flatMap(assignToService));
+  const siblings = Map.groupBy(directorProblems, ({ service }) => keyOf(service));
+  const problems = directorProblems
+    .filter((problem) => !subjectsOf(problem).some((subject) => reportedSubjects.has(subject)))
     .filter(
       (problem) =>
-        !isOfPortWithoutCertificate(
+        !isDueToMissingCertificate(
           problem,
           siblings.get(keyOf(problem.service)) ?? [],
           listeners.get(keyOf(problem.service)),
         ),
     );
-  const news = Map.groupBy(problems, ({ service }) => keyOf(service));
+  const newProblems = Map.groupBy(problems, ({ service }) => keyOf(service));
   return {
     ...overview,
-    directors: joinDirectors(overview.directors, all),
+    directors: joinDirectors(overview.directors, allStats),
     services: overview.services.map((service) => {
       const key = keyOf(service.object);
-      return withNews(joinService(service, live.get(key) ?? []), news.get(key) ?? []);
+      return withNewProblems(joinService(service, liveServices.get(key) ?? []), newProblems.get(key) ?? []);
     }),
     problems: [...overview.problems, ...problems],
-    events: [...overview.events, ...all.flatMap(({ events }) => events.flatMap(adopt))],
+    events: [...overview.events, ...allStats.flatMap(({ events }) => events.flatMap(assignToService))],
   };
 }
 
 /** Returns the deleted VirtualServices that still drain. Only directors know them. */
 function listDeleted(
   { services, source }: Overview,
-  all: readonly DirectorStats[],
+  allStats: readonly DirectorStats[],
 ): readonly ServiceOverview[] {
-  const deleted = all
+  const deleted = allStats
     .flatMap((stats) => stats.services)
     .filter(
       ({ object, reason }) =>
@@ -74,20 +78,25 @@ function listDeleted(
         (source.namespace ?? object.namespace) === object.namespace &&
         findService({ services }, object) === undefined,
     );
-  return [...new Map(deleted.map((one) => [keyOf(one.object), { ...one, realServers: undefined }])).values()];
+  return [
+    ...new Map(
+      deleted.map((service) => [keyOf(service.object), { ...service, realServers: undefined }]),
+    ).values(),
+  ];
 }
 
 /**
- * A status lags behind the directors. As for the controller, the worst director that gets clients counts.
- * @param news the problems of the service that only directors report
+ * Worsens the state of a service by problems that its status does not show yet, because a status lags behind the
+ * directors. As in the controller, the worst director that gets clients decides.
+ * @param newProblems the problems of the service that only directors report
  */
-function withNews(service: ServiceOverview, news: readonly ReportedProblem[]): ServiceOverview {
+function withNewProblems(service: ServiceOverview, newProblems: readonly ReportedProblem[]): ServiceOverview {
   const holders = service.directors.filter(({ addresses = [] }) => addresses.length > 0);
   const active = holders.length > 0 ? holders : service.directors;
-  const isOut = ({ reason }: ReportedProblem): boolean =>
-    active.some((one) => one.state === 'NotReady' && one.reason === reason);
-  const outage = news.find(isOut);
-  const [worst] = outage === undefined ? news : [outage];
+  const isOutage = ({ reason }: ReportedProblem): boolean =>
+    active.some((director) => director.state === 'NotReady' && director.reason === reason);
+  const outage = newProblems.find(isOutage);
+  const [worst] = outage === undefined ? newProblems : [outage];
   if (worst === undefined) return service;
   const { reason, message } = worst;
   const explained: ExplainedState = {
@@ -98,7 +107,10 @@ function withNews(service: ServiceOverview, news: readonly ReportedProblem[]): S
   return compareStates(explained, service) < 0 ? { ...service, ...explained } : service;
 }
 
-/** The controller repeats what directors report, in other words. */
+/**
+ * Returns keys that identify a problem without its message. The controller repeats the problems of directors with other
+ * messages, and they must not be listed twice.
+ */
 function subjectsOf({ service, object, reason, directors = [] }: ReportedProblem): readonly string[] {
   const refs = [service, object].filter((ref) => ref !== undefined);
   return (refs.length > 0 ? refs : directors.map((name) => ({ kind: 'Director', name }))).map(
@@ -108,11 +120,11 @@ function subjectsOf({ service, object, reason, directors = [] }: ReportedProblem
 
 function joinDirectors(
   known: readonly DirectorOverview[],
-  all: readonly DirectorStats[],
+  allStats: readonly DirectorStats[],
 ): readonly DirectorOverview[] {
   const directors = new Map(known.map((director) => [director.name, director]));
-  for (const { director } of all) {
-    // A director that the controller has given up on stays marked, even if it responds to us.
+  for (const { director } of allStats) {
+    // If the controller counts a director as not responding, that state stays, even if the director responds to us.
     const before = directors.get(director.name);
     const isResponding = before?.isResponding ?? true;
     directors.set(director.name, isResponding ? { ...before, ...director } : { ...director, ...before });
@@ -123,9 +135,9 @@ function joinDirectors(
 function joinService(service: ServiceOverview, live: readonly ServiceOverview[]): ServiceOverview {
   if (live.length === 0) return service;
   const directors = new Map(service.directors.map((director) => [director.name, director]));
-  const parts = live.flatMap((one) => one.directors).toSorted(compareStates);
-  for (const [name, own] of Map.groupBy(parts, (part) => part.name))
-    for (const director of joinParts(own)) directors.set(name, director);
+  const parts = live.flatMap((liveService) => liveService.directors).toSorted(compareStates);
+  for (const [name, directorParts] of Map.groupBy(parts, (part) => part.name))
+    for (const director of joinParts(directorParts)) directors.set(name, director);
   const hasRows = live.some(({ realServers }) => realServers !== undefined);
   const rows = live.flatMap(({ realServers = [] }) => realServers);
   const detailed = live.filter(({ healthChecks }) => healthChecks !== undefined);
@@ -167,9 +179,15 @@ function joinRows(
     const endpoint = endpoints.get(ipOf(row));
     if (endpoint === undefined) return row;
     const { podName, nodeName, isSwitch, state, reason, message } = endpoint;
-    const isAlike = (state === 'Serving') === (row.state === 'Serving') && reason !== 'Configured';
-    const isNews = isAlike && vagueReasons.has(row.reason) && reason !== row.reason;
-    return { ...row, podName, nodeName, ...(isSwitch && { isSwitch }), ...(isNews && { reason, message }) };
+    const hasMatchingState = (state === 'Serving') === (row.state === 'Serving') && reason !== 'Configured';
+    const hasBetterReason = hasMatchingState && vagueReasons.has(row.reason) && reason !== row.reason;
+    return {
+      ...row,
+      podName,
+      nodeName,
+      ...(isSwitch && { isSwitch }),
+      ...(hasBetterReason && { reason, message }),
+    };
   });
   const others = known.filter((row) =>
     row.director === undefined ? !liveIps.has(ipOf(row)) : !liveDirectors.has(row.director),

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parseObjectKey } from '#base';
-import { lastGoodInUse, describeMissing, type ClusterConnection } from '#cluster';
+import { lastGoodSentence, describeMissing, type ClusterConnection } from '#cluster';
 import { isKubeError, type KubeObject, type ResourceType } from '#kube';
 
 /** A kind of object with certificates. */
@@ -138,7 +138,7 @@ function take<Content>(
     return;
   }
   if (!keepsLast) held.content = undefined;
-  const last = held.content === undefined ? '' : ` ${lastGoodInUse}`;
+  const last = held.content === undefined ? '' : ` ${lastGoodSentence}`;
   held.problem = `${name}: ${parsed}.${last}`;
 }
 

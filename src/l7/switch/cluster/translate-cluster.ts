@@ -2,8 +2,8 @@ import type { AddressPoolResource } from '#api';
 import { objectKey, type IpAddress } from '#base';
 import {
   gatewayController,
-  listenerName,
-  portsOfSwitches,
+  listenerReportKey,
+  mapSwitchPorts,
   type GatewayListener,
   type GatewayRecord,
   type SwitchServiceRecord,
@@ -134,7 +134,7 @@ export function findClientCas(objects: ClusterObjects): readonly string[] {
   return listSecrets(objects).flatMap(({ gateway, listener }) => clientCasOf(gateway, listener, objects));
 }
 
-/** Warnings about certificates that clients reject, or soon will, keyed by `listenerName`. */
+/** Warnings about certificates that clients reject, or soon will, keyed by `listenerReportKey`. */
 export function findCertificateRemarks(objects: ClusterObjects, nowMs: number): ReadonlyMap<string, string> {
   return new Map(
     listSecrets(objects).flatMap(({ gateway, listener: { name, hostname }, secrets }) => {
@@ -144,7 +144,7 @@ export function findCertificateRemarks(objects: ClusterObjects, nowMs: number): 
           ? []
           : remarksOnCertificate(secret, certificate, { hostname, nowMs });
       });
-      return remarks.length === 0 ? [] : [[listenerName(objectKey(gateway), name), remarks.join(' ')]];
+      return remarks.length === 0 ? [] : [[listenerReportKey(objectKey(gateway), name), remarks.join(' ')]];
     }),
   );
 }
@@ -154,7 +154,7 @@ function listSecrets(
   objects: ClusterObjects,
 ): readonly { gateway: GatewayRecord; listener: GatewayListener; secrets: readonly string[] }[] {
   const rights = rightsOf(objects);
-  const keys = new Set([...portsOfSwitches(objects.switchServices).values()].map(({ gateway }) => gateway));
+  const keys = new Set([...mapSwitchPorts(objects.switchServices).values()].map(({ gateway }) => gateway));
   return [...keys].flatMap((key) => {
     const gateway = objects.gateway(key);
     if (gateway === undefined || !isOurs(gateway, objects)) return [];
@@ -168,7 +168,7 @@ function listSecrets(
 
 /** The controller gives each port of a Gateway its own port at the L7 switches. */
 function listPorts(objects: ClusterObjects, ownAddresses: readonly IpAddress[]): readonly BoundPort[] {
-  return [...portsOfSwitches(objects.switchServices)]
+  return [...mapSwitchPorts(objects.switchServices)]
     .toSorted(([a], [b]) => a - b)
     .flatMap(([ownPort, { gateway: key, port }]) => {
       const gateway = objects.gateway(key);

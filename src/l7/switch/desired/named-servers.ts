@@ -1,6 +1,6 @@
 import type { ObjectRef } from '#api';
 import { ipFamily, objectKey, type IpAddress } from '#base';
-import { dnsBackendName } from '#cluster';
+import { dnsBackendKey } from '#cluster';
 import type { Endpoints, FoundBackend, SwitchWorld } from './switch-world.ts';
 
 /** A backend's use of a DNS name. */
@@ -56,7 +56,7 @@ export function reportNameProblems(names: readonly NameUse[]): readonly (readonl
       use.missed.length === use.addresses?.length ? describeProblem(use, 'an address') : undefined;
     return problem === undefined
       ? []
-      : [[dnsBackendName(use.object, use.port), `${formatUser(use)}: ${problem}`] as const];
+      : [[dnsBackendKey(use.object, use.port), `${formatUser(use)}: ${problem}`] as const];
   });
 }
 

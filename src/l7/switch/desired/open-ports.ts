@@ -1,7 +1,7 @@
 /** What the desired state takes from Gateways, their policies and their certificates, apart from any route. */
 import type { Certificate } from '#api';
 import { formatCidr, objectKey, type Cidr } from '#base';
-import { lastGoodInUse, type GatewayListener, type GatewayRecord } from '#cluster';
+import { lastGoodSentence, type GatewayListener, type GatewayRecord } from '#cluster';
 import {
   attachRoutes,
   endsTls,
@@ -33,7 +33,7 @@ export interface RejectedCertificate {
 
 /** @param secret `NAMESPACE/SECRET` */
 export function describeRejectedCertificate(secret: string, { why, lastGood }: RejectedCertificate): string {
-  return `The certificate of Secret ${secret} ${why}.${lastGood ? ` ${lastGoodInUse}` : ''}`;
+  return `The certificate of Secret ${secret} ${why}.${lastGood ? ` ${lastGoodSentence}` : ''}`;
 }
 
 /** A listener of a Gateway on one port. */

@@ -1,5 +1,5 @@
 import { objectKey, type IpAddress } from '#base';
-import { applicationOf } from '#cluster';
+import { findApplicationContainer } from '#cluster';
 import { findTlsPolicy, validateTlsPolicy } from '#gateway';
 import type { Rejection } from '#plan';
 import {
@@ -142,7 +142,10 @@ class ServerFinder {
     const resources = new Map(
       chosen.map((server) => {
         const found = bySocket.get(server);
-        return [server, found?.resources && applicationOf(found.resources, container, [found.port])];
+        return [
+          server,
+          found?.resources && findApplicationContainer(found.resources, container, [found.port]),
+        ];
       }),
     );
     const weights = this.#pools.weigh(key, policy, resources);

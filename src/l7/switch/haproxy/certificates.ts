@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { findWeakLink } from '#api';
+import { findWeakCertificate } from '#api';
 import { sendCommand } from './command-socket.ts';
 import { inStateDirectory, writeFolder } from './files.ts';
 import { findHaproxy } from './haproxy-process.ts';
@@ -68,7 +68,7 @@ export function findRejectedCertificates(
 function describeRejection(alert = 'no reason given', pem = ''): string {
   const [line = ''] = alert.trim().split('\n');
   const quote = line.replace(/^.* : /, '').replace(/(\. Make sure.*|[. ]+)$/, '');
-  const weakness = findWeakLink(pem);
+  const weakness = findWeakCertificate(pem);
   return `is rejected by HAProxy (${quote})${weakness === undefined ? '' : `: ${weakness}`}`;
 }
 

@@ -1,21 +1,23 @@
 import { ipFamily } from '#base';
 import type { AddressPoolSpec } from './address-pool.ts';
 import { controlPorts } from '../schema/control-ports.ts';
-import { duplicateViolations, twoSpellings } from '../schema/duplicates.ts';
-import { selectorCel, selectorPromise, selectorViolations } from '../schema/label-selector.ts';
+import { duplicateViolations, duplicateSpellingNote } from '../schema/duplicates.ts';
+import { selectorCel, selectorRuleSummary, selectorViolations } from '../schema/label-selector.ts';
 import type { ResourceRule } from '../schema/problem.ts';
 
 const announcements = ['l2', 'routed', 'node', 'none'] as const;
-const oneAnnouncement = `has more than one of ${announcements.join(', ')}; keep one of them`;
-const notHeld = 'needs directors to hold the addresses, but announce.none or node is set; remove one of them';
-const notFiltered = 'cannot be Reject, because directors filter no ports with announce.none or node';
-const isHeld = '!has(self.announce) || !has(self.announce.none) && !has(self.announce.node)';
-const oneOfEachFamily = 'must be single addresses with announce.node, and at most one of each IP family';
-const isControlPort = 'is a control port of the host or cluster; remove it';
-const nodePorts = ['spec', 'announce', 'node', 'ports'];
-const namedOnly = 'cannot be given to "*" or a namespaceSelector; use a pool that names the namespaces';
-const ownPool = 'needs a pool without addresses; move it to a pool of its own';
-const reversedRange = 'is before the first port of its range';
+const oneAnnouncementMessage = `has more than one of ${announcements.join(', ')}; keep one of them`;
+const notHeldMessage =
+  'needs directors to hold the addresses, but announce.none or node is set; remove one of them';
+const notFilteredMessage = 'cannot be Reject, because directors filter no ports with announce.none or node';
+const isHeldByDirectorsCel = '!has(self.announce) || !has(self.announce.none) && !has(self.announce.node)';
+const onePerFamilyMessage = 'must be single addresses with announce.node, and at most one of each IP family';
+const controlPortMessage = 'is a control port of the host or cluster; remove it';
+const nodePortsPath = ['spec', 'announce', 'node', 'ports'];
+const namedNamespacesMessage =
+  'cannot be given to "*" or a namespaceSelector; use a pool that names the namespaces';
+const ownPoolMessage = 'needs a pool without addresses; move it to a pool of its own';
+const reversedRangeMessage = 'is before the first port of its range';
 
 /** Validation rules that the AddressPool schema cannot express. Paths are relative to the object. */
 export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
@@ -31,7 +33,7 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
       ]),
     ],
     cel: [],
-    beyondApiServer: twoSpellings,
+    beyondApiServer: duplicateSpellingNote,
   },
   {
     name: 'DuplicateNamespace',
@@ -44,13 +46,13 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
     promise: 'announce sets at most one of l2, routed, node and none.',
     violations: ({ announce }) =>
       announcements.filter((way) => announce?.[way] !== undefined).length > 1
-        ? [{ path: ['spec', 'announce'], message: oneAnnouncement }]
+        ? [{ path: ['spec', 'announce'], message: oneAnnouncementMessage }]
         : [],
     cel: [
       {
         at: ['spec', 'announce'],
         rule: `${announcements.map((way) => `(has(self.${way}) ? 1 : 0)`).join(' + ')} <= 1`,
-        message: oneAnnouncement,
+        message: oneAnnouncementMessage,
       },
     ],
   },
@@ -63,20 +65,22 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
         : [
             ...(floatingAddresses === undefined
               ? []
-              : [{ path: ['spec', 'floatingAddresses'], message: notHeld }]),
-            ...(otherPorts === 'Reject' ? [{ path: ['spec', 'otherPorts'], message: notFiltered }] : []),
+              : [{ path: ['spec', 'floatingAddresses'], message: notHeldMessage }]),
+            ...(otherPorts === 'Reject'
+              ? [{ path: ['spec', 'otherPorts'], message: notFilteredMessage }]
+              : []),
           ],
     cel: [
       {
         at: ['spec'],
-        rule: `!has(self.floatingAddresses) || ${isHeld}`,
-        message: notHeld,
+        rule: `!has(self.floatingAddresses) || ${isHeldByDirectorsCel}`,
+        message: notHeldMessage,
         fieldPath: '.floatingAddresses',
       },
       {
         at: ['spec'],
-        rule: `!has(self.otherPorts) || self.otherPorts == 'Host' || ${isHeld}`,
-        message: notFiltered,
+        rule: `!has(self.otherPorts) || self.otherPorts == 'Host' || ${isHeldByDirectorsCel}`,
+        message: notFilteredMessage,
         fieldPath: '.otherPorts',
       },
     ],
@@ -87,12 +91,12 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
     violations: ({ announce, addresses }) => {
       const { ports = [] } = announce?.node ?? {};
       const families = addresses.flatMap(({ first, last }) => (first === last ? ipFamily(first) : []));
-      const hasMore = ports.length > 0 && new Set(families).size < addresses.length;
+      const hasExtraAddresses = ports.length > 0 && new Set(families).size < addresses.length;
       return [
-        ...(hasMore ? [{ path: ['spec', 'addresses'], message: oneOfEachFamily }] : []),
-        ...duplicateViolations(ports, String, nodePorts),
+        ...(hasExtraAddresses ? [{ path: ['spec', 'addresses'], message: onePerFamilyMessage }] : []),
+        ...duplicateViolations(ports, String, nodePortsPath),
         ...ports.flatMap((port, index) =>
-          controlPorts.includes(port) ? { path: [...nodePorts, index], message: isControlPort } : [],
+          controlPorts.includes(port) ? { path: [...nodePortsPath, index], message: controlPortMessage } : [],
         ),
       ];
     },
@@ -103,15 +107,19 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
           '!has(self.announce) || !has(self.announce.node) || ' +
           "self.addresses.all(a, a.matches('^([0-9.]+(/32)?|[^/-]*:[^/-]*(/128)?)$')) && (self.addresses.size() < 2 || " +
           "self.addresses.size() == 2 && self.addresses.exists_one(a, a.contains(':')))",
-        message: oneOfEachFamily,
+        message: onePerFamilyMessage,
         fieldPath: '.addresses',
       },
-      { at: [...nodePorts, '[]'], rule: `!(self in [${controlPorts.join(', ')}])`, message: isControlPort },
+      {
+        at: [...nodePortsPath, '[]'],
+        rule: `!(self in [${controlPorts.join(', ')}])`,
+        message: controlPortMessage,
+      },
     ],
   },
   {
     name: 'SelectorValues',
-    promise: selectorPromise,
+    promise: selectorRuleSummary,
     violations: ({ namespaceSelector }) =>
       selectorViolations(namespaceSelector, ['spec', 'namespaceSelector']),
     cel: selectorCel(['spec', 'namespaceSelector']),
@@ -121,7 +129,7 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
     promise: 'A pool with allowedControlPorts lists its namespaces by name, and each port once.',
     violations: ({ allowedControlPorts: ports, namespaces, namespaceSelector }) => [
       ...(ports !== undefined && (namespaces.includes('*') || namespaceSelector !== undefined)
-        ? [{ path: ['spec', 'allowedControlPorts'], message: namedOnly }]
+        ? [{ path: ['spec', 'allowedControlPorts'], message: namedNamespacesMessage }]
         : []),
       ...duplicateViolations(ports ?? [], String, ['spec', 'allowedControlPorts']),
     ],
@@ -129,7 +137,7 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
       {
         at: ['spec'],
         rule: "!has(self.allowedControlPorts) || (!has(self.namespaceSelector) && !('*' in self.namespaces))",
-        message: namedOnly,
+        message: namedNamespacesMessage,
         fieldPath: '.allowedControlPorts',
         reason: 'FieldValueForbidden',
       },
@@ -144,11 +152,11 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
       const path = ['spec', 'intercept'];
       return [
         ...(namespaces.includes('*') || namespaceSelector !== undefined
-          ? [{ path, message: namedOnly }]
+          ? [{ path, message: namedNamespacesMessage }]
           : []),
-        ...(addresses.length > 0 ? [{ path, message: ownPool }] : []),
+        ...(addresses.length > 0 ? [{ path, message: ownPoolMessage }] : []),
         ...intercept.ports.flatMap(({ port, endPort = port }, index) =>
-          endPort < port ? { path: [...path, 'ports', index, 'endPort'], message: reversedRange } : [],
+          endPort < port ? { path: [...path, 'ports', index, 'endPort'], message: reversedRangeMessage } : [],
         ),
       ];
     },
@@ -156,19 +164,19 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
       {
         at: ['spec'],
         rule: "!has(self.intercept) || (!has(self.namespaceSelector) && !('*' in self.namespaces))",
-        message: namedOnly,
+        message: namedNamespacesMessage,
         fieldPath: '.intercept',
       },
       {
         at: ['spec'],
         rule: '!has(self.intercept) || self.addresses.size() == 0',
-        message: ownPool,
+        message: ownPoolMessage,
         fieldPath: '.intercept',
       },
       {
         at: ['spec', 'intercept', 'ports', '[]'],
         rule: '!has(self.endPort) || self.endPort >= self.port',
-        message: reversedRange,
+        message: reversedRangeMessage,
         fieldPath: '.endPort',
       },
     ],

@@ -3,8 +3,11 @@ import { warnOfEmptySelector } from '../schema/label-selector.ts';
 import { apiGroup } from '../schema/metadata.ts';
 import type { AddressPoolResource } from './address-pool.ts';
 
-/** The annotation of a pool that has left the chart's values with addresses in use. */
-export const leftValues = `${apiGroup}/left-values`;
+/**
+ * The annotation of a pool that was removed from the values of the Helm chart, but is kept because its addresses are in
+ * use.
+ */
+export const removedFromValuesAnnotation = `${apiGroup}/left-values`;
 
 /** Returns why a valid pool of a cluster may not do its job. */
 export function warnOfPool(
@@ -25,8 +28,11 @@ export function warnOfPool(
       reason: 'NoNamespaces',
       message: 'The pool admits no namespace. List them in namespaces, or write ["*"] for all.',
     });
-  if (metadata.annotations?.[leftValues] !== undefined)
-    warnings.push({ reason: 'LeftChartValues', message: describeLeftPool(metadata.name, spec.default) });
+  if (metadata.annotations?.[removedFromValuesAnnotation] !== undefined)
+    warnings.push({
+      reason: 'LeftChartValues',
+      message: describeRemovedChartPool(metadata.name, spec.default),
+    });
   return warnings;
 }
 
@@ -34,10 +40,10 @@ export function lacksAnnounce({ announce }: AddressPoolResource['spec']): boolea
   return (announce?.l2 ?? announce?.routed ?? announce?.node ?? announce?.none) === undefined;
 }
 
-export function describeLeftPool(name: string, isDefault: boolean): string {
+export function describeRemovedChartPool(name: string, isDefault: boolean): string {
   const role = isDefault ? 'and is still a default pool' : 'for the services that name it or its addresses';
   return (
     `The pool has left the chart values with addresses in use, so it stays ${role}. To keep it, run ` +
-    `"kubectl annotate lvspool ${name} ${leftValues}-". To delete it, run: kubectl delete lvspool ${name}`
+    `"kubectl annotate lvspool ${name} ${removedFromValuesAnnotation}-". To delete it, run: kubectl delete lvspool ${name}`
   );
 }

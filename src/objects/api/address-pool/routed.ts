@@ -1,20 +1,20 @@
 import { fields, flag, integer, list, objectName, text } from '../schema/fields.ts';
 
-/** Returns a pattern for the decimal numbers from 0 to `most`, so that the API server checks the limit too. */
-function numberUpTo(most: number): string {
-  const digits = String(most);
+/** Returns a pattern for the decimal numbers from 0 to `max`, so that the API server checks the limit too. */
+function numberUpTo(max: number): string {
+  const digits = String(max);
   const sameLength = Array.from(digits).flatMap((digit, index) => {
-    const [least, below] = [index === 0 ? 1 : 0, Number(digit) - 1];
+    const [minDigit, maxDigit] = [index === 0 ? 1 : 0, Number(digit) - 1];
     const rest = digits.length - index - 1;
-    return below < least ? [] : `${digits.slice(0, index)}[${least}-${below}][0-9]{${rest}}`;
+    return maxDigit < minDigit ? [] : `${digits.slice(0, index)}[${minDigit}-${maxDigit}][0-9]{${rest}}`;
   });
   return `(0|[1-9][0-9]{0,${digits.length - 2}}|${sameLength.join('|')}|${digits})`;
 }
 
-const [short, long] = [numberUpTo(2 ** 16 - 1), numberUpTo(2 ** 32 - 1)];
+const [uint16Pattern, uint32Pattern] = [numberUpTo(2 ** 16 - 1), numberUpTo(2 ** 32 - 1)];
 const community = text(
   'a community such as "64512:100" (two numbers up to 65535), or a large one such as "64512:1:100"',
-  new RegExp(`^(${short}:${short}|${long}(:${long}){2})$`),
+  new RegExp(`^(${uint16Pattern}:${uint16Pattern}|${uint32Pattern}(:${uint32Pattern}){2})$`),
   32,
 );
 

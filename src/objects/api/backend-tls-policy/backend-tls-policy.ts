@@ -1,13 +1,13 @@
 import * as z from 'zod';
 import type { gatewayApiVersion } from '../gateway/gateway.ts';
 import { preciseHostName } from '../gateway/host-names.ts';
-import { backendKindFields, groupOfKind, hasOwnGroup } from '../http-route/http-route.ts';
+import { backendKindFields, groupMismatchIssue, isGroupOfKind } from '../http-route/http-route.ts';
 import { choice, fields, label, list, objectName } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import type { NamespacedMetadata } from '../schema/metadata.ts';
 import type { ObjectRule } from '../schema/problem.ts';
 
-const most = 16;
+const maxTargetRefs = 16;
 const maxCaCertificateRefs = 8;
 
 const targetSchema = fields({
@@ -37,7 +37,10 @@ const validationSchema = fields({
 });
 
 export const backendTlsPolicySpecSchema = fields(
-  { targetRefs: list(targetSchema.refine(hasOwnGroup, groupOfKind), 1, most), validation: validationSchema },
+  {
+    targetRefs: list(targetSchema.refine(isGroupOfKind, groupMismatchIssue), 1, maxTargetRefs),
+    validation: validationSchema,
+  },
   { options: 'is not a field here: the L7 switch has no TLS options' },
 );
 

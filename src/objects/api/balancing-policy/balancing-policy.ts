@@ -7,7 +7,7 @@ import { serviceHealthRules } from '../virtual-service/service-health.ts';
 import { virtualServiceSpecSchema, type VirtualServiceSpec } from '../virtual-service/virtual-service.ts';
 
 /** Whether a BalancingPolicy also has each VirtualService field. A new field does not compile without a row here. */
-const isOfPolicy = {
+const isPolicyField = {
   addresses: false,
   addressFamilies: false,
   missingAddresses: false,
@@ -33,8 +33,8 @@ const isOfPolicy = {
   weightPolicy: true,
 } as const satisfies Record<keyof VirtualServiceSpec, boolean>;
 
-type Field = keyof typeof isOfPolicy;
-type BalancingField = { [Name in Field]: (typeof isOfPolicy)[Name] extends true ? Name : never }[Field];
+type Field = keyof typeof isPolicyField;
+type BalancingField = { [Name in Field]: (typeof isPolicyField)[Name] extends true ? Name : never }[Field];
 
 /** An undefined field is one that the policy does not set. */
 export type BalancingPolicySpec = Readonly<Partial<Pick<VirtualServiceSpec, BalancingField>>> & {
@@ -42,7 +42,7 @@ export type BalancingPolicySpec = Readonly<Partial<Pick<VirtualServiceSpec, Bala
 };
 
 const { shape } = virtualServiceSpecSchema;
-const balancingFields = (Object.keys(isOfPolicy) as Field[]).filter((name) => isOfPolicy[name]);
+const balancingFields = (Object.keys(isPolicyField) as Field[]).filter((name) => isPolicyField[name]);
 
 /** The balancing fields of a VirtualService. None has a default, so that other sources can set what a policy omits. */
 export const balancingPolicySpecSchema = fields({
@@ -56,19 +56,22 @@ export const balancingPolicySpecSchema = fields({
 });
 
 function withoutDefault(field: z.ZodType): z.ZodType {
-  const bare =
+  const innerSchema =
     field instanceof z.ZodDefault || field instanceof z.ZodPrefault || field instanceof z.ZodOptional
       ? (field.unwrap() as z.ZodType)
       : field;
-  return bare.optional().describe(field.description ?? '');
+  return innerSchema.optional().describe(field.description ?? '');
 }
 
-/** Rules that span several fields are validated where the policy is used, because another policy may set the rest. */
-const ownRules = new Set(['HealthCheckInvalid', 'QuorumInvalid', 'SorryServerTunnelMismatch']);
+/**
+ * The rules that a policy can be checked against alone. Rules that span several fields are checked where the policy is
+ * used, because another policy may set the other fields.
+ */
+const singleFieldRuleNames = new Set(['HealthCheckInvalid', 'QuorumInvalid', 'SorryServerTunnelMismatch']);
 
 export const balancingPolicyRules: readonly ResourceRule<BalancingPolicySpec>[] = [
   ...serviceHealthRules
-    .filter(({ name }) => ownRules.has(name))
+    .filter(({ name }) => singleFieldRuleNames.has(name))
     .map(({ violations, ...rule }) => ({
       ...rule,
       violations: (spec: BalancingPolicySpec) =>

@@ -4,13 +4,13 @@ import type { ResourceRule } from '../schema/problem.ts';
 
 export const defaultCookieName = 'lvs-session';
 
-const name = (what: string) => text(what, /^[A-Za-z0-9_-]+$/, 64);
+const nameSchema = (description: string) => text(description, /^[A-Za-z0-9_-]+$/, 64);
 
 /** How the L7 switch handles requests. Directors do not see requests. */
 export const requestsSchema = fields({
   persistence: fields({
     cookie: fields({
-      name: name('a name of letters, digits, "_" and "-"')
+      name: nameSchema('a name of letters, digits, "_" and "-"')
         .default(defaultCookieName)
         .describe(
           'Prefix of the cookie name. A suffix identifies the backend, because a client can have one cookie for ' +
@@ -36,8 +36,8 @@ export const requestsSchema = fields({
       .describe(
         'Position of the path segment to hash, starting at 1. Segment 2 of /users/anna/photos is "anna".',
       ),
-    header: name('the name of a header').optional().describe('Name of the request header to hash.'),
-    cookie: name('the name of a cookie').optional().describe('Name of the application cookie to hash.'),
+    header: nameSchema('the name of a header').optional().describe('Name of the request header to hash.'),
+    cookie: nameSchema('the name of a cookie').optional().describe('Name of the application cookie to hash.'),
   })
     .optional()
     .describe(
@@ -75,7 +75,7 @@ export const requestsSchema = fields({
 
 export type RequestsSpec = Immutable<ReturnType<typeof requestsSchema.parse>>;
 
-const oneValue = 'needs exactly one of pathSegment, header and cookie';
+const oneFieldMessage = 'needs exactly one of pathSegment, header and cookie';
 
 export const requestsRule: ResourceRule<{ readonly requests?: RequestsSpec | undefined }> = {
   name: 'HashInvalid',
@@ -83,14 +83,14 @@ export const requestsRule: ResourceRule<{ readonly requests?: RequestsSpec | und
   violations: ({ requests }) => {
     const hashOn = requests?.hashOn;
     if (hashOn === undefined) return [];
-    const given = Object.values(hashOn).filter((value) => value !== undefined);
-    return given.length === 1 ? [] : [{ path: ['spec', 'requests', 'hashOn'], message: oneValue }];
+    const setFields = Object.values(hashOn).filter((value) => value !== undefined);
+    return setFields.length === 1 ? [] : [{ path: ['spec', 'requests', 'hashOn'], message: oneFieldMessage }];
   },
   cel: [
     {
       at: ['spec', 'requests', 'hashOn'],
       rule: '[has(self.pathSegment), has(self.header), has(self.cookie)].filter(given, given).size() == 1',
-      message: oneValue,
+      message: oneFieldMessage,
     },
   ],
 };

@@ -3,7 +3,10 @@ import { commonStatus, readStatus, type StatusOf } from '../schema/status-fields
 import { warningsMeaning } from '../schema/warnings.ts';
 import type { BgpPeerResource } from './bgp-peer.ts';
 
-/** With `Ready` or `observedGeneration`, kstatus would wait forever for a spare router, or after a rollback. */
+/**
+ * This status has no `Ready` and no `observedGeneration`. With them, tools that wait for objects (kstatus) would wait
+ * forever for a router that is not in use, or after a rollback to a release that writes no such status.
+ */
 export const bgpPeerStatusSchema = lenientFields({
   conditions: commonStatus({
     Established: 'every director that the peer selects has an established session',

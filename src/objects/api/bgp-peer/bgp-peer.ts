@@ -2,7 +2,12 @@ import type * as z from 'zod';
 import { ipFamily, isInCidr, parseCidr, type IpAddress } from '#base';
 import { cidr, fields, integer, ipAddress, label, objectName, text } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
-import { labelSelector, selectorCel, selectorPromise, selectorViolations } from '../schema/label-selector.ts';
+import {
+  labelSelector,
+  selectorCel,
+  selectorRuleSummary,
+  selectorViolations,
+} from '../schema/label-selector.ts';
 import type { Metadata, apiVersion } from '../schema/metadata.ts';
 import type { ResourceRule } from '../schema/problem.ts';
 
@@ -81,13 +86,18 @@ export function isLoopbackPeer(address: IpAddress): boolean {
   return loopback.some((network) => isInCidr(address, network));
 }
 
-const unusable = ['0.0.0.0/32', '224.0.0.0/4', '255.255.255.255/32', '::/128', 'fe80::/10', 'ff00::/8'].map(
-  parseCidr,
-);
-const notUsable =
+const unusableNetworks = [
+  '0.0.0.0/32',
+  '224.0.0.0/4',
+  '255.255.255.255/32',
+  '::/128',
+  'fe80::/10',
+  'ff00::/8',
+].map(parseCidr);
+const unusableAddressMessage =
   'cannot be unspecified, multicast, broadcast or an IPv6 link-local address; use another address of the router';
-const otherFamily = 'must have the IP family of spec.address';
-const tooRare = 'must be less than holdSeconds';
+const familyMismatchMessage = 'must have the IP family of spec.address';
+const keepaliveMessage = 'must be less than holdSeconds';
 
 /** Validation rules that the BGPPeer schema cannot express. Paths are relative to the object. */
 export const bgpPeerRules: readonly ResourceRule<BgpPeerSpec>[] = [
@@ -95,14 +105,14 @@ export const bgpPeerRules: readonly ResourceRule<BgpPeerSpec>[] = [
     name: 'PeerAddress',
     promise: 'address is a unicast address, and no IPv6 link-local one.',
     violations: ({ address }) =>
-      unusable.some((network) => isInCidr(address, network))
-        ? [{ path: ['spec', 'address'], message: notUsable }]
+      unusableNetworks.some((network) => isInCidr(address, network))
+        ? [{ path: ['spec', 'address'], message: unusableAddressMessage }]
         : [],
     cel: [
       {
         at: ['spec', 'address'],
         rule: '!isIP(self) || ip(self).isGlobalUnicast() || ip(self).isLoopback() || (ip(self).family() == 4 && ip(self).isLinkLocalUnicast())',
-        message: notUsable,
+        message: unusableAddressMessage,
       },
     ],
   },
@@ -111,13 +121,13 @@ export const bgpPeerRules: readonly ResourceRule<BgpPeerSpec>[] = [
     promise: 'sourceAddress has the IP family of address.',
     violations: ({ address, sourceAddress }) =>
       sourceAddress !== undefined && ipFamily(sourceAddress.address) !== ipFamily(address)
-        ? [{ path: ['spec', 'sourceAddress'], message: otherFamily }]
+        ? [{ path: ['spec', 'sourceAddress'], message: familyMismatchMessage }]
         : [],
     cel: [
       {
         at: ['spec'],
         rule: "!has(self.sourceAddress) || self.sourceAddress.contains(':') == self.address.contains(':')",
-        message: otherFamily,
+        message: familyMismatchMessage,
         fieldPath: '.sourceAddress',
       },
     ],
@@ -126,19 +136,21 @@ export const bgpPeerRules: readonly ResourceRule<BgpPeerSpec>[] = [
     name: 'KeepaliveTooRare',
     promise: 'keepaliveSeconds is less than holdSeconds.',
     violations: ({ keepaliveSeconds = 0, holdSeconds }) =>
-      keepaliveSeconds < holdSeconds ? [] : [{ path: ['spec', 'keepaliveSeconds'], message: tooRare }],
+      keepaliveSeconds < holdSeconds
+        ? []
+        : [{ path: ['spec', 'keepaliveSeconds'], message: keepaliveMessage }],
     cel: [
       {
         at: ['spec'],
         rule: '!has(self.keepaliveSeconds) || self.keepaliveSeconds < self.holdSeconds',
-        message: tooRare,
+        message: keepaliveMessage,
         fieldPath: '.keepaliveSeconds',
       },
     ],
   },
   {
     name: 'SelectorValues',
-    promise: selectorPromise,
+    promise: selectorRuleSummary,
     violations: ({ nodeSelector }) => selectorViolations(nodeSelector, ['spec', 'nodeSelector']),
     cel: selectorCel(['spec', 'nodeSelector']),
   },

@@ -1,19 +1,25 @@
 import type { Condition } from '../schema/conditions.ts';
 
 /**
- * A `Master` gets all clients of a VIP, a `Standby` none, and a `Routed` director those that routers send it. An
- * `Excluded` one gets none, and `allowedNodes` keeps it from taking over.
+ * The role of a director for one VIP. A `Master` gets all clients, a `Standby` none, and a `Routed` director those that
+ * routers send it. An `Excluded` director gets none and cannot take over, because the `allowedNodes` of the pool do not
+ * select it.
  */
 export type AddressRole = 'Master' | 'Standby' | 'Routed' | 'Excluded';
 
 export const maxAddressRoles = 1000;
 
 /**
- * The role of a director for a VIP, unless its status lists another one. So most directors list none.
- * @param owner the status of its condition Owner
+ * Returns the default role of a director for a VIP. `status.addressRoles` of a Director lists only the exceptions, so
+ * it is mostly empty.
+ * @param ownerStatus the status of the director's condition `Owner`, which is True on the VRRP master and absent
+ * without failover
  * @param isRouted whether the pool of the VIP has `announce.routed`
  */
-export function usualRole(owner: Condition['status'] | undefined, isRouted: boolean): AddressRole {
-  if (isRouted || owner === undefined) return 'Routed';
-  return owner === 'True' ? 'Master' : 'Standby';
+export function defaultAddressRole(
+  ownerStatus: Condition['status'] | undefined,
+  isRouted: boolean,
+): AddressRole {
+  if (isRouted || ownerStatus === undefined) return 'Routed';
+  return ownerStatus === 'True' ? 'Master' : 'Standby';
 }

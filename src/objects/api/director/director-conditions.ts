@@ -3,13 +3,19 @@ import type { Condition } from '../schema/conditions.ts';
 interface ConditionRow {
   /** What the condition says when it is True. */
   readonly meaning: string;
-  /** The status of a healthy director, or else the reasons that report a problem. */
-  readonly health: 'True' | 'False' | { readonly troubles: readonly string[] };
+  /**
+   * The status that the condition has on a healthy director. If any status can be healthy, it lists the reasons that
+   * report a fault.
+   */
+  readonly health: 'True' | 'False' | { readonly faultReasons: readonly string[] };
   /** Set for a deprecated name. */
   readonly aliasOf?: string;
 }
 
-/** Every condition of a director. The compiler asks for the rule of a new one in `director/status/conditions.ts`. */
+/**
+ * Every condition of a director. A new one does not compile until `director/status/conditions.ts` has a rule that
+ * computes it.
+ */
 export const directorConditions = {
   Ready: {
     meaning: 'the kernel matches the desired state, and the director accepts new connections',
@@ -17,11 +23,11 @@ export const directorConditions = {
   },
   Drained: {
     meaning: 'all connections have ended. Present only during maintenance',
-    health: { troubles: [] },
+    health: { faultReasons: [] },
   },
   Owner: {
     meaning: 'this director is the VRRP master and holds the shared VIPs. Present only with failover',
-    health: { troubles: ['NoElection', 'TwoOwners', 'GatewayInUse', 'NoAdverts'] },
+    health: { faultReasons: ['NoElection', 'TwoOwners', 'GatewayInUse', 'NoAdverts'] },
   },
   BGPEstablished: {
     meaning: 'all BGP sessions are established. Present only with BGPPeers',
@@ -64,19 +70,25 @@ export type DirectorConditionType = keyof typeof directorConditions;
 
 const rows: ReadonlyMap<string, ConditionRow> = new Map(Object.entries(directorConditions));
 
-/** A type of a later version counts as healthy when it is True, as most do. */
+/**
+ * Looks up a condition type. An unknown type, which a later release may write, counts as healthy when it is True, as
+ * most do.
+ */
 export function directorConditionOf(type: string): Omit<ConditionRow, 'meaning'> {
   return rows.get(type) ?? { health: 'True' };
 }
 
-/** Two masters are an error although each is ready, because they take each other's clients. */
+/**
+ * Whether the condition reports two VRRP masters. That is an error although each is ready, because they take each
+ * other's clients.
+ */
 export function isSplitBrain({ type, reason }: Pick<Condition, 'type' | 'reason'>): boolean {
   return type === 'Owner' && reason === 'TwoOwners';
 }
 
 /**
- * Ends the message of the condition `Owner` with why the director ranks where it does. The status has no field for it,
- * because the CRD of an earlier release would refuse the whole status.
+ * Appends the reason for the director's VRRP priority (its rank) to the message of the condition `Owner`. The status
+ * has no field for this reason, because the CRD of an earlier release would reject a status with a new field.
  */
 export function withRankReason(message: string, rankReason: string | undefined): string {
   return rankReason === undefined ? message : `${message} Its rank: ${rankReason}.`;
@@ -87,8 +99,12 @@ export function readRankReason(owner: Pick<Condition, 'message'> | undefined): s
 }
 
 /** Whether a condition of a director reports a problem. Deprecated ones never do, because they repeat another. */
-export function isTrouble({ type, status, reason }: Pick<Condition, 'type' | 'status' | 'reason'>): boolean {
+export function isFaultCondition({
+  type,
+  status,
+  reason,
+}: Pick<Condition, 'type' | 'status' | 'reason'>): boolean {
   const { health, aliasOf } = directorConditionOf(type);
   if (aliasOf !== undefined) return false;
-  return typeof health === 'string' ? status !== health : health.troubles.includes(reason);
+  return typeof health === 'string' ? status !== health : health.faultReasons.includes(reason);
 }

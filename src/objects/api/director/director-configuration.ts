@@ -278,18 +278,18 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
     name: 'DuplicateInstance',
     promise: 'Each VRRP instance has its own VRID and its own addresses.',
     violations: ({ failover }) => {
-      const { instances = [], virtualRouterId: first = 0 } = failover ?? {};
-      const taken = [first, routedMasterId(first)];
-      const message = `is taken by failover.virtualRouterId, which uses ${taken.join(' and ')}; choose another`;
+      const { instances = [], virtualRouterId: defaultVrid = 0 } = failover ?? {};
+      const reservedVrids = [defaultVrid, routedMasterId(defaultVrid)];
+      const message = `is taken by failover.virtualRouterId, which uses ${reservedVrids.join(' and ')}; choose another`;
       return [
         ...instances.flatMap(({ virtualRouterId }, index) =>
-          taken.includes(virtualRouterId)
+          reservedVrids.includes(virtualRouterId)
             ? { path: ['failover', 'instances', index, 'virtualRouterId'], message }
             : [],
         ),
         ...duplicateViolations(
           instances,
-          (one) => `${one.virtualRouterId}`,
+          (instance) => `${instance.virtualRouterId}`,
           ['failover', 'instances'],
           'virtualRouterId',
         ),
@@ -309,11 +309,11 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
       if (failover === undefined || failover.priority !== undefined) return [];
       const { instances = [], preempt } = failover;
       const message = 'has no effect without a priority; set one, or remove it';
-      const isUsed = preempt === undefined || instances.some((one) => one.priority !== undefined);
+      const isUsed = preempt === undefined || instances.some((instance) => instance.priority !== undefined);
       return [
         ...(isUsed ? [] : [{ path: ['failover', 'preempt'], message }]),
-        ...instances.flatMap((one, index) =>
-          one.preempt !== undefined && one.priority === undefined
+        ...instances.flatMap((instance, index) =>
+          instance.preempt !== undefined && instance.priority === undefined
             ? { path: ['failover', 'instances', index, 'preempt'], message }
             : [],
         ),
@@ -363,11 +363,13 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
 function findRepeatedAddresses(entries: readonly { readonly addresses: readonly string[] }[], field: string) {
   const owners = new Map<string, number>();
   return entries.flatMap(({ addresses }, index) =>
-    addresses.flatMap((ip, place) => {
+    addresses.flatMap((ip, addressIndex) => {
       const owner = owners.get(ip);
       owners.set(ip, owner ?? index);
       const message = `repeats ${ip} of failover.${field}[${owner}]; list it once`;
-      return owner === undefined ? [] : { path: ['failover', field, index, 'addresses', place], message };
+      return owner === undefined
+        ? []
+        : { path: ['failover', field, index, 'addresses', addressIndex], message };
     }),
   );
 }

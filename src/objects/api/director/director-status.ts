@@ -14,7 +14,7 @@ import {
   set,
   text,
   timestamp,
-  words,
+  freeText,
 } from '../schema/fields.ts';
 import {
   asReason,
@@ -26,8 +26,11 @@ import {
   type StatusOf,
 } from '../schema/status-fields.ts';
 
-/** The maximum length of each list of exceptions in the status. `counts` has the totals. */
-export const maxDirectorExceptions = 200;
+/**
+ * The maximum length of each list of problems or special cases in the status, such as `drains` and `refused`. `counts`
+ * has the totals.
+ */
+export const maxDirectorListLength = 200;
 
 /** The reason for a VIP that no router learns by BGP. */
 export const noBgpSession = 'NoBGPSession';
@@ -36,24 +39,26 @@ export const maxAnnouncedPrefixes = 100;
 
 const bgpSessionSchema = lenientFields({
   peer: objectName('the name of a BGPPeer').describe('The BGPPeer.'),
-  address: words('an address', 64).describe('Address of the router.'),
-  state: words('a word in CamelCase', 64).describe(
+  address: freeText('an address', 64).describe('Address of the router.'),
+  state: freeText('a word in CamelCase', 64).describe(
     'Established, Connecting, or Idle if BIRD does not run or does not have the session.',
   ),
   since: timestamp().describe('Time when the director process saw the session come up or go down.'),
-  error: words('a sentence', 1024).optional().describe('Why the session is down.'),
+  error: freeText('a sentence', 1024).optional().describe('Why the session is down.'),
   announced: count().describe('Number of announced prefixes.'),
-  prefixes: list(words('a prefix', 64), 0, maxAnnouncedPrefixes).describe('Announced prefixes. At most 100.'),
+  prefixes: list(freeText('a prefix', 64), 0, maxAnnouncedPrefixes).describe(
+    'Announced prefixes. At most 100.',
+  ),
 });
 
 const objectProblems = list(
   lenientFields({
-    object: words('an object', 600).describe('The object, such as RealServer default/web.'),
-    reason: asReason(words('a word in CamelCase', 128)).describe('Machine-readable reason in CamelCase.'),
-    message: words('a sentence', 1024).describe('Human-readable cause and remedy.'),
+    object: freeText('an object', 600).describe('The object, such as RealServer default/web.'),
+    reason: asReason(freeText('a word in CamelCase', 128)).describe('Machine-readable reason in CamelCase.'),
+    message: freeText('a sentence', 1024).describe('Human-readable cause and remedy.'),
   }),
   0,
-  maxDirectorExceptions,
+  maxDirectorListLength,
 ).optional();
 
 export const directorStatusSchema = lenientFields({
@@ -62,11 +67,11 @@ export const directorStatusSchema = lenientFields({
     Warnings: warningsMeaning,
     ...progressConditionTypes,
   }),
-  version: words('a version', 64).optional().describe('Version of lvs-operator on the node.'),
+  version: freeText('a version', 64).optional().describe('Version of lvs-operator on the node.'),
   nodeName: objectName('the name of a node').optional().describe('Node that the director runs on.'),
   kernel: lenientFields({
-    release: words('a release', 128).describe('Kernel release, as printed by uname -r.'),
-    ipvsVersion: words('a version', 32).describe('IPVS version of the kernel.'),
+    release: freeText('a release', 128).describe('Kernel release, as printed by uname -r.'),
+    ipvsVersion: freeText('a version', 32).describe('IPVS version of the kernel.'),
     connectionTableSize: integer(0, 2 ** 32).describe(
       'Size of the IPVS connection hash table. It does not limit the number of connections.',
     ),
@@ -92,16 +97,16 @@ export const directorStatusSchema = lenientFields({
     unannouncedPools: list(
       lenientFields({
         name: objectName('the name of an AddressPool').describe('The AddressPool.'),
-        family: words('an IP family', 4).describe('IPv4 or IPv6.'),
-        message: words('a sentence', 1024).describe('Human-readable cause.'),
+        family: freeText('an IP family', 4).describe('IPv4 or IPv6.'),
+        message: freeText('a sentence', 1024).describe('Human-readable cause.'),
       }),
       0,
-      maxDirectorExceptions,
+      maxDirectorListLength,
     ).describe('Routed pools with addresses of a family that no established session carries. At most 200.'),
   })
     .optional()
     .describe('BGP on this node. Present only if BGPPeers are in use.'),
-  bgpEstablished: words('a share', 32)
+  bgpEstablished: freeText('a share', 32)
     .optional()
     .describe(
       'Established BGP sessions, out of all, such as "1/2". Absent while the director does not report.',
@@ -115,7 +120,7 @@ export const directorStatusSchema = lenientFields({
   })
     .optional()
     .describe('HTTPS endpoint on which the director serves counters and metrics.'),
-  schedulers: set(words('the name of a scheduler', 16), 0, 32)
+  schedulers: set(freeText('the name of a scheduler', 16), 0, 32)
     .optional()
     .describe('Schedulers that the kernel supports.'),
   programmedThrough: lenientFields({
@@ -129,13 +134,13 @@ export const directorStatusSchema = lenientFields({
       'Newest resource version of each kind that is programmed in the kernel, except for the objects in ' +
         '`refused`.',
     ),
-  releasing: set(ipAddress(), 0, maxDirectorExceptions)
+  releasing: set(ipAddress(), 0, maxDirectorListLength)
     .optional()
     .describe('VIPs that are still bound on the node but no longer have a VirtualService. At most 200.'),
   addressesInUse: list(
     lenientFields({
       ip: ipAddress().describe('The address.'),
-      hardwareAddress: words('a hardware address', 64)
+      hardwareAddress: freeText('a hardware address', 64)
         .optional()
         .describe('MAC address of the other host. Absent if the address is a next hop of the director.'),
       bound: flag().describe(
@@ -147,7 +152,7 @@ export const directorStatusSchema = lenientFields({
         .describe('The other host, if it is known to be one of these servers.'),
     }),
     0,
-    maxDirectorExceptions,
+    maxDirectorListLength,
   )
     .optional()
     .describe(
@@ -156,11 +161,11 @@ export const directorStatusSchema = lenientFields({
     ),
   drains: list(
     lenientFields({
-      service: words('a virtual service', 128).describe(
+      service: freeText('a virtual service', 128).describe(
         'The IPVS virtual service, such as TCP 192.0.2.10:80.',
       ),
-      realServer: words('a real server', 128).describe('The real server, such as 198.51.100.11:8080.'),
-      reason: words('a word in CamelCase', 64).describe(
+      realServer: freeText('a real server', 128).describe('The real server, such as 198.51.100.11:8080.'),
+      reason: freeText('a word in CamelCase', 64).describe(
         'Reason for the drain: Removed (its object or endpoint is gone), Drained (by its state or a failed ' +
           'health check) or ServiceRemoved.',
       ),
@@ -175,22 +180,24 @@ export const directorStatusSchema = lenientFields({
       deadline: timestamp().describe('Time when the remaining connections are terminated.'),
     }),
     0,
-    maxDirectorExceptions,
+    maxDirectorListLength,
   )
     .optional()
     .describe('Real servers that are draining and still have connections. At most 200.'),
   failing: list(
     lenientFields({
-      service: words('a virtual service', 128).describe(
+      service: freeText('a virtual service', 128).describe(
         'The IPVS virtual service, such as TCP 192.0.2.10:80.',
       ),
-      realServer: words('a real server', 128).describe('The real server, such as 198.51.100.11:8080.'),
-      object: words('an object', 600).describe('The RealServer, or the VirtualService for a sorry server.'),
-      reason: asReason(words('a word in CamelCase', 64)).describe(
+      realServer: freeText('a real server', 128).describe('The real server, such as 198.51.100.11:8080.'),
+      object: freeText('an object', 600).describe(
+        'The RealServer, or the VirtualService for a sorry server.',
+      ),
+      reason: asReason(freeText('a word in CamelCase', 64)).describe(
         'Reason for the last failure, such as ConnectTimeout. NotAskedYet means that it has not been probed yet, ' +
           'and Flapping that it failed too often.',
       ),
-      cause: words('a sentence', 1024)
+      cause: freeText('a sentence', 1024)
         .optional()
         .describe(
           'The check and its result, such as "GET /healthz: 404, expected 200-399". Set only for a pod of the same ' +
@@ -199,7 +206,7 @@ export const directorStatusSchema = lenientFields({
       since: timestamp().describe('Time when it was marked down.'),
     }),
     0,
-    maxDirectorExceptions,
+    maxDirectorListLength,
   )
     .optional()
     .describe(
@@ -207,51 +214,53 @@ export const directorStatusSchema = lenientFields({
     ),
   failingRealServers: list(
     lenientFields({
-      object: words('an object', 600).describe('The RealServer.'),
+      object: freeText('an object', 600).describe('The RealServer.'),
       failing: count().describe('Number of addresses that fail on at least one port.'),
       total: count().describe('Number of addresses that are checked.'),
     }),
     0,
-    maxDirectorExceptions,
+    maxDirectorListLength,
   )
     .optional()
     .describe('RealServers with failing addresses on this node. At most 200.'),
   failingServices: list(
     lenientFields({
-      object: words('an object', 600).describe('The VirtualService.'),
-      service: words('a virtual service', 128).describe(
+      object: freeText('an object', 600).describe('The VirtualService.'),
+      service: freeText('a virtual service', 128).describe(
         'The IPVS virtual service, such as TCP 192.0.2.10:80.',
       ),
-      reason: asReason(words('a word in CamelCase', 64)).describe(
+      reason: asReason(freeText('a word in CamelCase', 64)).describe(
         'Degraded: some real servers fail, but the quorum is met. QuorumLost: too few are up. SorryServer: the ' +
           'sorry server is in use. HealthIgnored: fewer than panicThresholdPercent are up. NoneUp: all real ' +
           'servers fail.',
       ),
-      cause: words('a sentence', 1024)
+      cause: freeText('a sentence', 1024)
         .optional()
         .describe('The check and its result for one failing pod of the same namespace.'),
       up: count().describe('Number of real servers that are up.'),
       total: count().describe('Number of real servers that should be up.'),
     }),
     0,
-    maxDirectorExceptions,
+    maxDirectorListLength,
   )
     .optional()
     .describe('Virtual services with failing real servers on this node. At most 200.'),
   unservedServices: list(
     lenientFields({
-      object: words('an object', 600).describe('The VirtualService.'),
-      reason: asReason(words('a word in CamelCase', 64)).describe(
+      object: freeText('an object', 600).describe('The VirtualService.'),
+      reason: asReason(freeText('a word in CamelCase', 64)).describe(
         'NoResponse, ConnectionsRefused, HandshakeIncomplete, EmptyResponses, ResponsesStalled, VipProbeFailed or ' +
           'RealServersFull.',
       ),
-      message: words('a sentence', 1024).describe('The real servers, what was observed, and what to check.'),
+      message: freeText('a sentence', 1024).describe(
+        'The real servers, what was observed, and what to check.',
+      ),
       outage: flag().describe(
         'Whether no real server serves one of its ports, by evidence that no stranger can have faked.',
       ),
     }),
     0,
-    maxDirectorExceptions,
+    maxDirectorListLength,
   )
     .optional()
     .describe('VirtualServices with real servers that get connections and do not serve them. At most 200.'),
@@ -295,7 +304,7 @@ export type DirectorStatus = StatusOf<typeof directorStatusSchema>;
 export type BgpSessionStatus = NonNullable<DirectorStatus['bgp']>['sessions'][number];
 export type UnannouncedPool = NonNullable<DirectorStatus['bgp']>['unannouncedPools'][number];
 export type DirectorDrain = DirectorStatus['drains'][number];
-export type DirectorTroubledService = DirectorStatus['failingServices'][number];
+export type DirectorFailingService = DirectorStatus['failingServices'][number];
 export type DirectorUnservedService = DirectorStatus['unservedServices'][number];
 export type DirectorRejection = DirectorStatus['refused'][number];
 

@@ -26,7 +26,8 @@ export const prometheusSettingsSchema = fields({
 export type PrometheusSettings = Immutable<z.output<typeof prometheusSettingsSchema>>;
 type Setting = keyof PrometheusSettings;
 
-const needs = [
+/** Pairs of a setting and the setting that it requires. */
+const settingDependencies = [
   ['username', 'passwordFile'],
   ['passwordFile', 'username'],
   ['tenantHeader', 'tenantFile'],
@@ -40,13 +41,13 @@ export function findPrometheusMistake(
   const { url, username, tenantHeader } = settings;
   const has = (setting: Setting): boolean => settings[setting] !== undefined;
   if (!URL.canParse(url)) return ['url', 'is not a URL; write an IPv6 address in brackets'];
-  const needsTls = (['tokenFile', 'passwordFile', 'caFile'] as const).find(has);
-  if (needsTls !== undefined && new URL(url).protocol !== 'https:')
-    return ['url', `must use https with ${nameOf(needsTls)}`];
+  const settingNeedingTls = (['tokenFile', 'passwordFile', 'caFile'] as const).find(has);
+  if (settingNeedingTls !== undefined && new URL(url).protocol !== 'https:')
+    return ['url', `must use https with ${nameOf(settingNeedingTls)}`];
   if (has('tokenFile') && has('passwordFile'))
     return ['passwordFile', `cannot be combined with ${nameOf('tokenFile')}; remove one of them`];
-  for (const [setting, other] of needs)
-    if (has(setting) && !has(other)) return [setting, `needs ${nameOf(other)}`];
+  for (const [setting, requiredSetting] of settingDependencies)
+    if (has(setting) && !has(requiredSetting)) return [setting, `needs ${nameOf(requiredSetting)}`];
   if (username?.includes(':') === true)
     return ['username', `must have no colon; put the password into ${nameOf('passwordFile')}`];
   if (tenantHeader !== undefined && !/^[\w-]+$/.test(tenantHeader))

@@ -7,7 +7,7 @@ import type { ObjectRule, FieldError } from '../schema/problem.ts';
 export const maxScripts = 4096;
 const scriptName = () => label('the name of a script');
 
-const account = (what: string) => text(`the name or ID of a ${what}`, /^\w[-\w.]*\$?$/, 32);
+const account = (accountKind: string) => text(`the name or ID of a ${accountKind}`, /^\w[-\w.]*\$?$/, 32);
 
 const vrrpEvents = ['Master', 'Backup', 'Fault', 'Stop'] as const;
 const serverEvents = ['ServerUp', 'ServerDown'] as const;
@@ -89,7 +89,7 @@ interface ScriptSettings {
   readonly failover?: { readonly priority?: number | undefined } | undefined;
 }
 
-const isAmong = (kind: readonly string[]) => (event: HookEvent) => kind.includes(event);
+const isAmong = (events: readonly string[]) => (event: HookEvent) => events.includes(event);
 const needsFailover = 'needs failover, which is not configured';
 
 export const scriptRules: readonly ObjectRule<ScriptSettings>[] = [
@@ -144,10 +144,17 @@ export const scriptRules: readonly ObjectRule<ScriptSettings>[] = [
 ];
 
 function hookViolations(hook: HookSpec, index: number, hasFailover: boolean): readonly FieldError[] {
-  const ofVrrp = hook.events.find(isAmong(vrrpEvents));
-  const withoutServer = hook.events.find((event) => !isAmong(serverEvents)(event));
-  const lackedBy = { port: ofVrrp, protocol: ofVrrp, rip: withoutServer, ripPort: withoutServer };
-  const unused = Object.entries(lackedBy).flatMap(([field, event]) =>
+  const vrrpEvent = hook.events.find(isAmong(vrrpEvents));
+  const eventWithoutServer = hook.events.find((event) => !isAmong(serverEvents)(event));
+  // A filter needs a value to compare with: VRRP events have no port or protocol, and only server events have a real
+  // server.
+  const unsupportedEventByFilter = {
+    port: vrrpEvent,
+    protocol: vrrpEvent,
+    rip: eventWithoutServer,
+    ripPort: eventWithoutServer,
+  };
+  const filterViolations = Object.entries(unsupportedEventByFilter).flatMap(([field, event]) =>
     event === undefined || Reflect.get(hook, field) === undefined
       ? []
       : {
@@ -155,6 +162,9 @@ function hookViolations(hook: HookSpec, index: number, hasFailover: boolean): re
           message: `does not apply to ${event}; give that event its own hook`,
         },
   );
-  if (ofVrrp === undefined || hasFailover) return unused;
-  return [{ path: ['hooks', index, 'events'], message: `has ${ofVrrp}, and ${needsFailover}` }, ...unused];
+  if (vrrpEvent === undefined || hasFailover) return filterViolations;
+  return [
+    { path: ['hooks', index, 'events'], message: `has ${vrrpEvent}, and ${needsFailover}` },
+    ...filterViolations,
+  ];
 }

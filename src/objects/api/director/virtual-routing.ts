@@ -4,7 +4,8 @@ import { fields, integer, ipAddress, list, text } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import type { ObjectRule } from '../schema/problem.ts';
 
-const lines = (what: string) => list(text(what, /^[\w:][\w.:/ -]*$/, 1024), 1, 1024).optional();
+const argumentLines = (description: string) =>
+  list(text(description, /^[\w:][\w.:/ -]*$/, 1024), 1, 1024).optional();
 
 const entrySchema = fields({
   vip: ipAddress().describe('The VIP or gateway address that the entry follows.'),
@@ -14,8 +15,10 @@ const entrySchema = fields({
       'The subnet of the address. Unless the host has its own address there, it gets a route to that subnet, and ' +
         'uses this address as the source for it and its gateways.',
     ),
-  routes: lines('a route such as "default via 192.0.2.254"').describe('The arguments of "ip route add".'),
-  rules: lines('a rule such as "from 192.0.2.10 table 100 priority 1000"').describe(
+  routes: argumentLines('a route such as "default via 192.0.2.254"').describe(
+    'The arguments of "ip route add".',
+  ),
+  rules: argumentLines('a rule such as "from 192.0.2.10 table 100 priority 1000"').describe(
     'The arguments of "ip rule add", with a priority. Begin with "inet6" for an IPv6 rule without an address.',
   ),
 });

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { isRecord } from '#base';
 import type { NamespacedMetadata } from '../schema/metadata.ts';
 
-/** A Service of type ExternalName. From files, no other Service is read. */
+/** A Service of type ExternalName. It is the only type of Service that is read from manifest files. */
 export interface ExternalServiceResource {
   readonly apiVersion: 'v1';
   readonly kind: 'Service';
@@ -10,7 +10,7 @@ export interface ExternalServiceResource {
   readonly spec: Readonly<Record<string, unknown>>;
 }
 
-/** It may be meant for a cluster, so its other fields are accepted as they are. */
+/** Accepts any fields, because the Service may also be meant for a cluster. */
 export const externalServiceSpecSchema = z.record(z.string(), z.unknown());
 
 export function isExternalService({ apiVersion, kind, spec }: Readonly<Record<string, unknown>>): boolean {

@@ -18,11 +18,11 @@ export function takesIngressCertificates(options: unknown): boolean {
   return isRecord(options) && options[certificatesOption] === 'Ingress';
 }
 
-const most = 64;
+const maxListLength = 64;
 
 export const groupName = () => text('an API group, or "" for the core group', /^[-a-z0-9.]*$/, 253);
 export const kindName = () => text('a kind', /^[A-Za-z][-A-Za-z0-9]*$/, 63);
-const settings = () =>
+const stringMap = () =>
   z.record(z.string(), z.string({ error: () => 'must be text; put the value in quotes' }), {
     error: () => 'must be a mapping of text to text',
   });
@@ -41,8 +41,8 @@ const listenerSchema = fields({
   protocol: choice(['HTTP', 'HTTPS', 'TLS', 'TCP', 'UDP']),
   tls: fields({
     mode: choice(['Terminate', 'Passthrough']).default('Terminate'),
-    certificateRefs: list(certificateRefSchema, 0, most).default([]),
-    options: settings().optional(),
+    certificateRefs: list(certificateRefSchema, 0, maxListLength).default([]),
+    options: stringMap().optional(),
   }).optional(),
   allowedRoutes: fields({
     namespaces: fields({
@@ -53,7 +53,7 @@ const listenerSchema = fields({
   }).optional(),
 });
 
-const clientCheckSchema = fields({
+const clientValidationSchema = fields({
   validation: fields({
     caCertificateRefs: list(
       fields({
@@ -71,8 +71,8 @@ const clientCheckSchema = fields({
 
 const gatewayTlsSchema = fields({
   frontend: fields({
-    default: clientCheckSchema.prefault({}),
-    perPort: list(fields({ port: integer(1, 65_535), tls: clientCheckSchema }), 0, most)
+    default: clientValidationSchema.prefault({}),
+    perPort: list(fields({ port: integer(1, 65_535), tls: clientValidationSchema }), 0, maxListLength)
       .refine((all) => new Set(all.map(({ port }) => port)).size === all.length, 'must name each port once')
       .default([]),
   }).optional(),
@@ -86,7 +86,7 @@ export const listenerSetSpecSchema = fields({
     namespace: label('a namespace').optional(),
     name: objectName('the name of a Gateway'),
   }),
-  listeners: list(listenerSchema, 1, most),
+  listeners: list(listenerSchema, 1, maxListLength),
 });
 
 export const gatewaySpecSchema = fields({
@@ -96,10 +96,10 @@ export const gatewaySpecSchema = fields({
     0,
     16,
   ).default([]),
-  listeners: list(listenerSchema, 1, most),
+  listeners: list(listenerSchema, 1, maxListLength),
   infrastructure: fields({
-    labels: settings().optional(),
-    annotations: settings().optional(),
+    labels: stringMap().optional(),
+    annotations: stringMap().optional(),
     parametersRef: fields({
       group: z.literal(apiGroup, { error: () => `must be ${apiGroup}` }),
       kind: z.literal('BalancingPolicy', { error: () => 'must be BalancingPolicy' }),

@@ -1,7 +1,7 @@
 import { text } from '../schema/fields.ts';
 
-function hostName(pattern: RegExp, what: string) {
-  return text(what, pattern, 253);
+function hostName(pattern: RegExp, description: string) {
+  return text(description, pattern, 253);
 }
 
 export const preciseHostName = () =>

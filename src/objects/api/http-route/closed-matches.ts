@@ -1,4 +1,7 @@
-/** What remains of a rule that cannot be served. Its requests must fail, or a wider rule would serve them unfiltered. */
+/**
+ * Finds the matches of a route rule that cannot be served. They are closed: their requests get an error. Otherwise a
+ * wider rule would serve these requests, without the filters of the rejected rule.
+ */
 import { isRecord } from '#base';
 import { parseRouteRule, type RouteKind } from './parse-route-rule.ts';
 
@@ -26,24 +29,30 @@ export function isGuarded(rule: unknown): boolean {
 }
 
 /**
- * Returns the matches of an unsupported rule, in the syntax of its kind. A match that is itself unsupported is left
- * out. In a guarded rule it is widened instead, because the Gateway API forbids any request to bypass such a filter.
- * @param hasRanges whether the route has an allow-list, which guards all of its rules
+ * Returns the matches to close for an unsupported rule, in the syntax of its kind. A match that is itself unsupported
+ * is left out. If the rule is guarded by an authentication filter or source ranges, such a match is widened instead,
+ * because the Gateway API forbids any request to bypass such a filter.
+ * @param hasRanges whether the route has source ranges, which guard all of its rules
  */
 export function listClosedMatches(kind: RouteKind, rule: unknown, hasRanges = false): readonly unknown[] {
   if (!isRecord(rule)) return [];
   const hasGuard = hasRanges || isGuarded(rule);
   const isSupported = (match: unknown) => parseRouteRule(kind, { matches: [match] }).ok;
-  const written = [rule['matches'] ?? []].flat();
+  const writtenMatches = [rule['matches'] ?? []].flat();
   // An unknown field may be a misspelt `matches`, which must not close every path.
-  const isForAll = 'matches' in rule || Object.keys(rule).every((field) => ruleFields.has(field));
-  if (written.length === 0) return isForAll || hasGuard ? [{}] : [];
-  return hasGuard ? written.map((match) => widen(match, isSupported)) : written.filter(isSupported);
+  const matchesAllRequests = 'matches' in rule || Object.keys(rule).every((field) => ruleFields.has(field));
+  if (writtenMatches.length === 0) return matchesAllRequests || hasGuard ? [{}] : [];
+  return hasGuard
+    ? writtenMatches.map((match) => widen(match, isSupported))
+    : writtenMatches.filter(isSupported);
 }
 
 const type = 'RegularExpression';
 
-/** Keeps as much of a match as is supported, and of its rank, so that it still wins against the rules around it. */
+/**
+ * Returns a supported match that covers at least the requests of `match`. It keeps as many conditions as possible,
+ * because a more specific match takes precedence over other rules.
+ */
 function widen(match: unknown, isSupported: (match: unknown) => boolean): unknown {
   const entries = Object.entries(isRecord(match) ? match : {}).flatMap(([field, value]) => {
     const fits = (candidate: unknown) => isSupported({ [field]: candidate });
@@ -52,7 +61,9 @@ function widen(match: unknown, isSupported: (match: unknown) => boolean): unknow
           value
             .filter(isRecord)
             .flatMap(
-              (one) => [one, { type, name: one['name'], value: '.*' }].find((item) => fits([item])) ?? [],
+              (condition) =>
+                [condition, { type, name: condition['name'], value: '.*' }].find((item) => fits([item])) ??
+                [],
             ),
         ]
       : [value, { type, value: `${literalStartOf(value)}.*` }, { type, service: '.*' }];

@@ -15,11 +15,11 @@ export const methods = [
 
 const maxEntries = 64;
 
-/** A list in which `*` stands for all values, and therefore alone. */
+/** A list in which `*` stands for all values, so it must be the only entry. */
 function listOrAll<Item extends z.ZodType<string>>(item: Item) {
   return list(item, 0, maxEntries)
     .refine(
-      (items) => items.length < 2 || items.every((one) => one !== '*'),
+      (items) => items.length < 2 || items.every((entry) => entry !== '*'),
       'must not have "*" beside other entries',
     )
     .default([]);
@@ -45,7 +45,10 @@ export const corsSchema = fields({
   maxAge: integer(1, 2 ** 31 - 1).default(5),
 });
 
-/** An Ingress may name any method, and its wildcard origins are narrower. */
+/**
+ * The settings of a CORS filter, with two extensions for Ingresses. `allowMethods` may name any method. With
+ * `isWildcardOneLabel`, the `*` of an origin matches only one DNS label.
+ */
 export type CorsSettings = Omit<z.output<typeof corsSchema>, 'allowMethods'> & {
   allowMethods: string[];
   isWildcardOneLabel?: boolean;

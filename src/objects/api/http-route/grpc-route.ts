@@ -1,19 +1,19 @@
 import * as z from 'zod';
 import { memoize } from '#base';
 import type { gatewayApiVersion } from '../gateway/gateway.ts';
-import { choice, fields, list, objectName, text, words } from '../schema/fields.ts';
+import { choice, fields, list, objectName, text, freeText } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import type { NamespacedMetadata } from '../schema/metadata.ts';
 import {
   backendFields,
   byMatchType,
-  groupOfKind,
-  hasOwnGroup,
+  groupMismatchIssue,
+  isGroupOfKind,
   headerFilterSchema,
   headerMatches,
   matchList,
   matchType,
-  most,
+  maxRouteListLength,
   routeFields,
   unsupportedFilters,
   unsupportedInRules,
@@ -27,7 +27,7 @@ const serviceName = text(
   1024,
 );
 const methodName = text('the name of a method', /^[A-Za-z_][A-Za-z_0-9]*$/, 1024);
-const nameOrPattern = () => words('a name or a regular expression', 1024).optional();
+const nameOrPattern = () => freeText('a name or a regular expression', 1024).optional();
 
 const matchSchema = fields({
   method: fields({ type: matchType(), service: nameOrPattern(), method: nameOrPattern() })
@@ -52,7 +52,7 @@ const filters = () =>
       unsupportedFilters,
     ),
     0,
-    most,
+    maxRouteListLength,
   ).default([]);
 
 function ruleSchema<Backend extends z.ZodType>(backend: Backend) {
@@ -61,7 +61,7 @@ function ruleSchema<Backend extends z.ZodType>(backend: Backend) {
       name: objectName('a name').optional(),
       matches: matchList(matchSchema),
       filters: filters(),
-      backendRefs: list(backend, 0, most).default([]),
+      backendRefs: list(backend, 0, maxRouteListLength).default([]),
     },
     unsupportedInRules,
   );
@@ -75,9 +75,9 @@ export const grpcRuleSchema = ruleSchema(
 export const grpcRouteSpecSchema = fields({
   ...routeFields,
   rules: list(
-    ruleSchema(fields({ ...backendFields, filters: filters() }).refine(hasOwnGroup, groupOfKind)),
+    ruleSchema(fields({ ...backendFields, filters: filters() }).refine(isGroupOfKind, groupMismatchIssue)),
     1,
-    most,
+    maxRouteListLength,
   ).prefault([{}]),
 });
 
@@ -115,10 +115,10 @@ export function asHttpRule<Rule extends { readonly matches: readonly GrpcRouteMa
   };
 }
 
-function asHttpMatch(called: GrpcRouteMatch['method']): Pick<HttpRouteMatch, 'path' | 'call'> {
+function asHttpMatch(methodMatch: GrpcRouteMatch['method']): Pick<HttpRouteMatch, 'path' | 'call'> {
   const anyPath = { type: 'PathPrefix', value: '/' } as const;
-  if (called === undefined) return { path: anyPath };
-  const { type, service, method } = called;
+  if (methodMatch === undefined) return { path: anyPath };
+  const { type, service, method } = methodMatch;
   // The name of a method has no special characters, so it is its own pattern.
   if (type === 'RegularExpression' || service === undefined)
     return { path: anyPath, call: { service, method } };

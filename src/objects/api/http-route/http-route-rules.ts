@@ -12,7 +12,7 @@ import {
 type CheckedSpec = Pick<HttpRouteSpec, 'parentRefs'> & { readonly rules: readonly HttpRouteRule[] };
 
 /** The L7 switch reserves this many bytes for added headers in each request and response. */
-const mostAddedBytes = 8000;
+const maxAddedBytes = 8000;
 
 /** Validation rules that the HTTPRoute schema cannot express. In a cluster, the Gateway API CRDs have most of them. */
 export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
@@ -21,9 +21,9 @@ export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
     promise: 'The group and kind of a parent match.',
     violations: ({ parentRefs }) =>
       parentRefs.flatMap(({ group, kind }, index) => {
-        const desired = kind === 'VirtualService' ? apiGroup : gatewayApiGroup;
+        const expectedGroup = kind === 'VirtualService' ? apiGroup : gatewayApiGroup;
         const path = ['spec', 'parentRefs', index, 'group'];
-        return group === desired ? [] : [{ path, message: `must be ${desired} for a ${kind}` }];
+        return group === expectedGroup ? [] : [{ path, message: `must be ${expectedGroup} for a ${kind}` }];
       }),
   },
   {
@@ -32,10 +32,10 @@ export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
     violations: eachFilterList((filters, at) =>
       filters.flatMap((filter, index) =>
         Object.entries(fieldOfFilter).flatMap(([type, field]) => {
-          const isThere = filter[field] !== undefined;
-          if (isThere === (type === filter.type)) return [];
+          const isSet = filter[field] !== undefined;
+          if (isSet === (type === filter.type)) return [];
           const path = [...at, index, field];
-          return isThere
+          return isSet
             ? [{ path, message: `does not belong to a filter of type ${filter.type}` }]
             : [{ path, message: `is required in a filter of type ${type}` }];
         }),
@@ -77,8 +77,8 @@ export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
           const addedBy = (list: readonly HttpRouteFilter[]) =>
             list.reduce((sum, filter) => sum + countAddedBytes(filter, field), 0);
           const bytes = addedBy(filters) + Math.max(0, ...backendRefs.map((ref) => addedBy(ref.filters)));
-          const message = `adds ${bytes} bytes by ${field}, and the L7 switch allows ${mostAddedBytes}`;
-          return bytes > mostAddedBytes ? [{ path: ['spec', 'rules', rule], message }] : [];
+          const message = `adds ${bytes} bytes by ${field}, and the L7 switch allows ${maxAddedBytes}`;
+          return bytes > maxAddedBytes ? [{ path: ['spec', 'rules', rule], message }] : [];
         }),
       ),
   },

@@ -2,15 +2,15 @@ import * as z from 'zod';
 import { gatewayApiGroup, type gatewayApiVersion } from '../gateway/gateway.ts';
 import { anyHostName, preciseHostName } from '../gateway/host-names.ts';
 import type { IngressActions, MatchPlacement } from './ingress-rule.ts';
-import { choice, fields, integer, label, list, objectName, text, words } from '../schema/fields.ts';
+import { choice, fields, integer, label, list, objectName, text, freeText } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import { apiGroup, type NamespacedMetadata } from '../schema/metadata.ts';
 import { corsSchema, methods, type CorsSettings } from './cors.ts';
 import { findPatternProblem } from './pattern.ts';
 
 /** The length limit of most lists. */
-export const most = 16;
-const mostMatches = 64;
+export const maxRouteListLength = 16;
+const maxMatches = 64;
 
 /** The Gateway API allows more characters, but no program uses them, and they are special in configuration files. */
 const fieldName = () => text('a name of letters, digits, "-", "_" and "."', /^[A-Za-z0-9_.-]+$/, 256);
@@ -59,21 +59,21 @@ const valueMatches = (maxLength: number) =>
       byMatchType('value', z.string()),
     ),
     0,
-    most,
+    maxRouteListLength,
   ).default([]);
 
 export const headerMatches = () => valueMatches(4096);
 
 /** A rule without matches applies to all requests. Templates often write that as an empty list. */
 export const matchList = <Match extends z.ZodType>(match: Match) =>
-  list(match, 0, mostMatches)
+  list(match, 0, maxMatches)
     .overwrite((matches) => (matches.length === 0 ? [match.parse({})] : matches))
     .prefault([]);
 
 const matchSchema = fields({
   path: fields({
     type: choice(['Exact', 'PathPrefix', 'RegularExpression']).default('PathPrefix'),
-    value: words('a path or a regular expression', 1024).default('/'),
+    value: freeText('a path or a regular expression', 1024).default('/'),
   })
     .superRefine(byMatchType('value', path()))
     .prefault({}),
@@ -85,21 +85,21 @@ const matchSchema = fields({
 export const countBytes = (written: string) => new TextEncoder().encode(written).length;
 
 /** Routes share connections, so no route may change the headers that delimit a message. */
-const changedName = () =>
+const modifiableHeaderName = () =>
   fieldName().refine(
     (name) => !/^(content-length|transfer-encoding)$/i.test(name),
     'must not be Content-Length or Transfer-Encoding: they say where a message ends',
   );
 const headerChange = () =>
   fields({
-    name: changedName(),
+    name: modifiableHeaderName(),
     // HAProxy rejects a much longer value, and with it the configuration of all routes.
     value: fieldValue(4096).refine((value) => countBytes(value) <= 4096, 'must have at most 4096 bytes'),
   });
 export const headerFilterSchema = fields({
-  set: list(headerChange(), 0, most).default([]),
-  add: list(headerChange(), 0, most).default([]),
-  remove: list(changedName(), 0, most).default([]),
+  set: list(headerChange(), 0, maxRouteListLength).default([]),
+  add: list(headerChange(), 0, maxRouteListLength).default([]),
+  remove: list(modifiableHeaderName(), 0, maxRouteListLength).default([]),
 });
 
 const pathChangeSchema = z.discriminatedUnion(
@@ -129,11 +129,11 @@ export const backendKindFields = {
 } as const;
 
 /** Whether the group of a backend matches its kind. */
-export function hasOwnGroup({ group, kind }: { readonly group: string; readonly kind: string }): boolean {
+export function isGroupOfKind({ group, kind }: { readonly group: string; readonly kind: string }): boolean {
   return (group === apiGroup) === (kind === 'RealServer');
 }
 
-export const groupOfKind = {
+export const groupMismatchIssue = {
   path: ['group'],
   error: `must be ${apiGroup} for a RealServer, and empty for a Service`,
 };
@@ -151,11 +151,11 @@ export const backendFields = { ...targetFields, weight: integer(0, 1_000_000).de
 const externalAuthSchema = fields(
   {
     protocol: z.literal('HTTP', { error: () => 'must be HTTP: the L7 switch does not authorize by gRPC' }),
-    backendRef: fields(targetFields).refine(hasOwnGroup, groupOfKind),
+    backendRef: fields(targetFields).refine(isGroupOfKind, groupMismatchIssue),
     http: fields({
       path: replacement().default(''),
       allowedHeaders: list(fieldName(), 0, 64).default([]),
-      allowedResponseHeaders: list(changedName(), 0, 64).default([]),
+      allowedResponseHeaders: list(modifiableHeaderName(), 0, 64).default([]),
     }).prefault({}),
     forwardBody: fields({
       maxSize: z
@@ -167,9 +167,10 @@ const externalAuthSchema = fields(
 );
 
 /**
- * Makes an ExternalAuth filter ask as ingress-nginx does for `auth-url`: by a GET of one URI, with all headers of the
- * client, and with its request in `X-Original-URL` and `X-Original-Method`. Any 2xx allows the request, and only the
- * listed response headers are copied. No route can have this field; it is for the rules that Ingresses become.
+ * Makes an ExternalAuth filter query its server as ingress-nginx does for `auth-url`: by a GET of one URI, with all
+ * headers of the client, and with the client's request in `X-Original-URL` and `X-Original-Method`. Any 2xx allows the
+ * request, and only the listed response headers are copied. Users cannot write this in a route; only rules that are
+ * translated from Ingresses have it.
  */
 export interface AuthSubrequest {
   /** The Host header. */
@@ -178,7 +179,10 @@ export interface AuthSubrequest {
   readonly uri: string;
   /** Where a client is redirected after a 401, with the same variables. */
   readonly signIn?: string | undefined;
-  /** The parameter of `signIn` for the way back. It is added unless the query has it. @default rd */
+  /**
+   * The query parameter of `signIn` that carries the URL to return to after the login. It is added unless the query has
+   * it. @default rd
+   */
   readonly returnParameter?: string | undefined;
 }
 
@@ -225,7 +229,7 @@ const filterSchema = fields(
   unsupportedFilters,
 );
 
-const filters = () => list(filterSchema, 0, most).default([]);
+const filters = () => list(filterSchema, 0, maxRouteListLength).default([]);
 
 const duration = () =>
   text('a duration such as 10s, 500ms or 1m30s; 0s switches it off', /^([0-9]{1,5}(h|m|s|ms)){1,4}$/, 32);
@@ -236,7 +240,7 @@ const retrySchema = fields({
       error: () => 'must be 401, 403, 404, 408, 425 or 500 to 504: HAProxy retries after no other status',
     }),
     0,
-    mostMatches,
+    maxMatches,
   ).default([]),
   attempts: integer(0, 2 ** 31 - 1).optional(),
   backoff: duration()
@@ -254,7 +258,7 @@ function ruleSchema<Backend extends z.ZodType>(backend: Backend) {
       name: objectName('a name').optional(),
       matches: matchList(matchSchema),
       filters: filters(),
-      backendRefs: list(backend, 0, most).default([]),
+      backendRefs: list(backend, 0, maxRouteListLength).default([]),
       timeouts: fields({ request: duration().optional(), backendRequest: duration().optional() }).optional(),
       retry: retrySchema.optional(),
     },
@@ -287,15 +291,15 @@ export const gatewayParentSchema = fields({
 
 export const routeFields = {
   parentRefs: list(parentSchema, 1, 32),
-  hostnames: list(anyHostName(), 0, most).default([]),
+  hostnames: list(anyHostName(), 0, maxRouteListLength).default([]),
 };
 
 export const httpRouteSpecSchema = fields({
   ...routeFields,
   rules: list(
-    ruleSchema(fields({ ...backendFields, filters: filters() }).refine(hasOwnGroup, groupOfKind)),
+    ruleSchema(fields({ ...backendFields, filters: filters() }).refine(isGroupOfKind, groupMismatchIssue)),
     1,
-    most,
+    maxRouteListLength,
   ).prefault([{}]),
 });
 

@@ -1,27 +1,36 @@
-/** What the internal rules of the L7 switch can say beyond an HTTPRoute. No user writes these fields. */
+/**
+ * Extra fields for the route rules that are translated from Ingresses, to express what an HTTPRoute cannot. No user
+ * writes them. `MatchPlacement` sets the precedence of a match among those of its host.
+ */
 import type { Cidr } from '#base';
 
 export interface MatchPlacement {
   /** The matches of the Ingresses of one host are tried by descending rank, whatever their types. */
   readonly rank?: number;
-  /** Against other matches, it counts as a prefix of this length. Infinity also outranks exact paths. */
+  /** Against other matches, this match counts as a path prefix of this length. Infinity also outranks exact paths. */
   readonly prefixLength?: number;
-  /** The text with which all its paths begin. Unlike a prefix, it may end within a segment. */
+  /** The text with which all matching paths begin. Unlike a path prefix, it may end within a segment. */
   readonly start?: string;
   /** Whether a request may also match with its path in lower case. */
   readonly ignoresCase?: boolean;
-  /** Set if it counts in only one of the two orders of a host: by rank, or by length. See `Decision`. */
+  /**
+   * The matches of a host are ordered twice: by rank, as nginx does, and by path length. A request is protected if
+   * either order says so. If this is set, the match takes part in only one of the orders.
+   */
   readonly onlyBy?: 'Rank' | 'Length';
 }
 
-/** A template is text with the `templateVariables`, and with `$1` to `$9` for the groups of `pattern`. */
+/**
+ * What the annotations of an Ingress do to a request. A template is text with the `templateVariables`, and with `$1` to
+ * `$9` for the groups of `pattern`.
+ */
 export interface IngressActions {
   readonly pattern?: string;
   /** A template for the path and, after a `?`, for parameters that precede the client's. */
   readonly rewrite?: string;
-  /** Its location is a template. */
+  /** `location` is a template. */
   readonly redirect?: { readonly status: number; readonly location: string; readonly keepsQuery: boolean };
-  /** Its Secret is `namespace/name`. */
+  /** `secret` is the Secret with the passwords, as `namespace/name`. */
   readonly basicAuth?: { readonly secret: string; readonly realm: string };
   readonly responseHeaders?: readonly ResponseHeader[];
   /** Whether its backend has the session cookie, even if the Gateway's policy asks for none. */
@@ -49,9 +58,9 @@ export interface RequestRate {
 export interface Canary {
   /** The canary Ingress, as `namespace/name`. */
   readonly ingress: string;
-  /** The first one that a request passes decides. */
+  /** The first test that a request matches decides which backend gets it. */
   readonly tests: readonly CanaryTest[];
-  /** The canary gets `weight` of `total` other requests. */
+  /** Of the requests that match no test, the canary gets the share `weight` / `total`. */
   readonly weight: number;
   readonly total: number;
 }

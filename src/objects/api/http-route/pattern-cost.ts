@@ -27,9 +27,9 @@ const maxVisits = 5000;
  * @throws PatternError
  */
 export function measurePattern(pattern: PatternNode): number {
-  let visits = 0;
-  let worst = 0;
-  const known = new Map<string, readonly Step[]>();
+  let totalVisits = 0;
+  let maxCost = 0;
+  const pathSets = new Map<string, readonly Step[]>();
   const advance = (pending: Step[]): void => {
     const paths: Step[] = [];
     // The loop also visits the steps that it appends.
@@ -41,13 +41,13 @@ export function measurePattern(pattern: PatternNode): number {
           `can take over ${maxStepsPerByte} steps for each byte; use fewer alternatives, or replace ".*" by a class that excludes what follows it, such as [^/]*`,
         );
     }
-    worst = Math.max(worst, pending.length);
-    visits += pending.length;
-    if (visits > maxVisits)
+    maxCost = Math.max(maxCost, pending.length);
+    totalVisits += pending.length;
+    if (totalVisits > maxVisits)
       throw new PatternError(
         'is too complex; replace ".*" by a class that excludes what follows it, or split it',
       );
-    known.set(
+    pathSets.set(
       paths
         .map(({ id }) => id)
         .sort((a, b) => a - b)
@@ -56,10 +56,10 @@ export function measurePattern(pattern: PatternNode): number {
     );
   };
   advance([linkSteps(pattern)]);
-  for (const paths of known.values())
+  for (const paths of pathSets.values())
     for (const bytes of partition(paths))
       advance(paths.flatMap(({ set = 0n, next }) => ((set & bytes) === 0n ? [] : next)));
-  return worst;
+  return maxCost;
 }
 
 /** Divides all bytes into sets that the paths cannot tell apart. */
@@ -87,7 +87,9 @@ function linkSteps(pattern: PatternNode): Step {
       case 'end':
         return next === accept ? accept : add([next]);
       case 'group':
-        return add(node.alternatives.map((nodes) => nodes.reduceRight((rest, one) => link(one, rest), next)));
+        return add(
+          node.alternatives.map((nodes) => nodes.reduceRight((rest, child) => link(child, rest), next)),
+        );
       case 'repeat': {
         const { item, min, max } = node;
         let rest = max === Infinity ? loop(item, next) : next;

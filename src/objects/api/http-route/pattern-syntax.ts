@@ -9,7 +9,7 @@ export type PatternNode =
   | {
       readonly kind: 'group';
       readonly alternatives: readonly (readonly PatternNode[])[];
-      /** Set if it captures. The first such group has 1. */
+      /** The number of a capturing group, counted from 1. Undefined if the group does not capture. */
       readonly number?: number;
     }
   | {
@@ -20,7 +20,7 @@ export type PatternNode =
       readonly isLazy: boolean;
     };
 
-/** Its message continues a sentence about the pattern, such as "has no closing ")"". */
+/** The message continues a sentence about the pattern, such as `has a "(" without ")"`. */
 export class PatternError extends Error {}
 
 export const anyByte: ByteSet = (1n << 256n) - 1n;
@@ -91,7 +91,7 @@ class PatternParser {
     if (this.#take(/^\$/)) return { kind: 'end' };
     if (this.#take(/^\./)) return { kind: 'byte', set: anyByte };
     if (this.#take(/^\[/)) return { kind: 'byte', set: this.#class() };
-    return { kind: 'byte', set: this.#namedClass() ?? this.#fold(range(this.#character())) };
+    return { kind: 'byte', set: this.#namedClass() ?? this.#foldCase(range(this.#character())) };
   }
 
   #repeat(item: PatternNode): PatternNode {
@@ -121,7 +121,7 @@ class PatternParser {
     do {
       if (this.#rest.startsWith('[:'))
         throw new PatternError('has a POSIX class; write ranges such as [a-z]');
-      set |= this.#namedClass() ?? this.#fold(this.#range());
+      set |= this.#namedClass() ?? this.#foldCase(this.#range());
     } while (!this.#take(/^\]/));
     if (isNegated && set === anyByte) throw new PatternError('has a class that matches nothing');
     return isNegated ? anyByte ^ set : set;
@@ -152,7 +152,7 @@ class PatternParser {
     return code === undefined ? (escaped ?? plain) : String.fromCharCode(Number.parseInt(code, 16));
   }
 
-  #fold(set: ByteSet): ByteSet {
+  #foldCase(set: ByteSet): ByteSet {
     return this.#ignoresCase ? set | ((set & upperCase) << 32n) | ((set & lowerCase) >> 32n) : set;
   }
 

@@ -5,16 +5,16 @@ import { anyByte, parsePattern, PatternError, type ByteSet, type PatternNode } f
 export interface RoutePattern {
   /** The pattern for PCRE2 and JavaScript. It is generated, and has no quotes, spaces or other text of a user. */
   readonly source: string;
-  /** The same for a match of only the beginning of a value. */
+  /** Like `source`, but without the anchor at the end, so that it matches the beginning of a value. */
   readonly openSource: string;
-  /** The most steps that one byte of a value can cost. */
+  /** The highest number of backtracking steps that one byte of a value can cost. */
   readonly cost: number;
   /** The whole path segments with which every match begins, without a trailing slash. */
   readonly pathPrefix: string;
 }
 
 const maxLength = 1024;
-/** Every translation needs all patterns again, and they seldom change. */
+/** A cache, because the L7 switch needs all patterns whenever it translates the routes, and they seldom change. */
 const compiled = new Map<string, RoutePattern | PatternError>();
 const maxCompiled = 20_000;
 
@@ -24,34 +24,40 @@ export function findPatternProblem(pattern: string): string | undefined {
   return result instanceof PatternError ? `is a regular expression that ${result.message}` : undefined;
 }
 
-/** @param pattern of a parsed route, so it is supported */
+/** @param pattern a pattern of a parsed route, which is therefore known to be supported */
 export function compilePattern(pattern: string): RoutePattern {
   const result = tryCompile(pattern);
   if (result instanceof PatternError) throw result;
   return result;
 }
 
-/** Like `findPatternProblem`, for `captureGroup`. HAProxy limits the arguments of a converter. */
+/**
+ * Like `findPatternProblem`, for a pattern that is passed to `captureGroup`. It also checks the length, because HAProxy
+ * limits the arguments of a converter.
+ */
 export function findCaptureProblem(pattern: string): string | undefined {
   return (
     findPatternProblem(pattern) ?? (compilePattern(pattern).source.length > 8000 ? 'is too long' : undefined)
   );
 }
 
-/** Returns a source that matches any value. Its first group has the text of the given group, or else nothing. */
+/**
+ * Returns a regular expression that matches any value. Its first group captures what the given group of `pattern`
+ * captures, and is empty if `pattern` does not match.
+ */
 export function captureGroup(pattern: string, group: number): string {
-  return String.raw`^(?:${format(parsePattern(pattern), group)}|[\s\S]*)()${end}`;
+  return String.raw`^(?:${format(parsePattern(pattern), group)}|[\s\S]*)()${endAnchor}`;
 }
 
 function tryCompile(pattern: string): RoutePattern | PatternError {
   if (pattern.length > maxLength) return new PatternError(`has more than ${maxLength} characters`);
-  const known = compiled.get(pattern);
-  if (known !== undefined) return known;
+  const cached = compiled.get(pattern);
+  if (cached !== undefined) return cached;
   let result: RoutePattern | PatternError;
   try {
     const node = parsePattern(pattern);
     const [cost, openSource] = [measurePattern(node), `^${format(node)}`];
-    result = { cost, source: openSource + end, openSource, pathPrefix: pathPrefixOf(node) };
+    result = { cost, source: openSource + endAnchor, openSource, pathPrefix: pathPrefixOf(node) };
   } catch (error) {
     if (!(error instanceof PatternError)) throw error;
     result = error;
@@ -62,27 +68,27 @@ function tryCompile(pattern: string): RoutePattern | PatternError {
 }
 
 /** In PCRE2, `$` would also match before a final line feed, which a decoded query value can have. */
-const end = String.raw`(?![\s\S])`;
+const endAnchor = String.raw`(?![\s\S])`;
 
-function format(node: PatternNode, captured = 0): string {
+function format(node: PatternNode, capturedGroup = 0): string {
   switch (node.kind) {
     case 'byte':
       return formatSet(node.set);
     case 'start':
       return '^';
     case 'end':
-      return end;
+      return endAnchor;
     case 'group':
-      return `(${node.number === captured ? '' : '?:'}${node.alternatives.map((nodes) => nodes.map((one) => format(one, captured)).join('')).join('|')})`;
+      return `(${node.number === capturedGroup ? '' : '?:'}${node.alternatives.map((nodes) => nodes.map((child) => format(child, capturedGroup)).join('')).join('|')})`;
     case 'repeat':
-      return `${format(node.item, captured)}{${node.min},${node.max === Infinity ? '' : node.max}}${node.isLazy && captured > 0 ? '?' : ''}`;
+      return `${format(node.item, capturedGroup)}{${node.min},${node.max === Infinity ? '' : node.max}}${node.isLazy && capturedGroup > 0 ? '?' : ''}`;
   }
 }
 
 function formatSet(set: ByteSet): string {
   if (set === anyByte) return String.raw`[\s\S]`;
-  const only = onlyByteOf(set);
-  if (only !== undefined) return formatByte(only);
+  const onlyByte = onlyByteOf(set);
+  if (onlyByte !== undefined) return formatByte(onlyByte);
   const bits = set.toString(2).split('').toReversed().join('');
   const ranges = [...bits.matchAll(/1+/g)].map(({ 0: { length }, index }) =>
     length === 1 ? formatByte(index) : `${formatByte(index)}-${formatByte(index + length - 1)}`,

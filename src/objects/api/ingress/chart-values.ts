@@ -1,10 +1,10 @@
 /** The values of the Helm chart that decide how Ingresses are served. The chart itself checks the others. */
 import type * as z from 'zod';
 import { parseWith, type ParseResult } from '../schema/collect-problems.ts';
-import { fields, flag, integer, lenientFields, list, text, textMap, words } from '../schema/fields.ts';
+import { fields, flag, integer, lenientFields, list, text, textMap, freeText } from '../schema/fields.ts';
 
 const reference = text('NAMESPACE/NAME', /^(?:[a-z0-9-]+\/[a-z0-9.-]+)?$/, 317);
-const name = words('a name', 317);
+const name = freeText('a name', 317);
 
 const pool = lenientFields({ announce: lenientFields({ node: lenientFields({}).nullish() }).nullish() });
 

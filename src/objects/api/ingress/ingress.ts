@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { isRecord } from '#base';
 import { anyHostName } from '../gateway/host-names.ts';
 import { parseWith } from '../schema/collect-problems.ts';
-import { choice, fields, integer, label, list, objectName, words } from '../schema/fields.ts';
+import { choice, fields, integer, label, list, objectName, freeText } from '../schema/fields.ts';
 import type { Metadata, NamespacedMetadata } from '../schema/metadata.ts';
 import type { FieldProblem } from '../schema/problem.ts';
 
@@ -30,7 +30,10 @@ export interface IngressClassResource {
 
 export const uncheckedSpecSchema = z.unknown().optional();
 
-/** Templates often leave `true` or `600` without quotes. */
+/**
+ * Returns the object with all annotation values as strings, because templates often leave `true` or `600` without
+ * quotes.
+ */
 export function withTextAnnotations(value: unknown): unknown {
   if (!isRecord(value) || !isRecord(value['metadata'])) return value;
   const { metadata } = value;
@@ -42,7 +45,7 @@ export function withTextAnnotations(value: unknown): unknown {
   return { ...value, metadata: { ...metadata, annotations: Object.fromEntries(annotations) } };
 }
 
-const most = 10_000;
+const maxListLength = 10_000;
 
 const backendSchema = fields(
   {
@@ -55,7 +58,7 @@ const backendSchema = fields(
 );
 
 const pathSchema = fields({
-  path: words('a path', 1024).startsWith('/', 'must begin with "/"').optional(),
+  path: freeText('a path', 1024).startsWith('/', 'must begin with "/"').optional(),
   pathType: choice(['Exact', 'Prefix', 'ImplementationSpecific']),
   backend: backendSchema,
 });
@@ -67,18 +70,18 @@ const ingressSchema = z.object({
     rules: list(
       fields({
         host: anyHostName().or(z.literal('')).nullish(),
-        http: fields({ paths: list(pathSchema, 1, most) }).nullish(),
+        http: fields({ paths: list(pathSchema, 1, maxListLength) }).nullish(),
       }),
       0,
-      most,
+      maxListLength,
     ).nullish(),
     tls: list(
       fields({
-        hosts: list(anyHostName(), 0, most).nullish(),
+        hosts: list(anyHostName(), 0, maxListLength).nullish(),
         secretName: objectName('the name of a Secret').nullish(),
       }),
       0,
-      most,
+      maxListLength,
     ).nullish(),
   }),
 });

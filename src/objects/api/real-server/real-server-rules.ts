@@ -1,17 +1,20 @@
 import { tunnelCel, tunnelViolations } from '../virtual-service/forwarding.ts';
-import { duplicateViolations, twoSpellings } from '../schema/duplicates.ts';
+import { duplicateViolations, duplicateSpellingNote } from '../schema/duplicates.ts';
 import { portNameRules } from '../schema/port-name-rules.ts';
-import { selectorCel, selectorPromise, selectorViolations } from '../schema/label-selector.ts';
+import { selectorCel, selectorRuleSummary, selectorViolations } from '../schema/label-selector.ts';
 import {
   healthCheckCel,
-  healthCheckPromise,
+  healthCheckRuleSummary,
   healthCheckViolations,
 } from '../virtual-service/health-check.ts';
 import type { ResourceRule } from '../schema/problem.ts';
 import { sourceCel, sourceViolations } from './real-server-source.ts';
 import type { RealServerSpec } from './real-server.ts';
 
-/** Fields that describe servers. They are meaningless with `refuse`, which has no server. */
+/**
+ * Fields that describe servers. They are meaningless with `spec.refuse`, which refuses connections instead of
+ * forwarding them to a server.
+ */
 const serverFields: readonly {
   readonly name: string;
   readonly isSet: (spec: RealServerSpec) => boolean;
@@ -35,14 +38,16 @@ const serverFields: readonly {
 const directorFields = serverFields.filter(({ name }) =>
   ['forwarding', 'upperThreshold', 'backup'].includes(name),
 );
-const needsVirtualService = 'needs a virtualServiceRef: it is about connections that a director forwards';
+const needsVirtualServiceMessage =
+  'needs a virtualServiceRef: it is about connections that a director forwards';
 const refuseAloneMessage = 'cannot be combined with refuse: there is no server';
-const targetPortTwice =
+const targetPortTwiceMessage =
   'cannot be combined with serviceRef.port: the Service says where its pods listen; remove one of them';
 
-const needsPods = 'needs a podSelector; a Service names the port in its targetPort, and addresses need ports';
-const portsTwice = 'cannot be combined with ports; remove one of them';
-const servedPort = (port: string): string =>
+const needsPodsMessage =
+  'needs a podSelector; a Service names the port in its targetPort, and addresses need ports';
+const portsTwiceMessage = 'cannot be combined with ports; remove one of them';
+const virtualPortCel = (port: string): string =>
   `(has(${port}.virtualPort) ? ${port}.virtualPort : ${port}.name)`;
 
 /** Validation rules that the RealServer schema cannot express. Paths are relative to the object. */
@@ -77,12 +82,12 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
       spec.virtualServiceRef !== undefined
         ? []
         : directorFields.flatMap(({ name, isSet }) =>
-            isSet(spec) ? [{ path: ['spec', name], message: needsVirtualService }] : [],
+            isSet(spec) ? [{ path: ['spec', name], message: needsVirtualServiceMessage }] : [],
           ),
     cel: directorFields.map(({ name, cel }) => ({
       at: ['spec'],
       rule: `has(self.virtualServiceRef) || !(${cel})`,
-      message: needsVirtualService,
+      message: needsVirtualServiceMessage,
       fieldPath: `.${name}`,
       reason: 'FieldValueForbidden',
     })),
@@ -93,12 +98,12 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
     violations: ({ serviceRef, ports }) =>
       serviceRef?.port === undefined || ports.length === 0
         ? []
-        : [{ path: ['spec', 'ports'], message: targetPortTwice }],
+        : [{ path: ['spec', 'ports'], message: targetPortTwiceMessage }],
     cel: [
       {
         at: ['spec'],
         rule: '!has(self.serviceRef) || !has(self.serviceRef.port) || self.ports.size() == 0',
-        message: targetPortTwice,
+        message: targetPortTwiceMessage,
         fieldPath: '.ports',
         reason: 'FieldValueForbidden',
       },
@@ -110,14 +115,14 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
     violations: ({ containerPorts, podSelector, ports }) => {
       if (containerPorts === undefined) return [];
       const path = ['spec', 'containerPorts'];
-      if (podSelector === undefined) return [{ path, message: needsPods }];
-      return ports.length === 0 ? [] : [{ path, message: portsTwice }];
+      if (podSelector === undefined) return [{ path, message: needsPodsMessage }];
+      return ports.length === 0 ? [] : [{ path, message: portsTwiceMessage }];
     },
     cel: [
-      { rule: '!has(self.containerPorts) || has(self.podSelector)', message: needsPods },
+      { rule: '!has(self.containerPorts) || has(self.podSelector)', message: needsPodsMessage },
       {
         rule: '!has(self.containerPorts) || !has(self.podSelector) || self.ports.size() == 0',
-        message: portsTwice,
+        message: portsTwiceMessage,
       },
     ].map((rule) => ({ at: ['spec'], ...rule, fieldPath: '.containerPorts', reason: 'FieldValueForbidden' })),
   },
@@ -132,14 +137,14 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
     cel: [
       {
         at: ['spec', 'containerPorts'],
-        rule: `self.all(p, self.exists_one(q, ${servedPort('p')} == ${servedPort('q')}))`,
+        rule: `self.all(p, self.exists_one(q, ${virtualPortCel('p')} == ${virtualPortCel('q')}))`,
         message: 'Each virtual port has at most one container port.',
       },
     ],
   },
   {
     name: 'SelectorValues',
-    promise: selectorPromise,
+    promise: selectorRuleSummary,
     violations: ({ podSelector }) => selectorViolations(podSelector, ['spec', 'podSelector']),
     cel: selectorCel(['spec', 'podSelector']),
   },
@@ -148,7 +153,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
     promise: 'Addresses are unique.',
     violations: ({ addresses = [] }) => duplicateViolations(addresses, (ip) => ip, ['spec', 'addresses']),
     cel: [],
-    beyondApiServer: twoSpellings,
+    beyondApiServer: duplicateSpellingNote,
   },
   ...portNameRules(
     'is required when there are several ports: it names the virtual port that this one serves',
@@ -203,7 +208,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   },
   {
     name: 'HealthCheckInvalid',
-    promise: healthCheckPromise,
+    promise: healthCheckRuleSummary,
     violations: ({ healthCheck }) =>
       healthCheck === undefined ? [] : healthCheckViolations(healthCheck, ['spec', 'healthCheck']),
     cel: healthCheckCel(['spec', 'healthCheck']),

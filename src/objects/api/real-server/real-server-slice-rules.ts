@@ -1,13 +1,13 @@
-import { duplicateViolations, twoSpellings } from '../schema/duplicates.ts';
+import { duplicateViolations, duplicateSpellingNote } from '../schema/duplicates.ts';
 import { portNameRules } from '../schema/port-name-rules.ts';
 import type { ResourceRule } from '../schema/problem.ts';
 import type { RealServerSliceSpec } from './real-server-slice.ts';
 
-const portNameWhy =
+const portNameMessage =
   'is required when there are several ports: it names the virtual port that this one serves';
 
-const fieldsOfDraining = ['deadline', 'lastResort'] as const;
-const onlyWhileDraining = 'applies to phase Draining only; remove it';
+const drainingOnlyFields = ['deadline', 'lastResort'] as const;
+const drainingOnlyMessage = 'applies to phase Draining only; remove it';
 
 /** Validation rules that the RealServerSlice schema cannot express. Paths are relative to the object. */
 export const realServerSliceRules: readonly ResourceRule<RealServerSliceSpec>[] = [
@@ -17,24 +17,24 @@ export const realServerSliceRules: readonly ResourceRule<RealServerSliceSpec>[] 
     violations: ({ endpoints }) =>
       duplicateViolations(endpoints, ({ address }) => address, ['spec', 'endpoints'], 'address'),
     cel: [],
-    beyondApiServer: twoSpellings,
+    beyondApiServer: duplicateSpellingNote,
   },
   {
     name: 'OnlyWhileDraining',
     promise: 'deadline and lastResort are valid only for a draining endpoint.',
     violations: ({ endpoints }) =>
       endpoints.flatMap((endpoint, index) =>
-        fieldsOfDraining
+        drainingOnlyFields
           .filter((field) => endpoint[field] !== undefined && endpoint.phase !== 'Draining')
-          .map((field) => ({ path: ['spec', 'endpoints', index, field], message: onlyWhileDraining })),
+          .map((field) => ({ path: ['spec', 'endpoints', index, field], message: drainingOnlyMessage })),
       ),
-    cel: fieldsOfDraining.map((field) => ({
+    cel: drainingOnlyFields.map((field) => ({
       at: ['spec', 'endpoints', '[]'],
       rule: `!has(self.${field}) || self.phase == 'Draining'`,
-      message: onlyWhileDraining,
+      message: drainingOnlyMessage,
       fieldPath: `.${field}`,
       reason: 'FieldValueForbidden',
     })),
   },
-  ...portNameRules(portNameWhy),
+  ...portNameRules(portNameMessage),
 ];

@@ -22,7 +22,10 @@ export const maxSliceEndpoints = 100;
 /** The label that names the VirtualService of a slice, so that clients can select slices by it. */
 export const virtualServiceLabel = 'networking.lvs-operator.io/virtual-service';
 
-/** Very unequal servers have weights far from the mean. The kernel accepts no higher weight (ipvsadm: 65535). */
+/**
+ * The highest weight that ipvsadm accepts. Advised weights have a mean of 100, but very unequal servers are far from
+ * it.
+ */
 export const maxAdvisedWeight = 65_535;
 
 const endpointSchema = lenientFields({
@@ -103,7 +106,10 @@ export type RealServerSliceSpec = Immutable<z.output<typeof realServerSliceSpecS
 export type Endpoint = RealServerSliceSpec['endpoints'][number];
 export type EndpointPhase = Endpoint['phase'];
 
-/** The phase of an endpoint within its RealServer. A backup is stored as Draining only for older directors. */
+/**
+ * Returns the phase of an endpoint within its RealServer. A ready backup endpoint counts as Serving: it is stored as
+ * Draining only so that directors of 0.5.0, which do not know `backup`, send it no clients.
+ */
 export function phaseOf({ phase, backup }: Endpoint): EndpointPhase {
   return backup === true ? 'Serving' : phase;
 }

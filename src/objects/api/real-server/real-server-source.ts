@@ -8,8 +8,8 @@ const exactlyOne = `set exactly one of ${sources.join(', ')}`;
 export function sourceViolations(spec: {
   readonly [Source in (typeof sources)[number]]?: unknown;
 }): readonly FieldError[] {
-  const given = sources.filter((source) => spec[source] !== undefined);
-  const last = given.at(-1);
+  const setSources = sources.filter((source) => spec[source] !== undefined);
+  const last = setSources.at(-1);
   if (last === undefined) {
     return [
       {
@@ -18,8 +18,8 @@ export function sourceViolations(spec: {
       },
     ];
   }
-  if (given.length === 1) return [];
-  const others = given.slice(0, -1).join(' and ');
+  if (setSources.length === 1) return [];
+  const others = setSources.slice(0, -1).join(' and ');
   return [
     {
       path: ['spec', last],
@@ -29,9 +29,9 @@ export function sourceViolations(spec: {
 }
 
 /** Returns CEL that lists the sources that are set. The API server rejects `join`, because its result is unbounded. */
-function listGiven([first, ...others]: readonly string[], given: readonly string[] = []): string {
+function listSetSourcesCel([first, ...others]: readonly string[], given: readonly string[] = []): string {
   if (first === undefined) return `'${given.join(' and ')}'`;
-  return `(has(self.${first}) ? ${listGiven(others, [...given, first])} : ${listGiven(others, given)})`;
+  return `(has(self.${first}) ? ${listSetSourcesCel(others, [...given, first])} : ${listSetSourcesCel(others, given)})`;
 }
 
 /** The CEL equivalent of `sourceViolations`, with one rule for each field that may be the last of several. */
@@ -45,12 +45,12 @@ export const sourceCel: readonly CelRule[] = [
   ...sources.slice(1).map((source, index): CelRule => {
     const before = sources.slice(0, index + 1);
     const later = sources.slice(index + 2);
-    const isLast = later.map((other) => ` || has(self.${other})`).join('');
+    const hasLaterSourceCel = later.map((other) => ` || has(self.${other})`).join('');
     return {
       at: ['spec'],
-      rule: `!has(self.${source})${isLast} || (${before.map((other) => `!has(self.${other})`).join(' && ')})`,
+      rule: `!has(self.${source})${hasLaterSourceCel} || (${before.map((other) => `!has(self.${other})`).join(' && ')})`,
       message: `cannot be combined with another source: ${exactlyOne}`,
-      messageExpression: `'cannot be combined with %s: ${exactlyOne}'.format([${listGiven(before)}])`,
+      messageExpression: `'cannot be combined with %s: ${exactlyOne}'.format([${listSetSourcesCel(before)}])`,
       fieldPath: `.${source}`,
       reason: 'FieldValueForbidden',
     };

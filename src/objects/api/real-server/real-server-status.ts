@@ -1,5 +1,5 @@
 import { formatCount, lookUpReason, type Problem } from '#base';
-import { choice, integer, ipAddress, lenientFields, list, objectName, words } from '../schema/fields.ts';
+import { choice, integer, ipAddress, lenientFields, list, objectName, freeText } from '../schema/fields.ts';
 import { weightRange } from '../schema/column-texts.ts';
 import { warningsMeaning } from '../schema/warnings.ts';
 import type { RealServerResource } from './real-server.ts';
@@ -34,20 +34,20 @@ export const realServerStatusSchema = lenientFields({
   })
     .optional()
     .describe('Endpoint counts.'),
-  directorsHealthy: words('a share', 32)
+  directorsHealthy: freeText('a share', 32)
     .optional()
     .describe(
       'Directors on which all endpoints pass their health checks, out of all, such as "2/3". Present only while ' +
         'endpoints fail.',
     ),
-  endpointsReady: words('a share', 32)
+  endpointsReady: freeText('a share', 32)
     .optional()
     .describe('Endpoints that get new connections, out of all, such as "2/3".'),
-  check: words('a type of health check', 32)
+  check: freeText('a type of health check', 32)
     .optional()
     .describe('Type of its own or inherited health check, or "none".'),
   weightRange: weightRange(),
-  failingList: words('names', 1024)
+  failingList: freeText('names', 1024)
     .optional()
     .describe(
       'Summary that lists the first three pods or addresses that fail their health check on any director.',
@@ -59,10 +59,10 @@ export const realServerStatusSchema = lenientFields({
         'A Serving endpoint gets new connections. A Draining endpoint only keeps its open connections. An ' +
           'Excluded endpoint is rejected, or fails its health check on every port and director; see `reason`.',
       ),
-      reason: words('a word in CamelCase', 128)
+      reason: freeText('a word in CamelCase', 128)
         .optional()
         .describe('Machine-readable reason why the endpoint gets no new connections.'),
-      checkFailure: words('a sentence', 4096)
+      checkFailure: freeText('a sentence', 4096)
         .optional()
         .describe(
           'The directors on which its health check fails and, for a pod of the same namespace, the result.',
@@ -81,7 +81,7 @@ export const realServerStatusSchema = lenientFields({
       effectiveWeight: integer(0, maxAdvisedWeight)
         .optional()
         .describe('Weight programmed in IPVS. With wrr, it is a tenth of the advised weight.'),
-      weightReason: words('a word in CamelCase', 64)
+      weightReason: freeText('a word in CamelCase', 64)
         .optional()
         .describe('Machine-readable reason for the advised weight.'),
     }),
@@ -113,7 +113,10 @@ export function describeRealServerStatus(status: RealServerStatus): RealServerSt
       };
 }
 
-/** Adds to a failed condition what only `status.endpoints` says, and the remedy that fits it. */
+/**
+ * Adds details from `status.endpoints` to a failed condition of a RealServer: the remedy for a rejected endpoint, or
+ * the names and reasons of the endpoints that get no connections.
+ */
 export function explainEndpoints(
   { reason, message }: Problem,
   endpoints: RealServerStatus['endpoints'],
@@ -121,10 +124,12 @@ export function explainEndpoints(
   if (reason === 'EndpointsRefused')
     return { reason, message, remedy: lookUpReason(endpoints[0]?.reason ?? reason).remedy };
   if (reason !== 'NoEndpointServes') return { reason, message };
-  const names = endpoints.slice(0, 3).map((one) => `${one.podName ?? one.address} (${one.reason})`);
+  const names = endpoints
+    .slice(0, 3)
+    .map((endpoint) => `${endpoint.podName ?? endpoint.address} (${endpoint.reason})`);
   const more = endpoints.length > 3 ? ` and ${formatCount(endpoints.length - 3, 'other')}` : '';
   return {
-    reason: endpoints.some((one) => one.reason?.endsWith('NotReady')) ? 'NoReadyPods' : reason,
+    reason: endpoints.some((endpoint) => endpoint.reason?.endsWith('NotReady')) ? 'NoReadyPods' : reason,
     message: `No endpoint gets new connections: ${names.join(', ')}${more}.`,
   };
 }

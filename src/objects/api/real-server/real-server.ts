@@ -11,7 +11,7 @@ import type { NamespacedMetadata, apiVersion } from '../schema/metadata.ts';
 /** The kernel stores thresholds in 32 bits, and half of that range already exceeds any connection table. */
 const maxThreshold = 2 ** 31 - 1;
 
-const otherPortFields =
+const portFieldHint =
   'is not a field here; write port: 8080, or instead of ports, containerPorts: [{ name: http }]';
 
 function describeNamedPort(port: unknown): string | undefined {
@@ -84,7 +84,7 @@ export const realServerSpecSchema = fields({
           'Port that the real server listens on. With DR and TUN, it must equal the virtual port.',
         ),
       },
-      { targetPort: otherPortFields, containerPort: otherPortFields },
+      { targetPort: portFieldHint, containerPort: portFieldHint },
     ),
     0,
     maxPorts,

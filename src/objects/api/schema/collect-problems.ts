@@ -11,7 +11,7 @@ export interface ParseOptions {
   /**
    * How to treat fields that our schemas do not know. Use `ignore` for objects from an API server: it has already
    * rejected or pruned what its CRDs do not define, so the remaining fields belong to a later release. Such an object
-   * may also predate a rule, so violations with `sparesStored` are ignored too.
+   * may also predate a rule, so violations with `isAllowedIfStored` are ignored too.
    * @default 'refuse'
    */
   readonly unknownFields?: 'refuse' | 'ignore';
@@ -25,8 +25,8 @@ export function parseWith<Schema extends z.ZodType>(
 ): ParseResult<z.output<Schema>> {
   let result = compiled(schema).safeParse(value);
   if (!result.success && unknownFields === 'ignore') {
-    const known = withoutUnknownFields(value, result.error.issues);
-    if (known !== undefined) result = schema.safeParse(known);
+    const prunedValue = withoutUnknownFields(value, result.error.issues);
+    if (prunedValue !== undefined) result = schema.safeParse(prunedValue);
   }
   if (result.success) return { ok: true, value: result.data };
   const problems = new Map<string, FieldProblem>();
@@ -51,8 +51,8 @@ export function checkRules<Spec>(
   const isStored = options?.unknownFields === 'ignore';
   const problems: FieldProblem[] = [];
   for (const rule of rules) {
-    for (const { path, message, sparesStored = false } of rule.violations(spec))
-      if (!(isStored && sparesStored)) problems.push(problem(path, message, rule.name));
+    for (const { path, message, isAllowedIfStored = false } of rule.violations(spec))
+      if (!(isStored && isAllowedIfStored)) problems.push(problem(path, message, rule.name));
   }
   return problems;
 }
@@ -70,7 +70,7 @@ export function problem(path: FieldPath, message: string, reason: Reason): Field
 function problemsOfIssue(issue: z.core.$ZodIssue, input: unknown): readonly FieldProblem[] {
   const path = issue.path.map((step) => (typeof step === 'number' ? step : String(step)));
   if (issue.code === 'unrecognized_keys') {
-    // `fields` writes one line per key.
+    // The error function of `fields` (fields.ts) writes one line for each unknown key.
     const messages = issue.message.split('\n');
     return issue.keys.map((key, index) =>
       problem([...path, key], messages[index] ?? issue.message, 'UnknownField'),
@@ -78,9 +78,9 @@ function problemsOfIssue(issue: z.core.$ZodIssue, input: unknown): readonly Fiel
   }
   const reason = input === undefined && issue.code !== 'custom' ? 'MissingField' : 'InvalidValue';
   const expected = issue.code === 'invalid_type' ? issue.expected : undefined;
-  const found = problem(path, issue.message, reason);
+  const fieldProblem = problem(path, issue.message, reason);
   const isUnwantedText = typeof input === 'string' && (expected === 'boolean' || expected === 'number');
-  return [isUnwantedText ? { ...found, expected } : found];
+  return [isUnwantedText ? { ...fieldProblem, expected } : fieldProblem];
 }
 
 function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
@@ -92,10 +92,10 @@ function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
 
 /** Returns a copy of the value without the fields that the issues report as unknown, or undefined if there are none. */
 function withoutUnknownFields(value: unknown, issues: readonly z.core.$ZodIssue[]): unknown {
-  const unknown = issues.filter((issue) => issue.code === 'unrecognized_keys');
-  if (unknown.length === 0) return undefined;
+  const unknownKeyIssues = issues.filter((issue) => issue.code === 'unrecognized_keys');
+  if (unknownKeyIssues.length === 0) return undefined;
   const copy = structuredClone(value);
-  for (const issue of unknown) {
+  for (const issue of unknownKeyIssues) {
     const parent = valueAt(copy, issue.path);
     if (typeof parent !== 'object' || parent === null) continue;
     for (const key of issue.keys) Reflect.deleteProperty(parent, key);

@@ -1,14 +1,15 @@
 /** Summaries for the columns of `kubectl get`, which can show only one value each. */
-import { words } from './fields.ts';
+import { freeText } from './fields.ts';
 
-/** Joins the first `most` entries and appends the number of the rest, so that the text fits into a column. */
-export function firstOf(entries: readonly string[], most: number): string {
-  const more = entries.length - most;
-  return entries.slice(0, most).join(',') + (more > 0 ? ` +${more}` : '');
+/** Joins the first `maxEntries` entries and appends the number of the rest, so that the text fits into a column. */
+export function joinFirstEntries(entries: readonly string[], maxEntries: number): string {
+  const more = entries.length - maxEntries;
+  return entries.slice(0, maxEntries).join(',') + (more > 0 ? ` +${more}` : '');
 }
 
+/** The schema of the status field `weightRange`. */
 export function weightRange() {
-  return words('a range', 32)
+  return freeText('a range', 32)
     .optional()
     .describe(
       'Lowest and highest weight of the servers that get new connections, such as "50-150", or "0" if there are ' +

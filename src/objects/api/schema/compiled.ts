@@ -1,17 +1,17 @@
 import * as z from 'zod';
 
-/** Compiling takes milliseconds, which a command that reads a few objects would never get back. */
+/** Compiling a schema takes milliseconds, which does not pay off for a command that reads only a few objects. */
 const usesBeforeCompiling = 50;
 
-const known = new WeakMap<z.ZodType, z.ZodType | number>();
+const compiledOrUseCount = new WeakMap<z.ZodType, z.ZodType | number>();
 
 /**
- * Returns a schema with the same results, which is one generated function once it is used often. zod leaves invalid
- * input to the original schema, so the messages are the same too.
+ * Returns a faster equivalent of a schema once it has been used often: zod compiles it into one generated function. For
+ * invalid input, that function falls back on the original schema, so the messages are the same.
  */
 export function compiled<Schema extends z.ZodType>(schema: Schema): Schema {
-  const state = known.get(schema) ?? 0;
+  const state = compiledOrUseCount.get(schema) ?? 0;
   if (typeof state !== 'number') return state as Schema;
-  known.set(schema, state < usesBeforeCompiling ? state + 1 : z.compile(schema));
+  compiledOrUseCount.set(schema, state < usesBeforeCompiling ? state + 1 : z.compile(schema));
   return schema;
 }

@@ -43,10 +43,13 @@ function isSameCondition(a: UndatedCondition, b: UndatedCondition): boolean {
   );
 }
 
-/** Whether this condition is what keeps its object from being `Ready`, which then repeats its reason. */
-export function blocksReady({ status, reason }: Condition, all: readonly Condition[]): boolean {
+/** Whether this condition keeps its object from being ready: `Ready` is False and has the same reason. */
+export function blocksReady({ status, reason }: Condition, conditions: readonly Condition[]): boolean {
   return (
     status !== 'True' &&
-    all.some((one) => one.type === 'Ready' && one.status === 'False' && one.reason === reason)
+    conditions.some(
+      (condition) =>
+        condition.type === 'Ready' && condition.status === 'False' && condition.reason === reason,
+    )
   );
 }

@@ -1,7 +1,7 @@
 import type { FieldPath, FieldError } from './problem.ts';
 
 /** Explains why the API server, which compares the entries of a set as strings, cannot find every duplicate. */
-export const twoSpellings =
+export const duplicateSpellingNote =
   'The API server compares strings, so only the director detects two spellings of the same address or CIDR.';
 
 /**

@@ -17,12 +17,12 @@ import { describeValue } from './describe-value.ts';
  * The building blocks of our schemas. Each is a structural OpenAPI type with a limit, and has its own error message,
  * which states what is expected, what was found, and how to fix common YAML mistakes.
  *
- * Each process keeps all schemas, and most methods of zod make a copy that keeps its original. So a block gets its checks
- * in one call, and its metadata by `register`.
+ * Every process holds all schemas in memory, and most methods of zod return a copy that references the original. To
+ * save memory, a block gets all its checks in one call, and its metadata by `register`, which makes no copy.
  */
 
 /** What zod passes to an error function. `input` is the invalid value. */
-interface Misfit {
+interface RawIssue {
   readonly code?: string | undefined;
   readonly input?: unknown;
   readonly expected?: unknown;
@@ -40,10 +40,10 @@ export function fields<Shape extends z.ZodRawShape>(
   hints: Readonly<Record<string, string>> = {},
 ) {
   return z.strictObject(shape, {
-    error: (misfit: Misfit) => {
-      if (misfit.code !== 'unrecognized_keys')
-        return desired('a mapping of fields', misfit) + describeForm(shape, misfit.input);
-      return unknownFieldMessages(misfit.keys ?? [], Object.keys(shape), hints).join('\n');
+    error: (issue: RawIssue) => {
+      if (issue.code !== 'unrecognized_keys')
+        return describeMismatch('a mapping of fields', issue) + describeForm(shape, issue.input);
+      return unknownFieldMessages(issue.keys ?? [], Object.keys(shape), hints).join('\n');
     },
   });
 }
@@ -60,7 +60,10 @@ function describeForm(shape: z.ZodRawShape, input: unknown): string {
   return names.length === 0 ? '; write {}' : `; write { ${names[0]}: … }, with any of ${names.join(', ')}`;
 }
 
-/** Returns one message per unknown key, in the order of `keys`. The problem collector splits them again. */
+/**
+ * Returns one message per unknown key, in the order of `keys`. `fields` joins them by line breaks, and `parseWith`
+ * splits them again.
+ */
 function unknownFieldMessages(
   keys: readonly string[],
   known: readonly string[],
@@ -72,8 +75,8 @@ function unknownFieldMessages(
     const nearest = nearestWord(key, known);
     if (nearest === undefined && known.includes('matchLabels'))
       return 'is not a field here; labels go below matchLabels, as in { matchLabels: { app: web } }';
-    const foreign = describeForeignKeyword(key, nearest);
-    if (foreign !== undefined) return foreign;
+    const foreignKeywordHint = describeForeignKeyword(key, nearest);
+    if (foreignKeywordHint !== undefined) return foreignKeywordHint;
     if (known.length === 0) return 'is not a field here; no field is';
     return nearest === undefined
       ? `is not a field here; known fields are ${known.join(', ')}`
@@ -86,13 +89,13 @@ function unknownFieldMessages(
  * they may be one version apart. The API server prunes fields that its CRD does not define.
  */
 export function lenientFields<Shape extends z.ZodRawShape>(shape: Shape) {
-  return z.object(shape, { error: (misfit: Misfit) => desired('a mapping of fields', misfit) });
+  return z.object(shape, { error: (issue: RawIssue) => describeMismatch('a mapping of fields', issue) });
 }
 
 /** An integer within inclusive limits. @param advise says what to write instead of a wrong value, if it knows */
 export function integer(minimum: number, maximum: number, advise?: (input: unknown) => string | undefined) {
-  const error = ({ input }: Misfit) =>
-    [desired(`a whole number from ${minimum} to ${maximum}`, { input }), advise?.(input)]
+  const error = ({ input }: RawIssue) =>
+    [describeMismatch(`a whole number from ${minimum} to ${maximum}`, { input }), advise?.(input)]
       .filter(Boolean)
       .join('; ');
   return z.int({ error }).check(z.gte(minimum, { error }), z.lte(maximum, { error }));
@@ -100,21 +103,21 @@ export function integer(minimum: number, maximum: number, advise?: (input: unkno
 
 /** A number within inclusive limits. */
 export function decimal(minimum: number, maximum: number) {
-  const error = (misfit: Misfit) => desired(`a number from ${minimum} to ${maximum}`, misfit);
+  const error = (issue: RawIssue) => describeMismatch(`a number from ${minimum} to ${maximum}`, issue);
   return z.number({ error }).check(z.gte(minimum, { error }), z.lte(maximum, { error }));
 }
 
 export function flag() {
-  return z.boolean({ error: (misfit: Misfit) => desired('true or false', misfit) });
+  return z.boolean({ error: (issue: RawIssue) => describeMismatch('true or false', issue) });
 }
 
 /** A string enum. Its error message suggests the nearest value. */
 export function choice<const Words extends readonly [string, ...string[]]>(words: Words) {
   return z.enum(words, {
-    error: (misfit: Misfit) => {
-      const nearest = typeof misfit.input === 'string' ? nearestWord(misfit.input, words) : undefined;
+    error: (issue: RawIssue) => {
+      const nearest = typeof issue.input === 'string' ? nearestWord(issue.input, words) : undefined;
       const suggestion = nearest === undefined ? '' : `; did you mean "${nearest}"?`;
-      return `${desired(`one of ${words.join(', ')}`, misfit)}${suggestion}`;
+      return `${describeMismatch(`one of ${words.join(', ')}`, issue)}${suggestion}`;
     },
   });
 }
@@ -122,38 +125,38 @@ export function choice<const Words extends readonly [string, ...string[]]>(words
 /** The schema metadata key that describes the format of a string for the reference. CRDs do not contain it. */
 export const formKey = 'x-lvs-form';
 
-/** A string that matches a pattern. `what` describes the format to users. */
-export function text(what: string, pattern: RegExp, maxLength: number) {
-  const error = (misfit: Misfit) => desired(what, misfit);
+/** A string that matches a pattern. `description` explains the format to users. */
+export function text(description: string, pattern: RegExp, maxLength: number) {
+  const error = (issue: RawIssue) => describeMismatch(description, issue);
   return z
     .string({ error })
     .check(z.maxLength(maxLength, { error }), z.regex(pattern, { error }))
-    .register(z.globalRegistry, { [formKey]: what });
+    .register(z.globalRegistry, { [formKey]: description });
 }
 
 /** A DNS-1123 label, as Kubernetes requires for namespaces and port names. */
-export function label(what: string) {
+export function label(description: string) {
   return text(
-    `${what}: at most 63 lower-case letters, digits and "-", beginning and ending with a letter or digit`,
+    `${description}: at most 63 lower-case letters, digits and "-", beginning and ending with a letter or digit`,
     /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/,
     63,
   );
 }
 
-/** The number of a port, or its name in a pod. Kubernetes allows a CRD this one union. */
+/** The number of a port, or its name in a pod. Integer-or-string is the only union that Kubernetes allows in a CRD. */
 export function portOrName() {
-  const what = 'a port from 1 to 65535, or the name of a container port';
+  const description = 'a port from 1 to 65535, or the name of a container port';
   return z
-    .union([integer(1, 65535), text(what, /^([0-9][-0-9]*)?[a-z]([-a-z0-9]*[a-z0-9])?$/, 15)], {
-      error: (misfit: Misfit) => desired(what, misfit),
+    .union([integer(1, 65535), text(description, /^([0-9][-0-9]*)?[a-z]([-a-z0-9]*[a-z0-9])?$/, 15)], {
+      error: (issue: RawIssue) => describeMismatch(description, issue),
     })
     .register(z.globalRegistry, { 'x-kubernetes-int-or-string': true });
 }
 
 /** A DNS-1123 subdomain, as Kubernetes requires for object names. */
-export function objectName(what: string) {
+export function objectName(description: string) {
   return text(
-    `${what}: at most 253 lower-case letters, digits, "-" and ".", beginning and ending with a letter or digit`,
+    `${description}: at most 253 lower-case letters, digits, "-" and ".", beginning and ending with a letter or digit`,
     /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
     253,
   );
@@ -164,22 +167,23 @@ export function namespaceOrAll() {
 }
 
 /** Human-readable text, which may contain any characters. */
-export function words(what: string, maxLength: number) {
-  const error = (misfit: Misfit) => desired(`${what}, at most ${maxLength} characters`, misfit);
+export function freeText(description: string, maxLength: number) {
+  const error = (issue: RawIssue) =>
+    describeMismatch(`${description}, at most ${maxLength} characters`, issue);
   return z
     .string({ error })
     .max(maxLength, { error })
-    .register(z.globalRegistry, { [formKey]: what });
+    .register(z.globalRegistry, { [formKey]: description });
 }
 
 /** An RFC 3339 timestamp that `Date.parse` accepts. */
 export function timestamp() {
-  const what = 'a time such as 2026-01-31T12:00:00Z';
-  return text(what, /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$/, 64)
+  const description = 'a time such as 2026-01-31T12:00:00Z';
+  return text(description, /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}(\.\d{1,9})?(Z|[+-]\d{2}:\d{2})$/, 64)
     .refine((written) => Number.isFinite(Date.parse(written)), {
-      error: (misfit: Misfit) => desired(what, misfit),
+      error: (issue: RawIssue) => describeMismatch(description, issue),
     })
-    .register(z.globalRegistry, { [formKey]: what, format: 'date-time' });
+    .register(z.globalRegistry, { [formKey]: description, format: 'date-time' });
 }
 
 /**
@@ -191,10 +195,10 @@ export function textMap<Key extends z.ZodType<string, string>, Value extends z.Z
   value: Value,
   maxProperties: number,
 ) {
-  const error = (misfit: Misfit) =>
-    misfit.code === 'invalid_key'
-      ? (misfit.issues?.[0]?.message ?? 'is not an allowed key')
-      : desired('a mapping of text to text', misfit);
+  const error = (issue: RawIssue) =>
+    issue.code === 'invalid_key'
+      ? (issue.issues?.[0]?.message ?? 'is not an allowed key')
+      : describeMismatch('a mapping of text to text', issue);
   return z
     .record(key, value, { error })
     .refine((map) => Object.keys(map).length <= maxProperties, {
@@ -231,11 +235,11 @@ export function keyedList<Element extends z.ZodType>(
 }
 
 function limitedList<Element extends z.ZodType>(element: Element, minimum: number, maximum: number) {
-  const error = (misfit: Misfit) =>
-    Array.isArray(misfit.input)
-      ? `must have ${minimum} to ${maximum} entries, not ${misfit.input.length}`
-      : desired('a list', misfit) +
-        (misfit.input === undefined ? '' : '; write [ … ], or begin each entry with "- "');
+  const error = (issue: RawIssue) =>
+    Array.isArray(issue.input)
+      ? `must have ${minimum} to ${maximum} entries, not ${issue.input.length}`
+      : describeMismatch('a list', issue) +
+        (issue.input === undefined ? '' : '; write [ … ], or begin each entry with "- "');
   return z.array(element, { error }).check(z.minLength(minimum, { error }), z.maxLength(maximum, { error }));
 }
 
@@ -258,29 +262,34 @@ export function ipRange() {
   );
 }
 
-function addressText<Parsed>(what: string, parse: (text: string) => Parsed, rule: string) {
-  const error = (misfit: Misfit) => desired(what, misfit);
+function addressText<Parsed>(description: string, parse: (text: string) => Parsed, rule: string) {
+  const error = (issue: RawIssue) => describeMismatch(description, issue);
   return z
     .string({ error })
     .max(maxAddressTextLength, { error })
     .register(z.globalRegistry, {
-      [formKey]: what,
-      'x-kubernetes-validations': [{ rule, message: `must be ${what}` }],
+      [formKey]: description,
+      'x-kubernetes-validations': [{ rule, message: `must be ${description}` }],
     })
     .transform((written, context): Parsed => {
       try {
         return parse(written);
       } catch (cause) {
         if (!(cause instanceof LvsError)) throw cause;
-        context.issues.push({ code: 'custom', input: written, message: `must be ${what}: ${cause.message}` });
+        context.issues.push({
+          code: 'custom',
+          input: written,
+          message: `must be ${description}: ${cause.message}`,
+        });
         return z.NEVER;
       }
     });
 }
 
-function desired(what: string, { input, expected }: Misfit): string {
-  if (input === undefined) return `is required: ${what}`;
-  const isBare = typeof input === 'boolean' || (Number.isSafeInteger(input) && Number(input) >= 0);
-  const advice = expected === 'string' && isBare ? ` (put it in quotes: "${JSON.stringify(input)}")` : '';
-  return `must be ${what}, not ${describeValue(input)}${advice}`;
+function describeMismatch(description: string, { input, expected }: RawIssue): string {
+  if (input === undefined) return `is required: ${description}`;
+  const needsQuotes = typeof input === 'boolean' || (Number.isSafeInteger(input) && Number(input) >= 0);
+  const advice =
+    expected === 'string' && needsQuotes ? ` (put it in quotes: "${JSON.stringify(input)}")` : '';
+  return `must be ${description}, not ${describeValue(input)}${advice}`;
 }

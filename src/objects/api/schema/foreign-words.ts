@@ -1,7 +1,7 @@
 import { foreignKeywords } from './foreign-keywords.ts';
 import type { OpenApiSchema } from './open-api.ts';
 
-/** Pods need these beside our fields, so no description may suggest that ours take their place. */
+/** Pods still need these settings beside our fields, so no description may suggest that our fields replace them. */
 const settingsOfPods: ReadonlySet<string> = new Set([
   'readinessProbe',
   'livenessProbe',
@@ -9,15 +9,15 @@ const settingsOfPods: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Mentions the words of Kubernetes and MetalLB at our fields. The API server refuses them without a hint, so users
- * search `kubectl explain` for them.
+ * Adds the related keywords of Kubernetes and MetalLB to the descriptions of our fields. The API server rejects those
+ * keywords without a hint, so users search `kubectl explain` for them.
  */
 export function withForeignWords(schema: OpenApiSchema, kind: string, path = 'spec'): OpenApiSchema {
   const { description, properties, items } = schema;
-  const places = [`${path} of a ${kind}`, `${path} of an ${kind}`, path.replace(/^spec\./, '')];
+  const fieldNames = [`${path} of a ${kind}`, `${path} of an ${kind}`, path.replace(/^spec\./, '')];
   const mentions = ['Kubernetes', 'MetalLB'].flatMap((program) => {
     const words = Object.entries(foreignKeywords[program] ?? {}).flatMap(([word, field]) =>
-      places.includes(field) && !path.endsWith(`.${word}`) && !settingsOfPods.has(word) ? word : [],
+      fieldNames.includes(field) && !path.endsWith(`.${word}`) && !settingsOfPods.has(word) ? word : [],
     );
     return words.length === 0 ? [] : `Related in ${program}: ${words.join(', ')}.`;
   });

@@ -92,7 +92,8 @@ function isMet({ operator, values = [] }: LabelRequirement, value: string | unde
   }
 }
 
-export const selectorPromise =
+/** The sentence that describes the rule of `selectorViolations` in the reference. */
+export const selectorRuleSummary =
   'In a selector, In and NotIn have at least one value, and Exists and DoesNotExist have none.';
 
 /** Checks that the values of each requirement fit its operator. */

@@ -10,7 +10,7 @@ export const defaultNamespace = 'default';
 
 const stringMap = z.record(z.string(), z.string({ error: () => 'must be text; put the value in quotes' }));
 /** A field that Kubernetes manages. It appears in files that were exported with `kubectl get -o yaml`. */
-const kept = z.unknown().optional();
+const managedField = z.unknown().optional();
 
 const commonMetadata = {
   name: objectName('a name').describe('Name of the object. It is unique for its kind in the namespace.'),
@@ -20,14 +20,14 @@ const commonMetadata = {
   creationTimestamp: z.string().max(64).nullish(),
   labels: stringMap.nullish(),
   annotations: stringMap.nullish(),
-  resourceVersion: kept,
+  resourceVersion: managedField,
   deletionTimestamp: z.string().max(64).nullish(),
-  deletionGracePeriodSeconds: kept,
+  deletionGracePeriodSeconds: managedField,
   /** Parsed leniently, so that an object is not rejected for what other controllers wrote. */
-  ownerReferences: kept,
-  finalizers: kept,
-  managedFields: kept,
-  selfLink: kept,
+  ownerReferences: managedField,
+  finalizers: managedField,
+  managedFields: managedField,
+  selfLink: managedField,
 };
 
 const generateNameHint = {

@@ -82,53 +82,55 @@ const knownKeys = new Set<string>([
  * possible, which it is not for unions, references and free-form objects.
  */
 export function openApiSchema(schema: z.ZodType, options: OpenApiOptions): OpenApiSchema {
-  return structural(z.toJSONSchema(schema, { target: 'openapi-3.0', io: 'input' }), options, []);
+  return toStructural(z.toJSONSchema(schema, { target: 'openapi-3.0', io: 'input' }), options, []);
 }
 
-function structural(node: unknown, options: OpenApiOptions, path: readonly string[]): OpenApiSchema {
+function toStructural(node: unknown, options: OpenApiOptions, path: readonly string[]): OpenApiSchema {
   assert(isRecord(node), `${path.join('.')} has no schema`);
-  const { anyOf, ...own } = node;
-  if (own['x-kubernetes-int-or-string'] === true && Array.isArray(anyOf)) {
+  const { anyOf, ...otherKeys } = node;
+  if (otherKeys['x-kubernetes-int-or-string'] === true && Array.isArray(anyOf)) {
     // Each limit applies only to values of its own type.
     const limits = anyOf.filter(isRecord).flatMap((form) => Object.entries(form));
-    return structural({ ...Object.fromEntries(limits), ...own, type: undefined }, options, path);
+    return toStructural({ ...Object.fromEntries(limits), ...otherKeys, type: undefined }, options, path);
   }
-  const unknown = Object.keys(node).filter((key) => !knownKeys.has(key));
-  assert(unknown.length === 0, `${path.join('.')} has no structural form: ${unknown.join(', ')}`);
-  const written: Record<string, unknown> = {};
+  const unknownKeys = Object.keys(node).filter((key) => !knownKeys.has(key));
+  assert(unknownKeys.length === 0, `${path.join('.')} has no structural form: ${unknownKeys.join(', ')}`);
+  const result: Record<string, unknown> = {};
   const copy = (keys: readonly string[]) => {
-    for (const key of keys) if (node[key] !== undefined) written[key] = node[key];
+    for (const key of keys) if (node[key] !== undefined) result[key] = node[key];
   };
   copy(plainKeys);
-  if (written['minItems'] === 0) delete written['minItems'];
-  if (node['type'] === 'integer') written['format'] = integerFormat(node['maximum']);
-  if (node['examples'] !== undefined) written['anyOf'] = showOnNumbers(node['examples']);
+  if (result['minItems'] === 0) delete result['minItems'];
+  if (node['type'] === 'integer') result['format'] = integerFormat(node['maximum']);
+  if (node['examples'] !== undefined) result['anyOf'] = listExamplesForNumbers(node['examples']);
   if (options.forms) copy([formKey]);
   // The API server drops empty `properties`, and Argo CD would report that as a permanent difference.
   if (isRecord(node['properties']) && Object.keys(node['properties']).length > 0) {
-    written['properties'] = Object.fromEntries(
+    result['properties'] = Object.fromEntries(
       Object.entries(node['properties']).map(([name, child]) => [
         name,
-        structural(child, options, [...path, name]),
+        toStructural(child, options, [...path, name]),
       ]),
     );
   }
   copy(['required']);
-  // Next to `properties`, it only marks the strictness of `fields`, and the API server rejects unknown fields itself.
+  // Beside `properties`, `additionalProperties` only says that unknown fields are rejected, which the API server does
+  // anyway.
   if (node['properties'] === undefined && isRecord(node['additionalProperties'])) {
-    written['additionalProperties'] = structural(node['additionalProperties'], options, [...path, '*']);
+    result['additionalProperties'] = toStructural(node['additionalProperties'], options, [...path, '*']);
   }
-  if (node['items'] !== undefined) written['items'] = structural(node['items'], options, [...path, '[]']);
+  if (node['items'] !== undefined) result['items'] = toStructural(node['items'], options, [...path, '[]']);
   copy([...structureKeys, 'x-kubernetes-validations']);
-  assertIsStructural(written, path);
-  return written;
+  assertIsStructural(result, path);
+  return result;
 }
 
 /**
- * For a number in place of a string, the API server names only the type, and evaluates no CEL rule. This makes it list
- * the quoted examples too. Every string passes, because the limit of the second form applies only to numbers.
+ * Returns an `anyOf` that improves the error for a number in place of a string, such as 200 for "200". The API server
+ * would name only the expected type, and evaluate no CEL rule. With this `anyOf`, it also lists the examples in quotes.
+ * Every string passes, because `maximum` applies only to numbers.
  */
-function showOnNumbers(examples: unknown): readonly object[] {
+function listExamplesForNumbers(examples: unknown): readonly object[] {
   return [{ enum: examples }, { maximum: 0 }];
 }
 
@@ -149,7 +151,7 @@ function integerFormat(maximum: unknown): 'int32' | 'int64' {
 
 /** Attaches each rule to its node of the schema. Asserts that the node exists. */
 export function withRules(schema: OpenApiSchema, rules: readonly CelRule[]): OpenApiSchema {
-  return rules.reduce((grown, { at, ...validation }) => withValidation(grown, at, validation), schema);
+  return rules.reduce((result, { at, ...validation }) => withValidation(result, at, validation), schema);
 }
 
 function withValidation(

@@ -1,7 +1,7 @@
 import { duplicateViolations } from './duplicates.ts';
 import type { ResourceRule } from './problem.ts';
 
-/** The most ports of one object. Relays, game servers and passive FTP list hundreds. */
+/** The maximum number of ports of one object. Media relays, game servers and passive FTP list hundreds. */
 export const maxPorts = 1024;
 
 /** The API server rejects rules that could compare all pairs of a longer list, because of their cost. */
@@ -9,10 +9,10 @@ const maxComparedPorts = 64;
 
 /**
  * Returns a CEL rule that holds for each pair of ports of a list. It skips a long list, which only our own parser then
- * checks. The indexes are written out, because the cost estimate ignores the test of the size.
- * @param holds returns the condition for the ports that two expressions give
+ * checks. The indexes are written out, because the API server's cost estimate ignores the test of the size.
+ * @param holds takes the CEL expressions of two ports, and returns the CEL condition for them
  */
-export function forEachPortPair(holds: (one: string, other: string) => string): string {
+export function forEachPortPair(holds: (firstPort: string, secondPort: string) => string): string {
   const indexes = `[${Array.from({ length: maxComparedPorts }, (_, index) => index).join(', ')}]`;
   const earlier = `${indexes}.all(j, j >= i || ${holds('self[i]', 'self[j]')})`;
   return `self.size() > ${maxComparedPorts} || ${indexes}.all(i, i >= self.size() || ${earlier})`;

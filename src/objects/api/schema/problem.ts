@@ -8,7 +8,10 @@ export type FieldPath = readonly (string | number)[];
 export interface FieldProblem extends Problem {
   /** The offending field, which may also be a missing or an unknown one. */
   readonly path: FieldPath;
-  /** The message without the path, if it begins with that. */
+  /**
+   * `message` without the field path at its beginning, such as `must be a list`. Undefined if it does not begin with
+   * the path.
+   */
   readonly complaint?: string;
   /** Set if the field has a text, and needs a `boolean` or a `number` instead. */
   readonly expected?: string;
@@ -26,8 +29,11 @@ export function formatFieldPath(path: FieldPath): string {
 }
 
 /** Formats the message for a user who knows the field by another name. */
-export function formatProblemAt(field: string, { complaint, message }: FieldProblem): string {
-  return complaint === undefined ? `${field}: ${message}` : `${field} ${complaint}`;
+export function formatProblemAt(
+  field: string,
+  { complaint: messageWithoutPath, message }: FieldProblem,
+): string {
+  return messageWithoutPath === undefined ? `${field}: ${message}` : `${field} ${messageWithoutPath}`;
 }
 
 /**
@@ -55,6 +61,8 @@ export interface ResourceRule<Spec> extends ObjectRule<Spec> {
 export interface FieldError {
   readonly path: FieldPath;
   readonly message: string;
-  /** Whether an earlier release accepted this, so that a stored object with this violation is still read. */
-  readonly sparesStored?: boolean;
+  /**
+   * Whether an earlier release accepted this violation, so that an object from the API server is still read with it.
+   */
+  readonly isAllowedIfStored?: boolean;
 }

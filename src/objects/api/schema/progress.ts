@@ -1,33 +1,42 @@
-/** Reconciling and Stalled, for every kind. Tools that wait (kstatus) go on waiting for the first, and fail at the second. */
+/**
+ * The conditions Reconciling and Stalled, for every kind. Tools that wait for an object (kstatus) keep waiting while it
+ * is Reconciling, and fail once it is Stalled.
+ */
 import type { Problem, Reason } from '#base';
 import type { Condition } from './conditions.ts';
 
 /** What keeps an object from being ready. */
-export interface Obstacle extends Problem {
-  /** Whether only a user can remove it, whatever its reason is. */
+export interface Blocker extends Problem {
+  /** Whether only a user can remove the blocker, so that the object is Stalled at once. */
   readonly isFinal?: boolean;
   readonly observedGeneration?: number | undefined;
 }
 
-/** The objects of one apply arrive one by one, and may contradict each other meanwhile. */
-export const applyMs = 15_000;
-/** A pod that is about to start looks like one that never will. This is the default progress deadline of a Deployment. */
-const startMs = 600_000;
+/**
+ * How long the objects of one `kubectl apply` may take to arrive. They come one by one, and may contradict each other
+ * meanwhile.
+ */
+export const applyGraceMs = 15_000;
+/**
+ * How long a pod may take to start; until then it looks like one that never will. This is the default progress deadline
+ * of a Deployment.
+ */
+const podStartMs = 600_000;
 
-/** How long each obstacle may last before its object is Stalled. All others have `applyMs`. */
-export const patience: readonly (readonly [ms: number, reasons: readonly Reason[]])[] = [
+/** How long a blocker with each reason may last before its object is Stalled. All other reasons have `applyGraceMs`. */
+export const stallTimeouts: readonly (readonly [ms: number, reasons: readonly Reason[]])[] = [
   [0, ['Invalid', 'DirectorsInMaintenance', 'Uninstalled', 'VirtualServiceMissing']],
   [0, ['Maintenance', 'Retired', 'Withdrawn']],
   [
-    startMs,
+    podStartMs,
     ['NoDirectors', 'DirectorAbsent', 'NotStarted', 'NotScheduled', 'NodeNotReady', 'NoPod', 'Silent'],
   ],
-  [startMs, ['NoRealServers', 'NoneServing', 'NoneUp', 'QuorumLost', 'SorryServer']],
-  [startMs, ['NoMatchingPods', 'NoEndpoints', 'NoEndpointServes', 'VirtualServiceNotAccepted']],
-  [startMs, ['Pending', 'NoResources', 'AddressNotAssigned']],
+  [podStartMs, ['NoRealServers', 'NoneServing', 'NoneUp', 'QuorumLost', 'SorryServer']],
+  [podStartMs, ['NoMatchingPods', 'NoEndpoints', 'NoEndpointServes', 'VirtualServiceNotAccepted']],
+  [podStartMs, ['Pending', 'NoResources', 'AddressNotAssigned']],
   // Another controller may be about to create these, as cert-manager or the operator of a database does.
-  [startMs, ['ServiceNotFound', 'CheckReferenceNotFound']],
-  // A director that reports nothing is absent sooner.
+  [podStartMs, ['ServiceNotFound', 'CheckReferenceNotFound']],
+  // A director that reports nothing counts as absent before this time is over.
   [300_000, ['DirectorsPending']],
   // This outlasts the defaults of a drain and of keepReleasedSeconds together.
   [900_000, ['AddressNotFree']],
@@ -38,31 +47,34 @@ export function isProgress({ type }: Pick<Condition, 'type'>): boolean {
 }
 
 /**
- * Sets Reconciling while the obstacle may still end by itself, and Stalled after that. Without an obstacle, neither
- * exists. The time counts from the stored condition, so a new leader does not begin again.
+ * Sets Reconciling while the blocker may still end by itself, and Stalled after that. Without a blocker, neither
+ * exists. The time counts from the stored condition, so a new leader of the controllers does not begin again.
  * @param now RFC 3339
  */
 export function withProgress(
   conditions: readonly Condition[],
-  obstacle: Obstacle | undefined,
+  blocker: Blocker | undefined,
   { stored, now }: { readonly stored: readonly Condition[]; readonly now: string },
 ): readonly Condition[] {
-  const others = conditions.filter((one) => !isProgress(one));
-  if (obstacle === undefined) return others;
-  const { reason, message, observedGeneration, isFinal = false } = obstacle;
+  const others = conditions.filter((condition) => !isProgress(condition));
+  if (blocker === undefined) return others;
+  const { reason, message, observedGeneration, isFinal = false } = blocker;
   const last = stored.find(
-    (one) => isProgress(one) && one.reason === reason && one.observedGeneration === observedGeneration,
+    (condition) =>
+      isProgress(condition) &&
+      condition.reason === reason &&
+      condition.observedGeneration === observedGeneration,
   );
   const since = last?.lastTransitionTime ?? now;
-  const isOver = isFinal || last?.type === 'Stalled' || deadlineMs(reason, since) <= Date.parse(now);
-  const type = isOver ? 'Stalled' : 'Reconciling';
+  const isWaitOver = isFinal || last?.type === 'Stalled' || deadlineMs(reason, since) <= Date.parse(now);
+  const type = isWaitOver ? 'Stalled' : 'Reconciling';
   const lastTransitionTime = last?.type === type ? since : now;
   const observed = observedGeneration === undefined ? {} : { observedGeneration };
   return [...others, { type, status: 'True', reason, message, ...observed, lastTransitionTime }];
 }
 
-/** Returns the condition Ready, unless it holds. */
-export function findObstacle(conditions: readonly Condition[]): Obstacle | undefined {
+/** Returns the condition Ready as a blocker, unless it is True. */
+export function findBlocker(conditions: readonly Condition[]): Blocker | undefined {
   return conditions.find(({ type, status }) => type === 'Ready' && status !== 'True');
 }
 
@@ -72,7 +84,7 @@ export function isStalled(conditions: readonly Condition[]): boolean {
 }
 
 /** Asks for another reconcile at the time when Reconciling turns into Stalled. */
-export function againAtDeadline(
+export function requeueAtDeadline(
   conditions: readonly Condition[],
   now: string,
 ): { readonly kind: 'again'; readonly afterMs: number } | { readonly kind: 'done' } {
@@ -82,5 +94,7 @@ export function againAtDeadline(
 }
 
 function deadlineMs(reason: Reason, since: string): number {
-  return Date.parse(since) + (patience.find(([, reasons]) => reasons.includes(reason))?.[0] ?? applyMs);
+  return (
+    Date.parse(since) + (stallTimeouts.find(([, reasons]) => reasons.includes(reason))?.[0] ?? applyGraceMs)
+  );
 }

@@ -2,7 +2,7 @@ import type * as z from 'zod';
 import { isRecord, type Reason } from '#base';
 import { compiled } from './compiled.ts';
 import type { Condition } from './conditions.ts';
-import { choice, integer, keyedList, lenientFields, text, timestamp, words } from './fields.ts';
+import { choice, integer, keyedList, lenientFields, text, timestamp, freeText } from './fields.ts';
 import type { Immutable } from './immutable.ts';
 
 /** The building blocks of statuses, which the operator writes and reads back leniently. */
@@ -16,14 +16,17 @@ const conditionSchema = lenientFields({
   reason: asReason(text('a word in CamelCase', /^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$/, 1024)).describe(
     'Machine-readable reason in CamelCase.',
   ),
-  message: words('a sentence', 32768).describe('Human-readable explanation.'),
+  message: freeText('a sentence', 32768).describe('Human-readable explanation.'),
   lastTransitionTime: timestamp().describe('Time when the status of the condition last changed.'),
   observedGeneration: count().optional().describe('Generation of the spec that this condition describes.'),
 });
 
 conditionSchema satisfies z.ZodType<Condition>;
 
-/** Another release may have written a reason that the table lacks. It is passed on, and has no remedy. */
+/**
+ * Types a string as a `Reason` without checking it against the table of reasons in `base`. Another release may have
+ * written a reason that this one does not know; it is passed on, and has no remedy.
+ */
 export function asReason(schema: z.ZodType<string>): z.ZodType<Reason> {
   return schema as z.ZodType<Reason>;
 }
@@ -76,23 +79,23 @@ export type StatusOf<Schema extends z.ZodObject> = Immutable<
  * to another version and are ignored.
  */
 export function readStatus<Schema extends z.ZodObject>(schema: Schema, status: unknown): StatusOf<Schema> {
-  const read: Record<string, unknown> = {};
+  const result: Record<string, unknown> = {};
   for (const [name, field] of Object.entries<z.ZodType>(schema.shape)) {
     const value = isRecord(status) && Object.hasOwn(status, name) ? status[name] : undefined;
     // `instanceof` is slow for zod's classes.
-    const bare = field.type === 'optional' ? (field as z.ZodOptional<z.ZodType>).unwrap() : field;
-    if (bare.type === 'array') {
-      const { element } = bare as z.ZodArray<z.ZodType>;
-      read[name] = Array.isArray(value) ? value.flatMap((entry) => parsed(element, entry)) : [];
+    const innerSchema = field.type === 'optional' ? (field as z.ZodOptional<z.ZodType>).unwrap() : field;
+    if (innerSchema.type === 'array') {
+      const { element } = innerSchema as z.ZodArray<z.ZodType>;
+      result[name] = Array.isArray(value) ? value.flatMap((entry) => parseOrSkip(element, entry)) : [];
     } else {
-      const [known] = value === undefined ? [] : parsed(bare, value);
-      if (known !== undefined) read[name] = known;
+      const [parsedValue] = value === undefined ? [] : parseOrSkip(innerSchema, value);
+      if (parsedValue !== undefined) result[name] = parsedValue;
     }
   }
-  return read as StatusOf<Schema>;
+  return result as StatusOf<Schema>;
 }
 
-function parsed(schema: z.ZodType, value: unknown): unknown[] {
+function parseOrSkip(schema: z.ZodType, value: unknown): unknown[] {
   const result = compiled(schema).safeParse(value);
   return result.success ? [result.data] : [];
 }

@@ -6,24 +6,27 @@ export const warningsMeaning =
   'there are problems that no other condition names. The message has a line for each, which begins with its reason. ' +
   'Present only while true';
 
-const mostLines = 20;
-const longestLine = 1200;
+const maxLines = 20;
+const maxLineLength = 1200;
 
 interface WarningsCondition extends Problem {
   readonly type: 'Warnings';
   readonly status: 'True';
 }
 
-/** Returns no condition if there is no problem. If there are too many, each reason gets a line before one repeats. */
+/**
+ * Returns no condition if there is no problem. The number of lines is limited, so every reason gets one line before any
+ * gets a second.
+ */
 export function warningsCondition(problems: readonly Problem[]): readonly WarningsCondition[] {
   const [first] = problems;
   if (first === undefined) return [];
-  const all = interleaveByKey(problems, ({ reason }) => reason).map(({ reason, message }) =>
-    `${reason}: ${message.replaceAll(/\s+/g, ' ')}`.slice(0, longestLine),
+  const allLines = interleaveByKey(problems, ({ reason }) => reason).map(({ reason, message }) =>
+    `${reason}: ${message.replaceAll(/\s+/g, ' ')}`.slice(0, maxLineLength),
   );
-  const lines = [...new Set(all)];
-  const more = lines.length > mostLines ? ['More problems are left out.'] : [];
-  const message = [...lines.slice(0, mostLines), ...more].join('\n');
+  const lines = [...new Set(allLines)];
+  const more = lines.length > maxLines ? ['More problems are left out.'] : [];
+  const message = [...lines.slice(0, maxLines), ...more].join('\n');
   return [{ type: 'Warnings', status: 'True', reason: first.reason, message }];
 }
 
@@ -35,12 +38,15 @@ export function readWarnings(conditions: readonly Condition[]): readonly Problem
   }));
 }
 
-/** Whether the failures of servers or clients that other conditions report leave a port that works. */
+/**
+ * Whether a VirtualService with failures still serves at least one port. The warning `PortDown` says that only some of
+ * its ports are down.
+ */
 export function hasWorkingPort(conditions: readonly Condition[]): boolean {
   return readWarnings(conditions).some(({ reason }) => reason === 'PortDown');
 }
 
 /** Whether a warning of a VirtualService repeats a problem of one of its RealServers. */
-export function isOfRealServer({ message }: Problem): boolean {
+export function isRealServerWarning({ message }: Problem): boolean {
   return /^RealServer \S+: /.test(message);
 }

@@ -13,30 +13,30 @@ export interface Certificate {
   readonly flaw?: string | undefined;
 }
 
-/** `why` never quotes the input, because it includes a private key. */
+/** The result of `readCertificate`. `why` never quotes the input, because that includes a private key. */
 export type CertificateReading =
   | { readonly ok: true; readonly certificate: Certificate }
   | { readonly ok: false; readonly entry: 'tls.crt' | 'tls.key'; readonly why: string };
 
 /** Debian's OpenSSL does not serve shorter keys. */
-const fewestBits = 2048;
+const minKeyBits = 2048;
 /** The key types that TLS 1.3 supports. */
-const servedKinds = new Set(['rsa', 'rsa-pss', 'prime256v1', 'secp384r1', 'secp521r1', 'ed25519']);
+const supportedKeyTypes = new Set(['rsa', 'rsa-pss', 'prime256v1', 'secp384r1', 'secp521r1', 'ed25519']);
 /** All tenants wait while the L7 switch signs, which takes a quarter of a second per client with 16,384 bits. */
-const mostBits = 4096;
+const maxKeyBits = 4096;
 /** The largest chain that clients accept. The limit also keeps a small request from causing a huge response. */
-const mostBytes = 100_000;
+const maxChainBytes = 100_000;
 const serverAuth = '1.3.6.1.5.5.7.3.1';
 
 /** Parses and re-encodes CA certificates in PEM, because one that HAProxy cannot read makes it reject all routes. */
 export function readCaCertificates(
   text: string,
 ): { readonly ok: true; readonly pem: string } | { readonly ok: false; readonly why: string } {
-  const found = blocksOf(text).map(parseCertificate);
-  if (found.length === 0) return { ok: false, why: 'holds no certificate in PEM' };
-  return found.includes(undefined)
+  const certificates = blocksOf(text).map(parseCertificate);
+  if (certificates.length === 0) return { ok: false, why: 'holds no certificate in PEM' };
+  return certificates.includes(undefined)
     ? { ok: false, why: 'holds a certificate that is damaged' }
-    : { ok: true, pem: found.map((one) => `${String(one).trim()}\n`).join('') };
+    : { ok: true, pem: certificates.map((certificate) => `${String(certificate).trim()}\n`).join('') };
 }
 
 export function readCertificate(certificates: string, privateKey: string): CertificateReading {
@@ -51,17 +51,17 @@ export function readCertificate(certificates: string, privateKey: string): Certi
     return reject('tls.crt', 'holds no certificate in PEM');
   const key = parseKey(privateKey);
   if (key === undefined) return reject('tls.key', 'holds no private key in PEM without a passphrase');
-  const { modulusLength: bits = fewestBits, namedCurve } = key.asymmetricKeyDetails ?? {};
+  const { modulusLength: bits = minKeyBits, namedCurve } = key.asymmetricKeyDetails ?? {};
   const kind = namedCurve ?? key.asymmetricKeyType ?? 'unknown';
-  if (!servedKinds.has(kind))
+  if (!supportedKeyTypes.has(kind))
     return reject('tls.key', `is of the kind ${kind}, which clients refuse; use RSA, P-256 or P-384`);
-  if (bits < fewestBits) return reject('tls.key', `has less than ${fewestBits} bits, which clients refuse`);
-  if (bits > mostBits)
-    return reject('tls.key', `has more than ${mostBits} bits, with which each client would take long`);
+  if (bits < minKeyBits) return reject('tls.key', `has less than ${minKeyBits} bits, which clients refuse`);
+  if (bits > maxKeyBits)
+    return reject('tls.key', `has more than ${maxKeyBits} bits, with which each client would take long`);
   if (!leaf.checkPrivateKey(key))
     return reject('tls.key', 'is not the key of the first certificate in tls.crt');
-  if (chain.reduce((sum, one) => sum + (one?.raw.length ?? 0), 0) > mostBytes)
-    return reject('tls.crt', `has more than ${mostBytes / 1000} kB, which clients refuse`);
+  if (chain.reduce((sum, certificate) => sum + (certificate?.raw.length ?? 0), 0) > maxChainBytes)
+    return reject('tls.crt', `has more than ${maxChainBytes / 1000} kB, which clients refuse`);
   return {
     ok: true,
     certificate: {
@@ -82,19 +82,20 @@ function findFlaw(
   chain: readonly (X509Certificate | undefined)[],
   text: string,
 ): string | undefined {
-  // Clients may find another path than a weak chain, but they cannot avoid the first certificate.
+  // Only the leaf is checked for a weak signature: clients may find another trust path around a weak intermediate
+  // certificate.
   const weakness = findWeakness(leaf);
   if (weakness !== undefined) return weakness;
   // Without the extension, a certificate may be used for anything.
   const usages = leaf.keyUsage as readonly string[] | undefined;
   if (usages?.includes(serverAuth) === false) return 'lacks the extended key usage serverAuth';
   if (text.split('-----BEGIN CERTIFICATE-----').length > chain.length + 2) return 'has a truncated chain';
-  const hasIssuer = [leaf, ...chain].some((one) => one !== undefined && leaf.checkIssued(one));
+  const hasIssuer = [leaf, ...chain].some((issuer) => issuer !== undefined && leaf.checkIssued(issuer));
   return chain.length === 0 || hasIssuer ? undefined : 'has a chain without its issuer';
 }
 
-/** Names the first certificate of a chain that a strict OpenSSL does not serve. */
-export function findWeakLink(pem: string): string | undefined {
+/** Describes the first certificate of a chain that a strict OpenSSL does not serve, because of its weak signature. */
+export function findWeakCertificate(pem: string): string | undefined {
   return blocksOf(pem).flatMap((block, index) => {
     const certificate = parseCertificate(block);
     const weakness = certificate && findWeakness(certificate);

@@ -7,14 +7,14 @@ export type SecretEntries = Readonly<Record<string, string>>;
 /** The hash of each user's password. */
 export type Passwords = ReadonlyMap<string, string>;
 
-/** Each backend of an Ingress has its own copy. */
-export const mostPasswordBytes = 8000;
+/** The size limit of the users of one Secret. The L7 switch keeps a copy of them for each backend of an Ingress. */
+export const maxPasswordBytes = 8000;
 /** HAProxy computes each hash of crypt(3) once at every reload. */
-const mostCryptHashes = 20;
+const maxCryptHashes = 20;
 
-const ofApache = /^(?:\$apr1\$[./\w]{1,8}\$[./\w]{22}|\{SHA\}[+/\w]{27}=)$/;
+const apacheHashPattern = /^(?:\$apr1\$[./\w]{1,8}\$[./\w]{22}|\{SHA\}[+/\w]{27}=)$/;
 /** Any client can make HAProxy compute a hash while other requests wait, so none may take more than about 5 ms. */
-const ofCrypt = [
+const cryptHashPatterns = [
   /^\$2[aby]\$0[4-6]\$[./A-Za-z0-9]{53}$/,
   /^\$[56]\$(?:rounds=(?:[1-4]\d{3}|5000)\$)?[./A-Za-z0-9]{1,16}\$[./A-Za-z0-9]{43,86}$/,
   /^\$1\$[./A-Za-z0-9]{1,8}\$[./A-Za-z0-9]{22}$/,
@@ -22,7 +22,7 @@ const ofCrypt = [
 
 /** Whether crypt(3) knows the hash. The other kinds are Apache's own. */
 export function isCryptHash(hash: string): boolean {
-  return ofCrypt.some((pattern) => pattern.test(hash));
+  return cryptHashPatterns.some((pattern) => pattern.test(hash));
 }
 
 export function readSecretEntries({ data, stringData }: Readonly<Record<string, unknown>>): SecretEntries {
@@ -53,22 +53,23 @@ function listUsers(entries: SecretEntries): readonly (readonly [user: string, ha
     .map(([user = '', hash = '']) => [user, hash.trim()]);
 }
 
-/** Returns a clause about the Secret if it cannot be used. */
+/** Returns the users, or why the Secret cannot be used, as a clause such as "it has no users". */
 export function readPasswords(entries: SecretEntries): Passwords | string {
   const users = listUsers(entries);
-  const invalid = users.findIndex(
-    ([user, hash]) => !/^[-\p{L}\w.@+]{1,128}$/u.test(user) || !(ofApache.test(hash) || isCryptHash(hash)),
+  const invalidIndex = users.findIndex(
+    ([user, hash]) =>
+      !/^[-\p{L}\w.@+]{1,128}$/u.test(user) || !(apacheHashPattern.test(hash) || isCryptHash(hash)),
   );
   if (users.length === 0) return 'it has no users';
-  if (invalid >= 0)
+  if (invalidIndex >= 0)
     return (
-      `user ${invalid + 1} needs a name of letters, digits and "-_.@+", and a hash that is quick to check: ` +
+      `user ${invalidIndex + 1} needs a name of letters, digits and "-_.@+", and a hash that is quick to check: ` +
       'use htpasswd -m, or htpasswd -B with a cost of at most 6'
     );
-  if (Buffer.byteLength(users.join()) > mostPasswordBytes)
-    return `its users take more than ${mostPasswordBytes} bytes; use auth-url`;
-  if (users.filter(([, hash]) => isCryptHash(hash)).length > mostCryptHashes)
-    return `it has more than ${mostCryptHashes} hashes of bcrypt or crypt; use htpasswd -m, or auth-url`;
+  if (Buffer.byteLength(users.join()) > maxPasswordBytes)
+    return `its users take more than ${maxPasswordBytes} bytes; use auth-url`;
+  if (users.filter(([, hash]) => isCryptHash(hash)).length > maxCryptHashes)
+    return `it has more than ${maxCryptHashes} hashes of bcrypt or crypt; use htpasswd -m, or auth-url`;
   // As in nginx, the first line of a user counts.
   return new Map(users.toReversed());
 }

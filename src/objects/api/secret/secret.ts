@@ -19,14 +19,17 @@ export interface SecretResource {
   readonly spec: Certificate;
 }
 
-/** The users of an Ingress. Their hashes are checked where they are used, so that a bad edit keeps no old user. */
+/**
+ * The users for the basic authentication of an Ingress. Their hashes are not validated here but where they are used.
+ * Otherwise an invalid edit would keep the last good version in use, with users who may have been removed.
+ */
 export interface PasswordsResource extends Pick<SecretResource, 'apiVersion' | 'kind' | 'metadata'> {
   readonly type: 'Opaque';
   readonly stringData: SecretEntries;
   readonly spec: SecretEntries;
 }
 
-/** Returns undefined for any other Secret. */
+/** Parses a Secret with password hashes. Returns undefined for any other Secret. */
 export function parsePasswords(written: unknown): PasswordsResource | undefined {
   if (!isRecord(written) || written['type'] === tlsType) return undefined;
   const spec = readSecretEntries(written);

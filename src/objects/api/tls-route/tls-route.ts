@@ -1,12 +1,17 @@
 import type * as z from 'zod';
 import type { gatewayApiVersion } from '../gateway/gateway.ts';
 import { anyHostName } from '../gateway/host-names.ts';
-import { backendFields, gatewayParentSchema, groupOfKind, hasOwnGroup } from '../http-route/http-route.ts';
+import {
+  backendFields,
+  gatewayParentSchema,
+  groupMismatchIssue,
+  isGroupOfKind,
+} from '../http-route/http-route.ts';
 import { fields, list, objectName } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import type { NamespacedMetadata } from '../schema/metadata.ts';
 
-const most = 16;
+const maxBackendRefs = 16;
 
 export const tlsRouteSpecSchema = fields({
   parentRefs: list(gatewayParentSchema, 1, 32),
@@ -15,7 +20,7 @@ export const tlsRouteSpecSchema = fields({
   rules: list(
     fields({
       name: objectName('a name').optional(),
-      backendRefs: list(fields(backendFields).refine(hasOwnGroup, groupOfKind), 1, most),
+      backendRefs: list(fields(backendFields).refine(isGroupOfKind, groupMismatchIssue), 1, maxBackendRefs),
     }),
     1,
     1,

@@ -1,7 +1,16 @@
 import type * as z from 'zod';
 import { tryParseIpAddress, type IpAddress } from '#base';
 import { addressPoolSpecSchema, type AddressPoolResource } from '../address-pool/address-pool.ts';
-import { flag, integer, label, lenientFields, list, objectName, timestamp, words } from '../schema/fields.ts';
+import {
+  flag,
+  integer,
+  label,
+  lenientFields,
+  list,
+  objectName,
+  timestamp,
+  freeText,
+} from '../schema/fields.ts';
 import { maxPorts } from '../schema/port-name-rules.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import { apiVersion, type Metadata } from '../schema/metadata.ts';
@@ -51,7 +60,7 @@ export const virtualAddressSpecSchema = lenientFields({
     .describe('AddressPool that the address was allocated from. Absent if no pool contained it.'),
   lastPool: lenientFields({
     name: objectName('the name of an AddressPool').describe('Name of the AddressPool.'),
-    announce: words('JSON', 1_000_000).describe('Its field announce, as JSON.'),
+    announce: freeText('JSON', 1_000_000).describe('Its field announce, as JSON.'),
   })
     .optional()
     .describe(
@@ -81,7 +90,10 @@ export interface VirtualAddressResource {
   readonly spec: VirtualAddressSpec;
 }
 
-/** Returns the last pool as a deleted one without addresses, or undefined if the record is damaged. */
+/**
+ * Rebuilds the pool that last contained an address from `spec.lastPool`, as a deleted AddressPool with only its
+ * `announce`. Returns undefined if that JSON is damaged.
+ */
 export function readLastPool({
   name,
   announce,

@@ -2,8 +2,8 @@ import type { ResourceRule } from '../schema/problem.ts';
 import type { VirtualServiceSpec } from './virtual-service.ts';
 import { countsConnections } from './weight-policy.ts';
 
-const needsDirectReturn = 'needs method DR or TUN, since nodes know the virtual address and no other';
-const nodesAreCounted =
+const needsDirectReturnMessage = 'needs method DR or TUN, since nodes know the virtual address and no other';
+const nodeCountsMessage =
   'with deliverTo Node directors count the connections of nodes and not of pods; use Static or CPULimit';
 
 /** Rejects the settings that are incompatible with `deliverTo: Node`. */
@@ -13,13 +13,13 @@ export const deliveryRules: readonly ResourceRule<VirtualServiceSpec>[] = [
     promise: 'deliverTo Node requires method DR or TUN.',
     violations: ({ forwarding: { deliverTo, method } }) =>
       deliverTo === 'Node' && method === 'NAT'
-        ? [{ path: ['spec', 'forwarding', 'deliverTo'], message: needsDirectReturn }]
+        ? [{ path: ['spec', 'forwarding', 'deliverTo'], message: needsDirectReturnMessage }]
         : [],
     cel: [
       {
         at: ['spec', 'forwarding'],
         rule: "!has(self.deliverTo) || self.deliverTo != 'Node' || self.method != 'NAT'",
-        message: needsDirectReturn,
+        message: needsDirectReturnMessage,
         fieldPath: '.deliverTo',
         reason: 'FieldValueForbidden',
       },
@@ -33,7 +33,7 @@ export const deliveryRules: readonly ResourceRule<VirtualServiceSpec>[] = [
         ? [
             {
               path: ['spec', 'weightPolicy', 'type'],
-              message: `cannot be ${weightPolicy?.type}: ${nodesAreCounted}`,
+              message: `cannot be ${weightPolicy?.type}: ${nodeCountsMessage}`,
             },
           ]
         : [],
@@ -43,8 +43,8 @@ export const deliveryRules: readonly ResourceRule<VirtualServiceSpec>[] = [
         rule:
           "!has(self.weightPolicy) || self.weightPolicy.type in ['Static', 'CPULimit'] || " +
           "!has(self.forwarding.deliverTo) || self.forwarding.deliverTo != 'Node'",
-        message: nodesAreCounted,
-        messageExpression: `'cannot be %s: ${nodesAreCounted}'.format([self.weightPolicy.type])`,
+        message: nodeCountsMessage,
+        messageExpression: `'cannot be %s: ${nodeCountsMessage}'.format([self.weightPolicy.type])`,
         fieldPath: '.weightPolicy.type',
         reason: 'FieldValueForbidden',
       },

@@ -1,17 +1,17 @@
 import type * as z from 'zod';
 import { choice, fields, flag, label, list, objectName, text } from '../schema/fields.ts';
 
-const hostName = (what: string) =>
+const hostName = (description: string) =>
   text(
-    `${what}, such as www.example.org`,
+    `${description}, such as www.example.org`,
     /^[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([-A-Za-z0-9_]*[A-Za-z0-9_])?)*$/,
     253,
   );
 
 /** Text for what YAML can express, hex for all other bytes. */
-const bytesSchema = (what: string) =>
+const bytesSchema = (purpose: string) =>
   fields({
-    text: text(`text for ${what}, at most 1024 characters`, /^[\s\S]+$/, 1024)
+    text: text(`text for ${purpose}, at most 1024 characters`, /^[\s\S]+$/, 1024)
       .optional()
       .describe('The bytes as a string. For escapes such as "\\r\\n", use YAML double quotes.'),
     hex: text('bytes in hex, such as 0d0a, at most 1024 of them', /^([0-9A-Fa-f]{2})+$/, 2048)
@@ -61,7 +61,7 @@ const tlsSchema = fields({
 });
 
 /** Headers that the probe sets itself, because they determine the form of the message. */
-export const ownHeaders = [
+export const reservedHeaders = [
   'host',
   'connection',
   'content-length',
@@ -139,8 +139,8 @@ const httpFields = {
 };
 
 /**
- * What each type of check sends and expects. CONTRIBUTING.md says how to add one. The paths below say which fields the
- * rules of health-check.ts apply to.
+ * What each type of check sends and expects. CONTRIBUTING.md says how to add one. `bytesFields`, `tlsFields` and
+ * `httpTypes` below say which of these fields the rules of health-check.ts apply to.
  */
 export const checkTypes = {
   tcp: fields({

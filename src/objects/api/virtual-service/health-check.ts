@@ -8,7 +8,7 @@ import {
   checkTypes,
   healthCheckTypes,
   httpTypes,
-  ownHeaders,
+  reservedHeaders,
   tlsFields,
   type HealthCheckType,
 } from './health-check-types.ts';
@@ -62,21 +62,25 @@ export function healthCheckTypeOf(check: HealthCheckSpec | undefined): HealthChe
   return healthCheckTypes.find((type) => check?.[type] !== undefined) ?? 'none';
 }
 
-const oneType = `needs exactly one of ${healthCheckTypes.join(', ')}`;
-const throughMark = 'is not possible with icmp, script and none, because they connect to no port';
-const throughSilence = 'needs udp.expect: a packet that the server drops is silence, too';
-/** The kernel sends three requests for the MAC address of a host, one per second (neigh/default/mcast_solicit). */
-const silenceSeconds = 4;
-const silenceMessage =
-  `is below ${silenceSeconds}, ` +
+const oneTypeMessage = `needs exactly one of ${healthCheckTypes.join(', ')}`;
+const throughPortlessMessage = 'is not possible with icmp, script and none, because they connect to no port';
+const throughSilentUdpMessage = 'needs udp.expect: a packet that the server drops is silence, too';
+/**
+ * The shortest timeout of a UDP check that expects no response. Such a check fails when the host is unreachable, and
+ * the kernel needs 3 seconds to find that out: it sends three requests for the MAC address, one per second
+ * (neigh/default/mcast_solicit).
+ */
+const minSilentUdpSeconds = 4;
+const silentUdpTimeoutMessage =
+  `is below ${minSilentUdpSeconds}, ` +
   'and a udp check without expect needs 3 seconds to detect that a host is down';
-const oneEncoding = 'needs exactly one of text and hex';
-const oneBody = 'needs exactly one of contains, matches and md5';
-const ownHeader = 'is set by the probe itself';
-const oneBundle = 'has no effect beside caBundle; remove one of them';
-const statusOrder = 'has a range that ends before it begins';
+const oneEncodingMessage = 'needs exactly one of text and hex';
+const oneBodyMessage = 'needs exactly one of contains, matches and md5';
+const reservedHeaderMessage = 'is set by the probe itself';
+const oneBundleMessage = 'has no effect beside caBundle; remove one of them';
+const statusOrderMessage = 'has a range that ends before it begins';
 
-export const healthCheckPromise =
+export const healthCheckRuleSummary =
   'A health check has exactly one type, and one form for each expected value.';
 
 /**
@@ -84,36 +88,43 @@ export const healthCheckPromise =
  * @param path the path of the health check
  */
 export function healthCheckViolations(check: HealthCheckSpec, path: FieldPath): readonly FieldError[] {
-  const used = healthCheckTypes.filter((type) => check[type] !== undefined);
+  const usedTypes = healthCheckTypes.filter((type) => check[type] !== undefined);
   const violations: FieldError[] = [];
-  const say = (at: FieldPath, message: string) => violations.push({ path: [...path, ...at], message });
-  if (used.length !== 1) say([], used.length === 0 ? oneType : `${oneType}, and has ${used.join(' and ')}`);
+  const addViolation = (at: FieldPath, message: string) =>
+    violations.push({ path: [...path, ...at], message });
+  if (usedTypes.length !== 1)
+    addViolation(
+      [],
+      usedTypes.length === 0 ? oneTypeMessage : `${oneTypeMessage}, and has ${usedTypes.join(' and ')}`,
+    );
   if (check.through === 'virtualService' && (check.icmp ?? check.script ?? check.none) !== undefined)
-    say(['through'], throughMark);
+    addViolation(['through'], throughPortlessMessage);
   if (check.udp !== undefined && check.udp.expect === undefined) {
-    if (check.timeoutSeconds < silenceSeconds) say(['timeoutSeconds'], silenceMessage);
-    if (check.through === 'virtualService') say(['through'], throughSilence);
+    if (check.timeoutSeconds < minSilentUdpSeconds) addViolation(['timeoutSeconds'], silentUdpTimeoutMessage);
+    if (check.through === 'virtualService') addViolation(['through'], throughSilentUdpMessage);
   }
   for (const [at, bytes] of valuesAt<HealthCheckBytes>(check, bytesFields)) {
-    if ((bytes.text === undefined) === (bytes.hex === undefined)) say(at, oneEncoding);
+    if ((bytes.text === undefined) === (bytes.hex === undefined)) addViolation(at, oneEncodingMessage);
   }
   for (const type of httpTypes)
     check[type]?.headers.forEach(({ name }, index) => {
-      if (ownHeaders.some((own) => own === name.toLowerCase()))
-        say([type, 'headers', index, 'name'], ownHeader);
+      if (reservedHeaders.some((reserved) => reserved === name.toLowerCase()))
+        addViolation([type, 'headers', index, 'name'], reservedHeaderMessage);
     });
   for (const [at, { body, statuses }] of healthCheckRequests(check)) {
-    if (body !== undefined && Object.values(body).filter(Boolean).length !== 1) say([...at, 'body'], oneBody);
+    if (body !== undefined && Object.values(body).filter(Boolean).length !== 1)
+      addViolation([...at, 'body'], oneBodyMessage);
     statuses.forEach((range, index) => {
       const [first = '', last = first] = range.split('-');
-      if (last < first) say([...at, 'statuses', index], statusOrder);
+      if (last < first) addViolation([...at, 'statuses', index], statusOrderMessage);
     });
   }
   for (const [at, tls] of healthCheckTls(check)) {
-    if (tls.caBundle !== undefined && tls.caBundleRef !== undefined) say([...at, 'caBundleRef'], oneBundle);
+    if (tls.caBundle !== undefined && tls.caBundleRef !== undefined)
+      addViolation([...at, 'caBundleRef'], oneBundleMessage);
   }
   if (check.dns !== undefined && !isDnsName(check.dns.name))
-    say(
+    addViolation(
       ['dns', 'name'],
       'is not a domain name: a label is empty or above 63 bytes, or the whole is too long',
     );
@@ -157,36 +168,36 @@ function valuesAt<Value>(
 export function healthCheckCel(path: readonly string[]): readonly CelRule[] {
   const has = (type: string) => `(has(self.${type}) ? 1 : 0)`;
   return [
-    { at: path, rule: `${healthCheckTypes.map(has).join(' + ')} == 1`, message: oneType },
+    { at: path, rule: `${healthCheckTypes.map(has).join(' + ')} == 1`, message: oneTypeMessage },
     {
       at: path,
       rule: "self.through == 'realServer' || (!has(self.icmp) && !has(self.script) && !has(self.none))",
-      message: throughMark,
+      message: throughPortlessMessage,
       fieldPath: '.through',
       reason: 'FieldValueForbidden',
     },
     {
       at: path,
-      rule: `!has(self.udp) || has(self.udp.expect) || self.timeoutSeconds >= ${silenceSeconds}`,
-      message: silenceMessage,
+      rule: `!has(self.udp) || has(self.udp.expect) || self.timeoutSeconds >= ${minSilentUdpSeconds}`,
+      message: silentUdpTimeoutMessage,
       fieldPath: '.timeoutSeconds',
     },
     {
       at: path,
       rule: "!has(self.udp) || has(self.udp.expect) || self.through == 'realServer'",
-      message: throughSilence,
+      message: throughSilentUdpMessage,
       fieldPath: '.through',
       reason: 'FieldValueForbidden',
     },
     ...bytesFields.map((at) => ({
       at: [...path, ...at],
       rule: 'has(self.text) != has(self.hex)',
-      message: oneEncoding,
+      message: oneEncodingMessage,
     })),
     ...httpTypes.map((type) => ({
       at: [...path, type, 'headers', '[]'],
-      rule: `!(self.name.lowerAscii() in [${ownHeaders.map((name) => `'${name}'`).join(', ')}])`,
-      message: ownHeader,
+      rule: `!(self.name.lowerAscii() in [${reservedHeaders.map((name) => `'${name}'`).join(', ')}])`,
+      message: reservedHeaderMessage,
       fieldPath: '.name',
       reason: 'FieldValueForbidden' as const,
     })),
@@ -196,18 +207,18 @@ export function healthCheckCel(path: readonly string[]): readonly CelRule[] {
         {
           at: [...path, ...request, 'body'],
           rule: `${['contains', 'matches', 'md5'].map(has).join(' + ')} == 1`,
-          message: oneBody,
+          message: oneBodyMessage,
         },
         {
           at: [...path, ...request, 'statuses', '[]'],
           rule: "!self.contains('-') || self.substring(0, 3) <= self.substring(4)",
-          message: statusOrder,
+          message: statusOrderMessage,
         },
       ]),
     ...tlsFields.map((at) => ({
       at: [...path, ...at],
       rule: '!has(self.caBundle) || !has(self.caBundleRef)',
-      message: oneBundle,
+      message: oneBundleMessage,
       fieldPath: '.caBundleRef',
       reason: 'FieldValueForbidden' as const,
     })),

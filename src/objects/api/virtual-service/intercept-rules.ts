@@ -12,7 +12,8 @@ interface Requirement {
 const requirements: readonly Requirement[] = [
   {
     path: ['addresses'],
-    // A release that ignores `network` then asks a pool without addresses for a VIP, and so serves nothing.
+    // An earlier release ignores `network`. Because `pool` is required, it then asks that pool for a VIP. The pool has
+    // no addresses, so that release serves nothing.
     message: 'has a network, so each entry needs network and pool, and no other field',
     isMet: ({ addresses = [] }) =>
       addresses.every(
@@ -53,8 +54,8 @@ const requirements: readonly Requirement[] = [
   })),
 ];
 
-const hasNetworks = '(has(self.addresses) && self.addresses.exists(a, has(a.network)))';
-const needsNetworks = 'applies only to networks in spec.addresses; remove it';
+const hasNetworksCel = '(has(self.addresses) && self.addresses.exists(a, has(a.network)))';
+const needsNetworksMessage = 'applies only to networks in spec.addresses; remove it';
 
 /** The rules for a VirtualService that has destination networks instead of VIPs. */
 export const interceptRules: readonly ResourceRule<VirtualServiceSpec>[] = [
@@ -70,19 +71,19 @@ export const interceptRules: readonly ResourceRule<VirtualServiceSpec>[] = [
           .map(({ path, message }) => ({ path: ['spec', ...path], message }));
       return spec.whenUnavailable === undefined
         ? []
-        : [{ path: ['spec', 'whenUnavailable'], message: needsNetworks }];
+        : [{ path: ['spec', 'whenUnavailable'], message: needsNetworksMessage }];
     },
     cel: [
       ...requirements.map(({ path, message, rule }) => ({
         at: ['spec'],
-        rule: `!${hasNetworks} || ${rule}`,
+        rule: `!${hasNetworksCel} || ${rule}`,
         message,
         fieldPath: `.${path.join('.')}`,
       })),
       {
         at: ['spec'],
-        rule: `!has(self.whenUnavailable) || ${hasNetworks}`,
-        message: needsNetworks,
+        rule: `!has(self.whenUnavailable) || ${hasNetworksCel}`,
+        message: needsNetworksMessage,
         fieldPath: '.whenUnavailable',
       },
     ],

@@ -88,7 +88,10 @@ export function hasFixedShares(name: string): boolean {
   return schedulerTraits(name)?.hasFixedShares === true;
 }
 
-/** Whether directors decide how the weight of a new server rises. Otherwise a weight policy may do that. */
+/**
+ * Whether directors raise the weight of a new server gradually, by `slowStart` or by the ramp that wlc and twos have by
+ * default. Otherwise a weight policy may do that.
+ */
 export function isRampedByDirectors(spec: {
   readonly scheduler: string;
   readonly slowStart?: object | undefined;
@@ -102,7 +105,7 @@ export function schedulerModule(name: string): string {
 }
 
 /** Why changing weights does not help. Each text completes a sentence that begins with the scheduler's name. */
-const obstacles: Readonly<Partial<Record<SchedulerTraits['weight'], string>>> = {
+const weightChangeProblems: Readonly<Partial<Record<SchedulerTraits['weight'], string>>> = {
   Ignored: 'ignores weights',
   Order: 'sends all clients to the highest weight, so they would move together',
   Limit: 'reads weights as an order and as limits of connections',
@@ -110,15 +113,17 @@ const obstacles: Readonly<Partial<Record<SchedulerTraits['weight'], string>>> = 
 };
 
 /** The schedulers that do not support `slowStart`, each with the reason. */
-export const slowStartObstacles = obstaclesOf(obstacles);
+export const slowStartProblems = problemsByScheduler(weightChangeProblems);
 
 /** The schedulers that do not support load-based weights, each with the reason. */
-export const loadObstacles = obstaclesOf({
-  ...obstacles,
+export const loadWeightProblems = problemsByScheduler({
+  ...weightChangeProblems,
   Overload: 'reads weights as the number of connections from which on a server is overloaded',
 });
 
-function obstaclesOf(texts: typeof obstacles): Readonly<Partial<Record<SchedulerName, string>>> {
+function problemsByScheduler(
+  texts: typeof weightChangeProblems,
+): Readonly<Partial<Record<SchedulerName, string>>> {
   return Object.fromEntries(
     schedulerNames.flatMap((name) => {
       const text = texts[schedulerTable[name].weight];
@@ -128,16 +133,16 @@ function obstaclesOf(texts: typeof obstacles): Readonly<Partial<Record<Scheduler
 }
 
 /** Explains why the scheduler does not support load-based weights, or returns undefined if it does. */
-export function rejectDynamicWeights(scheduler: SchedulerName): string | undefined {
-  const obstacle = loadObstacles[scheduler];
-  return obstacle === undefined ? undefined : `${scheduler} ${obstacle}; use wlc`;
+export function findLoadWeightProblem(scheduler: SchedulerName): string | undefined {
+  const problem = loadWeightProblems[scheduler];
+  return problem === undefined ? undefined : `${scheduler} ${problem}; use wlc`;
 }
 
-/** Lists the schedulers that have no obstacle, in the form `wrr, wlc and sed`. */
+/** Lists the schedulers that have no entry in `problemsByName`, in the form `wrr, wlc and sed`. */
 export function listSchedulersWithout(
-  obstaclesByName: Readonly<Partial<Record<SchedulerName, string>>>,
+  problemsByName: Readonly<Partial<Record<SchedulerName, string>>>,
 ): string {
-  return listNames(schedulerNames.filter((name) => obstaclesByName[name] === undefined));
+  return listNames(schedulerNames.filter((name) => problemsByName[name] === undefined));
 }
 
 /** Summarizes all schedulers for the description of the `scheduler` field. */

@@ -2,12 +2,12 @@ import { choice, fields, integer, ipAddress, set } from '../schema/fields.ts';
 import { forwardingOverrideSchema, tunnelCel, tunnelViolations } from './forwarding.ts';
 import {
   healthCheckCel,
-  healthCheckPromise,
+  healthCheckRuleSummary,
   healthCheckSchema,
   healthCheckViolations,
 } from './health-check.ts';
 import type { ResourceRule } from '../schema/problem.ts';
-import { listSchedulersWithout, slowStartObstacles, type SchedulerName } from './schedulers.ts';
+import { listSchedulersWithout, slowStartProblems, type SchedulerName } from './schedulers.ts';
 
 /** The fields that define how a VirtualService checks its real servers and reacts to their health. */
 export const serviceHealthFields = {
@@ -96,7 +96,7 @@ export const serviceHealthFields = {
       'Raises the weight of new and recovered real servers over a fixed time. It replaces the ramp that wlc, twos ' +
         'and load-based weights have by default, and turns off the damper of wrr, which sends less to a server with a ' +
         'backlog. Supported by the schedulers ' +
-        `${listSchedulersWithout(slowStartObstacles)}.`,
+        `${listSchedulersWithout(slowStartProblems)}.`,
     ),
 } as const;
 
@@ -120,16 +120,16 @@ interface ServiceHealthSpec {
   readonly slowStart?: object | undefined;
 }
 
-const oneMinimum = 'needs exactly one of minimum and minimumPercent';
-const wideHysteresis = 'must be below the minimum, or the quorum could never be lost';
-const panicInstead =
+const oneMinimumMessage = 'needs exactly one of minimum and minimumPercent';
+const hysteresisMessage = 'must be below the minimum, or the quorum could never be lost';
+const panicConflictMessage =
   'cannot be combined with sorryServer: directors would ignore health before they use the sorry server; ' +
   'remove one of them';
 
 export const serviceHealthRules: readonly ResourceRule<ServiceHealthSpec>[] = [
   {
     name: 'HealthCheckInvalid',
-    promise: healthCheckPromise,
+    promise: healthCheckRuleSummary,
     violations: ({ healthCheck, sorryServer }) => [
       ...(healthCheck === undefined ? [] : healthCheckViolations(healthCheck, ['spec', 'healthCheck'])),
       ...(sorryServer?.healthCheck === undefined
@@ -149,19 +149,23 @@ export const serviceHealthRules: readonly ResourceRule<ServiceHealthSpec>[] = [
       if (quorum === undefined) return [];
       const { minimum, minimumPercent, hysteresis } = quorum;
       if ((minimum === undefined) === (minimumPercent === undefined))
-        return [{ path: ['spec', 'quorum'], message: oneMinimum }];
+        return [{ path: ['spec', 'quorum'], message: oneMinimumMessage }];
       return hysteresis < (minimum ?? minimumPercent ?? 0)
         ? []
-        : [{ path: ['spec', 'quorum', 'hysteresis'], message: wideHysteresis }];
+        : [{ path: ['spec', 'quorum', 'hysteresis'], message: hysteresisMessage }];
     },
     cel: [
-      { at: ['spec', 'quorum'], rule: 'has(self.minimum) != has(self.minimumPercent)', message: oneMinimum },
+      {
+        at: ['spec', 'quorum'],
+        rule: 'has(self.minimum) != has(self.minimumPercent)',
+        message: oneMinimumMessage,
+      },
       {
         at: ['spec', 'quorum'],
         rule:
           'has(self.minimum) == has(self.minimumPercent) || ' +
           'self.hysteresis < (has(self.minimum) ? self.minimum : self.minimumPercent)',
-        message: wideHysteresis,
+        message: hysteresisMessage,
         fieldPath: '.hysteresis',
       },
     ],
@@ -181,12 +185,12 @@ export const serviceHealthRules: readonly ResourceRule<ServiceHealthSpec>[] = [
     violations: ({ sorryServer, panicThresholdPercent }) =>
       sorryServer === undefined || panicThresholdPercent === 0
         ? []
-        : [{ path: ['spec', 'panicThresholdPercent'], message: panicInstead }],
+        : [{ path: ['spec', 'panicThresholdPercent'], message: panicConflictMessage }],
     cel: [
       {
         at: ['spec'],
         rule: '!has(self.sorryServer) || self.panicThresholdPercent == 0',
-        message: panicInstead,
+        message: panicConflictMessage,
         fieldPath: '.panicThresholdPercent',
         reason: 'FieldValueForbidden',
       },
@@ -194,14 +198,14 @@ export const serviceHealthRules: readonly ResourceRule<ServiceHealthSpec>[] = [
   },
   {
     name: 'SlowStartMismatch',
-    promise: `slowStart requires one of the schedulers ${listSchedulersWithout(slowStartObstacles)}.`,
+    promise: `slowStart requires one of the schedulers ${listSchedulersWithout(slowStartProblems)}.`,
     violations: ({ scheduler, slowStart }) => {
-      const why = slowStart === undefined ? undefined : slowStartObstacles[scheduler];
+      const why = slowStart === undefined ? undefined : slowStartProblems[scheduler];
       return why === undefined
         ? []
         : [{ path: ['spec', 'slowStart'], message: slowStartMessage(scheduler, why) }];
     },
-    cel: Object.entries(slowStartObstacles).map(([scheduler, why]) => ({
+    cel: Object.entries(slowStartProblems).map(([scheduler, why]) => ({
       at: ['spec'],
       rule: `!has(self.slowStart) || self.scheduler != '${scheduler}'`,
       message: slowStartMessage(scheduler, why),

@@ -1,7 +1,7 @@
 import { ipFamily } from '#base';
 import { deliveryRules } from './delivery-rules.ts';
 import { tunnelCel, tunnelViolations } from './forwarding.ts';
-import { duplicateViolations, twoSpellings } from '../schema/duplicates.ts';
+import { duplicateViolations, duplicateSpellingNote } from '../schema/duplicates.ts';
 import { forEachPortPair, portNameRules } from '../schema/port-name-rules.ts';
 import type { ResourceRule, FieldError } from '../schema/problem.ts';
 import { serviceHealthRules } from './service-health.ts';
@@ -9,7 +9,7 @@ import type { VirtualPort, VirtualServiceSpec } from './virtual-service.ts';
 import { weightPolicyRules } from './weight-policy-rules.ts';
 import { interceptRules } from './intercept-rules.ts';
 
-const keepsPort =
+const keepsPortMessage =
   'must equal port, because DR, TUN and ranges keep the port; let the servers listen on that port, or use NAT for a single port';
 const rangeNeedsTogether = 'needs portGrouping: Together; with Separate, list the ports one by one';
 
@@ -143,7 +143,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
         typeof targetPort === 'number' &&
         targetPort !== port &&
         (forwarding.method !== 'NAT' || endPort !== undefined)
-          ? [{ path: ['spec', 'ports', index, 'targetPort'], message: keepsPort }]
+          ? [{ path: ['spec', 'ports', index, 'targetPort'], message: keepsPortMessage }]
           : [],
       ),
     cel: [
@@ -152,7 +152,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
         rule:
           'self.ports.all(p, !has(p.targetPort) || type(p.targetPort) == string || p.targetPort == p.port || ' +
           "(self.forwarding.method == 'NAT' && !has(p.endPort)))",
-        message: `targetPort ${keepsPort}`,
+        message: `targetPort ${keepsPortMessage}`,
         fieldPath: '.ports',
       },
     ],
@@ -178,13 +178,13 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
     promise: 'The sh- flags require scheduler sh, and the mh- flags require mh. Flags are unique.',
     violations: ({ scheduler, schedulerFlags }) => [
       ...schedulerFlags.flatMap((flag, index) => {
-        const desired = flag.slice(0, 2);
-        return desired === scheduler
+        const flagScheduler = flag.slice(0, 2);
+        return flagScheduler === scheduler
           ? []
           : [
               {
                 path: ['spec', 'schedulerFlags', index],
-                message: `${flag} applies to scheduler ${desired} only, and spec.scheduler is ${scheduler}`,
+                message: `${flag} applies to scheduler ${flagScheduler} only, and spec.scheduler is ${scheduler}`,
               },
             ];
       }),
@@ -241,10 +241,13 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
       if (!onePacket) return [];
       const path = ['spec', 'onePacket'];
       // ip_vs_schedule() reads the flag only for UDP. For other protocols, it would be accepted and ignored.
-      const other = ports.find(({ protocol }) => protocol !== 'UDP');
-      if (other !== undefined) {
+      const nonUdpPort = ports.find(({ protocol }) => protocol !== 'UDP');
+      if (nonUdpPort !== undefined) {
         return [
-          { path, message: `works for UDP only, and port ${other.port} is ${other.protocol}; remove it` },
+          {
+            path,
+            message: `works for UDP only, and port ${nonUdpPort.port} is ${nonUdpPort.protocol}; remove it`,
+          },
         ];
       }
       return persistence === undefined
@@ -291,7 +294,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
         'sourceRanges',
       ]),
     cel: [],
-    beyondApiServer: twoSpellings,
+    beyondApiServer: duplicateSpellingNote,
   },
   ...weightPolicyRules,
 ];

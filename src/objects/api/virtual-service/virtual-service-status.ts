@@ -8,9 +8,9 @@ import {
   list,
   objectName,
   timestamp,
-  words,
+  freeText,
 } from '../schema/fields.ts';
-import { firstOf, weightRange } from '../schema/column-texts.ts';
+import { joinFirstEntries, weightRange } from '../schema/column-texts.ts';
 import { maxPorts } from '../schema/port-name-rules.ts';
 import {
   commonStatus,
@@ -70,7 +70,7 @@ export const virtualServiceStatusSchema = lenientFields({
   intercept: lenientFields({
     networks: list(
       lenientFields({
-        network: words('a network', 64).describe('The destination CIDR.'),
+        network: freeText('a network', 64).describe('The destination CIDR.'),
         pool: objectName('the name of an AddressPool').describe('AddressPool that allows it.'),
       }),
       1,
@@ -100,22 +100,22 @@ export const virtualServiceStatusSchema = lenientFields({
   })
     .optional()
     .describe('Counts of real servers and directors.'),
-  addressList: words('addresses', 256)
+  addressList: freeText('addresses', 256)
     .optional()
     .describe('Summary that lists the first three accepted addresses, such as "192.0.2.10,2001:db8::10".'),
-  portList: words('ports', 256)
+  portList: freeText('ports', 256)
     .optional()
     .describe('Summary that lists the first four accepted ports, such as "80,443/TCP".'),
-  realServersReady: words('a share', 32)
+  realServersReady: freeText('a share', 32)
     .optional()
     .describe('Real servers that get new connections, out of all, such as "2/3".'),
-  directorsReady: words('a share', 32)
+  directorsReady: freeText('a share', 32)
     .optional()
     .describe('Directors that have programmed the current spec, out of all, such as "2/2".'),
-  check: words('types of health checks', 256)
+  check: freeText('types of health checks', 256)
     .optional()
     .describe('Types of the health checks of its real servers, such as "http" or "none".'),
-  weightPolicy: words('a word in CamelCase', 64)
+  weightPolicy: freeText('a word in CamelCase', 64)
     .optional()
     .describe('Type of the weight policy, or Static without one.'),
   weightRange: weightRange(),
@@ -150,11 +150,11 @@ export function describeVirtualServiceStatus(status: VirtualServiceStatus): Virt
   const { ports, counts } = status;
   return {
     ...status,
-    addressList: firstOf(
+    addressList: joinFirstEntries(
       listDestinations(status).map(({ ip }) => ip),
       3,
     ),
-    portList: firstOf(formatPorts(ports), 4),
+    portList: joinFirstEntries(formatPorts(ports), 4),
     ...(counts === undefined
       ? {}
       : {

@@ -213,7 +213,10 @@ export type QuorumSpec = NonNullable<VirtualServiceSpec['quorum']>;
 export type SorryServerSpec = NonNullable<VirtualServiceSpec['sorryServer']>;
 export type Persistence = NonNullable<VirtualServiceSpec['persistence']>;
 
-/** A VirtualService as written by a user, parsed, with defaults applied. The types for the kernel's are in `ipvs`. */
+/**
+ * A VirtualService as written by a user, parsed, with defaults applied. The types for virtual services in the kernel
+ * are in `ipvs`.
+ */
 export interface VirtualServiceResource {
   readonly apiVersion: typeof apiVersion;
   readonly kind: 'VirtualService';
@@ -260,7 +263,10 @@ export function isIntercepting({ addresses = [] }: Pick<VirtualServiceSpec, 'add
   return addresses.some(({ network }) => network !== undefined);
 }
 
-/** The ports as a status records them. Target ports reach the directors through the slices. */
+/**
+ * Returns the ports as the status records them, without `targetPort`. Directors get target ports from the
+ * RealServerSlices.
+ */
 export function requestedPorts({ ports }: VirtualServiceSpec): readonly Omit<VirtualPort, 'targetPort'>[] {
   return ports.map(({ targetPort: _target, ...port }) => port);
 }
@@ -277,9 +283,9 @@ export function requestedNetworks({
 export interface RequestDescription {
   readonly addresses: readonly string[];
   readonly ports: readonly string[];
-  /** Only for a VirtualService that has some. */
+  /** Present only if the VirtualService has source ranges. */
   readonly sourceRanges?: readonly string[];
-  /** Only for networks. */
+  /** Present only if the VirtualService intercepts networks instead of having VIPs. */
   readonly whenUnavailable?: 'Route' | 'Refuse';
 }
 

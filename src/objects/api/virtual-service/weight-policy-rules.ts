@@ -1,23 +1,23 @@
 import { controlPorts, neverServedPorts } from '../schema/control-ports.ts';
 import type { ResourceRule, FieldError } from '../schema/problem.ts';
 import type { VirtualServiceSpec } from './virtual-service.ts';
-import { listSchedulersWithout, loadObstacles, rejectDynamicWeights } from './schedulers.ts';
+import { listSchedulersWithout, loadWeightProblems, findLoadWeightProblem } from './schedulers.ts';
 
-const at = ['spec', 'weightPolicy'];
-const adaptive = ['CapacityEstimate', 'InFlight'];
-const measured = ['CapacityEstimate', 'LVSDynamicFeedback'];
+const policyPath = ['spec', 'weightPolicy'];
+const adaptiveTypes = ['CapacityEstimate', 'InFlight'];
+const typesWithMetrics = ['CapacityEstimate', 'LVSDynamicFeedback'];
 
 /** The fields that apply only to some policy types, each with those types. */
-const bound = [
-  ['base', adaptive],
-  ['minPercent', adaptive],
-  ['maxPercent', adaptive],
-  ['container', ['CPULimit', ...adaptive, 'LVSDynamicFeedback']],
-  ['metrics', measured],
+const typeSpecificFields = [
+  ['base', adaptiveTypes],
+  ['minPercent', adaptiveTypes],
+  ['maxPercent', adaptiveTypes],
+  ['container', ['CPULimit', ...adaptiveTypes, 'LVSDynamicFeedback']],
+  ['metrics', typesWithMetrics],
   ['dynamicFeedback', ['LVSDynamicFeedback']],
 ] as const;
 
-const metricsAt = [...at, 'metrics'];
+const metricsPath = [...policyPath, 'metrics'];
 const sources = [
   ['prometheus', 'Prometheus', 'the PromQL query'],
   ['endpoint', 'Endpoint', 'the port where real servers report'],
@@ -27,9 +27,10 @@ const sources = [
 const defaultFloor = 1;
 const defaultScale = 10;
 
-const portIsControl = 'belongs to the control plane; choose the port on which real servers report their load';
-const pathNeedsOrca = 'applies to protocol ORCA only: an agent check has no path';
-const floorAboveScale = 'is above spec.weightPolicy.dynamicFeedback.scale; it must be lower or equal';
+const controlPortMessage =
+  'belongs to the control plane; choose the port on which real servers report their load';
+const pathNeedsOrcaMessage = 'applies to protocol ORCA only: an agent check has no path';
+const floorAboveScaleMessage = 'is above spec.weightPolicy.dynamicFeedback.scale; it must be lower or equal';
 
 /** Validation rules that the weightPolicy schema cannot express. */
 export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
@@ -38,19 +39,19 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
     promise: 'A weightPolicy.type other than Static requires a scheduler that treats weights as shares.',
     violations: ({ scheduler, weightPolicy }) => {
       if (weightPolicy === undefined || weightPolicy.type === 'Static') return [];
-      const obstacle = rejectDynamicWeights(scheduler);
-      if (obstacle === undefined) return [];
-      return [{ path: [...at, 'type'], message: `cannot be ${weightPolicy.type}: ${obstacle}` }];
+      const problem = findLoadWeightProblem(scheduler);
+      if (problem === undefined) return [];
+      return [{ path: [...policyPath, 'type'], message: `cannot be ${weightPolicy.type}: ${problem}` }];
     },
     cel: [
       {
         at: ['spec'],
         rule:
           "!has(self.weightPolicy) || self.weightPolicy.type == 'Static' || " +
-          `!(self.scheduler in [${Object.keys(loadObstacles).map(quote).join(', ')}])`,
-        message: `needs one of the schedulers ${listSchedulersWithout(loadObstacles)}`,
+          `!(self.scheduler in [${Object.keys(loadWeightProblems).map(quote).join(', ')}])`,
+        message: `needs one of the schedulers ${listSchedulersWithout(loadWeightProblems)}`,
         messageExpression: `'cannot be %s: %s %s; use wlc'.format([self.weightPolicy.type, self.scheduler, {${Object.entries(
-          loadObstacles,
+          loadWeightProblems,
         )
           .map(([scheduler, why]) => `${quote(scheduler)}: ${quote(why)}`)
           .join(', ')}}[self.scheduler]])`,
@@ -65,18 +66,18 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
     violations: ({ weightPolicy }) =>
       weightPolicy === undefined
         ? []
-        : bound.flatMap(([field, types]): FieldError[] =>
+        : typeSpecificFields.flatMap(([field, types]): FieldError[] =>
             weightPolicy[field] === undefined || (types as readonly string[]).includes(weightPolicy.type)
               ? []
               : [
                   {
-                    path: [...at, field],
+                    path: [...policyPath, field],
                     message: `applies to type ${types.join(' and ')} only, and the type is ${weightPolicy.type}`,
                   },
                 ],
           ),
-    cel: bound.map(([field, types]) => ({
-      at,
+    cel: typeSpecificFields.map(([field, types]) => ({
+      at: policyPath,
       rule: `!has(self.${field}) || self.type in [${types.map(quote).join(', ')}]`,
       message: `applies to type ${types.join(' and ')} only`,
       messageExpression: `'applies to type ${types.join(' and ')} only, and the type is %s'.format([self.type])`,
@@ -92,28 +93,28 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
     violations: ({ weightPolicy }) => {
       const { metrics } = weightPolicy ?? {};
       if (metrics === undefined) return [];
-      const violations = sources.flatMap(([field, source, what]): FieldError[] => {
-        const isThere = metrics[field] !== undefined;
-        if (isThere === (metrics.source === source)) return [];
-        const message = isThere
+      const violations = sources.flatMap(([field, source, description]): FieldError[] => {
+        const isSet = metrics[field] !== undefined;
+        if (isSet === (metrics.source === source)) return [];
+        const message = isSet
           ? `applies to source ${source} only, and the source is ${metrics.source}`
-          : `is required with source ${source}: ${what}`;
-        return [{ path: [...metricsAt, field], message }];
+          : `is required with source ${source}: ${description}`;
+        return [{ path: [...metricsPath, field], message }];
       });
       if (metrics.endpoint?.protocol === 'AgentCheck' && metrics.endpoint.path !== undefined)
-        violations.push({ path: [...metricsAt, 'endpoint', 'path'], message: pathNeedsOrca });
+        violations.push({ path: [...metricsPath, 'endpoint', 'path'], message: pathNeedsOrcaMessage });
       if (metrics.endpoint !== undefined && controlPorts.includes(metrics.endpoint.port))
         violations.push({
-          path: [...metricsAt, 'endpoint', 'port'],
-          message: portIsControl,
-          sparesStored: !neverServedPorts.includes(metrics.endpoint.port),
+          path: [...metricsPath, 'endpoint', 'port'],
+          message: controlPortMessage,
+          isAllowedIfStored: !neverServedPorts.includes(metrics.endpoint.port),
         });
       return violations;
     },
     cel: [
-      ...sources.flatMap(([field, source, what]) => [
+      ...sources.flatMap(([field, source, description]) => [
         {
-          at: metricsAt,
+          at: metricsPath,
           rule: `!has(self.${field}) || self.source == ${quote(source)}`,
           message: `applies to source ${source} only`,
           messageExpression: `'applies to source ${source} only, and the source is %s'.format([self.source])`,
@@ -121,24 +122,24 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
           reason: 'FieldValueForbidden' as const,
         },
         {
-          at: metricsAt,
+          at: metricsPath,
           rule: `has(self.${field}) || self.source != ${quote(source)}`,
-          message: `is required with source ${source}: ${what}`,
+          message: `is required with source ${source}: ${description}`,
           fieldPath: `.${field}`,
           reason: 'FieldValueRequired' as const,
         },
       ]),
       {
-        at: [...metricsAt, 'endpoint'],
+        at: [...metricsPath, 'endpoint'],
         rule: "!has(self.path) || self.protocol == 'ORCA'",
-        message: pathNeedsOrca,
+        message: pathNeedsOrcaMessage,
         fieldPath: '.path',
         reason: 'FieldValueForbidden',
       },
       {
-        at: [...metricsAt, 'endpoint'],
+        at: [...metricsPath, 'endpoint'],
         rule: `!(self.port in [${controlPorts.join(', ')}])`,
-        message: portIsControl,
+        message: controlPortMessage,
         fieldPath: '.port',
         reason: 'FieldValueForbidden',
       },
@@ -149,13 +150,15 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
     promise: 'dynamicFeedback.floor is at most dynamicFeedback.scale.',
     violations: ({ weightPolicy }) => {
       const { floor = defaultFloor, scale = defaultScale } = weightPolicy?.dynamicFeedback ?? {};
-      return floor > scale ? [{ path: [...at, 'dynamicFeedback', 'floor'], message: floorAboveScale }] : [];
+      return floor > scale
+        ? [{ path: [...policyPath, 'dynamicFeedback', 'floor'], message: floorAboveScaleMessage }]
+        : [];
     },
     cel: [
       {
-        at: [...at, 'dynamicFeedback'],
+        at: [...policyPath, 'dynamicFeedback'],
         rule: `!has(self.floor) || self.floor <= (has(self.scale) ? self.scale : ${defaultScale}.0)`,
-        message: floorAboveScale,
+        message: floorAboveScaleMessage,
         fieldPath: '.floor',
       },
     ],

@@ -1,7 +1,7 @@
 import type * as z from 'zod';
-import { choice, decimal, fields, integer, label, text, words } from '../schema/fields.ts';
+import { choice, decimal, fields, integer, label, text, freeText } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
-import { listSchedulersWithout, loadObstacles } from './schedulers.ts';
+import { listSchedulersWithout, loadWeightProblems } from './schedulers.ts';
 
 export const weightPolicyTypes = [
   'Static',
@@ -12,11 +12,11 @@ export const weightPolicyTypes = [
 ] as const;
 export const weightMetricsSources = ['PodMetrics', 'Prometheus', 'Endpoint'] as const;
 
-const share = (what: string, usual: number) =>
-  decimal(0, 1).optional().describe(`${what} Default: ${usual}.`);
+const share = (description: string, defaultValue: number) =>
+  decimal(0, 1).optional().describe(`${description} Default: ${defaultValue}.`);
 
 const prometheusSchema = fields({
-  query: words('a PromQL query', 2048).describe(
+  query: freeText('a PromQL query', 2048).describe(
     'PromQL instant query. It must return one sample for each pod, with the label `pod` and optionally ' +
       '`namespace`, or one for each static address, with the label `instance`. Several samples of a pod must ' +
       'differ in the label `container`. A controller flag sets the URL of Prometheus, or without a cluster the ' +
@@ -105,7 +105,7 @@ export const weightPolicySchema = fields({
         'limits. CapacityEstimate uses the connections that each server completes per CPU, and its backlog. ' +
         'InFlight uses connection counts alone. LVSDynamicFeedback is the formula published by the authors of LVS. ' +
         'CPULimit and the source PodMetrics require a cluster. All types except Static require one of the schedulers ' +
-        `${listSchedulersWithout(loadObstacles)}.`,
+        `${listSchedulersWithout(loadWeightProblems)}.`,
     ),
   base: choice(['Prior', 'Policy'])
     .optional()
@@ -172,12 +172,18 @@ interface WithPolicy {
   readonly weightPolicy?: WeightPolicySpec | undefined;
 }
 
-/** Whether the policy ramps up new servers where directors do not. */
+/**
+ * Whether the policy itself raises the weight of a new server gradually, if the directors do not
+ * (`isRampedByDirectors`).
+ */
 export function hasOwnRamp({ weightPolicy }: WithPolicy): boolean {
   return weightPolicy?.type === 'CapacityEstimate' || weightPolicy?.type === 'InFlight';
 }
 
-/** Whether load moves weight only inside a RealServer with `weightOf: Group`. */
+/**
+ * Whether a RealServer with `weightOf: Group` keeps its total share, so that load moves weight only between its own
+ * servers.
+ */
 export function fixesGroupShares({ weightPolicy }: WithPolicy): boolean {
   return weightPolicy?.base !== 'Prior';
 }

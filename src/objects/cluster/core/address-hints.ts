@@ -38,25 +38,28 @@ const hintKeys = {
 };
 
 /**
- * Backup programs drop statuses but keep annotations. The prefix is not our API group, in which earlier releases reject
- * an unknown annotation.
+ * The annotation that records the addresses of a Service, because backup programs drop statuses but keep annotations.
+ * Its prefix is not our API group, because earlier releases reject an unknown annotation in that group.
  */
 const assignedKey = 'lvs-operator.io/assigned-addresses';
 
-/** @param passedOn the annotations that other Gateway controllers copy to the Service that they generate */
+/**
+ * @param infrastructureAnnotations the annotations of a Gateway that other Gateway controllers copy to the Service that
+ * they generate
+ */
 export function parseAddressHints(
   metadata: Metadata,
-  passedOn: Readonly<Record<string, string>> = {},
+  infrastructureAnnotations: Readonly<Record<string, string>> = {},
 ): AddressHints {
-  const annotations = { ...textMapOf(metadata.annotations), ...passedOn };
-  const first = (keys: readonly string[]): AddressHint | undefined =>
+  const annotations = { ...textMapOf(metadata.annotations), ...infrastructureAnnotations };
+  const firstHint = (keys: readonly string[]): AddressHint | undefined =>
     keys.map((key) => ({ key, value: annotations[key]?.trim() ?? '' })).find(({ value }) => value !== '');
   const [owner, assigned] = annotations[assignedKey]?.split('=') ?? [];
   return {
-    addresses: first(hintKeys.addresses),
-    pool: first(hintKeys.pool),
-    sharingKey: first(hintKeys.sharingKey),
-    isFromMetalLB: first(hintKeys.allocation) !== undefined,
+    addresses: firstHint(hintKeys.addresses),
+    pool: firstHint(hintKeys.pool),
+    sharingKey: firstHint(hintKeys.sharingKey),
+    isFromMetalLB: firstHint(hintKeys.allocation) !== undefined,
     assigned: owner === objectKey(metadata) ? (assigned?.split(',') ?? []) : [],
   };
 }

@@ -16,7 +16,9 @@ export interface ClusterFacts {
     Record<
       string,
       {
+        /** The internal addresses of the node. */
         readonly addresses: readonly IpAddress[];
+        /** Present only if the node has further addresses, such as external ones. */
         readonly allAddresses?: readonly IpAddress[];
         readonly path?: NodePathRecord;
         readonly isNetworkUnavailable?: boolean;

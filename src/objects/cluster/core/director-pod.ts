@@ -11,11 +11,12 @@ export interface DirectorPodRecord {
   readonly isRunning: boolean;
   /** Whether the director's container has restarted. */
   readonly hasRestarted: boolean;
-  /** Why it does not run, as far as Kubernetes says. */
-  readonly trouble: DirectorPodTrouble | undefined;
+  /** Why the director does not run, as far as Kubernetes says. */
+  readonly trouble: DirectorPodFault | undefined;
 }
 
-export interface DirectorPodTrouble {
+export interface DirectorPodFault {
+  /** `Withdrawn` means that the pod runs `cleanup` before an uninstall, instead of the director. */
   readonly kind: 'ImageNotPulled' | 'Crashing' | 'NotStarted' | 'NotScheduled' | 'Withdrawn';
   /** A description that is stable across the kubelet's attempts. */
   readonly detail: string;
@@ -37,7 +38,7 @@ export function parseDirectorPod(object: KubeObject): DirectorPodRecord {
   const container = directorContainer(listOf(fieldsOf(status).containerStatuses));
   // Before an uninstall the pods of the DaemonSet only clean up.
   const isWithdrawn = listOf(fieldsOf(spec).containers).some(
-    (each) => listOf(fieldsOf(each).args)[0] === 'cleanup',
+    (podContainer) => listOf(fieldsOf(podContainer).args)[0] === 'cleanup',
   );
   const isRunning =
     !isWithdrawn && container !== undefined && fieldsOf(container.state).running !== undefined;
@@ -52,7 +53,7 @@ export function parseDirectorPod(object: KubeObject): DirectorPodRecord {
       ? { kind: 'Withdrawn', detail: '' }
       : isRunning
         ? undefined
-        : readTrouble(fieldsOf(spec), fieldsOf(status), container),
+        : readPodFault(fieldsOf(spec), fieldsOf(status), container),
   };
 }
 
@@ -84,11 +85,11 @@ const imageReasons = new Set([
   'RegistryUnavailable',
 ]);
 
-function readTrouble(
+function readPodFault(
   spec: Fields<V1PodSpec>,
   { reason, conditions }: Fields<V1PodStatus>,
   container: Fields<V1ContainerStatus> | undefined,
-): DirectorPodTrouble | undefined {
+): DirectorPodFault | undefined {
   const state = fieldsOf(container?.state);
   const waiting = textOf(fieldsOf(state.waiting).reason);
   if (waiting !== undefined && imageReasons.has(waiting)) {
@@ -98,9 +99,9 @@ function readTrouble(
       detail: textOf(container?.image ?? first?.image) ?? 'its image',
     };
   }
-  const ended = state.terminated ?? fieldsOf(container?.lastState).terminated;
-  if (ended !== undefined) {
-    const { exitCode, reason: why } = fieldsOf(ended);
+  const termination = state.terminated ?? fieldsOf(container?.lastState).terminated;
+  if (termination !== undefined) {
+    const { exitCode, reason: why } = fieldsOf(termination);
     return { kind: 'Crashing', detail: `exit code ${String(exitCode)}, ${textOf(why) ?? 'Error'}` };
   }
   const unscheduled = listOf(conditions)

@@ -43,8 +43,8 @@ export interface EndpointRecord {
 }
 
 /**
- * The object behind an endpoint, as the EndpointSlice names it. Any writer of the slice can claim it, so compare it
- * with the object.
+ * The object behind an endpoint, as the EndpointSlice names it. Whoever writes the slice can name any object, so
+ * compare this with the real one.
  */
 export interface EndpointTarget {
   readonly kind: string;
@@ -81,7 +81,10 @@ function parsePort({ name, protocol, port }: Fields<DiscoveryV1EndpointPort>): E
   };
 }
 
-/** Whether it may get clients, at least as a last resort. As in kube-proxy, `serving` counts only while it terminates. */
+/**
+ * Whether the endpoint may get clients, at least as a last resort. As in kube-proxy, `serving` counts only while it
+ * terminates.
+ */
 export function canRespond({ isReady, isServing, isTerminating }: EndpointRecord): boolean {
   return isReady || (isServing && isTerminating);
 }

@@ -2,15 +2,19 @@ import { createHash } from 'node:crypto';
 import { ipFromBytes, type IpAddress } from '#base';
 import type { NodeRecord } from './node.ts';
 
-/** The addresses to which directors send packets for pods on a director node. See `plan` and `host-network`. */
+/**
+ * The addresses by which directors reach the pods on a director node, bypassing the IPVS of that node. IPVS uses
+ * `addresses` as the real server, although no device has them. A permanent neighbour entry maps them to
+ * `hardwareAddress`, the MAC address of the interface `lvs-in` on that node.
+ */
 export interface NodePathRecord {
   readonly addresses: readonly IpAddress[];
   readonly hardwareAddress: string;
 }
 
 /** 169.254.80.0/20, away from the link-local addresses that clouds, DNS caches and pod networks use. */
-const network = [169, 254, 80, 0] as const;
-const size = 4096;
+const pathNetwork = [169, 254, 80, 0] as const;
+const pathNetworkSize = 4096;
 
 /**
  * Computes the path of each director node. Every director derives the same IP addresses, so that `mh` picks the same
@@ -21,10 +25,11 @@ export function nodePaths(directors: readonly NodeRecord[]): ReadonlyMap<string,
   const taken = new Set<number>();
   const paths = new Map<string, NodePathRecord>();
   for (const { name, uid } of directors.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
-    let number = digest(name).readUInt32BE(0) % size;
-    while (taken.has(number) && taken.size < size) number = (number + 1) % size;
-    taken.add(number);
-    const ip4 = [network[0], network[1], network[2] + (number >> 8), number & 0xff];
+    let hostNumber = digest(name).readUInt32BE(0) % pathNetworkSize;
+    while (taken.has(hostNumber) && taken.size < pathNetworkSize)
+      hostNumber = (hostNumber + 1) % pathNetworkSize;
+    taken.add(hostNumber);
+    const ip4 = [pathNetwork[0], pathNetwork[1], pathNetwork[2] + (hostNumber >> 8), hostNumber & 0xff];
     const ip6 = [0xfd, 0x4c, 0x56, 0, 0, 0, 0, 0, 0, 0, 0, 0, ...ip4];
     const hardware = [0x02, 0x4c, ...digest(uid || name).subarray(0, 4)];
     paths.set(name, {

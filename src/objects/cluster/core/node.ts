@@ -20,7 +20,8 @@ export interface NodeRecord {
   readonly isUnschedulable: boolean;
   /** Whether a user has drained the node, so that its real servers get no new connections. */
   readonly isDraining: boolean;
-  readonly strayAnnotation?: Problem;
+  /** The warning about an annotation of ours that has no effect on the node, or not the one that its value suggests. */
+  readonly annotationWarning?: Problem;
   readonly labels: Readonly<Record<string, string>>;
 }
 
@@ -43,10 +44,10 @@ export function parseNode(object: KubeObject): NodeRecord {
     const { type, address } = fieldsOf(entry);
     return type === 'InternalIP' ? [textOf(address) ?? ''] : [];
   });
-  const has = (wanted: string): boolean =>
+  const hasCondition = (wanted: string): boolean =>
     listOf(conditions).some((condition) => {
-      const { type, status: holds } = fieldsOf(condition);
-      return type === wanted && holds === 'True';
+      const { type, status: conditionStatus } = fieldsOf(condition);
+      return type === wanted && conditionStatus === 'True';
     });
   return {
     name: metadata.name,
@@ -54,20 +55,20 @@ export function parseNode(object: KubeObject): NodeRecord {
     addresses: readAddresses(listOf(addresses).map((entry) => textOf(fieldsOf(entry).address) ?? '')),
     internalAddresses: readAddresses(internal),
     podCidrs: readNetworks(podNetworks.length > 0 ? podNetworks : [textOf(podCIDR) ?? '']),
-    isReady: has('Ready'),
-    ...(has('NetworkUnavailable') && { isNetworkUnavailable: true }),
+    isReady: hasCondition('Ready'),
+    ...(hasCondition('NetworkUnavailable') && { isNetworkUnavailable: true }),
     isUnschedulable: unschedulable === true,
     isDraining: Object.hasOwn(fieldsOf(metadata.annotations), drainAnnotation),
-    ...readStrayAnnotation('Node', object),
+    ...readAnnotationWarning('Node', object),
     labels: textMapOf(metadata.labels),
   };
 }
 
-export function readStrayAnnotation(
+export function readAnnotationWarning(
   kind: 'Node' | 'Pod',
   object: KubeObject,
-): Pick<NodeRecord, 'strayAnnotation'> {
+): Pick<NodeRecord, 'annotationWarning'> {
   const { name, annotations } = asModel<V1Node>(object).metadata;
-  const [strayAnnotation] = warnOfAnnotations(kind, { name, annotations: fieldsOf(annotations) });
-  return strayAnnotation === undefined ? {} : { strayAnnotation };
+  const [annotationWarning] = warnOfAnnotations(kind, { name, annotations: fieldsOf(annotations) });
+  return annotationWarning === undefined ? {} : { annotationWarning };
 }

@@ -2,7 +2,7 @@ import { parseQuantity } from './quantity.ts';
 import { asModel, fieldsOf, listOf, textOf, type Unchecked } from '../read-fields.ts';
 import type { KubeObject, V1Pod, V1ResourceRequirements } from '#kube';
 
-/** CPU and memory that are in force. A value is undefined if it is not set. */
+/** The CPU and memory limits and requests that are in force. A value is undefined if it is not set. */
 interface Bounds {
   /** In cores. */
   readonly cpuLimit: number | undefined;
@@ -13,7 +13,10 @@ interface Bounds {
 
 /** The resources of the container that counts as the application. */
 export interface ContainerResources extends Bounds {
-  /** Its name. Metrics may also list the sandbox, an init container or a debugger. */
+  /**
+   * The name of the container. It is needed to pick its metrics, which may also list the sandbox, an init container or
+   * a debugger.
+   */
   readonly container?: string;
   /** Whether it is the pod's default container. Absent if the pod has no other one. */
   readonly isDefault?: boolean;
@@ -35,24 +38,25 @@ export interface PodResources extends ContainerResources {
 
 /**
  * Chooses the container that does the work. Limits hold for each container, so their sum says little about a pod with
- * sidecars. The first match wins: the name, the container that declares one of the ports, the default container.
+ * sidecars. The first match wins: the container called `name`, one that declares one of `ports`, the default container.
  */
-export function applicationOf(
+export function findApplicationContainer(
   pod: PodResources,
   name: string | undefined,
   ports: readonly number[],
 ): ContainerResources {
   const { containers } = pod;
   if (containers === undefined) return pod;
-  const listening = containers.filter((one) => one.ports.some((port) => ports.includes(port)));
+  const listening = containers.filter((container) => container.ports.some((port) => ports.includes(port)));
   const named = containers.find(({ container }) => container === name);
-  // A service often has a port of an exporter beside that of the application.
+  // Several containers may listen on the ports, such as the application and a metrics exporter. The default container
+  // then wins.
   const candidates = listening.length > 0 ? listening : containers;
   return named ?? candidates.find(({ isDefault }) => isDefault === true) ?? candidates[0] ?? pod;
 }
 
 /** The cache is cleared at this size. Replicas of a workload share one entry. */
-const poolMax = 4096;
+const maxPoolSize = 4096;
 
 /** Interns equal resources, as `SharedValues` does for labels. */
 export class SharedResources {
@@ -63,7 +67,7 @@ export class SharedResources {
     const key = JSON.stringify(resources);
     const known = this.#pool.get(key);
     if (known !== undefined) return known;
-    if (this.#pool.size >= poolMax) this.#pool.clear();
+    if (this.#pool.size >= maxPoolSize) this.#pool.clear();
     this.#pool.set(key, resources);
     return resources;
   }
@@ -73,41 +77,52 @@ export class SharedResources {
 function readResources(object: KubeObject): PodResources {
   const { metadata, spec, status } = asModel<V1Pod>(object);
   const { containers, initContainers, resources } = fieldsOf(spec);
-  const { containerStatuses, initContainerStatuses, resources: enacted } = fieldsOf(status);
-  const ofPod = readBounds(resources === undefined ? undefined : (enacted ?? resources));
+  const { containerStatuses, initContainerStatuses, resources: podResourcesInForce } = fieldsOf(status);
+  const podBounds = readBounds(resources === undefined ? undefined : (podResourcesInForce ?? resources));
   const statuses = [...listOf(containerStatuses), ...listOf(initContainerStatuses)].map(fieldsOf);
   // A native sidecar is an init container with `restartPolicy: Always` (KEP-753).
-  const sidecars = listOf(initContainers).filter((one) => fieldsOf(one).restartPolicy === 'Always');
-  const all = [...listOf(containers), ...sidecars].map((entry): Container => {
-    const { name, ports, resources: wanted } = fieldsOf(entry);
-    const own = readBounds(statuses.find((one) => one.name === name)?.resources ?? wanted);
+  const sidecars = listOf(initContainers).filter(
+    (container) => fieldsOf(container).restartPolicy === 'Always',
+  );
+  const allContainers = [...listOf(containers), ...sidecars].map((entry): Container => {
+    const { name, ports, resources: specResources } = fieldsOf(entry);
+    const containerBounds = readBounds(
+      statuses.find((containerStatus) => containerStatus.name === name)?.resources ?? specResources,
+    );
     const declared = sidecars.includes(entry) ? [] : listOf(ports);
     return {
       container: textOf(name) ?? '',
       ports: declared.map((port) => Number(fieldsOf(port).containerPort)),
-      cpuLimit: lower(own.cpuLimit, ofPod.cpuLimit),
-      cpuRequest: own.cpuRequest ?? ofPod.cpuRequest,
-      memoryLimit: lower(own.memoryLimit, ofPod.memoryLimit),
+      cpuLimit: lower(containerBounds.cpuLimit, podBounds.cpuLimit),
+      cpuRequest: containerBounds.cpuRequest ?? podBounds.cpuRequest,
+      memoryLimit: lower(containerBounds.memoryLimit, podBounds.memoryLimit),
     };
   });
   const annotated = fieldsOf(metadata.annotations)['kubectl.kubernetes.io/default-container'];
-  const main = all.find(({ container }) => container === annotated) ?? all[0];
-  const { cpuLimit, cpuRequest, memoryLimit } = main ?? ofPod;
+  const main = allContainers.find(({ container }) => container === annotated) ?? allContainers[0];
+  const { cpuLimit, cpuRequest, memoryLimit } = main ?? podBounds;
   const bounds = { cpuLimit, cpuRequest, memoryLimit };
   if (main === undefined) return bounds;
   const chosen = { ...bounds, container: main.container };
-  if (all.length === 1) return chosen;
-  const whole: Bounds = {
-    cpuLimit: ofPod.cpuLimit ?? sumOf(all, 'cpuLimit'),
-    cpuRequest: ofPod.cpuRequest ?? sumOf(all, 'cpuRequest'),
-    memoryLimit: ofPod.memoryLimit ?? sumOf(all, 'memoryLimit'),
+  if (allContainers.length === 1) return chosen;
+  const podTotal: Bounds = {
+    cpuLimit: podBounds.cpuLimit ?? sumOf(allContainers, 'cpuLimit'),
+    cpuRequest: podBounds.cpuRequest ?? sumOf(allContainers, 'cpuRequest'),
+    memoryLimit: podBounds.memoryLimit ?? sumOf(allContainers, 'memoryLimit'),
   };
-  return { ...chosen, containers: all.map((one) => ({ ...one, isDefault: one === main, ofPod: whole })) };
+  return {
+    ...chosen,
+    containers: allContainers.map((container) => ({
+      ...container,
+      isDefault: container === main,
+      ofPod: podTotal,
+    })),
+  };
 }
 
 /** If one container has no such bound, the pod has none. */
 function sumOf(containers: readonly Bounds[], bound: keyof Bounds): number | undefined {
-  const sum = containers.reduce((total, one) => total + (one[bound] ?? Number.NaN), 0);
+  const sum = containers.reduce((total, container) => total + (container[bound] ?? Number.NaN), 0);
   return Number.isNaN(sum) ? undefined : sum;
 }
 

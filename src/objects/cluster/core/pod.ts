@@ -1,12 +1,12 @@
 import type { IpAddress, Problem } from '#base';
 import type { KubeObject, ListOptions, V1Pod } from '#kube';
 import { readAddresses } from './networks.ts';
-import { drainAnnotation, readStrayAnnotation } from './node.ts';
+import { drainAnnotation, readAnnotationWarning } from './node.ts';
 import { SharedResources, type PodResources } from './pod-resources.ts';
 import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
 
 /** The cache is cleared at this size. Values in use stay in the store, and later pods share new entries. */
-const poolMax = 4096;
+const maxPoolSize = 4096;
 
 /**
  * Interns equal values. JSON parsing allocates new objects and strings for every pod, but the replicas of a workload
@@ -19,7 +19,7 @@ class SharedValues {
     const text = JSON.stringify(value);
     const known = this.#pool.get(text);
     if (known !== undefined) return known as Value;
-    if (this.#pool.size >= poolMax) this.#pool.clear();
+    if (this.#pool.size >= maxPoolSize) this.#pool.clear();
     this.#pool.set(text, value);
     return value;
   }
@@ -51,7 +51,7 @@ export interface PodRecord {
   readonly deletionDeadlineMs: number | undefined;
   /** Set if it has the annotation of `lvs-operator drain server`. */
   readonly isDraining?: true;
-  readonly strayAnnotation?: Problem;
+  readonly annotationWarning?: Problem;
   /** Whether it shares its node's addresses, along with every other host-network pod there. */
   readonly isHostNetwork: boolean;
   /** Set if a container is privileged or has NET_ADMIN, so that it could add a VIP or a tunnel. */
@@ -92,7 +92,7 @@ function parsePod(object: KubeObject, shared: SharedValues, resources: SharedRes
     phase: phases.find((known) => known === phase) ?? (phase === undefined ? 'Pending' : 'Unknown'),
     deletionDeadlineMs: readTimeMs(metadata.deletionTimestamp),
     ...(Object.hasOwn(fieldsOf(metadata.annotations), drainAnnotation) && { isDraining: true }),
-    ...readStrayAnnotation('Pod', object),
+    ...readAnnotationWarning('Pod', object),
     isHostNetwork: hostNetwork === true,
     ...(isNetworkAdmin(object) && { isNetworkAdmin: true }),
     ...(namedPorts.length > 0 && { namedPorts: shared.share(namedPorts) }),
@@ -103,7 +103,9 @@ function parsePod(object: KubeObject, shared: SharedValues, resources: SharedRes
 /** As for the targetPort of a Service, the ports of native sidecars count after those of the containers. */
 function readNamedPorts(pod: KubeObject): readonly NamedPort[] {
   const { containers, initContainers } = fieldsOf(asModel<V1Pod>(pod).spec);
-  const sidecars = listOf(initContainers).filter((one) => fieldsOf(one).restartPolicy === 'Always');
+  const sidecars = listOf(initContainers).filter(
+    (container) => fieldsOf(container).restartPolicy === 'Always',
+  );
   return [...listOf(containers), ...sidecars]
     .flatMap((container) => listOf(fieldsOf(container).ports))
     .flatMap((entry) => {

@@ -26,7 +26,7 @@ export function parseServicePorts(object: KubeObject): ServicePortsRecord {
   const localIps =
     healthCheckNodePort === undefined
       ? []
-      : listOf(ingress).flatMap((one) => textOf(fieldsOf(one)['ip']) ?? []);
+      : listOf(ingress).flatMap((entry) => textOf(fieldsOf(entry)['ip']) ?? []);
   return {
     namespace: metadata.namespace ?? '',
     name: metadata.name,
@@ -42,9 +42,9 @@ export function parseServicePorts(object: KubeObject): ServicePortsRecord {
 
 /** Kubernetes also accepts IPv4 addresses with leading zeros, and as IPv4-mapped IPv6 addresses. */
 function canonicalAddress(text: string): string {
-  const plain = text.replace(/\b0+(?=\d)/g, '');
-  const url = URL.parse(`http://[${plain}]`);
+  const withoutLeadingZeros = text.replace(/\b0+(?=\d)/g, '');
+  const url = URL.parse(`http://[${withoutLeadingZeros}]`);
   const [, high, low] = /^\[::ffff:(\w+):(\w+)\]$/.exec(url?.hostname ?? '') ?? [];
-  if (high === undefined || low === undefined) return tryParseIpAddress(plain) ?? text;
+  if (high === undefined || low === undefined) return tryParseIpAddress(withoutLeadingZeros) ?? text;
   return Buffer.from(high.padStart(4, '0') + low.padStart(4, '0'), 'hex').join('.');
 }

@@ -40,7 +40,7 @@ export interface ServiceRecord {
   readonly hasCiliumNodes?: true;
   /** The annotation of another load balancer that makes the source ranges a deny list, if there is one. */
   readonly denyListAnnotation?: string;
-  /** `spec.loadBalancerIP`, which Kubernetes deprecates. 0.0.0.0, with which kube-vip asks for DHCP, names none. */
+  /** `spec.loadBalancerIP`, which Kubernetes deprecates. Undefined for 0.0.0.0, with which kube-vip asks for DHCP. */
   readonly loadBalancerIP: string | undefined;
   /** The published `status.loadBalancer.ingress`. */
   readonly ingress: readonly IngressRecord[];
@@ -91,7 +91,7 @@ export function parseService(object: KubeObject): ServiceRecord {
   const ranges = textsOf(fields.loadBalancerSourceRanges);
   const affinity = fieldsOf(fieldsOf(fields.sessionAffinityConfig).clientIP).timeoutSeconds;
   const policy = fields.ipFamilyPolicy;
-  const named = textOf(fields.loadBalancerIP);
+  const loadBalancerIp = textOf(fields.loadBalancerIP);
   const families = textsOf(fields.ipFamilies).filter((family) => family === 'IPv4' || family === 'IPv6');
   return {
     namespace: metadata.namespace ?? '',
@@ -125,7 +125,7 @@ export function parseService(object: KubeObject): ServiceRecord {
     ...(annotations[rangesPolicyAnnotation]?.toLowerCase() === 'deny'
       ? { denyListAnnotation: rangesPolicyAnnotation }
       : {}),
-    loadBalancerIP: named === '' || named === '0.0.0.0' ? undefined : named,
+    loadBalancerIP: loadBalancerIp === '' || loadBalancerIp === '0.0.0.0' ? undefined : loadBalancerIp,
     ingress: listOf(fieldsOf(fieldsOf(status).loadBalancer).ingress).map((entry) =>
       parseIngress(fieldsOf(entry)),
     ),

@@ -38,7 +38,7 @@ export interface SwitchPort {
 /** Says which Gateway a Service is for. */
 export const gatewayAnnotation = `${apiGroup}/gateway`;
 
-/** It is `true` if the record has `keepsClients`. */
+/** Stores `keepsClients` of the record. Its value is `true` if the L7 switches see the addresses of clients. */
 export const keepsClientsAnnotation = `${apiGroup}/keeps-clients`;
 
 export const switchServiceLabels = {
@@ -87,10 +87,10 @@ export function parseSwitchService(object: KubeObject): SwitchServiceRecord {
 }
 
 /**
- * Maps each port on which L7 switches listen to its Gateway and port. If two Services claim one, the older wins, and
- * the controller gives the other a new one.
+ * Maps each port on which L7 switches listen to its Gateway and the Gateway's port. If two Services have the same
+ * target port, the older one wins, and the controller gives the other a new port.
  */
-export function portsOfSwitches(
+export function mapSwitchPorts(
   services: Iterable<SwitchServiceRecord>,
 ): ReadonlyMap<number, { readonly gateway: string; readonly port: number }> {
   const owners = new Map<number, { readonly gateway: string; readonly port: number }>();

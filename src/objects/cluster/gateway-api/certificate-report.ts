@@ -11,26 +11,29 @@ import { asModel, fieldsOf, textOf } from '../read-fields.ts';
  */
 export type CertificateReport = ReadonlyMap<string, string>;
 
-/** Release 0.3.0 has no `lastGoodName`, and writes and expects this end of a problem instead. */
-export const lastGoodInUse = 'Its last good certificate is in use.';
+/**
+ * Release 0.3.0 does not know the keys of `lastGoodKey`. It writes and expects this sentence at the end of a problem
+ * instead.
+ */
+export const lastGoodSentence = 'Its last good certificate is in use.';
 
-/** The controller knows a missing object by this text, which is the same in all releases. */
+/** The controller recognises a missing object by this text, so it must stay the same in all releases. */
 export function describeMissing(object: string): string {
   return `There is no ${object}.`;
 }
 
 /** Returns the report key that exists while a Secret has a problem, and its last good certificate is in use. */
-export function lastGoodName(key: string): string {
+export function lastGoodKey(key: string): string {
   return `${key} LastGood`;
 }
 
 /** Returns the report key of a ConfigMap with CA certificates. @param key `namespace/name` */
-export function caCertificatesName(key: string): string {
+export function caCertificatesKey(key: string): string {
   return `ConfigMap ${key}`;
 }
 
 /** Returns the report key of a Secret for basic authentication. @param key `namespace/name` */
-export function passwordsName(key: string): string {
+export function passwordsReportKey(key: string): string {
   return `Passwords ${key}`;
 }
 
@@ -38,12 +41,12 @@ export function passwordsName(key: string): string {
  * Returns the report key of a listener with a certificate that clients reject, or soon will.
  * @param gateway `namespace/name`
  */
-export function listenerName(gateway: string, listener: string): string {
+export function listenerReportKey(gateway: string, listener: string): string {
   return `Listener ${gateway}/${listener}`;
 }
 
 /** Returns the report key of a backend whose DNS name gives it no servers. */
-export function dnsBackendName(
+export function dnsBackendKey(
   { namespace, name }: { readonly namespace?: string | undefined; readonly name: string },
   port: number,
 ): string {
@@ -52,9 +55,12 @@ export function dnsBackendName(
 
 /** The ConfigMap with the report, in the namespace of the L7 switches. */
 export const certificateReportName = 'lvs-switch-certificates';
-const entry = 'certificates.json';
+const dataKey = 'certificates.json';
 
-/** The version is beside the entries. A controller of version 0.1.0 skips it, because it is not a string. */
+/**
+ * `schemaVersion` is stored in the same JSON object as the entries. A controller of version 0.1.0 skips it, because it
+ * is not a string.
+ */
 export const certificateReportFormat: StoredFormat<Readonly<Record<string, string>>> = {
   version: 1,
   earlierVersions: [undefined],
@@ -68,7 +74,7 @@ export function certificateReports(namespace: string): ListOptions {
 }
 
 /** The size limit in characters. A ConfigMap holds 1 MiB, and a character can take several bytes. */
-const mostText = 300_000;
+const maxReportLength = 300_000;
 
 /**
  * Returns the ConfigMap's `data`. Equal reports give the same text. While it is too long, the namespace with the most
@@ -83,14 +89,16 @@ export function formatCertificateReport(report: CertificateReport): Readonly<Rec
     undefined,
     1,
   );
-  if (text.length <= mostText) return { [entry]: text };
+  if (text.length <= maxReportLength) return { [dataKey]: text };
   const lengths = new Map<string, number>();
   for (const [secret, problem] of report) {
     const namespace = namespaceOf(secret);
     lengths.set(namespace, (lengths.get(namespace) ?? 0) + secret.length + problem.length);
   }
-  const [longest] = [...lengths].toSorted(([, a], [, b]) => b - a)[0] ?? [];
-  return formatCertificateReport(new Map([...report].filter(([secret]) => namespaceOf(secret) !== longest)));
+  const [largestNamespace] = [...lengths].toSorted(([, a], [, b]) => b - a)[0] ?? [];
+  return formatCertificateReport(
+    new Map([...report].filter(([secret]) => namespaceOf(secret) !== largestNamespace)),
+  );
 }
 
 function namespaceOf(secret: string): string {
@@ -100,15 +108,15 @@ function namespaceOf(secret: string): string {
 /** Returns an empty report if the document is corrupt or has a newer version. */
 export function parseCertificateReport(object: KubeObject, logger: Pick<Logger, 'warn'>): CertificateReport {
   const { metadata, data } = asModel<V1ConfigMap>(object);
-  const decoded = decodeDocument(certificateReportFormat, textOf(fieldsOf(data)[entry]) ?? '{}');
+  const decoded = decodeDocument(certificateReportFormat, textOf(fieldsOf(data)[dataKey]) ?? '{}');
   if (decoded.ok) return withLastGoodKeys(Object.entries(decoded.value));
-  const name = `${entry} in ConfigMap ${objectKey(metadata)}`;
+  const name = `${dataKey} in ConfigMap ${objectKey(metadata)}`;
   warnUnusable(logger, `${name} ${decoded.reason}. ${certificateReportFormat.fallback}`);
   return new Map();
 }
 
-/** Completes a report of release 0.3.0 or earlier. */
+/** Adds the keys of `lastGoodKey` to a report of release 0.3.0 or earlier, which lacks them. */
 function withLastGoodKeys(entries: readonly (readonly [string, string])[]): CertificateReport {
-  const kept = entries.filter(([, problem]) => problem.endsWith(lastGoodInUse));
-  return new Map([...entries, ...kept.map(([key]) => [lastGoodName(key), ''] as const)]);
+  const lastGoodEntries = entries.filter(([, problem]) => problem.endsWith(lastGoodSentence));
+  return new Map([...entries, ...lastGoodEntries.map(([key]) => [lastGoodKey(key), ''] as const)]);
 }

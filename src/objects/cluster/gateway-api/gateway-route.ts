@@ -51,11 +51,14 @@ export interface BackendRef {
   readonly portName?: string;
   /** Whether an Ingress says that the servers expect TLS. */
   readonly needsTls?: boolean;
-  /** Whether its IngressClass lets that TLS go without a policy. Undefined if the class has no say. */
+  /**
+   * Whether the IngressClass allows TLS without verification if there is no BackendTLSPolicy. Undefined if the Ingress
+   * needs no TLS, or asks for verification.
+   */
   readonly mayBeUnverified?: boolean;
   /** For the Service of an `auth-url`: whether its IngressClass shares it with all namespaces. */
   readonly isShared?: boolean;
-  /** Whether `name` is the host of an Ingress's `auth-url`, and no Service. */
+  /** Whether `name` is the DNS name in an Ingress's `auth-url`, rather than the name of a Service. */
   readonly isHost?: boolean;
   /** The weight relative to the other backends, from 0 to 1,000,000. */
   readonly weight: number;

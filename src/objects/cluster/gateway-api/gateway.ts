@@ -145,7 +145,7 @@ export interface GatewayStatus {
   readonly conditions: readonly Condition[];
   readonly addresses: readonly GatewayAddress[];
   readonly listeners: readonly ListenerStatus[];
-  /** Absent until there has been one, because older CRDs lack the field. */
+  /** The number of attached ListenerSets. Absent until one has attached, because older CRDs lack the field. */
   readonly attachedListenerSets?: number;
 }
 
@@ -174,13 +174,13 @@ export function parseGateway(object: KubeObject): GatewayRecord {
   const spec = fieldsOf(object['spec']);
   const status = fieldsOf(object['status']);
   const { attachedListenerSets } = status;
-  const passedOn = textMapOf(fieldsOf(spec['infrastructure'])['annotations']);
+  const infrastructureAnnotations = textMapOf(fieldsOf(spec['infrastructure'])['annotations']);
   return {
     ...gatewayObject(object),
     isDeleting: typeof metadata['deletionTimestamp'] === 'string',
     isRestored: isRestored(metadata),
-    hints: parseAddressHints(metadata, passedOn),
-    misplacedAnnotations: Object.keys(passedOn).filter(
+    hints: parseAddressHints(metadata, infrastructureAnnotations),
+    misplacedAnnotations: Object.keys(infrastructureAnnotations).filter(
       (key) => key.startsWith(`${apiGroup}/`) || key === sourceRangesAnnotation,
     ),
     annotations: Object.fromEntries(
@@ -257,14 +257,15 @@ function parseGatewayTls({ frontend, backend }: Fields, namespace: string): Gate
     const { validation } = fieldsOf(tls);
     return validation === undefined ? undefined : parseValidation(fieldsOf(validation), namespace);
   };
-  const { clientCertificateRef: own } = fieldsOf(backend);
+  const { clientCertificateRef } = fieldsOf(backend);
   return {
     validation: validationOf(byDefault),
     ports: listOf(perPort).map((entry) => {
       const { port, tls } = fieldsOf(entry);
       return { port: typeof port === 'number' ? port : 0, validation: validationOf(tls) };
     }),
-    ownCertificateRef: own === undefined ? undefined : parseRef(own, namespace),
+    ownCertificateRef:
+      clientCertificateRef === undefined ? undefined : parseRef(clientCertificateRef, namespace),
   };
 }
 
@@ -275,7 +276,7 @@ function parseValidation({ caCertificateRefs, mode }: Fields, namespace: string)
   };
 }
 
-/** @param ownNamespace the default, as is the kind Secret */
+/** @param ownNamespace the namespace of a reference that names none. The default kind is Secret. */
 function parseRef(ref: unknown, ownNamespace: string): ReferredObject {
   const { group, kind, namespace, name } = fieldsOf(ref);
   return {
@@ -286,7 +287,10 @@ function parseRef(ref: unknown, ownNamespace: string): ReferredObject {
   };
 }
 
-/** Anybody who has a route can reach a VIP, so it meets only the widest `routability`, or none. */
+/**
+ * Reads `spec.addresses`, and leaves out the entries with a restricted `routability`. Anybody who has a route can reach
+ * a VIP, so we can serve only a public `routability`, or an unset one.
+ */
 function parseSpecAddresses(spec: Fields): Pick<GatewayRecord, 'addresses' | 'restrictedRoutability'> {
   const isPublic = (owner: unknown): boolean =>
     ['', 'External', 'Public'].includes(textOf(fieldsOf(owner)['routability']) ?? '');
@@ -298,9 +302,10 @@ function parseSpecAddresses(spec: Fields): Pick<GatewayRecord, 'addresses' | 're
     isPublic(entry) ? [] : `spec.addresses[${index}].routability`,
   );
   if (restrictedRoutability.length === 0) return { addresses: entries.map(parseAddress) };
-  // An entry without a value would inherit the VIP that the Gateway has for a restricted one.
-  const named = entries.filter(isPublic).map(parseAddress);
-  return { addresses: named.filter(({ value }) => value !== ''), restrictedRoutability };
+  // Entries without a value are dropped too. Such an entry could be given the VIP that the Gateway already has for a
+  // restricted entry.
+  const publicAddresses = entries.filter(isPublic).map(parseAddress);
+  return { addresses: publicAddresses.filter(({ value }) => value !== ''), restrictedRoutability };
 }
 
 function parseAddress(address: unknown): GatewayAddress {

@@ -24,6 +24,7 @@ export interface HttpRoute extends GatewayRoute {
   readonly ingress?: IngressOrigin;
 }
 
+/** Describes a route that was translated from one rule of an Ingress. */
 export interface IngressOrigin {
   /** The position in `spec.rules`. The default backend comes after the last rule. */
   readonly rule: number;
@@ -35,25 +36,31 @@ export interface IngressOrigin {
   readonly secretName?: string | undefined;
   /** Whether `spec.tls` lists its host. */
   readonly hasTls?: boolean;
-  /** Whether it serves HTTP only because it has no `tls` of its own. */
+  /**
+   * Whether the route serves plain HTTP only because its Ingress has no `tls` for the host. With `tls`, it would
+   * redirect to HTTPS.
+   */
   readonly lacksRedirect?: boolean;
-  /** The beginnings of the paths that an annotation closes for all Ingresses of the host. */
+  /**
+   * The path prefixes that get an error on the whole host, for all its Ingresses. ingress-nginx protects them by this
+   * annotation, which we do not support.
+   */
   readonly hostClosure?: { readonly annotation: string; readonly starts: readonly string[] } | undefined;
   /** Whether its class lets namespaces share a host. */
   readonly sharesHosts?: boolean | undefined;
-  /** What turns its clients away, such as `login`. */
+  /** The protections that can deny a client, such as `login` and `source ranges`. */
   readonly protections?: readonly string[];
-  /** The other names of its host in ingress-nginx. */
+  /** The other names (server aliases) that its host has in ingress-nginx. */
   readonly aliases?: readonly string[] | undefined;
-  /** Whether it only closes the protected paths of such a name. */
+  /** Whether the route is for one of those aliases. It then only gives an error for the protected paths. */
   readonly isAlias?: boolean;
   /** The backend that gets the TLS connections of its host, if the listener allows that. */
   readonly passthrough?: BackendRef | undefined;
-  /** Those that depend on the other Ingresses of its host. */
+  /** The problems that depend on the other Ingresses of its host. */
   readonly problems?: readonly Problem[];
   /** The clients that get 403. */
   readonly deniedRanges?: readonly Cidr[] | undefined;
-  /** Those of its Ingress, to which a canary's are compared. */
+  /** The annotations of its Ingress. Those of a canary Ingress are compared with them. */
   readonly annotations?: Readonly<Record<string, string>>;
   /** Set for a canary Ingress. Its route has no rules and no listeners, and only adds backends to other rules. */
   readonly canary?: Canary & { readonly paths: readonly CanaryPath[] };
@@ -70,15 +77,16 @@ export interface WrittenPath {
   readonly pathType: string;
   /** Whether its annotations make it a regular expression in ingress-nginx. */
   readonly isPattern: boolean;
+  /** Whether the Ingress restricts its clients, for example by a login or source ranges. */
   readonly isProtected: boolean;
   /** What it matches by itself, or undefined if it gets no requests. */
   readonly match: Omit<HttpRouteMatch, 'headers' | 'queryParams'> | undefined;
-  /** If it is protected and not supported, the text with which its requests begin. */
+  /** Set if the path is protected but not supported: requests that begin with this text get an error. */
   readonly closedStart?: string | undefined;
 }
 
 export type HttpRouteRuleRecord = {
-  /** Whether its author wants some clients turned away, so that no wider rule may get its requests. */
+  /** Whether the rule restricts its clients, by a login or source ranges. No wider rule may then get its requests. */
   readonly isProtected?: boolean;
   readonly written?: WrittenPath;
 } & (
@@ -114,8 +122,10 @@ export function parseGrpcRoute(object: KubeObject): HttpRoute {
 
 function parseRoute(kind: HttpRoute['kind'], object: KubeObject): HttpRoute {
   const route = parseGatewayRoute(kind, object);
-  const { hostnames, rules: written } = fieldsOf(object['spec']);
-  const rules = listOf(written).map((rule, index) => parseRule(fieldsOf(rule), index, { ...route, kind }));
+  const { hostnames, rules: writtenRules } = fieldsOf(object['spec']);
+  const rules = listOf(writtenRules).map((rule, index) =>
+    parseRule(fieldsOf(rule), index, { ...route, kind }),
+  );
   return {
     ...route,
     kind,
@@ -147,12 +157,12 @@ function parseRule(
       authRefs: listExternalAuth(parsed.value).map(({ backendRef }) => parseBackendRef(backendRef, route)),
     };
   const matches = listClosedMatches(route.kind, rule, route.sourceRanges !== undefined);
-  const bare = matches.length === 0 ? undefined : parseRouteRule(route.kind, { matches });
+  const closedRule = matches.length === 0 ? undefined : parseRouteRule(route.kind, { matches });
   const messages = parsed.problems.map(({ message }) => message);
   return {
     ...protection,
     kind: 'unsupported',
-    closed: bare?.ok === true ? bare.value : undefined,
+    closed: closedRule?.ok === true ? closedRule.value : undefined,
     message: messages.join(' ').replaceAll('spec.rules[0]', `spec.rules[${index}]`),
   };
 }

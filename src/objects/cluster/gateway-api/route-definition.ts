@@ -19,7 +19,7 @@ const retryPath = 'schema.openAPIV3Schema.properties.spec.properties.rules.items
 /** The CRD of the standard channel lacks `retry`, and the API server then drops that field. */
 export function parseRouteDefinition({ spec }: KubeObject): { readonly hasRetries: boolean } {
   const version = listOf(fieldsOf(spec)['versions']).find(
-    (one) => fieldsOf(one)['name'] === httpRouteType.version,
+    (candidate) => fieldsOf(candidate)['name'] === httpRouteType.version,
   );
   return {
     hasRetries: retryPath.reduce<unknown>((value, key) => fieldsOf(value)[key], version) !== undefined,

@@ -15,15 +15,15 @@ export interface IngressClassRecord {
   readonly permissions: IngressPermissions;
 }
 
-/** What an administrator allows all Ingresses of a class. */
+/** What an administrator allows all Ingresses of a class to do. */
 export interface IngressPermissions {
   /** The Services that `auth-url` may name from any namespace, as `namespace/name`. */
   readonly loginServices?: readonly string[];
   /** Whether servers without a BackendTLSPolicy may get TLS without verification. */
   readonly allowsUnverified?: boolean;
-  /** Whether they may add paths to the hosts of other namespaces. */
+  /** Whether the Ingresses may add paths to the hosts of other namespaces. */
   readonly sharesHosts?: boolean;
-  /** Whether their rate limits and body sizes apply. */
+  /** Whether the rate limits and body sizes of the Ingresses apply. */
   readonly enforcesLimits?: boolean;
   readonly servesCanaries?: boolean;
 }
@@ -31,7 +31,7 @@ export interface IngressPermissions {
 export interface Ingress extends GatewayObject {
   /** Empty if it names no class. */
   readonly className: string;
-  /** Only those of ingress controllers. */
+  /** Only the annotations of known ingress controllers, and our annotation for source ranges. */
   readonly annotations: Readonly<Record<string, string>>;
   readonly rules: readonly IngressRule[];
   readonly defaultBackend: IngressBackend | undefined;
@@ -61,7 +61,7 @@ export interface IngressBackend {
   readonly port: number | string | undefined;
 }
 
-const ofControllers =
+const ingressAnnotationPattern =
   /^(?:(?:[\w-]+\.)?ingress\.kubernetes\.io|haproxy\.(?:org|com)|haproxy-ingress\.github\.io|nginx\.(?:org|com))\//;
 
 export function parseIngressClass(object: KubeObject): IngressClassRecord {
@@ -95,7 +95,9 @@ export function parseIngress(object: KubeObject): Ingress {
     ...gatewayObject(object),
     className: textOf(ingressClassName) ?? annotations['kubernetes.io/ingress.class'] ?? '',
     annotations: Object.fromEntries(
-      Object.entries(annotations).filter(([key]) => ofControllers.test(key) || key === routeRangesAnnotation),
+      Object.entries(annotations).filter(
+        ([key]) => ingressAnnotationPattern.test(key) || key === routeRangesAnnotation,
+      ),
     ),
     rules: listOf(rules).map(fieldsOf).map(parseRule),
     defaultBackend: defaultBackend ? parseBackend(fieldsOf(defaultBackend)) : undefined,

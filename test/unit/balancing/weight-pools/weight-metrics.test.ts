@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
-import { applicationOf, podParser } from '#cluster';
+import { findApplicationContainer, podParser } from '#cluster';
 import type { MetricSample } from '#weight';
 import { WeightMetrics, WeightPool, type PoolServer } from '#weight-pools';
 import type { WeightMetricsOptions } from '../../../../src/balancing/weight-pools/weight-metrics.ts';
@@ -24,7 +24,7 @@ function pod(name: string, names: readonly string[], port = 8080): PoolServer {
     name,
     podName: name,
     podNamespace: 'default',
-    resources: applicationOf(resources, undefined, [port]),
+    resources: findApplicationContainer(resources, undefined, [port]),
   };
 }
 
@@ -161,7 +161,7 @@ describe('the usage that Prometheus reports for a pod with a sidecar', () => {
       { name: 'proxy', resources: { limits: { cpu } } },
     ];
     const { resources } = podParser()({ metadata: { name }, spec: { containers } });
-    return { ...pod(name, []), resources: applicationOf(resources, undefined, []) };
+    return { ...pod(name, []), resources: findApplicationContainer(resources, undefined, []) };
   });
   const sum = (selector: string, by = '') =>
     `sum by (namespace, pod${by}) (rate(container_cpu_usage_seconds_total{${selector}}[1m]))`;

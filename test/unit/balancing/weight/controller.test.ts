@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { createWeightController, weightReasons, type MetricSample, type WeightPolicy } from '#weight';
-import { rejectDynamicWeights, schedulerNames } from '#api';
+import { findLoadWeightProblem, schedulerNames } from '#api';
 import { Feed, type FedServer } from './feed.ts';
 
 const estimate: WeightPolicy = { type: 'CapacityEstimate' };
@@ -398,9 +398,9 @@ describe('bad readings', () => {
 
 describe('schedulers', () => {
   it('that read weights as shares may follow the load; the others say what to use', () => {
-    const suitable = schedulerNames.filter((name) => rejectDynamicWeights(name) === undefined);
+    const suitable = schedulerNames.filter((name) => findLoadWeightProblem(name) === undefined);
     assert.deepEqual(suitable, ['wrr', 'wlc', 'sed', 'nq', 'twos']);
-    for (const name of schedulerNames) assert.match(rejectDynamicWeights(name) ?? `${name} use`, /use/);
+    for (const name of schedulerNames) assert.match(findLoadWeightProblem(name) ?? `${name} use`, /use/);
   });
 
   it('that do not keep the configured weights, and the verdict says why', () => {

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import {
-  caCertificatesName,
+  caCertificatesKey,
   gatewayType,
-  listenerName,
+  listenerReportKey,
   referenceGrantType,
   virtualServiceType,
 } from '#cluster';
@@ -75,7 +75,7 @@ onEveryServer(
     it('say in words which certificate clients refuse', async () => {
       const name = 'same-namespace-with-https-listener';
       const remark = 'The certificate of Secret web/certificate has expired.';
-      await rig.certificates({ [own('certificate')]: '', [listenerName(own(name), 'https')]: remark });
+      await rig.certificates({ [own('certificate')]: '', [listenerReportKey(own(name), 'https')]: remark });
       await time.until('the listener says so', async () => (await messageOf(name)).includes(remark));
       await untilTold(name, 'True ResolvedRefs', 'True Programmed');
       await rig.certificates({ [own('certificate')]: '' });
@@ -213,8 +213,8 @@ onEveryServer(
       rig.certificates({
         [own('certificate')]: '',
         [own('nonexistent')]: 'There is no Secret.',
-        [caCertificatesName(own('ca'))]: '',
-        [caCertificatesName(own('missing'))]: 'There is no ConfigMap.',
+        [caCertificatesKey(own('ca'))]: '',
+        [caCertificatesKey(own('missing'))]: 'There is no ConfigMap.',
       });
 
     it('GatewayInvalidFrontendClientCertificateValidation, and the same for the default', async () => {

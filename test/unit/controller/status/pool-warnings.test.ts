@@ -1,7 +1,7 @@
 // It moves the clock, so it runs alone in its process.
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { leftValues, readWarnings } from '#api';
+import { removedFromValuesAnnotation, readWarnings } from '#api';
 import { addressPoolType } from '#cluster';
 import { Environment } from '../../../apiserver/environment.ts';
 import { time } from '../../lib/kube/own-time.ts';
@@ -27,7 +27,7 @@ it('a pool says why it cannot do its job, for as long as that is so', async (t) 
   await warns('AnnounceMissing,NoNamespaces');
   await patch({ spec: { namespaces: ['*'], announce: { l2: {} }, default: true } });
   await warns('');
-  await patch({ metadata: { annotations: { [leftValues]: 'by 0.5.0' } } });
+  await patch({ metadata: { annotations: { [removedFromValuesAnnotation]: 'by 0.5.0' } } });
   await warns('LeftChartValues');
   assert.match(JSON.stringify((await read()).status), /is still a default pool/);
   await patch({ metadata: { annotations: null } });

@@ -1,7 +1,7 @@
 // It moves the clock, so it runs alone in its process.
 import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
-import { againAtDeadline, withProgress, type Condition } from '#api';
+import { requeueAtDeadline, withProgress, type Condition } from '#api';
 import { formatTime } from '#base';
 import { podType, realServerType } from '#cluster';
 import { Environment } from '../../../apiserver/environment.ts';
@@ -30,7 +30,7 @@ for (const [reason, seconds] of [
   it(`${reason} is in progress for ${seconds} s, and again after an edit or for another reason`, () => {
     const first = at(0, reason);
     assert.equal(typesOf(first), 'Reconciling');
-    assert.deepEqual(againAtDeadline(first, formatTime(0)), { kind: 'again', afterMs: seconds * 1000 });
+    assert.deepEqual(requeueAtDeadline(first, formatTime(0)), { kind: 'again', afterMs: seconds * 1000 });
     assert.deepEqual(at(seconds - 1, reason, first), first);
     const late = at(seconds, reason, first);
     assert.equal(typesOf(late), 'Stalled');

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { directorConditions, isTrouble } from '../../../../src/objects/api/director/director-conditions.ts';
+import {
+  directorConditions,
+  isFaultCondition,
+} from '../../../../src/objects/api/director/director-conditions.ts';
 import { directorStatusSchema } from '../../../../src/objects/api/director/director-status.ts';
 
 describe('the conditions of a director', () => {
@@ -16,7 +19,7 @@ describe('the conditions of a director', () => {
     ['OfALaterVersion', 'False', 'Failed', true],
   ] as const) {
     it(`${type} ${status} ${reason} is ${expected ? 'a' : 'no'} problem`, () => {
-      assert.equal(isTrouble({ type, status, reason }), expected);
+      assert.equal(isFaultCondition({ type, status, reason }), expected);
     });
   }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { applicationOf, podParser } from '#cluster';
+import { findApplicationContainer, podParser } from '#cluster';
 
 const limited = (cpu: string) => ({ resources: { limits: { cpu } } });
 const listening = (containerPort: number) => ({ ports: [{ containerPort }] });
@@ -114,7 +114,7 @@ describe('the resources that count for a pod', () => {
     it(`are ${name}`, () => {
       const annotations = { 'kubectl.kubernetes.io/default-container': defaultContainer };
       const { resources } = parse({ metadata: { name: 'a', annotations }, spec, status });
-      const { container, cpuLimit } = applicationOf(resources, named, [8080, 9100]);
+      const { container, cpuLimit } = findApplicationContainer(resources, named, [8080, 9100]);
       assert.deepEqual([container, cpuLimit], expected);
     });
   }

@@ -8,7 +8,7 @@ export type Counts = Readonly<Record<Severity, number>>;
 const severities = ['error', 'warning', 'note'] as const;
 
 /** Keeps the first problems of each file and counts the others, because locating one costs as much as parsing. */
-export class Shortlist<Problem> {
+export class CappedProblemList<Problem> {
   readonly listed: Problem[] = [];
   readonly omitted: Record<Severity, number> = { error: 0, warning: 0, note: 0 };
   readonly #counts = new Map<string, number>();

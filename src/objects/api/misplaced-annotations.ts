@@ -1,19 +1,25 @@
-/** Warns of our annotations where they have no effect, or not the one that their value suggests. */
+/**
+ * Warns of our annotations on kinds that do not read them, and of a drain annotation with a value such as "false",
+ * which drains anyway.
+ */
 import type { Problem } from '#base';
 import { apiGroup } from './schema/metadata.ts';
 
-const ofService = (field: string): string => `In a VirtualService, write spec.${field}.`;
+const virtualServiceAdvice = (field: string): string => `In a VirtualService, write spec.${field}.`;
 
 /** The kinds that read each annotation, and what to do elsewhere. */
 const annotations: Readonly<Record<string, readonly [kinds: readonly string[], advice: string]>> = {
-  addresses: [['Service', 'Gateway'], ofService('addresses')],
-  'address-pool': [['Service', 'Gateway'], ofService('addresses[].pool')],
-  'shared-address': [['Service', 'Gateway'], ofService('addresses[].sharedAs')],
-  scheduler: [['Service', 'Gateway'], ofService('scheduler')],
-  'weight-policy': [['Service', 'Gateway'], ofService('weightPolicy')],
-  forwarding: [['Service', 'Gateway'], ofService('forwarding')],
-  'address-families': [['Gateway'], `In a Service, write spec.ipFamilies. ${ofService('addressFamilies')}`],
-  'source-ranges': [['Gateway'], ofService('sourceRanges')],
+  addresses: [['Service', 'Gateway'], virtualServiceAdvice('addresses')],
+  'address-pool': [['Service', 'Gateway'], virtualServiceAdvice('addresses[].pool')],
+  'shared-address': [['Service', 'Gateway'], virtualServiceAdvice('addresses[].sharedAs')],
+  scheduler: [['Service', 'Gateway'], virtualServiceAdvice('scheduler')],
+  'weight-policy': [['Service', 'Gateway'], virtualServiceAdvice('weightPolicy')],
+  forwarding: [['Service', 'Gateway'], virtualServiceAdvice('forwarding')],
+  'address-families': [
+    ['Gateway'],
+    `In a Service, write spec.ipFamilies. ${virtualServiceAdvice('addressFamilies')}`,
+  ],
+  'source-ranges': [['Gateway'], virtualServiceAdvice('sourceRanges')],
   policy: [['Service'], 'A VirtualService has the fields of a BalancingPolicy itself.'],
   'ip-mode': [['Service'], 'Remove it.'],
   drain: [['Pod', 'Node'], 'In a RealServer, write spec.state: Drained.'],
@@ -40,9 +46,9 @@ export function warnOfAnnotations(
 }
 
 function describeEffect(kind: string, name: string, value: unknown): string | undefined {
-  const known = Object.hasOwn(annotations, name) ? annotations[name] : undefined;
-  if (known === undefined) return undefined;
-  const [kinds, advice] = known;
+  const annotation = Object.hasOwn(annotations, name) ? annotations[name] : undefined;
+  if (annotation === undefined) return undefined;
+  const [kinds, advice] = annotation;
   if (!kinds.includes(kind))
     return `has no effect${kinds.length === 0 ? '' : `; it is for a ${kinds.join(' or ')}`}. ${advice}`;
   return name === 'drain' && typeof value === 'string' && /^(false|no|off|0|disabled)$/i.test(value.trim())

@@ -3,20 +3,22 @@ import type { OpenApiSchema } from './open-api.ts';
 /**
  * Appends limits and defaults to the field descriptions, because `kubectl explain` shows only types and descriptions.
  */
-export function withSpokenDefaults(schema: OpenApiSchema): OpenApiSchema {
+export function withDescribedDefaults(schema: OpenApiSchema): OpenApiSchema {
   const { properties, items, description } = schema;
-  const said = [description ?? '', limitsOf(schema), defaultOf(schema)].filter((part) => part !== '');
+  const descriptionParts = [description ?? '', limitsOf(schema), defaultOf(schema)].filter(
+    (part) => part !== '',
+  );
   return {
     ...schema,
-    ...(description === undefined ? {} : { description: said.join(' ') }),
+    ...(description === undefined ? {} : { description: descriptionParts.join(' ') }),
     ...(properties === undefined
       ? {}
       : {
           properties: Object.fromEntries(
-            Object.entries(properties).map(([name, child]) => [name, withSpokenDefaults(child)]),
+            Object.entries(properties).map(([name, child]) => [name, withDescribedDefaults(child)]),
           ),
         }),
-    ...(items === undefined ? {} : { items: withSpokenDefaults(items) }),
+    ...(items === undefined ? {} : { items: withDescribedDefaults(items) }),
   };
 }
 
@@ -26,9 +28,9 @@ export function withSpokenDefaults(schema: OpenApiSchema): OpenApiSchema {
  */
 export function withoutDefaultsInLists(schema: OpenApiSchema, isInList = false): OpenApiSchema {
   const { properties, items } = schema;
-  const kept = Object.entries(schema).filter(([key]) => key !== 'default' || !isInList);
+  const keptEntries = Object.entries(schema).filter(([key]) => key !== 'default' || !isInList);
   return {
-    ...(Object.fromEntries(kept) as unknown as OpenApiSchema),
+    ...(Object.fromEntries(keptEntries) as unknown as OpenApiSchema),
     ...(properties === undefined
       ? {}
       : {
