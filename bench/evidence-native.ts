@@ -7,7 +7,7 @@ import { parseIpAddress } from '#base';
 import { assemble, drop } from '../src/kernel/capture/bpf.ts';
 import { openPacketRing, type PacketRing } from '../src/kernel/capture/packet-ring.ts';
 import { SampleBudget } from '../src/kernel/capture/sample-budget.ts';
-import { endpointOf, lots, prepareFilter } from '../src/kernel/capture/sample-filter.ts';
+import { endpointOf, bucketCount, prepareFilter } from '../src/kernel/capture/sample-filter.ts';
 import { inNetns, loadLibc } from '#netlink';
 import { layOutNetwork } from '../test/lab/network.ts';
 import { labCommand, labRoot, provideLabRoot } from '../test/lab/root.ts';
@@ -30,7 +30,8 @@ const listeners = Array.from({ length: 1000 }, (_, at) => {
   return { vip: parseIpAddress(`203.0.113.${address & 255}`), port, endPort: port };
 });
 const budget = new SampleBudget();
-for (let at = 0; at < packetsPerSecond; at++) budget.count(endpointOf(...endOf(at)), at % lots, 'plain');
+for (let at = 0; at < packetsPerSecond; at++)
+  budget.count(endpointOf(...endOf(at)), at % bucketCount, 'plain');
 budget.adjust(1, []);
 
 const libc = loadLibc();

@@ -29,7 +29,7 @@ export function classifyHandshake(flow: Flow, isNat: boolean, nowMs: number): Ou
   if (flow.controlSeenMs < handshakeMs) return 'unclear';
   if (flow.isEstablished) return 'served';
   // Scanners and some monitors reset the SYN-ACK, or send a bare SYN, which lacks the usual TCP options.
-  if (flow.isResetByClient || (flow.isBare && !isSynRepeated)) return 'unclear';
+  if (flow.isResetByClient || (flow.lacksTcpOptions && !isSynRepeated)) return 'unclear';
   if (reply === 'refused' && isNat && flow.forwardedTo !== undefined) return 'ConnectionsRefused';
   if (nowMs - flow.startMs < handshakeMs) return 'pending';
   if (isNat && reply !== 'passed' && flow.isForwardingSeen) return 'NoResponse';
@@ -64,7 +64,7 @@ export function classifyResponse(flow: Flow, minRequestBytes: number, nowMs: num
   const isHung = flow.isForwardingSeen && serverEndMs === Infinity && !flow.isResetByClient;
   // If outgoing packets were not captured, a server that has closed first looks like a client that has not waited.
   const hasWaited =
-    clientEndMs - flow.askedMs >= minClientWaitMs || flow.isEndedByServer || !flow.isForwardingSeen;
+    clientEndMs - flow.lastRequestMs >= minClientWaitMs || flow.isEndedByServer || !flow.isForwardingSeen;
   if (hasWaited && (isHung || flow.requestBytes >= minRequestBytes)) return 'EmptyResponses';
   return minRequestBytes === Infinity ? 'served' : 'unclear';
 }

@@ -1,5 +1,5 @@
 import { formatCidr, ipFamily, isInCidr, type Cidr, type IpAddress, type IpFamily } from '#base';
-import type { Flow, Interest } from '#capture';
+import type { Flow, SampleRequest } from '#capture';
 import { formatVirtualServiceKey, type Protocol } from '#ipvs';
 import type { DesiredRealServer, DesiredState, DesiredVirtualService, MarkAllocation } from '#plan';
 
@@ -13,7 +13,7 @@ export class ServiceIndex {
   readonly ownAddresses: ReadonlySet<IpAddress>;
   readonly #marksOfVip;
   readonly #marksOfNumber;
-  #scope: Interest['scope'] | undefined;
+  #scope: SampleRequest['scope'] | undefined;
 
   constructor(desired: DesiredState, ownAddresses: readonly IpAddress[] = []) {
     this.ownAddresses = new Set(ownAddresses);
@@ -24,7 +24,7 @@ export class ServiceIndex {
   }
 
   /** What the packet sampler must capture: the ports of all services, and the UDP ports of GUE tunnels. */
-  get scope(): Interest['scope'] {
+  get scope(): SampleRequest['scope'] {
     if (this.#scope !== undefined) return this.#scope;
     const services = [...this.desired.services.values()].filter(({ isForProbes }) => isForProbes !== true);
     const guePorts = new Set<number>();
@@ -84,7 +84,7 @@ export class ServiceIndex {
   }
 
   /** Lists the TCP and SCTP ports of a service. */
-  listenersOf(service: DesiredVirtualService): Interest['scope']['listeners'] {
+  listenersOf(service: DesiredVirtualService): SampleRequest['scope']['listeners'] {
     const { key } = service;
     const intercepted = this.interceptionOf(service)?.ports.filter(({ protocol }) => protocol !== 'UDP');
     if (intercepted !== undefined) return intercepted.map((span) => ({ ...span, vip: undefined }));

@@ -55,7 +55,7 @@ export class TrafficWatch {
 
   /** Why connections cannot be sampled on this host, if so. */
   get samplingProblem(): string | undefined {
-    return this.#sampler.obstacle;
+    return this.#sampler.problem;
   }
 
   recordOf(service: string): TrafficRecord | undefined {

@@ -2,7 +2,7 @@ import { isSameMap, type IpAddress } from '#base';
 import type { SharedVipChange } from '#failover';
 import type { HostNetwork, VipBinding } from '#host-network';
 import { listForeignAddresses, type Change, type ContestedVip } from '#plan';
-import { answerMs, repeatMs } from '#restart';
+import { probeTimeoutMs, probeRepeatMs } from '#restart';
 
 /** An address in use by another host is probed again after this time. */
 const recheckMs = 10_000;
@@ -203,11 +203,11 @@ export class AddressConflicts {
       this.#setHeldByOthers(new Map([...this.#heldByOthers].filter(([ip]) => !this.#freed.has(ip))));
   }
 
-  /** Replies are read at each `repeatMs`, and as soon as the time for them is over. */
+  /** Replies are read at each `probeRepeatMs`, and as soon as the time for them is over. */
   #nextStepInMs(nowMs: number): number {
     return this.#awaited
-      .map((vip) => (this.#pendingProbes.get(vip)?.sentMs ?? nowMs) + answerMs - nowMs)
-      .reduce((soonestMs, leftMs) => (leftMs > 0 ? Math.min(soonestMs, leftMs) : soonestMs), repeatMs);
+      .map((vip) => (this.#pendingProbes.get(vip)?.sentMs ?? nowMs) + probeTimeoutMs - nowMs)
+      .reduce((soonestMs, leftMs) => (leftMs > 0 ? Math.min(soonestMs, leftMs) : soonestMs), probeRepeatMs);
   }
 
   #needsProbe({ vip, announce, isDual }: VipBinding): boolean {
@@ -252,10 +252,10 @@ export class AddressConflicts {
       } else if (pending === undefined) {
         toProbe.push(binding);
         this.#pendingProbes.set(binding.vip, { binding, sentMs: nowMs, isRepeated: false });
-      } else if (nowMs - pending.sentMs >= answerMs && starting?.has(binding.vip) !== true) {
+      } else if (nowMs - pending.sentMs >= probeTimeoutMs && starting?.has(binding.vip) !== true) {
         this.#pendingProbes.delete(binding.vip);
         free.add(binding.vip);
-      } else if (!pending.isRepeated && nowMs - pending.sentMs >= repeatMs) {
+      } else if (!pending.isRepeated && nowMs - pending.sentMs >= probeRepeatMs) {
         toProbe.push(binding);
         this.#pendingProbes.set(binding.vip, { ...pending, isRepeated: true });
       }

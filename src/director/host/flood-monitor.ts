@@ -1,5 +1,5 @@
 import type { Logger } from '#base';
-import { readTotalConnections, type TableEntry } from '#ipvs';
+import { readTotalConnections, type ConnectionTableEntry } from '#ipvs';
 import type { ConnectionFiles } from './connection-files.ts';
 
 /** The connection table is sampled after this many new connections. */
@@ -68,7 +68,7 @@ export class FloodMonitor {
   async #sample(nowMs: number): Promise<void> {
     this.#isSampling = true;
     const endMs = performance.now() + sampleLimits.ms;
-    const sample: TableEntry[] = [];
+    const sample: ConnectionTableEntry[] = [];
     try {
       for await (const entries of this.#files.readTable())
         if (sample.push(...entries) >= sampleLimits.entries || performance.now() > endMs) break;

@@ -14,7 +14,7 @@ import {
   formatVirtualServiceKey,
   readConnectionTable,
   type ReadConnectionTable,
-  type TableEntry,
+  type ConnectionTableEntry,
 } from '#ipvs';
 import type { Connection, ConnectionQuery, Gap } from '#overview';
 import { ServiceIndex } from '../evidence/service-index.ts';
@@ -56,7 +56,7 @@ export class ConnectionSearch {
     let matched = 0;
     yield '{"schemaVersion":1,';
     let known = new Set<string>();
-    const take = (entry: TableEntry): void => {
+    const take = (entry: ConnectionTableEntry): void => {
       const found = describe(entry);
       if (found === undefined || known.has(identify(found))) return;
       matched++;
@@ -90,7 +90,7 @@ export class ConnectionSearch {
   /** @returns why it has not seen the whole table */
   async *#scan(
     seconds: number,
-    take: (entry: TableEntry) => void,
+    take: (entry: ConnectionTableEntry) => void,
   ): AsyncGenerator<string, string | undefined> {
     const endMs = this.#clock.monotonicMs() + 1000 * seconds;
     while (this.#isBusy) {
@@ -127,7 +127,7 @@ function identify({ client, destination, virtualService, server }: Connection): 
 function prepareSearch(
   context: SearchContext,
   query: ConnectionQuery,
-): (entry: TableEntry) => Connection | undefined {
+): (entry: ConnectionTableEntry) => Connection | undefined {
   const index = new ServiceIndex(context.reconcile.desired);
   const clients = query.client === undefined ? undefined : parseCidr(query.client);
   return ({ protocol, mark = 0, client, clientPort, vip, port, rip, serverPort, state, expiresSeconds }) => {

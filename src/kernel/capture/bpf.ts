@@ -41,7 +41,10 @@ export type Code = readonly Line[];
 export type Span = readonly [first: number, last: number];
 
 const exit = Symbol();
-/** It is a jump, because the kernel's check of memory cells assumes that a program continues after a return. */
+/**
+ * Drops the packet. It jumps to the final return, because the kernel's check of memory cells assumes that a program
+ * continues after a return.
+ */
 export const drop: Code = [['goto', exit]];
 
 export function when(test: Test, k: number, then: Code, otherwise: Code = []): Code {
@@ -74,8 +77,8 @@ export function dropIf(where: 'inside' | 'outside', spans: readonly Span[]): Cod
   return label === kept ? [] : [...code, dropped, ...drop, kept];
 }
 
-/** Covers spans with at most `most` sorted and disjoint ones, by closing the smallest gaps. */
-export function coverSpans(spans: readonly Span[], most: number): readonly Span[] {
+/** Covers spans with at most `maxSpans` sorted and disjoint ones, by closing the smallest gaps. */
+export function coverSpans(spans: readonly Span[], maxSpans: number): readonly Span[] {
   const sorted = spans.toSorted(([a], [b]) => a - b);
   if (sorted[0] === undefined) return [];
   let [first, last] = sorted[0];
@@ -84,7 +87,7 @@ export function coverSpans(spans: readonly Span[], most: number): readonly Span[
     if (from > last + 1) gaps.push([last, from]);
     last = Math.max(last, to);
   }
-  const widest = gaps.toSorted((a, b) => b[1] - b[0] - (a[1] - a[0])).slice(0, most - 1);
+  const widest = gaps.toSorted((a, b) => b[1] - b[0] - (a[1] - a[0])).slice(0, maxSpans - 1);
   const cover: Span[] = [];
   for (const [before, after] of widest.toSorted(([a], [b]) => a - b)) {
     cover.push([first, before]);

@@ -2,31 +2,34 @@ import type { Clock } from '#base';
 import { FlowTable, type Flow } from './flow-table.ts';
 import type { PacketRing } from './packet-ring.ts';
 import { SampleBudget } from './sample-budget.ts';
-import { lots, prepareFilter, type Scope } from './sample-filter.ts';
+import { bucketCount, prepareFilter, type CaptureScope } from './sample-filter.ts';
 
 export interface SamplerOptions {
-  /** Returns what has failed if there can be no ring. */
+  /** Opens the kernel's ring buffer of captured packets, or returns what has failed. */
   readonly openRing: () => PacketRing | string;
   readonly clock: Clock;
 }
 
-export interface Interest {
-  /** It should keep its identity while unchanged. */
-  readonly scope: Scope;
-  /** The `endpoint` of connections that deserve a larger sample. */
+export interface SampleRequest {
+  /** The VIPs and ports to sample. The object should keep its identity while unchanged. */
+  readonly scope: CaptureScope;
+  /** The VIPs and ports that deserve a larger sample, each as the number that `endpointOf` gives. */
   readonly focus: readonly number[];
-  /** Only outgoing packets show the server of a connection, and its responses. */
+  /** Whether to capture outgoing packets too. Only they show the server of a connection, and its replies. */
   readonly hasOutgoing: boolean;
 }
 
 const adjustMs = 1000;
-const shortestPauseMs = 100;
+const minPauseMs = 100;
 /** The pause is chosen so that this many frames wait, which leaves room for a burst. */
 const wantedFrames = 1500;
 /** The pause grows slowly, because a lull between two bursts would otherwise let the ring overflow. */
 const pauseGrowth = 1.25;
 const reopenMs = 30_000;
-/** An overload counts once it has recurred for this long, without a calm in which handshakes can be followed. */
+/**
+ * An overload is reported once it has recurred for this long, without a pause of `calmMs` in which handshakes can be
+ * followed.
+ */
 const overloadMs = 15_000;
 const calmMs = 4000;
 
@@ -38,7 +41,7 @@ export class ConnectionSampler {
   #ring: PacketRing | undefined;
   #failure: { readonly text: string; readonly atMs: number } | undefined;
   #filter:
-    | { readonly scope: Scope; readonly compile: ReturnType<typeof prepareFilter>; selection?: string }
+    | { readonly scope: CaptureScope; readonly compile: ReturnType<typeof prepareFilter>; selection?: string }
     | undefined;
   #overload = { firstMs: -Infinity, lastMs: -Infinity };
   #pauseMs = adjustMs;
@@ -52,7 +55,7 @@ export class ConnectionSampler {
   }
 
   /** Why there is no usable sample, and what to do about it. */
-  get obstacle(): string | undefined {
+  get problem(): string | undefined {
     if (this.#failure !== undefined)
       return `It cannot capture packets (${this.#failure.text}). It needs CAP_NET_RAW, AF_PACKET sockets, and 20 KiB of net.core.optmem_max.`;
     const { firstMs, lastMs } = this.#overload;
@@ -62,11 +65,11 @@ export class ConnectionSampler {
   }
 
   /** Reads the waiting packets, and adapts the filter. @returns the milliseconds until the next call */
-  read(interest: Interest): number {
+  read(request: SampleRequest): number {
     const { clock } = this.#options;
     const [beforeMs, nowMs] = [this.#readMs, clock.monotonicMs()];
     this.#readMs = nowMs;
-    if (interest.scope.listeners.length === 0) this.close();
+    if (request.scope.listeners.length === 0) this.close();
     else if (this.#ring === undefined) this.#open(nowMs);
     if (this.#ring === undefined) return adjustMs;
     const offsetMs = nowMs - clock.wallMs();
@@ -76,19 +79,21 @@ export class ConnectionSampler {
       this.#flows.add(frame, lastMs);
     });
     if (lost > 0) this.#flows.interrupt(lastMs);
-    if (lost > 0 || this.#flows.isFull || this.#budget.selection.forwarded < lots / 4) {
+    // The sampler is overloaded if it has lost packets, has no room for a connection, or sees less than a quarter of
+    // the handshakes with servers.
+    if (lost > 0 || this.#flows.isFull || this.#budget.selection.forwarded < bucketCount / 4) {
       const isNew = nowMs - this.#overload.lastMs >= calmMs;
       this.#overload = { firstMs: isNew ? nowMs : this.#overload.firstMs, lastMs: nowMs };
     }
     if (lost > 0 || nowMs - this.#adjustedMs >= adjustMs) {
       const missedMs = lost > 0 ? ((nowMs - beforeMs) * lost) / (frames + lost) : 0;
-      const focus = new Set([...interest.focus, ...this.#flows.repeats.choose(nowMs)]);
+      const focus = new Set([...request.focus, ...this.#flows.repeats.choose(nowMs)]);
       this.#budget.adjust(Math.max(1, nowMs - this.#adjustedMs - missedMs) / 1000, [...focus]);
       this.#adjustedMs = nowMs;
     }
-    this.#apply(this.#ring, interest, nowMs);
+    this.#apply(this.#ring, request, nowMs);
     const fittingMs = ((nowMs - beforeMs) * wantedFrames) / (frames + 1);
-    this.#pauseMs = Math.max(shortestPauseMs, Math.min(adjustMs, fittingMs, pauseGrowth * this.#pauseMs));
+    this.#pauseMs = Math.max(minPauseMs, Math.min(adjustMs, fittingMs, pauseGrowth * this.#pauseMs));
     return this.#pauseMs;
   }
 
@@ -110,7 +115,7 @@ export class ConnectionSampler {
     this.#ring = typeof opened === 'string' ? undefined : opened;
   }
 
-  #apply(ring: PacketRing, { scope, hasOutgoing }: Interest, nowMs: number): void {
+  #apply(ring: PacketRing, { scope, hasOutgoing }: SampleRequest, nowMs: number): void {
     if (this.#filter?.scope !== scope) this.#filter = { scope, compile: prepareFilter(scope) };
     const { selection } = this.#budget;
     const text = JSON.stringify([selection, [...selection.endpoints], hasOutgoing]);

@@ -1,8 +1,8 @@
 import type { IpAddress } from '#base';
 import type { Frame } from './packet-ring.ts';
-import { leastRepeatMs, RepeatWatch } from './repeat-watch.ts';
+import { minRepeatMs, SynRepeatWatch } from './repeat-watch.ts';
 import { limitsOf, type SampleBudget } from './sample-budget.ts';
-import { endpointOf, lotOf, lots } from './sample-filter.ts';
+import { endpointOf, bucketOf, bucketCount } from './sample-filter.ts';
 import { decodeAddress, decodeSegment, type Segment } from './segment.ts';
 import { ACK, FIN, RST, SYN } from './uapi.ts';
 
@@ -15,25 +15,32 @@ class FlowState {
   readonly client: IpAddress;
   readonly vip: IpAddress;
   readonly port: number;
+  /** The VIP and port as one number (`endpointOf`). `clientEndpoint` is the same for the client. */
   readonly endpoint: number;
   readonly clientEndpoint: number;
-  readonly isBare: boolean;
-  /** Monotonic. */
+  readonly lacksTcpOptions: boolean;
+  /** On the monotonic clock. */
   readonly startMs: number;
   readonly clientSeq: number;
   serverSeq = 0;
-  /** How many connections it stands for. */
+  /** How many connections this sampled one stands for. */
   weight = 1;
 
-  /** From then on, the absence of such packets means nothing. */
+  /**
+   * Until when the sample has had all of the connection's packets with SYN, FIN or RST, and (`plainSeenMs`) all its
+   * other packets. After that time, the absence of such a packet means nothing.
+   */
   controlSeenMs = never;
   plainSeenMs = never;
+  // Whether the sample includes the SYN that this host forwards to the server.
   isForwardingSeen = false;
 
   /** Where the SYN has left for: the outer destination, and the next hop's MAC address as a number. */
   forwardedTo: { readonly ip: IpAddress; readonly port: number; readonly mac: number } | undefined;
   isSynRepeated = false;
-  /** How far the server's reply has come. */
+  /**
+   * How far the server's reply to the SYN has come: it has `arrived` at this host, or has `passed` on to the client.
+   */
   reply: 'none' | 'refused' | 'arrived' | 'passed' = 'none';
   /** Whether the refusal is an ICMP error. */
   hasError = false;
@@ -42,7 +49,7 @@ class FlowState {
   /** Whether the server has closed first. */
   isEndedByServer = false;
   /** When the client has last sent its SYN, its first ACK, or new data. */
-  askedMs = 0;
+  lastRequestMs = 0;
   clientEndMs: number | undefined;
   serverEndMs: number | undefined;
   requestBytes = 0;
@@ -58,7 +65,7 @@ class FlowState {
     this.port = syn.destinationPort;
     this.endpoint = endpointOf(syn.destination, syn.destinationPort);
     this.clientEndpoint = endpointOf(syn.source, syn.sourcePort);
-    this.isBare = syn.isBare;
+    this.lacksTcpOptions = syn.lacksTcpOptions;
     this.startMs = startMs;
     this.clientSeq = syn.seq;
   }
@@ -67,14 +74,14 @@ class FlowState {
 /** A sampled connection. It keeps changing until it is forgotten. */
 export type Flow = Readonly<FlowState>;
 
-/** What a server sends this long after its client has left is missed by nobody. */
+/** Data that a server sends later than this after its client has closed is not counted, because nobody waits for it. */
 const lastResponseMs = 1000;
-const mostFlows = 50_000;
+const maxFlows = 50_000;
 
 /** Follows connections through the packets that the filter has selected. */
 export class FlowTable {
   hasOutgoing = false;
-  readonly repeats = new RepeatWatch();
+  readonly repeats = new SynRepeatWatch();
   readonly #budget: SampleBudget;
   readonly #isWanted: (flow: Flow) => boolean;
   readonly #flows = new Map<number, FlowState>();
@@ -87,7 +94,7 @@ export class FlowTable {
   }
 
   get isFull(): boolean {
-    return this.#flows.size >= mostFlows;
+    return this.#flows.size >= maxFlows;
   }
 
   add(frame: Frame, atMs: number): void {
@@ -102,12 +109,13 @@ export class FlowTable {
     const client = isOutgoing ? to : from;
     const endpoint = isOutgoing ? from : to;
     const { endpoints, others } = this.#budget.selection;
-    if (flags === SYN && lotOf(client) >= others.control && !endpoints.has(endpoint))
+    // A SYN outside the sample has passed the filter only so that repeated SYNs can be counted.
+    if (flags === SYN && bucketOf(client) >= others.control && !endpoints.has(endpoint))
       return this.repeats.add(endpoint, client ^ segment.seq, atMs);
-    this.#budget.count(endpoint, lotOf(client), (flags & (SYN | FIN | RST)) === 0 ? 'plain' : 'control');
+    this.#budget.count(endpoint, bucketOf(client), (flags & (SYN | FIN | RST)) === 0 ? 'plain' : 'control');
     const flow = this.#flows.get(keyOf(client, endpoint));
     if (flags === SYN && flow?.clientSeq !== segment.seq) {
-      if (flow !== undefined) endView(flow, 'controlSeenMs', atMs);
+      if (flow !== undefined) endObservation(flow, 'controlSeenMs', atMs);
       if (!this.isFull) this.#start(new FlowState(frame, segment, atMs));
     } else if (flow?.clientEndpoint === client) {
       if (flags === ACK && !flow.isEstablished) this.#handshakes.delete(flow.clientSeq);
@@ -123,7 +131,7 @@ export class FlowTable {
 
   /** Records that any packet may have been missed from this time on. */
   interrupt(atMs: number): void {
-    for (const flow of this.#flows.values()) endView(flow, 'controlSeenMs', atMs);
+    for (const flow of this.#flows.values()) endObservation(flow, 'controlSeenMs', atMs);
   }
 
   /** Records which connections the budget's new selection leaves out. */
@@ -134,15 +142,16 @@ export class FlowTable {
   #select(flow: FlowState, atMs: number): void {
     const { selection } = this.#budget;
     const { control, plain } = limitsOf(selection, flow.endpoint);
-    const lot = lotOf(flow.clientEndpoint);
-    if (lot >= control || (flow.isForwardingSeen && !this.hasOutgoing)) endView(flow, 'controlSeenMs', atMs);
-    if (lot >= plain || selection.muted.includes(lot)) endView(flow, 'plainSeenMs', atMs);
+    const bucket = bucketOf(flow.clientEndpoint);
+    if (bucket >= control || (flow.isForwardingSeen && !this.hasOutgoing))
+      endObservation(flow, 'controlSeenMs', atMs);
+    if (bucket >= plain || selection.muted.includes(bucket)) endObservation(flow, 'plainSeenMs', atMs);
   }
 
   #start(flow: FlowState): void {
     const { selection } = this.#budget;
-    flow.weight = lots / limitsOf(selection, flow.endpoint).control;
-    flow.isForwardingSeen = this.hasOutgoing && lotOf(flow.clientSeq) < selection.forwarded;
+    flow.weight = bucketCount / limitsOf(selection, flow.endpoint).control;
+    flow.isForwardingSeen = this.hasOutgoing && bucketOf(flow.clientSeq) < selection.forwarded;
     this.#select(flow, flow.startMs);
     if (flow.controlSeenMs === 0 || !this.#isWanted(flow)) return;
     this.#flows.set(keyOf(flow.clientEndpoint, flow.endpoint), flow);
@@ -159,7 +168,8 @@ export class FlowTable {
       flow.reply = 'arrived';
       flow.serverSeq = seq;
     } else if (flow.isForwardingSeen)
-      // Otherwise a repeated SYN would bring only failing connections into a server's sample.
+      // Only a connection that was chosen for it records its server. Otherwise a repeated SYN would bring only failing
+      // connections into a server's sample.
       flow.forwardedTo ??= {
         ip: decodeAddress(frame, frame.network, 'destination'),
         port: destinationPort,
@@ -172,15 +182,16 @@ function keyOf(client: number, endpoint: number): number {
   return client ^ Math.imul(endpoint, 0x85eb_ca6b);
 }
 
-function endView(flow: FlowState, view: 'controlSeenMs' | 'plainSeenMs', atMs: number): void {
+/** Notes that packets of this kind may be missed from `atMs` on. */
+function endObservation(flow: FlowState, view: 'controlSeenMs' | 'plainSeenMs', atMs: number): void {
   flow[view] = Math.max(0, Math.min(flow[view], Math.round(atMs - flow.startMs)));
 }
 
 function followClient(flow: FlowState, { flags, seq, ack, dataBytes }: Segment, ageMs: number): void {
   const sentBytes = (seq + dataBytes - flow.clientSeq - 1) | 0;
   if (dataBytes > 0 ? sentBytes > flow.requestBytes : !flow.isEstablished && (flags & (FIN | RST)) === 0)
-    flow.askedMs = ageMs;
-  if (flags === SYN) flow.isSynRepeated ||= ageMs >= leastRepeatMs;
+    flow.lastRequestMs = ageMs;
+  if (flags === SYN) flow.isSynRepeated ||= ageMs >= minRepeatMs;
   if ((flags & (FIN | RST)) !== 0) flow.clientEndMs ??= ageMs;
   if ((flags & RST) !== 0) flow.isResetByClient = true;
   if ((flags & ACK) === 0) return;

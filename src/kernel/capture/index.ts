@@ -6,6 +6,6 @@
  * outcome nor on the kernel's tables. Its work is bounded, and it records what it has missed. It changes no packet,
  * keeps no payload, and knows nothing of IPVS.
  */
-export { ConnectionSampler, type Interest, type SamplerOptions } from './connection-sampler.ts';
+export { ConnectionSampler, type SampleRequest, type SamplerOptions } from './connection-sampler.ts';
 export type { Flow } from './flow-table.ts';
 export { openPacketRing } from './packet-ring.ts';

@@ -2,13 +2,16 @@ import { AF_PACKET, SOCK_CLOEXEC, SOCK_RAW, formatErrno, isLittleEndianHost, typ
 import { assemble, drop } from './bpf.ts';
 import * as uapi from './uapi.ts';
 
-/** The beginning of one packet, by its offsets in `bytes`. It is valid only during the call that gets it. */
+/**
+ * The beginning of one packet. `link`, `network` and `end` are offsets in `bytes`: of the link header, the IP header,
+ * and the end of the captured part. It is valid only during the call that gets it.
+ */
 export interface Frame {
   readonly bytes: Buffer;
   readonly link: number;
   readonly network: number;
   readonly end: number;
-  /** Of the whole packet, from its IP header on. */
+  /** The length of the whole packet, from its IP header on. */
   readonly length: number;
   readonly isOutgoing: boolean;
   readonly wallMs: number;
@@ -18,7 +21,10 @@ export interface Frame {
 export interface PacketRing {
   /** @returns what has failed */
   setFilter(program: Uint8Array): string | undefined;
-  /** The kernel clones each outgoing packet before it asks the filter, so they cost more than incoming ones. */
+  /**
+   * Whether to capture outgoing packets. The kernel clones each before it runs the filter, so they cost more than
+   * incoming ones.
+   */
   setOutgoing(isWanted: boolean): void;
   /** Reads the waiting frames, and counts the packets that found no room behind them. */
   read(onFrame: (frame: Frame) => void): { readonly frames: number; readonly lost: number };
@@ -32,7 +38,7 @@ const frameCount = 8192;
 const blockBytes = 65_536;
 const ringBytes = frameBytes * frameCount;
 
-/** Opens a ring that receives nothing until it has a filter. @returns what has failed, otherwise */
+/** Opens a ring that receives nothing until it has a filter. @returns the ring, or a text that says what has failed */
 export function openPacketRing(libc: Libc): PacketRing | string {
   const failed = (operation: string): string => `${operation}: ${formatErrno(libc.errno())}`;
   const fd = libc.socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);

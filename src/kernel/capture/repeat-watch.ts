@@ -1,26 +1,29 @@
-import { lotOf, lots } from './sample-filter.ts';
+import { bucketOf, bucketCount } from './sample-filter.ts';
 
-/** A packet is seen again on each stacked interface, much sooner than a client repeats it. */
-export const leastRepeatMs = 200;
-const mostChosen = 12;
-/** Long enough for a server with one client a second to fail again. */
+/**
+ * A SYN that comes again sooner than this is no retransmission. A packet is seen again on each stacked interface, much
+ * sooner than a client repeats it.
+ */
+export const minRepeatMs = 200;
+const maxChosen = 12;
+/** How long an endpoint is sampled closely: long enough for a server with one client a second to fail again. */
 const chosenMs = 10_000;
 const decay = 0.75;
 
 /**
- * Finds the endpoints whose clients repeat their SYNs. That costs far less than following a connection, so it can
- * cover those that a thinned sample leaves out.
+ * Finds the endpoints (a VIP and port, as one number) whose clients repeat their SYNs. That costs far less than
+ * following a connection, so it can cover the connections that the sample leaves out under load.
  */
-export class RepeatWatch {
-  /** The last SYN of each lot, and its time. */
-  readonly #syns = new Int32Array(2 * lots);
+export class SynRepeatWatch {
+  /** For each hash bucket, the last SYN and its time. */
+  readonly #syns = new Int32Array(2 * bucketCount);
   readonly #scores = new Map<number, number>();
   readonly #chosenAtMs = new Map<number, number>();
 
   /** @param syn 32 bits that identify the SYN */
   add(endpoint: number, syn: number, atMs: number): void {
-    const at = 2 * lotOf(syn);
-    if (this.#syns[at] === syn && ((atMs - (this.#syns[at + 1] ?? 0)) | 0) >= leastRepeatMs)
+    const at = 2 * bucketOf(syn);
+    if (this.#syns[at] === syn && ((atMs - (this.#syns[at + 1] ?? 0)) | 0) >= minRepeatMs)
       this.#scores.set(endpoint, (this.#scores.get(endpoint) ?? 0) + 1);
     this.#syns[at] = syn;
     this.#syns[at + 1] = atMs;
@@ -31,7 +34,7 @@ export class RepeatWatch {
     for (const [endpoint, atMs] of this.#chosenAtMs)
       if (nowMs - atMs >= chosenMs) this.#chosenAtMs.delete(endpoint);
     for (const [endpoint, score] of [...this.#scores].toSorted(([, a], [, b]) => b - a)) {
-      const hasRoom = this.#chosenAtMs.size < mostChosen;
+      const hasRoom = this.#chosenAtMs.size < maxChosen;
       if (hasRoom) this.#chosenAtMs.set(endpoint, nowMs);
       if (hasRoom || score < 0.5) this.#scores.delete(endpoint);
       else this.#scores.set(endpoint, decay * score);

@@ -1,47 +1,59 @@
-import { lots, type Limits, type Selection } from './sample-filter.ts';
+import { bucketCount, type BucketLimits, type SampleSelection } from './sample-filter.ts';
 
-type Counts = Record<keyof Limits, number>;
+/**
+ * An *endpoint* is a VIP and port, as one number. `control` packets have SYN, FIN or RST, and `plain` ones are the
+ * rest. A connection is sampled if its hash bucket is below the limit of its endpoint, so a lower limit thins the
+ * sample.
+ */
+type Counts = Record<keyof BucketLimits, number>;
 
-/** Packets a second for each of three groups: the endpoints in focus, the busiest ones, and all others. */
+/**
+ * Packets a second for each of three groups: the endpoints that the caller wants sampled closely (the focus), the
+ * busiest ones, and all others.
+ */
 const groupBudget: Counts = { control: 1500, plain: 3000 };
-/** Once the others are thinned, the SYNs for the `RepeatWatch` take the rest of their budget. */
+/**
+ * The budget of the other endpoints once their sample is thinned. The rest goes to the SYNs that pass only for the
+ * `SynRepeatWatch`.
+ */
 const thinnedBudget: Counts = { ...groupBudget, control: 1000 };
 /** More connections of one endpoint would tell nothing new. */
 const endpointBudget: Counts = { control: 400, plain: 3000 };
+/** Packets a second of the handshakes between this host and the servers. */
 const forwardedBudget = 10_000;
-const mostInFocus = 16;
-const mostBusy = 24;
-const mostMuted = 64;
+const maxInFocus = 16;
+const maxBusy = 24;
+const maxMuted = 64;
 /** The plain packets a second that make a connection a bulk transfer. */
 const bulkRate = 100;
 /** Estimates rise at once and fall by this factor, so that bursts do not overflow the ring again and again. */
 const decay = 0.75;
 
-export function limitsOf({ endpoints, others }: Selection, endpoint: number): Limits {
+export function limitsOf({ endpoints, others }: SampleSelection, endpoint: number): BucketLimits {
   return endpoints.get(endpoint) ?? others;
 }
 
 /** Counts the packets that pass the filter, and thins the sample of busy endpoints so that quiet ones keep theirs. */
 export class SampleBudget {
-  selection: Selection = {
+  selection: SampleSelection = {
     endpoints: new Map(),
-    others: { control: lots, plain: lots },
+    others: { control: bucketCount, plain: bucketCount },
     muted: [],
-    forwarded: lots,
+    forwarded: bucketCount,
   };
   readonly #counts = new Map<number, Counts>();
-  readonly #countsOfLots = new Map<number, number>();
+  readonly #countsByBucket = new Map<number, number>();
   #forwardedCount = 0;
   /** Estimated packets a second before the filter, for the parts of `selection`. */
   #rates = new Map<number, Counts>();
   #otherRates: Counts = { control: 0, plain: 0 };
   #forwardedRate = 0;
 
-  count(endpoint: number, lot: number, kind: keyof Limits): void {
+  count(endpoint: number, bucket: number, kind: keyof BucketLimits): void {
     let counts = this.#counts.get(endpoint);
     if (counts === undefined) this.#counts.set(endpoint, (counts = { control: 0, plain: 0 }));
     counts[kind]++;
-    if (kind === 'plain') this.#countsOfLots.set(lot, (this.#countsOfLots.get(lot) ?? 0) + 1);
+    if (kind === 'plain') this.#countsByBucket.set(bucket, (this.#countsByBucket.get(bucket) ?? 0) + 1);
   }
 
   countForwarded(): void {
@@ -51,13 +63,13 @@ export class SampleBudget {
   /** @param seconds for how long packets were counted @param focus endpoints, the most urgent first */
   adjust(seconds: number, focus: readonly number[]): void {
     const rates = this.#estimate(seconds);
-    const inFocus = focus.slice(0, mostInFocus);
+    const inFocus = focus.slice(0, maxInFocus);
     const busy = [...rates]
-      .filter(([endpoint, rate]) => loadOf(rate) > 1 / mostBusy && !inFocus.includes(endpoint))
+      .filter(([endpoint, rate]) => loadOf(rate) > 1 / maxBusy && !inFocus.includes(endpoint))
       .toSorted(([, a], [, b]) => loadOf(b) - loadOf(a))
-      .slice(0, mostBusy)
+      .slice(0, maxBusy)
       .map(([endpoint]) => endpoint);
-    const endpoints = new Map<number, Limits>();
+    const endpoints = new Map<number, BucketLimits>();
     this.#rates = new Map();
     for (const group of [busy, inFocus]) {
       const budget = mapKinds((kind) => Math.min(endpointBudget[kind], groupBudget[kind] / group.length));
@@ -77,19 +89,20 @@ export class SampleBudget {
     const { muted, forwarded } = this.selection;
     this.#forwardedRate = Math.max(
       decay * this.#forwardedRate,
-      (this.#forwardedCount * lots) / forwarded / seconds,
+      (this.#forwardedCount * bucketCount) / forwarded / seconds,
     );
     const bulk = new Set(muted);
-    for (const [lot, count] of this.#countsOfLots) if (count > bulkRate * Math.max(1, seconds)) bulk.add(lot);
+    for (const [bucket, count] of this.#countsByBucket)
+      if (count > bulkRate * Math.max(1, seconds)) bulk.add(bucket);
     const isThinned = this.#otherRates.control > groupBudget.control;
     this.selection = {
       endpoints,
       others: fitLimits(this.#otherRates, isThinned ? thinnedBudget : groupBudget),
-      muted: [...bulk].slice(-mostMuted),
+      muted: [...bulk].slice(-maxMuted),
       forwarded: fitLimit(this.#forwardedRate, forwardedBudget),
     };
     this.#counts.clear();
-    this.#countsOfLots.clear();
+    this.#countsByBucket.clear();
     this.#forwardedCount = 0;
   }
 
@@ -102,14 +115,16 @@ export class SampleBudget {
       const before = rates.get(endpoint);
       rates.set(
         endpoint,
-        mapKinds((kind) => Math.max(before?.[kind] ?? 0, (counts[kind] * lots) / limits[kind] / seconds)),
+        mapKinds((kind) =>
+          Math.max(before?.[kind] ?? 0, (counts[kind] * bucketCount) / limits[kind] / seconds),
+        ),
       );
     }
     return rates;
   }
 }
 
-function mapKinds(valueOf: (kind: keyof Limits) => number): Counts {
+function mapKinds(valueOf: (kind: keyof BucketLimits) => number): Counts {
   return { control: valueOf('control'), plain: valueOf('plain') };
 }
 
@@ -117,12 +132,12 @@ function loadOf({ control, plain }: Counts): number {
   return Math.max(control / groupBudget.control, plain / groupBudget.plain);
 }
 
-function fitLimits(rate: Counts, budget: Counts): Limits {
+function fitLimits(rate: Counts, budget: Counts): BucketLimits {
   const control = fitLimit(rate.control, budget.control);
   return { control, plain: Math.min(control, fitLimit(rate.plain, budget.plain)) };
 }
 
 /** Powers of two keep the filter the same while traffic varies a little. */
 function fitLimit(rate: number, budget: number): number {
-  return rate <= budget ? lots : Math.max(1, lots / 2 ** Math.ceil(Math.log2(rate / budget)));
+  return rate <= budget ? bucketCount : Math.max(1, bucketCount / 2 ** Math.ceil(Math.log2(rate / budget)));
 }

@@ -4,7 +4,7 @@ import { frameBytes } from './packet-ring.ts';
 import * as uapi from './uapi.ts';
 
 /** What clients connect to. The filter may let more pass. */
-export interface Scope {
+export interface CaptureScope {
   /** An undefined address stands for all. */
   readonly listeners: readonly {
     readonly vip: IpAddress | undefined;
@@ -14,43 +14,55 @@ export interface Scope {
   readonly guePorts: readonly number[];
 }
 
-/** Each connection draws one of this many lots, and its packets pass if the lot is below their limit. */
-export const lots = 0x8000;
+/**
+ * Each connection is hashed into one of this many buckets. Its packets pass if the bucket's number is below their
+ * limit.
+ */
+export const bucketCount = 0x8000;
 
-/** For packets with SYN, FIN or RST, and for all others, of which old connections can send any number. */
-export type Limits = Readonly<Record<'control' | 'plain', number>>;
+/**
+ * The number of buckets that pass. `control` is for packets with SYN, FIN or RST, and `plain` for all others, of which
+ * old connections can send any number.
+ */
+export type BucketLimits = Readonly<Record<'control' | 'plain', number>>;
 
-export interface Selection {
-  /** By `endpointOf`. */
-  readonly endpoints: ReadonlyMap<number, Limits>;
-  readonly others: Limits;
-  /** The lots of bulk transfers, whose plain packets never pass. */
+export interface SampleSelection {
+  /** The limits of single VIPs and ports, by `endpointOf`. `others` applies to the rest. */
+  readonly endpoints: ReadonlyMap<number, BucketLimits>;
+  readonly others: BucketLimits;
+  /** The buckets of bulk transfers, whose plain packets never pass. */
   readonly muted: readonly number[];
-  /** The limit for handshakes with servers. These draw by sequence number, which NAT leaves as it is. */
+  /**
+   * The limit for handshakes with servers. Their bucket is a hash of the sequence number, which NAT leaves as it is.
+   */
   readonly forwarded: number;
 }
 
-/** Of the `others`, this many times more SYNs pass than connections are sampled, for the `RepeatWatch`. */
+/**
+ * For the endpoints without limits of their own, this many times more SYNs pass than connections are sampled, so that
+ * `SynRepeatWatch` can count repeats.
+ */
 const synFactor = 8;
 
 /** Knuth's multiplicative hash. */
 const multiplier = 0x9e37_79b1;
 
+/** Hashes an address and a port into one number, as the filter does. */
 export function endpointOf(address: number, port: number): number {
   return (Math.imul(address, multiplier) + port) | 0;
 }
 
-export function lotOf(value: number): number {
+export function bucketOf(value: number): number {
   return Math.imul(value, multiplier) >>> 17;
 }
 
 /** Cells of the filter's memory. */
-const [source, destination, protocol, flags, sourcePort, destinationPort, lot] = [
+const [source, destination, protocol, flags, sourcePort, destinationPort, bucket] = [
   0, 1, 2, 3, 4, 5, 6,
 ] as const;
 
 const keep: Code = [['return', frameBytes]];
-const drawLot: Code = [
+const hashToBucket: Code = [
   ['A*=k', multiplier],
   ['A>>=k', 17],
 ];
@@ -157,9 +169,12 @@ function readHeaders(guePorts: readonly Span[]): Code {
   ];
 }
 
-/** Decides on handshakes with servers. For all other packets, it makes the client the source. */
+/**
+ * Keeps or drops the packets of handshakes with servers. For all other packets, it stores the client as the source,
+ * whatever their direction.
+ */
 function orient(forwarded: number): Code {
-  const decide: Code = [...drawLot, ...when('A>=k', forwarded, drop), ...keep];
+  const decide: Code = [...hashToBucket, ...when('A>=k', forwarded, drop), ...keep];
   const incoming: Code = [
     ['A=M[k]', flags],
     ...when('A==k', uapi.SYN | uapi.ACK, [['A=u32[X+k]', 8], ['A+=k', -1], ...decide]),
@@ -188,20 +203,20 @@ function orient(forwarded: number): Code {
   ];
 }
 
-function sample({ endpoints, others, muted }: Selection): Code {
+function sample({ endpoints, others, muted }: SampleSelection): Code {
   const endpoint = (address: number, port: number): Code => [
     ['A=M[k]', address],
     ['A*=k', multiplier],
     ['X=M[k]', port],
     ['A+=X'],
   ];
-  const load = ({ control, plain }: Limits): Code => [['X=k', control * 0x1_0000 + plain]];
-  const decideSyn: Code = [['A=M[k]', lot], ...when('A>=k', synFactor * others.control, drop), ...keep];
-  const dropAboveLimit: Code = [['X=M[k]', lot], ...when('A>X', 0, [], drop)];
+  const load = ({ control, plain }: BucketLimits): Code => [['X=k', control * 0x1_0000 + plain]];
+  const decideSyn: Code = [['A=M[k]', bucket], ...when('A>=k', synFactor * others.control, drop), ...keep];
+  const dropAboveLimit: Code = [['X=M[k]', bucket], ...when('A>X', 0, [], drop)];
   return [
     ...endpoint(source, sourcePort),
-    ...drawLot,
-    ['M[k]=A', lot],
+    ...hashToBucket,
+    ['M[k]=A', bucket],
     ...endpoint(destination, destinationPort),
     ...select(
       [...endpoints].map(([key, limits]) => [key, load(limits)]),
@@ -216,7 +231,7 @@ function sample({ endpoints, others, muted }: Selection): Code {
     ...dropIf(
       'inside',
       coverSpans(
-        muted.map((one) => [one, one]),
+        muted.map((mutedBucket) => [mutedBucket, mutedBucket]),
         Infinity,
       ),
     ),
@@ -225,7 +240,10 @@ function sample({ endpoints, others, muted }: Selection): Code {
 }
 
 /** Returns the compiler of filters for a scope. Two filters fit into a `net.core.optmem_max` of 20 KiB. */
-export function prepareFilter({ listeners, guePorts }: Scope): (selection: Selection) => Uint8Array {
+export function prepareFilter({
+  listeners,
+  guePorts,
+}: CaptureScope): (selection: SampleSelection) => Uint8Array {
   const addresses = listeners.map(({ vip }): Span => {
     const last = vip && Buffer.from(ipToBytes(vip).subarray(-4)).readUInt32BE();
     return [last ?? 0, last ?? 0xffff_ffff];

@@ -16,7 +16,8 @@ export interface Segment {
   readonly ack: number;
   readonly dataBytes: number;
   /** Whether it lacks the TCP options that the SYN of every common operating system has. */
-  readonly isBare: boolean;
+  readonly lacksTcpOptions: boolean;
+  /** Whether the segment is quoted in an ICMP error. */
   readonly isInError: boolean;
 }
 
@@ -54,7 +55,7 @@ export function decodeSegment(frame: Frame, ip = frame.network, isInError = fals
     seq: bytes.readInt32BE(at + (isTcp || at + 20 > end ? 4 : 16)),
     ack: isTcp ? bytes.readInt32BE(at + 8) : (bytes.readInt32BE(at + 4) + 1) | 0,
     dataBytes: isTcp ? length - (at - ip) - headerBytes : 0,
-    isBare: isTcp && headerBytes < 28,
+    lacksTcpOptions: isTcp && headerBytes < 28,
     isInError,
   };
 }

@@ -1,7 +1,10 @@
 import { schedulerTraits } from '#api/pure';
 import { formatVirtualServiceKey, type IpvsOperation, type VirtualServiceConfig } from './types.ts';
 
-/** One request of an apply. `index` is the position of the caller's operation that it belongs to. */
+/**
+ * One netlink request of a call to `IpvsClient.apply`. `index` is the position of the caller's operation that it
+ * belongs to.
+ */
 export interface ApplyStep {
   readonly operation: IpvsOperation;
   readonly index: number;
@@ -9,7 +12,7 @@ export interface ApplyStep {
   readonly isPreparation: boolean;
 }
 
-/** The requests of one apply. */
+/** The netlink requests of one call to `IpvsClient.apply`, in the order in which they are sent. */
 export interface ApplyOrder {
   readonly operations: readonly IpvsOperation[];
   /** Maps the requests from `start` up to `end` to the caller's operations. Needed only when one is rejected. */
@@ -20,20 +23,21 @@ export interface ApplyOrder {
 const bulkRealServersMin = 4;
 
 /**
- * Orders the requests of one apply. They keep the caller's order, with one exception: a new service with a table
- * scheduler and several real servers is created without a scheduler, filled, and given its scheduler right after its
- * last real server, so that its table is built once. Until then it rejects connections, as it would when empty.
+ * Orders the requests of one apply. They keep the caller's order, with one exception: a new service with several real
+ * servers and a scheduler that builds a lookup table (`sh`, `mh`). It is created without a scheduler, and gets it right
+ * after its last real server, so that the table is built only once. Until then it refuses connections, as it would when
+ * empty.
  *
  * An interruption is safe: the service is left with the scheduler `none`, which differs from every desired one, so the
  * next reconcile corrects it.
- * @param refused indexes of operations that are not sent
+ * @param rejected indexes of operations that are not sent
  */
 export function orderRequests(
   operations: readonly IpvsOperation[],
-  refused: ReadonlySet<number>,
+  rejected: ReadonlySet<number>,
 ): ApplyOrder {
   const bulkServices = findBulkServices(operations);
-  if (bulkServices.size === 0 && refused.size === 0)
+  if (bulkServices.size === 0 && rejected.size === 0)
     return {
       operations,
       steps: (start, end) =>
@@ -41,7 +45,7 @@ export function orderRequests(
           .slice(start, end)
           .map((operation, at) => ({ operation, index: start + at, isPreparation: false })),
     };
-  const steps = listSteps(operations, bulkServices).filter(({ index }) => !refused.has(index));
+  const steps = listSteps(operations, bulkServices).filter(({ index }) => !rejected.has(index));
   return {
     operations: steps.map(({ operation }) => operation),
     steps: (start, end) => steps.slice(start, end),

@@ -14,8 +14,8 @@ import { ipvsNames } from './codec/debug-names.ts';
 import { IpvsFamily } from './family.ts';
 import { dumpVirtualServices, observeRealServers, observeTable } from './observe.ts';
 import { isSchedulerAvailable } from './scheduler-probe.ts';
-import { explainMissingScheduler } from './refusal.ts';
-import { retryRejected, type OperationOutcome } from './retry-refused.ts';
+import { explainMissingScheduler } from './explain-rejection.ts';
+import { retryRejected, type OperationOutcome } from './retry-rejected.ts';
 import {
   formatVirtualServiceKey,
   type IpvsInfo,
@@ -183,7 +183,7 @@ export class IpvsClient {
       { command: IPVS_CMD_GET_INFO, operation: 'IPVS_CMD_GET_INFO' },
       decodeInfo,
     );
-    if (info === undefined) throw unanswered('IPVS_CMD_GET_INFO');
+    if (info === undefined) throw noReplyError('IPVS_CMD_GET_INFO');
     return info;
   }
 
@@ -192,7 +192,7 @@ export class IpvsClient {
       { command: IPVS_CMD_GET_CONFIG, operation: 'IPVS_CMD_GET_CONFIG' },
       decodeTimeouts,
     );
-    if (timeouts === undefined) throw unanswered('IPVS_CMD_GET_CONFIG');
+    if (timeouts === undefined) throw noReplyError('IPVS_CMD_GET_CONFIG');
     return timeouts;
   }
 
@@ -266,7 +266,7 @@ export class IpvsClient {
     for (let start = 0; start < order.operations.length; start += batchSize) {
       const end = start + batchSize;
       const errors = this.#family.batch(order.operations.slice(start, end), batchSize);
-      if (errors.some((step) => step !== undefined))
+      if (errors.some((error) => error !== undefined))
         retryRejected(this.#family, order.steps(start, end), errors, outcomes);
       yield;
     }
@@ -280,24 +280,24 @@ export class IpvsClient {
   #rejectMissingSchedulers(operations: readonly IpvsOperation[], outcomes: OperationOutcome[]): Set<number> {
     // Missing schedulers are remembered, because each lookup of one runs modprobe.
     const missing = new Set<string>();
-    const refused = new Set<number>();
+    const rejected = new Set<number>();
     operations.forEach((operation, index) => {
       if (operation.type !== 'addVirtualService' && operation.type !== 'editVirtualService') return;
       const { scheduler } = operation.config;
       if (!missing.has(scheduler) && this.isSchedulerAvailable(scheduler)) return;
       missing.add(scheduler);
-      refused.add(index);
-      const { code, what, hint } = explainMissingScheduler(scheduler);
-      outcomes[index] = new LvsError(code, `${what}.`, {
+      rejected.add(index);
+      const { code, summary, hint } = explainMissingScheduler(scheduler);
+      outcomes[index] = new LvsError(code, `${summary}.`, {
         subject: formatVirtualServiceKey(operation.service),
         hint,
       });
     });
-    return refused;
+    return rejected;
   }
 }
 
-function unanswered(operation: string): LvsError {
+function noReplyError(operation: string): LvsError {
   return new LvsError('LVS_NETLINK_NO_ANSWER', `The kernel acknowledged ${operation} without a reply.`, {
     operation,
   });

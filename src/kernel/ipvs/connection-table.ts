@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { readTableEntry, type TableEntry } from './proc/table-entry.ts';
+import { readTableEntry, type ConnectionTableEntry } from './proc/table-entry.ts';
 
 /**
  * A read(2) of a file in /proc returns at most the lines that fit into a page (seq_read_iter in fs/seq_file.c). readv(2)
@@ -7,18 +7,18 @@ import { readTableEntry, type TableEntry } from './proc/table-entry.ts';
  */
 const pieceBytes = 3072;
 /** IOV_MAX */
-const mostPieces = 1024;
+const maxPieces = 1024;
 const stepBytes = 32 * 1024;
 
 /** Splits the rest of a buffer for readv(2). */
 export function listPieces(buffer: Buffer, start: number): Buffer[] {
   const pieces: Buffer[] = [];
-  for (let at = start; at < buffer.length && pieces.length < mostPieces; at += pieceBytes)
+  for (let at = start; at < buffer.length && pieces.length < maxPieces; at += pieceBytes)
     pieces.push(buffer.subarray(at, at + pieceBytes));
   return pieces;
 }
 
-export type ReadConnectionTable = () => AsyncIterable<readonly TableEntry[]>;
+export type ReadConnectionTable = () => AsyncIterable<readonly ConnectionTableEntry[]>;
 
 /**
  * Yields the connections of IPVS in steps, in the order of a random hash. No other interface lists them. Linux 6.1 walks
@@ -26,7 +26,7 @@ export type ReadConnectionTable = () => AsyncIterable<readonly TableEntry[]>;
  */
 export async function* readConnectionTable(
   path = '/proc/net/ip_vs_conn',
-): AsyncGenerator<readonly TableEntry[]> {
+): AsyncGenerator<readonly ConnectionTableEntry[]> {
   const buffer = Buffer.allocUnsafe(stepBytes);
   await using file = await open(path);
   for (let rest = ''; ;) {

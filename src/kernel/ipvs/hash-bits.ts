@@ -1,6 +1,6 @@
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 
-/** The size that the packages configure, and the largest that Linux 6.1 accepts. */
+/** The `conn_tab_bits` of the module ip_vs that our packages configure. It is the largest that Linux 6.1 accepts. */
 export const recommendedHashBits = 20;
 
 /**

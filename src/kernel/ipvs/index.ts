@@ -7,7 +7,7 @@
  * table is never flushed. `plan` decides which entries should exist.
  */
 export { IpvsClient, type IpvsClientOptions } from './client.ts';
-export type { OperationOutcome } from './retry-refused.ts';
+export type { OperationOutcome } from './retry-rejected.ts';
 export { listPieces, readConnectionTable, type ReadConnectionTable } from './connection-table.ts';
 export { readHashBits, readHashSize, recommendedHashBits } from './hash-bits.ts';
 export * from './pure.ts';

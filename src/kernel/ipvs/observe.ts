@@ -141,9 +141,13 @@ function hasSameKeys(a: ReadonlyMap<string, unknown>, b: ReadonlyMap<string, unk
   return true;
 }
 
-function interrupted(what: string): LvsError {
-  return new LvsError('LVS_NETLINK_INTERRUPTED', `Another program keeps changing ${what} while it is read.`, {
-    operation: 'IPVS_CMD_GET_DEST',
-    hint: 'Find the other program that programs IPVS on this host (kube-proxy, keepalived, ipvsadm in a loop).',
-  });
+function interrupted(subject: string): LvsError {
+  return new LvsError(
+    'LVS_NETLINK_INTERRUPTED',
+    `Another program keeps changing ${subject} while it is read.`,
+    {
+      operation: 'IPVS_CMD_GET_DEST',
+      hint: 'Find the other program that programs IPVS on this host (kube-proxy, keepalived, ipvsadm in a loop).',
+    },
+  );
 }

@@ -17,12 +17,16 @@ const probeMark = 0x4c560000;
  * @throws LvsError for every other kernel error
  */
 export function isSchedulerAvailable(family: IpvsFamily, name: string): boolean {
-  const first = refusalOf(family, { kind: 'mark', family: 'IPv6', mark: probeMark }, probeConfig(name, 0));
+  const first = tryAddService(
+    family,
+    { kind: 'mark', family: 'IPv6', mark: probeMark },
+    probeConfig(name, 0),
+  );
   if (first !== errno.EAFNOSUPPORT) return first !== errno.ENOENT;
   const key: VirtualServiceKey = { kind: 'mark', family: 'IPv4', mark: probeMark };
   let value: number;
   try {
-    value = refusalOf(family, key, probeConfig(name, 32));
+    value = tryAddService(family, key, probeConfig(name, 32));
   } catch (error) {
     // If the reply cannot be read, the service may exist now.
     tryToDeleteProbe(family, key);
@@ -50,7 +54,7 @@ function tryToDeleteProbe(family: IpvsFamily, key: VirtualServiceKey): void {
 }
 
 /** Returns the errno of a NEW_SERVICE that is expected to fail, or 0 if it succeeded. */
-function refusalOf(family: IpvsFamily, key: VirtualServiceKey, config: VirtualServiceConfig): number {
+function tryAddService(family: IpvsFamily, key: VirtualServiceKey, config: VirtualServiceConfig): number {
   try {
     family.request({
       command: IPVS_CMD_NEW_SERVICE,

@@ -149,6 +149,7 @@ export interface OpenConnection {
   readonly serverPort: number;
   /** The time until it expires without packets. @default the full timeout */
   readonly timeoutSeconds?: number;
+  /** Set for a TCP connection in the state SYN_RECV. */
   readonly isHandshake?: true;
 }
 

@@ -7,7 +7,8 @@ export type UpsertStep =
   /** The table is already as requested. */
   | { readonly type: 'done' }
   /**
-   * The entry is not in the state that the operation assumed. This operation has the same result from its actual state.
+   * The entry is not in the state that the operation assumed. `operation` reaches the same result from its actual
+   * state.
    */
   | { readonly type: 'instead'; readonly operation: IpvsOperation }
   | { readonly type: 'refused' };

@@ -1,5 +1,5 @@
 import { LvsError } from '#base';
-import { refusalOf, type NetlinkRequest } from './connection.ts';
+import { decodeKernelError, type NetlinkRequest } from './connection.ts';
 import { MessageReader } from './message-reader.ts';
 import { MessageWriter } from './message-writer.ts';
 import { NetlinkSocket, receiveBufferBytes, type NetlinkSocketOptions } from './socket.ts';
@@ -32,7 +32,7 @@ export async function* dumpInBackground<T>(
   }
 }
 
-/** The same on this thread, for a dump whose single datagrams take little time. @throws LvsError */
+/** Like `dumpInBackground`, but on this thread, for a dump whose single datagrams take little time. @throws LvsError */
 export function* dumpInParts<T>(
   options: NetlinkSocketOptions,
   request: NetlinkRequest,
@@ -74,7 +74,7 @@ function decodeDatagram<T>(
   while (message.next()) {
     isDone ||= message.type === NLMSG_DONE || message.type === NLMSG_ERROR;
     if (isDone && message.payloadLength >= 4 && message.errorNumber() !== 0)
-      throw refusalOf(message, request);
+      throw decodeKernelError(message, request);
     const record = message.type < NLMSG_MIN_TYPE ? undefined : decode(message);
     if (record !== undefined) records.push(record);
   }

@@ -105,11 +105,11 @@ export class NetlinkConnection {
       this.#send();
       const results: T[] = [];
       const end = this.#receiveUntil(sequence, (message) => {
-        if (message.type === NLMSG_ERROR) throw refusalOf(message, request);
+        if (message.type === NLMSG_ERROR) throw decodeKernelError(message, request);
         const result = decode?.(message);
         if (result !== undefined) results.push(result);
       });
-      if (end !== 'ended') throw unfinished(end, request);
+      if (end !== 'ended') throw unfinishedError(end, request);
       return results;
     });
   }
@@ -168,9 +168,9 @@ export class NetlinkConnection {
       const firstSequence = this.#sequence + 1;
       for (const request of requests) this.#write(request, 0);
       this.#send();
-      let isRefused = false;
-      const note = ({ type }: MessageReader): void => void (isRefused ||= type === NLMSG_ERROR);
-      return this.#receiveUntil(this.#sequence, note, firstSequence) !== 'overrun' && !isRefused;
+      let hasError = false;
+      const note = ({ type }: MessageReader): void => void (hasError ||= type === NLMSG_ERROR);
+      return this.#receiveUntil(this.#sequence, note, firstSequence) !== 'overrun' && !hasError;
     });
   }
 
@@ -189,7 +189,7 @@ export class NetlinkConnection {
         const index = first + (message.sequence - firstSequence);
         const request = requests.at(index);
         if (message.type !== NLMSG_ERROR || request === undefined || index >= last) return;
-        outcomes[index] = refusalOf(message, request);
+        outcomes[index] = decodeKernelError(message, request);
         this.#countError(outcomes[index]);
       },
       firstSequence,
@@ -199,7 +199,7 @@ export class NetlinkConnection {
     for (let i = first; i < last; i++) {
       const request = requests.at(i);
       if (request === undefined || outcomes[i] !== undefined) continue;
-      outcomes[i] = unfinished(end, request);
+      outcomes[i] = unfinishedError(end, request);
       this.#countError(outcomes[i]);
     }
   }
@@ -215,16 +215,16 @@ export class NetlinkConnection {
     let isInterrupted = false;
     const end = this.#receiveUntil(sequence, (message, datagram) => {
       if ((message.flags & NLM_F_DUMP_INTR) !== 0) isInterrupted = true;
-      if (message.type === NLMSG_ERROR) throw refusalOf(message, request);
+      if (message.type === NLMSG_ERROR) throw decodeKernelError(message, request);
       if (message.type === NLMSG_DONE) {
         const value = message.payloadLength >= 4 ? message.errorNumber() : 0;
-        if (value !== 0) throw refusalOf(message, request);
+        if (value !== 0) throw decodeKernelError(message, request);
         return;
       }
       const result = decode(message, datagram);
       if (result !== undefined) results.push(result);
     });
-    if (end !== 'ended') throw unfinished(end, request);
+    if (end !== 'ended') throw unfinishedError(end, request);
     return isInterrupted ? undefined : results;
   }
 
@@ -314,7 +314,7 @@ export class NetlinkConnection {
   }
 }
 
-export function refusalOf(message: MessageReader, request: NetlinkRequest): LvsError {
+export function decodeKernelError(message: MessageReader, request: NetlinkRequest): LvsError {
   return kernelRejection({
     errno: message.errorNumber(),
     operation: request.operation,
@@ -323,7 +323,7 @@ export function refusalOf(message: MessageReader, request: NetlinkRequest): LvsE
   });
 }
 
-function unfinished(
+function unfinishedError(
   end: Exclude<TransactionEnd, 'ended'>,
   request: Pick<NetlinkRequest, 'operation' | 'subject'>,
 ): LvsError {

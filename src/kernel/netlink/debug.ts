@@ -43,8 +43,8 @@ export function formatMessage(
     if (message.type === NLMSG_ERROR) {
       const value = message.errorNumber();
       const text = message.extendedAckText();
-      const verdict = value === 0 ? 'ACK' : `ERROR ${formatErrno(value)}`;
-      return `${direction} ${verdict} ${head}${text === undefined ? '' : ` "${text}"`}`;
+      const result = value === 0 ? 'ACK' : `ERROR ${formatErrno(value)}`;
+      return `${direction} ${result} ${head}${text === undefined ? '' : ` "${text}"`}`;
     }
     if (message.type === NLMSG_DONE) return `${direction} DONE ${head}`;
     if (message.type < NLMSG_MIN_TYPE) return `${direction} control ${message.type} ${head}`;

@@ -52,14 +52,17 @@ export function loadLibc(): Libc {
   return loaded;
 }
 
-/** Loads koffi at first use rather than by import, because reading manifests and planning must work without it. */
+/**
+ * Loads koffi, the package for calling C functions, at first use. It is not imported, because reading manifests and
+ * planning must work without it.
+ */
 function loadKoffi(): typeof Koffi {
   return createRequire(import.meta.url)('koffi') as typeof Koffi;
 }
 
 /**
- * Returns freed memory that the C library has kept to the system (malloc_trim(3)): 10 MB after a director starts.
- * Libraries other than glibc lack the function, and release memory by themselves.
+ * Gives the system the freed memory that the C library has kept (malloc_trim(3)), which is 10 MB after a director
+ * starts. Libraries other than glibc lack the function, and release memory by themselves.
  */
 export function returnFreedMemory(): void {
   try {

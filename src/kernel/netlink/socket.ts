@@ -154,7 +154,11 @@ export class NetlinkSocket {
  */
 export function inNetns<T>(libc: Libc, path: string | undefined, body: () => T): T {
   if (path === undefined) return body();
-  const home = check(libc, 'open /proc/thread-self/ns/net', libc.openReadOnly('/proc/thread-self/ns/net'));
+  const originalNetns = check(
+    libc,
+    'open /proc/thread-self/ns/net',
+    libc.openReadOnly('/proc/thread-self/ns/net'),
+  );
   try {
     const target = check(libc, `open ${path}`, libc.openReadOnly(path));
     try {
@@ -165,10 +169,10 @@ export function inNetns<T>(libc: Libc, path: string | undefined, body: () => T):
     try {
       return body();
     } finally {
-      check(libc, 'setns back home', libc.setns(home, CLONE_NEWNET));
+      check(libc, 'setns back home', libc.setns(originalNetns, CLONE_NEWNET));
     }
   } finally {
-    libc.close(home);
+    libc.close(originalNetns);
   }
 }
 

@@ -5,8 +5,9 @@ import { ensureDirectory } from '#runtime';
 export const compiledCodeFolder = 'compiled';
 
 /**
- * Enables V8's compile cache, which saves a quarter of the startup time. The cache is in the state directory, because
- * write access to it allows running arbitrary code in the next process. A container image has its own cache.
+ * Enables V8's compile cache, which saves a quarter of the startup time. The cache is in the state directory, which
+ * only the director may write, because write access to the cache allows running arbitrary code in the next process. A
+ * container image has its own cache.
  */
 export function keepCompiledCode(stateDirectory: string): void {
   try {

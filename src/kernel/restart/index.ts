@@ -6,7 +6,7 @@
  * kernel that still has it is left alone. This folder knows nothing about objects, so later changes are left to the
  * first reconcile. It loads as little code as possible, because clients are waiting.
  */
-export { answerMs, repeatMs } from './address-question.ts';
+export { probeTimeoutMs, probeRepeatMs } from './duplicate-address-probe.ts';
 export { compiledCodeFolder, keepCompiledCode } from './compiled-code.ts';
 export {
   acquireDirectorLock,

@@ -75,11 +75,11 @@ export async function acquireDirectorLock(options: DirectorLockOptions): Promise
 /** @returns undefined when the name is taken */
 async function listen(): Promise<Server | undefined> {
   const server = createServer((socket) => socket.destroy());
-  const isOurs = await new Promise<boolean>((resolve) => {
+  const isListening = await new Promise<boolean>((resolve) => {
     server.once('error', () => resolve(false));
     server.listen(socketName, () => resolve(true));
   });
-  return isOurs ? server.unref() : undefined;
+  return isListening ? server.unref() : undefined;
 }
 
 /** @returns the uid of the process that listens on the socket, or undefined if it was closed in the meantime */
@@ -101,7 +101,7 @@ function holderOfSocket(libc: Libc): number | undefined {
   }
 }
 
-/** The program does not listen, so the kernel does not report its user. */
+/** Stands for the user of a program that has bound the name without listening, which the kernel does not report. */
 const unknownUser = -1;
 
 /**

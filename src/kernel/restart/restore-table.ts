@@ -19,7 +19,7 @@ import {
 } from '#host-network';
 import { loadLibc, type Libc } from '#netlink';
 import { reportUnusable } from '#runtime';
-import { AddressQuestion } from './address-question.ts';
+import { DuplicateAddressProbe } from './duplicate-address-probe.ts';
 import { acquireDirectorLock, type DirectorLock } from './lock.ts';
 import {
   DamagedTable,
@@ -32,7 +32,10 @@ import { tableFormat } from './table-format.ts';
 
 export interface RestoreOptions {
   readonly stateDirectory: string;
-  /** Must equal the origin that the table was saved with. */
+  /**
+   * Identifies the director's source of objects and its configuration. A table that was saved with another origin is
+   * ignored.
+   */
   readonly origin: string;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** @default the C library of this process */
@@ -100,8 +103,8 @@ function programTable(
   const client = IpvsClient.open({ libc });
   try {
     if (client.hasVirtualService(onDisk.service)) return notNeeded;
-    const there = client.observeServices();
-    if ([...there.values()].some(({ config }) => hasOwnerFlag(config))) return notNeeded;
+    const observed = client.observeServices();
+    if ([...observed.values()].some(({ config }) => hasOwnerFlag(config))) return notNeeded;
     const saved = onDisk.parse();
     const counts = { virtualServices: 0, realServers: 0 };
     const programServices = (): readonly IpvsOperation[] => {
@@ -109,9 +112,9 @@ function programTable(
       for (const part of saved.parts) {
         // Other programs may already have services. If one of ours has the same key, the first reconcile decides.
         const missing =
-          there.size === 0
+          observed.size === 0
             ? part
-            : part.filter(({ service }) => !there.has(formatVirtualServiceKey(service)));
+            : part.filter(({ service }) => !observed.has(formatVirtualServiceKey(service)));
         const { now = [], later = [] } = Object.groupBy(missing, ({ service }) =>
           service.kind === 'address' && hasSourceRanges(saved.packetRules, service) ? 'later' : 'now',
         );
@@ -124,8 +127,8 @@ function programTable(
       return restricted;
     };
     const { sysctlRoot, netfilterBackend, packetRules } = saved;
-    const holdsAnswers = packetRules !== undefined;
-    const link = openHostNetwork({ libc, sysctlRoot, netfilterBackend, queuesResets: holdsAnswers });
+    const queuesResets = packetRules !== undefined;
+    const link = openHostNetwork({ libc, sysctlRoot, netfilterBackend, queuesResets });
     try {
       const taken = findAddressOfHost(saved.vips, link.observeAddresses());
       if (taken !== undefined) {
@@ -140,7 +143,7 @@ function programTable(
           try {
             return await finish();
           } finally {
-            // The services exist now, so the host's replies that were queued in the meantime can be accepted.
+            // The services exist now, so the host's TCP resets that have waited in NFQUEUE meanwhile can be accepted.
             link.issueVerdicts({ isCorrect: () => true, mayDrop: () => Promise.resolve(false) });
             link.close();
             await lock.release();
@@ -173,7 +176,8 @@ function findAddressOfHost(
 
 /**
  * Programs the host in the same order as a reconcile, so that no client reaches half a service.
- * @param programServices leaves out and returns those with source ranges, which must not exist if the rules fail
+ * @param programServices adds the IPVS services. It leaves out and returns the operations of services with source
+ * ranges, which must not exist if the iptables rules fail.
  * @returns a function that binds the on-link VIPs
  */
 function programHost(
@@ -187,21 +191,24 @@ function programHost(
 ): () => Promise<readonly VipBinding[]> {
   const uplinks = computeUplinks(link.observeLinks(), link.observeAddresses());
   // VIPs in a network that is not up yet are left to the first reconcile.
-  const local = vips.filter(({ vip, device }) => findUplink(vip, uplinks)?.name === device);
-  const question = new AddressQuestion(link, asksNetwork ? local : [], clock);
+  const onLinkVips = vips.filter(({ vip, device }) => findUplink(vip, uplinks)?.name === device);
+  const probe = new DuplicateAddressProbe(link, asksNetwork ? onLinkVips : [], clock);
   link.sysctls.apply(sysctls);
   const restricted = programServices();
   if (packetRules !== undefined)
     applyRules(packetRules, (record) => makeJoiningRing(uplinks, client.getTimeouts(), record), link);
   client.apply(restricted);
-  const unasked = vips.filter(({ device }) => device === routedVipDevice);
+  const routedVips = vips.filter(({ device }) => device === routedVipDevice);
   const bind = (bindings: readonly VipBinding[]): readonly VipBinding[] =>
     link.bindVips(bindings).flatMap(({ error, binding }) => (error === undefined ? [binding] : []));
-  const bound = bind(asksNetwork ? unasked : [...unasked, ...local]);
-  return async () => [...bound, ...bind(await question.awaitFree())];
+  const bound = bind(asksNetwork ? routedVips : [...routedVips, ...onLinkVips]);
+  return async () => [...bound, ...bind(await probe.awaitFree())];
 }
 
-/** Without the ring, this host would reset the connections that routers move here as soon as it has its VIPs. */
+/**
+ * Writes the iptables rules. Routed VIPs also get the rules of the ring in which directors relay unknown connections.
+ * Without them, this host would reset the connections that routers move here as soon as it has its VIPs.
+ */
 function applyRules(rules: PacketRules, makeRing: (record: Ring['record']) => Ring, link: HostNetwork): void {
   const families = (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
   try {

@@ -18,28 +18,28 @@ import {
   tableFormat,
   tableHeadSchema,
   type SavedService,
-  type Surroundings,
+  type SavedHostState,
   type TableHead,
 } from './table-format.ts';
 
 export const savedTableFile = 'table.json';
 
 /** Everything that a director had in the kernel after its last reconcile. */
-export interface SavedTable extends Surroundings {
+export interface SavedTable extends SavedHostState {
   readonly services: readonly ObservedVirtualService[];
   /** Empty if the director may not write sysctls. */
   readonly sysctls: SysctlProfile;
 }
 
 /** A saved table in the form in which the next director restores it. */
-export interface TableToRestore extends Surroundings {
+export interface TableToRestore extends SavedHostState {
   /** The operations for a few services at a time, so that thousands of real servers are never in memory together. */
   readonly parts: Iterable<readonly IpvsOperation[]>;
   readonly sysctls: SysctlProfile;
 }
 
 /** The number of services that are formatted or parsed in one chunk. */
-const servicesOfPart = 50;
+const servicesPerChunk = 50;
 
 /**
  * Formats the table as JSON lines: its owner, the other host state, one line per service, and a checksum of all that.
@@ -47,20 +47,20 @@ const servicesOfPart = 50;
  * @param origin identifies the director's source and configuration. A director with another origin ignores the table.
  */
 export function* formatSavedTable(
-  { services, sysctls, ...surroundings }: SavedTable,
+  { services, sysctls, ...hostState }: SavedTable,
   origin: string,
 ): Generator<string> {
-  const head: TableHead = { surroundings, sysctls: [...sysctls] };
+  const head: TableHead = { surroundings: hostState, sysctls: [...sysctls] };
   let checksum = 0;
   const sum = (part: string): string => {
     checksum = crc32(part, checksum);
     return part;
   };
   yield sum(`${formatOwner(origin)}\n${JSON.stringify(head)}\n`);
-  for (let first = 0; first < services.length; first += servicesOfPart)
+  for (let first = 0; first < services.length; first += servicesPerChunk)
     yield sum(
       services
-        .slice(first, first + servicesOfPart)
+        .slice(first, first + servicesPerChunk)
         .map(formatService)
         .join(''),
     );
@@ -95,10 +95,10 @@ export type TableReading =
   | { readonly kind: 'None' }
   /** It belongs to another host or configuration. */
   | { readonly kind: 'Foreign' }
-  /** `reason` is a predicate to append to the file's name. */
+  /** `reason` completes a sentence that begins with the file's name, such as "is damaged". */
   | { readonly kind: 'Unreadable'; readonly reason: string };
 
-/** A line does not match its schema. The message is a predicate to append to the file's name. */
+/** A line does not match its schema. The message completes a sentence that begins with the file's name. */
 export class DamagedTable extends Error {}
 
 export function readSavedTable(stateDirectory: string, origin: string): TableReading {
@@ -121,8 +121,8 @@ export function readSavedTable(stateDirectory: string, origin: string): TableRea
   const [first] = lines;
   if (first === undefined) return { kind: 'None' };
   const parse = (): TableToRestore => {
-    const { surroundings, sysctls } = parseLine(tableHeadSchema, head);
-    return { ...surroundings, sysctls: new Map(sysctls), parts: parseParts(lines) };
+    const { surroundings: hostState, sysctls } = parseLine(tableHeadSchema, head);
+    return { ...hostState, sysctls: new Map(sysctls), parts: parseParts(lines) };
   };
   try {
     return { kind: 'Table', service: parseLine(savedServiceSchema, first)[0], parse };
@@ -138,9 +138,9 @@ function withoutVersion(origin: string): string {
 }
 
 function* parseParts(lines: readonly string[]): Generator<readonly IpvsOperation[]> {
-  for (let first = 0; first < lines.length; first += servicesOfPart) {
+  for (let first = 0; first < lines.length; first += servicesPerChunk) {
     const operations: IpvsOperation[] = [];
-    for (const line of lines.slice(first, first + servicesOfPart))
+    for (const line of lines.slice(first, first + servicesPerChunk))
       addOperations(parseLine(savedServiceSchema, line), operations);
     yield operations;
   }

@@ -3,14 +3,18 @@ import type { RealServerConfig, RealServerKey, VirtualServiceConfig, VirtualServ
 import type { PacketRules, VipBinding } from '#host-network/pure';
 import { stored, type Schema, type StoredFormat } from '#runtime';
 
-/** The first line of the file: which director has saved the table. */
+/**
+ * The first line of `table.json`, from which a director restores the kernel's state after a reboot. It says which
+ * director has saved the table.
+ */
 export interface TableOwner {
   readonly host: string;
+  /** Identifies that director's source of objects and its configuration. */
   readonly origin: string;
 }
 
 /** What a director had in the kernel besides its virtual services, and the settings it used to write that. */
-export interface Surroundings {
+export interface SavedHostState {
   /** The VIPs that the director had bound itself, rather than through keepalived. */
   readonly vips: readonly VipBinding[];
   /** Undefined if the director writes no iptables rules. */
@@ -23,7 +27,8 @@ export interface Surroundings {
 
 /** The second line of the file. */
 export interface TableHead {
-  readonly surroundings: Surroundings;
+  /** The host's state besides IPVS. The field name is part of the file format. */
+  readonly surroundings: SavedHostState;
   readonly sysctls: readonly (readonly [path: string, value: string])[];
 }
 
@@ -54,7 +59,10 @@ export const vipBindingSchema = object<VipBinding>({
   isDual: optional(flag),
 });
 
-/** The ring is never stored, because its sets do not outlive the kernel. */
+/**
+ * The fields are explained in `PacketRules`. `ring`, the relay of routed VIPs, is never stored, because its sets of
+ * connections do not survive a reboot.
+ */
 const packetRules = object<Omit<PacketRules, 'ring'>>({
   vips: list(ip),
   claims,
@@ -114,7 +122,7 @@ export const tableFormat: StoredFormat<TableOwner> = {
 };
 
 export const tableHeadSchema = object<TableHead>({
-  surroundings: object<Surroundings>({
+  surroundings: object<SavedHostState>({
     vips: list(vipBindingSchema),
     packetRules: optional(packetRules),
     netfilterBackend: oneOf('auto', 'legacy', 'nft'),

@@ -58,7 +58,8 @@ export function encodeVirtualService(
   const start = writer.beginNested(IPVS_CMD_ATTR_SERVICE);
   encodeKeyAttributes(writer, key);
   writer.attributeString(IPVS_SVC_ATTR_SCHED_NAME, config.scheduler);
-  // struct ip_vs_flags {flags, mask}: a full mask makes the value declarative. HASHED is the kernel's own.
+  // struct ip_vs_flags {flags, mask}. With a full mask, every flag is set to the given value, except HASHED, which the
+  // kernel owns.
   const flags = writer.beginAttribute(IPVS_SVC_ATTR_FLAGS);
   writer.u32(config.flags);
   writer.u32(~serviceFlags.HASHED >>> 0);

@@ -15,13 +15,13 @@ export interface TableChange {
 }
 
 /**
- * The fingerprint that /proc/net/ip_vs must have after our own operations, from the one it had before. It is computed
- * and not read: a fingerprint that is read after our change would include changes by other programs, and so hide
- * them. A comparison with the predicted fingerprint shows them.
+ * Computes the fingerprint that /proc/net/ip_vs must have after our own operations, from the one it had before. A
+ * fingerprint that is read after our change would include changes by other programs, and so hide them. A comparison
+ * with the predicted fingerprint shows them.
  *
  * @param before a result of `ipvsTableFingerprint`.
- * @returns undefined when it cannot be predicted: the kernel prints the timeout of a persistent service in clock ticks, and
- *   no interface tells how long one is.
+ * @returns undefined when it cannot be predicted: the kernel prints the timeout of a persistent service in clock ticks,
+ * and no interface tells how long one is.
  */
 export function predictTableFingerprint(before: string, changes: Iterable<TableChange>): string | undefined {
   const sum = TableSum.parse(before);

@@ -12,21 +12,21 @@
  */
 export function ipvsTableFingerprint(text: Uint8Array): string {
   const sum = new TableSum();
-  let ofRealServers = seedOfRealServers(seed);
+  let realServerSeed = seedOfRealServers(seed);
   let start = skipHeading(text);
   while (start < text.length) {
     const newline = text.indexOf(newlineByte, start);
     const end = newline < 0 ? text.length : newline;
     const isRealServer = text[start] === space;
     const hashedEnd = isRealServer ? endOfWeight(text, start, end) : end;
-    let { a, b } = isRealServer ? ofRealServers : seed;
+    let { a, b } = isRealServer ? realServerSeed : seed;
     for (let i = start; i < hashedEnd; i++) {
       const byte = text[i] ?? 0;
       if (byte === space) continue;
       a = mixA(a, byte);
       b = mixB(b, byte);
     }
-    if (!isRealServer) ofRealServers = seedOfRealServers({ a, b });
+    if (!isRealServer) realServerSeed = seedOfRealServers({ a, b });
     sum.add(a, b);
     start = end + 1;
   }
@@ -114,7 +114,9 @@ function skipHeading(text: Uint8Array): number {
   return start;
 }
 
-/** Where the last two columns begin: address, method and weight count, the two connection counts do not. */
+/**
+ * Returns where the weight of a real server's line ends. The two connection counts after it are left out of the hash.
+ */
 function endOfWeight(text: Uint8Array, start: number, end: number): number {
   let i = end;
   for (let column = 0; column < 2; column++) {

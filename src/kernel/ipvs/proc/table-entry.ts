@@ -1,8 +1,8 @@
 import { ipFamily, ipFromBytes, type IpAddress } from '#base';
 import type { OpenConnection, Protocol } from '../types.ts';
 
-/** A connection, or a persistence entry, which has no client port. */
-export interface TableEntry {
+/** An entry of the IPVS connection table: a connection, or a persistence entry, which has no client port. */
+export interface ConnectionTableEntry {
   /** Undefined for the persistence entry of a firewall mark. */
   readonly protocol: Protocol | undefined;
   readonly mark: number | undefined;
@@ -16,11 +16,13 @@ export interface TableEntry {
   readonly expiresSeconds: number;
 }
 
-const end = String.raw`([\dA-F]{8}|(?:[\da-f]{4}:){7}[\da-f]{4}) ([\dA-F]{4})`;
-const entry = new RegExp(String.raw`^(TCP|UDP|SCTP|IP) +${end} ${end} ${end} (\S+) +(?:LOCAL +)?(\d{1,10})`);
+const addressAndPort = String.raw`([\dA-F]{8}|(?:[\da-f]{4}:){7}[\da-f]{4}) ([\dA-F]{4})`;
+const entry = new RegExp(
+  String.raw`^(TCP|UDP|SCTP|IP) +${addressAndPort} ${addressAndPort} ${addressAndPort} (\S+) +(?:LOCAL +)?(\d{1,10})`,
+);
 
 /** Parses a line of /proc/net/ip_vs_conn, or one of ip_vs_conn_sync about a connection that did not come by sync. */
-export function readTableEntry(line: string): TableEntry | undefined {
+export function readTableEntry(line: string): ConnectionTableEntry | undefined {
   const [, name, client = '', clientPort = '', vip = '', port = '', ...rest] = entry.exec(line) ?? [];
   const [rip = '', serverPort = '', state, seconds] = rest;
   if (state === undefined) return undefined;
@@ -47,15 +49,15 @@ function readProcAddress(text: string): IpAddress {
 
 /** @returns undefined unless it is a UDP flow or a connection in this state, which the sync protocol can describe */
 export function asOpenConnection(
-  { protocol, state, expiresSeconds, mark: _mark, ...ends }: TableEntry,
+  { protocol, state, expiresSeconds, mark: _mark, ...endpoints }: ConnectionTableEntry,
   wanted: 'ESTABLISHED' | 'SYN_RECV' = 'ESTABLISHED',
 ): OpenConnection | undefined {
   const isHandshake = wanted === 'SYN_RECV';
   if (protocol === undefined || (state !== wanted && (isHandshake || state !== 'UDP'))) return undefined;
-  // A record of the protocol has one family.
-  if (ends.clientPort === 0 || ipFamily(ends.rip) !== ipFamily(ends.vip)) return undefined;
+  // A record of the sync protocol has only one IP family, so it cannot describe a tunnel between IPv4 and IPv6.
+  if (endpoints.clientPort === 0 || ipFamily(endpoints.rip) !== ipFamily(endpoints.vip)) return undefined;
   return {
-    ...ends,
+    ...endpoints,
     protocol,
     timeoutSeconds: Math.max(1, expiresSeconds),
     ...(isHandshake && { isHandshake }),

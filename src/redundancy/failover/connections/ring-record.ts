@@ -13,7 +13,7 @@ import {
   type RingEntry,
   type RingState,
 } from '#host-network';
-import { readConnectionTable, type TableEntry } from '#ipvs';
+import { readConnectionTable, type ConnectionTableEntry } from '#ipvs';
 
 export interface RingRecordOptions {
   readonly link: Pick<HostNetwork, 'ringSets' | 'ringTable'>;
@@ -132,7 +132,7 @@ export class RingRecord {
   }
 }
 
-function asRingEntry(entry: TableEntry, rules: PacketRules): RingEntry | undefined {
+function asRingEntry(entry: ConnectionTableEntry, rules: PacketRules): RingEntry | undefined {
   const state = statesOfIpvs[entry.state];
   if (entry.protocol !== 'TCP' || state === undefined) return undefined;
   const isRelayed = rulesOfVip(rules, entry.vip).routed.some(

@@ -5,7 +5,7 @@ import {
   readHashSize,
   type OpenConnection,
   type ReadConnectionTable,
-  type TableEntry,
+  type ConnectionTableEntry,
 } from '#ipvs';
 
 const maxReadMs = 60_000;
@@ -72,7 +72,7 @@ export class ConnectionTableReader {
   }
 
   /** @param take gets each entry of the kernel's list, and returns whether to go on */
-  async scan(take: (entry: TableEntry) => boolean): Promise<void> {
+  async scan(take: (entry: ConnectionTableEntry) => boolean): Promise<void> {
     try {
       for await (const entry of this.#readEntries()) if (!take(entry)) return;
     } catch {
@@ -84,7 +84,7 @@ export class ConnectionTableReader {
    * Starts again if the kernel has resized the hash table meanwhile, because that can move unread entries to buckets
    * that were already read.
    */
-  async *#readEntries(): AsyncGenerator<TableEntry> {
+  async *#readEntries(): AsyncGenerator<ConnectionTableEntry> {
     let size: number;
     do {
       size = this.#readSize();

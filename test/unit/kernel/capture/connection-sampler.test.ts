@@ -5,7 +5,7 @@ import { parseIpAddress } from '#base';
 import { ConnectionSampler, type Flow, type SamplerOptions } from '#capture';
 import type { Frame } from '../../../../src/kernel/capture/packet-ring.ts';
 import { limitsOf, SampleBudget } from '../../../../src/kernel/capture/sample-budget.ts';
-import { lots } from '../../../../src/kernel/capture/sample-filter.ts';
+import { bucketCount } from '../../../../src/kernel/capture/sample-filter.ts';
 
 const scope = { listeners: [{ vip: parseIpAddress('192.0.2.10'), port: 80, endPort: 80 }], guePorts: [] };
 /** From 203.0.113.7:4096 to 192.0.2.10:80. */
@@ -63,11 +63,11 @@ describe('the sampler of connections', () => {
   it('records when packets were lost, and admits a lasting loss until it ends', () => {
     const { sampler, flows, second } = open();
     second([syn], 1);
-    assert.deepEqual([flows[0].controlSeenMs, sampler.obstacle], [0, undefined]);
+    assert.deepEqual([flows[0].controlSeenMs, sampler.problem], [0, undefined]);
     for (let count = 0; count < 15; count++) second([syn], 1);
-    assert.match(sampler.obstacle, /more packets than it can sample/);
+    assert.match(sampler.problem, /more packets than it can sample/);
     for (let count = 0; count < 5; count++) second();
-    assert.equal(sampler.obstacle, undefined);
+    assert.equal(sampler.problem, undefined);
   });
 
   it('samples a quiet endpoint whole once a client that a thinned sample has left out repeats its SYN', () => {
@@ -99,7 +99,7 @@ describe('the sampler of connections', () => {
   });
 
   it('says why it has no socket', () => {
-    assert.match(open(() => 'EPERM').sampler.obstacle, /\(EPERM\).*CAP_NET_RAW/);
+    assert.match(open(() => 'EPERM').sampler.problem, /\(EPERM\).*CAP_NET_RAW/);
   });
 
   it('survives any packet', () => {
@@ -116,7 +116,7 @@ describe('the sampler of connections', () => {
           Object.assign(Buffer.from(bytes), { 0: version, 6: protocol, 9: protocol }),
         ),
     );
-    assert.equal(sampler.obstacle, undefined);
+    assert.equal(sampler.problem, undefined);
   });
 
   it('thins a flooded endpoint, and only the plain packets of a chatty one, and leaves a quiet one whole', () => {
@@ -128,7 +128,7 @@ describe('the sampler of connections', () => {
     budget.count(3, 0, 'control');
     budget.adjust(1, []);
     const thinning = [1, 2, 3].map((endpoint) =>
-      Object.values(limitsOf(budget.selection, endpoint)).map((limit) => lots / limit),
+      Object.values(limitsOf(budget.selection, endpoint)).map((limit) => bucketCount / limit),
     );
     assert.deepEqual(
       [thinning, budget.selection.muted],

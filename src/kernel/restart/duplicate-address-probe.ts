@@ -2,19 +2,19 @@ import type { Clock } from '#base';
 import type { HostNetwork, VipBinding } from '#host-network';
 
 /**
- * `answerMs` is how long other hosts have to reply to a probe before a VIP is first bound. The probe is repeated after
- * `repeatMs` in case it was lost. RFC 5227 waits for seconds to allow for hosts that are slow to wake up, but hosts in
+ * `probeTimeoutMs` is how long other hosts have to reply to a probe before a VIP is first bound. The probe is repeated after
+ * `probeRepeatMs` in case it was lost. RFC 5227 waits for seconds to allow for hosts that are slow to wake up, but hosts in
  * a data centre reply within a millisecond.
  */
-export const answerMs = 500;
-export const repeatMs = 200;
+export const probeTimeoutMs = 500;
+export const probeRepeatMs = 200;
 
 /** Probes addresses for duplicates while the process continues with other work. */
-export class AddressQuestion {
+export class DuplicateAddressProbe {
   readonly #link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
   readonly #bindings: readonly VipBinding[];
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #askedMs: number;
+  readonly #startedMs: number;
 
   constructor(
     link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>,
@@ -22,7 +22,7 @@ export class AddressQuestion {
     clock: Pick<Clock, 'monotonicMs'>,
   ) {
     this.#clock = clock;
-    this.#askedMs = clock.monotonicMs();
+    this.#startedMs = clock.monotonicMs();
     this.#link = link;
     this.#bindings = bindings;
     if (bindings.length > 0) link.probeForVips(bindings);
@@ -31,18 +31,20 @@ export class AddressQuestion {
   /** Waits for the probe timeout, and resolves with the bindings for which no other host has replied. */
   async awaitFree(): Promise<readonly VipBinding[]> {
     if (this.#bindings.length === 0) return [];
-    await this.#waitUntil(repeatMs);
+    await this.#waitUntil(probeRepeatMs);
     const taken = new Set(this.#link.listProbeReplies(this.#bindings).keys());
-    const open = this.#bindings.filter((binding) => !taken.has(binding));
-    this.#link.probeForVips(open);
+    const withoutReply = this.#bindings.filter((binding) => !taken.has(binding));
+    this.#link.probeForVips(withoutReply);
     // Process startup may have used up the timeout, but the repeated probe still needs time for a reply.
-    await this.#waitUntil(Math.max(answerMs, this.#clock.monotonicMs() - this.#askedMs + repeatMs));
-    const late = this.#link.listProbeReplies(open);
-    return open.filter((binding) => !late.has(binding));
+    await this.#waitUntil(
+      Math.max(probeTimeoutMs, this.#clock.monotonicMs() - this.#startedMs + probeRepeatMs),
+    );
+    const lateReplies = this.#link.listProbeReplies(withoutReply);
+    return withoutReply.filter((binding) => !lateReplies.has(binding));
   }
 
-  async #waitUntil(sinceAskedMs: number): Promise<void> {
-    const restMs = this.#askedMs + sinceAskedMs - this.#clock.monotonicMs();
+  async #waitUntil(sinceStartMs: number): Promise<void> {
+    const restMs = this.#startedMs + sinceStartMs - this.#clock.monotonicMs();
     if (restMs > 0) await new Promise((resolve) => setTimeout(resolve, restMs));
   }
 }

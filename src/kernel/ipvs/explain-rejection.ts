@@ -10,9 +10,9 @@ import type { IpvsOperation } from './types.ts';
 export function explainRejection(error: LvsError, operation: IpvsOperation): LvsError {
   const explanation = explanationOf(error, operation);
   if (explanation === undefined) return error;
-  const { code, what, hint } = explanation;
+  const { code, summary, hint } = explanation;
   const { operation: command, subject, errno: value, kernelMessage } = error;
-  return new LvsError(code, `${what} (${command}: ${formatErrno(value ?? 0)}, ${subject}).`, {
+  return new LvsError(code, `${summary} (${command}: ${formatErrno(value ?? 0)}, ${subject}).`, {
     cause: error,
     ...(command === undefined ? {} : { operation: command }),
     ...(subject === undefined ? {} : { subject }),
@@ -24,14 +24,14 @@ export function explainRejection(error: LvsError, operation: IpvsOperation): Lvs
 
 interface Explanation {
   readonly code: LvsError['code'];
-  readonly what: string;
+  readonly summary: string;
   readonly hint?: string;
 }
 
 export function explainMissingScheduler(scheduler: string) {
   return {
     code: 'LVS_SCHEDULER_UNAVAILABLE',
-    what: `This kernel has no IPVS scheduler "${scheduler}"`,
+    summary: `This kernel has no IPVS scheduler "${scheduler}"`,
     hint: `Load the module ${schedulerModule(scheduler)} or choose another scheduler.`,
   } as const satisfies Explanation;
 }
@@ -46,24 +46,24 @@ function explanationOf(error: LvsError, operation: IpvsOperation): Explanation |
   if (isService && error.errno === errno.EAFNOSUPPORT) {
     return {
       code: 'LVS_KERNEL_REFUSED',
-      what: 'This kernel has IPv6 switched off',
+      summary: 'This kernel has IPv6 switched off',
       hint: 'Enable IPv6 on this director or use IPv4 addresses.',
     };
   }
   if (isRealServer && error.errno === errno.ESRCH) {
-    return { code: 'LVS_KERNEL_REFUSED', what: 'The virtual service of this real server does not exist' };
+    return { code: 'LVS_KERNEL_REFUSED', summary: 'The virtual service of this real server does not exist' };
   }
   if (isRealServer && error.errno === errno.EINVAL) {
     const { service, realServer } = operation;
     if (ipFamily(realServer.rip) !== (service.kind === 'address' ? ipFamily(service.vip) : service.family))
       return {
         code: 'LVS_KERNEL_REFUSED',
-        what: 'A real server of another IP family needs TUN, and excludes connection sync',
+        summary: 'A real server of another IP family needs TUN, and excludes connection sync',
         hint: "Set failover.synchronizeConnections: false, or use servers of the VIP's family.",
       };
     return {
       code: 'LVS_KERNEL_REFUSED',
-      what: 'The kernel does not take this real server',
+      summary: 'The kernel does not take this real server',
       hint:
         'Its address must be unicast (the loopback interface of the network namespace must be up, or no address is), ' +
         'and a GUE tunnel needs a port.',
@@ -72,7 +72,7 @@ function explanationOf(error: LvsError, operation: IpvsOperation): Explanation |
   if (isRealServer && error.errno === errno.ERANGE) {
     return {
       code: 'LVS_KERNEL_REFUSED',
-      what: 'Weight or thresholds are out of range',
+      summary: 'Weight or thresholds are out of range',
       hint: 'The weight must not be negative and the lower threshold not above the upper one.',
     };
   }

@@ -2,14 +2,17 @@ import type { LvsError } from '#base';
 import { errno } from '#netlink/pure';
 import type { ApplyStep } from './bulk-load.ts';
 import type { IpvsFamily } from './family.ts';
-import { explainRejection } from './refusal.ts';
+import { explainRejection } from './explain-rejection.ts';
 import { formatRealServerKey, formatVirtualServiceKey, type IpvsOperation } from './types.ts';
 import { classifyRejection } from './upsert.ts';
 
 /** 'done' if the table now matches the operation. */
 export type OperationOutcome = 'done' | LvsError;
 
-/** Only another program can add and delete an entry between attempts, so a few are enough unless it keeps doing so. */
+/**
+ * A retry fails only if another program adds or deletes the entry in between. A few attempts are therefore enough,
+ * unless it keeps doing so.
+ */
 const attemptsMax = 4;
 
 /**
@@ -29,31 +32,31 @@ export function retryRejected(
   errors: readonly (LvsError | undefined)[],
   outcomes: OperationOutcome[],
 ): void {
-  const contested = contestedServices(steps);
-  const late = new Set<string>();
+  const orderDependent = findOrderDependentServices(steps);
+  const servicesToReplay = new Set<string>();
   /** Services that a retry created. Their real servers were rejected only because the service did not exist yet. */
   const createdLate = new Set<string>();
   steps.forEach(({ operation, index, isPreparation }, i) => {
-    const step = errors[i];
+    const error = errors[i];
     const service = formatVirtualServiceKey(operation.service);
     // A preparation is not retried, because the step that completes it fails for the same reason.
-    if (isPreparation || (step === undefined && !late.has(service))) return;
-    const rejection = late.has(service) ? 'not tried' : step;
+    if (isPreparation || (error === undefined && !servicesToReplay.has(service))) return;
+    const rejection = servicesToReplay.has(service) ? 'not tried' : error;
     const { outcome, isExecuted } = retryOperation(family, operation, rejection, createdLate);
     outcomes[index] = outcome;
-    if (isExecuted && contested.has(service)) late.add(service);
+    if (isExecuted && orderDependent.has(service)) servicesToReplay.add(service);
   });
 }
 
 function retryOperation(
   family: IpvsFamily,
   operation: IpvsOperation,
-  first: LvsError | 'not tried' | undefined,
+  firstRejection: LvsError | 'not tried' | undefined,
   createdLate: Set<string>,
 ): { outcome: OperationOutcome; isExecuted: boolean } {
   const service = formatVirtualServiceKey(operation.service);
   let next = operation;
-  let rejection = first;
+  let rejection = firstRejection;
   let isExecuted = false;
   for (let attempt = 1; attempt <= attemptsMax && rejection !== undefined; attempt++) {
     if (rejection === 'not tried' || isReplyLost(rejection)) {
@@ -77,18 +80,18 @@ function retryOperation(
 }
 
 /** Returns the services for which the order of operations in this batch affects the outcome. */
-function contestedServices(steps: readonly ApplyStep[]): ReadonlySet<string> {
+function findOrderDependentServices(steps: readonly ApplyStep[]): ReadonlySet<string> {
   const seen = new Set<string>();
-  const contested = new Set<string>();
+  const orderDependent = new Set<string>();
   for (const { operation, isPreparation } of steps) {
     if (isPreparation) continue;
     const service = formatVirtualServiceKey(operation.service);
     const entry =
       'realServer' in operation ? `${formatRealServerKey(operation.realServer)} ${service}` : service;
-    if (seen.has(entry) || operation.type === 'deleteVirtualService') contested.add(service);
+    if (seen.has(entry) || operation.type === 'deleteVirtualService') orderDependent.add(service);
     seen.add(entry);
   }
-  return contested;
+  return orderDependent;
 }
 
 function isReplyLost(error: LvsError): boolean {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseIpAddress } from '#base';
 import type { VipBinding } from '#host-network';
-import { AddressQuestion } from '../../../../src/kernel/restart/address-question.ts';
+import { DuplicateAddressProbe } from '../../../../src/kernel/restart/duplicate-address-probe.ts';
 
 const clock = { monotonicMs: () => performance.now() };
 const bindings = [1, 2, 3].map((number): VipBinding => ({
@@ -14,7 +14,7 @@ const bindings = [1, 2, 3].map((number): VipBinding => ({
 describe('the question whether another host has an address', () => {
   it('is asked twice, and only addresses without an answer are free', async () => {
     const asked: VipBinding[][] = [];
-    const question = new AddressQuestion(
+    const question = new DuplicateAddressProbe(
       {
         probeForVips: (wanted) => void asked.push([...wanted]),
         // The first host answers at once, and the second one only to the second question.
@@ -32,7 +32,7 @@ describe('the question whether another host has an address', () => {
 
   it('is not asked for no address', async () => {
     const refuse = (): never => assert.fail('nothing to ask');
-    const question = new AddressQuestion({ probeForVips: refuse, listProbeReplies: refuse }, [], clock);
+    const question = new DuplicateAddressProbe({ probeForVips: refuse, listProbeReplies: refuse }, [], clock);
     assert.deepEqual(await question.awaitFree(), []);
   });
 });
