@@ -144,7 +144,7 @@ function directorAt(services: number, realServers: number): DirectorReadings {
       overdue: 0,
       oldestAgeMs: 1234,
       restarts: 0,
-      punctuality: { delayMs: 0, missed: 0, heldUpMs: 0 },
+      delays: { delayMs: 0, missed: 0, blockedMs: 0 },
     },
     recordOf: () => ({
       ageMs: 1234.5,

@@ -39,13 +39,13 @@ class ModelSite implements Balancer {
 
   constructor(spec: Trial['spec'], directors: number) {
     const scheduler = (spec.scheduler ?? 'wlc') as ModelledScheduler;
-    const leavesRamp = isRampedByDirectors({ ...spec, scheduler });
+    const directorsRamp = isRampedByDirectors({ ...spec, scheduler });
     this.#spec = spec;
     this.#scheduler = scheduler;
     this.#kernels = Array.from({ length: directors }, () => new ModelKernel(scheduler));
     this.#controller =
       spec.weightPolicy &&
-      createWeightController({ scheduler, leavesRamp, policy: { type: spec.weightPolicy.type } });
+      createWeightController({ scheduler, directorsRamp, policy: { type: spec.weightPolicy.type } });
   }
 
   connect(application: Application): Handshake {

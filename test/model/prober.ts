@@ -1,7 +1,7 @@
 /** Stands in for the prober's thread. Thresholds and the sharing of probes are the product's. */
 import { Checker } from '#health';
 import { firstCheckState } from '#health/pure';
-import { nextCheckState } from '../../src/balancing/health/policy/verdict.ts';
+import { nextCheckState } from '../../src/balancing/health/policy/check-state.ts';
 import { clock } from './clock.ts';
 import type { Condition } from './world.ts';
 
@@ -38,7 +38,7 @@ export class ModelProber {
     for (const id of removedProbes) this.#probes.delete(id);
     for (const id of removedCounters) this.#counters.delete(id);
     for (const { id, probe } of addedProbes) this.#probes.set(id, { probe, startMs: clock.nowMs });
-    for (const { id, probeId, policy, beginning } of addedCounters)
+    for (const { id, probeId, policy, start: beginning } of addedCounters)
       this.#counters.set(id, { probeId, policy, state: firstCheckState(beginning, clock.nowMs) });
     if (addedProbes.length > 0) clock.after(5, () => this.tick());
   }

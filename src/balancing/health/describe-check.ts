@@ -2,7 +2,7 @@ import { unreachable } from '#base';
 import { failureReasons, type FailureReason } from './policy/outcome.ts';
 import type { ProbeSpec } from './probe-spec.ts';
 
-const longestText = 80;
+const maxTextLength = 80;
 
 /** Names what a check sends, such as `GET /healthz`. Queries and headers are left out, because they may hold a token. */
 export function describeCheck(spec: ProbeSpec): string {
@@ -37,7 +37,10 @@ export function describeResult(spec: ProbeSpec, reason: FailureReason, status: s
   return `${status ?? failureReasons[reason]}${expected === undefined ? '' : `, expected ${expected}`}`;
 }
 
-/** Returns undefined if the reason says enough. An SMTP status has its own expectation, which depends on the step. */
+/**
+ * Says what the check expects, or returns undefined if the reason says enough. For SMTP, the status text already names
+ * the expected code, which depends on the step.
+ */
 function describeExpected(spec: ProbeSpec, reason: FailureReason): string | undefined {
   switch (spec.type) {
     case 'http':
@@ -73,7 +76,7 @@ function describeExpected(spec: ProbeSpec, reason: FailureReason): string | unde
 }
 
 function shorten(text: string): string {
-  return text.length <= longestText ? text : `${text.slice(0, longestText - 1).toWellFormed()}…`;
+  return text.length <= maxTextLength ? text : `${text.slice(0, maxTextLength - 1).toWellFormed()}…`;
 }
 
 /** Escapes line breaks, so that the text of a user cannot forge a line of the log. */

@@ -8,8 +8,8 @@
  * - Problems of the prober itself never count as failures of a server.
  * - No byte of a response leaves this folder, only its status code.
  *
- * It knows neither the objects that checks belong to, nor the IPVS table. The prober's thread starts from this file, so it
- * does not repeat `pure.ts`, which would load zod there.
+ * It knows neither the objects that checks belong to, nor the IPVS table. The prober's thread starts from this file. So
+ * this file does not re-export `pure.ts`, which would load zod on that thread.
  */
 export { Checker, type ProbeRecord, type ProberHealth } from './prober/checker.ts';
 export { probeOnce } from './prober/probe-once.ts';

@@ -17,7 +17,7 @@ export type ProbeSpec = { readonly [Type in ProbeType]: ProbeSpecOf<Type> }[Prob
 export type TlsSettings = HealthCheckTls & { readonly fetched?: FetchedTls | undefined };
 
 export interface FetchedTls {
-  /** Changes with the content, and represents it in `probeKey`. */
+  /** Changes with the content. `probeKey` uses it in place of the content, which is secret. */
   readonly revision: string;
   /** PEM. */
   readonly caBundle?: string | undefined;
@@ -42,7 +42,10 @@ export interface Target {
   readonly ip: IpAddress;
   /** 0 for icmp. */
   readonly port: number;
-  /** Set for probes through a virtual service: the mark selects the service of one real server. */
+  /**
+   * Set for a probe that goes through IPVS, as a client would. Its firewall mark selects an IPVS service that has only
+   * this real server.
+   */
   readonly route?: MarkedRoute | undefined;
 }
 
@@ -66,9 +69,9 @@ export interface Probe {
 }
 
 /** Returns the longest time from the start of one probe to the start of the next, without jitter. */
-export function longestTurnMs({ intervalMs, timeoutMs, retryDelayMs }: Probe): number {
-  const turnMs = timeoutMs > intervalMs ? timeoutMs + intervalMs : intervalMs;
-  return retryDelayMs === undefined ? turnMs : Math.max(turnMs, timeoutMs + retryDelayMs);
+export function maxProbePeriodMs({ intervalMs, timeoutMs, retryDelayMs }: Probe): number {
+  const periodMs = timeoutMs > intervalMs ? timeoutMs + intervalMs : intervalMs;
+  return retryDelayMs === undefined ? periodMs : Math.max(periodMs, timeoutMs + retryDelayMs);
 }
 
 /** Returns a key that two probes share exactly if they are equivalent. It contains no secret. */

@@ -13,25 +13,25 @@ export {
   type ProbeOutcome,
 } from './policy/outcome.ts';
 export {
-  beginningFrom,
+  toCheckStart,
   firstCheckState,
   isSuspect,
-  type Beginning,
+  type CheckStart,
   type CheckState,
   type Thresholds,
-} from './policy/verdict.ts';
+} from './policy/check-state.ts';
 export { dampCheckState, endHold, newFlapHistory, type FlapHistory } from './policy/flap-damping.ts';
 export { detectIsolation, type Isolation, type ServiceView } from './policy/isolation.ts';
 export { defaultQuorum, isPanicking, isQuorumMet, type QuorumPolicy } from './policy/quorum.ts';
 export { Ramp, type RampedWeights, type RampSettings, type Weights } from './policy/ramp.ts';
 export { Damper } from './policy/damper.ts';
-export { harmless, type RampReading } from './policy/ramp-server.ts';
+export { negligibleConnections, type RampReading } from './policy/ramp-server.ts';
 export { rampWeight } from './policy/slow-start.ts';
 export { isForbiddenTarget } from './probes/target-guard.ts';
 export { describeCheck, describeResult } from './describe-check.ts';
 export { probeSpecOf } from './probe-spec-of.ts';
 export {
-  longestTurnMs,
+  maxProbePeriodMs,
   probeKey,
   tlsReferences,
   type Probe,

@@ -11,7 +11,7 @@ export interface BoundedGetOptions {
   readonly agent: HttpAgent | HttpsAgent;
   /** From the first attempt to connect to the last byte. */
   readonly timeoutMs: number;
-  readonly mostBytes: number;
+  readonly maxBytes: number;
   readonly signal?: AbortSignal | undefined;
   /** Finds the reason in the body of an error. Without it, such a body is not read. */
   readonly explainRejection?: (text: string) => string | undefined;
@@ -27,12 +27,12 @@ export async function boundedGet(options: BoundedGetOptions): Promise<string> {
   const { source, url, headers = {}, agent, timeoutMs, signal } = options;
   signal?.throwIfAborted();
   const deadline = AbortSignal.timeout(timeoutMs);
-  const life = signal === undefined ? deadline : AbortSignal.any([deadline, signal]);
+  const requestSignal = signal === undefined ? deadline : AbortSignal.any([deadline, signal]);
   try {
     const response = await send(url, {
       headers: { ...headers, 'accept-encoding': 'identity' },
       agent,
-      signal: life,
+      signal: requestSignal,
     });
     return await read(response, options);
   } catch (cause) {
@@ -70,17 +70,14 @@ async function read(response: IncomingMessage, options: BoundedGetOptions): Prom
   throw loadError(source, `responded with HTTP status ${statusCode}${meaning}`);
 }
 
-async function readBody(
-  response: IncomingMessage,
-  { source, mostBytes }: BoundedGetOptions,
-): Promise<string> {
+async function readBody(response: IncomingMessage, { source, maxBytes }: BoundedGetOptions): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > mostBytes) {
+    if (bytes > maxBytes) {
       response.destroy();
-      throw loadError(source, `sent more than ${mostBytes} bytes`);
+      throw loadError(source, `sent more than ${maxBytes} bytes`);
     }
     chunks.push(chunk);
   }
@@ -93,11 +90,11 @@ function meaningOf(status: number): string {
   return status === 403 ? ': access is forbidden' : '';
 }
 
-const connections = { keepAlive: true, maxSockets: 4, maxFreeSockets: 2 } as const;
+const agentSettings = { keepAlive: true, maxSockets: 4, maxFreeSockets: 2 } as const;
 
 /** Creates an agent for `http:` URLs. */
 export function plainAgent(): HttpAgent {
-  return new HttpAgent(connections);
+  return new HttpAgent(agentSettings);
 }
 
 /**
@@ -105,6 +102,6 @@ export function plainAgent(): HttpAgent {
  * @param ca the CA certificates in PEM; if undefined, those that Node.js trusts
  */
 export function verifiedAgent(ca?: string): HttpsAgent {
-  const options: AgentOptions = { ...connections, ...(ca === undefined ? {} : { ca }) };
+  const options: AgentOptions = { ...agentSettings, ...(ca === undefined ? {} : { ca }) };
   return new HttpsAgent(options);
 }

@@ -67,6 +67,7 @@ export function parseCounters(source: string, text: string): CountersDocument {
 function readService(value: unknown): ServiceCounters[] {
   if (!isRecord(value) || typeof value['virtualService'] !== 'string') return [];
   const realServers = list(value['realServers']).flatMap((row) => {
+    // A row is an array, to keep the document small. The skipped columns are not needed for weights.
     const [address, , connectionsTotal, active, , probeMs] = list(row);
     if (typeof address !== 'string' || !isCount(connectionsTotal) || !isCount(active)) return [];
     return [{ address, connectionsTotal, active, ...(isCount(probeMs) ? { probeMs } : {}) }];

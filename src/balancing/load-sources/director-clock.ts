@@ -1,7 +1,7 @@
 import type { CountersDocument } from './counters.ts';
 
 /** The fastest of this many responses gives the clock offset. Older ones are dropped, because clocks drift. */
-const mostSamples = 60;
+const maxSamples = 60;
 
 /**
  * Maps the monotonic clock of a director to the wall clock of this process. A response arrives a variable time after
@@ -19,14 +19,14 @@ export class DirectorClock {
     const difference = receivedAtMs - monotonicMs;
     const last = this.#differences.at(-1);
     // After a director restart or a wall clock step, earlier measurements are invalid.
-    const isAnew = bootId !== this.#bootId || (last !== undefined && Math.abs(difference - last) > jumpMs);
-    if (isAnew) this.#differences = [];
+    const isReset = bootId !== this.#bootId || (last !== undefined && Math.abs(difference - last) > jumpMs);
+    if (isReset) this.#differences = [];
     this.#bootId = bootId;
     this.#differences.push(difference);
-    if (this.#differences.length > mostSamples) this.#differences.shift();
+    if (this.#differences.length > maxSamples) this.#differences.shift();
     return Math.min(...this.#differences);
   }
 }
 
-/** Longer than any response takes. */
+/** A larger change of the difference means that a clock was set, because no response takes that long. */
 const jumpMs = 5000;

@@ -32,19 +32,19 @@ export interface DirectorPollerOptions {
   readonly onFailure?: () => void;
 }
 
-interface Conversation {
+interface PollState {
   readonly director: PolledDirector;
   readonly agent: Agent;
   readonly clock: DirectorClock;
-  readonly end: AbortController;
-  isAsking: boolean;
+  readonly abort: AbortController;
+  isPending: boolean;
   takenAtMs?: number;
   failure: string | undefined;
 }
 
 const timeoutMs = 3000;
 /** Sixty bytes for each of half a million real servers. */
-const mostBytes = 32 * 1024 * 1024;
+const maxBytes = 32 * 1024 * 1024;
 
 /**
  * Polls directors for their counters, with one request in flight for each. A slow or unreachable director does not
@@ -52,7 +52,7 @@ const mostBytes = 32 * 1024 * 1024;
  */
 export class DirectorPoller {
   readonly #options: DirectorPollerOptions;
-  readonly #conversations = new Map<string, Conversation>();
+  readonly #states = new Map<string, PollState>();
 
   constructor(options: DirectorPollerOptions) {
     this.#options = options;
@@ -60,56 +60,55 @@ export class DirectorPoller {
 
   /** The names of all polled directors. */
   get directors(): readonly string[] {
-    return [...this.#conversations.keys()];
+    return [...this.#states.keys()];
   }
 
   /** The directors that do not respond, with the reason. */
   get failures(): ReadonlyMap<string, string> {
     const failing = new Map<string, string>();
-    for (const [name, { failure }] of this.#conversations)
-      if (failure !== undefined) failing.set(name, failure);
+    for (const [name, { failure }] of this.#states) if (failure !== undefined) failing.set(name, failure);
     return failing;
   }
 
   /** Polls each director, unless its last request is still pending. Directors that are not listed are forgotten. */
-  ask(directors: readonly PolledDirector[]): void {
+  poll(directors: readonly PolledDirector[]): void {
     const named = new Map(directors.map((director) => [director.name, director]));
-    for (const [name, conversation] of this.#conversations)
-      if (!isSame(conversation.director, named.get(name))) this.#forget(name, conversation);
+    for (const [name, state] of this.#states)
+      if (!isSame(state.director, named.get(name))) this.#forget(name, state);
     for (const director of directors) {
-      const conversation = this.#conversations.get(director.name) ?? this.#begin(director);
-      if (!conversation.isAsking) void this.#askOne(conversation);
+      const state = this.#states.get(director.name) ?? this.#begin(director);
+      if (!state.isPending) void this.#pollDirector(state);
     }
   }
 
   close(): void {
-    for (const [name, conversation] of this.#conversations) this.#forget(name, conversation);
+    for (const [name, state] of this.#states) this.#forget(name, state);
   }
 
-  #begin(director: PolledDirector): Conversation {
-    const conversation: Conversation = {
+  #begin(director: PolledDirector): PollState {
+    const state: PollState = {
       director,
       agent: pinnedAgent(director.certificateSHA256),
       clock: new DirectorClock(),
-      end: new AbortController(),
-      isAsking: false,
+      abort: new AbortController(),
+      isPending: false,
       failure: undefined,
     };
-    this.#conversations.set(director.name, conversation);
-    return conversation;
+    this.#states.set(director.name, state);
+    return state;
   }
 
-  #forget(name: string, { agent, end }: Conversation): void {
-    this.#conversations.delete(name);
-    end.abort();
+  #forget(name: string, { agent, abort }: PollState): void {
+    this.#states.delete(name);
+    abort.abort();
     agent.destroy();
   }
 
   /** Never rejects. */
-  async #askOne(conversation: Conversation): Promise<void> {
-    const { director, agent, clock, end } = conversation;
+  async #pollDirector(state: PollState): Promise<void> {
+    const { director, agent, clock, abort } = state;
     const source = `director ${director.name}`;
-    conversation.isAsking = true;
+    state.isPending = true;
     let advice = '';
     try {
       const authorization = await this.#options.authorization();
@@ -122,39 +121,39 @@ export class DirectorPoller {
         headers: authorization === undefined ? {} : { authorization },
         agent,
         timeoutMs,
-        mostBytes,
-        signal: end.signal,
+        maxBytes,
+        signal: abort.signal,
       });
       const document = parseCounters(source, text);
       const offsetMs = clock.offset(document, this.#options.clock.wallMs());
-      this.#note(conversation, undefined);
-      if (end.signal.aborted) return;
+      this.#logStateChange(state, undefined);
+      if (abort.signal.aborted) return;
       const takenAtMs = document.monotonicMs + offsetMs;
-      const { takenAtMs: lastMs = Number.NEGATIVE_INFINITY } = conversation;
-      conversation.takenAtMs = Math.max(lastMs, takenAtMs);
+      const { takenAtMs: lastMs = Number.NEGATIVE_INFINITY } = state;
+      state.takenAtMs = Math.max(lastMs, takenAtMs);
       // A fast response after slow ones lowers the offset, and would look like a reading from the past.
       if (takenAtMs <= lastMs && lastMs - takenAtMs < timeoutMs) return;
       this.#options.onReport({ director: director.name, document, takenAtMs, offsetMs });
     } catch (error) {
-      if (end.signal.aborted) return;
-      this.#note(conversation, formatErrorForUser(error) + advice);
+      if (abort.signal.aborted) return;
+      this.#logStateChange(state, formatErrorForUser(error) + advice);
       this.#options.onFailure?.();
     } finally {
-      conversation.isAsking = false;
+      state.isPending = false;
     }
   }
 
-  #note(conversation: Conversation, failure: string | undefined): void {
-    if (conversation.failure === failure) return;
+  #logStateChange(state: PollState, failure: string | undefined): void {
+    if (state.failure === failure) return;
     const { logger } = this.#options;
-    const director = conversation.director.name;
+    const director = state.director.name;
     if (failure === undefined) logger.info('a director reports its counters again', { director });
     else
       logger.warn('a director does not report its counters; weights are computed without them', {
         director,
         reason: failure,
       });
-    conversation.failure = failure;
+    state.failure = failure;
   }
 }
 

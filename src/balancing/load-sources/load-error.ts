@@ -1,9 +1,12 @@
 import { LvsError } from '#base';
 
-/** @param source the name of the queried source, as shown to users */
-export function loadError(source: string, what: string, cause?: unknown): LvsError {
+/**
+ * @param source the name of the queried source, as shown to users
+ * @param problem the rest of the sentence, such as `did not respond`
+ */
+export function loadError(source: string, problem: string, cause?: unknown): LvsError {
   const options = { subject: source, ...(cause === undefined ? {} : { cause }) };
-  return new LvsError('LVS_LOAD_SOURCE', `${source} ${what}.`, options);
+  return new LvsError('LVS_LOAD_SOURCE', `${source} ${problem}.`, options);
 }
 
 export function codeOf(error: unknown): string | undefined {

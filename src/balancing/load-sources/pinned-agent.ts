@@ -24,7 +24,7 @@ class PinnedAgent extends Agent {
     this.#expected = expected;
   }
 
-  /** The base class learns of a socket only after its handshake. */
+  /** Also destroys the sockets that are still in their handshake, which the base class does not know yet. */
   override destroy(): void {
     super.destroy();
     for (const socket of this.#handshakes) socket.destroy(new Error('the agent has been destroyed'));
@@ -37,8 +37,8 @@ class PinnedAgent extends Agent {
     socket.once('error', fail).once('close', () => this.#handshakes.delete(socket));
     socket.once('secureConnect', () => {
       this.#handshakes.delete(socket.off('error', fail));
-      const shown = socket.getPeerX509Certificate()?.fingerprint256.replaceAll(':', '').toLowerCase();
-      if (shown === this.#expected) callback?.(null, socket);
+      const fingerprint = socket.getPeerX509Certificate()?.fingerprint256.replaceAll(':', '').toLowerCase();
+      if (fingerprint === this.#expected) callback?.(null, socket);
       else {
         socket.destroy();
         fail(new Error('its certificate differs from the one in its Director object'));

@@ -1,7 +1,7 @@
 import { isRecord } from '#base';
 import { parseQuantity, podMetricsType } from '#cluster';
 import { isKubeError, KubeError, resourcePath, type KubeTransport } from '#kube';
-import { FewAtOnce } from './few-at-once.ts';
+import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import { loadError } from './load-error.ts';
 
 /** The metrics of a pod from metrics.k8s.io. */
@@ -21,14 +21,17 @@ interface ContainerUsage {
   readonly memoryBytes: number;
 }
 
-/** The API server only proxies these requests. If their server hangs, each keeps one of our connections. */
-const mostRequests = 4;
+/**
+ * Limits concurrent requests. The API server only proxies them to the metrics server, and if that hangs, each occupies
+ * one of our connections.
+ */
+const maxRequests = 4;
 const timeoutMs = 5000;
 
 /** Reads metrics.k8s.io, a few namespaces at a time. */
 export class PodMetricsClient {
   readonly #transport: Pick<KubeTransport, 'request'>;
-  readonly #requests = new FewAtOnce(mostRequests);
+  readonly #requests = new ConcurrencyLimiter(maxRequests);
 
   constructor(transport: Pick<KubeTransport, 'request'>) {
     this.#transport = transport;
@@ -46,8 +49,8 @@ export class PodMetricsClient {
     const list = await this.#requests
       .run(() => this.#transport.request({ method: 'GET', path, timeoutMs, signal }))
       .catch((error: unknown) => {
-        const trouble = describeTrouble(error);
-        throw trouble === undefined ? error : loadError(source, trouble, error);
+        const failure = describeFailure(error);
+        throw failure === undefined ? error : loadError(source, failure, error);
       });
     // Unlike other Kubernetes lists, this one has no resourceVersion.
     if (!isRecord(list) || !Array.isArray(list['items']))
@@ -56,7 +59,7 @@ export class PodMetricsClient {
   }
 }
 
-function describeTrouble(error: unknown): string | undefined {
+function describeFailure(error: unknown): string | undefined {
   const remedy = 'check the server of the APIService v1beta1.metrics.k8s.io';
   if (isKubeError(error, 'LVS_KUBE_NOT_FOUND'))
     return 'is not available: the cluster has no metrics API, install metrics-server';

@@ -16,14 +16,16 @@ interface PrometheusAccess {
 }
 
 /**
- * Reads the files for one query, so that a rotated Secret needs no restart.
- * @throws LvsError LVS_LOAD_SOURCE. It quotes neither content nor path, where a secret may have been written by mistake.
+ * Reads the credentials from their files. That happens for each query, so that a rotated Secret needs no restart.
+ * @throws LvsError LVS_LOAD_SOURCE. It quotes neither content nor path, because a user may have written a secret in
+ * place of the path.
  */
 export function readAccess(options: PrometheusOptions): PrometheusAccess {
   const { nameOf, username = '', tenantHeader = 'X-Scope-OrgID' } = options;
   const token = readHeaderValue(options.tokenFile, nameOf('tokenFile'));
   const tenant = readHeaderValue(options.tenantFile, nameOf('tenantFile'));
-  // Spaces may be part of a password, unlike what echo or an editor adds.
+  // Only a byte order mark and final line breaks are removed, which editors and `echo` add. Spaces may be part of a
+  // password.
   const password = read(options.passwordFile, nameOf('passwordFile'))?.replaceAll(/^\uFEFF|[\r\n]+$/g, '');
   // Without a tenant, a server may respond with the series of its default tenant.
   if (tenant === '') throw unusable(nameOf('tenantFile'), 'is empty; write the ID of the tenant into it');
@@ -55,6 +57,6 @@ function read(file: string | undefined, setting: string): string | undefined {
   }
 }
 
-function unusable(setting: string, what: string): Error {
-  return loadError('Prometheus', `is not queried, because ${setting} ${what}`);
+function unusable(setting: string, problem: string): Error {
+  return loadError('Prometheus', `is not queried, because ${setting} ${problem}`);
 }

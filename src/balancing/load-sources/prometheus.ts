@@ -2,7 +2,7 @@ import type { Agent as HttpAgent } from 'node:http';
 import type { Agent as HttpsAgent } from 'node:https';
 import { isRecord } from '#base';
 import { boundedGet, plainAgent, verifiedAgent } from './bounded-get.ts';
-import { FewAtOnce } from './few-at-once.ts';
+import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import { loadError } from './load-error.ts';
 import { readAccess, type PrometheusOptions } from './prometheus-access.ts';
 
@@ -16,9 +16,9 @@ export interface PrometheusSample {
 
 const timeoutMs = 5000;
 /** Two hundred bytes for each of 20,000 pods. */
-const mostBytes = 4 * 1024 * 1024;
+const maxBytes = 4 * 1024 * 1024;
 /** Limits concurrent queries, because the users who write them may not see the total load on Prometheus. */
-const mostQueries = 4;
+const maxQueries = 4;
 
 /** Instant queries to one Prometheus, a few at a time. */
 export class PrometheusClient {
@@ -26,7 +26,7 @@ export class PrometheusClient {
   readonly #url: URL;
   #agent: HttpAgent | HttpsAgent;
   #ca: string | undefined;
-  readonly #queries = new FewAtOnce(mostQueries);
+  readonly #queries = new ConcurrencyLimiter(maxQueries);
 
   constructor(options: PrometheusOptions) {
     this.#options = options;
@@ -39,14 +39,14 @@ export class PrometheusClient {
    * @throws LvsError LVS_LOAD_SOURCE, or the signal's reason
    */
   query(query: string, signal?: AbortSignal): Promise<readonly PrometheusSample[]> {
-    return this.#queries.run(() => this.#ask(query, signal));
+    return this.#queries.run(() => this.#send(query, signal));
   }
 
   close(): void {
     this.#agent.destroy();
   }
 
-  async #ask(query: string, signal: AbortSignal | undefined): Promise<readonly PrometheusSample[]> {
+  async #send(query: string, signal: AbortSignal | undefined): Promise<readonly PrometheusSample[]> {
     const { ca, headers, secrets } = readAccess(this.#options);
     if (ca !== this.#ca) {
       this.#agent.destroy();
@@ -54,16 +54,16 @@ export class PrometheusClient {
       this.#ca = ca;
     }
     const url = this.#url;
-    const asked = new URL(`${url.pathname.replace(/\/$/, '')}/api/v1/query`, url);
-    asked.searchParams.set('query', query);
-    asked.searchParams.set('timeout', `${timeoutMs / 1000}s`);
+    const queryUrl = new URL(`${url.pathname.replace(/\/$/, '')}/api/v1/query`, url);
+    queryUrl.searchParams.set('query', query);
+    queryUrl.searchParams.set('timeout', `${timeoutMs / 1000}s`);
     const text = await boundedGet({
       source,
-      url: asked,
+      url: queryUrl,
       headers,
       agent: this.#agent,
       timeoutMs: timeoutMs + 500,
-      mostBytes,
+      maxBytes,
       explainRejection: (body) => explainRejection(body, secrets),
       signal,
     });
@@ -74,36 +74,37 @@ export class PrometheusClient {
 const source = 'Prometheus';
 
 /**
- * The reason of a refusal. Only the text of `bad_data` is shown, which is about the query itself. Others may quote
- * series of other tenants. A proxy may quote the request's credentials.
+ * Returns why Prometheus has rejected a query. Only the text of a `bad_data` error is shown, which is about the query
+ * itself; other errors may quote series of other tenants. Secrets are redacted, because a proxy may quote the request's
+ * credentials.
  */
 function explainRejection(text: string, secrets: readonly string[]): string | undefined {
-  let answer: unknown;
+  let response: unknown;
   try {
-    answer = JSON.parse(text);
+    response = JSON.parse(text);
   } catch {
     return undefined;
   }
-  const { errorType, error } = isRecord(answer) ? answer : {};
+  const { errorType, error } = isRecord(response) ? response : {};
   if (errorType === 'bad_data' && typeof error === 'string')
     return secrets
       .reduce((rest, secret) => rest.replaceAll(secret, 'REDACTED'), error)
       .replaceAll(/\p{C}+/gu, ' ')
-      .slice(0, longestReason);
+      .slice(0, maxReasonLength);
   if (errorType === 'timeout') return `the query took more than ${timeoutMs / 1000} s`;
   return errorType === 'execution' ? 'the query failed; run it in Prometheus to see why' : undefined;
 }
 
-const longestReason = 300;
+const maxReasonLength = 300;
 
 function parseVector(text: string): readonly PrometheusSample[] {
-  let answer: unknown;
+  let response: unknown;
   try {
-    answer = JSON.parse(text);
+    response = JSON.parse(text);
   } catch (cause) {
     throw loadError(source, 'sent a response that is not JSON', cause);
   }
-  const data = isRecord(answer) ? answer['data'] : undefined;
+  const data = isRecord(response) ? response['data'] : undefined;
   if (!isRecord(data) || !Array.isArray(data['result']))
     throw loadError(source, 'sent a response without a result');
   if (data['resultType'] !== 'vector')

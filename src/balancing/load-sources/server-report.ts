@@ -37,7 +37,7 @@ export function parseOrca(text: string): ServerReport | string {
       ? application
       : (cpu ?? application ?? (isIdle ? 0 : undefined));
   if (utilisation === undefined) return 'sent a report without application_utilization and cpu_utilization';
-  const failing = partOf(number('eps', 'eps'), number('rps_fractional', 'rpsFractional'));
+  const failing = errorFraction(number('eps', 'eps'), number('rps_fractional', 'rpsFractional'));
   return {
     utilisation,
     ...(memory === undefined ? {} : { memory }),
@@ -46,15 +46,15 @@ export function parseOrca(text: string): ServerReport | string {
 }
 
 /** The error rate as a fraction of the request rate. */
-function partOf(errors: number | undefined, requests: number | undefined): number | undefined {
+function errorFraction(errors: number | undefined, requests: number | undefined): number | undefined {
   if (errors === undefined || requests === undefined || !(errors > 0) || !(requests > 0)) return undefined;
   return Math.min(1, errors / requests);
 }
 
 /**
  * Parses the line of an HAProxy agent (agent-check in its configuration manual). A word such as `75%` says how much of
- * its configured weight the server wants. Most agents send their idle CPU, so it is read as that. Words about the state
- * of the server are ignored, because health checks decide that.
+ * its configured weight the server wants. Most agents send their idle CPU there, so `75%` is read as a utilisation of
+ * 0.25. Words about the state of the server are ignored, because health checks decide that.
  *
  * @returns the report, or the rest of a sentence about the server
  */

@@ -12,8 +12,8 @@ export interface SourceState extends MissingInputs {
   readonly countersFailure: string | undefined;
 }
 
-/** A source that only restarts is back within this time. */
-const patienceMs = 60_000;
+/** How long an input may be missing before it is reported. A source that only restarts is back within this time. */
+const missingToleranceMs = 60_000;
 /** The first sample of a server may take two scrapes and one query, each a minute apart. */
 export const firstSampleMs = 180_000;
 
@@ -27,7 +27,7 @@ export class SourceWatch {
     this.#policy = policy;
   }
 
-  /** Its message names every missing input with a remedy. */
+  /** The problem to report, if any. Its message names every missing input with a remedy. */
   get fault(): Problem | undefined {
     return this.#fault;
   }
@@ -42,7 +42,7 @@ export class SourceWatch {
     const faults =
       state.servers === 0
         ? []
-        : listFaults(state, this.#policy, (input, limitMs = patienceMs) => {
+        : listFaults(state, this.#policy, (input, limitMs = missingToleranceMs) => {
             const sinceMs = this.#missingSinceMs.get(input) ?? nowMs;
             next.set(input, sinceMs);
             return nowMs - sinceMs >= limitMs;
@@ -69,7 +69,7 @@ function listFaults(
   const isFailing = metricsFailure !== undefined && hasLasted('metrics');
   // A source that responds again gets new time to deliver.
   const unreported = (isFailing ? [] : samples).filter(({ title, isNew, rejection }) =>
-    hasLasted(`sample of ${title}`, isNew && rejection === undefined ? firstSampleMs : patienceMs),
+    hasLasted(`sample of ${title}`, isNew && rejection === undefined ? firstSampleMs : missingToleranceMs),
   );
   if (isFailing)
     add('FewFreshMetrics', `The weights lack metrics: ${metricsFailure}. ${remedyOfSource(policy)}`);
@@ -95,7 +95,7 @@ const notCounted = 'No director has these servers in its kernel; check that they
 
 function describeUnreported(servers: readonly UnreportedServer[]): string {
   const names = joinFirstEntries(servers.map(({ title }) => title).toSorted(), 3);
-  const rejection = servers.find((one) => one.rejection !== undefined)?.rejection;
+  const rejection = servers.find((server) => server.rejection !== undefined)?.rejection;
   return `The weights lack fresh metrics of ${names}.${rejection === undefined ? '' : ` A sample was left out: ${rejection}.`}`;
 }
 

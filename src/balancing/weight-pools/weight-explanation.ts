@@ -37,6 +37,7 @@ export interface WeightsExplanation {
   };
   /** The directors that are polled for connection counts. `failure` is set if one does not respond. */
   readonly directors: readonly { readonly name: string; readonly failure?: string }[];
+  /** Whether the weights follow the load, and why. */
   readonly verdict: WeightBasis;
   readonly warnings: readonly string[];
   readonly servers: readonly ExplainedServer[];
@@ -65,11 +66,11 @@ export function explainPool(
             ...(failure === undefined ? {} : { failure }),
           },
         }),
-    directors: directors.map(({ name, failure: trouble }) => ({
+    directors: directors.map(({ name, failure: directorFailure }) => ({
       name,
-      ...(trouble === undefined ? {} : { failure: trouble }),
+      ...(directorFailure === undefined ? {} : { failure: directorFailure }),
     })),
-    verdict: pool.verdict ?? nothingYet,
+    verdict: pool.basis ?? nothingYet,
     warnings: [...(pool.fault ? [pool.fault.message] : []), ...(pool.advice?.warnings ?? [])],
     servers: [...pool.realServerKeys].flatMap((key) =>
       pool.statesOf(key).map((state) => explainServer(pool, key, state)),

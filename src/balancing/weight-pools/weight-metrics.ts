@@ -28,17 +28,20 @@ export type WeightSource = 'PodMetrics' | 'Prometheus' | 'Directors';
 
 /** metrics-server updates its values every 15 s at most. */
 const podMetricsIntervalMs = 10_000;
-const leastQueryIntervalMs = 10_000;
-const mostQueryIntervalMs = 60_000;
-/** Scrapes are not exactly on time, so `1 - rate(idle seconds)` of an idle host is often slightly negative. */
+const minQueryIntervalMs = 10_000;
+const maxQueryIntervalMs = 60_000;
+/**
+ * Negative values down to this count as 0. Scrapes are not exactly on time, so `1 - rate(idle seconds)` of an idle host
+ * is often slightly negative.
+ */
 const idleTolerance = 0.05;
 
 /** Reads each source of metrics at its own interval. Never sends the same request twice at the same time. */
 export class WeightMetrics {
   readonly #options: WeightMetricsOptions;
   readonly #podMetrics: PodMetricsClient | undefined;
-  readonly #end = new AbortController();
-  readonly #askedMs = new Map<string, number>();
+  readonly #abort = new AbortController();
+  readonly #lastRequestMs = new Map<string, number>();
   readonly #running = new Set<string>();
   readonly #failures = new Map<string, string>();
 
@@ -48,19 +51,24 @@ export class WeightMetrics {
   }
 
   /** Starts the requests that are due. The pools receive the responses asynchronously. */
-  ask(pools: readonly WeightPool[]): void {
+  poll(pools: readonly WeightPool[]): void {
     const namespaces = new Map<string, WeightPool[]>();
-    for (const pool of pools.filter((one) => sourceOf(one) === 'PodMetrics')) {
-      const own = namespacesOf(pool);
-      if (own.size === 0 && servingOf(pool).length > 0)
+    for (const pool of pools.filter((candidate) => sourceOf(candidate) === 'PodMetrics')) {
+      const podNamespaces = namespacesOf(pool);
+      if (podNamespaces.size === 0 && servingOf(pool).length > 0)
         pool.observeMetricsFailure(
           'PodMetrics knows only pods, and no server is one; use the source Prometheus or Endpoint',
         );
-      for (const namespace of own) namespaces.set(namespace, [...(namespaces.get(namespace) ?? []), pool]);
+      for (const namespace of podNamespaces)
+        namespaces.set(namespace, [...(namespaces.get(namespace) ?? []), pool]);
     }
-    for (const [namespace, behind] of namespaces)
-      this.#askDue('PodMetrics', `metrics.k8s.io ${namespace}`, podMetricsIntervalMs, behind, () =>
-        this.#readPods(namespace, behind),
+    for (const [namespace, namespacePools] of namespaces)
+      this.#requestIfDue(
+        'PodMetrics',
+        `metrics.k8s.io ${namespace}`,
+        podMetricsIntervalMs,
+        namespacePools,
+        () => this.#readPods(namespace, namespacePools),
       );
     const keys = new Set([...namespaces.keys()].map((namespace) => `metrics.k8s.io ${namespace}`));
     for (const pool of pools) {
@@ -72,22 +80,22 @@ export class WeightMetrics {
       const windowMs = prometheus.windowSeconds * 1000;
       // Without usable samples, as at the start, waiting a whole window would delay the first weights.
       const wantedMs = pool.advice?.isPanic === true ? 0 : windowMs;
-      const intervalMs = Math.min(mostQueryIntervalMs, Math.max(leastQueryIntervalMs, wantedMs));
-      this.#askDue('Prometheus', key, intervalMs, [pool], () => this.#query(pool, prometheus));
+      const intervalMs = Math.min(maxQueryIntervalMs, Math.max(minQueryIntervalMs, wantedMs));
+      this.#requestIfDue('Prometheus', key, intervalMs, [pool], () => this.#query(pool, prometheus));
     }
-    for (const key of this.#askedMs.keys()) if (!keys.has(key)) this.#forget(key);
+    for (const key of this.#lastRequestMs.keys()) if (!keys.has(key)) this.#forget(key);
   }
 
   close(): void {
-    this.#end.abort();
+    this.#abort.abort();
   }
 
   #forget(key: string): void {
-    this.#askedMs.delete(key);
+    this.#lastRequestMs.delete(key);
     this.#failures.delete(key);
   }
 
-  #askDue(
+  #requestIfDue(
     source: 'Prometheus' | 'PodMetrics',
     key: string,
     intervalMs: number,
@@ -95,25 +103,25 @@ export class WeightMetrics {
     read: () => Promise<void>,
   ): void {
     const nowMs = this.#options.clock.monotonicMs();
-    const lastMs = this.#askedMs.get(key) ?? Number.NEGATIVE_INFINITY;
+    const lastMs = this.#lastRequestMs.get(key) ?? Number.NEGATIVE_INFINITY;
     if (this.#running.has(key) || nowMs - lastMs < intervalMs) return;
-    this.#askedMs.set(key, nowMs);
+    this.#lastRequestMs.set(key, nowMs);
     this.#running.add(key);
     void read()
       .then(
-        () => this.#note(key, undefined),
+        () => this.#logStateChange(key, undefined),
         (error: unknown) => {
-          if (this.#end.signal.aborted) return;
+          if (this.#abort.signal.aborted) return;
           const message = formatErrorForUser(error).replace(/\.$/, '');
           this.#options.onFailure(source);
-          this.#note(key, message);
+          this.#logStateChange(key, message);
           for (const pool of pools) pool.observeMetricsFailure(message);
         },
       )
       .finally(() => this.#running.delete(key));
   }
 
-  #note(key: string, failure: string | undefined): void {
+  #logStateChange(key: string, failure: string | undefined): void {
     if (this.#failures.get(key) === failure) return;
     if (failure === undefined) {
       this.#failures.delete(key);
@@ -130,7 +138,7 @@ export class WeightMetrics {
 
   async #readPods(namespace: string, pools: readonly WeightPool[]): Promise<void> {
     if (this.#podMetrics === undefined) throw loadError('PodMetrics', 'needs a cluster');
-    const metrics = await this.#podMetrics.read(namespace, this.#end.signal);
+    const metrics = await this.#podMetrics.read(namespace, this.#abort.signal);
     for (const pool of pools) {
       const samples = samplesOf(metrics, namespace, pool);
       if (samples.length > 0) pool.observeMetrics(samples);
@@ -145,10 +153,10 @@ export class WeightMetrics {
     const { prometheus } = this.#options;
     if (prometheus === undefined)
       throw loadError('Prometheus', 'is not configured in the controller; start it with --prometheus-url');
-    const samples = await prometheus.query(spec.query, this.#end.signal);
-    const own = matchSamples(samples, pool, spec);
+    const samples = await prometheus.query(spec.query, this.#abort.signal);
+    const matched = matchSamples(samples, pool, spec);
     pool.countWholePods(pool.spec.weightPolicy?.container === undefined && isOfWholePods(samples, spec));
-    pool.observeMetrics(own);
+    pool.observeMetrics(matched);
   }
 }
 
@@ -240,13 +248,13 @@ function matchSamples(
     );
   // Unless it tells series apart, the label `container` may be anything, such as the exporter that was scraped.
   const isByContainer = [...byServer.values()].some(
-    (own) => new Set(own.map(({ labels }) => labels['container'])).size > 1,
+    (serverSamples) => new Set(serverSamples.map(({ labels }) => labels['container'])).size > 1,
   );
   let missing: string | undefined;
   const matched: MetricSample[] = [];
-  for (const [{ name, resources }, own] of byServer) {
+  for (const [{ name, resources }, serverSamples] of byServer) {
     const container = isByContainer ? resources?.container : undefined;
-    const [sample, ...others] = own.filter(
+    const [sample, ...others] = serverSamples.filter(
       ({ labels }) => container === undefined || labels['container'] === container,
     );
     if (sample === undefined) missing = container;
@@ -270,8 +278,8 @@ function groupByServer(
   const ownNamespace = parseObjectKey(pool.key).namespace ?? '';
   const groupBy = (find: (labels: PrometheusSample['labels']) => PoolServer | undefined) =>
     new Map(
-      [...Map.groupBy(samples, ({ labels }) => find(labels))].flatMap(([server, own]) =>
-        server === undefined ? [] : [[server, own] as const],
+      [...Map.groupBy(samples, ({ labels }) => find(labels))].flatMap(([server, serverSamples]) =>
+        server === undefined ? [] : [[server, serverSamples] as const],
       ),
     );
   const byServer = groupBy(({ namespace, pod, instance }) => {

@@ -40,7 +40,7 @@ export interface PoolServer {
   readonly storedWeight: number | undefined;
   /** Whether it is already in a slice, so that directors have it. */
   readonly isKnown: boolean;
-  /** Its address belongs to a whole node. */
+  /** Whether its address is that of a node, which other pods may use too. */
   readonly isShared: boolean;
 }
 
@@ -49,7 +49,7 @@ export interface EndpointWeight {
   readonly configuredWeight: number;
   /** The weight for the slice, scaled to a mean of 100, if there is one. */
   readonly advisedWeight: number | undefined;
-  /** Set if the policy leaves its ramp to the directors. */
+  /** Set if the weight has no ramp for a new server, because the directors apply that. */
   readonly unramped?: true;
   /** The weight in the kernels, unless a director ramps it up. */
   readonly effectiveWeight: number;
@@ -89,7 +89,7 @@ export class WeightPool {
       policy: weightPolicyOf(spec),
       virtualService: key,
       hasKernelChecks: hasKernelChecks(spec),
-      leavesRamp: isRampedByDirectors(spec),
+      directorsRamp: isRampedByDirectors(spec),
     });
   }
 
@@ -98,7 +98,7 @@ export class WeightPool {
   }
 
   /** Whether the pool can be used for this spec, too. */
-  fits(spec: VirtualServiceSpec): boolean {
+  fitsSpec(spec: VirtualServiceSpec): boolean {
     return (
       spec.scheduler === this.#spec.scheduler &&
       isEqualJson(spec.weightPolicy, this.#spec.weightPolicy) &&
@@ -112,7 +112,10 @@ export class WeightPool {
     return this.setServersOfMany(new Map([[realServerKey, servers]]));
   }
 
-  /** Sets several RealServers in one step. A pool continues with stored weights only if its first step has them all. */
+  /**
+   * Sets the endpoints of several RealServers at once. A new pool continues from the stored weights only if its first
+   * call has all RealServers.
+   */
   setServersOfMany(lists: ReadonlyMap<string, readonly PoolServer[]>): boolean {
     const changed = [...lists].filter(
       ([key, servers]) => !isEqualJson(this.#servers.get(key) ?? [], servers),
@@ -193,8 +196,9 @@ export class WeightPool {
     return this.#advice;
   }
 
-  get verdict(): WeightBasis | undefined {
-    const servers = [...this.servers].map((one) => ({ ...one, resources: this.#resourcesOf(one) }));
+  /** Whether the weights follow the load, with the reason and remedies for users. */
+  get basis(): WeightBasis | undefined {
+    const servers = [...this.servers].map((server) => ({ ...server, resources: this.#resourcesOf(server) }));
     return this.#advice && withRemedies(this.#advice, this.#spec.weightPolicy, servers);
   }
 
@@ -217,8 +221,8 @@ export class WeightPool {
   }
 
   /**
-   * Call this when the slices of the RealServer contain its weights. @returns the reasons of the weights that are new
-   * there.
+   * Call this when the slices of the RealServer contain its weights.
+   * @returns the reasons of the weights that have changed in these slices
    */
   noteWritten(realServerKey: string): readonly WeightReason[] {
     const advice = this.#advice;

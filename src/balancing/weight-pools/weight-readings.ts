@@ -24,9 +24,10 @@ interface Sums {
 }
 
 /**
- * The counters of one director for each pool: sums over ports and addresses, per pod and virtual service. Connections
- * through another virtual service count, too, since they use the same CPU. If pods share the address of a node, only
- * connections through the pool's own virtual service count, because all others may belong to other pods.
+ * Turns the counters of one director into readings for each pool: sums over ports and addresses, per pod and virtual
+ * service. Connections through another virtual service count too, since they use the same CPU. If pods share the
+ * address of a node, only connections through the pool's own virtual service count, because all others may belong to
+ * other pods.
  */
 export function readingsOf(
   { director, document, takenAtMs }: CountersReport,
@@ -39,10 +40,10 @@ export function readingsOf(
       for (const pool of pools.get(address) ?? []) {
         const server = pool.addresses.get(address);
         if (server === undefined || (server.isShared && pool.key !== virtualService)) continue;
-        const ofPool = sums.get(pool) ?? new Map<string, Sums>();
-        sums.set(pool, ofPool);
-        const sum = ofPool.get(server.name);
-        if (sum === undefined) ofPool.set(server.name, { total: connectionsTotal, active, probeMs });
+        const sumsByServer = sums.get(pool) ?? new Map<string, Sums>();
+        sums.set(pool, sumsByServer);
+        const sum = sumsByServer.get(server.name);
+        if (sum === undefined) sumsByServer.set(server.name, { total: connectionsTotal, active, probeMs });
         else {
           sum.total += connectionsTotal;
           sum.active += active;
@@ -50,10 +51,10 @@ export function readingsOf(
         }
       }
     }
-    for (const [pool, ofPool] of sums) {
+    for (const [pool, sumsByServer] of sums) {
       const list = readings.get(pool) ?? [];
       readings.set(pool, list);
-      for (const [realServer, { total, active, probeMs }] of ofPool)
+      for (const [realServer, { total, active, probeMs }] of sumsByServer)
         list.push({
           realServer,
           director,

@@ -8,26 +8,29 @@ interface Server {
   readonly resources: ContainerResources | undefined;
 }
 
-/** Adds to the verdict what only the pool knows: which container counts, and what a user can change. */
+/**
+ * Adds to the status message of the weights what `weight` cannot know: which container of a pod counts, and what a user
+ * can change.
+ */
 export function withRemedies(
   advice: WeightAdvice,
   policy: WeightPolicySpec | undefined,
   servers: readonly Server[],
 ): WeightBasis {
-  const { verdict } = advice;
+  const { basis } = advice;
   const serving = servers.filter(({ isServing }) => isServing);
-  if (serving.length === 0) return verdict;
+  if (serving.length === 0) return basis;
   const parts = [
-    verdict.message,
+    basis.message,
     remedyOf(advice, policy, serving),
     describeRequests(policy, serving),
     describeContainer(policy, serving),
   ];
-  return { ...verdict, message: parts.filter((part) => part !== undefined).join(' ') };
+  return { ...basis, message: parts.filter((part) => part !== undefined).join(' ') };
 }
 
 function remedyOf(
-  { verdict: { reason }, weights, isPanic }: WeightAdvice,
+  { basis: { reason }, weights, isPanic }: WeightAdvice,
   policy: WeightPolicySpec | undefined,
   servers: readonly Server[],
 ): string | undefined {
@@ -48,7 +51,10 @@ function remedyOf(
     : undefined;
 }
 
-/** The formula compares with an absolute target, so pods that exceed a small request all look overloaded. */
+/**
+ * Warns if LVSDynamicFeedback measures pods against their CPU requests. Its formula has an absolute target, so pods
+ * that exceed a small request all look overloaded.
+ */
 function describeRequests(
   policy: WeightPolicySpec | undefined,
   servers: readonly Server[],
@@ -63,7 +69,10 @@ function describeRequests(
     : undefined;
 }
 
-/** Names no pod, so that a rollout does not change the message. */
+/**
+ * Says which container is measured in pods that have several. The message names no pod, so that a rollout does not
+ * change it.
+ */
 function describeContainer(
   policy: WeightPolicySpec | undefined,
   servers: readonly Server[],

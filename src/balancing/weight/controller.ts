@@ -2,9 +2,9 @@ import { findLoadWeightProblem, schedulerTraits } from '#api';
 import { computeStartShares, defaultWeight, toShares } from './member/start-shares.ts';
 import { CpuLimitWeights } from './policies/cpu-limit-weights.ts';
 import { explainAbsent, explainMember } from './explain.ts';
-import { LoadFollower } from './policies/load-follower.ts';
+import { LoadBasedWeights } from './policies/load-based-weights.ts';
 import { LvsDynamicFeedback } from './policies/lvs-dynamic-feedback.ts';
-import { Member, type PolicyEngine, type PolicyOutcome } from './member/member.ts';
+import { PoolMember, type PolicyEngine, type PolicyOutcome } from './member/member.ts';
 import { meanEffectiveWeight } from './policy.ts';
 import { StaticWeights } from './policies/static-weights.ts';
 import { divideGroupShares, listGroups } from './shares/group-shares.ts';
@@ -39,15 +39,15 @@ export function createWeightController(options: WeightControllerOptions): Weight
 class Controller implements WeightController {
   readonly #options: WeightControllerOptions;
   readonly #engine: PolicyEngine;
-  readonly #members = new Map<string, Member>();
+  readonly #members = new Map<string, PoolMember>();
   /** Known servers that get no advice, and why. */
   readonly #absent = new Map<string, string>();
   #nowMs = -Infinity;
-  #steppedMs: number | undefined;
+  #lastStepMs: number | undefined;
   #isPoolChanged = true;
-  #isEdited = false;
-  #hasPool = false;
-  #advice = nothing;
+  #isWeightEdited = false;
+  #hasHadMembers = false;
+  #advice = initialAdvice;
   #metricsFailure: string | undefined;
 
   constructor(options: WeightControllerOptions) {
@@ -59,18 +59,18 @@ class Controller implements WeightController {
     const serving = new Set<string>();
     this.#absent.clear();
     for (const server of servers) {
-      const obstacle = obstacleOf(server);
-      if (obstacle !== undefined) {
-        this.#absent.set(server.name, obstacle);
+      const blocker = whyNoAdvice(server);
+      if (blocker !== undefined) {
+        this.#absent.set(server.name, blocker);
         continue;
       }
       serving.add(server.name);
       const member = this.#members.get(server.name);
       if (member !== undefined) {
-        this.#isEdited ||= member.server.configuredWeight !== server.configuredWeight;
+        this.#isWeightEdited ||= member.server.configuredWeight !== server.configuredWeight;
         member.server = server;
       } else {
-        this.#members.set(server.name, new Member(server, this.#nowMs, this.#hasPool));
+        this.#members.set(server.name, new PoolMember(server, this.#nowMs, this.#hasHadMembers));
         this.#isPoolChanged = true;
       }
     }
@@ -79,21 +79,22 @@ class Controller implements WeightController {
       this.#members.delete(name);
       this.#isPoolChanged = true;
     }
-    if (!this.#hasPool) adopt([...this.#members.values()]);
-    this.#hasPool ||= this.#members.size > 0;
+    if (!this.#hasHadMembers) adoptKernelWeights([...this.#members.values()]);
+    this.#hasHadMembers ||= this.#members.size > 0;
   }
 
   observeConnections(readings: readonly ConnectionReading[]): void {
-    const own = this.#options.virtualService ?? '';
+    const ownService = this.#options.virtualService ?? '';
     for (const reading of readings) {
       const member = this.#members.get(reading.realServer);
       if (member === undefined) continue;
-      const isOwn = reading.virtualService === undefined || reading.virtualService === own;
+      const isOwn = reading.virtualService === undefined || reading.virtualService === ownService;
       // Another virtual service may use a different health check.
       if (isOwn) member.responses.add(reading);
       if (member.connections.add(reading, isOwn)) continue;
       member.badReadings++;
-      if (member.uncounted.length < mostUncounted) member.uncounted.push('ImpossibleReading');
+      if (member.pendingRejections.length < maxPendingRejections)
+        member.pendingRejections.push('ImpossibleReading');
     }
   }
 
@@ -110,16 +111,16 @@ class Controller implements WeightController {
     // If the clock was set back, the weights stay until it has caught up.
     if (!(nowMs > this.#nowMs)) return this.#advice;
     this.#nowMs = nowMs;
-    const isDue = this.#steppedMs === undefined || nowMs - this.#steppedMs >= this.#engine.periodMs;
-    if (!isDue && !this.#isPoolChanged && !this.#isEdited) {
+    const isDue = this.#lastStepMs === undefined || nowMs - this.#lastStepMs >= this.#engine.periodMs;
+    if (!isDue && !this.#isPoolChanged && !this.#isWeightEdited) {
       this.#advice = this.#repeat();
       return this.#advice;
     }
     const members = [...this.#members.values()];
-    const before = members.map(
-      ({ advised, inGroup, server }) => server.effectiveWeight ?? inGroup ?? advised,
+    const currentWeights = members.map(
+      ({ advisedWeight, weightInGroup, server }) => server.effectiveWeight ?? weightInGroup ?? advisedWeight,
     );
-    const elapsedMs = nowMs - (this.#steppedMs ?? nowMs);
+    const elapsedMs = nowMs - (this.#lastStepMs ?? nowMs);
     const { policy, scheduler } = this.#options;
     const groups = listGroups(members);
     const base = 'base' in policy ? policy.base : undefined;
@@ -131,36 +132,36 @@ class Controller implements WeightController {
     const outcome =
       members.length === 0
         ? emptyPool
-        : this.#engine.step({ members, shares, isEdited: this.#isEdited }, nowMs, elapsedMs);
-    const inGroups = divideGroupShares(groups, meanEffectiveWeight(scheduler));
+        : this.#engine.step({ members, shares, isEdited: this.#isWeightEdited }, nowMs, elapsedMs);
+    const weightsInGroups = divideGroupShares(groups, meanEffectiveWeight(scheduler));
     for (const member of members) {
-      member.inGroup = inGroups.get(member);
+      member.weightInGroup = weightsInGroups.get(member);
       member.connections.forgetSilent(nowMs);
     }
-    this.#steppedMs = nowMs;
-    this.#isPoolChanged = this.#isEdited = false;
-    this.#advice = this.#advise(members, before, outcome);
+    this.#lastStepMs = nowMs;
+    this.#isPoolChanged = this.#isWeightEdited = false;
+    this.#advice = this.#advise(members, currentWeights, outcome);
     return this.#advice;
   }
 
   explain(realServer: string): WeightExplanation | undefined {
     const member = this.#members.get(realServer);
     if (member !== undefined) return explainMember(member, this.#options.policy.type);
-    const obstacle = this.#absent.get(realServer);
-    return obstacle === undefined ? undefined : explainAbsent(realServer, obstacle);
+    const blocker = this.#absent.get(realServer);
+    return blocker === undefined ? undefined : explainAbsent(realServer, blocker);
   }
 
   #advise(
-    members: readonly Member[],
-    before: readonly (number | undefined)[],
+    members: readonly PoolMember[],
+    currentWeights: readonly (number | undefined)[],
     outcome: PolicyOutcome,
   ): WeightAdvice {
     const weights = new Map<string, ServerAdvice>();
     let changes = 0;
     for (const [index, member] of members.entries()) {
       const { trace } = member;
-      const advised = member.inGroup ?? member.advised ?? defaultWeight;
-      const isChanged = advised !== before[index];
+      const advised = member.weightInGroup ?? member.advisedWeight ?? defaultWeight;
+      const isChanged = advised !== currentWeights[index];
       if (isChanged) changes++;
       weights.set(member.server.name, {
         effectiveWeight: advised,
@@ -174,9 +175,17 @@ class Controller implements WeightController {
     const { reason, isFromLoad, isPanic, missing = {} } = outcome;
     const failure =
       this.#metricsFailure === undefined ? '' : ` The metric source failed: ${this.#metricsFailure}.`;
-    const verdict = { isFromLoad, reason, message: outcome.message + failure };
+    const basis = { isFromLoad, reason, message: outcome.message + failure };
     const warnings = this.#warnings(members);
-    return { weights, changes, isPanic, verdict, missing, warnings, leftOut: countLeftOut(members) };
+    return {
+      weights,
+      changes,
+      isPanic,
+      basis,
+      missing,
+      warnings,
+      rejectedInputs: countRejectedInputs(members),
+    };
   }
 
   /** Repeats the weights between two steps. Only those that another program has changed since must be written. */
@@ -189,15 +198,15 @@ class Controller implements WeightController {
       if (isChanged) changes++;
       weights.set(name, advised.isChanged === isChanged ? advised : { ...advised, isChanged });
     }
-    return { ...this.#advice, changes, weights, leftOut: none };
+    return { ...this.#advice, changes, weights, rejectedInputs: noRejectedInputs };
   }
 
-  #warnings(members: readonly Member[]): readonly string[] {
+  #warnings(members: readonly PoolMember[]): readonly string[] {
     const { scheduler, policy } = this.#options;
     if (schedulerTraits(scheduler)?.weight !== 'Turns' || policy.type === 'Static') return [];
     const perSecond = members.reduce((sum, { trace }) => sum + trace.arrivalsPerSecond, 0);
-    const round = members.reduce((sum, { advised = 0 }) => sum + advised, 0);
-    if (perSecond === 0 || round / perSecond <= longestRoundSeconds) return [];
+    const round = members.reduce((sum, { advisedWeight = 0 }) => sum + advisedWeight, 0);
+    if (perSecond === 0 || round / perSecond <= maxRoundSeconds) return [];
     return [
       `One round of wrr takes ${(round / perSecond).toFixed(1)} s at this rate of connections, and within a round ` +
         'shares are uneven. Use wlc for low traffic.',
@@ -209,31 +218,31 @@ function createEngine({
   policy,
   scheduler,
   hasKernelChecks = false,
-  leavesRamp = false,
+  directorsRamp = false,
   countsRequests = false,
 }: WeightControllerOptions): PolicyEngine {
-  const obstacle = findLoadWeightProblem(scheduler);
-  if (policy.type === 'Static' || obstacle !== undefined) return new StaticWeights(policy, obstacle);
+  const blocker = findLoadWeightProblem(scheduler);
+  if (policy.type === 'Static' || blocker !== undefined) return new StaticWeights(policy, blocker);
   const meanWeight = meanEffectiveWeight(scheduler);
   if (policy.type === 'CPULimit') return new CpuLimitWeights(meanWeight);
-  const isInTurns = schedulerTraits(scheduler)?.weight === 'Turns';
+  const isRoundRobin = schedulerTraits(scheduler)?.weight === 'Turns';
   // Long rounds of wrr cause bursts, so its weights stay small whatever users have configured.
   if (policy.type === 'LVSDynamicFeedback')
-    return new LvsDynamicFeedback(policy, isInTurns ? meanWeight : undefined);
+    return new LvsDynamicFeedback(policy, isRoundRobin ? meanWeight : undefined);
   const hasMetrics = policy.type === 'CapacityEstimate';
-  return new LoadFollower({
+  return new LoadBasedWeights({
     policy,
     meanWeight,
     hasMetrics,
     hasKernelChecks,
-    leavesRamp,
+    directorsRamp,
     countsRequests,
-    countsConnections: !isInTurns,
+    countsConnections: !isRoundRobin,
     countsClosed: schedulerTraits(scheduler)?.countsClosed === true,
   });
 }
 
-function obstacleOf({
+function whyNoAdvice({
   state = 'Serving',
   configuredWeight = defaultWeight,
 }: WeightedRealServer): string | undefined {
@@ -242,40 +251,43 @@ function obstacleOf({
 }
 
 /**
- * A new leader continues with the weights in the kernels, unless they are proportional to the configured weights:
- * those were not computed from load.
+ * After a restart or a change of leader, the computation continues from the weights in the kernels. It does not if they
+ * are proportional to the configured weights, because then they were not computed from load.
  */
-function adopt(members: readonly Member[]): void {
-  const found = members.map(({ server }) => server.effectiveWeight ?? 0);
-  if (found.length === 0 || found.some((weight) => !(weight > 0))) return;
+function adoptKernelWeights(members: readonly PoolMember[]): void {
+  const kernelWeights = members.map(({ server }) => server.effectiveWeight ?? 0);
+  if (kernelWeights.length === 0 || kernelWeights.some((weight) => !(weight > 0))) return;
   const configured = toShares(members.map(({ server }) => server.configuredWeight ?? defaultWeight));
-  const shares = toShares(found);
+  const shares = toShares(kernelWeights);
   const isConfigured = shares.every((share, index) => {
     const expected = configured[index] ?? 1;
     return Math.abs(share - expected) <= 0.1 * expected;
   });
   if (isConfigured) return;
-  for (const [index, member] of members.entries()) member.fallback = shares[index];
+  for (const [index, member] of members.entries()) member.fallbackShare = shares[index];
 }
 
 /** Counts the inputs rejected since the last call, by reason, and clears them. */
-function countLeftOut(members: readonly Member[]): WeightAdvice['leftOut'] {
+function countRejectedInputs(members: readonly PoolMember[]): WeightAdvice['rejectedInputs'] {
   let counts: Map<InputRejection, number> | undefined;
   for (const member of members) {
-    if (member.uncounted.length === 0) continue;
+    if (member.pendingRejections.length === 0) continue;
     counts ??= new Map();
-    for (const reason of member.uncounted) counts.set(reason, (counts.get(reason) ?? 0) + 1);
-    member.uncounted = [];
+    for (const reason of member.pendingRejections) counts.set(reason, (counts.get(reason) ?? 0) + 1);
+    member.pendingRejections = [];
   }
-  return counts ?? none;
+  return counts ?? noRejectedInputs;
 }
 
-const none: WeightAdvice['leftOut'] = new Map();
+const noRejectedInputs: WeightAdvice['rejectedInputs'] = new Map();
 /** The limit of rejected inputs that are counted per server between two steps, which bounds memory. */
-const mostUncounted = 64;
+const maxPendingRejections = 64;
 
-/** Clients notice a longer round of wrr. */
-const longestRoundSeconds = 1;
+/**
+ * A round of `wrr` has as many connections as the sum of the weights, and shares are uneven within it. Clients notice
+ * that if a round takes longer than this.
+ */
+const maxRoundSeconds = 1;
 
 const emptyPool: PolicyOutcome = {
   reason: 'StartWeight',
@@ -284,12 +296,12 @@ const emptyPool: PolicyOutcome = {
   message: 'No real server is serving.',
 };
 
-const nothing: WeightAdvice = {
+const initialAdvice: WeightAdvice = {
   weights: new Map(),
   changes: 0,
   isPanic: false,
-  verdict: { isFromLoad: false, reason: 'StartWeight', message: 'Nothing was observed yet.' },
+  basis: { isFromLoad: false, reason: 'StartWeight', message: 'Nothing was observed yet.' },
   missing: {},
   warnings: [],
-  leftOut: none,
+  rejectedInputs: noRejectedInputs,
 };

@@ -25,4 +25,4 @@ export type {
   WeightReason,
   WeightBasis,
 } from './types.ts';
-export { weightReasons } from './shares/verdict.ts';
+export { weightReasons } from './shares/weight-reasons.ts';

@@ -12,11 +12,14 @@ export interface WeightControllerOptions {
   /** The virtual service that the weights belong to, as in `ConnectionReading.virtualService`. @default '' */
   readonly virtualService?: string;
   /**
-   * Whether the servers' kernels reply to health checks, which are then fast even for a busy program. @default false
+   * Whether a server's kernel alone replies to the health check, as to a ping or a TCP connect. The check is then fast
+   * even if the program is busy. @default false
    */
   readonly hasKernelChecks?: boolean;
-  /** Whether directors decide about the ramp of new servers, so that the weights must have none. @default false */
-  readonly leavesRamp?: boolean;
+  /**
+   * Whether the directors ramp up new servers themselves, so that the advised weights must have no ramp. @default false
+   */
+  readonly directorsRamp?: boolean;
   /** Whether the readings count requests instead of connections, so that none is idle. @default false */
   readonly countsRequests?: boolean;
 }
@@ -95,7 +98,7 @@ export interface MetricSample {
   readonly responseMs?: number;
 }
 
-/** The reason of a weight. `weightReasons` has a text for each. */
+/** Why a server has its weight. `weightReasons` has a text for each. */
 export type WeightReason =
   | 'Configured'
   | 'CPULimit'
@@ -158,14 +161,14 @@ export interface WeightAdvice {
   readonly weights: ReadonlyMap<string, ServerAdvice>;
   /** How many of them have to be written. */
   readonly changes: number;
-  /** Fewer than half of the servers have fresh metrics, and estimates are frozen. */
+  /** Whether fewer than half of the servers have fresh metrics, so that the estimates are frozen. */
   readonly isPanic: boolean;
-  readonly verdict: WeightBasis;
+  readonly basis: WeightBasis;
   readonly missing: MissingInputs;
   /** Messages for users on why the weights have less effect than they could. */
   readonly warnings: readonly string[];
   /** The number of samples and readings rejected since the previous advice, by reason. */
-  readonly leftOut: ReadonlyMap<InputRejection, number>;
+  readonly rejectedInputs: ReadonlyMap<InputRejection, number>;
 }
 
 /** One line of an explanation. `value` is in the unit that `text` names. */
@@ -189,7 +192,10 @@ export interface WeightController {
   observeConnections(readings: readonly ConnectionReading[]): void;
   /** Takes any samples, including repeated ones. Impossible ones are rejected, and `explain` says why. */
   observeMetrics(samples: readonly MetricSample[]): void;
-  /** Records that the metric source did not respond. The reason appears in the verdict until samples arrive again. */
+  /**
+   * Records that the metric source did not respond. The reason appears in the message of `basis` until samples arrive
+   * again.
+   */
   observeMetricsFailure(message: string): void;
   /** Returns the current weights. May be called at any rate; weights change at the rate of the policy. */
   tick(nowMs: number): WeightAdvice;
@@ -197,7 +203,7 @@ export interface WeightController {
   explain(realServer: string): WeightExplanation | undefined;
 }
 
-/** Why a sample was rejected, for `explain`, the verdict and metrics. */
+/** Why a sample was rejected, for `explain`, the status message and metrics. `rejectionTexts` has a text for each. */
 export type MetricRejection =
   | 'NotANumber'
   | 'Negative'

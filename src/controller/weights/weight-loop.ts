@@ -230,8 +230,8 @@ export class WeightLoop {
     for (const key of this.#pools.keys()) this.#poolOf(key);
     const pools = [...this.#pools.values()];
     const isCounting = pools.some(({ spec }) => countsConnections(spec.weightPolicy));
-    this.#poller.ask(isCounting ? polledDirectors(kinds.directors.store, kinds.nodes.store) : []);
-    this.#metrics.ask(pools);
+    this.#poller.poll(isCounting ? polledDirectors(kinds.directors.store, kinds.nodes.store) : []);
+    this.#metrics.poll(pools);
     const countersFailure = describeCountersFailure(this.#poller);
     for (const pool of pools) {
       if (countsConnections(pool.spec.weightPolicy)) pool.setCountersFailure(countersFailure);
@@ -243,7 +243,7 @@ export class WeightLoop {
   }
 
   #tick(pool: WeightPool, nowMs: number): void {
-    for (const [reason, count] of pool.tick(nowMs).leftOut)
+    for (const [reason, count] of pool.tick(nowMs).rejectedInputs)
       this.#options.metrics?.count('lvs_controller_weight_inputs_ignored_total', { reason }, count);
   }
 
@@ -273,7 +273,7 @@ export class WeightLoop {
   }
 
   /** The verdict of a pool, and why no director reports connections if that is so. */
-  #basisWithDirectors({ verdict, spec }: WeightPool): WeightBasis | undefined {
+  #basisWithDirectors({ basis: verdict, spec }: WeightPool): WeightBasis | undefined {
     if (verdict === undefined || verdict.isFromLoad || !countsConnections(spec.weightPolicy)) return verdict;
     const { directors, failures } = this.#poller;
     if (failures.size < directors.length) return verdict;
@@ -295,7 +295,7 @@ export class WeightLoop {
       if (known !== undefined) this.#removePool(key);
       return undefined;
     }
-    if (known?.fits(virtualService.spec) === true) return known;
+    if (known?.fitsSpec(virtualService.spec) === true) return known;
     const pool = new WeightPool(key, virtualService.spec, this.#options.clock.wallMs());
     this.#pools.set(key, pool);
     this.#index = undefined;

@@ -15,14 +15,14 @@ type PoolState = (typeof poolStates)[number];
 export function provideWeightMetrics(metrics: ControllerMetrics, pools: () => readonly WeightPool[]): void {
   metrics.provide('lvs_controller_weight_pools', () => {
     const counts = new Map<PoolState, number>(poolStates.map((state) => [state, 0]));
-    for (const { verdict } of pools()) {
+    for (const { basis: verdict } of pools()) {
       const state = stateOf(verdict);
       counts.set(state, (counts.get(state) ?? 0) + 1);
     }
     return [...counts].map(([state, count]) => [{ state }, count] as const);
   });
   metrics.provideSeries('lvs_controller_virtual_service_weights', () =>
-    pools().map(({ key, verdict }) => [
+    pools().map(({ key, basis: verdict }) => [
       labels({ virtual_service: key, reason: verdict?.reason ?? 'StartWeight' }),
       1,
     ]),

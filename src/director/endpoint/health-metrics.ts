@@ -90,14 +90,14 @@ function provideProber(metrics: HealthMetrics, readStats: ReadStats): void {
   metrics.provideValue('lvs_director_prober_overdue_probes', () => prober()?.overdue);
   metrics.provideValue('lvs_director_prober_oldest_probe_age_seconds', () => seconds(prober()?.oldestAgeMs));
   metrics.provideValue('lvs_director_prober_restarts_total', () => prober()?.restarts ?? 0);
-  metrics.provideValue('lvs_director_prober_missed_probes_total', () => prober()?.punctuality.missed ?? 0);
+  metrics.provideValue('lvs_director_prober_missed_probes_total', () => prober()?.delays.missed ?? 0);
   metrics.provideValue(
     'lvs_director_prober_delay_seconds_total',
-    () => seconds(prober()?.punctuality.delayMs) ?? 0,
+    () => seconds(prober()?.delays.delayMs) ?? 0,
   );
   metrics.provideValue(
     'lvs_director_prober_stalled_seconds_total',
-    () => seconds(prober()?.punctuality.heldUpMs) ?? 0,
+    () => seconds(prober()?.delays.blockedMs) ?? 0,
   );
 }
 

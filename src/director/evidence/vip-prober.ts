@@ -62,7 +62,7 @@ export class VipProber {
         ...vipProbe.probe,
         intervalMs: Math.max(minIntervalMs, vipProbe.probe.intervalMs),
       };
-      return [{ id, probe, tenant: server.owner.namespace, policy, beginning: initialCheckState }];
+      return [{ id, probe, tenant: server.owner.namespace, policy, start: initialCheckState }];
     });
     checks.push(...listPortChecks(faults, desired));
     if (checks.length > 0 || !this.#isIdle) this.#checker.setChecks(checks);
@@ -103,7 +103,7 @@ function findPort({ service, realServer }: ServerFault, { services }: DesiredSta
 }
 
 function listPortChecks(faults: readonly ServerFault[], desired: DesiredState): readonly Check[] {
-  const common = { policy: { ...policy, failureThreshold: 1 }, beginning: initialCheckState };
+  const common = { policy: { ...policy, failureThreshold: 1 }, start: initialCheckState };
   return (['stand-in', 'port'] as const).flatMap((kind) =>
     faults
       .flatMap((fault) => {

@@ -20,10 +20,10 @@ import {
   type ProbeTotals,
 } from '#health';
 import {
-  beginningFrom,
+  toCheckStart,
   firstCheckState,
   tlsReferences,
-  type Beginning,
+  type CheckStart,
   type Check,
   type CheckState,
   type Probe,
@@ -118,7 +118,7 @@ type Table = Pick<IpvsTable, 'get' | 'entries'>;
 interface UnresolvedCheck {
   readonly check: CheckedServer['check'];
   /** The state in which the check starts once it can run. */
-  readonly beginning: Beginning;
+  readonly beginning: CheckStart;
 }
 
 const latenessIntervalMs = 1000;
@@ -290,12 +290,12 @@ export class DirectorHealth {
     if (!hasProbeRoute(check, table)) {
       this.#awaitingRoute.set(
         check.id,
-        savedState ?? checkStates.stateOf(check.id) ?? firstCheckState(check.beginning, nowMs()),
+        savedState ?? checkStates.stateOf(check.id) ?? firstCheckState(check.start, nowMs()),
       );
       return undefined;
     }
     this.#awaitingRoute.delete(check.id);
-    return savedState === undefined ? check : { ...check, beginning: beginningFrom(savedState) };
+    return savedState === undefined ? check : { ...check, start: toCheckStart(savedState) };
   }
 
   /**
@@ -308,10 +308,11 @@ export class DirectorHealth {
     this.#unresolvedChecks.delete(check.id);
     if (references === undefined || tlsReferences(check.probe.spec.tls) === undefined) return check;
     const probe = this.#fillProbe(check.probe, server, references);
-    const beginning =
-      before !== undefined && isEqualJson(before.check, server.check) ? before.beginning : check.beginning;
-    if (probe === check.probe) this.#unresolvedChecks.set(check.id, { check: server.check, beginning });
-    return { ...check, probe, beginning };
+    const start =
+      before !== undefined && isEqualJson(before.check, server.check) ? before.beginning : check.start;
+    if (probe === check.probe)
+      this.#unresolvedChecks.set(check.id, { check: server.check, beginning: start });
+    return { ...check, probe, start };
   }
 
   /** Returns the same object for the same probe, because probes are compared by identity. */
@@ -350,14 +351,14 @@ function namespaceOf({ namespace }: ObjectRef): string {
 
 /** Returns a checker that reports the given check states and sends no probes. */
 export function createFixedChecker(stateOf: (entry: string) => CheckState | undefined): HealthChecker {
-  const timing = { delayMs: 0, missed: 0, heldUpMs: 0 };
+  const timing = { delayMs: 0, missed: 0, blockedMs: 0 };
   return {
     stateOf,
     takeChanged: () => undefined,
     setChecks: () => {},
     recordOf: () => undefined,
     totals: () => [],
-    proberHealth: () => ({ probes: 0, overdue: 0, oldestAgeMs: 0, restarts: 0, punctuality: timing }),
+    proberHealth: () => ({ probes: 0, overdue: 0, oldestAgeMs: 0, restarts: 0, delays: timing }),
     close: async () => {},
   };
 }

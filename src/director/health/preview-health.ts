@@ -25,10 +25,10 @@ export function previewHealth(nowMs: () => number, refusing: RefusingEntries = e
     checkStates: {
       ...createFixedChecker((entry) => checkStates.get(entry)),
       setChecks: (checks) => {
-        for (const { id, beginning } of checks)
+        for (const { id, start } of checks)
           checkStates.set(
             id,
-            firstCheckState(refusing.has(id) ? { kind: 'kept', isUp: true } : beginning, nowMs()),
+            firstCheckState(refusing.has(id) ? { kind: 'kept', isUp: true } : start, nowMs()),
           );
       },
     },

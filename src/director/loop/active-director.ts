@@ -240,7 +240,7 @@ async function readCounters(parts: {
   readonly reports: ReportPoller;
 }): ReturnType<DirectorReadings['readCounters']> {
   const { agent, host, health, traffic, reports } = parts;
-  reports.turn(listReportTargets(agent.desired));
+  reports.poll(listReportTargets(agent.desired));
   const healthStats = health.readStats();
   return {
     traffic: await traffic.read(),

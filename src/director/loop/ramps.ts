@@ -1,7 +1,7 @@
 import { isSameMap, listEdits, withEdits } from '#base';
 import {
   Damper,
-  harmless,
+  negligibleConnections,
   Ramp,
   type RampedWeights,
   type RampReading,
@@ -158,7 +158,7 @@ export class Ramps implements RampStage {
         (countUdpPorts(base.key, allocations.marks) > 0 ? this.#host.readTimeouts().udp : timeWaitSeconds),
       isPersistent: (base.config.flags & serviceFlags.PERSISTENT) !== 0,
       // twos draws two servers by their weights, so one with less than half its weight cannot get its share.
-      leastFactor: base.config.scheduler === 'twos' ? 0.5 : 0,
+      minFactor: base.config.scheduler === 'twos' ? 0.5 : 0,
     };
     const readings = [...weightsOf(base)].map(
       ([name, weight]) => [name, toReading(weight, observed.get(name))] as const,
@@ -184,7 +184,9 @@ export function previewRamps(
     const weights = weightsOf(host.state.table.get(key));
     if (kindOf(service) === undefined || isSameMap(weights, weightsOf(service))) return service;
     const observed = [...(host.state.table.get(key)?.realServers.values() ?? [])];
-    if (observed.every(({ connections }) => connections.active + connections.inactive <= harmless))
+    if (
+      observed.every(({ connections }) => connections.active + connections.inactive <= negligibleConnections)
+    )
       return service;
     const kept = [...service.realServers].map(([name, server]) => {
       const { weight } = server.config;

@@ -109,7 +109,7 @@ export class LoadReader {
     const keys = new Set(pools.map(({ key }) => key));
     const targets = listReportTargets(this.#counted).filter(({ virtualService }) => keys.has(virtualService));
     if (!isSameList(targets, this.#targets)) this.#targets = targets;
-    this.#reports.turn(this.#targets);
+    this.#reports.poll(this.#targets);
     const { failures } = this.#reports;
     for (const pool of pools) {
       const failure = failures.get(pool.key);
@@ -127,7 +127,7 @@ export class LoadReader {
       const options = { transport: undefined, prometheus: client, clock, logger, onFailure: () => {} };
       this.#prometheus = { client, metrics: new WeightMetrics(options) };
     }
-    if (this.#prometheus !== undefined) this.#prometheus.metrics.ask(pools);
+    if (this.#prometheus !== undefined) this.#prometheus.metrics.poll(pools);
     else
       for (const pool of pools)
         pool.observeMetricsFailure('the director configuration has no prometheus.url');

@@ -69,7 +69,7 @@ export class ServiceWeights {
   /** A text that changes whenever the reason for the weights does. */
   get summary(): string {
     return [
-      this.#pool?.verdict?.message,
+      this.#pool?.basis?.message,
       this.#pool?.fault?.message,
       this.#copied?.from,
       this.#copied?.reason,
@@ -97,7 +97,7 @@ export class ServiceWeights {
     );
     this.#listed = addressesOf(this.#servers);
     for (const address of this.#advised.keys()) if (!this.#listed.has(address)) this.#advised.delete(address);
-    if (this.#pool?.fits(service.spec) === true) this.#setPoolServers(this.#pool, this.#advised);
+    if (this.#pool?.fitsSpec(service.spec) === true) this.#setPoolServers(this.#pool, this.#advised);
     else this.#pool = undefined;
   }
 
@@ -127,7 +127,7 @@ export class ServiceWeights {
 
   /** The message for the other directors, or undefined if the weights are not computed here. */
   toMessage(): WeightsMessage | undefined {
-    const { isFromLoad, reason } = this.#pool?.advice?.verdict ?? {};
+    const { isFromLoad, reason } = this.#pool?.advice?.basis ?? {};
     if (isFromLoad === undefined || reason === undefined) return undefined;
     const weights = this.#servers.map(({ address }) => [address, this.#advised.get(address) ?? 0] as const);
     const { key, spec } = this.#service;

@@ -69,7 +69,7 @@ export class ServerLoads {
         const known = last.get(pool.key);
         const isSame =
           known?.pool.scheduler === pool.scheduler &&
-          known.pool.leavesRamp === pool.leavesRamp &&
+          known.pool.directorsRamp === pool.directorsRamp &&
           JSON.stringify(known.pool.policy) === JSON.stringify(pool.policy);
         const controller = isSame
           ? known.controller

@@ -32,7 +32,7 @@ function run(job: CheckerJob): void {
       id: `${target} ${index}`,
       probe,
       policy,
-      beginning: { kind: 'new', initialState: 'Down' },
+      start: { kind: 'new', initialState: 'Down' },
     }));
   });
   // All begin down: the first report need not hold all of them, and who is not in it has not fallen.

@@ -1,9 +1,9 @@
 /**
  * Flap damping. A server that fails goes down at once. After the second failure within `memoryMs`, it comes up again no
- * sooner than `leastDownMs` after the last failure. So the first recovery is not delayed, and a flapping server changes
+ * sooner than `minDownMs` after the last failure. So the first recovery is not delayed, and a flapping server changes
  * its state at most twice a minute.
  */
-const leastDownMs = 60_000;
+const minDownMs = 60_000;
 const memoryMs = 600_000;
 
 export interface FlapHistory {
@@ -34,7 +34,7 @@ export function dampCheckState(history: FlapHistory, checkIsUp: boolean, nowMs: 
     return { history: { fallsMs, isUp: false }, isUp: false, heldUntilMs: undefined };
   }
   const lastFall = recent.at(-1);
-  const heldUntilMs = recent.length < 2 || lastFall === undefined ? undefined : lastFall + leastDownMs;
+  const heldUntilMs = recent.length < 2 || lastFall === undefined ? undefined : lastFall + minDownMs;
   return heldUntilMs !== undefined && nowMs < heldUntilMs
     ? { history, isUp: false, heldUntilMs }
     : { history: { fallsMs: recent, isUp: true }, isUp: true, heldUntilMs: undefined };

@@ -26,8 +26,8 @@ export interface IsolationInput {
 }
 
 /** With fewer services or hosts, the failures may well be caused by the servers themselves. */
-const leastServices = 2;
-const leastHosts = 3;
+const minServices = 2;
+const minHosts = 3;
 /** Isolation begins when the share of services with mostly failing servers exceeds this, and ends at `endShare`. */
 const beginShare = 0.5;
 const endShare = 0.25;
@@ -41,10 +41,10 @@ export function detectIsolation({
 }: IsolationInput): Isolation | undefined {
   if (isUplinkDown) return 'NoUplink';
   const relevant = services.filter(({ serving }) => serving > 0);
-  const lostShare = shareOfLost(relevant);
+  const lostShare = shareOfFailingServices(relevant);
   const isIsolated = wasIsolated
     ? lostShare > endShare
-    : relevant.length >= leastServices && failingHosts >= leastHosts && lostShare > beginShare;
+    : relevant.length >= minServices && failingHosts >= minHosts && lostShare > beginShare;
   return isIsolated ? 'MostServersFail' : undefined;
 }
 
@@ -53,7 +53,7 @@ export function detectIsolation({
  * Failures in only one of several tenants do not count, or that tenant could keep the dead servers of all others in
  * use.
  */
-function shareOfLost(services: readonly ServiceView[]): number {
+function shareOfFailingServices(services: readonly ServiceView[]): number {
   const tenants = new Map<string, { lost: number; all: number }>();
   for (const { tenant, serving, failing } of services) {
     const counts = tenants.get(tenant) ?? { lost: 0, all: 0 };

@@ -29,7 +29,7 @@ export const failureReasons = {
 } as const;
 export type FailureReason = keyof typeof failureReasons;
 
-const declining: ReadonlySet<FailureReason | undefined> = new Set([
+const decliningReasons: ReadonlySet<FailureReason | undefined> = new Set([
   'AnswerUnexpected',
   'StatusUnexpected',
   'BodyUnexpected',
@@ -37,9 +37,9 @@ const declining: ReadonlySet<FailureReason | undefined> = new Set([
   'ScriptFailed',
 ] as const);
 
-/** Whether the server is alive, and has told the probe that it is not the one to serve, as a replica does. */
+/** Whether the server has responded, but has said that it should get no clients, as a database replica does. */
 export function isDeclined(reason: FailureReason | undefined): boolean {
-  return declining.has(reason);
+  return decliningReasons.has(reason);
 }
 
 /** These probes have no handshake, so a timeout does not show that their request has left the host. */
@@ -50,8 +50,11 @@ export function isSilence(type: ProbeSpec['type'], reason: FailureReason | undef
   return reason === 'ConnectTimeout' || (reason === 'AnswerTimeout' && datagramTypes.has(type));
 }
 
-/** The exit status of a script does not tell whether it has reached the server. */
-const unreached: ReadonlySet<FailureReason | undefined> = new Set([
+/**
+ * The failures in which no packet of the server may have arrived. Scripts are among them, because an exit status does
+ * not tell whether the script has reached the server.
+ */
+const unreachedReasons: ReadonlySet<FailureReason | undefined> = new Set([
   'HostUnreachable',
   'NoRoute',
   'ConnectFailed',
@@ -59,9 +62,12 @@ const unreached: ReadonlySet<FailureReason | undefined> = new Set([
   'ScriptTimeout',
 ] as const);
 
-/** Whether the director's own network may have caused a failure. A response or a refusal proves that it works. */
+/**
+ * Whether the director's own network may have caused a failure. A response or a refused connection proves that the
+ * network works.
+ */
 export function mayBeNetworkFault(type: ProbeSpec['type'], reason: FailureReason | undefined): boolean {
-  return isSilence(type, reason) || unreached.has(reason);
+  return isSilence(type, reason) || unreachedReasons.has(reason);
 }
 
 /** The reasons for a void probe, which reveals nothing about its server because the cause is on this host. */
@@ -85,7 +91,10 @@ export type ProbeOutcome =
   | {
       readonly kind: 'failed';
       readonly reason: FailureReason;
-      /** The unexpected status in our own words, such as `404` or `NXDOMAIN`. Only a number of it is the server's. */
+      /**
+       * The unexpected status, such as `404` or `NXDOMAIN`. The text is made here; only a number in it comes from the
+       * server.
+       */
       readonly status?: string | undefined;
     }
   | { readonly kind: 'void'; readonly reason: VoidReason };

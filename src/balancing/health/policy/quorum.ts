@@ -34,9 +34,9 @@ export function isQuorumMet(
   members: readonly QuorumMember[],
   wasMet: boolean | undefined,
 ): boolean {
-  const up = amount(policy, members, ({ isUp }) => isUp);
+  const up = sumMembers(policy, members, ({ isUp }) => isUp);
   if (up <= 0) return false;
-  const all = amount(policy, members, () => true);
+  const all = sumMembers(policy, members, () => true);
   // A quorum larger than the service counts as met when every server is up.
   const whole = policy.isPercent ? 100 : all;
   const reached = policy.isPercent ? (100 * up) / all : up;
@@ -44,14 +44,14 @@ export function isQuorumMet(
   return reached >= Math.min(policy.minimum + margin, whole);
 }
 
-function amount(
+function sumMembers(
   { countIn }: QuorumPolicy,
   members: readonly QuorumMember[],
-  counts: (member: QuorumMember) => boolean,
+  isCounted: (member: QuorumMember) => boolean,
 ): number {
   let sum = 0;
   for (const member of members)
-    if (counts(member)) sum += countIn === 'Servers' ? 1 : member.configuredWeight;
+    if (isCounted(member)) sum += countIn === 'Servers' ? 1 : member.configuredWeight;
   return sum;
 }
 

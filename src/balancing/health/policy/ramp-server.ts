@@ -1,73 +1,85 @@
-/** A server's written weight, and what the kernel counts for it. */
+/** A server's weight before the ramp changes it, and the kernel's connection counts for it. */
 export interface RampReading {
   readonly weight: number;
+  /** The kernel's active connections. */
   readonly open: number;
+  /** The kernel's inactive connections, which are mostly those that have closed recently. */
   readonly closed: number;
   /** All connections that it has ever got. The kernel updates this every 2 s. */
   readonly total: number;
 }
 
-/** A server is corrected when it gets less or more than these multiples of its share. */
+/** A server is corrected when its new connections are below `tooFew` or above `tooMany` times its share. */
 const [tooFew, tooMany] = [0.7, 1.3];
-/** With less than this multiple, it is shut out and not just slow. */
-const shutOut = 0.15;
-/** A smaller change of what it completes is chance. */
+/** A server that gets less than this multiple of its share is starved by the scheduler, and not just slow. */
+const starvedBelow = 0.15;
+/** A smaller relative change in the connections that a server completes counts as chance. */
 const noise = 0.15;
-/** So many connections in a row harm no server, and prove nothing. */
-export const harmless = 4;
-/** ip_vs_dest_conn_overhead */
+/** A server can get this many connections in a row without harm, and a difference this small proves nothing. */
+export const negligibleConnections = 4;
+/** The scheduler counts one open connection as much as this many closed ones (ip_vs_dest_conn_overhead). */
 export const closedPerOpen = 256;
 export const keptReadings = 10;
 const recentReadings = 3;
 /** A server may hold this many open connections beyond those that are known to be idle. */
-const mostQueued = 3;
+const maxQueued = 3;
 
 /**
- * Finds how many open connections of one server the scheduler must overlook, so that it gets its share.
+ * The ramp's state for one server. It estimates how many of the server's open connections are idle (`idleEstimate`).
+ * The ramp raises the weight to make up for that many, so that `wlc` or `twos` still gives the server its share of new
+ * connections.
  *
- * A count does not tell idle connections from a backlog, so this is a search. The number rises while the server
- * completes more for it. It falls while the count follows and the server completes as much, as only a backlog does.
+ * A count does not tell idle connections from a backlog, so the estimate is found by a search. It rises while the
+ * server completes more connections as a result. It falls while the open connections fall with it and the server
+ * completes as many as before, which shows that they were a backlog.
  */
 export class RampServer {
   reading: RampReading;
   readonly joinedMs: number;
   /** Its fraction of all weights. */
   share = 0;
-  overlooked: number;
-  /** The connections that it has lately got less than its share. */
-  owed = 0;
-  /** What it got in the last period, as a multiple of its share. */
-  received = 1;
-  /** `owed` as a fraction of its limit. */
-  #debt = 0;
-  #completed = 1;
+  // How many of its open connections count as idle, and so must not cost it new ones.
+  idleEstimate: number;
+  /** How many connections it has lately got less than its share. It is negative if it got more. */
+  deficit = 0;
+  /** The new connections that it got in the last period, as a multiple of its share. */
+  receivedRatio = 1;
+  /** `deficit` as a fraction of its limit, from -1 to 1. */
+  #deficitRatio = 0;
+  /** The connections that it completed in the last period, as a multiple of its share. */
+  #completedRatio = 1;
   #isClearlyAhead = false;
-  #opens: readonly number[] = [];
+  #openHistory: readonly number[] = [];
   #countedTotal: number;
+  /**
+   * The current period of measurement: the connections that it got, and those that its share entitled it to. A period
+   * lasts until these are enough to compare.
+   */
   #period: { readonly got: number; readonly due: number; readonly openBefore: number };
-  #stride = 0;
-  /** The fewest open connections that it has had beyond its share of all. */
+  /** The last change of `idleEstimate` in the search. */
+  #searchStep = 0;
+  /** The smallest excess of open connections over its share of all open connections, since `forgetSurplus`. */
   #surplus = Infinity;
 
   constructor(reading: RampReading, joinedMs: number) {
     this.reading = reading;
     this.joinedMs = joinedMs;
-    this.overlooked = reading.open;
+    this.idleEstimate = reading.open;
     this.#countedTotal = reading.total;
     this.#period = { got: 0, due: 0, openBefore: reading.open };
   }
 
-  get leastOpen(): number {
-    return Math.min(...this.#opens);
+  get minOpen(): number {
+    return Math.min(...this.#openHistory);
   }
 
-  get mostOpen(): number {
-    return Math.max(...this.#opens);
+  get maxOpen(): number {
+    return Math.max(...this.#openHistory);
   }
 
-  /** Like `leastOpen`, but it follows new idle connections sooner. */
-  get restingOpen(): number {
-    return Math.min(...this.#opens.slice(-recentReadings));
+  /** Like `minOpen`, but over fewer readings, so that it follows new idle connections sooner. */
+  get recentMinOpen(): number {
+    return Math.min(...this.#openHistory.slice(-recentReadings));
   }
 
   /** The connections that it has got since the last call of `correct`. */
@@ -76,23 +88,24 @@ export class RampServer {
   }
 
   get isStarved(): boolean {
-    return this.received < shutOut && this.#debt > 0.5;
+    return this.receivedRatio < starvedBelow && this.#deficitRatio > 0.5;
   }
 
   read(reading: RampReading): void {
     this.reading = reading;
-    this.#opens = [...this.#opens.slice(1 - keptReadings), reading.open];
+    this.#openHistory = [...this.#openHistory.slice(1 - keptReadings), reading.open];
     // `ipvsadm -Z` restarts the counter.
     this.#countedTotal = Math.min(this.#countedTotal, reading.total);
   }
 
+  /** Whether it has got clearly more new connections for its share than a typical server. */
   isAheadOf(typical: RampServer): boolean {
-    return this.#isClearlyAhead && this.received > tooMany * typical.received;
+    return this.#isClearlyAhead && this.receivedRatio > tooMany * typical.receivedRatio;
   }
 
   beginRamp(): void {
-    this.overlooked = this.leastOpen;
-    this.owed = this.#stride = 0;
+    this.idleEstimate = this.minOpen;
+    this.deficit = this.#searchStep = 0;
     this.forgetSurplus();
   }
 
@@ -107,65 +120,73 @@ export class RampServer {
   correct(allArrivals: number, highestOpen: number): void {
     const { open, total, weight } = this.reading;
     const dueNow = this.share * allArrivals;
-    const mostOwed = dueNow + harmless;
-    this.owed = Math.max(-mostOwed, Math.min(mostOwed, this.owed + dueNow - this.arrivals));
-    this.#debt = this.owed / mostOwed;
+    const maxDeficit = dueNow + negligibleConnections;
+    this.deficit = Math.max(-maxDeficit, Math.min(maxDeficit, this.deficit + dueNow - this.arrivals));
+    this.#deficitRatio = this.deficit / maxDeficit;
     const [got, due] = [this.#period.got + this.arrivals, this.#period.due + dueNow];
     const { openBefore } = this.#period;
     this.#countedTotal = total;
     this.#period = { got, due, openBefore };
-    if (due === 0 || Math.max(due, got / 2) < harmless) return;
+    if (due === 0 || Math.max(due, got / 2) < negligibleConnections) return;
     this.#period = { got: 0, due: 0, openBefore: open };
-    this.received = got / due;
+    this.receivedRatio = got / due;
     this.#isClearlyAhead = got - due > 2 * Math.sqrt(due);
     const completed = (got + openBefore - open) / due;
-    // Plain wlc would let it in again as its closed connections expire.
-    if (this.received < 2 * shutOut && this.#stride > 0) this.#surplus += due / closedPerOpen;
-    this.#move(this.#chooseStride(completed / this.#completed), Math.round(highestOpen * weight));
-    this.#completed = completed;
-  }
-
-  /** Keeps `overlooked` near the present count, which the search alone would take long to reach. */
-  followCount(): void {
-    const { open } = this.reading;
-    const least = Math.max(this.restingOpen - 1, open - mostQueued) + Math.min(0, this.#stride + 1);
-    const most = open + (this.owed < 0 ? 0 : Math.max(0, this.#stride));
-    this.overlooked = Math.min(Math.max(this.overlooked, least), most);
+    // A server that gets almost nothing may keep a slightly larger surplus, because plain `wlc` would also give it
+    // connections again as its closed ones expire.
+    if (this.receivedRatio < 2 * starvedBelow && this.#searchStep > 0) this.#surplus += due / closedPerOpen;
+    this.#applyStep(this.#chooseStep(completed / this.#completedRatio), Math.round(highestOpen * weight));
+    this.#completedRatio = completed;
   }
 
   /**
-   * Lets its surplus only shrink, so that idle connections even out, and a hung server collects no backlog.
-   * @param allOpen the sum of `leastOpen` of all servers
+   * Keeps `idleEstimate` near the present number of open connections, which the search alone would take long to reach.
+   */
+  followCount(): void {
+    const { open } = this.reading;
+    const min = Math.max(this.recentMinOpen - 1, open - maxQueued) + Math.min(0, this.#searchStep + 1);
+    const max = open + (this.deficit < 0 ? 0 : Math.max(0, this.#searchStep));
+    this.idleEstimate = Math.min(Math.max(this.idleEstimate, min), max);
+  }
+
+  /**
+   * Limits `idleEstimate` so that the server's excess over its share of open connections can only shrink. Idle
+   * connections then even out, and a hung server collects no backlog.
+   * @param allOpen the sum of `minOpen` of all servers
    */
   limitSurplus(allOpen: number): void {
     const fair = this.share * allOpen;
-    this.#surplus = Math.min(this.#surplus, Math.max(0, this.leastOpen - fair));
-    const most = Math.floor(fair + this.#surplus + Math.min(mostQueued, fair) + 1e-6);
-    this.overlooked = Math.min(this.overlooked, most);
+    this.#surplus = Math.min(this.#surplus, Math.max(0, this.minOpen - fair));
+    const max = Math.floor(fair + this.#surplus + Math.min(maxQueued, fair) + 1e-6);
+    this.idleEstimate = Math.min(this.idleEstimate, max);
   }
 
-  /** @param gain what it has completed, as a multiple of the period before */
-  #chooseStride(gain: number): number {
-    const debt = this.#debt;
-    const { received, overlooked } = this;
-    // If it is never seen busy, the number is right, and `owed` alone corrects its share.
-    if (this.#opens.slice(-recentReadings).every((open) => open === overlooked)) return 0;
-    const stride = overlooked === 0 ? Math.max(0, this.#stride) : this.#stride;
-    const hasTooMany = received > tooMany && debt < 0;
-    const hasTooFew = (received < tooFew && debt > 0) || (received < 0.9 && debt === 1);
-    const hasDrained = stride < -1 && this.reading.open <= overlooked + 1 && gain > 1 - noise;
-    if (stride < 0 && (hasTooMany || hasDrained)) return 2 * stride;
-    if (stride < 0 && overlooked < this.restingOpen) return 0;
-    if (!hasTooFew) return hasTooMany && (overlooked > this.leastOpen || debt < -0.5) ? -1 : 0;
-    if (stride <= 0 || received < shutOut) return 1;
-    return gain > 1 + noise ? 2 * stride : -stride - 2;
+  /**
+   * Chooses the next change of `idleEstimate`. The step doubles while it helps, and reverses when it does not.
+   * @param gain the connections that the server has completed, as a multiple of those in the period before
+   */
+  #chooseStep(gain: number): number {
+    const deficitRatio = this.#deficitRatio;
+    const { receivedRatio, idleEstimate } = this;
+    // If the open connections always equal the estimate, it is right, and `deficit` alone corrects the server's share.
+    if (this.#openHistory.slice(-recentReadings).every((open) => open === idleEstimate)) return 0;
+    const step = idleEstimate === 0 ? Math.max(0, this.#searchStep) : this.#searchStep;
+    const hasTooMany = receivedRatio > tooMany && deficitRatio < 0;
+    const hasTooFew =
+      (receivedRatio < tooFew && deficitRatio > 0) || (receivedRatio < 0.9 && deficitRatio === 1);
+    const hasDrained = step < -1 && this.reading.open <= idleEstimate + 1 && gain > 1 - noise;
+    if (step < 0 && (hasTooMany || hasDrained)) return 2 * step;
+    if (step < 0 && idleEstimate < this.recentMinOpen) return 0;
+    if (!hasTooFew) return hasTooMany && (idleEstimate > this.minOpen || deficitRatio < -0.5) ? -1 : 0;
+    if (step <= 0 || receivedRatio < starvedBelow) return 1;
+    return gain > 1 + noise ? 2 * step : -step - 2;
   }
 
-  #move(stride: number, most: number): void {
-    const { overlooked, restingOpen } = this;
-    if (stride < 0) this.overlooked = Math.max(0, Math.min(restingOpen, overlooked + stride));
-    else if (stride > 0 || this.#stride < 0)
-      this.overlooked = Math.max(overlooked, restingOpen, Math.min(most, overlooked + stride));
-    this.#stride = stride;
+  #applyStep(step: number, max: number): void {
+    const { idleEstimate, recentMinOpen } = this;
+    if (step < 0) this.idleEstimate = Math.max(0, Math.min(recentMinOpen, idleEstimate + step));
+    else if (step > 0 || this.#searchStep < 0)
+      this.idleEstimate = Math.max(idleEstimate, recentMinOpen, Math.min(max, idleEstimate + step));
+    this.#searchStep = step;
   }
 }

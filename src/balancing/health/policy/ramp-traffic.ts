@@ -1,7 +1,8 @@
 /** After this long without a new connection, a service is idle. */
 const idleAfterMs = 5000;
 /** Connections with a higher mean duration are long-lived. */
-const longSeconds = 120;
+const longLivedSeconds = 120;
+/** The weight of a new sample in the moving average `meanRate`. */
 const rateGain = 0.2;
 
 /** What the kernel's counts say about the traffic of a whole service. */
@@ -26,7 +27,11 @@ export class RampTraffic {
     this.#busyMs = nowMs;
   }
 
-  /** Later kernels update each server's total at another time. @returns whether all are new, and so were counted */
+  /**
+   * Updates the rates from the new connections of all servers. The kernel updates the totals every 2 s, and later
+   * kernels do so at another moment for each server, so it waits until all are likely to be new.
+   * @returns whether the arrivals were counted
+   */
   countArrivals(arrivals: number, nowMs: number): boolean {
     if (arrivals === 0 || nowMs - this.#countedMs < 1500) return false;
     this.rate = (1000 * arrivals) / Math.min(idleAfterMs, nowMs - this.#countedMs);
@@ -37,8 +42,9 @@ export class RampTraffic {
 
   /** Whether most of the load is on connections that stay open. */
   isLongLived(open: number, closedPerSecond: number): boolean {
-    // Arrivals count only as far as connections have closed too, because a pool opens many that stay.
+    // The mean duration is the open connections divided by the rate (Little's law). The rate of arrivals is limited by
+    // that of closed connections, because a client's connection pool opens many that stay.
     const seconds = open / Math.max(Math.min(this.meanRate, 4 * closedPerSecond), closedPerSecond);
-    return seconds > longSeconds;
+    return seconds > longLivedSeconds;
   }
 }

@@ -1,11 +1,18 @@
 /**
- * The default ramp of `wlc` and `twos`.
+ * The ramp, the default slow start under `wlc` and `twos`.
  *
- * They choose the server with the lowest count for its weight. That count includes idle connections, and closed ones
- * for two minutes. A server that lacks either would get every new connection until it has caught up. While one does,
- * each weight therefore follows the count that its server should have a second later.
+ * These schedulers choose the server with the lowest connection count for its weight. That count includes idle
+ * connections, and closed ones for two minutes. A server that has fewer of either than the others, such as a new one,
+ * would get every new connection until it has caught up. While there is such a server, each weight is therefore set in
+ * proportion to the count that its server should have a second later.
  */
-import { closedPerOpen, harmless, keptReadings, RampServer, type RampReading } from './ramp-server.ts';
+import {
+  closedPerOpen,
+  negligibleConnections,
+  keptReadings,
+  RampServer,
+  type RampReading,
+} from './ramp-server.ts';
 import { RampTraffic } from './ramp-traffic.ts';
 
 export type Weights = ReadonlyMap<string, number>;
@@ -13,59 +20,73 @@ export type Weights = ReadonlyMap<string, number>;
 export interface RampSettings {
   /** How long the kernel counts a closed connection. */
   readonly countedMs: number;
-  /** Returning clients bypass the scheduler, so uneven arrivals mean nothing. */
+  /**
+   * Whether the service has persistence. Returning clients then bypass the scheduler, so uneven arrivals mean nothing.
+   */
   readonly isPersistent: boolean;
   /** The lowest fraction of its weight with which a server can still get its share. */
-  readonly leastFactor: number;
+  readonly minFactor: number;
 }
 
 export interface RampedWeights {
   readonly weights: Weights;
-  /** The factor that makes the weights fine enough. */
+  /** The factor by which all weights were multiplied, so that integers can express their fine differences. */
   readonly scale: number;
 }
 
-/** A new server may hold this part of its share of long-lived connections at first, and all after `warmUpMs`. */
-const firstOpen = 0.4;
+/**
+ * A new server may hold this fraction of its share of long-lived connections at first, and all of it after `warmUpMs`.
+ */
+const initialOpenFraction = 0.4;
 const warmUpMs = 60_000;
-/** The part of its owed connections that a server gets in each step. They are known late, so more would overshoot. */
-const repaid = 0.45;
-/** Differences that outlast the closed connections are real, and are left to the scheduler within this time. */
+/**
+ * The fraction of a server's `deficit` that each step makes up for. The kernel reports new connections late, so more
+ * would overshoot.
+ */
+const deficitGain = 0.45;
+/**
+ * Once the closed connections from before the ramp have expired, any remaining differences are real. The weights then
+ * return to normal within this time.
+ */
 const fadeMs = 30_000;
-/** Short connections fill the room that is made for reconnecting clients, so it is limited to this much traffic. */
+/**
+ * When clients reconnect in a burst, each server is allowed extra open connections. Short connections would use that
+ * allowance too, so it is limited to this many seconds of traffic.
+ */
 const roomSeconds = 0.1;
-/** A server may get its connections of so many seconds in a row. */
+/** The weights are made fine enough that a server gets at most this many seconds' worth of its connections in a row. */
 const burstSeconds = 2;
-const highestWeight = 65_535;
+const maxWeight = 65_535;
 
 /** The ramp of one service: a state machine that takes a reading about once a second. */
 export class Ramp {
   readonly #traffic: RampTraffic;
   #servers = new Map<string, RampServer>();
   #all: readonly RampServer[] = [];
-  #written: Weights;
+  #baseWeights: Weights;
   /** The last time that a weight changed or a server lacked idle connections; undefined while no ramp runs. */
-  #causedMs: number | undefined;
+  #lastTriggerMs: number | undefined;
+  /** For how many more readings the open connections count as unsettled after a jump. */
   #unsettledReadings = 0;
   #scale = 1;
 
   /**
-   * @param written the weights above 0 so far
+   * @param baseWeights the servers' weights so far, without the ramp and without those of 0
    * @param rate the kernel's estimate of the new connections a second
    */
-  constructor(written: Weights, rate: number, nowMs: number) {
-    this.#written = written;
+  constructor(baseWeights: Weights, rate: number, nowMs: number) {
+    this.#baseWeights = baseWeights;
     this.#traffic = new RampTraffic(rate, nowMs);
   }
 
   /** Whether it needs a reading each second. */
   get isRunning(): boolean {
-    return this.#causedMs !== undefined;
+    return this.#lastTriggerMs !== undefined;
   }
 
   /**
-   * @param readings of the servers with a weight above 0
-   * @returns undefined if the written weights apply
+   * @param readings the counts of the servers with a weight above 0
+   * @returns undefined if their weights apply unchanged
    */
   step(
     readings: ReadonlyMap<string, RampReading>,
@@ -73,44 +94,47 @@ export class Ramp {
     nowMs: number,
   ): RampedWeights | undefined {
     const isEdited =
-      readings.size !== this.#written.size ||
-      [...readings].some(([name, { weight }]) => this.#written.get(name) !== weight);
+      readings.size !== this.#baseWeights.size ||
+      [...readings].some(([name, { weight }]) => this.#baseWeights.get(name) !== weight);
     const influx = this.#read(readings, nowMs);
     const closedPerSecond = (1000 * this.#sum(({ reading }) => reading.closed)) / settings.countedMs;
     const isLongLived =
       settings.isPersistent ||
       this.#traffic.isLongLived(
-        this.#sum(({ restingOpen }) => restingOpen),
+        this.#sum(({ recentMinOpen }) => recentMinOpen),
         closedPerSecond,
       );
     const isIdle = this.#traffic.isIdle(nowMs);
     const isFirstEdit = isEdited && !this.isRunning;
     if (isEdited || (!isLongLived && !isIdle && this.#isUneven())) this.#begin(nowMs);
-    if (this.#causedMs === undefined) return undefined;
+    if (this.#lastTriggerMs === undefined) return undefined;
     this.#limitServers(isEdited, influx);
     const rate = Math.max(this.#traffic.meanRate, closedPerSecond);
     const targets = this.#computeTargets(isLongLived || influx > rate, influx, nowMs);
-    const level = this.#highest((server) => targets.get(server) ?? 0);
-    const faded = Math.max(0, nowMs - this.#causedMs - settings.countedMs) / fadeMs;
+    const highestTarget = this.#highest((server) => targets.get(server) ?? 0);
+    const fadeProgress = Math.max(0, nowMs - this.#lastTriggerMs - settings.countedMs) / fadeMs;
     const isEven = [...targets].every(
       ([{ reading, share }, target]) =>
-        level * reading.weight - target <= harmless + Math.min(closedPerOpen / 2, share * rate),
+        highestTarget * reading.weight - target <=
+        negligibleConnections + Math.min(closedPerOpen / 2, share * rate),
     );
     const isQuiet = this.#all.every(
-      ({ reading }) => reading.closed + (isIdle ? 0 : reading.open) <= harmless,
+      ({ reading }) => reading.closed + (isIdle ? 0 : reading.open) <= negligibleConnections,
     );
-    // Counts that have become even can part again, as the connections of an uneven past expire.
-    if (faded >= 1 || (isEven && (isFirstEdit || faded > 0)) || isQuiet) this.#causedMs = undefined;
+    // Even counts end the ramp only at its start or while it fades. In between, they can diverge again as older closed
+    // connections expire.
+    if (fadeProgress >= 1 || (isEven && (isFirstEdit || fadeProgress > 0)) || isQuiet)
+      this.#lastTriggerMs = undefined;
     if (isIdle || !this.isRunning) return undefined;
     const burst = Math.min(
       closedPerOpen / 2,
       isLongLived
         ? Infinity
-        : harmless + burstSeconds * rate * Math.min(...this.#all.map(({ share }) => share)),
+        : negligibleConnections + burstSeconds * rate * Math.min(...this.#all.map(({ share }) => share)),
     );
-    return this.#toWeights(level / burst, (server) => {
-      const factor = (targets.get(server) ?? 0) / (level * server.reading.weight);
-      return Math.max(settings.leastFactor, faded + (1 - faded) * factor);
+    return this.#toWeights(highestTarget / burst, (server) => {
+      const factor = (targets.get(server) ?? 0) / (highestTarget * server.reading.weight);
+      return Math.max(settings.minFactor, fadeProgress + (1 - fadeProgress) * factor);
     });
   }
 
@@ -120,53 +144,58 @@ export class Ramp {
     let [rise, fall] = [0, 0];
     this.#servers = new Map();
     for (const [name, reading] of readings) {
-      const server = known.get(name) ?? new RampServer(reading, this.#written.has(name) ? -Infinity : nowMs);
+      const server =
+        known.get(name) ?? new RampServer(reading, this.#baseWeights.has(name) ? -Infinity : nowMs);
       const { open, closed, total } = server.reading;
       if (reading.total > total || reading.open + reading.closed > open + closed)
         this.#traffic.noteConnection(nowMs);
-      rise += reading.open - Math.max(open, server.mostOpen);
-      fall = Math.max(fall, Math.min(open, server.leastOpen) - reading.open);
+      rise += reading.open - Math.max(open, server.maxOpen);
+      fall = Math.max(fall, Math.min(open, server.minOpen) - reading.open);
       server.read(reading);
       this.#servers.set(name, server);
     }
     this.#all = [...this.#servers.values()];
-    this.#written = new Map([...readings].map(([name, { weight }]) => [name, weight]));
-    if (rise > harmless) this.#unsettledReadings = keptReadings;
-    else this.#unsettledReadings = Math.max(this.#unsettledReadings - 1, Number(fall > harmless));
+    this.#baseWeights = new Map([...readings].map(([name, { weight }]) => [name, weight]));
+    if (rise > negligibleConnections) this.#unsettledReadings = keptReadings;
+    else
+      this.#unsettledReadings = Math.max(this.#unsettledReadings - 1, Number(fall > negligibleConnections));
     this.#correctServers(nowMs);
-    return rise > harmless ? rise : 0;
+    return rise > negligibleConnections ? rise : 0;
   }
 
   #correctServers(nowMs: number): void {
     const arrivals = this.#sum((server) => server.arrivals);
-    const highestOpen = this.#highest(({ restingOpen }) => restingOpen);
+    const highestOpen = this.#highest(({ recentMinOpen }) => recentMinOpen);
     if (this.#traffic.countArrivals(arrivals, nowMs))
       for (const server of this.#all) server.correct(arrivals, highestOpen);
     const weights = this.#sum(({ reading }) => reading.weight);
     for (const server of this.#all) server.share = server.reading.weight / weights;
   }
 
-  /** Whether a server lacks connections. Without a ramp, the scheduler soon hides a small lack by flooding it. */
+  /**
+   * Whether a server has fewer idle or closed connections than its share. It also looks at who gets the new
+   * connections, because without a ramp the scheduler soon hides a small gap by flooding that server.
+   */
   #isUneven(): boolean {
     const all = this.#all;
-    const idle = this.#highest(({ leastOpen }) => leastOpen);
-    const typical = all.toSorted((a, b) => a.received - b.received)[Math.floor(all.length / 2)];
-    if (idle > 0 && typical !== undefined && all.some((server) => server.isAheadOf(typical))) return true;
+    const highestIdle = this.#highest(({ minOpen }) => minOpen);
+    const typical = all.toSorted((a, b) => a.receivedRatio - b.receivedRatio)[Math.floor(all.length / 2)];
+    if (highestIdle > 0 && typical !== undefined && all.some((server) => server.isAheadOf(typical)))
+      return true;
     if (this.isRunning)
       return all.some(
-        ({ leastOpen, mostOpen, reading }) => (leastOpen + mostOpen) / 2 < idle * reading.weight - 0.1,
+        ({ minOpen, maxOpen, reading }) => (minOpen + maxOpen) / 2 < highestIdle * reading.weight - 0.1,
       );
-    const allOpen = this.#sum(({ leastOpen }) => leastOpen);
-    // One with many open connections may hang.
+    const allOpen = this.#sum(({ minOpen }) => minOpen);
+    // A starved server with many open connections does not count, because it may hang.
     if (
-      idle > 0 &&
-      all.some(({ isStarved, mostOpen, share }) => isStarved && mostOpen <= share * allOpen + 1)
+      highestIdle > 0 &&
+      all.some(({ isStarved, maxOpen, share }) => isStarved && maxOpen <= share * allOpen + 1)
     )
       return true;
-    const countOf = ({ leastOpen, reading }: RampServer): number =>
-      leastOpen + reading.closed / closedPerOpen;
+    const countOf = ({ minOpen, reading }: RampServer): number => minOpen + reading.closed / closedPerOpen;
     const count = this.#sum(countOf);
-    return all.some((server) => server.share * count - countOf(server) > harmless);
+    return all.some((server) => server.share * count - countOf(server) > negligibleConnections);
   }
 
   #begin(nowMs: number): void {
@@ -174,44 +203,55 @@ export class Ramp {
       for (const server of this.#all) server.beginRamp();
       this.#scale = 1;
     }
-    this.#causedMs = nowMs;
+    this.#lastTriggerMs = nowMs;
   }
 
   #limitServers(isEdited: boolean, influx: number): void {
     const isSettled = this.#unsettledReadings === 0;
-    const allOpen = this.#sum(({ leastOpen }) => leastOpen);
+    const allOpen = this.#sum(({ minOpen }) => minOpen);
     for (const server of this.#all) {
       if (isEdited || !isSettled) server.forgetSurplus();
       server.followCount();
       if (isSettled) server.limitSurplus(allOpen);
-      if (influx > 0) server.overlooked = server.reading.open;
+      if (influx > 0) server.idleEstimate = server.reading.open;
     }
   }
 
-  /** @param evensOpen whether the open connections are the load, which the scheduler is right to even out */
+  /**
+   * Returns the count that each server should have a second later, in the scheduler's unit of closed connections.
+   * @param evensOpen whether the open connections are the load, which the scheduler is right to even out
+   */
   #computeTargets(evensOpen: boolean, influx: number, nowMs: number): ReadonlyMap<RampServer, number> {
     const { rate } = this.#traffic;
-    const highestOpen = this.#highest(({ restingOpen }) => restingOpen);
+    const highestOpen = this.#highest(({ recentMinOpen }) => recentMinOpen);
     return new Map(
       this.#all.map((server) => {
-        const { reading, share, owed, overlooked, joinedMs } = server;
-        const warmth = Math.min(1, Math.max(firstOpen, (nowMs - joinedMs) / warmUpMs));
-        const room = Math.floor(
-          Math.max(0, Math.min(share * influx, share * rate * roomSeconds + Math.min(0, repaid * owed))),
+        const { reading, share, deficit, idleEstimate, joinedMs } = server;
+        const warmUpFraction = Math.min(1, Math.max(initialOpenFraction, (nowMs - joinedMs) / warmUpMs));
+        const reconnectAllowance = Math.floor(
+          Math.max(
+            0,
+            Math.min(share * influx, share * rate * roomSeconds + Math.min(0, deficitGain * deficit)),
+          ),
         );
-        const open = evensOpen ? warmth * highestOpen * reading.weight : overlooked + room;
-        return [server, Math.max(1, closedPerOpen * open + reading.closed + share * rate + repaid * owed)];
+        const open = evensOpen
+          ? warmUpFraction * highestOpen * reading.weight
+          : idleEstimate + reconnectAllowance;
+        return [
+          server,
+          Math.max(1, closedPerOpen * open + reading.closed + share * rate + deficitGain * deficit),
+        ];
       }),
     );
   }
 
-  #toWeights(leastScale: number, factorOf: (server: RampServer) => number): RampedWeights {
-    const mostScale = highestWeight / Math.max(...this.#written.values());
-    const wanted = 10 ** Math.ceil(Math.log10(Math.max(this.#scale, leastScale)));
-    const scale = (this.#scale = Math.max(1, Math.min(wanted, Math.floor(mostScale))));
+  #toWeights(minScale: number, factorOf: (server: RampServer) => number): RampedWeights {
+    const maxScale = maxWeight / Math.max(...this.#baseWeights.values());
+    const wanted = 10 ** Math.ceil(Math.log10(Math.max(this.#scale, minScale)));
+    const scale = (this.#scale = Math.max(1, Math.min(wanted, Math.floor(maxScale))));
     const weightOf = (server: RampServer): number => {
-      // Rounding must not cancel what a server is owed, or its weight would never rise.
-      const round = server.owed > server.share * this.#traffic.rate ? Math.ceil : Math.round;
+      // A server with a large deficit is rounded up, or its weight might never rise.
+      const round = server.deficit > server.share * this.#traffic.rate ? Math.ceil : Math.round;
       return Math.max(1, round(scale * server.reading.weight * Math.min(1, factorOf(server))));
     };
     return { scale, weights: new Map([...this.#servers].map(([name, server]) => [name, weightOf(server)])) };
@@ -223,6 +263,9 @@ export class Ramp {
 
   /** The highest value for each unit of weight. */
   #highest(valueOf: (server: RampServer) => number): number {
-    return this.#all.reduce((most, server) => Math.max(most, valueOf(server) / server.reading.weight), 0);
+    return this.#all.reduce(
+      (highest, server) => Math.max(highest, valueOf(server) / server.reading.weight),
+      0,
+    );
   }
 }

@@ -1,6 +1,6 @@
-/** Each step is a write to the kernel. */
-const steps = 10;
-const leastStepMs = 1000;
+/** The number of steps is limited, because each is a write to the kernel. */
+const maxSteps = 10;
+const minStepMs = 1000;
 
 export interface RampPosition {
   readonly weight: number;
@@ -20,7 +20,7 @@ export function rampWeight(
 ): RampPosition {
   const elapsed = Math.max(0, nowMs - upSinceMs);
   if (fullWeight === 0 || elapsed >= durationMs) return { weight: fullWeight, nextStepAtMs: undefined };
-  const count = Math.max(1, Math.min(steps, Math.floor(durationMs / leastStepMs)));
+  const count = Math.max(1, Math.min(maxSteps, Math.floor(durationMs / minStepMs)));
   const stepMs = durationMs / count;
   const step = Math.floor(elapsed / stepMs);
   return {

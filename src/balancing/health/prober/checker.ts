@@ -5,10 +5,10 @@ import {
   type Check,
   type HealthCounter,
   type SharedProbe,
-  type Sharing,
+  type ProbeSharing,
 } from './share-probes.ts';
-import { beginningFrom, firstCheckState, type Beginning, type CheckState } from '../policy/verdict.ts';
-import { longestTurnMs } from '../probe-spec.ts';
+import { toCheckStart, firstCheckState, type CheckStart, type CheckState } from '../policy/check-state.ts';
+import { maxProbePeriodMs } from '../probe-spec.ts';
 import type { ProbeWorker, WorkerEvents, WorkerSettings } from './worker-thread.ts';
 import type {
   CounterStart,
@@ -16,7 +16,7 @@ import type {
   ProbeSample,
   ProbeStart,
   ProbeTotals,
-  Punctuality,
+  ProberDelays,
 } from './worker-protocol.ts';
 
 export interface CheckerOptions extends WorkerSettings {
@@ -38,8 +38,8 @@ export interface ProberHealth {
   readonly oldestAgeMs: number;
   /** How often the thread was restarted. */
   readonly restarts: number;
-  /** The sum over all prober threads since this process started. */
-  readonly punctuality: Punctuality;
+  /** How late probes have run, summed over all prober threads since this process started. */
+  readonly delays: ProberDelays;
 }
 
 /** The last result of the probe of a check. */
@@ -54,9 +54,9 @@ export interface ProbeRecord {
   readonly certificateEndsMs: number | undefined;
 }
 
-/** The delay before the thread is restarted. It doubles after each failure, up to `longestRestartDelayMs`. */
+/** The delay before the thread is restarted. It doubles after each failure, up to `maxRestartDelayMs`. */
 const restartDelayMs = 1000;
-const longestRestartDelayMs = 30_000;
+const maxRestartDelayMs = 30_000;
 /** A probe is overdue if it has not finished within this many intervals, plus its timeout and the grace period. */
 const overdueIntervals = 3;
 const overdueGraceMs = 5000;
@@ -74,23 +74,27 @@ interface ProbeState {
   certificateEndsMs: number | undefined;
 }
 
-const punctual: Punctuality = { delayMs: 0, missed: 0, heldUpMs: 0 };
+const noDelays: ProberDelays = { delayMs: 0, missed: 0, blockedMs: 0 };
 
 /**
- * Runs checks with a prober on a dedicated thread, and keeps their states. If the thread exits, the next one
- * continues from the check states kept here.
+ * Runs checks with a prober on a dedicated thread, and keeps their states. If the thread exits, the next one continues
+ * from the check states kept here.
+ *
+ * Equal checks share one probe. Those that also have equal thresholds share one counter, which counts successes and
+ * failures and has the check state.
  */
 export class Checker {
   readonly #options: CheckerOptions;
+  /** By counter id. */
   readonly #checkStates = new Map<number, CheckState>();
   readonly #probes = new Map<number, ProbeState>();
   /** The totals of the current thread. */
   #totals: readonly ProbeTotals[] = [];
   /** The totals of all previous threads. */
-  #past: readonly ProbeTotals[] = [];
-  #punctuality = punctual;
-  #pastPunctuality = punctual;
-  #sharing: Sharing = noSharing;
+  #pastTotals: readonly ProbeTotals[] = [];
+  #delays = noDelays;
+  #pastDelays = noDelays;
+  #sharing: ProbeSharing = noSharing;
   #worker: ProbeWorker | undefined;
   /** The counters with a new state since `takeChanged`. */
   readonly #changed = new Set<number>();
@@ -116,11 +120,11 @@ export class Checker {
     for (const id of change.removedCounters) this.#changed.delete(id);
     for (const id of change.removedCounters) this.#checkStates.delete(id);
     for (const id of change.removedProbes) this.#probes.delete(id);
-    for (const { counter, beginning } of change.addedCounters)
-      this.#checkStates.set(counter.id, firstCheckState(beginning, nowMs));
+    for (const { counter, start } of change.addedCounters)
+      this.#checkStates.set(counter.id, firstCheckState(start, nowMs));
     const addedProbes = change.addedProbes.map((added) => this.#addProbe(added, nowMs));
-    const addedCounters = change.addedCounters.map(({ counter, beginning }) =>
-      this.#counterStart(counter, beginning),
+    const addedCounters = change.addedCounters.map(({ counter, start }) =>
+      this.#counterStart(counter, start),
     );
     const { removedProbes, removedCounters } = change;
     const isChange =
@@ -156,7 +160,7 @@ export class Checker {
 
   /** Counts since this checker started, over all threads. */
   totals(): readonly ProbeTotals[] {
-    return addTotals(this.#past, this.#totals);
+    return addTotals(this.#pastTotals, this.#totals);
   }
 
   proberHealth(): ProberHealth {
@@ -165,11 +169,11 @@ export class Checker {
     let oldestAgeMs = 0;
     for (const { probe, seenMs, endedMs } of this.#probes.values()) {
       oldestAgeMs = Math.max(oldestAgeMs, nowMs - endedMs);
-      if (nowMs - seenMs > overdueIntervals * longestTurnMs(probe) + probe.timeoutMs + overdueGraceMs)
+      if (nowMs - seenMs > overdueIntervals * maxProbePeriodMs(probe) + probe.timeoutMs + overdueGraceMs)
         overdue++;
     }
-    const punctuality = addPunctuality(this.#pastPunctuality, this.#punctuality);
-    return { probes: this.#probes.size, overdue, oldestAgeMs, restarts: this.#restarts, punctuality };
+    const delays = addDelays(this.#pastDelays, this.#delays);
+    return { probes: this.#probes.size, overdue, oldestAgeMs, restarts: this.#restarts, delays };
   }
 
   async close(): Promise<void> {
@@ -186,8 +190,8 @@ export class Checker {
     return { id, probe, tenant, ordinal: this.#nextOrdinal++ };
   }
 
-  #counterStart({ id, probeKey, policy }: HealthCounter, beginning: Beginning): CounterStart {
-    return { id, probeId: this.#sharing.probes.get(probeKey)?.id ?? 0, policy, beginning };
+  #counterStart({ id, probeKey, policy }: HealthCounter, start: CheckStart): CounterStart {
+    return { id, probeId: this.#sharing.probes.get(probeKey)?.id ?? 0, policy, start };
   }
 
   /** Starts a thread with all probes. Each counter continues from the check state that is kept here. */
@@ -208,20 +212,20 @@ export class Checker {
       addedProbes: probes.map((each) => this.#addProbe(each, startMs)),
       removedProbes: [],
       addedCounters: probes.flatMap(({ counters }) =>
-        counters.map((counter) => this.#counterStart(counter, this.#beginning(counter))),
+        counters.map((counter) => this.#counterStart(counter, this.#findCheckStart(counter))),
       ),
       removedCounters: [],
     });
   }
 
-  #beginning({ id }: HealthCounter): Beginning {
+  #findCheckStart({ id }: HealthCounter): CheckStart {
     const checkState = this.#checkStates.get(id);
-    return checkState === undefined ? { kind: 'new', initialState: 'Down' } : beginningFrom(checkState);
+    return checkState === undefined ? { kind: 'new', initialState: 'Down' } : toCheckStart(checkState);
   }
 
   /**
-   * Restarts the thread if it hangs. After a pause of this thread, reports that have arrived are read before the second
-   * check, so that the pause is not mistaken for a hang.
+   * Restarts the thread if all probes are overdue at two checks in a row. If the main thread was paused, it reads the
+   * waiting reports between the two checks, so that its own pause is not mistaken for a hang.
    */
   #watchForHang(wasStuck: boolean): void {
     this.#cancelWatchdog();
@@ -238,20 +242,20 @@ export class Checker {
     const { logger, timers } = this.#options;
     this.#worker = undefined;
     this.#cancelWatchdog();
-    this.#past = addTotals(this.#past, this.#totals);
+    this.#pastTotals = addTotals(this.#pastTotals, this.#totals);
     this.#totals = [];
-    this.#pastPunctuality = addPunctuality(this.#pastPunctuality, this.#punctuality);
-    this.#punctuality = punctual;
+    this.#pastDelays = addDelays(this.#pastDelays, this.#delays);
+    this.#delays = noDelays;
     this.#restarts++;
     logger.error('the prober exited; the health of real servers stays as it is until the prober runs again', {
       reason: error?.message ?? 'the thread exited',
       inMs: this.#restartDelayMs,
     });
     this.#cancelRestart = timers.after(this.#restartDelayMs, () => this.#start());
-    this.#restartDelayMs = Math.min(this.#restartDelayMs * 2, longestRestartDelayMs);
+    this.#restartDelayMs = Math.min(this.#restartDelayMs * 2, maxRestartDelayMs);
   }
 
-  #takeReport({ checkStates, samples, totals, punctuality }: ProberReport): void {
+  #takeReport({ checkStates, samples, totals, delays }: ProberReport): void {
     for (const { counterId, checkState } of checkStates) {
       // The counter may have been removed since the report was sent.
       if (!this.#checkStates.has(counterId)) continue;
@@ -268,7 +272,7 @@ export class Checker {
     }
     if (totals !== undefined) {
       this.#totals = totals;
-      this.#punctuality = punctuality ?? this.#punctuality;
+      this.#delays = delays ?? this.#delays;
       this.#restartDelayMs = restartDelayMs;
     }
     if (checkStates.length === 0) return;
@@ -276,8 +280,12 @@ export class Checker {
   }
 }
 
-function addPunctuality(a: Punctuality, b: Punctuality): Punctuality {
-  return { delayMs: a.delayMs + b.delayMs, missed: a.missed + b.missed, heldUpMs: a.heldUpMs + b.heldUpMs };
+function addDelays(a: ProberDelays, b: ProberDelays): ProberDelays {
+  return {
+    delayMs: a.delayMs + b.delayMs,
+    missed: a.missed + b.missed,
+    blockedMs: a.blockedMs + b.blockedMs,
+  };
 }
 
 function addTotals(a: readonly ProbeTotals[], b: readonly ProbeTotals[]): readonly ProbeTotals[] {

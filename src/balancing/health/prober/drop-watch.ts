@@ -2,7 +2,7 @@ import { isDropping, type ConntrackReading } from '#runtime';
 import { isSilence, type ProbeOutcome } from '../policy/outcome.ts';
 import type { ProbeSpec } from '../probe-spec.ts';
 
-/** Failures within this time share one reading. */
+/** Timeouts within this time share one reading of conntrack's drop counters. */
 const readMs = 100;
 
 /**
@@ -10,7 +10,7 @@ const readMs = 100;
  * be worse: one that got the source port of an SNAT connection would reset it, and stateful firewalls and network
  * policies would drop the responses.
  */
-export class DropWatch {
+export class ConntrackDropDetector {
   readonly #read: () => ConntrackReading | undefined;
   #last: ConntrackReading | undefined = { entries: 0, limit: 0, drops: 0 };
   #readAtMs = -Infinity;
@@ -20,8 +20,11 @@ export class DropWatch {
     this.#read = read;
   }
 
-  /** The counters are read only after a failure that they could explain. */
-  explains(type: ProbeSpec['type'], outcome: ProbeOutcome, startMs: number, nowMs: number): boolean {
+  /**
+   * Whether conntrack has dropped packets while this probe ran, and that could have caused its failure. The counters
+   * are read only after such a failure.
+   */
+  mayHaveDropped(type: ProbeSpec['type'], outcome: ProbeOutcome, startMs: number, nowMs: number): boolean {
     if (outcome.kind !== 'failed') return false;
     const { reason } = outcome;
     const isSilent = isSilence(type, reason);

@@ -24,36 +24,36 @@ export class FairShare<Item extends { readonly tenant: string }> {
     return this.#running;
   }
 
-  join({ tenant }: Item): void {
+  register({ tenant }: Item): void {
     this.#tenantOf(tenant).members++;
   }
 
   /** The item must not be running. */
-  quit(item: Item): void {
+  unregister(item: Item): void {
     const tenant = this.#tenantOf(item.tenant);
-    const place = tenant.waiting.indexOf(item);
-    if (place >= 0) tenant.waiting.splice(place, 1);
+    const index = tenant.waiting.indexOf(item);
+    if (index >= 0) tenant.waiting.splice(index, 1);
     tenant.members--;
     if (tenant.members === 0) this.#tenants.delete(item.tenant);
   }
 
-  /** @returns false if the item has to wait, in which case `leave` returns it when a slot is free */
-  enter(item: Item): boolean {
+  /** Takes a slot. @returns false if the item has to wait, in which case `release` returns it when a slot is free */
+  acquire(item: Item): boolean {
     const tenant = this.#tenantOf(item.tenant);
-    const hasPlace = this.#hasPlace(tenant);
-    if (hasPlace) {
+    const hasFreeSlot = this.#hasFreeSlot(tenant);
+    if (hasFreeSlot) {
       tenant.running++;
       this.#running++;
     } else tenant.waiting.push(item);
-    return hasPlace;
+    return hasFreeSlot;
   }
 
-  /** @returns a waiting item for which a slot is now free */
-  leave(item: Item): Item | undefined {
+  /** Frees the item's slot. @returns a waiting item for which a slot is now free */
+  release(item: Item): Item | undefined {
     this.#running--;
     this.#tenantOf(item.tenant).running--;
     for (const [name, tenant] of this.#tenants) {
-      if (tenant.waiting.length === 0 || !this.#hasPlace(tenant)) continue;
+      if (tenant.waiting.length === 0 || !this.#hasFreeSlot(tenant)) continue;
       this.#tenants.delete(name);
       this.#tenants.set(name, tenant);
       return tenant.waiting.shift();
@@ -61,7 +61,7 @@ export class FairShare<Item extends { readonly tenant: string }> {
     return undefined;
   }
 
-  #hasPlace({ running }: Tenant<Item>): boolean {
+  #hasFreeSlot({ running }: Tenant<Item>): boolean {
     if (this.#running >= this.#limit) return false;
     return this.#running < this.#limit / 2 || running < this.#limit / this.#tenants.size;
   }

@@ -6,7 +6,7 @@ import type { ProbeSpec, Target } from '../probe-spec.ts';
 import { EchoSockets } from '../probes/icmp/echo-sockets.ts';
 import { prepareProbe } from '../probes/prepare-probe.ts';
 import { isForbiddenTarget } from '../probes/target-guard.ts';
-import { OrderlyCloser } from '../probes/orderly-closer.ts';
+import { GracefulCloser } from '../probes/graceful-closer.ts';
 
 /** Sends one probe of a check that needs no script or Secret, on this thread. */
 export async function probeOnce(
@@ -17,13 +17,13 @@ export async function probeOnce(
 ): Promise<ProbeOutcome> {
   if (isForbiddenTarget(target.ip)) return voided('TargetForbidden');
   const echoSockets = new EchoSockets(loadLibc, timers);
-  const chance = (): number => randomInt(2 ** 32) / 2 ** 32;
+  const random = (): number => randomInt(2 ** 32) / 2 ** 32;
   const probe = prepareProbe(spec, {
     timers,
-    chance,
+    random,
     libc: loadLibc,
     echoSockets,
-    closer: new OrderlyCloser(),
+    closer: new GracefulCloser(),
   });
   const { promise, resolve } = Promise.withResolvers<ProbeOutcome>();
   const attempt = probe(target, timeoutMs, resolve);

@@ -1,6 +1,6 @@
 import { isEqualJson, type Timers } from '#base';
 import type { ProbeFunction, Attempt } from '../probes/attempt.ts';
-import type { DropWatch } from './drop-watch.ts';
+import type { ConntrackDropDetector } from './drop-watch.ts';
 import { DueQueue } from './due-queue.ts';
 import { FairShare } from './fair-share.ts';
 import { LagMeter } from './lag-meter.ts';
@@ -15,7 +15,7 @@ import {
   nextCheckState,
   type CheckState,
   type Thresholds,
-} from '../policy/verdict.ts';
+} from '../policy/check-state.ts';
 import type { ProberCommand, ProberReport } from './worker-protocol.ts';
 
 export interface ProberOptions {
@@ -23,7 +23,7 @@ export interface ProberOptions {
   readonly nowMs: () => number;
   readonly timers: Timers;
   /** Returns a random number in [0, 1). */
-  readonly chance: () => number;
+  readonly random: () => number;
   readonly prepare: (spec: ProbeSpec) => ProbeFunction;
   readonly report: (report: ProberReport) => void;
   /**
@@ -31,12 +31,16 @@ export interface ProberOptions {
    * @default defaultMaxInFlight
    */
   readonly maxInFlight?: number | undefined;
-  /** @default every failure counts */
-  readonly drops?: Pick<DropWatch, 'explains'> | undefined;
+  /** Recognises failures that a full conntrack table on this host may have caused. @default every failure counts */
+  readonly drops?: Pick<ConntrackDropDetector, 'mayHaveDropped'> | undefined;
   /** For tests. @default false */
   readonly allowLoopback?: boolean | undefined;
 }
 
+/**
+ * Counts the successes and failures of a probe against one set of thresholds. Checks that share a probe can have
+ * different counters.
+ */
 interface CounterState {
   readonly policy: Thresholds;
   checkState: CheckState;
@@ -44,10 +48,14 @@ interface CounterState {
 
 interface ProbeState {
   readonly id: number;
-  /** Each script counts as a tenant, so that one that hangs delays no other check. */
+  /**
+   * The namespace of the check, by which the slots for concurrent probes are shared. Each script counts as a tenant of
+   * its own, so that one that hangs delays no other check.
+   */
   readonly tenant: string;
-  readonly places: FairShare<ProbeState>;
+  readonly slots: FairShare<ProbeState>;
   readonly probe: Probe;
+  /** The probe's fixed offset within its interval, from 0 to 1. */
   readonly phase: number;
   /** Only one probe at a time runs for each key. The key includes the tenant, so that no tenant can block a target. */
   readonly targetKey: string;
@@ -57,8 +65,8 @@ interface ProbeState {
   /** When the running probe was due, or when the next one is. */
   dueMs: number;
   isRemoved: boolean;
-  /** Whether `isHeldUp` applied to the last probe. */
-  wasHeldUp: boolean;
+  /** Whether `isBlockedTooLong` applied to the last probe. */
+  wasBlockedTooLong: boolean;
   running: RunningProbe | undefined;
 }
 
@@ -79,20 +87,21 @@ interface ScheduledCall {
  */
 const defaultMaxInFlight = 4096;
 /** A process costs far more than a socket. */
-const mostScripts = 128;
+const maxScriptsInFlight = 128;
 /** How long a changed check state waits for others, so that one message reports them all. */
 const reportDelayMs = 20;
 const statisticsDelayMs = 500;
 /** How long a probe waits while another probe of its target is running. */
 const busyDelayMs = 20;
 /** How long this thread may be blocked during a probe, as a multiple of the timeout. */
-const longestLag = 2;
+const maxLagFactor = 2;
 
 /**
  * Runs probes on schedule and turns their outcomes into states. It has a dedicated thread, so that other work in the
  * process does not delay it. It still measures how long the thread was blocked, and extends the deadlines of running
- * probes by that time, so an overloaded host detects unresponsive servers later, but does detect them. A probe
- * that was blocked for more than twice its timeout is void, unless the one before it was blocked like that too.
+ * probes by that time, so an overloaded host detects unresponsive servers later, but does detect them. A probe that was
+ * blocked for more than twice its timeout is void, which is neither a success nor a failure, unless the one before it
+ * was blocked like that too.
  *
  * Guarantees:
  * - A probe finishes by its deadline, unless the thread was blocked.
@@ -113,8 +122,8 @@ export class Prober {
   readonly #unreported = new Map<number, CheckState>();
   #delayMs = 0;
   #missed = 0;
-  readonly #places: FairShare<ProbeState>;
-  readonly #scriptPlaces = new FairShare<ProbeState>(mostScripts);
+  readonly #slots: FairShare<ProbeState>;
+  readonly #scriptSlots = new FairShare<ProbeState>(maxScriptsInFlight);
   #wake: ScheduledCall | undefined;
   #nextReport: ScheduledCall | undefined;
   #statisticsDueMs = 0;
@@ -122,12 +131,12 @@ export class Prober {
 
   constructor(options: ProberOptions) {
     this.#options = options;
-    this.#places = new FairShare(options.maxInFlight ?? defaultMaxInFlight);
+    this.#slots = new FairShare(options.maxInFlight ?? defaultMaxInFlight);
     this.#lag = new LagMeter(options.nowMs, options.timers);
   }
 
   get inFlight(): number {
-    return this.#places.running + this.#scriptPlaces.running;
+    return this.#slots.running + this.#scriptSlots.running;
   }
 
   update(command: Extract<ProberCommand, { type: 'update' }>): void {
@@ -140,7 +149,7 @@ export class Prober {
       const state: ProbeState = {
         id,
         tenant,
-        places: spec.type === 'script' ? this.#scriptPlaces : this.#places,
+        slots: spec.type === 'script' ? this.#scriptSlots : this.#slots,
         probe,
         phase: phaseOf(ordinal),
         targetKey: `${tenant} ${target.ip} ${target.port} ${target.route?.mark ?? ''}`,
@@ -149,17 +158,17 @@ export class Prober {
         counters: new Map(),
         dueMs: nowMs + firstProbeDelayMs(index, command.addedProbes.length, intervalMs),
         isRemoved: false,
-        wasHeldUp: false,
+        wasBlockedTooLong: false,
         running: undefined,
       };
       this.#probes.set(id, state);
-      state.places.join(state);
+      state.slots.register(state);
       this.#due.push(state.dueMs, state);
     });
-    for (const { id, probeId, policy, beginning } of command.addedCounters) {
+    for (const { id, probeId, policy, start } of command.addedCounters) {
       const state = this.#probes.get(probeId);
       if (state === undefined) continue;
-      state.counters.set(id, { policy, checkState: firstCheckState(beginning, nowMs) });
+      state.counters.set(id, { policy, checkState: firstCheckState(start, nowMs) });
       this.#counters.set(id, state);
     }
     this.#arm();
@@ -187,7 +196,7 @@ export class Prober {
       state.running.attempt?.abandon();
       this.#release(state);
     }
-    state.places.quit(state);
+    state.slots.unregister(state);
   }
 
   #removeCounter(id: number): void {
@@ -221,7 +230,7 @@ export class Prober {
     for (let state = this.#due.popDue(nowMs); state !== undefined; state = this.#due.popDue(nowMs)) {
       if (state.isRemoved) continue;
       if (this.#busyTargets.has(state.targetKey)) this.#due.push(nowMs + busyDelayMs, state);
-      else if (state.places.enter(state)) this.#start(state);
+      else if (state.slots.acquire(state)) this.#start(state);
     }
   }
 
@@ -256,8 +265,9 @@ export class Prober {
     const { timeoutMs } = state.probe;
     const lagMs = this.#lag.totalMs - running.lagAtStartMs;
     const remainingMs = Math.floor(running.startMs + timeoutMs + lagMs - nowMs);
-    // If every such probe were void, a host that stays overloaded would never take a silent server out.
-    const isVoid = remainingMs > 0 && isHeldUp(state, lagMs) && !state.wasHeldUp;
+    // Only the first of several blocked probes in a row is void. Otherwise, a host that stays overloaded would never
+    // take a silent server out.
+    const isVoid = remainingMs > 0 && isBlockedTooLong(state, lagMs) && !state.wasBlockedTooLong;
     if (remainingMs > 0 && !isVoid) return this.#deadlines.push(nowMs + remainingMs, { state, running });
     const outcome = running.attempt?.abandon() ?? failed('ConnectFailed');
     this.#finish(state, running, isVoid ? voided('ProberLate') : outcome);
@@ -265,10 +275,15 @@ export class Prober {
 
   #finish(state: ProbeState, running: RunningProbe, result: ProbeOutcome): void {
     if (state.running !== running) return;
-    state.wasHeldUp = isHeldUp(state, this.#lag.totalMs - running.lagAtStartMs);
+    state.wasBlockedTooLong = isBlockedTooLong(state, this.#lag.totalMs - running.lagAtStartMs);
     this.#release(state);
     const nowMs = this.#options.nowMs();
-    const isDropped = this.#options.drops?.explains(state.probe.spec.type, result, running.startMs, nowMs);
+    const isDropped = this.#options.drops?.mayHaveDropped(
+      state.probe.spec.type,
+      result,
+      running.startMs,
+      nowMs,
+    );
     const outcome = isDropped === true ? voided('LocalResources') : result;
     const sample = { probeId: state.id, atMs: nowMs, latencyMs: nowMs - running.startMs };
     this.#statistics.add(state.probe.spec.type, outcome, sample);
@@ -278,12 +293,12 @@ export class Prober {
       counter.checkState = next;
     }
     this.#scheduleReport(nowMs);
-    state.dueMs = this.#findNextTurn(state, outcome, { startMs: running.startMs, endMs: nowMs });
+    state.dueMs = this.#findNextDueMs(state, outcome, { startMs: running.startMs, endMs: nowMs });
     this.#due.push(state.dueMs, state);
     this.#arm();
   }
 
-  #findNextTurn(
+  #findNextDueMs(
     { probe, phase, counters, dueMs }: ProbeState,
     outcome: ProbeOutcome,
     last: { readonly startMs: number; readonly endMs: number },
@@ -292,17 +307,17 @@ export class Prober {
     const mayRetry = retryDelayMs !== undefined && outcome.kind === 'failed';
     if (mayRetry && [...counters.values()].some(({ checkState }) => isSuspect(checkState)))
       return last.endMs + retryDelayMs;
-    const nextMs = nextProbeAtMs(phase, intervalMs, last, this.#options.chance());
-    // A probe that is allowed to outlast its interval misses no turn by doing so.
+    const nextMs = nextProbeAtMs(phase, intervalMs, last, this.#options.random());
+    // If the timeout is longer than the interval, the intervals that pass within the timeout do not count as missed.
     const allowedMs = timeoutMs > intervalMs ? Math.min(last.endMs - last.startMs, timeoutMs) : 0;
-    this.#missed += turnsBetween(dueMs + allowedMs, nextMs, intervalMs);
+    this.#missed += countSkippedIntervals(dueMs + allowedMs, nextMs, intervalMs);
     return nextMs;
   }
 
   #release(state: ProbeState): void {
     state.running = undefined;
     this.#busyTargets.delete(state.targetKey);
-    const next = state.places.leave(state);
+    const next = state.slots.release(state);
     if (next !== undefined) this.#due.push(next.dueMs, next);
     if (this.inFlight === 0) this.#lag.stop();
   }
@@ -324,8 +339,8 @@ export class Prober {
     this.#unreported.clear();
     if (nowMs >= this.#statisticsDueMs) {
       this.#statisticsDueMs = nowMs + statisticsDelayMs;
-      const punctuality = { delayMs: this.#delayMs, missed: this.#missed, heldUpMs: this.#lag.totalMs };
-      this.#options.report({ checkStates, ...this.#statistics.take(), punctuality });
+      const delays = { delayMs: this.#delayMs, missed: this.#missed, blockedMs: this.#lag.totalMs };
+      this.#options.report({ checkStates, ...this.#statistics.take(), delays });
     } else if (checkStates.length > 0) {
       this.#options.report({ checkStates, samples: [], totals: undefined });
     }
@@ -333,13 +348,13 @@ export class Prober {
   }
 }
 
-/** After so long, the server may have given up on the probe. */
-function isHeldUp({ probe }: ProbeState, lagMs: number): boolean {
-  return lagMs > longestLag * probe.timeoutMs;
+/** Whether this thread was blocked for so long during a probe that the server may have given up on it. */
+function isBlockedTooLong({ probe }: ProbeState, lagMs: number): boolean {
+  return lagMs > maxLagFactor * probe.timeoutMs;
 }
 
 /** The number of intervals that were skipped between two probes. The added tenth allows for jitter. */
-function turnsBetween(dueMs: number, nextMs: number, intervalMs: number): number {
+function countSkippedIntervals(dueMs: number, nextMs: number, intervalMs: number): number {
   return Math.max(0, Math.floor((nextMs - dueMs) / intervalMs + 0.1) - 1);
 }
 

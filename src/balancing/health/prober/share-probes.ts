@@ -1,5 +1,5 @@
 import { probeKey, type Probe } from '../probe-spec.ts';
-import { beginningFrom, type Beginning, type CheckState, type Thresholds } from '../policy/verdict.ts';
+import { toCheckStart, type CheckStart, type CheckState, type Thresholds } from '../policy/check-state.ts';
 import { listEdits, memoize, withEdits } from '#base';
 
 /** The health check of one real server of one service. */
@@ -10,8 +10,8 @@ export interface Check {
   /** The namespace of the object that defines the check. */
   readonly tenant?: string | undefined;
   readonly policy: Thresholds;
-  /** Used if no check state of this id is known. */
-  readonly beginning: Beginning;
+  /** The state to start from if no check state of this id is known. */
+  readonly start: CheckStart;
 }
 
 /** Counts successes and failures of one probe by one pair of thresholds. Several checks may use its check state. */
@@ -30,7 +30,8 @@ export interface SharedProbe {
   readonly counters: readonly HealthCounter[];
 }
 
-export interface Sharing {
+/** Which checks share which probes and counters. */
+export interface ProbeSharing {
   /** By `probeKey`. */
   readonly probes: ReadonlyMap<string, SharedProbe>;
   /** The counter of a check, by id of the check. */
@@ -40,16 +41,21 @@ export interface Sharing {
   readonly nextId: number;
 }
 
-export const noSharing: Sharing = { probes: new Map(), counterOf: new Map(), checksOf: new Map(), nextId: 1 };
+export const noSharing: ProbeSharing = {
+  probes: new Map(),
+  counterOf: new Map(),
+  checksOf: new Map(),
+  nextId: 1,
+};
 
 export interface AddedCounter {
   readonly counter: HealthCounter;
-  readonly beginning: Beginning;
+  readonly start: CheckStart;
 }
 
 /** What changes for the prober. Probes and counters that are not listed continue undisturbed. */
-export interface SharingChange {
-  readonly sharing: Sharing;
+export interface ProbeSharingChange {
+  readonly sharing: ProbeSharing;
   readonly addedProbes: readonly SharedProbe[];
   readonly removedProbes: readonly number[];
   readonly addedCounters: readonly AddedCounter[];
@@ -63,11 +69,11 @@ export interface SharingChange {
  * @param removed the ids of the checks that end; by default all that are not in `checks`
  */
 export function shareProbes(
-  previous: Sharing,
+  previous: ProbeSharing,
   checks: readonly Check[],
   stateOf: (counter: HealthCounter) => CheckState | undefined,
   removed: Iterable<string> = previous.counterOf.keys(),
-): SharingChange {
+): ProbeSharingChange {
   let { nextId } = previous;
   const probes = new Map<string, SharedProbe | undefined>();
   const probeAt = (key: string) => probes.get(key) ?? previous.probes.get(key);
@@ -79,7 +85,7 @@ export function shareProbes(
     let counter = findCounter(running?.counters ?? [], check.policy);
     if (counter === undefined) {
       counter = { id: nextId++, probeKey: key, policy: check.policy };
-      addedCounters.push({ counter, beginning: beginningOf(check, previous, stateOf) });
+      addedCounters.push({ counter, start: chooseCheckStart(check, previous, stateOf) });
       const shared = running ?? { id: nextId++, probe: check.probe, tenant: check.tenant, counters: [] };
       probes.set(key, { ...shared, counters: shared.counters.concat(counter) });
     }
@@ -113,7 +119,7 @@ export function shareProbes(
 
 /** Returns the checks of each counter that gains or loses one. */
 function moveChecks(
-  previous: Sharing,
+  previous: ProbeSharing,
   counterOf: ReadonlyMap<string, HealthCounter | undefined>,
 ): ReadonlyMap<HealthCounter, ReadonlySet<string>> {
   const moved = new Map<HealthCounter, Set<string>>();
@@ -131,15 +137,17 @@ function moveChecks(
   return moved;
 }
 
-/** An edited check keeps its check state: its server is not new because the path of the check changed. */
-function beginningOf(
+/**
+ * An edited check keeps its check state, so that editing its path, for example, does not make its server count as new.
+ */
+function chooseCheckStart(
   check: Check,
-  previous: Sharing,
+  previous: ProbeSharing,
   stateOf: (counter: HealthCounter) => CheckState | undefined,
-): Beginning {
+): CheckStart {
   const before = previous.counterOf.get(check.id);
   const checkState = before === undefined ? undefined : stateOf(before);
-  return checkState?.isProven === true ? beginningFrom(checkState) : check.beginning;
+  return checkState?.isProven === true ? toCheckStart(checkState) : check.start;
 }
 
 function findCounter(counters: readonly HealthCounter[], policy: Thresholds): HealthCounter | undefined {

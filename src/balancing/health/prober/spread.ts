@@ -27,23 +27,23 @@ export function phaseOf(ordinal: number): number {
 }
 
 /**
- * The time of the next probe: the next turn of the probe's own phase, moved by jitter.
+ * The time of the next probe: the next time at which its phase comes round, moved by jitter.
  *
  * - It is at least half an interval after the start of the last probe, so that a late probe is not followed at once by
  *   another.
  * - The duration of the last probe does not matter: silent servers are probed as often as others.
- * - A turn that passed more than a quarter of an interval before the last probe ended is skipped.
- * @param chance in [0, 1)
+ * - A time that passed more than a quarter of an interval before the last probe ended is skipped.
+ * @param random a random number in [0, 1)
  */
 export function nextProbeAtMs(
   phase: number,
   intervalMs: number,
   last: { readonly startMs: number; readonly endMs: number },
-  chance: number,
+  random: number,
 ): number {
   const soonest = Math.max(last.startMs + intervalMs / 2, last.endMs - intervalMs / 4);
   const turn = Math.ceil(soonest / intervalMs - phase);
-  const slot = (turn + phase + (chance - 0.5) * jitterShare) / slotShare;
+  const slot = (turn + phase + (random - 0.5) * jitterShare) / slotShare;
   return Math.round(slot) * slotShare * intervalMs;
 }
 
@@ -51,7 +51,7 @@ export function nextProbeAtMs(
  * How long a new target waits for its first probe. A single target does not wait. Targets that are added together start
  * one millisecond apart, or closer if that would take more than one interval.
  */
-export function firstProbeDelayMs(index: number, arrivals: number, intervalMs: number): number {
-  const windowMs = Math.min(intervalMs, arrivals * firstProbeGapMs);
-  return (index / Math.max(arrivals, 1)) * windowMs;
+export function firstProbeDelayMs(index: number, addedCount: number, intervalMs: number): number {
+  const windowMs = Math.min(intervalMs, addedCount * firstProbeGapMs);
+  return (index / Math.max(addedCount, 1)) * windowMs;
 }

@@ -1,5 +1,5 @@
 import type { Probe } from '../probe-spec.ts';
-import type { Beginning, CheckState, Thresholds } from '../policy/verdict.ts';
+import type { CheckStart, CheckState, Thresholds } from '../policy/check-state.ts';
 
 /** Messages between the main thread and the prober. Messages are copied, so they hold plain values only. */
 export interface ProbeStart {
@@ -10,15 +10,19 @@ export interface ProbeStart {
    * @default none
    */
   readonly tenant?: string | undefined;
-  /** The sequence number of the probe among all that this process has started. It determines the phase. */
+  /**
+   * The sequence number of the probe among all that this process has started. It determines the probe's offset within
+   * its interval.
+   */
   readonly ordinal: number;
 }
 
+/** A new counter, which counts the successes and failures of one probe against thresholds, and so has a check state. */
 export interface CounterStart {
   readonly id: number;
   readonly probeId: number;
   readonly policy: Thresholds;
-  readonly beginning: Beginning;
+  readonly start: CheckStart;
 }
 
 /** From the main thread to the prober. */
@@ -37,7 +41,10 @@ export interface ProbeSample {
   readonly probeId: number;
   readonly atMs: number;
   readonly latencyMs: number;
-  /** `passed`, or the reason why the probe failed or is void. */
+  /**
+   * `passed`, or the reason why the probe failed or is void. A void probe does not count, because its cause is on this
+   * host.
+   */
   readonly outcome: string;
   readonly certificateEndsMs: number | undefined;
 }
@@ -52,14 +59,14 @@ export interface ProbeTotals {
   readonly latencySumMs: number;
 }
 
-/** How punctual the prober was since it started. */
-export interface Punctuality {
+/** How late the prober has been since it started. */
+export interface ProberDelays {
   /** Sum of the delays with which probes started. */
   readonly delayMs: number;
   /** The number of probes that were skipped because the previous one had not finished or the thread was blocked. */
   readonly missed: number;
   /** How long the thread was blocked while probes were running. */
-  readonly heldUpMs: number;
+  readonly blockedMs: number;
 }
 
 export const latencyBucketsMs = [1, 2, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, Infinity] as const;
@@ -73,5 +80,5 @@ export interface ProberReport {
   /** Set only in reports that carry samples. */
   readonly totals: readonly ProbeTotals[] | undefined;
   /** Set together with `totals`. */
-  readonly punctuality?: Punctuality | undefined;
+  readonly delays?: ProberDelays | undefined;
 }

@@ -8,11 +8,11 @@ import { EchoSockets } from '../probes/icmp/echo-sockets.ts';
 import type { ProbeFunction } from '../probes/attempt.ts';
 import { prepareProbe } from '../probes/prepare-probe.ts';
 import type { ProbeSpec } from '../probe-spec.ts';
-import { DropWatch } from './drop-watch.ts';
+import { ConntrackDropDetector } from './drop-watch.ts';
 import { Prober } from './prober.ts';
 import { sharedNowMs } from './shared-clock.ts';
 import type { ProberCommand, ProberReport } from './worker-protocol.ts';
-import { OrderlyCloser } from '../probes/orderly-closer.ts';
+import { GracefulCloser } from '../probes/graceful-closer.ts';
 
 /**
  * The prober thread. The main thread starts the worker from this same file, which in a release is the whole bundle. The
@@ -50,10 +50,10 @@ export interface WorkerEvents {
   readonly onExit: (error: Error | undefined) => void;
 }
 
-/** This is more than 10,000 targets need. With a limit, a leak terminates the thread and not the process. */
+/** This is more memory than 10,000 targets need. With a limit, a leak terminates the thread and not the process. */
 const memoryLimits = { maxOldGenerationSizeMb: 256 };
 
-const closeMs = 1000;
+const closeTimeoutMs = 1000;
 
 export function startProbeWorker(settings: WorkerSettings, { onReport, onExit }: WorkerEvents): ProbeWorker {
   const data: ProberData = { mark, settings };
@@ -78,7 +78,7 @@ export function startProbeWorker(settings: WorkerSettings, { onReport, onExit }:
       if (settings.scripts !== undefined) {
         // Only the thread can kill the scripts that it has started.
         worker.postMessage({ type: 'close' } satisfies ProberCommand);
-        await once(worker, 'exit', { signal: AbortSignal.timeout(closeMs) }).catch(() => {});
+        await once(worker, 'exit', { signal: AbortSignal.timeout(closeTimeoutMs) }).catch(() => {});
       }
       await worker.terminate();
     },
@@ -94,9 +94,9 @@ const timers: Timers = {
 
 function runProber(port: NonNullable<typeof parentPort>, settings: WorkerSettings): void {
   const echoSockets = new EchoSockets(loadLibc, timers);
-  const chance = () => randomInt(2 ** 32) / 2 ** 32;
-  const closer = new OrderlyCloser();
-  const environment = { timers, chance, libc: loadLibc, echoSockets, closer, scripts: settings.scripts };
+  const random = () => randomInt(2 ** 32) / 2 ** 32;
+  const closer = new GracefulCloser();
+  const environment = { timers, random, libc: loadLibc, echoSockets, closer, scripts: settings.scripts };
   /** Targets of one service have the same spec object, also after it was copied to this thread. */
   const prepared = new WeakMap<ProbeSpec, ProbeFunction>();
   const prepare = (spec: ProbeSpec): ProbeFunction => {
@@ -108,9 +108,9 @@ function runProber(port: NonNullable<typeof parentPort>, settings: WorkerSetting
     ...settings,
     nowMs: sharedNowMs,
     timers,
-    chance,
+    random,
     prepare,
-    drops: new DropWatch(readConntrack),
+    drops: new ConntrackDropDetector(readConntrack),
     report: (report) => port.postMessage(report),
   });
   port.on('message', (command: ProberCommand) => {

@@ -4,7 +4,7 @@ import type { Script } from '#runtime';
 import type { EchoSockets } from './icmp/echo-sockets.ts';
 import { voided, type ProbeOutcome } from '../policy/outcome.ts';
 import type { Target } from '../probe-spec.ts';
-import type { OrderlyCloser } from './orderly-closer.ts';
+import type { GracefulCloser } from './graceful-closer.ts';
 
 /** One running probe. */
 export interface Attempt {
@@ -28,11 +28,11 @@ export type ProbeFunction = (target: Target, timeoutMs: number, onOutcome: Outco
 export interface ProbeEnvironment {
   readonly timers: Timers;
   /** Returns a random number in [0, 1). */
-  readonly chance: () => number;
-  /** Loads the C library at the first call. Only marked routes and pings need it. */
+  readonly random: () => number;
+  /** Loads the C library at the first call. Only pings and probes that need special socket options use it. */
   readonly libc: () => Libc;
   readonly echoSockets: EchoSockets;
-  readonly closer: OrderlyCloser;
+  readonly closer: GracefulCloser;
   /** The programs that checks may run. @default none */
   readonly scripts?: readonly Script[] | undefined;
 }

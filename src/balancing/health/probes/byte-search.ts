@@ -14,7 +14,7 @@ export interface StreamSearch {
   /**
    * True if a costly search has used up its time slice with bytes left, so `false` from `push` or `end` is not final.
    */
-  readonly isBehind?: boolean;
+  readonly hasUnsearchedBytes?: boolean;
   /** Continues for another time slice. Returns true as soon as there is a match. */
   resume?(): boolean;
 }
@@ -24,42 +24,42 @@ export interface StreamSearch {
  * `Buffer.includes` takes 36 ms for 64 KiB that nearly match a 1 KiB text throughout.
  * @returns a function that starts a new search
  */
-export function prepareByteSearch(desired: Uint8Array): () => StreamSearch {
-  const shorter = shorterBeginnings(desired);
+export function prepareByteSearch(needle: Uint8Array): () => StreamSearch {
+  const failureTable = computeFailureTable(needle);
   return () => {
     let length = 0;
     return {
       push(bytes) {
         for (const byte of bytes) {
-          length = extend(desired, shorter, length, byte);
-          if (length === desired.length) return true;
+          length = extend(needle, failureTable, length, byte);
+          if (length === needle.length) return true;
         }
         return false;
       },
-      end: () => desired.length === 0,
+      end: () => needle.length === 0,
     };
   };
 }
 
 /**
- * The KMP failure function: for each prefix of `desired`, by length, its longest proper prefix that is also a suffix.
+ * The KMP failure function: for each prefix of `needle`, by length, its longest proper prefix that is also a suffix.
  */
-function shorterBeginnings(desired: Uint8Array): Uint16Array {
-  const shorter = new Uint16Array(desired.length + 1);
+function computeFailureTable(needle: Uint8Array): Uint16Array {
+  const failureTable = new Uint16Array(needle.length + 1);
   let length = 0;
-  for (let end = 1; end < desired.length; end++) {
-    length = extend(desired, shorter, length, desired[end] ?? 0);
-    shorter[end + 1] = length;
+  for (let end = 1; end < needle.length; end++) {
+    length = extend(needle, failureTable, length, needle[end] ?? 0);
+    failureTable[end + 1] = length;
   }
-  return shorter;
+  return failureTable;
 }
 
-/** Returns the length of the matched prefix of `desired` after one more byte, given the previous `length`. */
-function extend(desired: Uint8Array, shorter: Uint16Array, length: number, byte: number): number {
-  let known = length;
-  while (desired[known] !== byte) {
-    if (known === 0) return 0;
-    known = shorter[known] ?? 0;
+/** Returns the length of the matched prefix of `needle` after one more byte, given the previous `length`. */
+function extend(needle: Uint8Array, failureTable: Uint16Array, length: number, byte: number): number {
+  let matched = length;
+  while (needle[matched] !== byte) {
+    if (matched === 0) return 0;
+    matched = failureTable[matched] ?? 0;
   }
-  return known + 1;
+  return matched + 1;
 }

@@ -1,7 +1,7 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { ipFamily } from '#base';
 import type { Attempt, ProbeEnvironment, OutcomeCallback } from './attempt.ts';
-import { openAttentiveSocket, openMarkedSocket } from './marked-socket.ts';
+import { openIcmpErrorSocket, openMarkedSocket } from './marked-socket.ts';
 import { outcomeOfError } from './network-error.ts';
 import { failed, passed, type ProbeOutcome } from '../policy/outcome.ts';
 import type { Target } from '../probe-spec.ts';
@@ -14,13 +14,13 @@ export interface DatagramOptions {
   readonly onOutcome: OutcomeCallback;
   readonly payload: Uint8Array;
   /** Returns the outcome for a response, or undefined to keep waiting because it belongs to another request. */
-  readonly evaluate: (answer: Uint8Array) => ProbeOutcome | undefined;
+  readonly evaluate: (response: Uint8Array) => ProbeOutcome | undefined;
   /** Whether the probe passes if there is neither a response nor an ICMP error. */
   readonly passesInSilence?: boolean;
 }
 
 /** When to retransmit in case a datagram was lost, as fractions of the timeout. */
-const repetitionShares = [0.3, 0.6];
+const retransmitFractions = [0.3, 0.6];
 
 /**
  * Sends one datagram and waits for the response. The socket is connected, so that it receives only responses from this
@@ -38,15 +38,15 @@ export class DatagramAttempt implements Attempt {
     const socket = createSocket(ipFamily(target.ip) === 'IPv4' ? 'udp4' : 'udp6');
     this.#socket = socket;
     socket.on('error', (error) => this.#finish(outcomeOfError(error)));
-    socket.on('message', (answer) => {
-      const outcome = options.evaluate(answer);
+    socket.on('message', (response) => {
+      const outcome = options.evaluate(response);
       if (outcome !== undefined) this.#finish(outcome);
     });
     const fd =
       target.route !== undefined
         ? openMarkedSocket(environment.libc(), 'datagram', target.route)
         : options.passesInSilence === true
-          ? openAttentiveSocket(environment.libc(), ipFamily(target.ip))
+          ? openIcmpErrorSocket(environment.libc(), ipFamily(target.ip))
           : undefined;
     if (fd === undefined) this.#connect(socket);
     else if (fd < 0) this.#finish(outcomeOfErrno(-fd));
@@ -65,8 +65,8 @@ export class DatagramAttempt implements Attempt {
       // With a callback, Node.js emits no error event.
       if (error !== undefined) return this.#finish(outcomeOfError(error));
       this.#send();
-      for (const share of repetitionShares)
-        this.#cancels.push(environment.timers.after(timeoutMs * share, () => this.#send()));
+      for (const fraction of retransmitFractions)
+        this.#cancels.push(environment.timers.after(timeoutMs * fraction, () => this.#send()));
     });
   }
 

@@ -24,7 +24,7 @@ const receiveErrors = { IPv4: [0, 11], IPv6: [41, 25] } as const;
  * the kernel treats every other ICMP error as transient (__udp4_lib_err).
  * @returns a descriptor that the caller owns, or the negated errno
  */
-export function openAttentiveSocket(libc: Libc, family: IpFamily): number {
+export function openIcmpErrorSocket(libc: Libc, family: IpFamily): number {
   const fd = libc.socket(socketDomains[family], SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return -libc.errno();
   const [level, option] = receiveErrors[family];

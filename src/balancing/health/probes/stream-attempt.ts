@@ -24,7 +24,7 @@ export interface StreamOptions {
   readonly environment: ProbeEnvironment;
   readonly onOutcome: OutcomeCallback;
   /** Whether to close with a FIN. @default by a reset, which leaves no TIME_WAIT */
-  readonly closesInOrder?: boolean;
+  readonly closesWithFin?: boolean;
   /** Called once, when a connection is established. */
   readonly onConnect: (connection: ProbeConnection) => void;
 }
@@ -33,7 +33,7 @@ export interface StreamOptions {
  * When to open a second connection in parallel, as a fraction of the timeout. Linux retransmits a lost SYN only after a
  * second, which is the whole default timeout, so every lost packet would otherwise fail a probe.
  */
-const secondTryShare = 0.4;
+const secondTryFraction = 0.4;
 
 /** One probe over TCP. At its end every socket is closed. */
 export class StreamAttempt implements Attempt {
@@ -43,7 +43,7 @@ export class StreamAttempt implements Attempt {
   readonly #releases: (() => void)[] = [];
   #cancelSecondTry: () => void = () => {};
   #waitingFor: FailureReason = 'ConnectTimeout';
-  #isAnswered = false;
+  #hasResponse = false;
   #isOver = false;
 
   constructor(options: StreamOptions) {
@@ -51,13 +51,14 @@ export class StreamAttempt implements Attempt {
     this.#connect();
     if (!this.#isOver) {
       const { environment, timeoutMs } = options;
-      this.#cancelSecondTry = environment.timers.after(timeoutMs * secondTryShare, () => this.#connect());
+      this.#cancelSecondTry = environment.timers.after(timeoutMs * secondTryFraction, () => this.#connect());
     }
   }
 
   abandon(): ProbeOutcome {
     this.#end();
-    return this.#isAnswered ? voided('ProberLate') : failed(this.#waitingFor);
+    // If the response has arrived, only its evaluation was too slow, which is no fault of the server.
+    return this.#hasResponse ? voided('ProberLate') : failed(this.#waitingFor);
   }
 
   #connect(): void {
@@ -81,7 +82,7 @@ export class StreamAttempt implements Attempt {
       socket,
       finish: (outcome) => this.#finish(outcome),
       hangUp: () => {
-        this.#isAnswered = true;
+        this.#hasResponse = true;
         this.#free();
       },
       isOver: () => this.#isOver,
@@ -114,7 +115,7 @@ export class StreamAttempt implements Attempt {
     socket.on('error', () => {});
     // During a connect, resetAndDestroy() would wait for the connection.
     if (socket.connecting) socket.destroy();
-    else if (this.#options.closesInOrder === true && !socket.destroyed)
+    else if (this.#options.closesWithFin === true && !socket.destroyed)
       this.#options.environment.closer.close(socket);
     else socket.resetAndDestroy();
   }

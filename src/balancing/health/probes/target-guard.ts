@@ -1,8 +1,9 @@
 import { isInCidr, parseCidr, type Cidr, type IpAddress } from '#base';
 
 /**
- * Addresses that are never probed. `plan` rejects real servers with such addresses. This checks them again, because
- * probes run in the host network (CVE-2020-8555, CVE-2025-13281).
+ * Addresses that are never probed: loopback, link-local and multicast ranges, and the metadata services of cloud
+ * providers. `plan` rejects real servers with such addresses. This checks them again, because probes run in the host
+ * network (CVE-2020-8555, CVE-2025-13281).
  */
 const forbidden: readonly Cidr[] = [
   '0.0.0.0/8',

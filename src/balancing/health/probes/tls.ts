@@ -85,12 +85,12 @@ export interface SecureConnection {
   readonly certificateEndsMs: number | undefined;
 }
 
-/** Starts TLS on a connection, verifies the server, then calls `then`. */
-export function secure(
+/** Starts TLS on a connection, verifies the server, then calls `onSecure`. */
+export function startTls(
   connection: ProbeConnection,
   target: Target,
   tls: PreparedTls,
-  then: (secure: SecureConnection) => void,
+  onSecure: (secure: SecureConnection) => void,
 ): void {
   const { settings, context, protocols } = tls;
   const name = settings.serverName ?? target.ip;
@@ -114,7 +114,7 @@ export function secure(
   socket.once('secureConnect', () => {
     const ends = socket.getPeerX509Certificate()?.validTo;
     const endsMs = ends === undefined ? Number.NaN : Date.parse(ends);
-    then({ socket, certificateEndsMs: Number.isNaN(endsMs) ? undefined : endsMs });
+    onSecure({ socket, certificateEndsMs: Number.isNaN(endsMs) ? undefined : endsMs });
   });
 }
 

@@ -1,5 +1,5 @@
 import { emptyMap, isEqualJson, objectKey } from '#base';
-import type { Beginning, Check, CheckState } from '#health/pure';
+import type { CheckStart, Check, CheckState } from '#health/pure';
 import type { IpvsTable, ObservedVirtualService } from '#ipvs/pure';
 import { formatEntry } from '../format-entry.ts';
 import type { DesiredRealServer, DesiredVirtualService, ServerCheck } from '../types.ts';
@@ -43,7 +43,7 @@ interface CheckHistory {
    * The health that servers had in the kernel services that a change of `portGrouping` has replaced
    * (`describeFormerHealth`).
    */
-  readonly former?: ReadonlyMap<string, Beginning>;
+  readonly former?: ReadonlyMap<string, CheckStart>;
   /** The entries that still get their clients from such a replaced service (`listMovingServers`). */
   readonly moving?: ReadonlySet<string>;
   /** Whether the previous process was isolated, so that it kept silent servers in use. */
@@ -79,7 +79,7 @@ export function describeChecks(
       probe: checkedServer.check.probe,
       tenant: checkedServer.server.owner.namespace,
       policy: checkedServer.check.policy,
-      beginning:
+      start:
         (former.size === 0 ? undefined : former.get(keyAcrossRegrouping(checkedServer, 'address'))) ??
         (moving.has(checkedServer.entry)
           ? { kind: 'kept', isUp: true }
@@ -92,8 +92,8 @@ export function describeChecks(
 export function describeFormerHealth(
   removed: readonly CheckedServer[],
   stateOf: (entry: string) => CheckState | undefined,
-): ReadonlyMap<string, Beginning> {
-  const former = new Map<string, Beginning>();
+): ReadonlyMap<string, CheckStart> {
+  const former = new Map<string, CheckStart>();
   for (const [name, ports] of Map.groupBy(removed, (checkedServer) =>
     keyAcrossRegrouping(checkedServer, 'mark'),
   )) {
@@ -116,7 +116,7 @@ function initialHealthOf(
   { serverKey, check, server, service: { policy } }: CheckedServer,
   service: ObservedVirtualService | undefined,
   isFirst: boolean,
-): Beginning {
+): CheckStart {
   const observed = service?.realServers.get(serverKey);
   if (observed === undefined) {
     const wasTakenOut = isFirst && service !== undefined;

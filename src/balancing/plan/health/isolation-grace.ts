@@ -1,5 +1,5 @@
 /** How long a silent server stays in use because this director is, or was, isolated. */
-import { isSuspect, longestTurnMs, mayBeNetworkFault, type CheckState } from '#health/pure';
+import { isSuspect, maxProbePeriodMs, mayBeNetworkFault, type CheckState } from '#health/pure';
 import { formatEntry } from '../format-entry.ts';
 import type { DesiredVirtualService, ServerCheck } from '../types.ts';
 import type { HealthMemory, HealthView } from './health-types.ts';
@@ -47,6 +47,6 @@ export function findGrace(
 ): number | undefined {
   const startMs = isolation === undefined ? isolatedUntilMs : replaceableSinceMs;
   // One more interval, because a probe may have been lost in transit.
-  const untilMs = startMs + (policy.successThreshold + 1) * longestTurnMs(probe) + probe.timeoutMs;
+  const untilMs = startMs + (policy.successThreshold + 1) * maxProbePeriodMs(probe) + probe.timeoutMs;
   return nowMs < untilMs ? untilMs : undefined;
 }

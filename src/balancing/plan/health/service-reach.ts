@@ -1,5 +1,5 @@
 import { Caches, emptyMap, keepIfEqual, type IpAddress } from '#base';
-import { longestTurnMs } from '#health/pure';
+import { maxProbePeriodMs } from '#health/pure';
 import { vipOrMarkOf, vipsByMark, type VipOrMark } from '../addresses/mark-allocation.ts';
 import type { Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
 import type { HealthMemory, ServiceHealth } from './health-types.ts';
@@ -73,7 +73,7 @@ function reachOf(
         service.realServers.get(key)?.isSorry && isUp && graceUntilMs === undefined,
     );
   const check = (members.length > 0 ? members : weighted).find((server) => server.check !== undefined)?.check;
-  const intervalMs = check === undefined ? 0 : longestTurnMs(check.probe);
+  const intervalMs = check === undefined ? 0 : maxProbePeriodMs(check.probe);
   return keepIfEqual(last, {
     vipOrMark: vipOrMarkOf(service),
     isLost: counts?.up === 0 || isAllSilent || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
@@ -115,7 +115,7 @@ export function listCheckIntervals({ services, allocations }: DesiredState): Rea
     const [check, vipOrMark] = [checkOf(service), vipOrMarkOf(service)];
     if (check === undefined) continue;
     for (const vip of listVips(vipOrMark, vipsOfMark))
-      intervals.set(vip, Math.max(intervals.get(vip) ?? 0, longestTurnMs(check.probe)));
+      intervals.set(vip, Math.max(intervals.get(vip) ?? 0, maxProbePeriodMs(check.probe)));
   }
   return intervals;
 }

@@ -3,12 +3,12 @@
  * same window: CPU use and connections of different windows would make the weights oscillate.
  */
 export class CapacityLearner {
-  #done = 0;
-  #busy = 0;
+  #work = 0;
+  #busySeconds = 0;
   #seconds = 0;
   #samples = 0;
   #estimate: number | undefined;
-  #learnt = 0;
+  #valueCount = 0;
   #lastDeviation = 0;
   #variation = usualVariation;
 
@@ -22,49 +22,59 @@ export class CapacityLearner {
   }
 
   /**
+   * Adds one window of a metric.
    * @param work completions in the window, or connection seconds if connections are long-lived
    * @param utilisation the fraction of the server that was busy in the window
-   * @param isReal whether that is a true fraction of the server, or only proportional to one
+   * @param window.isTrueFraction whether `utilisation` is a true fraction of the server, or only proportional to one
    */
   learn(
     work: number,
     utilisation: number,
-    window: { readonly seconds: number; readonly isReal: boolean },
+    window: { readonly seconds: number; readonly isTrueFraction: boolean },
   ): void {
-    this.#done += work;
-    this.#busy += utilisation * window.seconds;
+    this.#work += work;
+    this.#busySeconds += utilisation * window.seconds;
     this.#seconds += window.seconds;
     this.#samples++;
-    if (this.#done < enoughWork && this.#samples < mostSamples) return;
+    if (this.#work < enoughWork && this.#samples < maxSamples) return;
     // The CPU use of an idle server does not come from requests.
-    const isBusy = this.#busy > 0 && (!window.isReal || this.#busy / this.#seconds >= leastUtilisation);
-    if (this.#done >= leastWork && isBusy) this.#take(this.#done / this.#busy);
-    this.#done = this.#busy = this.#seconds = this.#samples = 0;
+    const isBusy =
+      this.#busySeconds > 0 &&
+      (!window.isTrueFraction || this.#busySeconds / this.#seconds >= minUtilisation);
+    if (this.#work >= minWork && isBusy) this.#updateEstimate(this.#work / this.#busySeconds);
+    this.#work = this.#busySeconds = this.#seconds = this.#samples = 0;
   }
 
   /** The unit of the work or the server has changed, so the estimate is no longer valid. */
   reset(): void {
     this.#estimate = undefined;
     this.#variation = usualVariation;
-    this.#done = this.#busy = this.#seconds = this.#samples = this.#learnt = this.#lastDeviation = 0;
+    this.#work =
+      this.#busySeconds =
+      this.#seconds =
+      this.#samples =
+      this.#valueCount =
+      this.#lastDeviation =
+        0;
   }
 
-  #take(found: number): void {
+  #updateEstimate(measured: number): void {
     const old = this.#estimate;
-    if (old !== undefined) this.#variation += slowGain * (Math.abs(Math.log(found / old)) - this.#variation);
-    this.#learnt++;
-    if (old === undefined) this.#estimate = found;
-    else if (this.#learnt <= runningMean) this.#estimate = old + (found - old) / this.#learnt;
+    if (old !== undefined)
+      this.#variation += slowGain * (Math.abs(Math.log(measured / old)) - this.#variation);
+    this.#valueCount++;
+    if (old === undefined) this.#estimate = measured;
+    else if (this.#valueCount <= plainMeanCount) this.#estimate = old + (measured - old) / this.#valueCount;
     else {
-      const deviation = found / old - 1;
-      const isMoved = deviation * this.#lastDeviation > 0 && Math.abs(deviation) > clearDeviation;
-      const isClear = isMoved && Math.abs(this.#lastDeviation) > clearDeviation;
-      const byWork = this.#done / (this.#done + gainHalfWork);
+      const deviation = measured / old - 1;
+      const isSameDirection = deviation * this.#lastDeviation > 0 && Math.abs(deviation) > clearDeviation;
+      const isClearChange = isSameDirection && Math.abs(this.#lastDeviation) > clearDeviation;
+      const byWork = this.#work / (this.#work + gainHalfWork);
       // Few completions are enough to see that a server is many times slower.
-      const beyond = Math.max(0, Math.abs(Math.log(found / old)) - manyTimes);
+      const beyond = Math.max(0, Math.abs(Math.log(measured / old)) - largeLogRatio);
       const byDifference = beyond / (beyond + gainHalfDifference);
-      const gain = isClear ? fastGain * Math.max(byWork, byDifference) : slowGain * byWork;
-      this.#estimate = old + gain * (found - old);
+      const gain = isClearChange ? fastGain * Math.max(byWork, byDifference) : slowGain * byWork;
+      this.#estimate = old + gain * (measured - old);
       this.#lastDeviation = deviation;
     }
   }
@@ -72,11 +82,11 @@ export class CapacityLearner {
 
 /** Fewer completions than this are noise; they are added to those of the next window. */
 const enoughWork = 20;
-const mostSamples = 8;
-const leastWork = 5;
-const leastUtilisation = 0.02;
+const maxSamples = 8;
+const minWork = 5;
+const minUtilisation = 0.02;
 /** The estimate is the plain mean of this many values; after that, old values decay. */
-const runningMean = 4;
+const plainMeanCount = 4;
 const slowGain = 0.2;
 /** The gain when two values in a row show the same change (a noisy neighbour, a throttled CPU, a new version). */
 const fastGain = 0.7;
@@ -85,5 +95,6 @@ const clearDeviation = 0.25;
 const usualVariation = 0.2;
 /** The number of completions at which the gain is half of its maximum. */
 const gainHalfWork = 100;
-const manyTimes = Math.log(3);
+const largeLogRatio = Math.log(3);
+/** The log ratio beyond `largeLogRatio` at which the gain is half of its maximum. */
 const gainHalfDifference = 0.5;

@@ -1,16 +1,14 @@
 /**
  * The counters of one director for one real server over the last minutes, so that the values of a past window can be
- * computed: arrivals, and the area under the active connections.
+ * computed: arrivals, and the integral of the active connections over time (`area`).
  *
- * Points are kept where the total moved, because the kernel moves it every 2 s only (the estimator of ip_vs_est.c)
- * while the active count is read live; between two such points the total is taken to have grown evenly. A ring of
- * plain numbers: 10,000 servers and two directors stay below 100 MB.
- *
- *     total     ·────────·   ·   ·────·      (points; a flat stretch gets one every 3 s)
- *     at        0        2   5   8    10  s
+ * The kernel updates its total of connections only every 2 s (the estimator of ip_vs_est.c), while the active count is
+ * read live. So a point is stored whenever the total has changed, and every 3 s while it stays the same. Between two
+ * points, the total is taken to have grown evenly. The points are in a ring buffer of plain numbers, so that 10,000
+ * servers and two directors stay below 100 MB.
  */
 export class ConnectionHistory {
-  readonly #points = new Float64Array(capacity * fields);
+  readonly #points = new Float64Array(capacity * fieldsPerPoint);
   /** The active connections of the last readings, the newest first. */
   readonly recentActive: number[] = [];
   #count = 0;
@@ -54,8 +52,8 @@ export class ConnectionHistory {
     const isRestarted = !isFirst && rawTotal < this.#rawTotal;
     const arrived = isFirst ? 0 : isRestarted ? rawTotal : rawTotal - this.#rawTotal;
     const elapsedMs = isFirst ? 0 : atMs - this.#atMs;
-    if (arrived > 1 + largestRatePerMs * elapsedMs) return false;
-    if (isRestarted || elapsedMs > longestGapMs) this.#brokenAtMs = atMs;
+    if (arrived > 1 + maxRatePerMs * elapsedMs) return false;
+    if (isRestarted || elapsedMs > maxGapMs) this.#brokenAtMs = atMs;
     this.#area += (elapsedMs * (this.#active + active)) / 2;
     this.#total += arrived;
     this.#rawTotal = rawTotal;
@@ -84,9 +82,9 @@ export class ConnectionHistory {
     const from = this.#at(after - 1, 0);
     const part = (atMs - from) / (this.#at(after, 0) - from);
     out.atMs = atMs;
-    out.total = mix(this.#at(after - 1, 1), this.#at(after, 1), part);
-    out.active = mix(this.#at(after - 1, 2), this.#at(after, 2), part);
-    out.area = mix(this.#at(after - 1, 3), this.#at(after, 3), part);
+    out.total = interpolate(this.#at(after - 1, 1), this.#at(after, 1), part);
+    out.active = interpolate(this.#at(after - 1, 2), this.#at(after, 2), part);
+    out.area = interpolate(this.#at(after - 1, 3), this.#at(after, 3), part);
   }
 
   #push(): void {
@@ -95,7 +93,7 @@ export class ConnectionHistory {
       this.#count >= 2 && this.#at(this.#count - 1, 0) - this.#at(this.#count - 2, 0) < pointSpacingMs;
     if (isCrowded) this.#next = (this.#next + capacity - 1) % capacity;
     else if (this.#count < capacity) this.#count++;
-    this.#points.set([this.#atMs, this.#total, this.#active, this.#area], this.#next * fields);
+    this.#points.set([this.#atMs, this.#total, this.#active, this.#area], this.#next * fieldsPerPoint);
     this.#next = (this.#next + 1) % capacity;
   }
 
@@ -113,7 +111,7 @@ export class ConnectionHistory {
 
   #at(index: number, field: number): number {
     const slot = (this.#next - this.#count + index + 2 * capacity) % capacity;
-    return this.#points[slot * fields + field] ?? 0;
+    return this.#points[slot * fieldsPerPoint + field] ?? 0;
   }
 
   #copy(index: number, out: HistoryPoint): void {
@@ -131,7 +129,8 @@ export interface HistoryPoint {
   area: number;
 }
 
-const fields = 4;
+/** The numbers of a point: its time, the total, the active connections and the area. */
+const fieldsPerPoint = 4;
 const recentReadings = 20;
 /**
  * With points at least 1.5 s apart, the ring covers 192 s or more: enough for a 60 s window that is two minutes old.
@@ -141,14 +140,14 @@ const pointSpacingMs = 1500;
 /** A total that has not changed for this long is really flat, however late the kernel updates it. */
 const flatPointMs = 3000;
 /** After a longer gap between readings, the area under the active connections is only a guess. */
-const longestGapMs = 10_000;
+const maxGapMs = 10_000;
 /** No machine opens more than a million connections a second to one server, so a counter that grows faster is wrong. */
-const largestRatePerMs = 1000;
+const maxRatePerMs = 1000;
 
 function isCount(value: number): boolean {
   return Number.isFinite(value) && value >= 0 && value <= Number.MAX_SAFE_INTEGER;
 }
 
-function mix(a: number, b: number, part: number): number {
+function interpolate(a: number, b: number, part: number): number {
   return a + (b - a) * part;
 }

@@ -1,21 +1,22 @@
-import type { Member } from './member.ts';
+import type { PoolMember } from './member.ts';
 
-/** How far the metrics of a pool can be trusted. Sets `metricAgeMs`, `isFresh` and `fade` of every trace. */
+/** How far the metrics of a pool can be trusted. */
 export interface Freshness {
-  /** If most metrics are missing, the source has failed and not the servers. */
+  /** Whether most servers lack fresh metrics. The source has then failed, and not the servers. */
   readonly isPanic: boolean;
   /** The servers without a current sample from the source. */
-  readonly unreported: readonly Member[];
+  readonly unreported: readonly PoolMember[];
 }
 
 /**
- * With stale metrics, the estimates are held for some time and then fade to the start shares. For one server the fade
- * begins after minutes, because the others are still measured. For the whole pool it begins later, because old
- * estimates are still better than none.
+ * Sets `metricAgeMs`, `isFresh` and `fade` in the trace of every member. With stale metrics, the estimates are held for
+ * some time and then fade to the start shares, while `fade` goes from 0 to 1. For one server that begins after minutes,
+ * because the others are still measured. For the whole pool it begins later, because old estimates are still better
+ * than none.
  *
  * @param sinceMs when the controller began to read metrics
  */
-export function measureFreshness(members: readonly Member[], nowMs: number, sinceMs: number): Freshness {
+export function measureFreshness(members: readonly PoolMember[], nowMs: number, sinceMs: number): Freshness {
   let freshOrYoung = 0;
   for (const { trace, lastSample, lastSampleEndMs, firstSeenMs } of members) {
     const ageMs = nowMs - lastSampleEndMs;

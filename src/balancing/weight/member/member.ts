@@ -13,10 +13,10 @@ import type {
 } from '../types.ts';
 
 /**
- * A real server that serves, and everything that is known about it. Policies change `trace`, `level` and `advised`
- * only.
+ * A real server that serves, and everything that is known about it. A share is a weight relative to the mean of the
+ * pool, so 1 is average. Policies write their results into `trace`, `currentShare` and `advisedWeight`.
  */
-export class Member {
+export class PoolMember {
   server: WeightedRealServer;
   readonly connections = new ServerConnections();
   readonly responses = new ResponseTimes();
@@ -26,29 +26,38 @@ export class Member {
   readonly rampSinceMs: number | undefined;
   readonly firstSeenMs: number;
 
-  /** The computed share, relative to the mean, before rounding; undefined until it is computed. */
-  level: number | undefined;
+  /**
+   * The computed share, relative to the mean, before rounding; undefined until it is computed. LVSDynamicFeedback keeps
+   * its unrounded weight here.
+   */
+  currentShare: number | undefined;
   /** The weight that was advised last. */
-  advised: number | undefined;
-  /** The weight that replaces `advised`, so that its group keeps its share. */
-  inGroup: number | undefined;
+  advisedWeight: number | undefined;
+  /** The weight that replaces `advisedWeight`, so that the server's group keeps its share. */
+  weightInGroup: number | undefined;
   /** The fraction of its share that the server completed when it last had a backlog. */
-  backoff = 1;
+  backoffFactor = 1;
   /** The fraction of its share that its response times confirm. */
-  confirmed = 1;
-  /** The doubt, 0..1, that its CPU is as slow as its metric claims. Response times must confirm the claim first. */
-  doubt = 1;
+  confirmedFraction = 1;
+  /**
+   * How far a metric that shows its CPU as slow is ignored, from 0 to 1. It falls when response times confirm the
+   * metric.
+   */
+  metricDistrust = 1;
   /** Whether it responds so fast that it is probably failing. */
   isFailingFast = false;
   /** Whether it responded as fast as the others while it was new. */
-  isProven = false;
-  /** The share last claimed for it: the larger of what its metrics suggest and its start share. */
-  claimed: number | undefined;
+  isProvenFast = false;
   /**
-   * The relative share until there is an estimate: from the weights that the kernels had, or from an estimate in
-   * another unit.
+   * The share that it would have had in the last step without the test by response times: the larger of what its
+   * metrics suggest and its start share.
    */
-  fallback: number | undefined;
+  claimedShare: number | undefined;
+  /**
+   * The share to use until there is an estimate: from the weights that the kernels had, or from an estimate in another
+   * unit of work.
+   */
+  fallbackShare: number | undefined;
   /** Number of impossible readings. */
   badReadings = 0;
   lastSample: MetricSample | undefined;
@@ -58,7 +67,7 @@ export class Member {
   lastUtilisation: number | undefined;
   lastRejection: MetricRejection | undefined;
   /** The inputs rejected since the last count, without repeated samples. */
-  uncounted: InputRejection[] = [];
+  pendingRejections: InputRejection[] = [];
   readonly trace = emptyTrace();
 
   constructor(server: WeightedRealServer, nowMs: number, isNew: boolean) {
@@ -70,13 +79,16 @@ export class Member {
 
 /** The servers that share the load now, and their start shares. */
 export interface Pool {
-  readonly members: readonly Member[];
+  readonly members: readonly PoolMember[];
   readonly shares: StartShares;
   /** Whether a configured weight has changed since the last step. */
   readonly isEdited?: boolean;
 }
 
-/** The result of a policy for the whole pool. Results of single servers are in `advised` and `trace` of each member. */
+/**
+ * The result of a policy for the whole pool. Results of single servers are in `advisedWeight` and `trace` of each
+ * member.
+ */
 export interface PolicyOutcome {
   readonly reason: WeightReason;
   readonly isFromLoad: boolean;
@@ -91,11 +103,17 @@ export interface PolicyEngine {
   step(pool: Pool, nowMs: number, elapsedMs: number): PolicyOutcome;
 }
 
-/** The numbers behind the last weight, in the order of the computation. `explain` turns them into text. */
-export interface Trace {
+/**
+ * The numbers behind the last weight, in the order of the computation. `explain` turns them into text. Shares are
+ * relative to the mean of the pool.
+ */
+export interface WeightTrace {
   reason: WeightReason;
+  // The share before any load is measured: from the configured weight or the CPU limit.
   start: number;
+  // The configured weight, as a share.
   configured: number;
+  // The capacity that its metrics suggest, as a share; undefined until it is learnt.
   estimate: number | undefined;
   /** How far the estimate counts, 0..1. The rest is the start share. */
   trust: number;
@@ -105,32 +123,42 @@ export interface Trace {
   cost: number;
   /** The fraction of its CPU limit that counts. */
   usable: number;
+  // The share that follows from the estimate, the start share and the failures.
   relative: number;
+  // How far it has returned to the start share because its metrics are stale, from 0 to 1.
   fade: number;
   isFresh: boolean;
   metricAgeMs: number | undefined;
-  residenceMs: number | undefined;
-  typicalResidenceMs: number | undefined;
+  connectionTimeMs: number | undefined;
+  typicalConnectionTimeMs: number | undefined;
   active: number;
   arrivalsPerSecond: number;
+  // Below 1 while the server has a backlog, so that it can catch up.
   drain: number;
+  // The member's `backoffFactor`, as far as it applies in this step.
   backoff: number;
+  // The member's `confirmedFraction`, as far as it applies in this step.
   confirmed: number;
   /** The fraction of its requests or health checks that fail. */
   failing: number;
+  // The configured share with `base: Policy`, and otherwise 1.
   factor: number;
+  // The target share: the product of `relative` and all factors, within the two limits.
   wanted: number;
-  lower: number;
-  upper: number;
+  lowerLimit: number;
+  upperLimit: number;
+  // The factor for a new server, which rises to 1.
   ramp: number;
+  // The share after the limit for one step, and after the ramp.
   level: number;
   exactWeight: number;
+  // This field and the next two are only for LVSDynamicFeedback.
   aggregateLoad: number | undefined;
-  moved: number | undefined;
+  weightChange: number | undefined;
   loads: readonly (readonly [input: string, value: number, share: number])[];
 }
 
-function emptyTrace(): Trace {
+function emptyTrace(): WeightTrace {
   return {
     reason: 'StartWeight',
     start: 1,
@@ -144,8 +172,8 @@ function emptyTrace(): Trace {
     fade: 0,
     isFresh: false,
     metricAgeMs: undefined,
-    residenceMs: undefined,
-    typicalResidenceMs: undefined,
+    connectionTimeMs: undefined,
+    typicalConnectionTimeMs: undefined,
     active: 0,
     arrivalsPerSecond: 0,
     drain: 1,
@@ -154,13 +182,13 @@ function emptyTrace(): Trace {
     failing: 0,
     factor: 1,
     wanted: 1,
-    lower: 0,
-    upper: Infinity,
+    lowerLimit: 0,
+    upperLimit: Infinity,
     ramp: 1,
     level: 1,
     exactWeight: 0,
     aggregateLoad: undefined,
-    moved: undefined,
+    weightChange: undefined,
     loads: [],
   };
 }

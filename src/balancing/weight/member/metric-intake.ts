@@ -13,7 +13,10 @@ export const rejectionTexts: Readonly<Record<MetricRejection, string>> = {
   TooYoung: 'the server had just been added',
 };
 
-/** A valid sample is left out too, until the connections of a whole window are known. */
+/**
+ * Whether a rejection means that the metric source is faulty. A valid sample is rejected too, until the connections of
+ * a whole window are known.
+ */
 export function isFaultOfSource(rejection: MetricRejection | undefined): boolean {
   return rejection !== undefined && rejection !== 'NotWatched' && rejection !== 'TooYoung';
 }
@@ -27,10 +30,10 @@ export class MetricIntake {
   #takenMs = -Infinity;
 
   offer(sample: MetricSample): void {
-    const isHere = this.#waiting.some(({ timestampMs }) => timestampMs === sample.timestampMs);
-    if (isHere) return;
+    const isDuplicate = this.#waiting.some(({ timestampMs }) => timestampMs === sample.timestampMs);
+    if (isDuplicate) return;
     this.#waiting.push(shortenWindow(sample));
-    if (this.#waiting.length > mostWaiting) this.#waiting.shift();
+    if (this.#waiting.length > maxWaiting) this.#waiting.shift();
   }
 
   /**
@@ -61,21 +64,21 @@ export class MetricIntake {
 /** Timestamps have whole seconds, and clocks in a cluster differ a little. A later timestamp cannot be used yet. */
 const clockToleranceMs = 5000;
 /** Time that the history of connections covers, less a reserve. */
-const oldestMs = 180_000;
-const shortestWindowMs = 5000;
-const longestWindowMs = 120_000;
-const longestStatedWindowMs = 600_000;
+const maxAgeMs = 180_000;
+const minWindowMs = 5000;
+const maxWindowMs = 120_000;
+const maxStatedWindowMs = 600_000;
 /** More than any machine has. The capacity of the server is checked later. */
-const mostCores = 10_000;
-const mostWaiting = 8;
+const maxCores = 10_000;
+const maxWaiting = 8;
 
 /**
  * prometheus-adapter puts a configured window on every sample, usually 5 minutes, even if its query takes the last two
  * scrapes. The history of connections is shorter, so such a sample counts for the end of its window.
  */
 function shortenWindow(sample: MetricSample): MetricSample {
-  const isLong = sample.windowMs > longestWindowMs && sample.windowMs <= longestStatedWindowMs;
-  return isLong ? { ...sample, windowMs: longestWindowMs } : sample;
+  const isLong = sample.windowMs > maxWindowMs && sample.windowMs <= maxStatedWindowMs;
+  return isLong ? { ...sample, windowMs: maxWindowMs } : sample;
 }
 
 function validateSample(sample: MetricSample, nowMs: number): MetricRejection | undefined {
@@ -86,8 +89,8 @@ function validateSample(sample: MetricSample, nowMs: number): MetricRejection | 
   if (values.length === 0 || !Number.isFinite(timestampMs) || !Number.isFinite(windowMs)) return 'NotANumber';
   if (!values.every((value) => Number.isFinite(value))) return 'NotANumber';
   if (values.some((value) => value < 0)) return 'Negative';
-  if (cpuCores !== undefined && utilisation === undefined && cpuCores > mostCores) return 'Huge';
+  if (cpuCores !== undefined && utilisation === undefined && cpuCores > maxCores) return 'Huge';
   if (timestampMs > nowMs + clockToleranceMs) return 'ClockAhead';
-  if (windowMs < shortestWindowMs || windowMs > longestWindowMs) return 'WindowOutOfRange';
-  return nowMs - timestampMs + windowMs > oldestMs ? 'TooOld' : undefined;
+  if (windowMs < minWindowMs || windowMs > maxWindowMs) return 'WindowOutOfRange';
+  return nowMs - timestampMs + windowMs > maxAgeMs ? 'TooOld' : undefined;
 }

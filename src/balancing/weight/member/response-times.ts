@@ -12,24 +12,24 @@ export class ResponseTimes {
 
   add({ atMs, probeMs }: Pick<ConnectionReading, 'atMs' | 'probeMs'>): void {
     if (!(atMs > this.#atMs)) return;
-    const part = 1 - Math.exp((this.#atMs - atMs) / memoryMs);
+    const gain = 1 - Math.exp((this.#atMs - atMs) / timeConstantMs);
     const hasPassed = probeMs !== undefined && Number.isFinite(probeMs) && probeMs >= 0;
     // If no check has passed for a long time, the server is assumed to have none.
     if (!hasPassed && atMs - this.#passedMs > forgetAfterMs) return;
     this.#atMs = atMs;
-    this.#failing += part * ((hasPassed ? 0 : 1) - this.#failing);
+    this.#failing += gain * ((hasPassed ? 0 : 1) - this.#failing);
     if (!hasPassed) return;
     this.#passedMs = atMs;
-    // It begins as a plain mean, or the first check would outweigh those of the next 20 seconds.
-    this.#meanMs += Math.max(part, 1 / ++this.#passes) * (probeMs - this.#meanMs);
+    // The average begins as a plain mean. Otherwise the first check would outweigh those of the next 20 seconds.
+    this.#meanMs += Math.max(gain, 1 / ++this.#passes) * (probeMs - this.#meanMs);
     // After a hang, the mean would show the server as slow for minutes, so it is reset.
-    if (probeMs * muchFaster >= this.#meanMs) this.#slowAtMs = atMs;
+    if (probeMs * recoveryRatio >= this.#meanMs) this.#slowAtMs = atMs;
     else if (atMs - this.#slowAtMs > recoveredAfterMs) this.#meanMs = probeMs;
   }
 
   /** Returns the mean response time, or undefined if no health check has measured it recently. */
   meanMs(nowMs: number): number | undefined {
-    return nowMs - this.#passedMs < memoryMs ? this.#meanMs : undefined;
+    return nowMs - this.#passedMs < timeConstantMs ? this.#meanMs : undefined;
   }
 
   /** The fraction of the health checks that fail. */
@@ -38,9 +38,12 @@ export class ResponseTimes {
   }
 }
 
-const memoryMs = 30_000;
-/** A smaller factor can occur by chance on a busy server. */
-const muchFaster = 8;
+const timeConstantMs = 30_000;
+/**
+ * A server has recovered from a hang if its checks are this many times faster than the mean. A smaller ratio can occur
+ * by chance on a busy server.
+ */
+const recoveryRatio = 8;
 /** Two health checks at the usual interval. */
 const recoveredAfterMs = 6000;
 const forgetAfterMs = 300_000;

@@ -2,7 +2,7 @@ import { ConnectionHistory, type HistoryPoint } from './connection-history.ts';
 import type { ConnectionReading } from '../types.ts';
 
 /** The connections of a real server in a span of time. Totals are interpolated, so there are fractions. */
-export interface Flow {
+export interface ConnectionFlow {
   readonly spanMs: number;
   readonly arrivals: number;
   readonly completions: number;
@@ -17,7 +17,10 @@ export interface Flow {
 export class ServerConnections {
   readonly #sources = new Map<string, Source>();
 
-  /** @returns whether the reading is plausible */
+  /**
+   * @param isOwn whether the reading is for the virtual service whose weights are computed
+   * @returns whether the reading is plausible
+   */
   add(reading: ConnectionReading, isOwn: boolean): boolean {
     const key = `${reading.director} ${reading.virtualService ?? ''}`;
     const copies = reading.synchronisedConnections ?? 0;
@@ -83,7 +86,7 @@ export class ServerConnections {
    * @returns undefined if a director did not cover the whole span, or its counter restarted in it, because the counts
    * of the other directors would be mistaken for the total
    */
-  flowBetween(fromMs: number, toMs: number, scope: Scope): Flow | undefined {
+  flowBetween(fromMs: number, toMs: number, scope: Scope): ConnectionFlow | undefined {
     let arrivals = 0;
     const read: Source[] = [];
     for (const source of this.#sources.values()) {
@@ -92,7 +95,7 @@ export class ServerConnections {
       const isSilent = toMs > history.lastReadingMs + goneAfterMs;
       if (isSilent && fromMs > history.lastReadingMs + goneAfterMs) continue;
       if (isSilent || history.knownSinceMs > fromMs) return undefined;
-      if (history.brokenAtMs > fromMs && history.brokenAtMs - longestBreakMs < toMs) return undefined;
+      if (history.brokenAtMs > fromMs && history.brokenAtMs - restartUncertaintyMs < toMs) return undefined;
       history.read(fromMs, source.from);
       history.read(toMs, source.to);
       arrivals += source.to.total - source.from.total;
@@ -110,9 +113,11 @@ export class ServerConnections {
 /** The connections of this virtual service, or all connections that use the CPU of the pod. */
 export type Scope = 'VirtualService' | 'Pod';
 
+/** The counters of one director for one virtual service. */
 interface Source {
   readonly history: ConnectionHistory;
   readonly isOwn: boolean;
+  // Sources of one group have copies of each other's connections, made by the sync daemon.
   group: string;
   /** Reused, so that a tick over thousands of servers allocates nothing. */
   readonly from: HistoryPoint;
@@ -123,8 +128,9 @@ interface Source {
 const goneAfterMs = 10_000;
 const forgetAfterMs = 300_000;
 /** The uncertainty of a counter restart, which happens at some time between two readings. */
-const longestBreakMs = 10_000;
+const restartUncertaintyMs = 10_000;
 
+/** Adds up a value over the sources. Within a sync group only the highest counts, because the others are copies. */
 function sumOverGroups(sources: Iterable<Source>, scope: Scope, value: (source: Source) => number): number {
   let sum = 0;
   let groups: Map<string, number> | undefined;

@@ -1,13 +1,16 @@
 import type { WeightedRealServer } from '../types.ts';
 
 export interface StartShares {
+  /** What a configured weight means. `Prior`: the start weight. `Policy`: a fixed factor on the computed weight. */
   readonly base: 'Prior' | 'Policy';
   /** The configured weights, relative to their mean. */
   readonly configured: readonly number[];
   /** The share before the load is known and after metrics were missing for too long, relative to the mean. */
   readonly start: readonly number[];
   readonly origin: 'CpuLimits' | 'CpuRequests' | 'ConfiguredWeights' | 'Nothing';
-  /** The CPU capacity of each server in cores, which divides its CPU use; undefined unless it is known for all. */
+  /**
+   * The CPU capacity of each server in cores, by which its CPU use is divided; undefined unless it is known for all.
+   */
   readonly capacities: readonly number[] | undefined;
 }
 
@@ -45,6 +48,7 @@ export function computeStartShares(
 
 export const defaultWeight = 100;
 
+/** Divides the values by their mean. */
 export function toShares(values: readonly number[]): number[] {
   const mean = values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length);
   return values.map((value) => (mean > 0 ? value / mean : 1));

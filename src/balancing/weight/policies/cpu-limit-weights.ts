@@ -2,7 +2,7 @@ import { greatestCommonDivisor } from '#base';
 import { defaultWeight } from '../member/start-shares.ts';
 import type { PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
 import type { WeightedRealServer } from '../types.ts';
-import { weightReasons } from '../shares/verdict.ts';
+import { weightReasons } from '../shares/weight-reasons.ts';
 import { wholeWeight } from '../shares/whole-weights.ts';
 
 /**
@@ -20,7 +20,7 @@ export class CpuLimitWeights implements PolicyEngine {
   step({ members, shares }: Pool): PolicyOutcome {
     const servers = members.map(({ server }) => server);
     const cores = declaredCores(servers);
-    const known = cores.filter((one) => one !== undefined).toSorted((a, b) => a - b);
+    const known = cores.filter((value) => value !== undefined).toSorted((a, b) => a - b);
     const typical = known[Math.floor((known.length - 1) / 2)] ?? 1;
     const sizes = servers.map(
       ({ configuredWeight = defaultWeight }, index) => configuredWeight * (cores[index] ?? typical),
@@ -32,7 +32,7 @@ export class CpuLimitWeights implements PolicyEngine {
       trace.start = (cores[index] ?? typical) / typical;
       trace.exactWeight = weights[index] ?? this.#meanWeight;
       trace.reason = cores[index] === undefined ? 'NoCPULimit' : 'CPULimit';
-      member.advised = wholeWeight(trace.exactWeight);
+      member.advisedWeight = wholeWeight(trace.exactWeight);
     }
     const missing = members.length - known.length;
     const isKnown = known.length > 0;
@@ -59,15 +59,16 @@ function declaredCores(servers: readonly WeightedRealServer[]): readonly (number
  * cores become 4, 8 and 16. wrr needs that, because a server that gets 5 % more than it can handle never catches up.
  */
 export function keepRatios(sizes: readonly number[], mean: number): readonly number[] {
-  const parts = sizes.map((size) => Math.max(1, Math.round(size * partsOfSize)));
+  const parts = sizes.map((size) => Math.max(1, Math.round(size * partsPerUnit)));
   const divisor = parts.reduce(greatestCommonDivisor, 0);
   const sum = parts.reduce((total, part) => total + part, 0);
   const smallestMean = sum / parts.length / divisor;
-  if (smallestMean > mostOfMean * mean) return parts.map((part) => (part * mean * parts.length) / sum);
+  if (smallestMean > maxMeanRatio * mean) return parts.map((part) => (part * mean * parts.length) / sum);
   const times = Math.max(1, Math.floor(mean / smallestMean));
   return parts.map((part) => (part / divisor) * times);
 }
 
 /** Sizes are cores times weights, and Kubernetes counts thousandths of a core. */
-const partsOfSize = 1000;
-const mostOfMean = 1.6;
+const partsPerUnit = 1000;
+/** Exact ratios may raise the mean weight by at most this factor. Beyond that, the weights are scaled and rounded. */
+const maxMeanRatio = 1.6;

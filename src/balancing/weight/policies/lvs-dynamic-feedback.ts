@@ -1,20 +1,21 @@
 import { measureFreshness } from '../member/freshness.ts';
-import type { Member, PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
+import type { PoolMember, PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
 import { completeLoadShares, type LoadShares, type LvsDynamicFeedbackPolicy } from '../policy.ts';
 import { defaultWeight } from '../member/start-shares.ts';
 import { takeMetrics } from '../shares/take-metrics.ts';
-import { explainOutcome } from '../shares/verdict.ts';
+import { explainOutcome } from '../shares/weight-reasons.ts';
 import { wholeWeight } from '../shares/whole-weights.ts';
 
 /**
- * The formula that the authors of LVS published for their monitor daemon. Each input of a server is scaled so that 1
- * is full. The inputs are added with the shares R1 to R6. The weight changes by the cube root of the distance to a
- * target.
+ * The formula that the authors of LVS published for their monitor daemon. Each input of a server is scaled so that 1 is
+ * full. The aggregate load is the weighted mean of six inputs: new connections, CPU, disk, memory, processes and
+ * response time (their coefficients are R1 to R6 in the publication). The weight changes by the cube root of the
+ * distance to a target.
  *
- * The formula has a known weakness: the target is absolute. If all servers are less busy than the target, every
- * weight rises to its upper limit, and the ratios are those of the start weights.
+ * The formula has a known weakness: the target is absolute. If all servers are less busy than the target, every weight
+ * rises to its upper limit, and the ratios are those of the start weights.
  *
- * An input that no source reports is left out, and the others share its share.
+ * An input that no source reports is left out, and the others count for more.
  */
 export class LvsDynamicFeedback implements PolicyEngine {
   readonly periodMs: number;
@@ -23,7 +24,7 @@ export class LvsDynamicFeedback implements PolicyEngine {
   readonly #fixedMean: number | undefined;
   #meanWeight = defaultWeight;
   #firstStepMs: number | undefined;
-  #movedMs = -Infinity;
+  #lastChangeMs = -Infinity;
 
   /** @param fixedMean the mean of the start weights; if undefined, the mean of the configured weights */
   constructor(policy: LvsDynamicFeedbackPolicy, fixedMean: number | undefined) {
@@ -46,8 +47,8 @@ export class LvsDynamicFeedback implements PolicyEngine {
       responseMs: meanOf(members.map(({ lastSample }) => lastSample?.responseMs)),
     };
     // A server that is added or removed must not change the weights of the others early.
-    const isDue = nowMs - this.#movedMs >= this.periodMs;
-    if (isDue) this.#movedMs = nowMs;
+    const isDue = nowMs - this.#lastChangeMs >= this.periodMs;
+    if (isDue) this.#lastChangeMs = nowMs;
     for (const [index, member] of members.entries()) {
       const { trace } = member;
       trace.start = shares.start[index] ?? 1;
@@ -57,32 +58,33 @@ export class LvsDynamicFeedback implements PolicyEngine {
       trace.loads = this.#loads(member, arrivals[index], means);
       trace.aggregateLoad = trace.isFresh ? aggregate(trace.loads) : undefined;
       trace.estimate = trace.aggregateLoad;
-      this.#move(member, isDue);
+      this.#updateWeight(member, isDue);
     }
-    const heardMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
-    const hasReadings = nowMs - heardMs < 15_000;
+    const lastReadingMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
+    const hasReadings = nowMs - lastReadingMs < 15_000;
     return explainOutcome(members, {
       ...freshness,
       hasReadings,
       isIdle: false,
-      isUntested: false,
+      isUnverifiable: false,
       isHarmful: false,
       hasMetrics: true,
       lacksLimits:
-        this.#shares.cpu > 0 && members.some((one) => one.trace.isFresh && one.lastUtilisation === undefined),
+        this.#shares.cpu > 0 &&
+        members.some((member) => member.trace.isFresh && member.lastUtilisation === undefined),
     });
   }
 
-  #arrivals({ connections }: Member, nowMs: number): number | undefined {
+  #arrivals({ connections }: PoolMember, nowMs: number): number | undefined {
     const { untilMs } = connections.knownSpan(nowMs, 'VirtualService');
     return connections.flowBetween(untilMs - this.periodMs, untilMs, 'VirtualService')?.arrivals;
   }
 
   #loads(
-    { lastSample, lastUtilisation, trace }: Member,
+    { lastSample, lastUtilisation, trace }: PoolMember,
     arrivals: number | undefined,
     means: PoolMeans,
-  ): Trace {
+  ): LoadInputs {
     const { input, cpu, disk, memory, processes, response } = this.#shares;
     if (!trace.isFresh || lastSample === undefined) return [];
     const all: [string, number | undefined, number][] = [
@@ -98,24 +100,28 @@ export class LvsDynamicFeedback implements PolicyEngine {
     );
   }
 
-  #move(member: Member, isDue: boolean): void {
+  #updateWeight(member: PoolMember, isDue: boolean): void {
     const { trace } = member;
     const { gain = 5, target = 0.95, scale = 10, floor = 1, threshold = 1 } = this.#policy;
     const base = trace.start * this.#meanWeight;
-    trace.lower = floor * base;
-    trace.upper = scale * base;
-    const old = member.level ?? member.server.effectiveWeight ?? base;
+    trace.lowerLimit = floor * base;
+    trace.upperLimit = scale * base;
+    const old = member.currentShare ?? member.server.effectiveWeight ?? base;
     const step =
       trace.aggregateLoad === undefined || !isDue ? 0 : gain * Math.cbrt(target - trace.aggregateLoad);
-    if (isDue) trace.moved = step;
+    if (isDue) trace.weightChange = step;
     const moved = old + step;
+    // While metrics are stale, `fade` goes from 0 to 1, and the weight returns to the start weight.
     const faded = moved + (base - moved) * trace.fade;
-    member.level = Math.min(trace.upper, Math.max(trace.lower, faded));
-    trace.level = member.level / this.#meanWeight;
-    trace.exactWeight = member.level;
-    const known = member.advised ?? member.server.effectiveWeight;
-    const isMoved = known === undefined || known < 1 || Math.abs(member.level - known) > threshold;
-    member.advised = isMoved ? wholeWeight(member.level) : known;
+    member.currentShare = Math.min(trace.upperLimit, Math.max(trace.lowerLimit, faded));
+    trace.level = member.currentShare / this.#meanWeight;
+    trace.exactWeight = member.currentShare;
+    const currentWeight = member.advisedWeight ?? member.server.effectiveWeight;
+    const isMoved =
+      currentWeight === undefined ||
+      currentWeight < 1 ||
+      Math.abs(member.currentShare - currentWeight) > threshold;
+    member.advisedWeight = isMoved ? wholeWeight(member.currentShare) : currentWeight;
   }
 }
 
@@ -124,10 +130,10 @@ interface PoolMeans {
   readonly responseMs: number | undefined;
 }
 
-type Trace = Member['trace']['loads'];
+type LoadInputs = PoolMember['trace']['loads'];
 
 /** AGGREGATE_LOAD: the mean of the inputs, weighted by their shares. */
-function aggregate(loads: Trace): number | undefined {
+function aggregate(loads: LoadInputs): number | undefined {
   const shares = loads.reduce((sum, [, , share]) => sum + share, 0);
   if (shares <= 0) return undefined;
   return loads.reduce((sum, [, value, share]) => sum + value * share, 0) / shares;

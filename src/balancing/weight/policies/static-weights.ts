@@ -7,15 +7,15 @@ export class StaticWeights implements PolicyEngine {
   readonly periodMs = 5000;
   readonly #outcome: PolicyOutcome;
 
-  /** @param obstacle why a dynamic policy cannot work with this scheduler */
-  constructor(policy: WeightPolicy, obstacle: string | undefined) {
-    const isHindered = policy.type !== 'Static' && obstacle !== undefined;
+  /** @param blocker why a dynamic policy cannot work with this scheduler */
+  constructor(policy: WeightPolicy, blocker: string | undefined) {
+    const isBlocked = policy.type !== 'Static' && blocker !== undefined;
     this.#outcome = {
-      reason: isHindered ? 'SchedulerIgnoresWeights' : 'Configured',
+      reason: isBlocked ? 'SchedulerIgnoresWeights' : 'Configured',
       isFromLoad: false,
       isPanic: false,
-      message: isHindered
-        ? `Weights do not follow the load: ${obstacle}.`
+      message: isBlocked
+        ? `Weights do not follow the load: ${blocker}.`
         : 'The policy is Static, so the configured weights are used.',
     };
   }
@@ -24,7 +24,7 @@ export class StaticWeights implements PolicyEngine {
     for (const [index, member] of members.entries()) {
       member.trace.reason = this.#outcome.reason;
       member.trace.configured = shares.configured[index] ?? 1;
-      member.advised = member.server.configuredWeight ?? defaultWeight;
+      member.advisedWeight = member.server.configuredWeight ?? defaultWeight;
     }
     return this.#outcome;
   }

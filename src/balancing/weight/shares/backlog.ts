@@ -5,9 +5,9 @@
  * backlog, it gets less than its share. It also works at full capacity then, so the rate at which it completes
  * connections is its capacity, whatever its CPU metric says.
  */
-import type { Member } from '../member/member.ts';
+import type { PoolMember } from '../member/member.ts';
 import { sum } from '../member/statistics.ts';
-import type { Residence } from './residence.ts';
+import type { ConnectionStats } from './connection-stats.ts';
 
 /**
  * Returns the fraction of its share that a server with a backlog gets, so that the backlog clears within seconds.
@@ -17,54 +17,65 @@ import type { Residence } from './residence.ts';
  *
  * @param typicalMs how long a connection takes on a server without a backlog; up to twice that is not a backlog
  */
-export function drainFactor(residence: Residence, typicalMs: number): number {
-  const { residenceMs, completionsPerSecond, active } = residence;
+export function computeBacklogFactor(stats: ConnectionStats, typicalMs: number): number {
+  const { connectionTimeMs, completionsPerSecond, active } = stats;
   // Requests that finish between two readings give no time to compare.
-  if (residenceMs === undefined || residenceMs <= 0 || completionsPerSecond <= 0) return 1;
+  if (connectionTimeMs === undefined || connectionTimeMs <= 0 || completionsPerSecond <= 0) return 1;
   // A few connections can overlap by chance.
   if (active <= fewConnections) return 1;
   const backlogSeconds = active / completionsPerSecond - (2 * typicalMs) / 1000;
   // If requests themselves take seconds, the limit is a number of requests and not a time.
-  const withinSeconds = Math.max(shortestDrainSeconds, (5 * typicalMs) / 1000);
+  const withinSeconds = Math.max(minCatchUpSeconds, (5 * typicalMs) / 1000);
   const bySeconds = Math.max(minFactorBySeconds, 1 - backlogSeconds / withinSeconds);
-  const byResidence = Math.max(minFactorByResidence, Math.sqrt((backlogRatio * typicalMs) / residenceMs));
-  return Math.min(1, bySeconds, byResidence);
+  const byConnectionTime = Math.max(
+    minFactorByConnectionTime,
+    Math.sqrt((backlogRatio * typicalMs) / connectionTimeMs),
+  );
+  return Math.min(1, bySeconds, byConnectionTime);
 }
 
-/** One step of the controller: a change of weights shows its effect in the next one. */
-const shortestDrainSeconds = 5;
+/**
+ * A backlog should clear in no less than one step of the controller, because a change of weights shows its effect only
+ * in the next step.
+ */
+const minCatchUpSeconds = 5;
 const minFactorBySeconds = 0.1;
 const fewConnections = 4;
-/** In a busy pool, connections stay twice as long at one server as at another by chance. */
+/**
+ * Only beyond this multiple of the typical time is there a backlog. In a busy pool, connections stay twice as long at
+ * one server as at another by chance.
+ */
 const backlogRatio = 3;
-const minFactorByResidence = 0.5;
-/** Below this factor a server works at full capacity. */
+const minFactorByConnectionTime = 0.5;
+/** A server for which `computeBacklogFactor` gives less than this works at full capacity. */
 export const saturatedBelow = 0.9;
 
 /**
- * Lowers `backoff` of saturated members so that each gets no more than it completes. It sets a share of all arrivals
- * instead of stepping down, so using the same numbers twice does no harm.
+ * Lowers `backoffFactor` of saturated members so that each gets no more than it completes. The factor multiplies
+ * `trace.relative`, the share from the server's estimated capacity. It is computed from a share of all arrivals instead
+ * of stepping down, so using the same numbers twice does no harm.
  */
 export function capAtCompletions(
-  members: readonly Member[],
-  residences: readonly Residence[],
+  members: readonly PoolMember[],
+  connectionStats: readonly ConnectionStats[],
   saturated: ReadonlySet<number>,
 ): void {
-  const arrivals = sum(residences.map(({ arrivalsPerSecond }) => arrivalsPerSecond));
+  const arrivals = sum(connectionStats.map(({ arrivalsPerSecond }) => arrivalsPerSecond));
   if (saturated.size === 0 || arrivals <= 0) return;
-  const share = (index: number): number => (residences[index]?.completionsPerSecond ?? 0) / arrivals;
+  const share = (index: number): number => (connectionStats[index]?.completionsPerSecond ?? 0) / arrivals;
   const saturatedShare = sum([...saturated].map(share));
   let others = 0;
-  for (const [index, { trace, backoff }] of members.entries())
-    if (!saturated.has(index)) others += trace.relative * backoff;
+  for (const [index, { trace, backoffFactor }] of members.entries())
+    if (!saturated.has(index)) others += trace.relative * backoffFactor;
   // If nearly all servers have a backlog, moving load between them does not help.
   if (saturatedShare > maxSaturatedShare || others <= 0) return;
   for (const index of saturated) {
     const member = members[index];
     if (member === undefined) continue;
-    const level = (share(index) / (1 - saturatedShare)) * others;
-    const most = level / Math.max(1e-9, member.trace.relative);
-    if (most < member.backoff) member.backoff = Math.max(most, member.backoff / 4);
+    const cappedShare = (share(index) / (1 - saturatedShare)) * others;
+    const maxBackoff = cappedShare / Math.max(1e-9, member.trace.relative);
+    if (maxBackoff < member.backoffFactor)
+      member.backoffFactor = Math.max(maxBackoff, member.backoffFactor / 4);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Member } from '../member/member.ts';
+import type { PoolMember } from '../member/member.ts';
 import { clamp, quantile, sum } from '../member/statistics.ts';
 
 /** The response time of a server. */
@@ -6,7 +6,7 @@ export interface ResponseTime {
   /** Undefined if unknown. */
   readonly ms: number | undefined;
   /** The number of observations behind `ms`; Infinity for a direct measurement. */
-  readonly seen: number;
+  readonly sampleCount: number;
   /** Connections that completed in the same span. */
   readonly completions?: number;
   /** Mean of the connections that were open. */
@@ -22,83 +22,102 @@ export interface PoolResponseTimes {
 }
 
 /**
- * Lowers the shares that response times do not confirm.
+ * Lowers the shares that response times do not confirm. A share is a weight relative to the mean of the pool.
  *
- * A metric or a CPU limit only claims that a server has capacity: the metric may miss half of the work, and the node
+ * A metric or a CPU limit only suggests that a server has capacity: the metric may miss half of the work, and the node
  * may have no room. The response time that clients see is the test. A server with the mean share or more may take the
  * typical time; one with half of the mean share may take twice as long. So no server queues more requests than usual,
  * unless it has more cores. A slower server loses share until this holds again.
  *
- * Conversely, a metric may understate a server's capacity because a backup uses its CPU. If the server responds faster
- * than such a server could, the metric is doubted, and its share returns to the start share.
+ * Conversely, a metric may understate a server's capacity because a backup job uses its CPU. If the server responds
+ * faster than it could with so slow a CPU, the metric is distrusted, and its share returns to the start share.
  */
 export function confirmShares(
-  members: readonly Member[],
+  members: readonly PoolMember[],
   { connections, probes, areLong }: PoolResponseTimes,
-  { steps, ageMs, countsConnections, hasIdle }: Pace,
+  { steps, ageMs, countsConnections, hasIdleConnections }: ConfirmOptions,
 ): void {
   const times = connections ?? [];
   const typicalMs = quantile(times.map(msOf), median);
   const shortMs = countsConnections ? quantile(times.map(msOf), lowerQuartile) : typicalMs;
   const typicalProbeMs = quantile(probes.map(msOf), median);
   const startupGain = countsConnections ? 1 + initialStartupGain * Math.exp(-ageMs / startupMs) : 1;
-  const pace = steps * (countsConnections || areLong ? startupGain : wrrDamping(times));
+  const adaptationRate = steps * (countsConnections || areLong ? startupGain : wrrDamping(times));
   const minFactor = countsConnections ? maxFallIfCounted ** startupGain : maxFall;
   const meanArrivals = sum(members.map(({ trace }) => trace.arrivalsPerSecond)) / members.length;
   for (const [index, member] of members.entries()) {
-    const { level = 1 } = member;
-    const allowed = Math.log(tolerance * Math.max(1, 1 / level));
-    const byProbes = compare(probes[index]?.ms, typicalProbeMs);
-    const probe = byProbes - allowed;
-    const { ms, seen = 0 } = times[index] ?? {};
+    const { currentShare = 1 } = member;
+    // All differences below are logarithms of ratios, so 0 means equal.
+    const allowedSlowness = Math.log(tolerance * Math.max(1, 1 / currentShare));
+    const probeSlowness = logTimeRatio(probes[index]?.ms, typicalProbeMs);
+    const probeExcess = probeSlowness - allowedSlowness;
+    const { ms, sampleCount = 0 } = times[index] ?? {};
     // A single health check is noisy, so connections count more if there are enough of them.
-    const trust = seen / (seen + samplesForHalfTrust);
+    const trust = sampleCount / (sampleCount + samplesForHalfTrust);
     // On a slow CPU each request takes longer, which the estimate already reflects.
-    const known = Math.min(0, Math.log(member.trace.speed));
-    const referenceMs = Math.max(level > largeShare ? shortMs : typicalMs, timeByChance(times[index]));
-    const waiting = compare(ms, referenceMs, usualDistanceMs) + known;
+    const cpuCorrection = Math.min(0, Math.log(member.trace.speed));
+    const referenceMs = Math.max(currentShare > largeShare ? shortMs : typicalMs, timeByChance(times[index]));
+    const connectionSlowness = logTimeRatio(ms, referenceMs, usualDistanceMs) + cpuCorrection;
     const excess =
       connections === undefined
-        ? keptOpenGain * probe
+        ? keptOpenGain * probeExcess
         : Math.max(
             // If few connections were seen, fast health checks are enough for a share to recover.
-            trust * (waiting - allowed) + (1 - trust) * Math.min(0, probe),
-            Math.min(probe - probeMargin, slowestPossible(times[index], typicalMs) - allowed),
-            areLong && probe > 0 ? longLivedGain * probe : -Infinity,
+            trust * (connectionSlowness - allowedSlowness) + (1 - trust) * Math.min(0, probeExcess),
+            Math.min(probeExcess - probeMargin, slowestPossible(times[index], typicalMs) - allowedSlowness),
+            areLong && probeExcess > 0 ? longLivedGain * probeExcess : -Infinity,
           );
     // Without fresh metrics, weights stop rising.
     const hasStaleMetrics = member.lastSample !== undefined && !member.trace.isFresh;
-    // Where idle connections are uneven, the scheduler itself overloads a server, which says nothing of its capacity.
-    const isOverfed = hasIdle && member.trace.arrivalsPerSecond > Math.max(1, level) * meanArrivals;
+    // If idle connections are spread unevenly, wlc sends too many new ones to a server that has few. That server's
+    // slowness says nothing of its capacity.
+    const getsExcessArrivals =
+      hasIdleConnections && member.trace.arrivalsPerSecond > Math.max(1, currentShare) * meanArrivals;
     const maxFactor = hasStaleMetrics ? 1 : maxRise;
-    member.confirmed *= clamp(Math.exp(-gain * pace * excess), isOverfed ? 1 : minFactor, maxFactor);
+    member.confirmedFraction *= clamp(
+      Math.exp(-gain * adaptationRate * excess),
+      getsExcessArrivals ? 1 : minFactor,
+      maxFactor,
+    );
+    // `start` is the share before any load is known, and `relative` the share that the metrics suggest.
     const { start, relative } = member.trace;
-    member.confirmed = Math.max(member.confirmed, minConfirmed * Math.min(1, start / relative));
-    if (connections !== undefined) weighDoubt(member, compare(ms, typicalMs), trust * steps);
-    else if (probes[index]?.ms !== undefined) weighDoubt(member, byProbes, steps);
+    member.confirmedFraction = Math.max(
+      member.confirmedFraction,
+      minConfirmed * Math.min(1, start / relative),
+    );
+    if (connections !== undefined) updateDistrust(member, logTimeRatio(ms, typicalMs), trust * steps);
+    else if (probes[index]?.ms !== undefined) updateDistrust(member, probeSlowness, steps);
   }
   normalize(members);
 }
 
 /**
- * Updates the doubt in a server's metric. A slow CPU shows at least partly in response times, so the slower a metric
- * claims it to be, the sooner typical response times refute the claim.
+ * Updates how far a metric that shows a server's CPU as slow is distrusted. A slow CPU shows at least partly in
+ * response times. So the slower the metric says it is, the sooner typical response times refute the metric.
  *
  * @param logSlowness the logarithm of its response time relative to the typical one
  */
-function weighDoubt(member: Member, logSlowness: number, steps: number): void {
+function updateDistrust(member: PoolMember, logSlowness: number, steps: number): void {
   const cost = Math.log(member.trace.cost);
-  const missing = minVisibleCost * cost - logSlowness;
-  member.doubt = Math.min(1, Math.max(0, member.doubt + doubtGain * steps * missing));
+  const missingSlowness = minVisibleCost * cost - logSlowness;
+  member.metricDistrust = Math.min(
+    1,
+    Math.max(0, member.metricDistrust + distrustGain * steps * missingSlowness),
+  );
 }
 
-/** The factor that applies. Among equal servers, chance lowers `confirmed` a little, which must not move weights. */
-export function confirmedWithoutNoise({ confirmed, trace }: Member): number {
+/**
+ * Returns `confirmedFraction` without its noise. Among equal servers, chance lowers it a little, which must not move
+ * weights.
+ */
+export function confirmedWithoutNoise({ confirmedFraction, trace }: PoolMember): number {
   const isTypical = Math.abs(trace.relative / trace.start - 1) < noiseBand;
-  return isTypical ? Math.min(1, confirmed + Math.max(0, confirmed - (1 - 2 * noiseBand))) : confirmed;
+  return isTypical
+    ? Math.min(1, confirmedFraction + Math.max(0, confirmedFraction - (1 - 2 * noiseBand)))
+    : confirmedFraction;
 }
 
-export interface Pace {
+export interface ConfirmOptions {
   /** The time since the last call, in units of the usual period. */
   readonly steps: number;
   /** How long the pool has been known. In its first minute nothing is confirmed, so shares adapt faster. */
@@ -109,17 +128,23 @@ export interface Pace {
    */
   readonly countsConnections: boolean;
   /** Whether the scheduler is like wlc, and counts many idle connections. */
-  readonly hasIdle: boolean;
+  readonly hasIdleConnections: boolean;
 }
 
-/** Treats capacity claimed beyond the start share as unconfirmed, so that it takes effect over minutes. */
-export function noteClaims(members: readonly Member[]): void {
+/**
+ * When the metrics suggest a larger share than before, beyond the start share, `confirmedFraction` falls by the same
+ * ratio. The gain thus takes effect over minutes, as response times confirm it.
+ */
+export function deferUnconfirmedGains(members: readonly PoolMember[]): void {
   for (const member of members) {
     const { relative, start } = member.trace;
     const claimed = Math.max(relative, start);
-    // The first claim is the weight in the kernels, or the start share.
-    member.confirmed = Math.min(1, (member.confirmed * (member.claimed ?? claimed)) / claimed);
-    member.claimed = claimed;
+    // The first value comes from the weight in the kernels, or from the start share, and needs no confirmation.
+    member.confirmedFraction = Math.min(
+      1,
+      (member.confirmedFraction * (member.claimedShare ?? claimed)) / claimed,
+    );
+    member.claimedShare = claimed;
   }
 }
 
@@ -133,13 +158,16 @@ function wrrDamping(times: readonly ResponseTime[]): number {
 }
 
 /** The log ratio of two times; 0 if `ms` is unknown or network distance explains the difference. */
-function compare(ms: number | undefined, otherMs: number, distanceMs = 0): number {
+function logTimeRatio(ms: number | undefined, otherMs: number, distanceMs = 0): number {
   if (ms === undefined) return 0;
   const beyondMs = Math.max(0, Math.abs(ms - otherMs) - distanceMs) * Math.sign(ms - otherMs);
   return Math.log((otherMs + beyondMs + networkMs) / (otherMs + networkMs));
 }
 
-/** The part of a server's time that a few sampled connections explain. Its equals may have had none sampled. */
+/**
+ * How much of a server's connection time may be chance. Directors sample once a second, and may catch a few connections
+ * open on one server and none on an equal one.
+ */
 function timeByChance(time: ResponseTime | undefined): number {
   const { ms = 0, completions = 0 } = time ?? {};
   return Math.min(ms, (1000 * seenByChance) / completions);
@@ -150,36 +178,53 @@ function timeByChance(time: ResponseTime | undefined): number {
  * because a health check can be slow for reasons of its own.
  */
 function slowestPossible(time: ResponseTime | undefined, typicalMs: number): number {
-  const { seen = 0, completions = 0 } = time ?? {};
-  return Math.log((seen + 2 * Math.sqrt(seen) + 2) / ((completions * typicalMs) / 1000));
+  const { sampleCount = 0, completions = 0 } = time ?? {};
+  return Math.log((sampleCount + 2 * Math.sqrt(sampleCount) + 2) / ((completions * typicalMs) / 1000));
 }
 
 /** Normalizes the factors, since only ratios count. The faster half gets 1, so that chance alone lowers no share. */
-function normalize(members: readonly Member[]): void {
-  const sorted = members.map(({ confirmed }) => Math.min(1, confirmed)).toSorted((a, b) => a - b);
+function normalize(members: readonly PoolMember[]): void {
+  const sorted = members
+    .map(({ confirmedFraction }) => Math.min(1, confirmedFraction))
+    .toSorted((a, b) => a - b);
   const usual = sorted[Math.ceil((sorted.length - 1) * referenceQuantile)] ?? 1;
   for (const member of members)
-    member.confirmed = Math.min(member.isFailingFast ? failFastCap : 1, member.confirmed / usual);
+    member.confirmedFraction = Math.min(
+      member.isFailingFast ? failFastCap : 1,
+      member.confirmedFraction / usual,
+    );
 }
 
 const msOf = ({ ms }: ResponseTime): number | undefined => ms;
-/** With this tolerance, a claim is confirmed if all servers respond alike, as when network latency dominates. */
+/**
+ * A server may be this much slower than allowed without losing share. So a share is confirmed if all servers respond
+ * alike, as when network latency dominates.
+ */
 const tolerance = 1.15;
+/** Shares within this fraction of the start share count as equal. */
 const noiseBand = 0.2;
 const median = 0.5;
 const lowerQuartile = 0.25;
 const fewActive = 2;
+/** A server above this share is compared with the faster quarter, if the scheduler counts connections. */
 const largeShare = 1.1;
 const initialStartupGain = 3;
 const startupMs = 40_000;
-const doubtGain = 0.2;
+const distrustGain = 0.2;
+/** At least this part of a CPU's slowness, as a log ratio, shows in response times. */
 const minVisibleCost = 0.25;
+/**
+ * While connections show response times too, a health check alone must be twice as slow as allowed to lower a share.
+ */
 const probeMargin = Math.log(2);
 /** At twice the allowed time, a share falls by a third in half a minute. With more gain, weights would follow noise. */
 const gain = 0.1;
-/** Long-lived connections follow a weight late, so the full gain would overshoot. */
+/**
+ * The gain for health checks if clients keep connections open. These follow a weight late, so the full gain would
+ * overshoot.
+ */
 const keptOpenGain = 0.3;
-/** Connections that stay open for only seconds follow a weight sooner. */
+/** The gain for health checks if connections stay open for only seconds, and so follow a weight sooner. */
 const longLivedGain = 0.5;
 const samplesForHalfTrust = 10;
 const seenByChance = 3;

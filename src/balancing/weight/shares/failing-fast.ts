@@ -1,11 +1,12 @@
-import type { Member } from '../member/member.ts';
-import { toResponseTimes, comparePool, type Residence } from './residence.ts';
+import type { PoolMember } from '../member/member.ts';
+import { toResponseTimes, summarizeConnectionTimes, type ConnectionStats } from './connection-stats.ts';
 
 /**
- * Finds servers that are probably failing because they respond in a fifth of the time of the fastest quarter. That time
- * is remembered, because half of the pool may fail. If all servers are that fast, it becomes the new baseline.
+ * Finds servers that are probably failing because they respond in a fifth of the time that the fastest quarter of the
+ * pool needs. That baseline is remembered, because half of the pool may fail at once. If all servers are that fast,
+ * their time becomes the new baseline.
  */
-export class FailingFast {
+export class FastFailureDetector {
   #baselineMs = 0;
   #samples = 0;
 
@@ -13,15 +14,16 @@ export class FailingFast {
    * Sets `isFailingFast` of each member.
    *
    * @param steps the time since the last call, in units of the usual period
-   * @returns the residences, with an ordinary time for failing servers, which would otherwise make the others look slow
+   * @returns the statistics, with an ordinary connection time for failing servers, which would otherwise make the
+   * others look slow
    */
   evaluate(
-    members: readonly Member[],
-    residences: readonly Residence[],
+    members: readonly PoolMember[],
+    connectionStats: readonly ConnectionStats[],
     steps: number,
-  ): readonly Residence[] {
-    const times = toResponseTimes(residences);
-    const shortMs = comparePool(residences)?.shortMs;
+  ): readonly ConnectionStats[] {
+    const times = toResponseTimes(connectionStats);
+    const shortMs = summarizeConnectionTimes(connectionStats)?.shortMs;
     const slowestMs = Math.max(...times.map(({ ms = 0 }) => ms));
     const baselineMs = Math.min(Math.max(this.#baselineMs, shortMs ?? 0), slowestMs);
     for (const [index, member] of members.entries()) {
@@ -34,9 +36,9 @@ export class FailingFast {
     }
     if (shortMs !== undefined && !members.some(({ isFailingFast }) => isFailingFast))
       this.#remember(shortMs, steps);
-    const residenceMs = Math.min(healthyRatio * baselineMs, slowestMs);
-    return residences.map((one, index) =>
-      members[index]?.isFailingFast === true ? { ...one, residenceMs } : one,
+    const connectionTimeMs = Math.min(healthyRatio * baselineMs, slowestMs);
+    return connectionStats.map((stats, index) =>
+      members[index]?.isFailingFast === true ? { ...stats, connectionTimeMs } : stats,
     );
   }
 
@@ -52,6 +54,7 @@ const failFastRatio = 5;
 /** A server that takes twice as long as the faster quarter is not overloaded. */
 const healthyRatio = 2;
 const minExpectedOpen = 3;
+/** Differences below this are network noise. */
 const networkMs = 1;
 const maxActive = 0.5;
 const firstSamples = 6;

@@ -1,19 +1,22 @@
-import type { Member } from '../member/member.ts';
+import type { PoolMember } from '../member/member.ts';
 import { sum } from '../member/statistics.ts';
 import { defaultWeight } from '../member/start-shares.ts';
 import { wholeWeight } from './whole-weights.ts';
 
-/** The groups with fixed shares. Servers without a group count as one more. A single group needs no share. */
-export function listGroups(members: readonly Member[]): readonly (readonly Member[])[] {
+/**
+ * Returns the groups of servers that keep a fixed share (`weightOf: Group`). All servers without a group count as one
+ * further group. If there is only one group, the result is empty.
+ */
+export function listGroups(members: readonly PoolMember[]): readonly (readonly PoolMember[])[] {
   const groups = [...Map.groupBy(members, ({ server }) => server.group).values()];
   return groups.length > 1 ? groups : [];
 }
 
 /** Divides the configured share of each group among its servers, in proportion to their advised weights. */
 export function divideGroupShares(
-  groups: readonly (readonly Member[])[],
+  groups: readonly (readonly PoolMember[])[],
   meanWeight: number,
-): ReadonlyMap<Member, number> {
+): ReadonlyMap<PoolMember, number> {
   const all = groups.flat();
   // The smallest share becomes a whole number, because rounding would change it most.
   const smallest = Math.min(...all.map(configuredOf));
@@ -26,5 +29,5 @@ export function divideGroupShares(
   );
 }
 
-const configuredOf = ({ server }: Member): number => server.configuredWeight ?? defaultWeight;
-const advisedOf = ({ advised }: Member): number => advised ?? defaultWeight;
+const configuredOf = ({ server }: PoolMember): number => server.configuredWeight ?? defaultWeight;
+const advisedOf = ({ advisedWeight }: PoolMember): number => advisedWeight ?? defaultWeight;

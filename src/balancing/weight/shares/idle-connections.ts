@@ -1,137 +1,172 @@
-import type { Member } from '../member/member.ts';
+import type { PoolMember } from '../member/member.ts';
 import { quantile, sum } from '../member/statistics.ts';
-import { comparePool, type Residence } from './residence.ts';
+import { summarizeConnectionTimes, type ConnectionStats } from './connection-stats.ts';
 
 /**
- * Takes idle connections, such as WebSockets, out of the residence times, where they would look like slow responses.
+ * Takes idle connections, such as WebSockets, out of the mean connection times, where they would look like slow
+ * responses.
  *
  * Requests come and go between two readings, so the variance of their count is about as large as its mean. Idle
- * connections add to the mean alone.
+ * connections add to the mean alone. The variance therefore estimates how many requests are running.
  */
 export class IdleConnections {
-  /** Moving averages for the whole pool, whose sum no scheduler evens out. */
+  /**
+   * Moving averages for the whole pool: connections that stay open, running requests, and arrivals per second. A
+   * scheduler can hold the count of one server steady, but not the sum of all.
+   */
   readonly #pool = { open: 0, running: 0, arrivals: 0 };
   #areLong = true;
   /** Whether far more connections are open than requests explain. */
   areMany = false;
 
-  /** @param probes the response times of health checks that the application itself answers */
+  /**
+   * Returns the statistics without idle connections.
+   * @param probes the response times of health checks to which the application itself responds
+   */
   subtract(
-    members: readonly Member[],
-    residences: readonly Residence[],
+    members: readonly PoolMember[],
+    connectionStats: readonly ConnectionStats[],
     probes: readonly (number | undefined)[],
     nowMs: number,
     countsConnections = false,
-  ): readonly Residence[] {
+  ): readonly ConnectionStats[] {
     const counts = members.map(({ connections }) => connections.recentActive(nowMs));
     const slowness = compareProbes(probes, quantile(probes, 0.5));
     const pool = this.#pool;
-    const open = sum(counts.map((own, index) => quantile(own, 0) / (slowness[index] ?? 1)));
+    const open = sum(counts.map((serverCounts, index) => quantile(serverCounts, 0) / (slowness[index] ?? 1)));
     pool.open += gain * (open - pool.open);
-    const arrivals = sum(residences.map((one) => one.arrivalsPerSecond));
+    const arrivals = sum(connectionStats.map((stats) => stats.arrivalsPerSecond));
     pool.running += gain * (Math.min(arrivals, varianceOf(addUp(counts))) - pool.running);
     pool.arrivals += gain * (arrivals - pool.arrivals);
     const isBrief = pool.open < shortSeconds * pool.arrivals;
-    const mostLong = isBrief ? longFraction.ofBrief : longFraction[this.#areLong ? 'toLeave' : 'toEnter'];
-    this.#areLong = pool.running >= mostLong * pool.arrivals || pool.open > longSeconds * pool.arrivals;
-    this.areMany = pool.open > Math.max(0.5, (chance - 1) * pool.running);
+    const maxLongFraction = isBrief
+      ? longFraction.ofBrief
+      : longFraction[this.#areLong ? 'toLeave' : 'toEnter'];
+    this.#areLong =
+      pool.running >= maxLongFraction * pool.arrivals || pool.open > longSeconds * pool.arrivals;
+    this.areMany = pool.open > Math.max(0.5, (varianceError - 1) * pool.running);
     // Where most connections last for seconds, they are the load.
     if (this.#areLong)
       return isBrief && !(countsConnections && this.areMany)
-        ? residences
-        : limitByProbes(residences, slowness);
+        ? connectionStats
+        : limitByProbes(connectionStats, slowness);
     // A scheduler that counts connections can hold one count so steady that its server would seem to fail fast.
-    const fewest = countsConnections ? quantile(counts.map(countRunning), 0.5) / 2 : 0;
-    const busy = residences.map((one, index) => withoutIdle(one, counts[index] ?? [], fewest));
-    if (this.areMany) return restoreBacklogs(limitByProbes(busy, slowness), residences, slowness);
+    const minRunning = countsConnections ? quantile(counts.map(estimateRunning), 0.5) / 2 : 0;
+    const withoutIdleStats = connectionStats.map((stats, index) =>
+      withoutIdle(stats, counts[index] ?? [], minRunning),
+    );
+    if (this.areMany)
+      return restoreBacklogs(limitByProbes(withoutIdleStats, slowness), connectionStats, slowness);
     const fastMs = quantile(
-      residences.map(({ residenceMs }) => residenceMs),
+      connectionStats.map(({ connectionTimeMs }) => connectionTimeMs),
       0.25,
     );
     // If most servers have a backlog, the typical health check is slow too.
     const toFastest = compareProbes(probes, quantile(probes, 0));
-    return residences.map((one, index) =>
+    return connectionStats.map((stats, index) =>
       hasIdle(counts[index] ?? [], toFastest[index])
-        ? atMost(one, Math.max(fastMs, busy[index]?.residenceMs ?? 0))
-        : one,
+        ? capConnectionTime(stats, Math.max(fastMs, withoutIdleStats[index]?.connectionTimeMs ?? 0))
+        : stats,
     );
   }
 }
 
 const gain = 0.2;
 /** A variance of few readings may be off by this factor. */
-const chance = 3;
-/** From which fraction of connections that last over a second they count as long. A backlog raises it too. */
+const varianceError = 3;
+/**
+ * Connections count as long when this fraction of them lasts over a second. `toEnter` and `toLeave` give hysteresis.
+ * `ofBrief` applies while the mean duration is short, because a backlog raises the fraction too.
+ */
 const longFraction = { toEnter: 0.25, toLeave: 0.15, ofBrief: 0.5 };
 /** Limits for the mean duration of a connection. */
 const [shortSeconds, longSeconds] = [5, 120];
 const fewIdle = 3;
-/** Above `chance`, because the scheduler also steadies the count of a single server. */
+/**
+ * A count is steady if its median is this many times its variance. That is above `varianceError`, because the scheduler
+ * also steadies the count of a single server.
+ */
 const steadyRatio = 5;
 const networkMs = 1;
 const clearlySlow = 2;
 
+/** For each server, its health check time as a multiple of a reference time, at least 1; undefined without a check. */
 type Slowness = readonly (number | undefined)[];
 
 function compareProbes(probes: readonly (number | undefined)[], referenceMs: number): Slowness {
   return probes.map((ms) => ms && Math.max(1, (ms + networkMs) / (referenceMs + networkMs)));
 }
 
-/** A server with idle connections has a steady count, or often rests at their number. */
+/**
+ * Whether a server has idle connections. Its count of open connections is then steady, or often falls back to the same
+ * small number.
+ */
 function hasIdle(counts: readonly number[], slowness: number | undefined): boolean {
   // wlc holds the backlog of a small server steady too, so only its health checks show the difference.
   if ((slowness ?? 1) >= clearlySlow) return false;
   const hasFastChecks = (slowness ?? Infinity) < Math.sqrt(clearlySlow);
   // Unlike the lowest count, the median shows connections that have only just arrived.
   if (hasFastChecks && quantile(counts, 0.5) > steadyRatio * varianceOf(counts)) return true;
-  const least = Math.min(...counts);
-  const resting = counts.filter((count) => count === least).length / counts.length;
-  return least >= 1 && least <= fewIdle && resting > (hasFastChecks ? 0.1 : 0.2);
+  const minCount = Math.min(...counts);
+  const fractionAtMin = counts.filter((count) => count === minCount).length / counts.length;
+  return minCount >= 1 && minCount <= fewIdle && fractionAtMin > (hasFastChecks ? 0.1 : 0.2);
 }
 
-function countRunning(counts: readonly number[]): number {
-  return Math.min(sum(counts) / counts.length - Math.min(...counts), chance * varianceOf(counts)) || 0;
+function estimateRunning(counts: readonly number[]): number {
+  return Math.min(sum(counts) / counts.length - Math.min(...counts), varianceError * varianceOf(counts)) || 0;
 }
 
-function withoutIdle(residence: Residence, counts: readonly number[], fewest: number): Residence {
-  if (counts.length === 0) return residence;
-  const ms = (1000 * Math.max(fewest, countRunning(counts))) / residence.completionsPerSecond;
-  return atMost({ ...residence, active: residence.active - Math.min(...counts) }, ms);
+function withoutIdle(stats: ConnectionStats, counts: readonly number[], minRunning: number): ConnectionStats {
+  if (counts.length === 0) return stats;
+  const ms = (1000 * Math.max(minRunning, estimateRunning(counts))) / stats.completionsPerSecond;
+  return capConnectionTime({ ...stats, active: stats.active - Math.min(...counts) }, ms);
 }
 
-/** Idle connections that arrive look like a backlog, but leave the health checks fast. */
-function limitByProbes(residences: readonly Residence[], slowness: Slowness): readonly Residence[] {
-  const typicalMs = comparePool(residences)?.typicalMs ?? 0;
-  return residences.map((one, index) => {
-    const factor = slowness[index];
-    return factor === undefined ? one : atMost(one, factor * typicalMs);
-  });
-}
-
-/** A steady backlog looks idle, but makes the health checks slow. */
-function restoreBacklogs(
-  busy: readonly Residence[],
-  measured: readonly Residence[],
+/**
+ * Limits each connection time to what the server's health check suggests. Newly arriving idle connections look like a
+ * backlog, but leave the health checks fast.
+ */
+function limitByProbes(
+  connectionStats: readonly ConnectionStats[],
   slowness: Slowness,
-): readonly Residence[] {
-  const typicalMs = (comparePool(busy)?.typicalMs ?? 0) + networkMs;
-  return busy.map((one, index) => {
-    const [factor = 1, whole = one] = [slowness[index], measured[index]];
-    return factor > clearlySlow ? atMost(whole, factor * typicalMs) : one;
+): readonly ConnectionStats[] {
+  const typicalMs = summarizeConnectionTimes(connectionStats)?.typicalMs ?? 0;
+  return connectionStats.map((stats, index) => {
+    const factor = slowness[index];
+    return factor === undefined ? stats : capConnectionTime(stats, factor * typicalMs);
   });
 }
 
-function atMost(residence: Residence, ms: number): Residence {
-  const { residenceMs, active, completionsPerSecond } = residence;
-  if (residenceMs === undefined) return residence;
+/**
+ * Undoes the subtraction for servers with clearly slow health checks. A steady backlog looks like idle connections, but
+ * makes the checks slow.
+ */
+function restoreBacklogs(
+  busy: readonly ConnectionStats[],
+  measured: readonly ConnectionStats[],
+  slowness: Slowness,
+): readonly ConnectionStats[] {
+  const typicalMs = (summarizeConnectionTimes(busy)?.typicalMs ?? 0) + networkMs;
+  return busy.map((stats, index) => {
+    const [factor = 1, measuredStats = stats] = [slowness[index], measured[index]];
+    return factor > clearlySlow ? capConnectionTime(measuredStats, factor * typicalMs) : stats;
+  });
+}
+
+function capConnectionTime(stats: ConnectionStats, ms: number): ConnectionStats {
+  const { connectionTimeMs, active, completionsPerSecond } = stats;
+  if (connectionTimeMs === undefined) return stats;
   return {
-    ...residence,
-    residenceMs: Math.min(residenceMs, ms),
+    ...stats,
+    connectionTimeMs: Math.min(connectionTimeMs, ms),
     active: Math.min(active, (ms * completionsPerSecond) / 1000),
   };
 }
 
-/** Sudden rises and the largest fall are left out, because many idle connections can come or go at once. */
+/**
+ * Estimates the variance of a count from its changes between readings. Sudden rises and the largest fall are left out,
+ * because many idle connections can come or go at once.
+ */
 function varianceOf(counts: readonly number[]): number {
   const changes = counts.slice(1).map((earlier, age) => (counts[age] ?? 0) - earlier);
   const falls = changes.map((change) => Math.min(0, change) ** 2).toSorted((a, b) => b - a);

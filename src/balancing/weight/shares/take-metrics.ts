@@ -1,7 +1,7 @@
-import type { Member, Pool } from '../member/member.ts';
+import type { PoolMember, Pool } from '../member/member.ts';
 import { clamp, quantile, sum } from '../member/statistics.ts';
 import { isFaultOfSource } from '../member/metric-intake.ts';
-import type { Flow } from '../member/server-connections.ts';
+import type { ConnectionFlow } from '../member/server-connections.ts';
 import type { MetricRejection, MetricSample } from '../types.ts';
 
 /** Unit of the work in a window: completed connections, or the time in which connections are open. */
@@ -18,13 +18,18 @@ export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: Work
   const speeds = members.map(
     ({ learner: { estimate } }, index) => estimate && estimate / (sizes[index] ?? 1),
   );
-  const ofPool = { isReal: shares.capacities !== undefined, unit, openSeconds, speed: quantile(speeds, 0.5) };
+  const poolContext = {
+    hasTrueCapacities: shares.capacities !== undefined,
+    unit,
+    openSeconds,
+    speed: quantile(speeds, 0.5),
+  };
   for (const [index, member] of members.entries()) {
     const { untilMs } = member.connections.knownSpan(nowMs, 'Pod');
-    member.intake.take(nowMs, Math.max(untilMs, nowMs - longestWaitMs), (sample, fault) => {
-      const rejection = fault ?? learnFrom(member, sample, { ...ofPool, cores: sizes[index] });
+    member.intake.take(nowMs, Math.max(untilMs, nowMs - maxWaitMs), (sample, fault) => {
+      const rejection = fault ?? learnFrom(member, sample, { ...poolContext, cores: sizes[index] });
       if (rejection !== 'SeenBefore') member.lastRejection = rejection;
-      if (rejection !== undefined && rejection !== 'SeenBefore') member.uncounted.push(rejection);
+      if (rejection !== undefined && rejection !== 'SeenBefore') member.pendingRejections.push(rejection);
       if (!isFaultOfSource(rejection)) member.lastReport = sample;
       if (rejection !== undefined) return;
       member.lastSample = sample;
@@ -33,10 +38,10 @@ export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: Work
   }
 }
 
-interface Comparison {
+interface SampleContext {
   readonly cores: number | undefined;
-  /** Whether these are real capacities, or only proportional to them. */
-  readonly isReal: boolean;
+  /** Whether `cores` is a real capacity, or only proportional to one. */
+  readonly hasTrueCapacities: boolean;
   readonly unit: WorkUnit;
   readonly openSeconds: number;
   /** The typical estimate for one core, or 0 if there is none. */
@@ -44,9 +49,9 @@ interface Comparison {
 }
 
 function learnFrom(
-  member: Member,
+  member: PoolMember,
   sample: MetricSample,
-  { cores, isReal, unit, openSeconds, speed }: Comparison,
+  { cores, hasTrueCapacities, unit, openSeconds, speed }: SampleContext,
 ): MetricRejection | undefined {
   const { windowMs, timestampMs, cpuCores } = sample;
   const fromMs = timestampMs - windowMs;
@@ -55,45 +60,59 @@ function learnFrom(
   if (rampSinceMs !== undefined && fromMs + windowMs / 2 < rampSinceMs + firstSecondsMs) return 'TooYoung';
   const utilisation = sample.utilisation ?? ratio(cpuCores, cores);
   if (utilisation === undefined) return 'NothingToCompareWith';
-  const isPart = isReal || sample.utilisation !== undefined;
+  const isTrueFraction = hasTrueCapacities || sample.utilisation !== undefined;
   const ofLimit = sample.utilisation ?? ratio(cpuCores, member.server.cpuLimitCores) ?? 0;
-  if (ofLimit > mostUtilisation) return 'Huge';
+  if (ofLimit > maxUtilisation) return 'Huge';
   const flow = member.connections.flowBetween(fromMs, timestampMs, 'Pod');
   if (flow === undefined) return 'NotWatched';
-  member.lastUtilisation = isPart ? utilisation : undefined;
+  member.lastUtilisation = isTrueFraction ? utilisation : undefined;
   const seconds = windowMs / 1000;
   const typicalWork = speed * (cores ?? 1) * utilisation * seconds;
-  const work = unit === 'Completions' ? flow.completions : workOfOpen(flow, openSeconds, typicalWork);
-  member.learner.learn(work, utilisation, { seconds, isReal: isPart });
+  const work = unit === 'Completions' ? flow.completions : longConnectionWork(flow, openSeconds, typicalWork);
+  member.learner.learn(work, utilisation, { seconds, isTrueFraction });
   return undefined;
 }
 
 /**
  * The work of long-lived connections, in connection seconds. Some cause work when they are new and some all the time,
- * so a server differs from the typical one only as far as both measures agree. Open time alone would mistake a
- * saturated server, or one with idle connections, for a strong one.
+ * so there are two measures: the time that connections were open, and the new connections times their mean duration. A
+ * server differs from the typical one only as far as both agree. Open time alone would mistake a saturated server, or
+ * one with idle connections, for a strong one.
  */
-function workOfOpen({ meanActive, spanMs, arrivals }: Flow, openSeconds: number, typical: number): number {
-  const open = (meanActive * spanMs) / 1000;
-  if (!(openSeconds > 0 && Number.isFinite(openSeconds))) return open;
+function longConnectionWork(
+  { meanActive, spanMs, arrivals }: ConnectionFlow,
+  openSeconds: number,
+  typical: number,
+): number {
+  const byOpenTime = (meanActive * spanMs) / 1000;
+  if (!(openSeconds > 0 && Number.isFinite(openSeconds))) return byOpenTime;
   // A few new connections are only noise.
-  const opened = open + (open / (open + fewArrivals * openSeconds)) * (arrivals * openSeconds - open);
-  return clamp(typical || (open + opened) / 2, Math.min(open, opened), Math.max(open, opened));
+  const byArrivals =
+    byOpenTime +
+    (byOpenTime / (byOpenTime + fewArrivals * openSeconds)) * (arrivals * openSeconds - byOpenTime);
+  return clamp(
+    typical || (byOpenTime + byArrivals) / 2,
+    Math.min(byOpenTime, byArrivals),
+    Math.max(byOpenTime, byArrivals),
+  );
 }
 
 /** How long connections stay open in the whole pool, in seconds; not finite if none arrive. */
-function measureOpenTime(members: readonly Member[]): number {
+function measureOpenTime(members: readonly PoolMember[]): number {
   return (
     sum(members.map(({ trace }) => trace.active)) / sum(members.map(({ trace }) => trace.arrivalsPerSecond))
   );
 }
 
 /** The kernel updates totals every 2 s and directors read them every second, so they are complete after this time. */
-const longestWaitMs = 5000;
+const maxWaitMs = 5000;
 const firstSecondsMs = 10_000;
 const fewArrivals = 2;
-/** Above this multiple of its limit, the limit was changed or the sample is wrong. A request is no upper bound. */
-const mostUtilisation = 20;
+/**
+ * If a pod uses more than this multiple of its CPU limit, the limit was changed or the sample is wrong. A CPU request
+ * is not checked, because it is no upper bound.
+ */
+const maxUtilisation = 20;
 
 function ratio(part: number | undefined, whole: number | undefined): number | undefined {
   return part === undefined || whole === undefined ? undefined : part / whole;

@@ -1,25 +1,25 @@
 /** Converts a target share to a weight in the kernel. */
-import type { Member } from '../member/member.ts';
+import type { PoolMember } from '../member/member.ts';
 
 /**
  * Limits a share to growing by half or shrinking to half in one step: samples are old, and only the next step sees the
  * effect of this one. A backlog is known at once, so a server with one may lose more.
  */
 export function limitStep(
-  level: number | undefined,
+  currentShare: number | undefined,
   wanted: number,
   steps: number,
   isSaturated: boolean,
 ): number {
-  if (level === undefined || level <= 0) return wanted;
-  const least = level / (isSaturated ? 4 : 2) ** steps;
-  return Math.min(Math.max(wanted, least), level * 1.5 ** steps);
+  if (currentShare === undefined || currentShare <= 0) return wanted;
+  const minShare = currentShare / (isSaturated ? 4 : 2) ** steps;
+  return Math.min(Math.max(wanted, minShare), currentShare * 1.5 ** steps);
 }
 
 /** Whether a weight changed enough to be written. Under wrr, each write makes the kernel restart its round. */
-function isWorthWriting(exact: number, kernelWeight: number | undefined, least: number): boolean {
+function isWorthWriting(exact: number, kernelWeight: number | undefined, minChange: number): boolean {
   if (kernelWeight === undefined || kernelWeight < 1) return true;
-  const isMoved = Math.abs(exact - kernelWeight) >= Math.max(0.75, least * kernelWeight);
+  const isMoved = Math.abs(exact - kernelWeight) >= Math.max(0.75, minChange * kernelWeight);
   return isMoved && wholeWeight(exact) !== kernelWeight;
 }
 
@@ -27,16 +27,18 @@ function isWorthWriting(exact: number, kernelWeight: number | undefined, least: 
  * Chooses the advised weight. Small changes are skipped, because larger ones will follow. A weight that has returned to
  * the start weight stops changing, so its last change is written even if it is small.
  *
- * @param least the smallest change that is written, as a fraction of the weight
+ * @param minChange the smallest change that is written, as a fraction of the weight
  * @returns whether the weight has changed
  */
-export function chooseWeight(member: Member, least: number): boolean {
+export function chooseWeight(member: PoolMember, minChange: number): boolean {
   const { exactWeight, fade, level, start, factor } = member.trace;
-  const known = member.advised ?? member.server.effectiveWeight;
+  const currentWeight = member.advisedWeight ?? member.server.effectiveWeight;
+  // `fade` is 1 when metrics have been stale for so long that only the start share counts. `level` is the present
+  // share.
   const hasReturned = fade === 1 && Math.abs(level - start * factor) < 1e-9;
-  const isWanted = hasReturned || isWorthWriting(exactWeight, known, least);
-  member.advised = isWanted || known === undefined ? wholeWeight(exactWeight) : known;
-  return member.advised !== known;
+  const isWanted = hasReturned || isWorthWriting(exactWeight, currentWeight, minChange);
+  member.advisedWeight = isWanted || currentWeight === undefined ? wholeWeight(exactWeight) : currentWeight;
+  return member.advisedWeight !== currentWeight;
 }
 
 /** Rounds to a kernel weight, at most 65535. It is never 0, which is reserved for drains and failed probes. */

@@ -112,11 +112,11 @@ export class ServerChoice {
     const { backend, namespace: tenant } = group;
     const server = formatSocket(ip, port);
     // A restart or a new check must not remove a server that currently gets requests.
-    const beginning: Check['beginning'] = this.#options.beginsUp(server)
+    const start: Check['start'] = this.#options.beginsUp(server)
       ? { kind: 'kept', isUp: true }
       : { kind: 'new', initialState };
     const id = `${group.id} ${server}`;
-    this.#checks.set(id, { id, backend, server, probe, policy, tenant, beginning });
+    this.#checks.set(id, { id, backend, server, probe, policy, tenant, start });
     return this.#options.isUp(id);
   }
 }

@@ -11,7 +11,7 @@ export interface WeighedPool {
   readonly scheduler: SchedulerName;
   readonly policy: WeightPolicy;
   /** Set if a written `slowStart` replaces the ramp of the policy. */
-  readonly leavesRamp?: true;
+  readonly directorsRamp?: true;
   /** By `198.51.100.11:8080`. */
   readonly servers: ReadonlyMap<string, ServerSize | undefined>;
 }
@@ -59,7 +59,7 @@ export class WeighedPools {
       key,
       scheduler,
       policy: type === 'CPULimit' ? { type } : { type: 'InFlight', ...limits },
-      ...(slowStart && { leavesRamp: true }),
+      ...(slowStart && { directorsRamp: true }),
       servers,
     });
     return Object.fromEntries(

@@ -29,7 +29,7 @@ if (isMainThread) {
         id: 'a',
         probe: { target, spec: { type: 'tcp', settings: {} }, intervalMs: 1000, timeoutMs: 900 },
         policy: { successThreshold: 2, failureThreshold: 3 },
-        beginning: { kind: 'new', initialState: 'Down' },
+        start: { kind: 'new', initialState: 'Down' },
       },
     ]);
   });

@@ -29,7 +29,7 @@ export function check(id: string, changes: Partial<Check> = {}): Check {
     id,
     probe: probe('192.0.2.1'),
     policy: { successThreshold: 2, failureThreshold: 3 },
-    beginning: { kind: 'new', initialState: 'Down' },
+    start: { kind: 'new', initialState: 'Down' },
     ...changes,
   };
 }

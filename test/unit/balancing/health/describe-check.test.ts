@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http2';
 import { it } from 'node:test';
 import { describeCheck, describeResult, firstCheckState } from '#health/pure';
-import { nextCheckState } from '../../../../src/balancing/health/policy/verdict.ts';
+import { nextCheckState } from '../../../../src/balancing/health/policy/check-state.ts';
 import { specOf } from './checks.ts';
 import { probeOnce, serve } from './servers.ts';
 import type { Socket } from 'node:net';

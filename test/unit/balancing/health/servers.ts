@@ -8,14 +8,14 @@ import type { ProbeOutcome } from '../../../../src/balancing/health/policy/outco
 import { prepareProbe } from '../../../../src/balancing/health/probes/prepare-probe.ts';
 import type { ProbeSpec, Target } from '../../../../src/balancing/health/probe-spec.ts';
 import { realTimers } from './timers.ts';
-import { OrderlyCloser } from '../../../../src/balancing/health/probes/orderly-closer.ts';
+import { GracefulCloser } from '../../../../src/balancing/health/probes/graceful-closer.ts';
 
 export const environment = {
   timers: realTimers,
-  chance: Math.random,
+  random: Math.random,
   libc: loadLibc,
   echoSockets: new EchoSockets(loadLibc, realTimers),
-  closer: new OrderlyCloser(),
+  closer: new GracefulCloser(),
 };
 
 /** A listener on loopback that treats every connection in one way, and can be taken down with all of them. */

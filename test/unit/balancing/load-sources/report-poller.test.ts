@@ -4,7 +4,7 @@ import { createServer as createTcpServer, type AddressInfo, type Server, type So
 import { after, describe, it } from 'node:test';
 import { parseIpAddress } from '#base';
 import { ReportPoller, type ReportTarget } from '#load-sources';
-import { askReport, type ReportQuestion } from '../../../../src/balancing/load-sources/ask-report.ts';
+import { fetchReport, type ReportRequest } from '../../../../src/balancing/load-sources/fetch-report.ts';
 import type { ServerReport } from '../../../../src/balancing/load-sources/server-report.ts';
 import { RecordingLogger } from '../../lib/kube/objects.ts';
 
@@ -21,7 +21,7 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-const question = (protocol: ReportQuestion['protocol'], port: number): ReportQuestion => ({
+const question = (protocol: ReportRequest['protocol'], port: number): ReportRequest => ({
   protocol,
   address: '127.0.0.1',
   port,
@@ -30,7 +30,7 @@ const question = (protocol: ReportQuestion['protocol'], port: number): ReportQue
 
 describe('a real server that is asked for its load', () => {
   const answering = async (listener: RequestListener): Promise<ServerReport> =>
-    askReport(question('ORCA', await listen(createServer(listener))), agent);
+    fetchReport(question('ORCA', await listen(createServer(listener))), agent);
 
   it('says it in the JSON of ORCA, at its path', async () => {
     const report = await answering((request, response) => {
@@ -70,7 +70,7 @@ describe('a real server that is asked for its load', () => {
   }
 
   const speaking = async (speak: (socket: Socket) => void): Promise<ServerReport> =>
-    askReport(
+    fetchReport(
       question('AgentCheck', await listen(createTcpServer((socket) => speak(socket.on('error', () => {}))))),
       agent,
     );
@@ -119,7 +119,7 @@ describe('asking many', () => {
     const poller = new ReportPoller({
       clock: { monotonicMs: () => nowMs },
       logger: new RecordingLogger(),
-      ask: async ({ address }) => {
+      fetch: async ({ address }) => {
         asked.push(address);
         if (answer.report instanceof Error) throw answer.report;
         return answer.report;
@@ -135,11 +135,11 @@ describe('asking many', () => {
   it('each is asked once an interval, spread, and only while somebody wants to know', async () => {
     const { poller, asked, pass } = rig();
     const targets = Array.from({ length: 10 }, (_, index) => target(index + 1));
-    poller.turn(targets);
+    poller.poll(targets);
     await pass(1000);
     assert.equal(asked.length, 1, 'not all in one moment');
     for (let second = 0; second < 20; second++) {
-      poller.turn(targets);
+      poller.poll(targets);
       await pass(1000);
     }
     assert.equal(asked.length, 21);
@@ -156,7 +156,7 @@ describe('asking many', () => {
     const { poller, asked, pass } = rig();
     const targets = [target(1), target(1, { virtualService: 'default/other', intervalMs: 5000 })];
     for (let second = 0; second < 11; second++) {
-      poller.turn(targets);
+      poller.poll(targets);
       await pass(1000);
     }
     assert.equal(asked.length, 3);
@@ -169,9 +169,9 @@ describe('asking many', () => {
   it('more than there is room for are all asked, though nobody turns but once', async () => {
     const { poller, asked, pass } = rig();
     const targets = Array.from({ length: 200 }, (_, index) => target(index + 1));
-    poller.turn(targets);
+    poller.poll(targets);
     await pass(10_000);
-    poller.turn(targets);
+    poller.poll(targets);
     for (let round = 0; round < 5; round++) await pass(0);
     assert.equal(new Set(asked).size, 200);
   });
@@ -181,7 +181,7 @@ describe('asking many', () => {
     const hidden = ['127.0.0.1', '169.254.169.254', '::1', 'fe80::1'].map((ip) =>
       target(1, { address: parseIpAddress(ip) }),
     );
-    poller.turn(hidden);
+    poller.poll(hidden);
     await pass(1000);
     assert.deepEqual([asked, poller.reports], [[], []]);
   });
@@ -190,15 +190,15 @@ describe('asking many', () => {
     const { poller, pass, answer } = rig();
     answer.report = new Error('it is silent');
     const targets = [target(1)];
-    poller.turn(targets);
+    poller.poll(targets);
     await pass(1000);
     assert.equal(poller.reports.length, 0);
     answer.report = { utilisation: 0.1 };
     await pass(10_000);
-    poller.turn(targets);
+    poller.poll(targets);
     await pass(0);
     assert.equal(poller.reports[0]?.utilisation, 0.1);
-    poller.turn([]);
+    poller.poll([]);
     assert.deepEqual(poller.reports, []);
   });
 });

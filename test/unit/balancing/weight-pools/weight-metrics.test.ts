@@ -45,7 +45,7 @@ async function readPool(
   const pool = new Pool('default/web', spec, 0);
   pool.setServersOfMany(new Map(realServers.map((servers, index) => [`default/${index}`, servers])));
   const options = { clock: new FakeTime(), logger: new RecordingLogger(), onFailure: () => {} };
-  new WeightMetrics({ ...options, ...sources }).ask([pool]);
+  new WeightMetrics({ ...options, ...sources }).poll([pool]);
   await settle();
   return { loads, pool };
 }

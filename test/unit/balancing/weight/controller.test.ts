@@ -25,7 +25,7 @@ describe('weights', () => {
     feed.run(60, uneven);
     assert.deepEqual([feed.weight('a'), feed.weight('b')], [30, 70]);
     assert.equal(feed.reason('a'), 'Configured');
-    assert.equal(feed.advice.verdict.isFromLoad, false);
+    assert.equal(feed.advice.basis.isFromLoad, false);
   });
 
   it('begin in proportion to CPU limits when every server has one', () => {
@@ -53,7 +53,7 @@ describe('weights', () => {
     const ratio = feed.weight('a') / feed.weight('b');
     assert.ok(ratio > 1.7 && ratio < 2.2, `2 was to come, ${ratio} came`);
     assert.equal(feed.reason('a'), 'FromLoad');
-    assert.equal(feed.advice.verdict.isFromLoad, true);
+    assert.equal(feed.advice.basis.isFromLoad, true);
   });
 
   it('stay within minPercent and maxPercent of the start weight', () => {
@@ -92,7 +92,7 @@ describe('weights', () => {
     feed.run(100, even);
     feed.controller.observeRealServers([...two, { name: 'c', cpuLimitCores: 2 }]);
     feed.run(15, even);
-    assert.match(feed.advice.verdict.message, /2 of 3 servers have fresh metrics/);
+    assert.match(feed.advice.basis.message, /2 of 3 servers have fresh metrics/);
   });
 
   it('ramp a server that joins, but none at the start', () => {
@@ -164,11 +164,11 @@ describe('weights', () => {
         { name: 'b', perSecond: 2, residenceSeconds: 100, cpuCores: 1 },
       ];
       const feed = new Feed(policy, two);
-      const { verdict } = feed.run(600, load);
+      const { basis } = feed.run(600, load);
       assert.deepEqual([feed.weight('a'), feed.weight('b')], [100, 100]);
-      assert.deepEqual([verdict.reason, verdict.isFromLoad], ['NoResponseTimes', false]);
+      assert.deepEqual([basis.reason, basis.isFromLoad], ['NoResponseTimes', false]);
       const checked = load.map((server) => ({ ...server, probeMs: 10 }));
-      assert.equal(feed.run(10, checked).verdict.isFromLoad, true);
+      assert.equal(feed.run(10, checked).basis.isFromLoad, true);
     });
 
   it('InFlight: return to the start weights when clients wait longer with computed ones', () => {
@@ -180,8 +180,8 @@ describe('weights', () => {
     feed.run(3600, load);
     assert.ok(feed.weight('a') > 150, `${feed.weight('a')}`);
     const swapped = load.map((server) => ({ ...server, probeMs: 110 - server.probeMs }));
-    const { verdict } = feed.run(150, swapped);
-    assert.deepEqual([verdict.reason, verdict.isFromLoad], ['SlowerThanBefore', false]);
+    const { basis } = feed.run(150, swapped);
+    assert.deepEqual([basis.reason, basis.isFromLoad], ['SlowerThanBefore', false]);
   });
 
   it('fall where health checks take much longer than in the rest of the pool, whatever the metrics say', () => {
@@ -224,8 +224,8 @@ describe('weights', () => {
     assert.ok(computed > 115, `${computed}`);
     const slower = load.map((server) => (server.name === 'a' ? { ...server, probeMs: 100 } : server));
     feed.run(150, slower);
-    assert.equal(feed.advice.verdict.reason, 'SlowerThanBefore');
-    assert.equal(feed.advice.verdict.isFromLoad, false);
+    assert.equal(feed.advice.basis.reason, 'SlowerThanBefore');
+    assert.equal(feed.advice.basis.isFromLoad, false);
     feed.run(240, slower);
     assert.ok(feed.weight('a') < computed, `${feed.weight('a')}`);
   });
@@ -298,14 +298,14 @@ describe('bad metrics', () => {
       assert.deepEqual([feed.weight('a'), feed.weight('b')], learnt, 'held');
       assert.equal(feed.advice.isPanic, true);
       assert.equal(feed.reason('a'), 'FewFreshMetrics');
-      assert.equal(feed.advice.verdict.isFromLoad, false);
+      assert.equal(feed.advice.basis.isFromLoad, false);
       feed.run(900, uneven);
       const ends = [feed.weight('a'), feed.weight('b')];
       assert.ok(
         ends.every((weight) => Math.abs(weight - 100) <= 10),
         `back at the start weights, not ${String(ends)}`,
       );
-      assert.equal(feed.advice.verdict.reason, 'ReturningToStartWeight');
+      assert.equal(feed.advice.basis.reason, 'ReturningToStartWeight');
       feed.distort = (sample) => sample;
       feed.run(240, uneven);
       assert.ok(feed.weight('a') > 1.6 * feed.weight('b'), 'learns again');
@@ -336,14 +336,14 @@ describe('bad metrics', () => {
     feed.hasDirectors = false;
     feed.run(120, uneven);
     assert.deepEqual([feed.weight('a'), feed.weight('b')], learnt);
-    assert.equal(feed.advice.verdict.reason, 'NoConnectionReadings');
+    assert.equal(feed.advice.basis.reason, 'NoConnectionReadings');
   });
 
   it('a failure of the source is told until samples come again', () => {
     const feed = new Feed(estimate, two);
     feed.controller.observeMetricsFailure('metrics.k8s.io answered 503');
     feed.controller.tick(feed.nowMs + 5000);
-    assert.match(feed.controller.tick(feed.nowMs + 10_000).verdict.message, /answered 503/);
+    assert.match(feed.controller.tick(feed.nowMs + 10_000).basis.message, /answered 503/);
   });
 
   it('a clock that is set back, or no number, changes nothing', () => {
@@ -406,10 +406,10 @@ describe('schedulers', () => {
   it('that do not keep the configured weights, and the verdict says why', () => {
     const controller = createWeightController({ scheduler: 'sh', policy: estimate });
     controller.observeRealServers([{ name: 'a', configuredWeight: 7 }]);
-    const { weights, verdict } = controller.tick(1000);
+    const { weights, basis } = controller.tick(1000);
     assert.equal(weights.get('a')?.effectiveWeight, 7);
-    assert.equal(verdict.reason, 'SchedulerIgnoresWeights');
-    assert.match(verdict.message, /hashes clients to real servers/);
+    assert.equal(basis.reason, 'SchedulerIgnoresWeights');
+    assert.match(basis.message, /hashes clients to real servers/);
   });
 
   it('wrr gets a mean weight of about 10 and a warning when a round takes long', () => {

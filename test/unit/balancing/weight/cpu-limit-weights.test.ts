@@ -35,8 +35,8 @@ describe('weights by CPU limit', () => {
   });
 
   it('are computed without any reading, and say so', () => {
-    const { verdict, weights } = advise([1, 3]);
-    assert.deepEqual(verdict, {
+    const { basis, weights } = advise([1, 3]);
+    assert.deepEqual(basis, {
       isFromLoad: true,
       reason: 'CPULimit',
       message: 'Weights: in proportion to the CPU limit.',
@@ -51,7 +51,7 @@ describe('weights by CPU limit', () => {
     const advice = advise([1, 1, undefined, 2]);
     assert.deepEqual(weightsOf(advice), [80, 80, 80, 160]);
     assert.equal(advice.weights.get('2')?.reason, 'NoCPULimit');
-    assert.match(advice.verdict.message, /1 of 4 servers have none\.$/);
+    assert.match(advice.basis.message, /1 of 4 servers have none\.$/);
   });
 
   it('follow the requests if no pod has a limit, and else the configured weights alone', () => {
@@ -63,7 +63,7 @@ describe('weights by CPU limit', () => {
     assert.deepEqual(weightsOf(controller.tick(1000)), [50, 150]);
     const none = advise([undefined, undefined]);
     assert.deepEqual(weightsOf(none), [100, 100]);
-    assert.equal(none.verdict.isFromLoad, false);
+    assert.equal(none.basis.isFromLoad, false);
   });
 
   it('keep the configured weight as a factor: a canary stays one', () => {

@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { Member } from '../../../../src/balancing/weight/member/member.ts';
-import { PoolGuard } from '../../../../src/balancing/weight/shares/pool-guard.ts';
+import { PoolMember } from '../../../../src/balancing/weight/member/member.ts';
+import { HarmDetector } from '../../../../src/balancing/weight/shares/harm-detector.ts';
 
 /** Two servers with equal start shares; the first has most of the load. */
-function loaded(): Member[] {
+function loaded(): PoolMember[] {
   return ['a', 'b'].map((name, index) => {
-    const member = new Member({ name }, 0, false);
-    member.level = index === 0 ? 1.8 : 0.2;
+    const member = new PoolMember({ name }, 0, false);
+    member.currentShare = index === 0 ? 1.8 : 0.2;
     return member;
   });
 }
 
 /** How long the start weights were used, each time, in seconds. */
 function restsOf(probesMs: readonly number[], seconds: number): number[] {
-  const guard = new PoolGuard();
+  const guard = new HarmDetector();
   const members = loaded();
   const rests: number[] = [];
   let wasResting = false;

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { measureFreshness } from '../../../../src/balancing/weight/member/freshness.ts';
-import { Member } from '../../../../src/balancing/weight/member/member.ts';
+import { PoolMember } from '../../../../src/balancing/weight/member/member.ts';
 import { confirmShares } from '../../../../src/balancing/weight/shares/confirm-shares.ts';
-import { FailingFast } from '../../../../src/balancing/weight/shares/failing-fast.ts';
+import { FastFailureDetector } from '../../../../src/balancing/weight/shares/failing-fast.ts';
 import { IdleConnections } from '../../../../src/balancing/weight/shares/idle-connections.ts';
 
 const createMembers = (length: number) =>
-  Array.from({ length }, (_, index) => new Member({ name: `s${index}` }, 0, false));
+  Array.from({ length }, (_, index) => new PoolMember({ name: `s${index}` }, 0, false));
 
 it('a sample is fresh for 45 s beyond its window', () => {
   const [member] = createMembers(1);
@@ -25,14 +25,14 @@ it('a sample is fresh for 45 s beyond its window', () => {
 it('a share recovers only with fresh metrics', () => {
   for (const isFresh of [true, false]) {
     const members = createMembers(3);
-    Object.assign(members[0], { confirmed: 0.5, lastSample: {} }).trace.isFresh = isFresh;
-    const times = members.map(() => ({ ms: 20, seen: 100, completions: 5000, active: 1 }));
+    Object.assign(members[0], { confirmedFraction: 0.5, lastSample: {} }).trace.isFresh = isFresh;
+    const times = members.map(() => ({ ms: 20, sampleCount: 100, completions: 5000, active: 1 }));
     confirmShares(
       members,
       { connections: times, probes: times, areLong: false },
       { steps: 1, ageMs: 600_000, countsConnections: true },
     );
-    assert.equal(members[0].confirmed > 0.5, isFresh);
+    assert.equal(members[0].confirmedFraction > 0.5, isFresh);
   }
 });
 
@@ -43,12 +43,12 @@ it('a server counts as failing fast only after enough connections', () => {
   ]) {
     const members = createMembers(5);
     const residences = members.map((_, index) => ({
-      residenceMs: index === 0 ? 0 : 50,
+      connectionTimeMs: index === 0 ? 0 : 50,
       completionsPerSecond: rate,
       arrivalsPerSecond: rate,
       active: 0,
     }));
-    new FailingFast().evaluate(members, residences, 1);
+    new FastFailureDetector().evaluate(members, residences, 1);
     assert.equal(members[0].isFailingFast, isFailing);
   }
 });
@@ -56,14 +56,14 @@ it('a server counts as failing fast only after enough connections', () => {
 it('a slow server keeps a tenth of its start share, however much its metric claims', () => {
   const members = createMembers(3);
   members[0].trace.relative = 4;
-  const times = [2000, 20, 20].map((ms) => ({ ms, seen: 100, completions: 5000, active: 1 }));
+  const times = [2000, 20, 20].map((ms) => ({ ms, sampleCount: 100, completions: 5000, active: 1 }));
   for (let step = 0; step < 100; step++)
     confirmShares(
       members,
       { connections: times, probes: times, areLong: false },
       { steps: 1, ageMs: 600_000, countsConnections: true },
     );
-  assert.equal(4 * members[0].confirmed, 0.1);
+  assert.equal(4 * members[0].confirmedFraction, 0.1);
 });
 
 it('idle connections are no slow responses, even if many of them leave at once', () => {
@@ -72,12 +72,12 @@ it('idle connections are no slow responses, even if many of them leave at once',
     const counts = Array.from({ length: 20 }, (_, age) => (age < 10 ? 30 : earlier) + (age % 2));
     const members = [1, 2, 3].map(() => ({ connections: { recentActive: () => counts } }));
     const measured = members.map(() => ({
-      residenceMs: 1500,
+      connectionTimeMs: 1500,
       completionsPerSecond: 20,
       arrivalsPerSecond: 20,
       active: 30,
     }));
-    const [{ residenceMs }] = new IdleConnections().subtract(members, measured, [], 0);
-    assert.ok(residenceMs < 150, `${residenceMs} ms`);
+    const [{ connectionTimeMs }] = new IdleConnections().subtract(members, measured, [], 0);
+    assert.ok(connectionTimeMs < 150, `${connectionTimeMs} ms`);
   }
 });

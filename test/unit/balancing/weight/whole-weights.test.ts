@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { chooseWeight, limitStep } from '../../../../src/balancing/weight/shares/whole-weights.ts';
 
 describe('a computed weight', () => {
-  for (const [what, advised, exactWeight, expected, trace] of [
+  for (const [what, advisedWeight, exactWeight, expected, trace] of [
     ['is skipped if it differs by less than the given fraction', 100, 109.9, 100],
     ['is written from that fraction on', 100, 110, 110],
     ['is written if it falls by as much', 100, 90, 90],
@@ -17,11 +17,14 @@ describe('a computed weight', () => {
   ])
     it(what, () => {
       const member = {
-        advised,
+        advisedWeight,
         server: {},
         trace: { exactWeight, fade: 0, level: 1, start: 1, factor: 1, ...trace },
       };
-      assert.deepEqual([chooseWeight(member, 0.1), member.advised], [expected !== advised, expected]);
+      assert.deepEqual(
+        [chooseWeight(member, 0.1), member.advisedWeight],
+        [expected !== advisedWeight, expected],
+      );
     });
 });
 

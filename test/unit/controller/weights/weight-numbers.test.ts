@@ -102,10 +102,10 @@ describe('numbers about weights', () => {
     pool.observeMetrics([
       { realServer: 'uid-1', timestampMs: 19_000, windowMs: 15_000, cpuCores: Number.NaN },
     ]);
-    const { leftOut } = pool.tick(20_000);
-    assert.deepEqual([...leftOut], [['NotANumber', 1]]);
+    const { rejectedInputs } = pool.tick(20_000);
+    assert.deepEqual([...rejectedInputs], [['NotANumber', 1]]);
 
-    assert.deepEqual([...pool.tick(20_500).leftOut], []);
+    assert.deepEqual([...pool.tick(20_500).rejectedInputs], []);
     const samples = await samplesOf([pool]);
     const age =
       'lvs_controller_real_server_metric_age_seconds{virtual_service="shop/web",address="10.8.0.1"}';

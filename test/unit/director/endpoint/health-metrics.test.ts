@@ -20,7 +20,7 @@ const quiet: HealthStats = {
     overdue: 0,
     oldestAgeMs: 0,
     restarts: 0,
-    punctuality: { delayMs: 0, missed: 0, heldUpMs: 0 },
+    delays: { delayMs: 0, missed: 0, blockedMs: 0 },
   },
   recordOf: () => undefined,
 };

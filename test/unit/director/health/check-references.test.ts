@@ -275,8 +275,8 @@ describe('a director whose checks refer to something', () => {
     assert.equal(checks[0]?.probe.spec.tls?.fetched?.caBundle, certificate.cert);
     assert.equal(checks[0]?.probe.spec, checks[1]?.probe.spec, 'both checks share one spec object');
     assert.deepEqual(
-      checks.map(({ id, beginning }) => [id, beginning]),
-      (asked[0] ?? []).map(({ id, beginning }) => [id, beginning]),
+      checks.map(({ id, start }) => [id, start]),
+      (asked[0] ?? []).map(({ id, start }) => [id, start]),
     );
     health.evaluate(goal, new Map(), false);
     assert.equal(asked.length, 2, 'nothing is new');

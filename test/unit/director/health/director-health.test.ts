@@ -13,7 +13,7 @@ function start(options = {}) {
     proberHealth: () => prober,
     setChecks(checks, gone) {
       for (const id of gone) states.delete(id);
-      for (const { id, beginning } of checks)
+      for (const { id, start: beginning } of checks)
         states.getOrInsert(id, firstCheckState(beginning, prober.nowMs));
     },
   };

@@ -30,8 +30,7 @@ function rig() {
       setChecks: (checks: readonly Check[]) => {
         const wanted = new Set(checks.map(({ id }) => id));
         for (const id of held.keys()) if (!wanted.has(id)) held.delete(id);
-        for (const { id, beginning } of checks)
-          if (!held.has(id)) held.set(id, firstCheckState(beginning, 1000));
+        for (const { id, start } of checks) if (!held.has(id)) held.set(id, firstCheckState(start, 1000));
       },
     },
     nowMs: () => 1000,

@@ -164,8 +164,7 @@ class World {
         checkStates: {
           ...createFixedChecker((entry) => checkStates.get(entry)),
           setChecks: (checks: readonly Check[]) => {
-            for (const { id, beginning } of checks)
-              checkStates.set(id, firstCheckState(beginning, this.wallMs));
+            for (const { id, start } of checks) checkStates.set(id, firstCheckState(start, this.wallMs));
           },
         },
       }),

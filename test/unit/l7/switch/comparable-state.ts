@@ -22,7 +22,7 @@ export function comparable(desired: DesiredSwitchState) {
     ),
     description: describeRoutes(desired),
     // The beginning matters only while a check is new.
-    checks: new Map(checks.map((check) => [check.id, { ...check, beginning: undefined }])),
+    checks: new Map(checks.map((check) => [check.id, { ...check, start: undefined }])),
     pools: new Map(pools.map((pool) => [pool.key, pool])),
     rejections: refusals.map((refusal) => JSON.stringify(refusal)).toSorted(),
   };

@@ -6,7 +6,7 @@ import { formatName, formatRecord, type DnsSettings } from './dns-record.ts';
  * The size limit of a response. Each name may follow a chain of compression pointers through the whole message, so
  * decoding time is quadratic in the length: 3 ms at this limit, and 150 ms for 64 KiB.
  */
-export const longestResponse = 8 * 1024;
+export const maxResponseBytes = 8 * 1024;
 const headerBytes = 12;
 /** RFC 1035, section 4.1.1, with the names that dig prints. */
 const responseCodes = ['NOERROR', 'FORMERR', 'SERVFAIL', 'NXDOMAIN', 'NOTIMP', 'REFUSED'];
@@ -32,20 +32,20 @@ export function decodeDnsResponse(bytes: Uint8Array, { name, type }: DnsQuery, i
   if (buffer.length < headerBytes) return malformed;
   // This check precedes decoding, because a malformed forged response must not fail the probe.
   if (buffer.readUInt16BE(0) !== id || buffer.readInt8(2) >= 0) return { kind: 'foreign' };
-  if (buffer.length > longestResponse) return { kind: 'failed', reason: 'AnswerTooLarge' };
+  if (buffer.length > maxResponseBytes) return { kind: 'failed', reason: 'AnswerTooLarge' };
   const message = tryDecode(buffer);
   if (message === undefined) return malformed;
   const { questions: [question] = [], answers = [], flags = 0 } = message;
-  const isOurs = question?.type === type && formatName(question.name) === formatName(name);
-  if (question !== undefined && !isOurs) return { kind: 'foreign' };
+  const matchesQuery = question?.type === type && formatName(question.name) === formatName(name);
+  if (question !== undefined && !matchesQuery) return { kind: 'foreign' };
   // A server that cannot read the query (FORMERR) may leave it out of its response.
   const code = flags & 0x0f;
   if (code !== 0)
     return { kind: 'failed', reason: 'StatusUnexpected', status: responseCodes[code] ?? `RCODE ${code}` };
   if (question === undefined) return malformed;
   const records = answers
-    .filter((answer) => answer.type === type)
-    .map((answer) => formatRecord(type, textOf(answer)));
+    .filter((record) => record.type === type)
+    .map((record) => formatRecord(type, textOf(record)));
   return { kind: 'answers', records };
 }
 
@@ -60,9 +60,9 @@ function tryDecode(buffer: Buffer): DecodedPacket | undefined {
 }
 
 /** The fields of a record. dns-packet has them in the order of a zone file. */
-function textOf(answer: Answer): string {
-  if (!('data' in answer)) return '';
-  const { data } = answer;
+function textOf(record: Answer): string {
+  if (!('data' in record)) return '';
+  const { data } = record;
   if (typeof data === 'string') return data;
   return Array.isArray(data) ? data.join('') : Object.values(data).join(' ');
 }

@@ -9,10 +9,10 @@ import { StreamAttempt, type ProbeConnection } from '../stream-attempt.ts';
 export function prepareDns({ settings }: ProbeSpecOf<'dns'>, environment: ProbeEnvironment): ProbeFunction {
   const expected = settings.expect.map((record) => formatRecord(settings.type, record));
   return (target, timeoutMs, onOutcome) => {
-    const id = Math.floor(environment.chance() * 0x1_0000);
+    const id = Math.floor(environment.random() * 0x1_0000);
     const payload = encodeDnsQuery(settings, id);
-    const evaluate = (answer: Uint8Array) =>
-      evaluateReading(decodeDnsResponse(answer, settings, id), expected);
+    const evaluate = (response: Uint8Array) =>
+      evaluateReading(decodeDnsResponse(response, settings, id), expected);
     const common = { target, timeoutMs, environment, onOutcome };
     return settings.transport === 'UDP'
       ? new DatagramAttempt({ ...common, payload, evaluate })
@@ -41,7 +41,7 @@ function evaluateReading(reading: DnsReading, expected: readonly string[]): Prob
 function exchangeOverTcp(
   { socket, finish }: ProbeConnection,
   payload: Uint8Array,
-  evaluate: (answer: Uint8Array) => ProbeOutcome | undefined,
+  evaluate: (response: Uint8Array) => ProbeOutcome | undefined,
 ): void {
   const frame = Buffer.alloc(2 + payload.length);
   frame.writeUInt16BE(payload.length);

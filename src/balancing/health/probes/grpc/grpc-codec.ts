@@ -6,7 +6,7 @@ import type { FailureReason } from '../../policy/outcome.ts';
  */
 export const grpcHealthPath = '/grpc.health.v1.Health/Check';
 /** A response is a frame with one small number. */
-export const grpcAnswerLimit = 1024;
+export const maxGrpcResponseBytes = 1024;
 
 const frameHeader = 5;
 const serving = 1;

@@ -5,14 +5,14 @@ import type { Duplex } from 'node:stream';
 import { misconfiguredProbe, type ProbeFunction, type ProbeEnvironment } from '../attempt.ts';
 import {
   encodeGrpcHealthRequest,
-  grpcAnswerLimit,
+  maxGrpcResponseBytes,
   grpcHealthPath,
   checkGrpcHealthResponse,
 } from './grpc-codec.ts';
 import { failed, failedWithStatus, passed, type ProbeOutcome } from '../../policy/outcome.ts';
 import type { ProbeSpecOf, Target } from '../../probe-spec.ts';
 import { StreamAttempt, type ProbeConnection } from '../stream-attempt.ts';
-import { prepareTls, secure } from '../tls.ts';
+import { prepareTls, startTls } from '../tls.ts';
 
 /** Limits the memory that a server can make this process use. */
 const sessionLimits = {
@@ -41,7 +41,7 @@ export function prepareGrpc(spec: ProbeSpecOf<'grpc'>, environment: ProbeEnviron
       onOutcome,
       onConnect: (connection) => {
         if (tls === undefined) return exchange(connection, connection.socket, target, request);
-        secure(connection, target, tls, ({ socket, certificateEndsMs }) => {
+        startTls(connection, target, tls, ({ socket, certificateEndsMs }) => {
           const finish = (outcome: ProbeOutcome) =>
             connection.finish(outcome.kind === 'passed' ? { ...outcome, certificateEndsMs } : outcome);
           if (socket.alpnProtocol !== 'h2') return finish(failed('TlsFailed'));
@@ -69,7 +69,7 @@ function exchange(connection: ProbeConnection, socket: Duplex, target: Target, r
     te: 'trailers',
     'user-agent': 'lvs-operator',
   });
-  readAnswer(stream, finish);
+  readResponse(stream, finish);
   stream.end(request);
 }
 
@@ -78,7 +78,7 @@ function loadHttp2(): typeof Http2 {
   return createRequire(import.meta.url)('node:http2') as typeof Http2;
 }
 
-function readAnswer(stream: ClientHttp2Stream, finish: (outcome: ProbeOutcome) => void): void {
+function readResponse(stream: ClientHttp2Stream, finish: (outcome: ProbeOutcome) => void): void {
   const frames: Buffer[] = [];
   let total = 0;
   let status: number | undefined;
@@ -93,7 +93,7 @@ function readAnswer(stream: ClientHttp2Stream, finish: (outcome: ProbeOutcome) =
   stream.on('trailers', readStatus);
   stream.on('data', (bytes: Buffer) => {
     total += bytes.length;
-    if (total > grpcAnswerLimit) finish(failed('AnswerTooLarge'));
+    if (total > maxGrpcResponseBytes) finish(failed('AnswerTooLarge'));
     else frames.push(bytes);
   });
   stream.on('error', () => finish(failed('AnswerMalformed')));

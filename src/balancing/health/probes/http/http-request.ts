@@ -20,22 +20,23 @@ export function formatHttpRequest(settings: HttpSettings, target: Target): strin
   const { method, path, host, headers } = settings;
   assert(pathForm.test(path), 'the path of a probe has characters that a request line cannot hold');
   const authority = target.ip.includes(':') ? `[${target.ip}]:${target.port}` : `${target.ip}:${target.port}`;
-  const own = new Set(headers.map(({ name }) => name.toLowerCase()));
-  const all = [
+  const configuredNames = new Set(headers.map(({ name }) => name.toLowerCase()));
+  const defaultHeaders = [
     { name: 'Host', value: host ?? authority },
     { name: 'User-Agent', value: 'lvs-operator' },
     { name: 'Accept', value: '*/*' },
     { name: 'Accept-Encoding', value: 'identity' },
     { name: 'Connection', value: 'close' },
   ];
-  const lines = [...all.filter(({ name }) => !own.has(name.toLowerCase())), ...headers].map(
-    ({ name, value }) => {
-      assert(
-        token.test(name) && valueForm.test(value),
-        `header ${name.slice(0, 40)} of a probe does not fit on a line`,
-      );
-      return `${name}: ${value}\r\n`;
-    },
-  );
+  const lines = [
+    ...defaultHeaders.filter(({ name }) => !configuredNames.has(name.toLowerCase())),
+    ...headers,
+  ].map(({ name, value }) => {
+    assert(
+      token.test(name) && valueForm.test(value),
+      `header ${name.slice(0, 40)} of a probe does not fit on a line`,
+    );
+    return `${name}: ${value}\r\n`;
+  });
   return `${method} ${path} HTTP/1.1\r\n${lines.join('')}\r\n`;
 }

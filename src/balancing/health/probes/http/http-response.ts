@@ -20,6 +20,7 @@ export type HttpProgress =
   | { readonly kind: 'complete' }
   | { readonly kind: 'failed'; readonly reason: FailureReason };
 
+/** How the end of the body is found. In a chunked body, `gap` is the line break after the data of a chunk. */
 type Framing =
   | { readonly kind: 'none' }
   | { readonly kind: 'length'; left: number }

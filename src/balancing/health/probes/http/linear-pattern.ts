@@ -8,10 +8,10 @@ import { ProgramSearch, linkProgram, type PatternProgram } from './pattern-progr
 /**
  * Regular expressions in RE2 syntax, with a bounded cost per character of a response.
  *
- * re2js parses the pattern and builds an automaton lazily, one state at a time. With a small automaton, a character
- * costs one step. With a large one, such as that of `db.{1,15}up`, each character can require a new state, which takes
- * 0.4 s of CPU for 64 KiB. Such a pattern runs as a program instead, in time slices. A pattern is rejected if both its
- * automaton and its program are large.
+ * re2js parses the pattern and builds an automaton (DFA) lazily, one state at a time. With a small automaton, a
+ * character costs one step. With a large one, such as that of `db.{1,15}up`, each character can require a new state,
+ * which takes 0.4 s of CPU for 64 KiB. For such a pattern, its compiled program (NFA) is simulated instead, in time
+ * slices. A pattern is rejected if both its automaton and its program are large.
  */
 
 /** The part of re2js's automaton that we use. re2js declares it as `any`. */
@@ -32,11 +32,11 @@ interface State {
 }
 
 /** The limit of instruction visits for building the whole automaton. It corresponds to about 50 ms. */
-const mostVisits = 250_000;
+const maxVisits = 250_000;
 /** The lower limit of visits for a pattern that can also run as a program. It corresponds to one time slice. */
-const fewVisits = 10_000;
+const preferredMaxVisits = 10_000;
 /** The size limit of a program. Repetition counts are expanded, so `.{0,80}` has 160 steps. */
-const mostSteps = 512;
+const maxSteps = 512;
 /** Sets all empty-width flags, so that both a line and the text begin here. */
 const beginOfText = { context: () => ~0 };
 const endOfText = -1;
@@ -59,7 +59,7 @@ export function patternProblem(pattern: string | undefined): string | undefined 
 function validatePattern(pattern: string): string | undefined {
   try {
     const { program, automaton } = compile(pattern);
-    if (program.steps.length <= mostSteps || isSmall(automaton, mostVisits)) return undefined;
+    if (program.steps.length <= maxSteps || isSmall(automaton, maxVisits)) return undefined;
     return 'is too large: replace counts such as {0,500} by * or +';
   } catch (error) {
     if (!(error instanceof loadRe2().RE2JSException)) throw error;
@@ -68,27 +68,27 @@ function validatePattern(pattern: string): string | undefined {
 }
 
 function compile(pattern: string): { readonly program: PatternProgram; readonly automaton: Automaton } {
-  const compiled = loadRe2().RE2JS.compile(inStrictSyntax(pattern)).re2();
+  const compiled = loadRe2().RE2JS.compile(toStrictSyntax(pattern)).re2();
   return { program: linkProgram(compiled.prog), automaton: compiled.dfa };
 }
 
 const namedClass = String.raw`\[:\^?(?:alnum|alpha|ascii|blank|cntrl|digit|graph|lower|print|punct|space|upper|word|xdigit):\]`;
 const escape = String.raw`\\x\{\w*\}|\\.`;
-const ofClass = new RegExp(String.raw`${escape}|${namedClass}|\[`, 'gsu');
-const ofPattern = new RegExp(
+const classMember = new RegExp(String.raw`${escape}|${namedClass}|\[`, 'gsu');
+const patternToken = new RegExp(
   String.raw`\\Q.*?(?:\\E|$)|${escape}|\[\^?\]?(?:\\.|${namedClass}|[^\]])*\]?|\{\d+,?\d*\}`,
   'gsu',
 );
 
 /**
- * Stored health checks may have three forms that RE2 lacks: a backslash before a character beyond ASCII, a count with
- * leading zeros, and `[:` in a class where it begins no named class.
+ * Rewrites three forms that stored health checks may have, but that RE2 rejects or reads differently: a backslash
+ * before a character beyond ASCII, a count with leading zeros, and `[:` in a class where it begins no named class.
  */
-function inStrictSyntax(pattern: string): string {
-  return pattern.replace(ofPattern, (token) => {
+function toStrictSyntax(pattern: string): string {
+  return pattern.replace(patternToken, (token) => {
     if (token.startsWith('{')) return token.replace(/\d+/g, (count) => `${Number(count)}`);
     if (token.startsWith('['))
-      return `[${token.slice(1).replace(ofClass, (member) => (member === '[' ? '\\[' : member))}`;
+      return `[${token.slice(1).replace(classMember, (member) => (member === '[' ? '\\[' : member))}`;
     return token.replace(/^\\(?=\P{ASCII})/u, '');
   });
 }
@@ -127,7 +127,7 @@ function step(automaton: Automaton, state: State, character: number): State {
 export function preparePattern(pattern: string): () => StreamSearch {
   return searches.get(pattern, () => {
     const { program, automaton } = compile(pattern);
-    return program.steps.length > mostSteps || isSmall(automaton, fewVisits)
+    return program.steps.length > maxSteps || isSmall(automaton, preferredMaxVisits)
       ? searchByAutomaton(automaton)
       : searchByProgram(program);
   });

@@ -16,7 +16,7 @@ export interface CompiledPattern {
 interface Instruction {
   readonly op: number;
   readonly out: number;
-  /** The second branch of `alt`, or the `between` bits that `emptyWidth` needs. */
+  /** The second branch of `alt`, or the `emptyWidthFlags` that `emptyWidth` needs. */
   readonly arg: number;
   matchRune(character: number): boolean;
 }
@@ -24,10 +24,17 @@ interface Instruction {
 /** `Inst` of re2js. Every higher code consumes a character. */
 const op = { alt: 1, altMatch: 2, capture: 3, emptyWidth: 4, fail: 5, match: 6, nop: 7 } as const;
 /** `Utils.EMPTY_…` of re2js: the empty-width assertions that can hold between two characters. */
-const between = { lineBegins: 1, lineEnds: 2, textBegins: 4, textEnds: 8, boundary: 16, noBoundary: 32 };
+const emptyWidthFlags = {
+  lineBegins: 1,
+  lineEnds: 2,
+  textBegins: 4,
+  textEnds: 8,
+  boundary: 16,
+  noBoundary: 32,
+};
 const noCharacter = -1;
 /** The steps in one time slice, which takes one to three milliseconds and covers 64 KiB of most responses. */
-const stepsPerTurn = 200_000;
+const stepsPerSlice = 200_000;
 
 export interface PatternProgram {
   /** The program starts at the first step. */
@@ -38,7 +45,7 @@ interface Step {
   readonly instruction: Instruction;
   readonly op: number;
   readonly next: number;
-  /** The second branch, or the `between` bits. */
+  /** The second branch, or the `emptyWidthFlags`. */
   readonly other: number;
 }
 
@@ -73,12 +80,13 @@ export class ProgramSearch implements StreamSearch {
   readonly #decoder = new TextDecoder('utf-8', { ignoreBOM: true });
   /** For each step, the position in the text at which it was reached last. */
   readonly #reachedAt: Int32Array;
+  /** The steps to run for the current character, and those to run for the next. */
   #waiting: number[] = [];
   #advanced: number[] = [];
   #unread = '';
   #position = 0;
   #previous = noCharacter;
-  #stepsLeft = stepsPerTurn;
+  #stepsLeft = stepsPerSlice;
   #isComplete = false;
   #isFound = false;
 
@@ -87,7 +95,7 @@ export class ProgramSearch implements StreamSearch {
     this.#reachedAt = new Int32Array(steps.length);
   }
 
-  get isBehind(): boolean {
+  get hasUnsearchedBytes(): boolean {
     return !this.#isFound && this.#unread !== '';
   }
 
@@ -103,7 +111,7 @@ export class ProgramSearch implements StreamSearch {
   }
 
   resume(): boolean {
-    this.#stepsLeft = stepsPerTurn;
+    this.#stepsLeft = stepsPerSlice;
     return this.#read();
   }
 
@@ -127,7 +135,7 @@ export class ProgramSearch implements StreamSearch {
     const waiting = this.#waiting;
     const advanced = this.#advanced;
     const position = ++this.#position;
-    const facts = factsBetween(this.#previous, character);
+    const flags = emptyWidthFlagsBetween(this.#previous, character);
     // A match may begin anywhere.
     for (let at: number | undefined = 0; at !== undefined; at = waiting.pop()) {
       const step = this.#steps[at];
@@ -138,7 +146,7 @@ export class ProgramSearch implements StreamSearch {
         if (step.instruction.matchRune(character)) advanced.push(step.next);
       } else if (step.op === op.alt) waiting.push(step.next, step.other);
       else if (step.op === op.match) this.#isFound = true;
-      else if (step.op === op.emptyWidth && (step.other & ~facts) === 0) waiting.push(step.next);
+      else if (step.op === op.emptyWidth && (step.other & ~flags) === 0) waiting.push(step.next);
     }
     this.#waiting = advanced;
     this.#advanced = waiting;
@@ -146,13 +154,13 @@ export class ProgramSearch implements StreamSearch {
   }
 }
 
-function factsBetween(before: number, after: number): number {
-  let facts = isWord(before) === isWord(after) ? between.noBoundary : between.boundary;
-  if (before === noCharacter) facts |= between.textBegins | between.lineBegins;
-  if (after === noCharacter) facts |= between.textEnds | between.lineEnds;
-  if (before === 0x0a) facts |= between.lineBegins;
-  if (after === 0x0a) facts |= between.lineEnds;
-  return facts;
+function emptyWidthFlagsBetween(before: number, after: number): number {
+  let flags = isWord(before) === isWord(after) ? emptyWidthFlags.noBoundary : emptyWidthFlags.boundary;
+  if (before === noCharacter) flags |= emptyWidthFlags.textBegins | emptyWidthFlags.lineBegins;
+  if (after === noCharacter) flags |= emptyWidthFlags.textEnds | emptyWidthFlags.lineEnds;
+  if (before === 0x0a) flags |= emptyWidthFlags.lineBegins;
+  if (after === 0x0a) flags |= emptyWidthFlags.lineEnds;
+  return flags;
 }
 
 /** `\w`: letters and digits of ASCII, and `_`. */

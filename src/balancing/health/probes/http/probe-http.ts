@@ -14,11 +14,14 @@ import {
   type ProbeOutcome,
 } from '../../policy/outcome.ts';
 import type { ProbeSpecOf } from '../../probe-spec.ts';
-import { SearchTurns } from './search-turns.ts';
+import { SearchQueue } from './search-queue.ts';
 import { StreamAttempt, type ProbeConnection } from '../stream-attempt.ts';
-import { prepareTls, secure } from '../tls.ts';
+import { prepareTls, startTls } from '../tls.ts';
 
-/** A digest needs the whole body, and takes no memory for it. */
+/**
+ * The size limit of a body that is compared by its MD5 digest. It is high, because the digest needs the whole body but
+ * does not keep it in memory.
+ */
 const digestLimit = 16 * 1024 * 1024;
 
 /** Avoids `node:http`, which takes up to four times as much CPU per probe. */
@@ -40,19 +43,19 @@ export function prepareHttp(
 function requireAll(requests: readonly ProbeFunction[]): ProbeFunction {
   return (target, timeoutMs, onOutcome) => {
     const running = new Map<number, Attempt>();
-    const open = new Set(requests.keys());
+    const pending = new Set(requests.keys());
     const abandon = (): ProbeOutcome => {
-      const [outcome] = [...open].flatMap((index) => {
+      const [outcome] = [...pending].flatMap((index) => {
         const late = running.get(index)?.abandon();
         return late === undefined ? [] : nameRequest(late, index);
       });
-      open.clear();
+      pending.clear();
       return outcome ?? failed('AnswerTimeout');
     };
     for (const [index, request] of requests.entries()) {
-      if (!open.has(index)) break;
+      if (!pending.has(index)) break;
       const attempt = request(target, timeoutMs, (outcome) => {
-        if (!open.delete(index) || (outcome.kind === 'passed' && open.size > 0)) return;
+        if (!pending.delete(index) || (outcome.kind === 'passed' && pending.size > 0)) return;
         abandon();
         onOutcome(nameRequest(outcome, index));
       });
@@ -62,7 +65,10 @@ function requireAll(requests: readonly ProbeFunction[]): ProbeFunction {
   };
 }
 
-/** Only a wrong response is named. A dead server fails all requests, in any order. */
+/**
+ * Adds the number of the request to a failure, but only for a wrong response. A dead server fails all requests, in any
+ * order.
+ */
 function nameRequest(outcome: ProbeOutcome, index: number): ProbeOutcome {
   if (outcome.kind !== 'failed' || !isDeclined(outcome.reason)) return outcome;
   return { ...outcome, status: `request ${index + 1}: ${outcome.status ?? failureReasons[outcome.reason]}` };
@@ -79,8 +85,8 @@ function prepareRequest(
     const exchange = (socket: Duplex, connection: ProbeConnection) => {
       socket.write(request);
       const search =
-        startSearch && new BodySearch(startSearch(), connection, SearchTurns.of(environment.timers));
-      readAnswer(socket, settings, search, connection.finish);
+        startSearch && new BodySearch(startSearch(), connection, SearchQueue.of(environment.timers));
+      readResponse(socket, settings, search, connection.finish);
     };
     return new StreamAttempt({
       target,
@@ -89,7 +95,7 @@ function prepareRequest(
       onOutcome,
       onConnect: (connection) => {
         if (tls === undefined) return exchange(connection.socket, connection);
-        secure(connection, target, tls, ({ socket, certificateEndsMs }) =>
+        startTls(connection, target, tls, ({ socket, certificateEndsMs }) =>
           exchange(socket, {
             ...connection,
             finish: (outcome) =>
@@ -122,7 +128,7 @@ function compareDigest(md5: string): StreamSearch {
   };
 }
 
-function readAnswer(
+function readResponse(
   socket: Duplex,
   { method, statuses, body }: HttpSettings,
   search: BodySearch | undefined,
@@ -157,14 +163,14 @@ function readAnswer(
 class BodySearch {
   readonly #search: StreamSearch;
   readonly #connection: ProbeConnection;
-  readonly #turns: SearchTurns;
+  readonly #queue: SearchQueue;
   /** The outcome if there is no match. It is undefined while more bytes may arrive. */
-  #otherwise: ProbeOutcome | undefined;
+  #outcomeWithoutMatch: ProbeOutcome | undefined;
 
-  constructor(search: StreamSearch, connection: ProbeConnection, turns: SearchTurns) {
+  constructor(search: StreamSearch, connection: ProbeConnection, queue: SearchQueue) {
     this.#search = search;
     this.#connection = connection;
-    this.#turns = turns;
+    this.#queue = queue;
   }
 
   push(bytes: Uint8Array): void {
@@ -173,26 +179,26 @@ class BodySearch {
 
   /** The body is complete. */
   end(): void {
-    this.#otherwise = failed('BodyUnexpected');
+    this.#outcomeWithoutMatch = failed('BodyUnexpected');
     if (!this.#connection.isOver()) this.#conclude(this.#search.end());
   }
 
   /** No more bytes come, and the body is incomplete. */
   breakOff(outcome: ProbeOutcome): void {
-    this.#otherwise = outcome;
+    this.#outcomeWithoutMatch = outcome;
     this.#conclude(false);
   }
 
-  readonly #takeTurn = (): void => {
+  readonly #runSlice = (): void => {
     if (!this.#connection.isOver()) this.#conclude(this.#search.resume?.() === true);
   };
 
   #conclude(isFound: boolean): void {
     if (isFound) return this.#connection.finish(passed);
-    if (this.#search.isBehind === true) {
-      this.#turns.add(this.#takeTurn);
-      if (this.#otherwise !== undefined) this.#connection.hangUp();
-    } else if (this.#otherwise !== undefined) this.#connection.finish(this.#otherwise);
+    if (this.#search.hasUnsearchedBytes === true) {
+      this.#queue.add(this.#runSlice);
+      if (this.#outcomeWithoutMatch !== undefined) this.#connection.hangUp();
+    } else if (this.#outcomeWithoutMatch !== undefined) this.#connection.finish(this.#outcomeWithoutMatch);
   }
 }
 

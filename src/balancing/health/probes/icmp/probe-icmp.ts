@@ -5,8 +5,8 @@ import { failed, passed, type ProbeOutcome } from '../../policy/outcome.ts';
 import type { ProbeSpecOf, Target } from '../../probe-spec.ts';
 import { outcomeOfErrno } from '../stream-attempt.ts';
 
-/** When to repeat the ping, as shares of the timeout. */
-const repetitionShares = [0.3, 0.6];
+/** When to repeat the ping, as fractions of the timeout. */
+const retransmitFractions = [0.3, 0.6];
 
 export function prepareIcmp(_: ProbeSpecOf<'icmp'>, environment: ProbeEnvironment): ProbeFunction {
   return (target, timeoutMs, onOutcome) => new EchoAttempt(environment, target, timeoutMs, onOutcome);
@@ -25,13 +25,13 @@ class EchoAttempt implements Attempt {
     this.#environment = environment;
     this.#target = target;
     this.#onOutcome = onOutcome;
-    const number16 = () => Math.floor(environment.chance() * 0x1_0000);
+    const number16 = () => Math.floor(environment.random() * 0x1_0000);
     this.#echo = { id: number16(), sequence: number16() };
     this.#cancels.push(environment.echoSockets.wait(target.ip, this.#echo, () => this.#finish(passed)));
     this.#send();
     if (this.#isOver) return;
-    for (const share of repetitionShares)
-      this.#cancels.push(environment.timers.after(timeoutMs * share, () => this.#send()));
+    for (const fraction of retransmitFractions)
+      this.#cancels.push(environment.timers.after(timeoutMs * fraction, () => this.#send()));
   }
 
   abandon(): ProbeOutcome {

@@ -4,10 +4,10 @@ import { failed, failedWithStatus, passed, type ProbeOutcome } from '../../polic
 import type { ProbeSpecOf, Target } from '../../probe-spec.ts';
 import { SmtpReplyReader, type SmtpReply } from './smtp-reply.ts';
 import { StreamAttempt, type ProbeConnection } from '../stream-attempt.ts';
-import { prepareTls, secure, type PreparedTls } from '../tls.ts';
+import { prepareTls, startTls, type PreparedTls } from '../tls.ts';
 
 /** The limit on the total size of all replies. */
-const answerLimit = 64 * 1024;
+const maxReplyBytes = 64 * 1024;
 
 /**
  * Waits for 220, sends EHLO and waits for 250; with STARTTLS, sends EHLO again over TLS. A final QUIT keeps errors out
@@ -48,7 +48,7 @@ function startSession(
       proceed: () => {
         if (tls === undefined) return;
         socket.removeAllListeners('data');
-        secure(connection, target, tls, ({ socket: inner, certificateEndsMs }) => {
+        startTls(connection, target, tls, ({ socket: inner, certificateEndsMs }) => {
           inner.write(`EHLO ${heloName}\r\n`);
           const done = () => quit(inner, finish, { kind: 'passed', certificateEndsMs });
           runSteps(inner, [{ code: 250, proceed: done }], finish);
@@ -71,7 +71,7 @@ function runSteps(socket: Duplex, steps: readonly Step[], finish: (outcome: Prob
   let total = 0;
   socket.on('data', (bytes: Buffer) => {
     total += bytes.length;
-    if (total > answerLimit) return finish(failed('AnswerTooLarge'));
+    if (total > maxReplyBytes) return finish(failed('AnswerTooLarge'));
     const reply = reader.push(bytes);
     if (reply.kind === 'malformed') return finish(failed('AnswerMalformed'));
     if (reply.kind === 'reading') return;

@@ -2,8 +2,8 @@
  * Reads SMTP replies (RFC 5321, section 4.2): lines of a code and a text, all but the last with "-" after the code. Of
  * the texts, only the keyword STARTTLS matters.
  */
-const longestLine = 1024;
-const mostLines = 100;
+const maxLineLength = 1024;
+const maxLines = 100;
 
 export type SmtpReply =
   | { readonly kind: 'reading' }
@@ -23,13 +23,13 @@ export class SmtpReplyReader {
   push(bytes: Uint8Array): SmtpReply {
     for (const [index, byte] of bytes.entries()) {
       if (byte !== 0x0a) {
-        if (this.#line.length >= longestLine) return { kind: 'malformed' };
+        if (this.#line.length >= maxLineLength) return { kind: 'malformed' };
         this.#line += String.fromCharCode(byte);
         continue;
       }
       const match = /^([2-5]\d\d)(?:([ -])(.*?))?\r?$/.exec(this.#line);
       this.#line = '';
-      if (match === null || ++this.#lines > mostLines) return { kind: 'malformed' };
+      if (match === null || ++this.#lines > maxLines) return { kind: 'malformed' };
       const [, code, separator, text = ''] = match;
       if (this.#code !== undefined && this.#code !== code) return { kind: 'malformed' };
       this.#code = code;

@@ -5,7 +5,7 @@ import type { ProbeSpecOf } from '../../probe-spec.ts';
 import { StreamAttempt, type ProbeConnection } from '../stream-attempt.ts';
 
 /** The probe fails if the expected bytes are not within this many bytes of the response. */
-const answerLimit = 64 * 1024;
+const maxResponseBytes = 64 * 1024;
 
 export function prepareTcp(
   { settings: { send, expect } }: ProbeSpecOf<'tcp'>,
@@ -25,7 +25,7 @@ export function prepareTcp(
       environment,
       onOutcome,
       onConnect,
-      closesInOrder: expect === undefined,
+      closesWithFin: expect === undefined,
     });
 }
 
@@ -33,8 +33,8 @@ function listen({ socket, finish }: ProbeConnection, search: StreamSearch): void
   let total = 0;
   socket.on('data', (bytes: Buffer) => {
     total += bytes.length;
-    if (search.push(bytes.subarray(0, answerLimit - (total - bytes.length)))) finish(passed);
-    else if (total >= answerLimit) finish(failed('AnswerUnexpected'));
+    if (search.push(bytes.subarray(0, maxResponseBytes - (total - bytes.length)))) finish(passed);
+    else if (total >= maxResponseBytes) finish(failed('AnswerUnexpected'));
   });
   socket.once('end', () => finish(failed(total === 0 ? 'ClosedEarly' : 'AnswerUnexpected')));
 }

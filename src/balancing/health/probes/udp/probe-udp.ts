@@ -9,8 +9,8 @@ export function prepareUdp({ settings }: ProbeSpecOf<'udp'>, environment: ProbeE
   // Without `expect`, the probe passes with any response, and also with none.
   const passesInSilence = settings.expect === undefined;
   const startSearch = prepareByteSearch(bytesOf(settings.expect ?? {}));
-  const evaluate = (answer: Uint8Array) =>
-    passesInSilence || startSearch().push(answer) ? passed : failed('AnswerUnexpected');
+  const evaluate = (response: Uint8Array) =>
+    passesInSilence || startSearch().push(response) ? passed : failed('AnswerUnexpected');
   return (target, timeoutMs, onOutcome) =>
     new DatagramAttempt({ target, timeoutMs, environment, onOutcome, payload, evaluate, passesInSilence });
 }

@@ -50,7 +50,7 @@ describe('a server in a ramp', () => {
   it('is owed what it has got too little, but for one period at most', () =>
     assert.deepEqual(
       [play(0, [0, 40], [0, 45]), play(0, ...repeat(3, [0, 0])), play(0, ...repeat(3, [0, 100]))].map(
-        ({ owed }) => owed,
+        ({ deficit }) => deficit,
       ),
       [15, 54, -54],
     ));
@@ -72,11 +72,11 @@ describe('a server in a ramp', () => {
     ));
 
   it('remembers its open connections of ten readings, and rests at those of three', () => {
-    const { leastOpen, restingOpen, mostOpen } = play(
+    const { minOpen, recentMinOpen, maxOpen } = play(
       1,
       ...[2, 20, 3, 4, 5, 6, 7, 8, 9, 10].map((open) => [open, 50]),
     );
-    assert.deepEqual([leastOpen, restingOpen, mostOpen], [2, 8, 20]);
+    assert.deepEqual([minOpen, recentMinOpen, maxOpen], [2, 8, 20]);
   });
 
   it('survives a reset of the counters', () => {
@@ -123,13 +123,13 @@ describe('a server in a ramp', () => {
     ['fall faster and faster while it gets too many', repeat(3, [11, 80]), 3],
   ] as const)
     it(`has overlooked connections that ${what}`, () =>
-      assert.equal(play(10, ...periods).overlooked, expected));
+      assert.equal(play(10, ...periods).idleEstimate, expected));
 
   it('has at most three open connections that count, and no more overlooked than open', () => {
     const follow = (open: number) => {
       const server = play(10, [open, 50]);
       server.followCount();
-      return server.overlooked;
+      return server.idleEstimate;
     };
     assert.deepEqual([4, 12, 20].map(follow), [4, 10, 17]);
   });
@@ -137,9 +137,9 @@ describe('a server in a ramp', () => {
   it('may keep a surplus of idle connections, but not build it up again', () => {
     const server = play(30);
     const limitAt = (allOpen: number) => (
-      (server.overlooked = 99),
+      (server.idleEstimate = 99),
       server.limitSurplus(allOpen),
-      server.overlooked
+      server.idleEstimate
     );
     assert.deepEqual([40, 56, 40].map(limitAt), [33, 33, 25]);
     server.forgetSurplus();
@@ -148,7 +148,7 @@ describe('a server in a ramp', () => {
 });
 
 describe('a new server beside one with long-lived connections', () => {
-  const settings = { countedMs: 120_000, isPersistent: true, leastFactor: 0 };
+  const settings = { countedMs: 120_000, isPersistent: true, minFactor: 0 };
 
   /** @returns the weights of each second. The new server gets no connections, so only time raises its weight. */
   function play(seconds: number, { weight = 100, ...more } = {}) {
@@ -170,7 +170,7 @@ describe('a new server beside one with long-lived connections', () => {
     );
   });
 
-  it('starts at half under twos', () => assert.equal(percentOf(play(0, { leastFactor: 0.5 })[0]), 50));
+  it('starts at half under twos', () => assert.equal(percentOf(play(0, { minFactor: 0.5 })[0]), 50));
 
   it('gets finer weights only as far as the kernel allows', () =>
     assert.deepEqual(

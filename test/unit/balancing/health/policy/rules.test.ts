@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import {
-  beginningFrom,
+  toCheckStart,
   dampCheckState,
   detectIsolation,
   firstCheckState,
@@ -10,7 +10,7 @@ import {
   newFlapHistory,
   rampWeight,
 } from '#health/pure';
-import { nextCheckState } from '../../../../../src/balancing/health/policy/verdict.ts';
+import { nextCheckState } from '../../../../../src/balancing/health/policy/check-state.ts';
 
 describe('a director is isolated if most servers of most services are silent', () => {
   const [lost, half, fine] = [3, 2, 0].map((failing) => ({ tenant: 'a', serving: 4, failing }));
@@ -103,7 +103,7 @@ describe('a check state', () => {
 
   it('survives an edit of the check, with its cause and its time', () => {
     for (const beginning of [newUp, newDown, down])
-      assert.deepEqual(beginningFrom(after(beginning)), beginning);
+      assert.deepEqual(toCheckStart(after(beginning)), beginning);
     assert.equal(after({ ...down, isUp: true }).reason, undefined);
   });
 

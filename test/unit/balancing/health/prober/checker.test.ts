@@ -9,7 +9,7 @@ import { parseIpAddress, type Logger } from '#base';
 import { Checker, type CheckerOptions } from '../../../../../src/balancing/health/prober/checker.ts';
 import { passed } from '../../../../../src/balancing/health/policy/outcome.ts';
 import { sharedNowMs } from '../../../../../src/balancing/health/prober/shared-clock.ts';
-import { firstCheckState, nextCheckState } from '../../../../../src/balancing/health/policy/verdict.ts';
+import { firstCheckState, nextCheckState } from '../../../../../src/balancing/health/policy/check-state.ts';
 import {
   startProbeWorker,
   type WorkerEvents,
@@ -153,7 +153,7 @@ describe('a checker whose thread fails', () => {
     assert.ok(second?.type === 'update');
     assert.equal(second.addedProbes.length, 2);
     assert.deepEqual(
-      second.addedCounters.map(({ beginning }) => beginning),
+      second.addedCounters.map(({ start }) => start),
       [
         { kind: 'kept', isUp: true, reason: undefined, sinceMs: 5 },
         { kind: 'new', initialState: 'Down' },
@@ -178,7 +178,7 @@ describe('a checker whose thread fails', () => {
         checkStates: [],
         samples: [{ probeId, atMs, latencyMs: 1, outcome, certificateEndsMs }],
         totals: [],
-        punctuality: { delayMs: 5, missed: 1, heldUpMs: 2 },
+        delays: { delayMs: 5, missed: 1, blockedMs: 2 },
       });
     tell(time.monotonicMs(), 'passed', 777);
     tell(time.monotonicMs(), 'CertificateExpired');
@@ -189,7 +189,7 @@ describe('a checker whose thread fails', () => {
     assert.deepEqual(checker.recordOf('a'), record);
     assert.equal(checker.proberHealth().oldestAgeMs, 5000);
     tell(time.monotonicMs(), 'passed');
-    assert.deepEqual(checker.proberHealth().punctuality, { delayMs: 10, missed: 2, heldUpMs: 4 });
+    assert.deepEqual(checker.proberHealth().delays, { delayMs: 10, missed: 2, blockedMs: 4 });
     assert.equal(checker.recordOf('b'), undefined);
   });
 

@@ -9,8 +9,11 @@ import type {
 import { failed, passed } from '../../../../../src/balancing/health/policy/outcome.ts';
 import { Prober, type ProberOptions } from '../../../../../src/balancing/health/prober/prober.ts';
 import type { Probe, Target } from '../../../../../src/balancing/health/probe-spec.ts';
-import type { CheckState } from '../../../../../src/balancing/health/policy/verdict.ts';
-import type { ProbeSample, Punctuality } from '../../../../../src/balancing/health/prober/worker-protocol.ts';
+import type { CheckState } from '../../../../../src/balancing/health/policy/check-state.ts';
+import type {
+  ProbeSample,
+  ProberDelays,
+} from '../../../../../src/balancing/health/prober/worker-protocol.ts';
 import { FakeTime } from '../../../lib/kube/fake-time.ts';
 import { probe, specOf } from '../checks.ts';
 
@@ -37,7 +40,7 @@ class Rig {
     this.prober = new Prober({
       nowMs: () => this.time.monotonicMs(),
       timers: this.time,
-      chance: () => 0.5,
+      random: () => 0.5,
       prepare: () => ask,
       report: ({ checkStates, samples }) => {
         for (const { counterId, checkState } of checkStates) this.checkStates.set(counterId, checkState);
@@ -58,7 +61,7 @@ class Rig {
       id: 1000 + id,
       probeId: id,
       policy,
-      beginning: { kind: 'kept' as const, isUp },
+      start: { kind: 'kept' as const, isUp },
     }));
     this.prober.update({
       type: 'update',
@@ -105,7 +108,7 @@ describe('the prober', () => {
     it(`a silent server is probed as often as one that answers (timeout ${timeoutMs} ms)`, () => {
       let random = 7;
       const chance = () => (random = (random * 48_271) % 2_147_483_647) / 2_147_483_647;
-      const rig = new Rig({ chance });
+      const rig = new Rig({ random: chance });
       rig.answer = () => {};
       const targets = Array.from({ length: 20 }, (_, index) => `192.0.2.${index + 1}`);
       rig.add(targets.map((ip) => probe(ip, specOf({ tcp: {} }), { timeoutMs })));
@@ -131,7 +134,7 @@ describe('the prober', () => {
 
   it('lets a probe outlast its interval, starts no second one meanwhile, and misses nothing', () => {
     let missed = -1;
-    const rig = new Rig({ report: ({ punctuality }) => (missed = punctuality?.missed ?? missed) });
+    const rig = new Rig({ report: ({ delays }) => (missed = delays?.missed ?? missed) });
     rig.answer = (onOutcome) => void rig.time.after(7000, () => onOutcome(passed));
     rig.add([{ ...probe('192.0.2.1'), timeoutMs: 10_000 }]);
     rig.time.advance(60_000);
@@ -340,7 +343,7 @@ describe('the prober', () => {
     const prober = new Prober({
       nowMs: () => time.monotonicMs(),
       timers: time,
-      chance: () => 0.5,
+      random: () => 0.5,
       prepare: () => (_target, _timeoutMs, onOutcome) => {
         onOutcome(failed('ConnectionRefused'));
         return { abandon: () => failed('ConnectTimeout') };
@@ -359,7 +362,7 @@ describe('the prober', () => {
       id,
       probeId: id,
       policy: { successThreshold: 1, failureThreshold: 1 },
-      beginning: { kind: 'kept' as const, isUp: true },
+      start: { kind: 'kept' as const, isUp: true },
     }));
     prober.update({ type: 'update', addedProbes, addedCounters, removedProbes: [], removedCounters: [] });
     time.advance(60_000);
@@ -373,8 +376,8 @@ describe('the prober', () => {
   });
 
   it('tells how late probes were, and which turns were left out', () => {
-    let told: Punctuality | undefined;
-    const rig = new Rig({ report: ({ punctuality }) => (told = punctuality ?? told) });
+    let told: ProberDelays | undefined;
+    const rig = new Rig({ report: ({ delays }) => (told = delays ?? told) });
     rig.add([probe('192.0.2.1'), probe('192.0.2.2')]);
     rig.time.advance(20_000);
     assert.ok(told !== undefined && told.missed === 0 && told.delayMs < 40, JSON.stringify(told));

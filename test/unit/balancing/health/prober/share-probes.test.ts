@@ -7,7 +7,7 @@ import {
   shareProbes,
   type Check,
 } from '../../../../../src/balancing/health/prober/share-probes.ts';
-import { firstCheckState, type CheckState } from '../../../../../src/balancing/health/policy/verdict.ts';
+import { firstCheckState, type CheckState } from '../../../../../src/balancing/health/policy/check-state.ts';
 import { check, probe, specOf } from '../checks.ts';
 
 const http = specOf({ http: {} });
@@ -89,7 +89,7 @@ describe('sharing', () => {
     assert.equal(change.addedProbes.length, 1);
     assert.equal(change.removedProbes.length, 1);
     assert.deepEqual(
-      change.addedCounters.map(({ beginning }) => beginning),
+      change.addedCounters.map(({ start }) => start),
       [{ kind: 'kept', isUp: false, reason: 'ConnectionRefused', sinceMs: 0 }],
     );
     assert.equal(change.sharing.counterOf.get('b'), first.sharing.counterOf.get('b'));
@@ -100,10 +100,10 @@ describe('sharing', () => {
     const unproven = firstCheckState({ kind: 'new', initialState: 'Down' }, 0);
     const edited = check('a', {
       probe: probe('192.0.2.1', http),
-      beginning: { kind: 'new', initialState: 'Up' },
+      start: { kind: 'new', initialState: 'Up' },
     });
     const { addedCounters } = shareProbes(first.sharing, [edited], () => unproven);
-    assert.deepEqual(addedCounters[0]?.beginning, { kind: 'new', initialState: 'Up' });
+    assert.deepEqual(addedCounters[0]?.start, { kind: 'new', initialState: 'Up' });
   });
 
   it('keeps probes, counters and checks consistent through any sequence of changes', () => {
@@ -113,7 +113,7 @@ describe('sharing', () => {
         .record({ last: fc.integer({ min: 1, max: 3 }), path: fc.constantFrom('/', '/x') })
         .map(({ last, path }) => probe(`192.0.2.${last}`, specOf({ http: { path } }))),
       policy: fc.record({ successThreshold: fc.constantFrom(1, 2), failureThreshold: fc.constant(3) }),
-      beginning: fc.constant({ kind: 'new' as const, initialState: 'Down' as const }),
+      start: fc.constant({ kind: 'new' as const, initialState: 'Down' as const }),
     });
     const states = fc.array(fc.uniqueArray(anyCheck, { selector: ({ id }) => id, maxLength: 5 }), {
       maxLength: 8,

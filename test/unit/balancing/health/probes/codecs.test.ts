@@ -5,7 +5,7 @@ import { parseIpAddress } from '#base';
 import {
   decodeDnsResponse,
   encodeDnsQuery,
-  longestResponse,
+  maxResponseBytes,
 } from '../../../../../src/balancing/health/probes/dns/dns-codec.ts';
 import { formatRecord } from '../../../../../src/balancing/health/probes/dns/dns-record.ts';
 import {
@@ -101,7 +101,7 @@ describe('DNS', () => {
   });
 
   it('a response of 64 KiB could hold up all probes for 150 ms by chains of pointers: long ones are not decoded', () => {
-    const long = Buffer.concat([answer, Buffer.alloc(longestResponse)]);
+    const long = Buffer.concat([answer, Buffer.alloc(maxResponseBytes)]);
     const read = decodeDnsResponse(long, spec, 0x1234);
     assert.deepEqual(read, { kind: 'failed', reason: 'AnswerTooLarge' });
   });

@@ -16,7 +16,7 @@ function isFound(pattern: string, pieces: readonly (string | Uint8Array)[]): boo
 function runSearch(search: StreamSearch, pieces: readonly (string | Uint8Array)[]) {
   let isMatch = pieces.some((piece) => search.push(Buffer.from(piece))) || search.end();
   let turns = 1;
-  for (; search.isBehind === true; turns++) isMatch = search.resume?.() === true;
+  for (; search.hasUnsearchedBytes === true; turns++) isMatch = search.resume?.() === true;
   return { isFound: isMatch, turns };
 }
 

@@ -10,7 +10,7 @@ import { makeCertificate } from '../../../lib/kube/certificates.ts';
 import { until } from '../../../../support/until.ts';
 import { TestServer, probeOnce, countDescriptors, serve } from '../servers.ts';
 import { specOf } from '../checks.ts';
-import { OrderlyCloser } from '../../../../../src/balancing/health/probes/orderly-closer.ts';
+import { GracefulCloser } from '../../../../../src/balancing/health/probes/graceful-closer.ts';
 
 const certificate = makeCertificate('server');
 const expired = makeCertificate('late', '210101000000Z');
@@ -140,7 +140,7 @@ describe('tcp', () => {
       connect(server.port, '127.0.0.1').on('error', () => {}),
     );
     await until('all are open', () => server.open === 150 && sockets.every(({ connecting }) => !connecting));
-    const closer = new OrderlyCloser();
+    const closer = new GracefulCloser();
     for (const socket of sockets) closer.close(socket);
     await until('all have ended', () => ends.length >= 150);
     await server.stop();
@@ -151,7 +151,7 @@ describe('tcp', () => {
     const server = await serve((socket) => void (socket.allowHalfOpen = true));
     const socket = connect(server.port, '127.0.0.1');
     await until('it is open', () => !socket.connecting);
-    new OrderlyCloser().close(socket);
+    new GracefulCloser().close(socket);
     await until('it is closed', () => socket.closed);
     await server.stop();
   });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { Caches } from '#base';
-import { firstCheckState, type Beginning, type FailureReason, type CheckState } from '#health/pure';
+import { firstCheckState, type CheckStart, type FailureReason, type CheckState } from '#health/pure';
 import type { IpvsTable } from '#ipvs/pure';
 import {
   applyHealth,
@@ -50,8 +50,8 @@ export class HealthWorld {
     this.#isFirst = false;
     const wanted = new Set(checks.map(({ id }) => id));
     for (const id of this.#checkStates.keys()) if (!wanted.has(id)) this.#checkStates.delete(id);
-    for (const { id, beginning } of checks)
-      if (!this.#checkStates.has(id)) this.#checkStates.set(id, firstCheckState(beginning, this.nowMs));
+    for (const { id, start } of checks)
+      if (!this.#checkStates.has(id)) this.#checkStates.set(id, firstCheckState(start, this.nowMs));
     return this.evaluate();
   }
 
@@ -123,7 +123,7 @@ export class HealthWorld {
     return this.memory.services.get(key) ?? assert.fail(`${key} is not judged`);
   }
 
-  #turn(servers: readonly number[], beginning: Beginning): this {
+  #turn(servers: readonly number[], beginning: CheckStart): this {
     return this.#change(servers, (checkState) =>
       checkState.isUp === (beginning.kind === 'kept' && beginning.isUp) && checkState.isProven
         ? checkState

@@ -1,5 +1,5 @@
 import type { Freshness } from '../member/freshness.ts';
-import type { Member, PolicyOutcome } from '../member/member.ts';
+import type { PoolMember, PolicyOutcome } from '../member/member.ts';
 import { isFaultOfSource, rejectionTexts } from '../member/metric-intake.ts';
 import type { UnreportedServer, WeightReason } from '../types.ts';
 
@@ -22,11 +22,11 @@ export const weightReasons: Readonly<Record<WeightReason, string>> = {
   SchedulerIgnoresWeights: 'the configured weight: the scheduler does not read weights as shares',
 };
 
-interface Circumstances extends Freshness {
+interface OutcomeFacts extends Freshness {
   readonly hasReadings: boolean;
   readonly isIdle: boolean;
-  /** Whether nothing shows how fast the servers respond. */
-  readonly isUntested: boolean;
+  /** Whether nothing shows how fast the servers respond, so that their metrics cannot be verified. */
+  readonly isUnverifiable: boolean;
   /** Whether computed weights made the pool slower. */
   readonly isHarmful: boolean;
   readonly hasMetrics: boolean;
@@ -35,7 +35,7 @@ interface Circumstances extends Freshness {
 }
 
 /** The reason of each member, and of the pool as a whole. */
-export function explainOutcome(members: readonly Member[], facts: Circumstances): PolicyOutcome {
+export function explainOutcome(members: readonly PoolMember[], facts: OutcomeFacts): PolicyOutcome {
   for (const member of members) member.trace.reason = reasonOf(member, facts);
   const reason = reasonOfPool(members, facts);
   return {
@@ -45,14 +45,14 @@ export function explainOutcome(members: readonly Member[], facts: Circumstances)
     message: describePool(members, reason, facts),
     missing: {
       connections: !facts.hasReadings,
-      responseTimes: facts.isUntested,
+      responseTimes: facts.isUnverifiable,
       cpuLimits: facts.lacksLimits === true,
       samples: facts.hasMetrics ? facts.unreported.map(describeUnreported) : [],
     },
   };
 }
 
-function describeUnreported(member: Member): UnreportedServer {
+function describeUnreported(member: PoolMember): UnreportedServer {
   const { lastReport, lastRejection } = member;
   const rejection =
     lastRejection && isFaultOfSource(lastRejection) ? rejectionTexts[lastRejection] : undefined;
@@ -60,36 +60,38 @@ function describeUnreported(member: Member): UnreportedServer {
 }
 
 function reasonOf(
-  member: Member,
-  { hasReadings, isIdle, isUntested, isHarmful, isPanic, hasMetrics }: Circumstances,
+  member: PoolMember,
+  { hasReadings, isIdle, isUnverifiable, isHarmful, isPanic, hasMetrics }: OutcomeFacts,
 ): WeightReason {
   const { trace } = member;
   if (trace.ramp < 1) return 'Ramp';
+  // `fade` rises from 0 to 1 while a weight returns to the start weight for lack of metrics.
   if (hasMetrics && trace.fade > 0) return 'ReturningToStartWeight';
   if (!hasReadings) return trace.estimate === undefined ? 'StartWeight' : 'NoConnectionReadings';
   if (isHarmful) return 'SlowerThanBefore';
-  if (isUntested) return 'NoResponseTimes';
+  if (isUnverifiable) return 'NoResponseTimes';
   if (isIdle) return 'LittleLoad';
   if (!hasMetrics) return 'InFlight';
+  // Without an estimate, only the two factors for a backlog can have changed the weight.
   if (trace.estimate === undefined) return trace.backoff < 1 || trace.drain < 1 ? 'InFlight' : 'StartWeight';
   if (trace.isFresh) return 'FromLoad';
   return isPanic ? 'FewFreshMetrics' : 'StaleMetrics';
 }
 
-function reasonOfPool(members: readonly Member[], facts: Circumstances): WeightReason {
-  const { hasReadings, isIdle, isUntested, isHarmful, isPanic, hasMetrics } = facts;
+function reasonOfPool(members: readonly PoolMember[], facts: OutcomeFacts): WeightReason {
+  const { hasReadings, isIdle, isUnverifiable, isHarmful, isPanic, hasMetrics } = facts;
   const isLearnt = members.some(({ trace }) => trace.estimate !== undefined);
   if (hasMetrics && isPanic && members.every(({ trace }) => trace.fade > 0)) return 'ReturningToStartWeight';
   if (!hasReadings) return 'NoConnectionReadings';
   if (isHarmful) return 'SlowerThanBefore';
-  if (isUntested) return 'NoResponseTimes';
+  if (isUnverifiable) return 'NoResponseTimes';
   if (!hasMetrics) return 'InFlight';
   if (!isLearnt) return 'StartWeight';
   if (isPanic) return 'FewFreshMetrics';
   return isIdle ? 'LittleLoad' : 'FromLoad';
 }
 
-function describePool(members: readonly Member[], reason: WeightReason, facts: Circumstances): string {
+function describePool(members: readonly PoolMember[], reason: WeightReason, facts: OutcomeFacts): string {
   const parts = [`Weights: ${weightReasons[reason]}.`];
   const fresh = members.filter(({ trace }) => trace.isFresh).length;
   if (facts.hasMetrics) parts.push(`${fresh} of ${members.length} servers have fresh metrics.`);
@@ -101,6 +103,6 @@ function describePool(members: readonly Member[], reason: WeightReason, facts: C
   return parts.join(' ');
 }
 
-function titleOf({ server: { name, title = name } }: Member): string {
+function titleOf({ server: { name, title = name } }: PoolMember): string {
   return title;
 }

@@ -11,9 +11,9 @@ import {
   firstCheckState,
   isSuspect,
   nextCheckState,
-  type Beginning,
+  type CheckStart,
   type CheckState,
-} from '../../../../../src/balancing/health/policy/verdict.ts';
+} from '../../../../../src/balancing/health/policy/check-state.ts';
 
 const policy = { successThreshold: 2, failureThreshold: 3, refusalThreshold: 5 };
 const outcomes: Readonly<Record<string, ProbeOutcome>> = {
@@ -22,12 +22,12 @@ const outcomes: Readonly<Record<string, ProbeOutcome>> = {
   r: failed('ConnectionRefused'),
   v: voided('ProberLate'),
 };
-const newDown: Beginning = { kind: 'new', initialState: 'Down' };
-const newUp: Beginning = { kind: 'new', initialState: 'Up' };
-const keptUp: Beginning = { kind: 'kept', isUp: true };
-const keptDown: Beginning = { kind: 'kept', isUp: false, reason: 'ConnectionRefused' };
+const newDown: CheckStart = { kind: 'new', initialState: 'Down' };
+const newUp: CheckStart = { kind: 'new', initialState: 'Up' };
+const keptUp: CheckStart = { kind: 'kept', isUp: true };
+const keptDown: CheckStart = { kind: 'kept', isUp: false, reason: 'ConnectionRefused' };
 
-function run(beginning: Beginning, script: string): CheckState[] {
+function run(beginning: CheckStart, script: string): CheckState[] {
   const checkStates = [firstCheckState(beginning, 0)];
   for (const [index, letter] of Array.from(script).entries()) {
     const last = checkStates.at(-1);
@@ -39,14 +39,14 @@ function run(beginning: Beginning, script: string): CheckState[] {
 }
 
 /** U or D after each probe. */
-const states = (beginning: Beginning, script: string) =>
+const states = (beginning: CheckStart, script: string) =>
   run(beginning, script)
     .slice(1)
     .map(({ isUp }) => (isUp ? 'U' : 'D'))
     .join('');
 
 describe('a verdict', () => {
-  const table: [scenario: string, beginning: Beginning, script: string, states: string][] = [
+  const table: [scenario: string, beginning: CheckStart, script: string, states: string][] = [
     ['a new server comes up with its first success', newDown, 'fffpp', 'DDDDU'],
     ['and at once where nothing failed before', newDown, 'p', 'U'],
     ['a new server that starts up falls like any other', newUp, 'fff', 'UUD'],

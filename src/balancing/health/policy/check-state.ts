@@ -22,7 +22,7 @@ export interface CheckState {
   readonly reason: FailureReason | undefined;
   /** The status code of the last failure, while the server is down. An edit of the check forgets it. */
   readonly status?: string | undefined;
-  /** The weight from the last probe that passed, while the server is up. */
+  /** The weight that a check script gave in the last probe that passed, while the server is up. */
   readonly weight?: number | undefined;
   /** When `isUp` last changed. */
   readonly sinceMs: number;
@@ -33,7 +33,7 @@ export interface CheckState {
  * - new: nothing is known about the server, and its check sets the initial state.
  * - kept: a check state is known, from the kernel's table or from the check before an edit. Probes may change it.
  */
-export type Beginning =
+export type CheckStart =
   | { readonly kind: 'new'; readonly initialState: 'Up' | 'Down' }
   | {
       readonly kind: 'kept';
@@ -43,19 +43,19 @@ export type Beginning =
       readonly sinceMs?: number | undefined;
     };
 
-export function firstCheckState(beginning: Beginning, nowMs: number): CheckState {
-  const isKept = beginning.kind === 'kept';
+export function firstCheckState(start: CheckStart, nowMs: number): CheckState {
+  const isKept = start.kind === 'kept';
   return {
-    isUp: isKept ? beginning.isUp : beginning.initialState === 'Up',
+    isUp: isKept ? start.isUp : start.initialState === 'Up',
     isProven: isKept,
     contradictions: 0,
-    reason: isKept && !beginning.isUp ? beginning.reason : undefined,
-    sinceMs: (isKept ? beginning.sinceMs : undefined) ?? nowMs,
+    reason: isKept && !start.isUp ? start.reason : undefined,
+    sinceMs: (isKept ? start.sinceMs : undefined) ?? nowMs,
   };
 }
 
 /** Converts a check state to the starting point of an edited check or a restarted prober. */
-export function beginningFrom({ isUp, isProven, reason, sinceMs }: CheckState): Beginning {
+export function toCheckStart({ isUp, isProven, reason, sinceMs }: CheckState): CheckStart {
   return isProven
     ? { kind: 'kept', isUp, reason, sinceMs }
     : { kind: 'new', initialState: isUp ? 'Up' : 'Down' };
@@ -80,7 +80,8 @@ export function nextCheckState(
         outcome.weight,
       );
     case 'failed':
-      // Probes of an absent host time out before or after its address resolution fails, and each change is reported.
+      // Probes of an absent host alternate between these two reasons, as they time out before or after its address
+      // resolution fails. The first reason is kept, because each change would be reported.
       if (!checkState.isUp && checkState.reason === 'HostUnreachable' && outcome.reason === 'ConnectTimeout')
         return confirmDown(checkState, { ...outcome, reason: checkState.reason });
       return checkState.isUp ? goDown(checkState, outcome, policy, nowMs) : confirmDown(checkState, outcome);

@@ -8,13 +8,13 @@ import type { Pool } from '../member/member.ts';
  * more slowly, the program is single-threaded, or the nodes have no room. That is a property of the whole pool: it
  * shows sooner than on any one server, needs no metrics, and holds for the next pod too.
  */
-export class LimitBelief {
-  #belief = 1;
+export class CpuLimitTrust {
+  #trust = 1;
 
   /** Returns the fraction of each server's start share that counts; 1 for the smallest server. */
   usableFractions({ shares: { start, origin } }: Pool): readonly number[] {
     const smallest = Math.min(...start);
-    return start.map((share) => (origin === 'CpuLimits' ? (share / smallest) ** (this.#belief - 1) : 1));
+    return start.map((share) => (origin === 'CpuLimits' ? (share / smallest) ** (this.#trust - 1) : 1));
   }
 
   /** @param steps the time since the last call, in units of the usual period */
@@ -27,21 +27,21 @@ export class LimitBelief {
       -maxRise,
       Math.min(maxFall, gap + lostShareGain * measureLoss(pool) - recoveryPerStep),
     );
-    this.#belief = Math.max(0, Math.min(1, this.#belief - (gain * steps * excess) / spread));
+    this.#trust = Math.max(0, Math.min(1, this.#trust - (gain * steps * excess) / spread));
   }
 }
 
 /** The log ratio of the response times of a typical large and a typical small server, beyond what chance explains. */
 function measureGap({ members, shares: { start } }: Pool, times: readonly ResponseTime[]): number {
-  const known = times.flatMap(({ ms, seen, active = Infinity }, index) => {
+  const known = times.flatMap(({ ms, sampleCount, active = Infinity }, index) => {
     if (ms === undefined) return [];
     const isLarge = isLargeAt(start, index);
     // On a slow CPU each request takes longer, which the estimate already reflects.
     const speed = isLarge ? Math.min(1, members[index]?.trace.speed ?? 1) : 1;
-    return [{ isLarge, ms: ms * speed + usualDistanceMs, seen, active }];
+    return [{ isLarge, ms: ms * speed + usualDistanceMs, seen: sampleCount, active }];
   });
   const [large, small] = [true, false].map((isLarge) => {
-    const sorted = known.filter((one) => one.isLarge === isLarge).toSorted((a, b) => a.ms - b.ms);
+    const sorted = known.filter((server) => server.isLarge === isLarge).toSorted((a, b) => a.ms - b.ms);
     return sorted[Math.floor((sorted.length - 1) / 2)];
   });
   if (large === undefined || small === undefined) return 0;
@@ -53,13 +53,15 @@ function measureGap({ members, shares: { start } }: Pool, times: readonly Respon
 }
 
 /**
- * The log ratio of the share that large servers have lost individually for slow responses. That loss closes the gap,
- * and would hide it.
+ * The log ratio of the share that large servers have already lost one by one for slow responses (`confirmedFraction`).
+ * That loss makes them respond faster, and so would hide the gap that `measureGap` looks for.
  */
 function measureLoss({ members, shares: { start } }: Pool): number {
   const [large = 1, small = 1] = [true, false].map((isLarge) => {
     const group = members.filter((_, index) => isLargeAt(start, index) === isLarge);
-    return group.map(({ confirmed }) => confirmed).toSorted((a, b) => a - b)[Math.floor(group.length / 2)];
+    return group.map(({ confirmedFraction }) => confirmedFraction).toSorted((a, b) => a - b)[
+      Math.floor(group.length / 2)
+    ];
   });
   return Math.max(0, Math.log(small / large));
 }
@@ -76,5 +78,5 @@ const probeGain = 2;
 const lostShareGain = 0.5;
 const maxFall = 3;
 const maxRise = 1;
-/** Without evidence against them, limits count again within half an hour. */
+/** Unless response times speak against them, CPU limits count fully again within half an hour. */
 const recoveryPerStep = 0.03;

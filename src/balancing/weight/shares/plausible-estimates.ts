@@ -8,7 +8,7 @@ import type { Pool } from '../member/member.ts';
  * metric misses some of its CPU use. It then gets no more than its size justifies. A server that needs more is trusted
  * as far as its response times confirm it.
  */
-export function believeEstimates({ members, shares }: Pool): readonly PlausibleEstimate[] {
+export function toPlausibleEstimates({ members, shares }: Pool): readonly PlausibleEstimate[] {
   const sizes = shares.capacities ?? shares.start;
   const speeds = members.map(({ learner, lastSample }, index) => {
     // A source that reports only utilisation already accounts for the size of the server.
@@ -22,17 +22,21 @@ export function believeEstimates({ members, shares }: Pool): readonly PlausibleE
     .toSorted((a, b) => a - b);
   // Of two servers, the faster one is the reference, because the other may be degraded.
   const typical = known[Math.floor(known.length / 2)] ?? 0;
-  return members.map(({ learner: { estimate }, doubt }, index) => {
-    const found = speeds[index];
-    if (found === undefined) return { estimate, speed: undefined };
-    const speed = Math.min(maxSpeedRatio, Math.max(1 / maxSpeedRatio, found / typical));
-    if (found < typical) {
-      const hidden = (found / typical) ** doubt;
-      return { estimate: (found / hidden) * (sizes[index] ?? 1), speed, cost: typical / found };
+  return members.map(({ learner: { estimate }, metricDistrust }, index) => {
+    const measuredSpeed = speeds[index];
+    if (measuredSpeed === undefined) return { estimate, speed: undefined };
+    const speed = Math.min(maxSpeedRatio, Math.max(1 / maxSpeedRatio, measuredSpeed / typical));
+    if (measuredSpeed < typical) {
+      const ignoredSlowness = (measuredSpeed / typical) ** metricDistrust;
+      return {
+        estimate: (measuredSpeed / ignoredSlowness) * (sizes[index] ?? 1),
+        speed,
+        cost: typical / measuredSpeed,
+      };
     }
-    if (found <= maxSpeedRatio * typical) return { estimate, speed };
+    if (measuredSpeed <= maxSpeedRatio * typical) return { estimate, speed };
     return {
-      estimate: Math.max(typical, 2 * maxSpeedRatio * typical - found) * (sizes[index] ?? 1),
+      estimate: Math.max(typical, 2 * maxSpeedRatio * typical - measuredSpeed) * (sizes[index] ?? 1),
       speed,
     };
   });
@@ -46,5 +50,8 @@ interface PlausibleEstimate {
   readonly cost?: number;
 }
 
-/** Beyond this the advantage shrinks, and at twice the typical speed nothing is left of it. */
+/**
+ * A server may be this many times faster than the typical one. Beyond that its estimate shrinks again, and at twice the
+ * typical speed it counts as typical.
+ */
 const maxSpeedRatio = 1.5;

@@ -5,7 +5,8 @@ import { loadError } from './load-error.ts';
 import { parseAgentCheck, parseOrca, type ServerReport } from './server-report.ts';
 
 /** Where and how to query a real server for its load. */
-export interface ReportQuestion {
+export interface ReportRequest {
+  /** `ORCA` is the JSON load report of xDS and gRPC, over HTTP. `AgentCheck` is the agent protocol of HAProxy. */
   readonly protocol: 'ORCA' | 'AgentCheck';
   readonly address: string;
   readonly port: number;
@@ -14,15 +15,15 @@ export interface ReportQuestion {
 }
 
 const timeoutMs = 1000;
-const mostBytes = 16 * 1024;
+const maxBytes = 16 * 1024;
 
 /**
  * Queries one real server once. The response is limited in size and time, and redirects are not followed.
  * @param agent keeps connections alive for ORCA requests
  * @throws LvsError LVS_LOAD_SOURCE; its message names the server and contains nothing that it sent
  */
-export async function askReport(question: ReportQuestion, agent: Agent): Promise<ServerReport> {
-  const { protocol, address, port, path } = question;
+export async function fetchReport(request: ReportRequest, agent: Agent): Promise<ServerReport> {
+  const { protocol, address, port, path } = request;
   const host = address.includes(':') ? `[${address}]` : address;
   const source = `real server ${host}:${port}`;
   const text =
@@ -32,7 +33,7 @@ export async function askReport(question: ReportQuestion, agent: Agent): Promise
           url: new URL(path, `http://${host}:${port}`),
           agent,
           timeoutMs,
-          mostBytes,
+          maxBytes,
         })
       : await readLine(source, address, port);
   const report = protocol === 'ORCA' ? parseOrca(text) : parseAgentCheck(text);
@@ -60,8 +61,8 @@ function readLine(source: string, address: string, port: number): Promise<string
     socket.setEncoding('latin1').on('data', (chunk: string) => {
       text += chunk;
       if (/[\r\n]/.test(text)) finish(() => resolve(text));
-      else if (text.length > mostBytes)
-        finish(() => reject(loadError(source, `sent more than ${mostBytes} bytes`)));
+      else if (text.length > maxBytes)
+        finish(() => reject(loadError(source, `sent more than ${maxBytes} bytes`)));
     });
     socket.once('end', () => finish(() => resolve(text)));
     socket.once('error', (cause) => finish(() => reject(loadError(source, 'could not be queried', cause))));

@@ -1,10 +1,10 @@
 /** Runs a limited number of requests at a time. The others wait in the order of their arrival. */
-export class FewAtOnce {
+export class ConcurrencyLimiter {
   readonly #waiting: (() => void)[] = [];
   #free: number;
 
-  constructor(most: number) {
-    this.#free = most;
+  constructor(maxConcurrent: number) {
+    this.#free = maxConcurrent;
   }
 
   async run<Result>(request: () => Promise<Result>): Promise<Result> {

@@ -1,0 +1,436 @@
+import { capAtCompletions, computeBacklogFactor, saturatedBelow } from '../shares/backlog.ts';
+import {
+  confirmedWithoutNoise,
+  confirmShares,
+  deferUnconfirmedGains,
+  type PoolResponseTimes,
+} from '../shares/confirm-shares.ts';
+import { FastFailureDetector } from '../shares/failing-fast.ts';
+import { IdleConnections } from '../shares/idle-connections.ts';
+import { CpuLimitTrust } from '../shares/cpu-limit-trust.ts';
+import { measureFreshness } from '../member/freshness.ts';
+import type { PoolMember, PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
+import { clamp, sum } from '../member/statistics.ts';
+import type { BasePolicy } from '../policy.ts';
+import {
+  certaintyOf,
+  collectResponseTimes,
+  summarizeConnectionTimes,
+  hasSlowServer,
+  hasHeadroom,
+  isAsFastAsOthers,
+  measureConnections,
+  timeWithoutBacklog,
+  type ConnectionStats,
+} from '../shares/connection-stats.ts';
+import { HarmDetector } from '../shares/harm-detector.ts';
+import { takeMetrics, type WorkUnit } from '../shares/take-metrics.ts';
+import { setRelativeCapacities } from '../shares/relative-shares.ts';
+import { explainOutcome } from '../shares/weight-reasons.ts';
+import { chooseWeight, limitStep } from '../shares/whole-weights.ts';
+
+export interface LoadBasedOptions {
+  readonly policy: BasePolicy;
+  /** Mean of the weights in the kernels. */
+  readonly meanWeight: number;
+  /** Whether pod metrics are used at all. */
+  readonly hasMetrics: boolean;
+  /** Whether a server's kernel alone replies to the health check, so that it says nothing about the program's speed. */
+  readonly hasKernelChecks: boolean;
+  /** Whether the directors ramp up new servers themselves. */
+  readonly directorsRamp: boolean;
+  /** Whether the readings count requests instead of connections, so that none is idle. */
+  readonly countsRequests: boolean;
+  /** Whether the scheduler counts connections itself, and so sends fewer to a server that falls behind. */
+  readonly countsConnections: boolean;
+  /** Whether the scheduler also counts closed connections, each as a small fraction of an open one. */
+  readonly countsClosed: boolean;
+}
+
+/**
+ * The policies CapacityEstimate and InFlight. A share is a weight relative to the mean of the pool, and `start` is the
+ * share before any load is known. Each step computes these fields of each server's trace:
+ *
+ * - `relative`: connections completed per CPU, times the cores that count (the start share until that is known).
+ * - `backoff`: a factor that limits the server to what it completed when it had a backlog. It rises again slowly.
+ * - `drain`: a factor below 1 while there is a backlog. Both factors apply only under wrr, which does not see a backlog
+ *   itself.
+ * - `confirmed`: a factor below 1 if the server responds more slowly than the others.
+ * - `wanted`: the product, between minPercent and maxPercent of the start weight.
+ * - `level`: the share in effect, which approaches `wanted` as fast as old connections end. One step rises by at most
+ *   50 %, or falls to half, or to a quarter with a backlog.
+ * - `ramp`: unless directors ramp, a new server begins with half and has its whole share after a minute, or sooner if
+ *   it is fast.
+ *
+ * The weight is a whole number. It is written when it has changed by a tenth, or by less where connections stay long.
+ *
+ * Guarantees: a weight is at least 1. Without new metrics, weights stay and later return to the start weights. No
+ * metric can lead outside the limits. If no response time can verify a metric, the start weights are used.
+ */
+export class LoadBasedWeights implements PolicyEngine {
+  readonly periodMs = usualPeriodMs;
+  readonly #options: LoadBasedOptions;
+  #unit: WorkUnit = 'Completions';
+  readonly #harmDetector = new HarmDetector();
+  readonly #failingFast = new FastFailureDetector();
+  readonly #idle = new IdleConnections();
+  readonly #limits = new CpuLimitTrust();
+  #firstStepMs: number | undefined;
+  #writtenMs = -Infinity;
+  /**
+   * Whether the wanted shares react to a backlog or a failure. Both are transient, so an idle pool must not keep such
+   * shares.
+   */
+  #areSharesTemporary = false;
+
+  constructor(options: LoadBasedOptions) {
+    this.#options = options;
+  }
+
+  step(pool: Pool, nowMs: number, elapsedMs: number): PolicyOutcome {
+    this.#firstStepMs ??= nowMs;
+    const { members } = pool;
+    const { hasMetrics, countsConnections, countsClosed } = this.#options;
+    if (pool.isEdited === true) followEdit(pool);
+    const measured = this.#measure(members, nowMs);
+    // After a pause of the controller, a step is at most three usual ones.
+    const steps = Math.min(3, elapsedMs / usualPeriodMs);
+    const connectionStats = this.#failingFast.evaluate(members, measured, steps);
+    this.#chooseUnit(members, connectionStats);
+    if (hasMetrics) takeMetrics(pool, nowMs, this.#unit);
+    const freshness = measureFreshness(members, nowMs, this.#firstStepMs);
+    const responseTimes = collectResponseTimes(members, connectionStats, {
+      nowMs,
+      areKeptOpen: this.#unit !== 'Completions',
+    });
+    this.#limits.learn(pool, responseTimes, steps);
+    fadeFallbacks(pool, connectionStats, hasMetrics, elapsedMs);
+    const ignoredLogRatio = countsClosed && responseTimes.areLong ? ignoredIfLong[this.#unit] : 0;
+    setRelativeCapacities(pool, nowMs, this.#limits.usableFractions(pool), ignoredLogRatio);
+    deferUnconfirmedGains(members);
+    const isHarmful = this.#harmDetector.evaluate(members, nowMs);
+    const lastReadingMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
+    const hasReadings = nowMs - lastReadingMs < silentAfterMs;
+    const isIdle = (poolUtilisation(members) ?? 1) < idleUtilisation && !hasSlowServer(connectionStats);
+    if (hasReadings) this.#setFactors(members, connectionStats, { nowMs, steps, isIdle, responseTimes });
+    else forgetFactors(members);
+    const isUnverifiable = hasReadings && this.#isUnverifiable(responseTimes, connectionStats, nowMs);
+    if (isHarmful || isUnverifiable) returnToStart(members);
+    const catchUpMs = countsConnections
+      ? catchUpTime(connectionStats, countsClosed ? closedEquivalentMs : 0)
+      : 0;
+    this.#setShares(pool, { nowMs, elapsedMs, steps, isIdle, catchUpMs });
+    const minRelativeChange = this.#mayWrite(connectionStats, nowMs) ? minChange(catchUpMs) : Infinity;
+    for (const member of members) if (chooseWeight(member, minRelativeChange)) this.#writtenMs = nowMs;
+    return explainOutcome(members, {
+      ...freshness,
+      hasReadings,
+      isIdle,
+      isUnverifiable,
+      isHarmful,
+      hasMetrics,
+    });
+  }
+
+  #measure(members: readonly PoolMember[], nowMs: number): readonly ConnectionStats[] {
+    const { countsRequests, countsConnections, hasKernelChecks } = this.#options;
+    const connectionStats = members.map((member) => measureConnections(member, nowMs));
+    if (countsRequests) return connectionStats;
+    const probes = hasKernelChecks ? [] : members.map(({ responses }) => responses.meanMs(nowMs));
+    return this.#idle.subtract(members, connectionStats, probes, nowMs, countsConnections);
+  }
+
+  /**
+   * Whether metrics cannot be verified. With long-lived connections, only a health check that the application itself
+   * responds to can contradict a metric.
+   */
+  #isUnverifiable(
+    { probes }: PoolResponseTimes,
+    connectionStats: readonly ConnectionStats[],
+    nowMs: number,
+  ): boolean {
+    if (this.#unit === 'Completions' || !areKeptOpen(connectionStats, nowMs - (this.#firstStepMs ?? nowMs)))
+      return false;
+    return this.#options.hasKernelChecks || probes.every(({ ms }) => ms === undefined);
+  }
+
+  /**
+   * Under wrr, each write makes the kernel restart its round at the first server. If writes came faster than rounds,
+   * the last server would get no connections.
+   */
+  #mayWrite(connectionStats: readonly ConnectionStats[], nowMs: number): boolean {
+    if (this.#options.countsConnections) return true;
+    const arrivals = sum(connectionStats.map((stats) => stats.arrivalsPerSecond));
+    return (
+      nowMs - this.#writtenMs >=
+      (roundsBetweenWrites * 1000 * connectionStats.length) / Math.max(1e-9, arrivals)
+    );
+  }
+
+  /** With long-lived connections, CPU use follows the open connections and not the completed ones. */
+  #chooseUnit(members: readonly PoolMember[], connectionStats: readonly ConnectionStats[]): void {
+    const completions = sum(connectionStats.map((stats) => stats.completionsPerSecond));
+    const active = sum(connectionStats.map((stats) => stats.active));
+    if (active === 0) return;
+    const seconds = active / completions;
+    const isLong =
+      seconds > longLivedSeconds || (seconds > shortLivedSeconds && this.#unit !== 'Completions');
+    const unit = isLong ? 'ConnectionSeconds' : 'Completions';
+    if (unit === this.#unit) return;
+    this.#unit = unit;
+    for (const member of members) {
+      // Keeps the estimate in the old unit until there is one in the new unit. Without any, the kernel weights apply.
+      if (member.trace.estimate !== undefined) member.fallbackShare = member.trace.relative;
+      member.learner.reset();
+      member.backoffFactor = 1;
+    }
+  }
+
+  #setFactors(
+    members: readonly PoolMember[],
+    connectionStats: readonly ConnectionStats[],
+    { nowMs, steps, isIdle, responseTimes }: StepObservations,
+  ): void {
+    const { countsConnections, countsClosed } = this.#options;
+    const poolTimes = summarizeConnectionTimes(connectionStats);
+    const saturated = new Set<number>();
+    // Connections that clients keep open do not show how busy a server is.
+    const isLoadHidden = poolTimes === undefined || this.#unit !== 'Completions';
+    for (const [index, member] of members.entries()) {
+      const { trace } = member;
+      const stats = connectionStats[index];
+      if (stats === undefined) continue;
+      trace.connectionTimeMs = stats.connectionTimeMs;
+      trace.typicalConnectionTimeMs = poolTimes?.typicalMs;
+      trace.active = stats.active;
+      member.isProvenFast ||= !isLoadHidden && isAsFastAsOthers(stats, poolTimes);
+      trace.arrivalsPerSecond = stats.arrivalsPerSecond;
+      // wlc and sed react to a backlog themselves, with the next connection.
+      const ignoresBacklog = isLoadHidden || countsConnections;
+      trace.drain = ignoresBacklog ? 1 : computeBacklogFactor(stats, timeWithoutBacklog(poolTimes));
+      if (trace.drain < saturatedBelow) saturated.add(index);
+      else if (hasTrustedCapacity(member)) member.backoffFactor *= trustedRecovery ** steps;
+      else if (!isLoadHidden && hasHeadroom(stats.connectionTimeMs, poolTimes))
+        member.backoffFactor *= backoffRecovery ** (steps * certaintyOf(stats));
+    }
+    // While a server is new, the others carry more than their share. Idle servers show nothing about their capacity.
+    const isSteady = !isIdle && members.every((member) => rampOf(member, nowMs) === 1);
+    if (isSteady) {
+      const ageMs = nowMs - (this.#firstStepMs ?? nowMs);
+      const hasIdleConnections = countsClosed && this.#idle.areMany;
+      confirmShares(members, responseTimes, { steps, ageMs, countsConnections, hasIdleConnections });
+    }
+    // Small corrections are ignored as noise only under a scheduler like wlc. Other schedulers need every correction,
+    // and while a server fails fast, none of them is due to chance.
+    const ignoresNoise = countsClosed && !members.some(({ isFailingFast }) => isFailingFast);
+    for (const member of members)
+      member.trace.confirmed = ignoresNoise ? confirmedWithoutNoise(member) : member.confirmedFraction;
+    capAtCompletions(members, connectionStats, saturated);
+    normalizeBackoffs(members, poolTimes !== undefined && hasHeadroom(poolTimes.typicalMs, poolTimes));
+  }
+
+  #setShares({ members, shares }: Pool, { nowMs, elapsedMs, steps, isIdle, catchUpMs }: StepContext) {
+    const { policy, meanWeight, directorsRamp } = this.#options;
+    const { minPercent = 10, maxPercent = 400 } = policy;
+    const ramps = members.map((member) => (directorsRamp ? 1 : rampOf(member, nowMs)));
+    const highestRamp = Math.max(...ramps);
+    const correctionOf = ({ trace }: PoolMember): number => trace.backoff * trace.confirmed;
+    // Metrics lag, and may still show an idle pool when the first backlog appears.
+    const hasBacklog = members.some(({ trace }) => trace.drain < saturatedBelow);
+    const mayKeepShares = isIdle && !hasBacklog && !this.#areSharesTemporary;
+    if (!mayKeepShares)
+      this.#areSharesTemporary = hasBacklog || members.some(({ isFailingFast }) => isFailingFast);
+    const meanCorrection = sum(members.map(correctionOf)) / members.length;
+    for (const member of members) {
+      const { trace } = member;
+      trace.factor = shares.base === 'Policy' ? trace.configured : 1;
+      trace.lowerLimit = (trace.start * trace.factor * minPercent) / 100;
+      trace.upperLimit = (trace.start * trace.factor * maxPercent) / 100;
+      const isHeld = mayKeepShares && member.currentShare !== undefined;
+      const product = (trace.relative * trace.factor * trace.drain * correctionOf(member)) / meanCorrection;
+      if (!isHeld) trace.wanted = clamp(product, trace.lowerLimit, trace.upperLimit);
+      const { currentShare = trace.wanted } = member;
+      const nextShare =
+        trace.wanted + (currentShare - trace.wanted) * Math.exp(-elapsedMs / Math.max(1, catchUpMs));
+      member.currentShare = limitStep(member.currentShare, nextShare, steps, trace.drain < saturatedBelow);
+    }
+    for (const [index, member] of members.entries()) {
+      const { trace } = member;
+      // If all servers are new, none can take load from the others.
+      trace.ramp = (ramps[index] ?? 1) / highestRamp;
+      trace.level = (member.currentShare ?? 1) * trace.ramp;
+      trace.exactWeight = trace.level * meanWeight;
+    }
+  }
+}
+
+/**
+ * Returns how long a server would attract nearly every new connection after its share rises. A scheduler that counts
+ * connections fills a server up to its share of all counted connections. If shares change this slowly, each server gets
+ * the intended fraction of new connections from the start.
+ *
+ * The result is the time for which a connection is counted, multiplied by how far closed connections outweigh open
+ * ones: after short requests, a server would need many times the usual number of open connections to make up for them.
+ */
+function catchUpTime(connectionStats: readonly ConnectionStats[], closedMs: number): number {
+  const arrivals = sum(connectionStats.map((stats) => stats.arrivalsPerSecond));
+  const active = sum(connectionStats.map((stats) => stats.active));
+  if (arrivals === 0) return 0;
+  const openMs = Math.max(minOpenMs, (1000 * active) / arrivals);
+  return (openMs + closedMs) ** 2 / openMs;
+}
+
+/** The smallest relative change that is written: a tenth, or less if a change attracts new connections for long. */
+function minChange(catchUpMs: number): number {
+  return Math.min(usualChange, Math.max(minWrittenChange, maxCatchUpMs / catchUpMs));
+}
+
+interface StepObservations {
+  readonly nowMs: number;
+  /** The time since the last step, in units of the usual period. */
+  readonly steps: number;
+  readonly isIdle: boolean;
+  readonly responseTimes: PoolResponseTimes;
+}
+
+interface StepContext extends Omit<StepObservations, 'responseTimes'> {
+  readonly elapsedMs: number;
+  /** How long a server would attract new connections after its share rises; see `catchUpTime`. */
+  readonly catchUpMs: number;
+}
+
+/**
+ * Whether clients really keep connections open. Connections also look long-lived on servers with a backlog, and before
+ * the controller has seen any of them close.
+ */
+function areKeptOpen(connectionStats: readonly ConnectionStats[], ageMs: number): boolean {
+  const poolTimes = summarizeConnectionTimes(connectionStats);
+  if (poolTimes !== undefined) return poolTimes.shortMs > 1000 * shortLivedSeconds;
+  return ageMs > 1000 * longLivedSeconds && connectionStats.some(({ active }) => active > 1);
+}
+
+/**
+ * The user has edited a configured weight. That takes effect at once, without confirmation by response times and
+ * without small steps.
+ */
+function followEdit({ members, shares }: Pool): void {
+  for (const member of members) {
+    member.currentShare = member.claimedShare = undefined;
+    if (shares.base === 'Policy') continue;
+    member.fallbackShare = undefined;
+    // Without limits, the CPU use was divided by the old weights.
+    if (shares.capacities === undefined) member.learner.reset();
+  }
+}
+
+/**
+ * Fades the shares that were taken over from the kernel to the start shares. Such a weight may be that of a ramp, so it
+ * must not last once the server can be measured.
+ */
+function fadeFallbacks(
+  { members, shares }: Pool,
+  connectionStats: readonly ConnectionStats[],
+  hasMetrics: boolean,
+  elapsedMs: number,
+): void {
+  if (summarizeConnectionTimes(connectionStats) === undefined) return;
+  for (const [index, member] of members.entries()) {
+    const { fallbackShare, trace } = member;
+    if (fallbackShare === undefined || trace.estimate !== undefined || (hasMetrics && !trace.isFresh))
+      continue;
+    const start = shares.start[index] ?? 1;
+    member.fallbackShare = start * (fallbackShare / start) ** Math.exp(-elapsedMs / fallbackFadeMs);
+  }
+}
+
+/** Resets the shares to the start shares, reduced only by the failure rate. */
+function returnToStart(members: readonly PoolMember[]): void {
+  for (const { trace } of members) {
+    trace.relative = trace.start * (1 - trace.failing);
+    trace.confirmed = trace.backoff = trace.drain = 1;
+  }
+}
+
+/** When no director reports connections, fades the factors derived from them as fast as stale metrics fade. */
+function forgetFactors(members: readonly PoolMember[]): void {
+  for (const { trace, backoffFactor } of members) {
+    if (trace.fade === 0) continue;
+    trace.drain = 1;
+    trace.backoff = backoffFactor ** (1 - trace.fade);
+  }
+}
+
+const usualPeriodMs = 5000;
+const usualChange = 0.1;
+/** Smaller changes would cause too many writes. */
+const minWrittenChange = 0.03;
+const roundsBetweenWrites = 10;
+/** A written change attracts as many connections as the server usually gets in this time. */
+const maxCatchUpMs = 500;
+/**
+ * wlc counts a closed connection for 120 s, as 1/256 of an open one (ip_vs_dest_conn_overhead). That equals an open
+ * connection of this duration.
+ */
+const closedEquivalentMs = 120_000 / 256;
+/** This floor keeps a share from taking longer to rise than closed connections are counted. */
+const minOpenMs = 2;
+/**
+ * With long connections, a capacity that differs from the start share by less than this log ratio hardly counts,
+ * because a few percent of weight would divert all new connections.
+ */
+const ignoredIfLong = { Completions: 0.3, ConnectionSeconds: 0.18 };
+const silentAfterMs = 15_000;
+/** Two thresholds give hysteresis, so that a pool near one does not keep changing its unit and losing its estimates. */
+const longLivedSeconds = 30;
+const shortLivedSeconds = 15;
+/** Below this, CPU use does not come from requests, and better weights would not help. */
+const idleUtilisation = 0.1;
+const fallbackFadeMs = 120_000;
+const rampMs = 60_000;
+/** The ramp time of a server that responds as fast as the others. */
+const provenRampMs = 20_000;
+/** With a lower start, the other servers would have to carry a rollout, in which many servers are new at once. */
+const initialRamp = 0.5;
+const minBackoff = 0.1;
+/**
+ * The growth of `backoffFactor` in each step. It doubles in two minutes, so that a slower server does not get a backlog
+ * every minute.
+ */
+const backoffRecovery = 1.03;
+/** `backoffFactor` doubles in 35 s if metrics also show the capacity. */
+const trustedRecovery = 1.1;
+
+/** Whether its metrics show its spare capacity. CPU use in cores does not, unless a limit is declared. */
+function hasTrustedCapacity({ trace, lastUtilisation }: PoolMember): boolean {
+  return trace.isFresh && trace.estimate !== undefined && lastUtilisation !== undefined;
+}
+
+/**
+ * Normalises the backoff factors so that the largest is 1, since only ratios count. Servers with trusted metrics are
+ * capped at 1 first.
+ *
+ * @param hasHeadroom whether the typical server has spare capacity. Then all are capped, or small differences would add
+ * up.
+ */
+function normalizeBackoffs(members: readonly PoolMember[], hasHeadroom: boolean): void {
+  for (const member of members)
+    if (hasHeadroom || hasTrustedCapacity(member)) member.backoffFactor = Math.min(1, member.backoffFactor);
+  const largest = Math.max(...members.map(({ backoffFactor }) => backoffFactor));
+  for (const member of members) {
+    member.backoffFactor = clamp(member.backoffFactor / largest, minBackoff, 1);
+    member.trace.backoff = member.backoffFactor;
+  }
+}
+
+function rampOf({ rampSinceMs, isProvenFast }: PoolMember, nowMs: number): number {
+  const ms = isProvenFast ? provenRampMs : rampMs;
+  return rampSinceMs === undefined ? 1 : clamp((nowMs - rampSinceMs) / ms, initialRamp, 1);
+}
+
+function poolUtilisation(members: readonly PoolMember[]): number | undefined {
+  const known = members.filter(
+    ({ trace, lastUtilisation }) => trace.isFresh && lastUtilisation !== undefined,
+  );
+  if (known.length === 0) return undefined;
+  return sum(known.map(({ lastUtilisation }) => lastUtilisation ?? 0)) / known.length;
+}

@@ -1,0 +1,50 @@
+import type { PoolMember } from '../member/member.ts';
+
+/**
+ * Detects whether computed weights do harm, that is, whether clients wait longer than they would with the start
+ * weights. Both are compared at the same moment, so a change in traffic does not matter. After a minute of harm, the
+ * start weights are used for five minutes, and for twice as long on each recurrence.
+ */
+export class HarmDetector {
+  #worseSinceMs: number | undefined;
+  #suspendedUntilMs = -Infinity;
+  #suspensionMs = firstSuspensionMs;
+
+  /** @returns whether the start weights are to be used */
+  evaluate(members: readonly PoolMember[], nowMs: number): boolean {
+    if (nowMs < this.#suspendedUntilMs) return true;
+    if (!isWorse(members, nowMs)) {
+      this.#worseSinceMs = undefined;
+      return false;
+    }
+    this.#worseSinceMs ??= nowMs;
+    if (nowMs - this.#worseSinceMs < toleratedMs) return false;
+    this.#worseSinceMs = undefined;
+    this.#suspendedUntilMs = nowMs + this.#suspensionMs;
+    this.#suspensionMs = Math.min(maxSuspensionMs, 2 * this.#suspensionMs);
+    return true;
+  }
+}
+
+/**
+ * Whether the mean response time, weighted by the computed shares, is clearly above the one weighted by the start
+ * shares. It uses the times of health checks, or of connections if there are no checks.
+ */
+function isWorse(members: readonly PoolMember[], nowMs: number): boolean {
+  const sums = { timeByCurrent: 0, currentShares: 0, timeByStart: 0, startShares: 0 };
+  for (const { responses, trace, currentShare } of members) {
+    const timeMs = responses.meanMs(nowMs) ?? trace.connectionTimeMs;
+    if (timeMs === undefined || currentShare === undefined) return false;
+    sums.timeByCurrent += currentShare * timeMs;
+    sums.currentShares += currentShare;
+    // `factor` is the configured weight, where the policy applies that as a fixed factor.
+    sums.timeByStart += trace.start * trace.factor * timeMs;
+    sums.startShares += trace.start * trace.factor;
+  }
+  return sums.timeByCurrent / sums.currentShares > maxSlowdown * (sums.timeByStart / sums.startShares);
+}
+
+const maxSlowdown = 1.2;
+const toleratedMs = 60_000;
+const firstSuspensionMs = 300_000;
+const maxSuspensionMs = 6 * 3_600_000;
