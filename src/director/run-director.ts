@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import type { DirectorConfiguration, DirectorMaintenance } from '#api';
 import { LvsError, type IpAddress } from '#base';
-import { isCutOff } from '#bgp';
+import { isCutOffFromRouters } from '#bgp';
 import { DrainedServers, openManifestFolder } from '#manifests';
 import { acquireDirectorLock } from '#restart';
 import { Metrics } from '#metrics';
@@ -230,7 +230,7 @@ function hasMovableVips(director: ActiveDirector): boolean {
 function canTakeOver(director: ActiveDirector): boolean {
   const { conditions, lastReconcile } = director.snapshot();
   return (
-    !isCutOff(lastReconcile?.bgp) &&
+    !isCutOffFromRouters(lastReconcile?.bgp) &&
     !conditions.some(({ type, reason }) => type === 'Drained' || reason === 'NoElection')
   );
 }

@@ -1,5 +1,5 @@
 /** The directors of a world, with their network, their objects and their election. */
-import { HeardRecord, beatMs } from '../../src/redundancy/peers/heard-record.ts';
+import { LastMessages, beatMs } from '../../src/redundancy/peers/last-messages.ts';
 import { messageTags } from '../../src/redundancy/peers/message-kinds.ts';
 import { clock, idle } from './clock.ts';
 import { DirectorProcess } from './director.ts';
@@ -26,7 +26,7 @@ interface Node {
   readonly keepalived: Keepalived;
   readonly stateDirectory: string;
   process?: DirectorProcess;
-  heard: HeardRecord;
+  heard: LastMessages;
   loopbackVips: readonly string[];
 }
 
@@ -155,7 +155,7 @@ export class Site {
       const machine = new Machine(number, { resolve: (ip, asker) => this.#resolve(ip, asker) });
       const stateDirectory = `${this.#folder}/n${number}`;
       const keepalived = new Keepalived(machine, stateDirectory);
-      const node = { machine, keepalived, stateDirectory, heard: new HeardRecord(), loopbackVips: [] };
+      const node = { machine, keepalived, stateDirectory, heard: new LastMessages(), loopbackVips: [] };
       this.nodes.set(number, node);
       this.#keepLoopbacks();
       this.source.assign?.();
@@ -191,7 +191,7 @@ export class Site {
   async #start(node: Node, withoutApiMs = 0): Promise<void> {
     const { machine, stateDirectory } = node;
     const { number } = machine;
-    node.heard = new HeardRecord();
+    node.heard = new LastMessages();
     node.process = new DirectorProcess({
       world: this.world,
       machine,

@@ -1,6 +1,6 @@
 import type { DirectorConfiguration } from '#api';
 import { emptyMap, Caches, type Clock, type IpAddress, type Logger } from '#base';
-import { isCutOff, type BgpState } from '#bgp';
+import { isCutOffFromRouters, type BgpState } from '#bgp';
 import { formatVips } from '#failover';
 import { isOwnAddress, routedVipDevice } from '#host-network';
 import { ReportExchange, type Peers } from '#peers';
@@ -93,7 +93,7 @@ export class FitnessMonitor {
       hasOtherMaster: host.failover?.hasOtherRoutedMaster === true,
       isDrained,
       isIsolated: health.isolation !== undefined,
-      isCutOff: isCutOff(bgp?.state),
+      isCutOff: isCutOffFromRouters(bgp?.state),
       isJoining:
         isStarting && ownFitness.faults.length > 0 && hasRoutedVips(declared) && !this.#isAnnouncing(),
       isBgpUnread: isStarting && hasOthers && hasBgp && bgp.state === undefined,
@@ -132,7 +132,7 @@ export class FitnessMonitor {
   }
 
   #exchangeReports({ isServing, isDrained, isMaster, ...lists }: Fitness): readonly Fitness[] {
-    this.#exchange?.tell({
+    this.#exchange?.publish({
       ...lists,
       roles: [
         ...(isServing ? ['Serving'] : []),

@@ -4,36 +4,44 @@ import type { BgpWarning } from './bgp-state.ts';
 import { readSessions } from './bird-configuration.ts';
 import type { BirdProcess } from './bird-process.ts';
 import { parseBfdNeighbours } from './bird-replies.ts';
-import type { Session } from './sessions.ts';
+import type { BgpSession } from './sessions.ts';
 
-/** BFD starts after BGP, with a packet a second. */
-const patienceMs = 15_000;
+/**
+ * A BFD session that is still down this long after BGP is up gets a warning. BFD starts after BGP, with one packet a
+ * second.
+ */
+const warnAfterMs = 15_000;
 const handshakeMs = 3000;
 
 /**
- * Finds the established sessions whose BFD is not up. They work, so nothing else would show that failover has become
- * slow. A young one is `unsteady`: the router may still have the previous BFD session, and ends BGP when that expires.
+ * Finds the established BGP sessions whose BFD is not up. They work, so nothing else would show that failover has
+ * become slow.
+ *
+ * `unsteady` lists the BIRD protocol names of such sessions that have only just been established. The router may still
+ * have the previous BFD session, and ends BGP when that expires.
  */
 export async function checkBfd(
-  sessions: readonly Session[],
+  sessions: readonly BgpSession[],
   statuses: readonly BgpSessionStatus[],
-  { bird, clock }: { readonly bird: Pick<BirdProcess, 'ask'>; readonly clock: Clock },
+  { bird, clock }: { readonly bird: Pick<BirdProcess, 'sendCommand'>; readonly clock: Clock },
 ): Promise<{ readonly warnings: readonly BgpWarning[]; readonly unsteady: readonly string[] }> {
-  const due = sessions.flatMap(({ protocol, spec: { bfd }, kept }, index) => {
+  const withBfd = sessions.flatMap(({ protocol, spec: { bfd }, kept }, index) => {
     const status = statuses[index];
     if (bfd === undefined || kept?.hasBfd === false || status?.state !== 'Established') return [];
     const ageMs = clock.wallMs() - Date.parse(status.since);
     return { ...status, protocol, ageMs, expiryMs: bfd.multiplier * bfd.transmitMilliseconds };
   });
-  const up =
-    due.length === 0 ? [] : await bird.ask('show bfd sessions').then(parseBfdNeighbours, () => undefined);
-  const down = due.filter(({ address }) => up?.includes(address) === false);
+  const upAddresses =
+    withBfd.length === 0
+      ? []
+      : await bird.sendCommand('show bfd sessions').then(parseBfdNeighbours, () => undefined);
+  const down = withBfd.filter(({ address }) => upAddresses?.includes(address) === false);
   return {
     unsteady: down.flatMap(({ protocol, ageMs, expiryMs }) =>
       ageMs < expiryMs + handshakeMs ? protocol : [],
     ),
     warnings: down
-      .filter(({ ageMs }) => ageMs >= patienceMs)
+      .filter(({ ageMs }) => ageMs >= warnAfterMs)
       .map(({ peer, address }) => ({
         kind: 'BGPPeer',
         name: peer,
@@ -45,6 +53,7 @@ export async function checkBfd(
   };
 }
 
+/** Lists the routers for which a BIRD configuration enables BFD. */
 export function listBfdRouters(configuration = ''): readonly IpAddress[] {
   return [...readSessions(configuration).values()].flatMap(({ hasBfd, address }) =>
     hasBfd ? (address ?? []) : [],

@@ -1,6 +1,6 @@
 import type { BgpSessionStatus, UnannouncedPool } from '#api';
 import { ipFamily, type IpRange } from '#base';
-import type { RoutedPool, Session } from './sessions.ts';
+import type { RoutedPool, BgpSession } from './sessions.ts';
 
 /** What a director knows of its BGP sessions. It keeps its identity while nothing changes. */
 export interface BgpState {
@@ -9,10 +9,11 @@ export interface BgpState {
   readonly problem: string | undefined;
   /** What is wrong with a peer or pool, although sessions may work. */
   readonly warnings: readonly BgpWarning[];
+  /** The pools that this director should announce, but that no established session carries. */
   readonly unannounced: readonly (UnannouncedPool & { readonly ranges: readonly IpRange[] })[];
   /** The pools that an established session carries, as `NAME FAMILY`. */
   readonly announced: readonly string[];
-  /** The other pools that have a session. */
+  /** The pools that have sessions, none of which is up, in the same form. */
   readonly interrupted: readonly string[];
 }
 
@@ -37,29 +38,30 @@ export function warnOfMissingPeers(pools: readonly RoutedPool[], known: readonly
 }
 
 /**
- * Pools that something else announces are left out: those with an empty list of peers, and all without any BGPPeer.
+ * Finds the routed pools that no established session announces, each with the reason. Pools that are meant for another
+ * BGP speaker are left out: those with an empty list of peers, and those without a list while no BGPPeer exists.
  * @param hasPeers whether any BGPPeer exists, even for other directors
  */
 export function findUnannounced(
   pools: readonly RoutedPool[],
   hasPeers: boolean,
-  sessions: readonly (Session & { readonly isEstablished: boolean })[],
+  sessions: readonly (BgpSession & { readonly isEstablished: boolean })[],
 ): BgpState['unannounced'] {
-  const ours = pools.filter(({ peers }) => (peers === undefined ? hasPeers : peers.length > 0));
-  return ours.flatMap(({ name, ranges: all, isDeleted }) =>
+  const poolsToAnnounce = pools.filter(({ peers }) => (peers === undefined ? hasPeers : peers.length > 0));
+  return poolsToAnnounce.flatMap(({ name, ranges: all, isDeleted }) =>
     [...Map.groupBy(all, ({ first }) => ipFamily(first))].flatMap(([family, ranges]) => {
-      const own = sessions.filter(
+      const poolSessions = sessions.filter(
         (session) =>
           ipFamily(session.spec.address) === family && session.pools.some((pool) => pool.name === name),
       );
-      if (own.some(({ isEstablished }) => isEstablished)) return [];
+      if (poolSessions.some(({ isEstablished }) => isEstablished)) return [];
       const remedy = isDeleted
         ? 'The pool is gone, so add the VIPs that it has left behind to another one'
         : 'Create one, or set announce.routed.peers to [] if something else announces the pool';
       const why =
-        own.length === 0
+        poolSessions.length === 0
           ? `this director has no ${family} BGPPeer for it. ${remedy}`
-          : `no BGP session is established with ${own
+          : `no BGP session is established with ${poolSessions
               .slice(0, 2)
               .map(({ peer }) => peer)
               .join(' or ')}`;
@@ -69,20 +71,22 @@ export function findUnannounced(
 }
 
 export function listCarriedPools(
-  sessions: readonly Session[],
-  isUp: (session: Session) => boolean,
+  sessions: readonly BgpSession[],
+  isUp: (session: BgpSession) => boolean,
 ): Pick<BgpState, 'announced' | 'interrupted'> {
-  const list = (some: readonly Session[]) => [
+  const listPools = (selectedSessions: readonly BgpSession[]) => [
     ...new Set(
-      some.flatMap(({ spec, pools }) => pools.map(({ name }) => `${name} ${ipFamily(spec.address)}`)),
+      selectedSessions.flatMap(({ spec, pools }) =>
+        pools.map(({ name }) => `${name} ${ipFamily(spec.address)}`),
+      ),
     ),
   ];
-  const announced = list(sessions.filter(isUp));
-  return { announced, interrupted: list(sessions).filter((pool) => !announced.includes(pool)) };
+  const announced = listPools(sessions.filter(isUp));
+  return { announced, interrupted: listPools(sessions).filter((pool) => !announced.includes(pool)) };
 }
 
-/** Whether this director should announce pools, and has no session at all. */
-export function isCutOff(bgp: BgpState | undefined): boolean {
+/** Whether this director should announce pools, and has no established session at all. */
+export function isCutOffFromRouters(bgp: BgpState | undefined): boolean {
   const { sessions = [], unannounced = [] } = bgp ?? {};
   return unannounced.length > 0 && !sessions.some(({ state }) => state === 'Established');
 }

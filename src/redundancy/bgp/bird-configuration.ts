@@ -1,12 +1,15 @@
 /** Writes the configuration of BIRD 2.0.10 or later. It names no VIP, so only peers and pools change it. */
 import { ipBits, ipFamily, tryParseIpAddress } from '#base';
 import { routedVipDevice } from '#host-network/pure';
-import type { RoutedPool, RunningSession, Session } from './sessions.ts';
+import type { RoutedPool, RunningSession, BgpSession } from './sessions.ts';
 
 /** BIRD always listens. On this port, it leaves 179 to another speaker of the host. */
 const listenPort = 9179;
 
-/** There is no kernel protocol, so BIRD cannot change the routes of the host. Each session has its own router ID. */
+/**
+ * There is no kernel protocol, so BIRD cannot change the routes of the host. The global router ID is a placeholder,
+ * because each session sets its own.
+ */
 const head = `# Written by lvs-operator. Changes are overwritten.
 log stderr { warning, error, fatal, bug, remote, auth };
 router id 0.0.0.1;
@@ -14,18 +17,22 @@ protocol device { scan time 10; }
 protocol direct vips { ipv4; ipv6; interface "${routedVipDevice}"; }
 `;
 
-/** Binding single addresses leaves the BFD ports of the others to another speaker. */
+/**
+ * With `strict bind`, BIRD binds the BFD ports only on the addresses that it uses. Another BGP speaker of the host can
+ * have them on other addresses.
+ */
 const bfdProtocol = 'protocol bfd liveness { strict bind yes; }\n';
 const bfdLine = /^ {2}bfd /m;
 
 /**
- * @param sessions those without an obstacle
- * @param version that of BIRD. Without it, the text suits all
+ * @param sessions the sessions without a `blocker`
+ * @param version the version of BIRD. Without it, the text suits all versions
  */
-export function formatBirdConfiguration(sessions: readonly Session[], version?: string): string {
+export function formatBirdConfiguration(sessions: readonly BgpSession[], version?: string): string {
   const blocks = sessions.map((session) => {
     const { protocol, spec, kept } = session;
-    // The pools of a session that keeps its settings stay current, as long as they are of its family.
+    // A session whose edit has to wait keeps its running settings (`kept`), but gets the current pools. If the edit
+    // changes the IP family, it keeps its old channel too.
     const channel =
       kept?.address && ipFamily(kept.address) !== ipFamily(spec.address)
         ? kept.channel
@@ -35,7 +42,7 @@ export function formatBirdConfiguration(sessions: readonly Session[], version?: 
   return [head + (blocks.some((block) => bfdLine.test(block)) ? bfdProtocol : ''), ...blocks].join('\n');
 }
 
-/** Returns the sessions in a configuration, by protocol. */
+/** Parses the sessions in a configuration that `formatBirdConfiguration` wrote, by the name of their BIRD protocol. */
 export function readSessions(configuration: string): ReadonlyMap<string, RunningSession> {
   const found = configuration.matchAll(/^protocol bgp (\w+) \{\n([^]*?)^( {2}ipv[46] \{\n[^]*?)^\}$/gm);
   return new Map(
@@ -48,7 +55,7 @@ export function readSessions(configuration: string): ReadonlyMap<string, Running
         password: /^ {2}password "(.*)";$/m.exec(settings)?.[1],
         address: addressAfter('neighbor'),
         routerId: addressAfter('router id'),
-        own: addressAfter('next hop address') ?? addressAfter('local'),
+        localAddress: addressAfter('next hop address') ?? addressAfter('local'),
         hasBfd: bfdLine.test(settings),
       };
       return [protocol, session];
@@ -56,23 +63,26 @@ export function readSessions(configuration: string): ReadonlyMap<string, Running
   );
 }
 
-/** The kernel takes 80 bytes, and the strings of BIRD have no escapes. */
+/**
+ * The kernel accepts a TCP MD5 key of up to 80 bytes. BIRD's strings have no escapes, so a double quote cannot be
+ * written.
+ */
 export function isUsablePassword(password: string): boolean {
   return /^[ !#-~]{1,80}$/.test(password);
 }
 
 /** Formats the part of a session whose change may restart it. */
 export function formatSettings(
-  { spec, routerId, source, password, multihop }: Session,
+  { spec, routerId, source, password, multihop }: BgpSession,
   version = '',
 ): string {
   const { address, bfd, keepaliveSeconds, connectRetrySeconds } = spec;
   const [major = 0, minor = 0] = version.split('.').map(Number);
-  // These versions have TCP-AO too, and warn of a password without a method. Earlier ones refuse the option.
-  const namesMethod = major > 3 || (major === 3 && minor >= 1) || (major === 2 && minor >= 17);
+  // These versions have TCP-AO too, and warn of a password without a method. Earlier ones reject the option.
+  const needsAuthenticationOption = major > 3 || (major === 3 && minor >= 1) || (major === 2 && minor >= 17);
   return indent([
     password !== undefined && `password "${password}";`,
-    password !== undefined && namesMethod && 'authentication md5;',
+    password !== undefined && needsAuthenticationOption && 'authentication md5;',
     `router id ${routerId};`,
     `local ${source === undefined ? '' : `${source} `}port ${listenPort} as ${spec.localASN};`,
     `neighbor ${address} port ${spec.port} as ${spec.asn};`,
@@ -92,7 +102,7 @@ export function formatSettings(
   ]);
 }
 
-function formatChannel({ spec, pools, nextHop }: Session): string {
+function formatChannel({ spec, pools, nextHop }: BgpSession): string {
   const family = ipFamily(spec.address);
   return indent([
     `${family.toLowerCase()} {`,

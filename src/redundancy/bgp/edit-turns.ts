@@ -1,25 +1,28 @@
 /**
- * Lets one director at a time change the settings of an established session, because that may restart it. The turn
- * passes on only when the session works again, so a wrong edit stops at the first director.
+ * Lets one director at a time change the settings of an established BGP session, because that may restart it. The next
+ * director gets its turn only when the session works again, so a wrong edit stops at the first director.
  *
- * Directors agree on the turn by their own messages, so it also works from files.
+ * Directors agree on the turn by messages to each other, so it also works without a cluster.
  */
 import { compareIpAddresses, type Clock, type IpAddress } from '#base';
 import { beatMs, ReportExchange, type Peers } from '#peers';
 
 export type TurnPeers = Pick<Peers, 'heard' | 'send' | 'members'>;
 
-/** A director asks for this long before it takes its turn, so that two requests cross even if a message is lost. */
-const askMs = 1.5 * beatMs;
-/** A silent director may be of an earlier release, which applies an edit at once. */
-const silentMs = 15_000;
+/**
+ * A director reports for this long that it is waiting before it takes its turn. Two directors that want a turn then
+ * hear of each other even if a message is lost.
+ */
+const requestWaitMs = 1.5 * beatMs;
+/** The wait while some director sends no report. It may run an earlier release, which applies an edit at once. */
+const silentPeerWaitMs = 15_000;
 /** A session counts as working once it has lasted this long with the new settings. */
 const steadyMs = 5000;
 
 export class EditTurns {
   readonly #peers: TurnPeers;
   readonly #clock: Clock;
-  /** Each list has the protocols of sessions. */
+  /** Each list of a report has the BIRD protocol names of the sessions in that state. */
   readonly #exchange: ReportExchange<'up' | 'down' | 'waiting' | 'editing'>;
   #waitingSinceMs: ReadonlyMap<string, number> = new Map();
   /** The sessions in this director's turn, with the time at which each was last edited or down. */
@@ -32,11 +35,13 @@ export class EditTurns {
   }
 
   /**
-   * Call it every second.
-   * @param sessions.edited the established ones that should get other settings
-   * @returns those that must keep their settings for now, with the time since which they wait
+   * Decides which edits may apply now. Call it every second. Sessions are given by their BIRD protocol names.
+   * @param sessions.edited the established sessions that should get other settings
+   * @returns the sessions that must keep their settings for now, with the time since which they wait
    */
-  take(sessions: Readonly<Record<'up' | 'down' | 'edited', readonly string[]>>): ReadonlyMap<string, number> {
+  deferEdits(
+    sessions: Readonly<Record<'up' | 'down' | 'edited', readonly string[]>>,
+  ): ReadonlyMap<string, number> {
     const { up, down, edited } = sessions;
     const nowMs = this.#clock.monotonicMs();
     for (const [protocol, sinceMs] of this.#editing)
@@ -49,22 +54,26 @@ export class EditTurns {
         this.#editing.set(protocol, nowMs);
       else waiting.set(protocol, sinceMs);
     }
-    this.#exchange.tell({ up, down, waiting: [...waiting.keys()], editing: [...this.#editing.keys()] });
+    this.#exchange.publish({ up, down, waiting: [...waiting.keys()], editing: [...this.#editing.keys()] });
     return (this.#waitingSinceMs = waiting);
   }
 
+  /**
+   * Whether this director may edit the session now. Among waiting directors, the lowest address goes first. One that
+   * has the last working session with the router waits.
+   */
   #isNext(protocol: string, waitedMs: number): boolean {
     const { own, count } = this.#peers.members;
     if (count < 2) return true;
     const reports = [...this.#exchange.read()];
-    const whoIs = (state: 'up' | 'down' | 'waiting' | 'editing'): readonly IpAddress[] =>
+    const listDirectorsIn = (state: 'up' | 'down' | 'waiting' | 'editing'): readonly IpAddress[] =>
       reports.flatMap(([ip, report]) => (report[state]?.includes(protocol) === true ? [ip] : []));
-    const hasLastSession = whoIs('up').length === 0 && whoIs('down').length > 0;
+    const hasLastSession = listDirectorsIn('up').length === 0 && listDirectorsIn('down').length > 0;
     return (
-      waitedMs >= (reports.length < count - 1 ? silentMs : askMs) &&
+      waitedMs >= (reports.length < count - 1 ? silentPeerWaitMs : requestWaitMs) &&
       !hasLastSession &&
-      whoIs('editing').length === 0 &&
-      whoIs('waiting').every((other) => own !== undefined && compareIpAddresses(own, other) < 0)
+      listDirectorsIn('editing').length === 0 &&
+      listDirectorsIn('waiting').every((other) => own !== undefined && compareIpAddresses(own, other) < 0)
     );
   }
 }

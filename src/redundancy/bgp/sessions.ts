@@ -26,11 +26,12 @@ type Routed = NonNullable<NonNullable<AddressPoolResource['spec']['announce']>['
 export interface RoutedPool extends Routed {
   readonly name: string;
   readonly ranges: readonly IpRange[];
-  /** Set if it only stands for the VIPs that have outlived it. */
+  /** Set if the pool has been deleted, and this entry only stands for its VIPs that are still served. */
   readonly isDeleted?: true;
 }
 
-export interface Session {
+/** The BGP session that this director should have with one BGPPeer. */
+export interface BgpSession {
   readonly peer: string;
   /** The name of its protocol in BIRD. */
   readonly protocol: string;
@@ -42,13 +43,13 @@ export interface Session {
   readonly nextHop: IpAddress | undefined;
   readonly multihop: number | undefined;
   readonly password: string | undefined;
-  /** The pools that it announces, with the ranges of its family. */
+  /** The pools that the session announces, each with only the ranges of the router's IP family. */
   readonly pools: readonly RoutedPool[];
-  /** Set if BIRD will not even try, because the router is in no subnet of this host. */
+  /** Set if BIRD will not even try to connect, because the router is in no subnet of this host. */
   readonly needsMultihop?: true;
-  /** Why BIRD does not get this session. */
-  readonly obstacle: string | undefined;
-  /** Set while it keeps the settings that BIRD has, instead of these. */
+  /** Why this session is left out of BIRD's configuration. */
+  readonly blocker: string | undefined;
+  /** Set while an edit has to wait. BIRD then keeps these running settings instead of the fields above. */
   readonly kept?: RunningSession | undefined;
 }
 
@@ -59,8 +60,8 @@ export interface RunningSession {
   readonly password: string | undefined;
   readonly address: IpAddress | undefined;
   readonly routerId: IpAddress | undefined;
-  /** The address of this host that it names as its source or next hop. */
-  readonly own: IpAddress | undefined;
+  /** The address of this host that the session uses as its source or next hop. */
+  readonly localAddress: IpAddress | undefined;
   readonly hasBfd: boolean;
 }
 
@@ -75,15 +76,18 @@ export interface SessionsInput {
   readonly addresses: readonly OwnAddress[];
   /** The interfaces of the default routes. */
   readonly defaultDevices: readonly string[];
-  /** The sessions that BIRD has, by protocol. They keep their addresses when the host gets more. */
+  /** The sessions that BIRD has, by protocol name. They keep their local addresses when the host gets further ones. */
   readonly running: ReadonlyMap<string, RunningSession>;
-  /** The protocols of those that are established. */
+  /** The protocol names of the established sessions. */
   readonly established: readonly string[];
   /** Returns the password of a peer that has one, or why there is none. */
   readonly passwordOf: (peer: BgpPeerResource) => string | { readonly problem: string };
 }
 
-/** Sorted by name, so that the first one decides about an address that two pools contain. */
+/**
+ * Lists the pools with `announce.routed`. They are sorted by name, so that the first pool sets the BGP attributes of an
+ * address that two contain.
+ */
 export function listRoutedPools(pools: readonly AddressPoolResource[]): readonly RoutedPool[] {
   return pools
     .flatMap(
@@ -116,41 +120,44 @@ export function selectPeers({
     .toSorted((a, b) => compareText(a.metadata.name, b.metadata.name));
 }
 
-export function computeSessions(input: SessionsInput): readonly Session[] {
+export function computeSessions(input: SessionsInput): readonly BgpSession[] {
   const byRouter = new Map<string, string>();
   return selectPeers(input).map((peer) => {
     const session = computeSession(peer, input);
-    if (session.obstacle !== undefined) return session;
+    if (session.blocker !== undefined) return session;
     const router = `${peer.spec.address} port ${peer.spec.port}`;
     const first = byRouter.get(router);
     if (first === undefined) {
       byRouter.set(router, session.peer);
       return session;
     }
-    return { ...session, obstacle: `BGPPeer ${first} already connects to ${router}. Remove one of them.` };
+    return { ...session, blocker: `BGPPeer ${first} already connects to ${router}. Remove one of them.` };
   });
 }
 
-/** A symbol of BIRD has at most 64 letters, digits and underscores. The hash keeps similar names apart. */
-export function protocolOf(peer: string): string {
+/**
+ * Returns the name of a BGPPeer's protocol in BIRD. A symbol of BIRD has at most 64 letters, digits and underscores.
+ * The hash keeps similar names apart.
+ */
+export function toProtocolName(peer: string): string {
   return `peer_${peer.replaceAll(/\W/g, '_').slice(0, 40)}_${hash(peer).toString('hex', 0, 4)}`;
 }
 
-function computeSession(peer: BgpPeerResource, input: SessionsInput): Session {
+function computeSession(peer: BgpPeerResource, input: SessionsInput): BgpSession {
   const { metadata, spec } = peer;
   const family = ipFamily(spec.address);
-  const protocol = protocolOf(metadata.name);
+  const protocol = toProtocolName(metadata.name);
   const { problem, ...addresses } = chooseAddresses(spec, protocol, input);
   const password = spec.passwordSecretRef && input.passwordOf(peer);
-  // The first password waits for its Secret, but no new session starts without it.
+  // If the password cannot be read, an established session keeps its running settings. A new session does not start.
   const isKept = typeof password === 'object' && input.established.includes(protocol);
   // iBGP is multihop by default, except with BFD.
   const isDirect = addresses.multihop === undefined && (spec.asn !== spec.localASN || spec.bfd !== undefined);
-  const isNear = input.addresses.some(({ ip, prefixLength }) =>
+  const isOnLink = input.addresses.some(({ ip, prefixLength }) =>
     isInCidr(spec.address, { address: maskAddress(ip, prefixLength), prefixLength }),
   );
   return {
-    ...(isDirect && !isNear && { needsMultihop: true }),
+    ...(isDirect && !isOnLink && { needsMultihop: true }),
     peer: metadata.name,
     protocol,
     spec,
@@ -160,7 +167,7 @@ function computeSession(peer: BgpPeerResource, input: SessionsInput): Session {
       .filter(({ peers }) => peers?.includes(metadata.name) ?? true)
       .map((pool) => ({ ...pool, ranges: pool.ranges.filter(({ first }) => ipFamily(first) === family) }))
       .filter(({ ranges }) => ranges.length > 0),
-    obstacle: isKept ? undefined : typeof password === 'object' ? password.problem : problem,
+    blocker: isKept ? undefined : typeof password === 'object' ? password.problem : problem,
     kept: isKept ? input.running.get(protocol) : undefined,
   };
 }
@@ -169,34 +176,43 @@ function chooseAddresses(
   spec: BgpPeerSpec,
   protocol: string,
   input: SessionsInput,
-): Pick<Session, 'routerId' | 'source' | 'nextHop' | 'multihop'> & { readonly problem: string | undefined } {
-  const { address, sourceAddress: given, bfd } = spec;
+): Pick<BgpSession, 'routerId' | 'source' | 'nextHop' | 'multihop'> & {
+  readonly problem: string | undefined;
+} {
+  const { address, sourceAddress: configuredSource, bfd } = spec;
   const family = ipFamily(address);
   const isLocal = isLoopbackPeer(address) || input.addresses.some(({ ip }) => ip === address);
-  // BIRD takes no address of its own host for that of a neighbour.
+  // BIRD does not accept an address of its own host as a direct neighbour, so such a peer is made multihop.
   const multihop = spec.multihop ?? (isLocal ? 2 : undefined);
   const loopback =
-    given?.prefixLength === ipBits(family) && isLoopbackPeer(given.address) ? given.address : undefined;
-  const isOnLoopback = isLoopbackPeer(address) && (given === undefined || loopback !== undefined);
-  const sourceAddress = isOnLoopback ? undefined : given;
+    configuredSource?.prefixLength === ipBits(family) && isLoopbackPeer(configuredSource.address)
+      ? configuredSource.address
+      : undefined;
+  const isOnLoopback = isLoopbackPeer(address) && (configuredSource === undefined || loopback !== undefined);
+  const sourceAddress = isOnLoopback ? undefined : configuredSource;
   const running = input.running.get(protocol);
-  const own = findOwnAddress({ address, sourceAddress }, input, running?.own ?? running?.routerId);
+  const ownAddress = findOwnAddress(
+    { address, sourceAddress },
+    input,
+    running?.localAddress ?? running?.routerId,
+  );
   // BIRD cannot run multihop BFD without a source address.
   const needsSource = sourceAddress !== undefined || (bfd !== undefined && multihop !== undefined);
-  const source = (isOnLoopback ? loopback : undefined) ?? (needsSource ? own?.ip : undefined);
-  const wanted = sourceAddress === undefined ? `for ${family}` : `in ${formatCidr(sourceAddress)}`;
+  const source = (isOnLoopback ? loopback : undefined) ?? (needsSource ? ownAddress?.ip : undefined);
+  const addressDescription =
+    sourceAddress === undefined ? `for ${family}` : `in ${formatCidr(sourceAddress)}`;
   let problem: string | undefined;
-  if (own === undefined && (needsSource || isOnLoopback))
-    problem = `This host has no address ${wanted}. Add one, or correct sourceAddress or nodeSelector.`;
+  if (ownAddress === undefined && (needsSource || isOnLoopback))
+    problem = `This host has no address ${addressDescription}. Add one, or correct sourceAddress or nodeSelector.`;
   else if (isLocal && !isOnLoopback && (source ?? address) === address)
     problem = `${address} is an address of this host. Use a loopback address for the peer, or another sourceAddress.`;
   const keptId = input.established.includes(protocol) ? running?.routerId : undefined;
   const isStillOwn = input.addresses.some(({ ip }) => ip === keptId || deriveRouterId(ip) === keptId);
   return {
-    routerId: keptId !== undefined && isStillOwn ? keptId : chooseRouterId(own, input.addresses),
+    routerId: keptId !== undefined && isStillOwn ? keptId : chooseRouterId(ownAddress, input.addresses),
     source,
     // A loopback address is no valid next hop.
-    nextHop: isOnLoopback ? own?.ip : undefined,
+    nextHop: isOnLoopback ? ownAddress?.ip : undefined,
     multihop,
     problem,
   };
@@ -223,7 +239,10 @@ function findOwnAddress(
   );
 }
 
-/** BIRD's own choice could be a VIP, which all directors have. */
+/**
+ * Prefers an IPv4 address of the session's interface. The choice is not left to BIRD, which could pick a VIP that all
+ * directors have.
+ */
 function chooseRouterId(own: OwnAddress | undefined, addresses: readonly OwnAddress[]): IpAddress {
   const ipv4 = [own, ...addresses.filter(({ device }) => device === own?.device)].find(
     (address) => address !== undefined && ipFamily(address.ip) === 'IPv4',
@@ -231,7 +250,10 @@ function chooseRouterId(own: OwnAddress | undefined, addresses: readonly OwnAddr
   return ipv4?.ip ?? deriveRouterId(own?.ip ?? '');
 }
 
-/** Any 32 bits but zero will do (RFC 6286). Some routers still refuse what is no unicast address. */
+/**
+ * A router ID may be any 32 bits but zero (RFC 6286). Some routers still reject one that is no unicast address, so it
+ * begins with 10.
+ */
 function deriveRouterId(ip: string): IpAddress {
   return ipFromBytes(Uint8Array.of(10, ...hash(ip).subarray(0, 3)));
 }

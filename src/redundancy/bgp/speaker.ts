@@ -41,9 +41,9 @@ import { EditTurns, type TurnPeers } from './edit-turns.ts';
 import {
   computeSessions,
   listRoutedPools,
-  protocolOf,
+  toProtocolName,
   selectPeers,
-  type Session,
+  type BgpSession,
   type SessionsInput,
 } from './sessions.ts';
 
@@ -52,17 +52,18 @@ export type PasswordReader = (
   reference: NonNullable<BgpPeerSpec['passwordSecretRef']>,
 ) => Promise<string | { readonly problem: string }>;
 
-type Running = Pick<SessionsInput, 'running' | 'established'>;
+type RunningSessions = Pick<SessionsInput, 'running' | 'established'>;
 
-export interface SpeakerInput extends Omit<SessionsInput, 'pools' | 'passwordOf' | keyof Running> {
+export interface SpeakerInput extends Omit<SessionsInput, 'pools' | 'passwordOf' | keyof RunningSessions> {
   readonly addressPools: readonly AddressPoolResource[];
-  /** While it is false, a missing peer may only be unread. */
+  /** Whether all objects have been read. Until then, a missing BGPPeer ends no session. */
   readonly isComplete: boolean;
 }
 
 export interface SpeakerOptions {
-  readonly bird: Pick<BirdProcess, 'configuration' | 'version' | 'ensure' | 'stop' | 'ask'>;
+  readonly bird: Pick<BirdProcess, 'configuration' | 'version' | 'ensure' | 'stop' | 'sendCommand'>;
   readonly readPassword: PasswordReader;
+  /** `keepBfdPorts` opens the host's firewall for the BFD packets of these routers. */
   readonly host?: { keepBfdPorts(routers: readonly IpAddress[]): void } | undefined;
   /** The other directors. Without them, an edit applies at once. */
   readonly peers?: TurnPeers | undefined;
@@ -80,21 +81,23 @@ interface PasswordReading {
 }
 
 const checkMs = 1000;
-const tooFar =
+const needsMultihopMessage =
   'The router is in no subnet of this host. Set multihop in the BGPPeer, or correct its address.';
 const passwordRefreshMs = 60_000;
 const passwordRetryMs = 15_000;
-/** A BIRD that has just been started needs a moment to open its socket. */
-const patienceMs = 3000;
-/** An edit that waits for longer is reported. */
-const turnPatienceMs = 60_000;
+/**
+ * A problem is reported only after this time, because a BIRD that has just started needs a moment to open its socket.
+ */
+const problemDelayMs = 3000;
+/** An edit that waits longer than this for its turn among the directors (`EditTurns`) is reported. */
+const editWaitWarningMs = 60_000;
 
 export class BgpSpeaker {
   readonly #options: SpeakerOptions;
   readonly #turns: EditTurns | undefined;
-  /** The protocols that were established when BIRD last replied. */
+  /** The protocol names of the sessions that were established when BIRD last replied. */
   #established: readonly string[] | undefined;
-  /** Those of them that BFD may still end. */
+  /** The established sessions whose BFD is not up yet, so that the router may still end them. */
   #unsteady: readonly string[] = [];
   #state: BgpState | undefined;
   /** By the reference to the Secret, as JSON. */
@@ -102,7 +105,7 @@ export class BgpSpeaker {
   #prefixes = new Map<string, { readonly revision: string; readonly list: readonly string[] }>();
   #input: SpeakerInput | undefined;
   #failingSinceMs: number | undefined;
-  #running: Promise<void> | undefined;
+  #currentCheck: Promise<void> | undefined;
   #cancel: (() => void) | undefined;
   #isClosed = false;
 
@@ -116,21 +119,23 @@ export class BgpSpeaker {
     return this.#state;
   }
 
-  /** Whether there is something to report, or a BIRD to stop. */
+  /** Whether there is a state to report, a check under way, or a BIRD to stop. */
   get isInUse(): boolean {
-    return this.#running !== undefined || (this.#state ?? this.#options.bird.configuration) !== undefined;
+    return (
+      this.#currentCheck !== undefined || (this.#state ?? this.#options.bird.configuration) !== undefined
+    );
   }
 
   /** Checks now, and then every second for as long as BGP is in use. */
   update(input: SpeakerInput): void {
     this.#input = input;
-    if (this.#running !== undefined || this.#isClosed) return;
+    if (this.#currentCheck !== undefined || this.#isClosed) return;
     this.#cancel?.();
     const { logger, timers } = this.#options;
-    this.#running = this.#check(input)
+    this.#currentCheck = this.#check(input)
       .catch((error: unknown) => logger.error('BGP could not be checked', { error }))
       .finally(() => {
-        this.#running = undefined;
+        this.#currentCheck = undefined;
         const next = this.#input ?? input;
         if (next !== input) this.update(next);
         else if (this.isInUse && !this.#isClosed)
@@ -138,11 +143,11 @@ export class BgpSpeaker {
       });
   }
 
-  /** BIRD keeps its sessions. */
+  /** Stops the checks. BIRD keeps running, with its sessions. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#cancel?.();
-    await this.#running;
+    await this.#currentCheck;
   }
 
   async #check(input: SpeakerInput): Promise<void> {
@@ -151,18 +156,18 @@ export class BgpSpeaker {
     const pools = listRoutedPools(input.addressPools);
     const names = input.peers.map(({ metadata }) => metadata.name);
     const warnings = warnOfMissingPeers(pools, names);
-    // A new process must know which sessions it could end.
+    // A new process first asks BIRD which sessions are established, so that it does not restart them with an edit.
     if (this.#established === undefined && bird.configuration !== undefined)
       await this.#observe().catch(() => {});
     const running = readSessions(bird.configuration ?? '');
-    const now = {
+    const current = {
       running,
       established: (this.#established ?? []).filter((protocol) => running.has(protocol)),
     };
-    const passwordOf = (peer: BgpPeerResource) => this.#choosePassword(peer, now, warnings);
-    const sessions = this.#awaitTurns(
-      computeSessions({ ...input, ...now, pools, passwordOf }),
-      now,
+    const passwordOf = (peer: BgpPeerResource) => this.#choosePassword(peer, current, warnings);
+    const sessions = this.#deferEdits(
+      computeSessions({ ...input, ...current, pools, passwordOf }),
+      current,
       warnings,
     );
     let reports: ReadonlyMap<string, ProtocolReport> = new Map();
@@ -177,43 +182,46 @@ export class BgpSpeaker {
     }
     const nowMs = clock.monotonicMs();
     this.#failingSinceMs = problem === undefined ? undefined : (this.#failingSinceMs ?? nowMs);
-    if (nowMs - (this.#failingSinceMs ?? nowMs) < patienceMs) problem = undefined;
+    if (nowMs - (this.#failingSinceMs ?? nowMs) < problemDelayMs) problem = undefined;
     else if (reports.size === 0) this.#established = [];
     const statuses = sessions.map((session) => this.#describe(session, reports.get(session.protocol)));
     const bfd = await checkBfd(sessions, statuses, this.#options);
     warnings.push(...bfd.warnings);
     this.#unsteady = bfd.unsteady;
     const hasPeers = names.length > 0;
-    const seen = sessions.map((session) => ({
+    const observedSessions = sessions.map((session) => ({
       ...session,
       isEstablished: reports.get(session.protocol)?.state === 'Established',
     }));
-    const ofPools = {
-      unannounced: findUnannounced(pools, hasPeers, seen),
-      ...listCarriedPools(sessions, (one) => this.#isSteady(one)),
+    const poolStates = {
+      unannounced: findUnannounced(pools, hasPeers, observedSessions),
+      ...listCarriedPools(sessions, (session) => this.#isSteady(session)),
     };
     const isInUse = hasPeers || warnings.length > 0;
-    this.#publish(isInUse ? { sessions: statuses, problem, warnings, ...ofPools } : undefined);
+    this.#publish(isInUse ? { sessions: statuses, problem, warnings, ...poolStates } : undefined);
   }
 
-  #isSteady({ protocol }: Session): boolean {
+  #isSteady({ protocol }: BgpSession): boolean {
     return this.#established?.includes(protocol) === true && !this.#unsteady.includes(protocol);
   }
 
-  /** An established session keeps its settings until it is this director's turn, even if the new ones cannot work. */
-  #awaitTurns(
-    sessions: readonly Session[],
-    { running, established }: Running,
+  /**
+   * Only one director at a time edits an established session (`EditTurns`). Until this director's turn, the session
+   * keeps its running settings, even if the new ones have a `blocker`.
+   */
+  #deferEdits(
+    sessions: readonly BgpSession[],
+    { running, established }: RunningSessions,
     warnings: BgpWarning[],
-  ): readonly Session[] {
+  ): readonly BgpSession[] {
     const { bird, clock } = this.#options;
-    const list = (matches: (session: Session) => boolean) =>
+    const list = (matches: (session: BgpSession) => boolean) =>
       sessions.filter(matches).map(({ protocol }) => protocol);
-    const isUp = ({ protocol }: Session) => established.includes(protocol);
-    const isEdited = (session: Session) =>
-      session.obstacle !== undefined ||
+    const isUp = ({ protocol }: BgpSession) => established.includes(protocol);
+    const isEdited = (session: BgpSession) =>
+      session.blocker !== undefined ||
       formatSettings(session, bird.version) !== running.get(session.protocol)?.settings;
-    const waiting = this.#turns?.take({
+    const waiting = this.#turns?.deferEdits({
       up: list((session) => this.#isSteady(session)),
       down: list((session) => !this.#isSteady(session)),
       edited: list((session) => isUp(session) && session.kept === undefined && isEdited(session)),
@@ -224,16 +232,16 @@ export class BgpSpeaker {
       const message =
         'The session keeps its previous settings until those of the other directors work. If one stays down, ' +
         'correct the BGPPeer or the router. A reset of this session on the router applies the edit at once.';
-      if (clock.monotonicMs() - sinceMs >= turnPatienceMs)
+      if (clock.monotonicMs() - sinceMs >= editWaitWarningMs)
         warnings.push({ kind: 'BGPPeer', name: session.peer, reason: 'BGPEditWaiting', message });
-      return { ...session, obstacle: undefined, kept: running.get(session.protocol) };
+      return { ...session, blocker: undefined, kept: running.get(session.protocol) };
     });
   }
 
-  async #configure(sessions: readonly Session[], { isComplete }: SpeakerInput): Promise<void> {
+  async #configure(sessions: readonly BgpSession[], { isComplete }: SpeakerInput): Promise<void> {
     const { bird } = this.#options;
     const { configuration } = bird;
-    const usable = sessions.filter(({ obstacle }) => obstacle === undefined);
+    const usable = sessions.filter(({ blocker }) => blocker === undefined);
     const endsSession = [...readSessions(configuration ?? '').keys()].some(
       (protocol) => !usable.some((session) => session.protocol === protocol),
     );
@@ -245,7 +253,7 @@ export class BgpSpeaker {
   /** Lists the routes of a session only after they have changed, because there may be thousands. */
   async #observe(): Promise<ReadonlyMap<string, ProtocolReport>> {
     const { bird } = this.#options;
-    const reports = parseProtocols(await bird.ask('show protocols all'));
+    const reports = parseProtocols(await bird.sendCommand('show protocols all'));
     this.#established = [...reports].flatMap(([protocol, { state }]) =>
       state === 'Established' ? protocol : [],
     );
@@ -258,21 +266,24 @@ export class BgpSpeaker {
       const list =
         known?.revision === revision
           ? known.list
-          : await bird.ask(`show route export ${protocol}`).then(listFirstPrefixes, () => undefined);
+          : await bird.sendCommand(`show route export ${protocol}`).then(listFirstPrefixes, () => undefined);
       if (list !== undefined) this.#prefixes.set(protocol, { revision, list });
     }
     return reports;
   }
 
   #describe(
-    { peer, protocol, spec, obstacle, kept, needsMultihop }: Session,
+    { peer, protocol, spec, blocker, kept, needsMultihop }: BgpSession,
     report: ProtocolReport | undefined,
   ): BgpSessionStatus {
     const isEstablished = report?.state === 'Established';
     const last = this.#state?.sessions.find((session) => session.peer === peer);
     const isSame = last !== undefined && (last.state === 'Established') === isEstablished;
-    // BIRD passes through several states with each attempt, and each change of the status is a write.
-    const error = isEstablished ? undefined : (obstacle ?? report?.lastError ?? (needsMultihop && tooFar));
+    // BIRD passes through several states with each attempt to connect. They are all shown as `Connecting`, because each
+    // change of the status causes a write.
+    const error = isEstablished
+      ? undefined
+      : (blocker ?? report?.lastError ?? (needsMultihop && needsMultihopMessage));
     return {
       peer,
       address: kept?.address ?? spec.address,
@@ -287,7 +298,9 @@ export class BgpSpeaker {
   async #readPasswords(peers: readonly BgpPeerResource[]): Promise<void> {
     const { readPassword, clock } = this.#options;
     const references = new Map(
-      peers.flatMap(({ spec: { passwordSecretRef: one } }) => (one ? [[JSON.stringify(one), one]] : [])),
+      peers.flatMap(({ spec: { passwordSecretRef: reference } }) =>
+        reference ? [[JSON.stringify(reference), reference]] : [],
+      ),
     );
     const readings = [...references].map(async ([id, reference]): Promise<[string, PasswordReading]> => {
       const last = this.#passwords.get(id);
@@ -302,16 +315,16 @@ export class BgpSpeaker {
   /** A Secret that cannot be read ends no session, even after a restart: BIRD's configuration has the last password. */
   #choosePassword(
     { metadata: { name }, spec }: BgpPeerResource,
-    { running, established }: Running,
+    { running, established }: RunningSessions,
     warnings: BgpWarning[],
   ): ReturnType<SessionsInput['passwordOf']> {
     const { password, problem } = this.#passwords.get(JSON.stringify(spec.passwordSecretRef)) ?? {};
     if (password !== undefined) return password;
-    const last = running.get(protocolOf(name))?.password;
+    const last = running.get(toProtocolName(name))?.password;
     const message = `passwordSecretRef: ${problem ?? 'the Secret is not read yet'}.`;
     const effect =
       last === undefined ? 'The session continues without a password.' : 'The previous password is used.';
-    if (last !== undefined || established.includes(protocolOf(name)))
+    if (last !== undefined || established.includes(toProtocolName(name)))
       warnings.push({
         kind: 'BGPPeer',
         name,
@@ -331,10 +344,10 @@ export class BgpSpeaker {
     for (const { kind, name, reason, message } of state?.warnings ?? [])
       if (before?.warnings.some((known) => known.name === name && known.message === message) !== true)
         logger.warn(message, { object: `${kind} ${name}`, reason });
-    for (const { peer, state: now, error } of state?.sessions ?? []) {
+    for (const { peer, state: sessionState, error } of state?.sessions ?? []) {
       const last = before?.sessions.find((session) => session.peer === peer);
-      if (now === 'Established') {
-        if (last?.state !== now) logger.info('the BGP session is established', { peer });
+      if (sessionState === 'Established') {
+        if (last?.state !== sessionState) logger.info('the BGP session is established', { peer });
       } else if (last?.state === 'Established' || (error !== undefined && error !== last?.error))
         logger.warn('the BGP session is down', { peer, reason: error });
     }

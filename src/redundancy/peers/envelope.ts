@@ -38,7 +38,7 @@ export function sealEnvelope({ session, counter, message }: Envelope, keys: read
   return Buffer.concat([content, ...keys.map((key) => computeTag(content, key))]);
 }
 
-/** @returns undefined unless one of the keys has sealed it */
+/** @returns undefined unless one of its tags is valid for one of the keys */
 export function openEnvelope(bytes: Buffer, keys: readonly string[]): Envelope | undefined {
   const count = bytes[magic.length] ?? 0;
   const end = bytes.length - count * tagBytes;

@@ -10,15 +10,16 @@
  * ```
  */
 import { ipFromBytes, ipToBytes, type IpAddress } from '#base';
-import { kindOf, messageTags } from './message-kinds.ts';
+import { readMessageKind, messageTags } from './message-kinds.ts';
 
-export interface Response {
+export interface ChallengeResponse {
   /** In hexadecimal. */
   readonly nonce: string;
+  /** Whether the sender has a key for authenticating messages. */
   readonly hasKey: boolean;
-  /** Keeps one director's response from passing for another's. */
+  /** The sender's address. It keeps one director's response from passing for another's. */
   readonly from: IpAddress;
-  /** The IPv4 addresses from which it may send to the sync group. */
+  /** The IPv4 addresses from which the sender may send to the multicast group of connection sync. */
   readonly syncSources: readonly IpAddress[];
 }
 
@@ -31,11 +32,11 @@ export function encodeChallenge(nonce: string): Buffer {
 
 /** @returns the nonce, or undefined for any other datagram */
 export function decodeChallenge(bytes: Buffer): string | undefined {
-  const isChallenge = bytes.length >= nonceEnd && kindOf(bytes) === 'challenge';
+  const isChallenge = bytes.length >= nonceEnd && readMessageKind(bytes) === 'challenge';
   return isChallenge ? bytes.toString('hex', 2, nonceEnd) : undefined;
 }
 
-export function encodeResponse({ nonce, hasKey, from, syncSources }: Response): Buffer {
+export function encodeResponse({ nonce, hasKey, from, syncSources }: ChallengeResponse): Buffer {
   const address = ipToBytes(from);
   return Buffer.concat([
     Buffer.from(messageTags.response),
@@ -46,9 +47,9 @@ export function encodeResponse({ nonce, hasKey, from, syncSources }: Response): 
 }
 
 /** @returns undefined for any other datagram */
-export function decodeResponse(bytes: Buffer): Response | undefined {
+export function decodeResponse(bytes: Buffer): ChallengeResponse | undefined {
   const size = bytes[nonceEnd + 1];
-  if (kindOf(bytes) !== 'response' || (size !== 4 && size !== 16)) return undefined;
+  if (readMessageKind(bytes) !== 'response' || (size !== 4 && size !== 16)) return undefined;
   const addressEnd = nonceEnd + 2 + size;
   const count = bytes[addressEnd];
   if (count === undefined || bytes.length <= addressEnd + 4 * count) return undefined;

@@ -1,11 +1,11 @@
 /**
  * peers: carries all messages between directors.
  *
- * It owns the sockets, decides by key, source and TTL which datagrams come from a director, and keeps the one record
- * of who is heard. What a message means is the concern of its listener. Datagrams may be lost, so senders repeat them,
- * and they are not encrypted. VRRP and the kernel's sync daemon have their own sockets.
+ * It owns the sockets, decides by key, source address and TTL which datagrams come from a director, and keeps the only
+ * record of which directors are heard. What a message means is the concern of its listener. Datagrams may be lost, so
+ * senders repeat them. They are not encrypted. VRRP and the kernel's sync daemon have their own sockets.
  */
-export { beatMs, silentBeats } from './heard-record.ts';
+export { beatMs, silentBeats } from './last-messages.ts';
 export { parseKeys, readKeyFile, type KeyReading } from './key-file.ts';
 export { sendToOwnDaemon } from './own-daemon.ts';
 export { Peers } from './peers.ts';

@@ -1,11 +1,17 @@
 import { readFileSync, statSync } from 'node:fs';
 import { errnoOf } from '#runtime';
 
-/** The keys of this director. */
+/** The shared keys with which this director authenticates messages to and from other directors. */
 export interface KeyReading {
-  /** Empty if it is to have none. Undefined if they cannot be read, so that the last ones stay. */
+  /**
+   * Empty if the director is meant to have no key. Undefined if the keys cannot be read, so that the last ones stay in
+   * use.
+   */
   readonly keys: readonly string[] | undefined;
-  /** Identifies the Secret. A new one follows a rollback or a reinstall, after which earlier proofs do not count. */
+  /**
+   * Identifies the Secret. A new Secret follows a rollback or a reinstall, after which other directors must prove again
+   * that they have the key.
+   */
   readonly origin?: string | undefined;
   /** What the administrator has to repair. It never quotes a key. */
   readonly problem?: string | undefined;
@@ -13,7 +19,7 @@ export interface KeyReading {
 
 /** Read if the configuration names no other file. It need not exist. */
 const defaultKeyFile = '/etc/lvs-operator/peer.key';
-const largestBytes = 4096;
+const maxFileBytes = 4096;
 
 /** Parses one key in each line. Empty lines and comments are skipped. @param name the text's name for messages */
 export function parseKeys(text: string, name: string): KeyReading {
@@ -35,7 +41,7 @@ export function readKeyFile(configured: string | undefined): KeyReading {
     const stats = statSync(path, { throwIfNoEntry: configured !== undefined });
     if (stats === undefined) return { keys: [] };
     // Reading a pipe would block the director.
-    const isPlain = stats.isFile() && stats.size <= largestBytes;
+    const isPlain = stats.isFile() && stats.size <= maxFileBytes;
     const reading = parseKeys(isPlain ? readFileSync(path, 'latin1') : '', name);
     if (reading.problem !== undefined || (Number(stats.mode) & 0o006) === 0) return reading;
     return { ...reading, problem: `${name} is open to all users of this host. Run "chmod 600 ${path}".` };

@@ -23,11 +23,11 @@ export type MessageKind = keyof typeof messageTags;
 const kinds = Object.keys(messageTags) as readonly MessageKind[];
 
 /** `response` and `relay` share a tag, so a message of the relay must stay shorter than the shortest response. */
-const leastResponseBytes = 21;
+const minResponseBytes = 21;
 
 /** @returns undefined for any other datagram */
-export function kindOf(message: Buffer): MessageKind | undefined {
+export function readMessageKind(message: Buffer): MessageKind | undefined {
   const tag = message.toString('latin1', 0, 2);
-  if (tag === messageTags.relay) return message.length < leastResponseBytes ? 'relay' : 'response';
+  if (tag === messageTags.relay) return message.length < minResponseBytes ? 'relay' : 'response';
   return kinds.find((kind) => messageTags[kind] === tag);
 }

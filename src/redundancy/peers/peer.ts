@@ -1,19 +1,26 @@
 import { randomBytes } from 'node:crypto';
 import type { IpAddress } from '#base';
 import type { Envelope } from './envelope.ts';
-import { nonceBytes, type Response } from './greetings.ts';
-import { silentBeats } from './heard-record.ts';
+import { nonceBytes, type ChallengeResponse } from './greetings.ts';
+import { silentBeats } from './last-messages.ts';
 import { ReplayWindow } from './replay-window.ts';
 
-/** What another director has proven about itself, and how many beats ago. */
+/**
+ * What another director has proven about itself, and how many beats ago. A beat is the interval between two challenges
+ * (`beatMs`).
+ */
 export class Peer {
   readonly ip: IpAddress;
   /** Its last response. Undefined for a release before 0.3.0. */
-  response: Response | undefined;
+  response: ChallengeResponse | undefined;
   #window: ReplayWindow | undefined;
   /** The nonces that a response may repeat, oldest first. */
   #nonces: readonly string[] = [];
   #beats = 0;
+  /**
+   * The beat of its last response, its last authenticated response (`proof`), its last datagram without authentication
+   * (`plain`), and the last of those on the multicast sync group (`group`).
+   */
   readonly #last = {
     response: Number.NEGATIVE_INFINITY,
     proof: Number.NEGATIVE_INFINITY,
@@ -43,8 +50,9 @@ export class Peer {
   }
 
   /**
-   * Whether its datagrams leave with a TTL of 255, as they do since 0.3.0. Silence does not prove a rollback. A legacy
-   * message to the sync group does, because no router forwards that.
+   * Whether its datagrams leave with a TTL of 255, as they do since 0.3.0. Missing responses alone do not prove that it
+   * was rolled back to an older release. A plain message to the multicast sync group does, because no router forwards
+   * that, so it cannot be forged from afar.
    */
   get sendsFullTtl(): boolean {
     if (this.response === undefined) return this.#beats <= 1;
@@ -67,7 +75,7 @@ export class Peer {
     return this.#window?.session === session;
   }
 
-  /** Whether an envelope of its session is new. */
+  /** Whether an authenticated message of its current session is no replay. The message then counts as seen. */
   admit({ counter }: Envelope): boolean {
     return this.#window?.admit(counter) === true;
   }
@@ -78,24 +86,25 @@ export class Peer {
   }
 
   /**
-   * @param envelope undefined for a plain response
+   * @param envelope the authenticated wrapper of the response, or undefined if it came without one
    * @returns whether it responds to an open challenge
    */
-  noteResponse(response: Response, envelope: Envelope | undefined): boolean {
+  noteResponse(response: ChallengeResponse, envelope: Envelope | undefined): boolean {
     const index = this.#nonces.indexOf(response.nonce);
     if (index < 0 || response.from !== this.ip) return false;
     this.response = response;
     this.#last.response = this.#beats;
     if (envelope === undefined) return true;
     this.#last.proof = this.#beats;
-    // With the same nonce, the response of an earlier session could bring that session back.
+    // This nonce and older ones are dropped. Otherwise, a replayed response from an earlier session could bring that
+    // session back.
     this.#nonces = this.#nonces.slice(index + 1);
     if (this.hasSession(envelope.session)) this.#window?.renew(envelope.counter);
     else this.#window = new ReplayWindow(envelope.session, envelope.counter);
     return true;
   }
 
-  #isRecent(what: 'response' | 'proof' | 'plain' | 'group'): boolean {
-    return this.#beats - this.#last[what] <= silentBeats;
+  #isRecent(event: 'response' | 'proof' | 'plain' | 'group'): boolean {
+    return this.#beats - this.#last[event] <= silentBeats;
   }
 }

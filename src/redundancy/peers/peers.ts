@@ -1,17 +1,17 @@
 import { isEqualJson, tryParseIpAddress, type IpAddress, type Logger, type Timers } from '#base';
 import { syncGroup } from '#host-network';
-import { beatMs, HeardRecord, silentBeats } from './heard-record.ts';
+import { beatMs, LastMessages, silentBeats } from './last-messages.ts';
 import type { KeyReading } from './key-file.ts';
-import { kindOf, type MessageKind } from './message-kinds.ts';
+import { readMessageKind, type MessageKind } from './message-kinds.ts';
 import { ProvenPeers } from './proven-peers.ts';
 import { SyncSocket } from './sync-socket.ts';
-import { Trust, type Members } from './trust.ts';
+import { PeerTrust, type Members } from './trust.ts';
 import { findOwnAddress, UnicastSocket } from './unicast-socket.ts';
 
 export interface PeersOptions {
   /** All directors, this one included. Undefined in a cluster, where `followCluster` names them. */
   readonly directors: readonly IpAddress[] | undefined;
-  /** Called in each beat, so that a new key needs no restart. */
+  /** Called every `beatMs`, so that a new key needs no restart. */
   readonly readKeys: () => KeyReading;
   readonly checksTtl: boolean;
   readonly stateDirectory: string;
@@ -20,6 +20,7 @@ export interface PeersOptions {
 }
 
 export interface PeerProblem {
+  /** The setting that the problem is reported for. */
   readonly where: string;
   readonly reason: 'PeerSocket' | 'PeerKeyUnusable' | 'PeerUnauthenticated';
   readonly message: string;
@@ -28,14 +29,17 @@ export interface PeerProblem {
 /** @param previous the sender's last message of this kind, unless it was silent since */
 type Listener = (bytes: Buffer, from: IpAddress, previous: Buffer | undefined) => void;
 
-/** The other directors, as far as messages are concerned. Listeners get only what `Trust` admits. */
+/**
+ * Sends messages to the other directors and receives theirs. Listeners get only the messages that `PeerTrust` accepts
+ * as a director's. A timer, the beat, repeats the challenges and checks every `beatMs`.
+ */
 export class Peers {
   readonly #options: PeersOptions;
   readonly #listeners = new Map<string, Listener>();
-  readonly #record = new HeardRecord();
-  readonly #trust: Trust;
-  #group: Members | undefined;
-  #ofCluster: readonly IpAddress[] = [];
+  readonly #lastMessages = new LastMessages();
+  readonly #trust: PeerTrust;
+  #syncGroupMembers: Members | undefined;
+  #clusterDirectors: readonly IpAddress[] = [];
   #others: readonly IpAddress[] = [];
   #unicast: UnicastSocket | undefined;
   #keys: KeyReading;
@@ -46,9 +50,10 @@ export class Peers {
 
   constructor(options: PeersOptions) {
     this.#options = options;
-    // The stored proofs belong to the stored key, which a new Secret may replace before the first beat.
+    // The keys are read at once, so that the first beat notices a new Secret. The stored list of directors that have
+    // proven the key is valid only for the old one.
     this.#keys = options.readKeys();
-    this.#trust = new Trust(new ProvenPeers(options.stateDirectory), options.logger, (bytes, to) =>
+    this.#trust = new PeerTrust(new ProvenPeers(options.stateDirectory), options.logger, (bytes, to) =>
       this.#unicast?.send(bytes, to),
     );
   }
@@ -59,12 +64,12 @@ export class Peers {
 
   /** This director's address once it is known, and the number of directors, this one included. */
   get members(): { readonly own: IpAddress | undefined; readonly count: number } {
-    return { own: this.#unicast?.own.ip, count: (this.#options.directors ?? this.#ofCluster).length };
+    return { own: this.#unicast?.own.ip, count: (this.#options.directors ?? this.#clusterDirectors).length };
   }
 
   /** Sets all directors of a cluster, this one included. It takes effect in the next beat. */
   followCluster(directors: readonly IpAddress[]): void {
-    this.#ofCluster = directors.length > 1 ? directors : [];
+    this.#clusterDirectors = directors.length > 1 ? directors : [];
   }
 
   /** @param onChange called when `problems` has changed */
@@ -80,20 +85,20 @@ export class Peers {
 
   /** Returns the last message of a kind from each director that is not silent. */
   heard(kind: MessageKind): ReadonlyMap<IpAddress, Buffer> {
-    return this.#record.list(kind);
+    return this.#lastMessages.list(kind);
   }
 
-  /** Sends to each other director. One that does not reply is the election's concern. */
+  /** Sends to each other director. It does not report a director that is gone, which is left to the VRRP election. */
   send(bytes: Buffer): void {
     this.#trust.sendToEach(bytes);
   }
 
   /**
-   * Opens the socket for the `LV` messages of the directors in this subnet. The caller closes it.
+   * Opens the multicast socket for the `connectionSync` messages of the directors in this subnet. The caller closes it.
    * @param ownIp an IPv4 address, which selects the interface
    */
   joinGroup({ ownIp, members }: { readonly ownIp: IpAddress; readonly members: Members }): SyncSocket {
-    this.#group = members;
+    this.#syncGroupMembers = members;
     this.#connect();
     this.#trust.challenge();
     const receive = (bytes: Buffer, sender: string): void => {
@@ -104,7 +109,7 @@ export class Peers {
   }
 
   leaveGroup(): void {
-    this.#group = undefined;
+    this.#syncGroupMembers = undefined;
   }
 
   /** Returns the addresses from which these directors send to the sync group, or undefined if one is unknown. */
@@ -119,12 +124,12 @@ export class Peers {
 
   #beat(): void {
     this.#cancel = this.#options.timers.after(beatMs, () => this.#beat());
-    this.#record.beat();
+    this.#lastMessages.beat();
     this.#readKeys();
     const socketProblem = this.#findSocketProblem();
     this.#connect();
     this.#trust.beat();
-    this.#unicast?.requireFullTtl(this.#withFullTtl);
+    this.#unicast?.requireFullTtl(this.#fullTtlSenders);
     const list = (reason: PeerProblem['reason'], messages: readonly (string | undefined)[]): PeerProblem[] =>
       messages.flatMap((message) => (message === undefined ? [] : { where: 'failover', reason, message }));
     this.#report([
@@ -134,8 +139,8 @@ export class Peers {
     ]);
   }
 
-  get #withFullTtl(): readonly IpAddress[] {
-    return this.#options.checksTtl ? this.#trust.withFullTtl : [];
+  get #fullTtlSenders(): readonly IpAddress[] {
+    return this.#options.checksTtl ? this.#trust.fullTtlSenders : [];
   }
 
   #readKeys(): void {
@@ -145,27 +150,31 @@ export class Peers {
     this.#keys = reading;
   }
 
-  /** Follows the members, and opens the unicast socket. The host's address may come late. */
+  /**
+   * Updates the list of other directors, and opens the unicast socket. It is called in each beat, because the host may
+   * get its address late.
+   */
   #connect(): void {
-    const group = this.#group;
-    const candidates = this.#options.directors ?? (group === undefined ? this.#ofCluster : [group.own]);
-    const open = this.#unicast?.isClosed === false ? this.#unicast : undefined;
-    const isCurrent = open !== undefined && candidates.includes(open.own.ip);
+    const group = this.#syncGroupMembers;
+    const candidates =
+      this.#options.directors ?? (group === undefined ? this.#clusterDirectors : [group.own]);
+    const openSocket = this.#unicast?.isClosed === false ? this.#unicast : undefined;
+    const isCurrent = openSocket !== undefined && candidates.includes(openSocket.own.ip);
     if (!isCurrent) {
-      open?.close();
+      openSocket?.close();
       this.#unicast = undefined;
     }
     if (candidates.length === 0) return;
-    const own = isCurrent ? open.own : findOwnAddress(candidates);
+    const own = isCurrent ? openSocket.own : findOwnAddress(candidates);
     const ip = own?.ip ?? group?.own;
     if (ip === undefined) return;
-    const outsiders = this.#ofCluster.filter((other) => group?.others.includes(other) !== true);
+    const outsiders = this.#clusterDirectors.filter((other) => group?.others.includes(other) !== true);
     this.#others = [...new Set([...candidates, ...outsiders, ...(group?.others ?? [])])].filter(
       (other) => other !== ip,
     );
     this.#trust.follow({ own: ip, others: this.#others, outsiders, syncSources: group?.syncSources ?? [] });
     if (own !== undefined)
-      this.#unicast ??= new UnicastSocket(own, this.#withFullTtl, (bytes, from) =>
+      this.#unicast ??= new UnicastSocket(own, this.#fullTtlSenders, (bytes, from) =>
         this.#receive(bytes, from, false),
       );
   }
@@ -174,13 +183,13 @@ export class Peers {
     const trusted = this.#trust.receive(bytes, sender, isOnGroup);
     if (trusted === undefined) return;
     const { message, from } = trusted;
-    const kind = kindOf(message);
+    const kind = readMessageKind(message);
     if (kind === undefined || isOnGroup !== (kind === 'connectionSync')) return;
-    const previous = this.#record.note(kind, from, message);
+    const previous = this.#lastMessages.note(kind, from, message);
     this.#listeners.get(kind)?.(message, from, previous);
   }
 
-  /** An error must last, because a link that comes up causes some. */
+  /** A socket error is reported only if it lasts, because a link that comes up causes a few. */
   #findSocketProblem(): string | undefined {
     const error = this.#unicast?.findError(this.#others);
     this.#failedBeats = error === undefined ? 0 : this.#failedBeats + 1;

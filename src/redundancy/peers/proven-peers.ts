@@ -3,12 +3,15 @@ import { join } from 'node:path';
 import { orUndefined, tryParseIpAddress, type IpAddress } from '#base';
 import { saveFile } from '#runtime';
 
-/** The folder of the state directory that has an empty file for each proven director, and a cluster's key. */
+/**
+ * The folder in the state directory with an empty file for each director that has proven the key. In a cluster, it also
+ * holds the key.
+ */
 export const peersFolder = 'peers';
 
 /**
- * The directors that have ever proven the key. Their plain messages are ignored. The list survives a
- * restart, or a forger would only have to wait for one.
+ * The directors that have ever proven that they have the shared key. Unauthenticated messages from their addresses are
+ * ignored. The list survives a restart, or a forger would only have to wait for one.
  */
 export class ProvenPeers {
   readonly #folder: string;

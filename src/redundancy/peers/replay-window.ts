@@ -1,18 +1,23 @@
 /** Datagrams may overtake each other by this many, because they arrive on two sockets. */
 const slots = 1024;
 
-/** Admits each counter of one session at most once. */
+/**
+ * Protects against replays: it admits each message counter of a director's session at most once. A session is one run
+ * of that director.
+ */
 export class ReplayWindow {
   readonly session: string;
-  /** The highest counter that was admitted, for each remainder. */
+  /** The highest admitted counter for each value of `counter % slots`. */
   readonly #highest = new Float64Array(slots);
   #floor: number;
-  #renewed: number;
+  #lastResponseCounter: number;
 
-  /** @param counter that of the response which has proven the session. Earlier envelopes may be replays. */
+  /**
+   * @param counter the counter of the challenge response that has proven the session. Earlier messages may be replays.
+   */
   constructor(session: string, counter: number) {
     this.session = session;
-    this.#floor = this.#renewed = counter;
+    this.#floor = this.#lastResponseCounter = counter;
   }
 
   admit(counter: number): boolean {
@@ -22,9 +27,12 @@ export class ReplayWindow {
     return true;
   }
 
-  /** Notes a further response. What is older than the previous one was held back, and is no longer admitted. */
+  /**
+   * Notes a further challenge response. From now on, messages older than the previous response are not admitted,
+   * because somebody has held them back.
+   */
   renew(counter: number): void {
-    this.#floor = this.#renewed;
-    this.#renewed = Math.max(this.#renewed, counter);
+    this.#floor = this.#lastResponseCounter;
+    this.#lastResponseCounter = Math.max(this.#lastResponseCounter, counter);
   }
 }

@@ -1,17 +1,20 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { isRecord, type Clock, type IpAddress } from '#base';
-import { beatMs } from './heard-record.ts';
+import { beatMs } from './last-messages.ts';
 import { messageTags, type MessageKind } from './message-kinds.ts';
 import type { Peers } from './peers.ts';
 
-/** Lists of words by name. A reader ignores the names that it does not know, so later releases can add some. */
+/** Named lists of strings. A reader ignores the names that it does not know, so later releases can add some. */
 export type Report<Name extends string> = Readonly<Partial<Record<Name, readonly string[]>>>;
 
 const format = '\u0001';
 /** Enough for the addresses of 10,000 services. */
-const mostBytes = 512 * 1024;
+const maxReportBytes = 512 * 1024;
 
-/** Tells the other directors a state, and reads theirs. A message has its kind, a format byte and deflated JSON. */
+/**
+ * Sends this director's report to the others, and reads theirs. A message has the tag of its kind, a format byte and
+ * deflated JSON.
+ */
 export class ReportExchange<Name extends string> {
   readonly #peers: Pick<Peers, 'heard' | 'send'>;
   readonly #kind: MessageKind;
@@ -25,8 +28,8 @@ export class ReportExchange<Name extends string> {
     this.#clock = clock;
   }
 
-  /** Call it every second. It sends a change at once, and repeats the report in each beat. */
-  tell(report: Report<Name>): void {
+  /** Call it every second. It sends a changed report at once, and repeats an unchanged one about every `beatMs`. */
+  publish(report: Report<Name>): void {
     const [text, atMs] = [JSON.stringify(report), this.#clock.monotonicMs()];
     const same = this.#sent?.text === text ? this.#sent : undefined;
     if (same !== undefined && atMs - same.atMs < 0.75 * beatMs) return;
@@ -48,14 +51,16 @@ export class ReportExchange<Name extends string> {
   }
 }
 
-const isWords = (list: unknown) => Array.isArray(list) && list.every((word) => typeof word === 'string');
+const isStringList = (list: unknown) => Array.isArray(list) && list.every((word) => typeof word === 'string');
 
 function decode<Name extends string>(bytes: Buffer): Report<Name> | undefined {
   if (bytes.toString('latin1', 2, 3) !== format) return undefined;
   try {
-    const text = inflateRawSync(bytes.subarray(3), { maxOutputLength: mostBytes }).toString();
+    const text = inflateRawSync(bytes.subarray(3), { maxOutputLength: maxReportBytes }).toString();
     const report: unknown = JSON.parse(text);
-    return isRecord(report) && Object.values(report).every(isWords) ? (report as Report<Name>) : undefined;
+    return isRecord(report) && Object.values(report).every(isStringList)
+      ? (report as Report<Name>)
+      : undefined;
   } catch {
     return undefined;
   }

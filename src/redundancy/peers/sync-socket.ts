@@ -6,7 +6,7 @@ import { syncGroup } from '#host-network';
 const burstDatagrams = 8;
 const burstPauseMs = 5;
 /** More datagrams than this are dropped, so that memory stays bounded. They describe over a million connections. */
-const queuedMax = 100_000;
+const maxQueued = 100_000;
 
 /**
  * A socket in the multicast group of connection sync. Routers do not forward that group, so only hosts in the
@@ -21,7 +21,8 @@ export class SyncSocket {
 
   /**
    * @param ownIp an IPv4 address, which selects the interface
-   * @param wrap makes the datagrams of a message to `port`. It is called late, because an envelope ages.
+   * @param wrap turns a message to `port` into datagrams, such as an authenticated one. It is called just before
+   * sending, because receivers reject an authenticated message that was held back
    */
   constructor(
     ownIp: IpAddress,
@@ -69,7 +70,7 @@ export class SyncSocket {
 
   /** Queues a datagram for the group. Datagrams leave in order. */
   send(port: number, bytes: Uint8Array): void {
-    if (this.#state === 'Closed' || this.#queue.length >= queuedMax) return;
+    if (this.#state === 'Closed' || this.#queue.length >= maxQueued) return;
     this.#queue.push({ port, bytes });
     if (this.#state === 'Idle') this.#sendBurst();
   }

@@ -1,10 +1,11 @@
 /**
- * Decides which datagrams come from a director, and in which form each director needs ours. It has no sockets.
+ * Decides which datagrams come from a director, and in which form each director needs ours: plain, or in an envelope
+ * that is authenticated with the shared key. It has no sockets.
  *
- * A director that has once proven the key is believed only in envelopes from then on. Until then its source address
- * counts, so that an upgrade or a new key can reach one host after the other without a gap.
+ * Once a director has proven that it has the key, only its envelopes are accepted. Until then, its source address
+ * suffices, so that an upgrade or a new key can reach one host after the other without a gap.
  *
- * Freshness comes from challenges, because the clocks of directors may differ.
+ * Challenges, and not timestamps, show that a message is fresh, because the clocks of directors may differ.
  */
 import { randomBytes } from 'node:crypto';
 import { ipFamily, type IpAddress, type Logger } from '#base';
@@ -17,19 +18,22 @@ import { isEmptyMessage } from './sync-messages.ts';
 export interface Members {
   readonly own: IpAddress;
   readonly others: readonly IpAddress[];
-  /** Those of the others that are not in the sync group. @default none */
+  /**
+   * The other directors that are not in the multicast group of connection sync, such as those in other subnets. @default
+   * none
+   */
   readonly outsiders?: readonly IpAddress[];
   /** The IPv4 addresses from which this director may send to the sync group. */
   readonly syncSources: readonly IpAddress[];
 }
 
 /** A message that counts as a director's. */
-export interface Trusted {
+export interface TrustedMessage {
   readonly message: Buffer;
   readonly from: IpAddress;
 }
 
-export class Trust {
+export class PeerTrust {
   readonly #proven: Pick<ProvenPeers, 'add' | 'has' | 'keepOnly'>;
   readonly #logger: Logger;
   readonly #send: (bytes: Buffer, to: IpAddress) => void;
@@ -39,7 +43,7 @@ export class Trust {
   #members: Members | undefined;
   #peers: readonly Peer[] = [];
   #inGroup: readonly Peer[] = [];
-  /** Whether an unknown director or session has already caused challenges in this beat. */
+  /** Whether an unknown director or session has already caused extra challenges since the last `beat`. */
   #hasChallengedAgain = false;
 
   constructor(
@@ -53,7 +57,7 @@ export class Trust {
   }
 
   /** The directors that send with a TTL of 255. */
-  get withFullTtl(): readonly IpAddress[] {
+  get fullTtlSenders(): readonly IpAddress[] {
     return this.#peers.flatMap(({ ip, sendsFullTtl }) => (sendsFullTtl ? [ip] : []));
   }
 
@@ -98,14 +102,15 @@ export class Trust {
     ];
   }
 
-  /** @returns undefined for a greeting, and for what does not come from a director */
-  receive(bytes: Buffer, sender: IpAddress, isOnGroup: boolean): Trusted | undefined {
+  /** @returns undefined for a challenge or its response, and for what does not come from a director */
+  receive(bytes: Buffer, sender: IpAddress, isOnGroup: boolean): TrustedMessage | undefined {
     const peer = (isOnGroup ? this.#inGroup : this.#peers).find(
       ({ ip, response }) => ip === sender || (isOnGroup && response?.syncSources.includes(sender) === true),
     );
     if (isEnvelope(bytes)) return peer && this.#receiveEnvelope(bytes, peer);
     if (peer !== undefined) return this.#receivePlain(bytes, peer, isOnGroup);
-    // A director with an IPv6 address sends to the group from an IPv4 address, which only its response tells.
+    // A director with an IPv6 address sends to the group from an IPv4 address, which is known only from its response to
+    // a challenge. Until each has responded, any sender may be a director.
     const mayBeDirector = ({ ip, response }: Peer): boolean =>
       response === undefined && !this.#proven.has(ip);
     const isIpv6 = this.#members !== undefined && ipFamily(this.#members.own) === 'IPv6';
@@ -120,7 +125,7 @@ export class Trust {
    */
   listSyncSources(ips: readonly IpAddress[]): readonly IpAddress[] | undefined {
     const lists = ips.map((ip) => {
-      const peer = this.#peers.find((one) => one.ip === ip);
+      const peer = this.#peers.find((candidate) => candidate.ip === ip);
       const announced = peer?.response?.syncSources ?? [];
       if (peer?.isLegacy === true) return [];
       return ipFamily(ip) === 'IPv4' ? [ip, ...announced] : announced;
@@ -128,7 +133,9 @@ export class Trust {
     return lists.some((list) => list.length === 0) ? undefined : [...new Set(lists.flat())];
   }
 
-  /** Describes each director that is heard, and with which no key is shared although one of the two has one. */
+  /**
+   * Describes each director that is heard but shares no key with this one, although at least one of the two has a key.
+   */
   describeKeyProblems(): readonly string[] {
     return this.#peers.flatMap(({ ip, response, isLegacy, staysUnauthenticated }) => {
       if (!staysUnauthenticated) return [];
@@ -143,7 +150,7 @@ export class Trust {
     });
   }
 
-  #receiveEnvelope(bytes: Buffer, peer: Peer): Trusted | undefined {
+  #receiveEnvelope(bytes: Buffer, peer: Peer): TrustedMessage | undefined {
     const envelope = openEnvelope(bytes, this.#keys);
     if (envelope === undefined) return undefined;
     const response = decodeResponse(envelope.message);
@@ -156,7 +163,7 @@ export class Trust {
     } else if (peer.hasSession(envelope.session)) {
       if (peer.admit(envelope)) return { message: envelope.message, from: peer.ip };
     } else {
-      // It may have restarted.
+      // The session is unknown, so the director may have restarted.
       this.#challengeAgain();
     }
     return undefined;
@@ -168,25 +175,30 @@ export class Trust {
     this.challenge();
   }
 
-  #receivePlain(bytes: Buffer, peer: Peer, isOnGroup: boolean): Trusted | undefined {
+  #receivePlain(bytes: Buffer, peer: Peer, isOnGroup: boolean): TrustedMessage | undefined {
     peer.notePlain(isOnGroup);
     const nonce = decodeChallenge(bytes);
     const response = decodeResponse(bytes);
     const isProven = this.#proven.has(peer.ip);
     if (nonce !== undefined) {
       this.#respond(nonce, peer);
-      // From now on it ignores our plain messages, and it gets envelopes only once it has proven the key.
+      // Our response proves the key, so that director now ignores our plain messages. It gets envelopes only after it
+      // has proven the key too, so it is challenged at once.
       if (this.#keys.length > 0 && !isProven && peer.response === undefined) this.#challengeAgain();
     } else if (response !== undefined) {
       if (!peer.isAuthenticated) peer.noteResponse(response, undefined);
     }
-    // After a rollback, a director still gets the connection table. An empty message does no more than ask for that.
+    // A proven director that was rolled back to a release without keys still gets the connection table. Its empty sync
+    // message is accepted, because that does no more than ask for the table.
     else if (!isProven || (isEmptyMessage(bytes) && !peer.isAuthenticated))
       return { message: bytes, from: peer.ip };
     return undefined;
   }
 
-  /** Sends both forms, because the other director may have a new key or have lost its own. */
+  /**
+   * Sends the response both in an envelope and plain, because the other director may have a new key or have lost its
+   * own.
+   */
   #respond(nonce: string, { ip }: Peer): void {
     if (this.#members === undefined) return;
     const { own, syncSources } = this.#members;

@@ -33,7 +33,10 @@ export interface OwnAddress {
   readonly subnet: Cidr | undefined;
 }
 
-/** Listing the host's addresses is expensive with thousands of VIPs. @returns undefined if it has none of these */
+/**
+ * Finds one of these addresses on the host. That is expensive with thousands of VIPs. @returns undefined if it has none
+ * of them
+ */
 export function findOwnAddress(candidates: readonly IpAddress[]): OwnAddress | undefined {
   for (const { address, cidr, internal } of Object.values(networkInterfaces()).flatMap((all = []) => all)) {
     const ip = tryParseIpAddress(address);
@@ -51,14 +54,14 @@ export class UnicastSocket {
   readonly #fd: number;
   readonly #sendErrors = new Map<IpAddress, string>();
   #socket: Socket | undefined;
-  #closure: string | undefined;
-  #filtered: readonly IpAddress[] = [];
+  #closeReason: string | undefined;
+  #filteredSenders: readonly IpAddress[] = [];
   #filterError: string | undefined;
 
-  /** @param withFullTtl see `requireFullTtl` */
+  /** @param fullTtlSenders see `requireFullTtl` */
   constructor(
     own: OwnAddress,
-    withFullTtl: readonly IpAddress[],
+    fullTtlSenders: readonly IpAddress[],
     receive: (bytes: Buffer, from: IpAddress) => void,
   ) {
     const libc = loadLibc();
@@ -68,13 +71,13 @@ export class UnicastSocket {
     const address = encodeSocketAddress(own.ip, port);
     this.own = own;
     const fd = (this.#fd = libc.socket(socketDomains[family], socketType, 0));
-    if (fd >= 0) this.requireFullTtl(withFullTtl);
+    if (fd >= 0) this.requireFullTtl(fullTtlSenders);
     if (
       fd < 0 ||
       libc.setsockopt(fd, level, option, ttl, 4) < 0 ||
       libc.bind(fd, address, address.length) < 0
     ) {
-      this.#closure = getSystemErrorName(-libc.errno());
+      this.#closeReason = getSystemErrorName(-libc.errno());
       if (fd >= 0) libc.close(fd);
       return;
     }
@@ -87,25 +90,30 @@ export class UnicastSocket {
   }
 
   get isClosed(): boolean {
-    return this.#closure !== undefined;
+    return this.#closeReason !== undefined;
   }
 
   /** The error that has closed the socket, or else that of the last datagram to one of these directors. */
   findError(directors: readonly IpAddress[]): string | undefined {
-    return this.#closure ?? this.#filterError ?? directors.flatMap((ip) => this.#sendErrors.get(ip) ?? [])[0];
+    return (
+      this.#closeReason ?? this.#filterError ?? directors.flatMap((ip) => this.#sendErrors.get(ip) ?? [])[0]
+    );
   }
 
-  /** Has the kernel drop what these directors seem to send through a router, if they are on this host's link. */
+  /**
+   * Makes the kernel drop datagrams with the source address of one of these directors unless their TTL is 255. It
+   * applies only to directors on this host's link, whose datagrams pass no router.
+   */
   requireFullTtl(directors: readonly IpAddress[]): void {
     const { ip: own, subnet } = this.own;
     const onLink = directors.filter((ip) => subnet !== undefined && isInCidr(ip, subnet));
-    if (this.isClosed || isSameList(onLink, this.#filtered)) return;
+    if (this.isClosed || isSameList(onLink, this.#filteredSenders)) return;
     const libc = loadLibc();
     const isAttached = libc.attachFilter(this.#fd, compileTtlFilter(ipFamily(own), onLink)) === 0;
     this.#filterError = isAttached
       ? undefined
       : `the TTL cannot be checked (${getSystemErrorName(-libc.errno())})`;
-    if (isAttached) this.#filtered = onLink;
+    if (isAttached) this.#filteredSenders = onLink;
   }
 
   send(bytes: Uint8Array, to: IpAddress): void {
@@ -119,6 +127,6 @@ export class UnicastSocket {
   /** Idempotent. */
   close(reason = 'closed'): void {
     if (!this.isClosed) this.#socket?.close();
-    this.#closure ??= reason;
+    this.#closeReason ??= reason;
   }
 }

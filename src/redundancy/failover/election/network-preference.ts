@@ -79,7 +79,7 @@ export class NetworkPreference {
    */
   publish(candidates: readonly Candidate[], subnets: readonly Cidr[], subnetsWithLink = subnets): void {
     this.#subnets = subnets;
-    this.#exchange?.tell({
+    this.#exchange?.publish({
       subnets: candidates.flatMap(({ virtualRouterId: id, addresses }) =>
         this.#splitBySubnet(addresses)
           .inside.filter(({ vip }) => subnetsWithLink.some((cidr) => isInCidr(vip, cidr)))

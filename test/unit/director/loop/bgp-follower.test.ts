@@ -3,8 +3,8 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { defaultDirectorConfiguration, defaultFailover } from '#api';
-import { BirdProcess, isCutOff } from '#bgp';
-import { protocolOf } from '../../../../src/redundancy/bgp/sessions.ts';
+import { BirdProcess, isCutOffFromRouters } from '#bgp';
+import { toProtocolName } from '../../../../src/redundancy/bgp/sessions.ts';
 import { BgpFollower } from '../../../../src/director/loop/bgp-follower.ts';
 import { vipAddressProtocol } from '#host-network';
 import { readText } from '#runtime';
@@ -32,9 +32,10 @@ function start(t: TestContext, established: readonly string[] = []) {
   const folder = temporaryFolder();
   t.after(() => folder[Symbol.dispose]());
   const protocols = established.map(
-    (name) => `1002-${protocolOf(name)} BGP --- up 09:30:01.000 Established\n1006-  BGP state: Established\n`,
+    (name) =>
+      `1002-${toProtocolName(name)} BGP --- up 09:30:01.000 Established\n1006-  BGP state: Established\n`,
   );
-  const ask = t.mock.method(BirdProcess.prototype, 'ask', (command: string) =>
+  const ask = t.mock.method(BirdProcess.prototype, 'sendCommand', (command: string) =>
     Promise.resolve(`${command.includes('protocols') ? protocols.join('') : ''}0000 \n`),
   );
   const time = new FakeTime();
@@ -74,7 +75,7 @@ function start(t: TestContext, established: readonly string[] = []) {
     return {
       state,
       peers: state?.sessions.map((session) => session.peer),
-      isCutOff: isCutOff(state),
+      isCutOff: isCutOffFromRouters(state),
       file: readText(join(folder.path, 'bird.conf')) ?? '',
       commands: ask.mock.callCount(),
     };

@@ -82,7 +82,7 @@ export class LargeCluster {
     shape = { pods: 2, spec: { healthCheck: { tcp: {}, initialState: 'Up' } } as object },
   ) {
     this.#shape = shape;
-    mock.method(BirdProcess.prototype, 'ask', () => Promise.resolve('0000 \n'));
+    mock.method(BirdProcess.prototype, 'sendCommand', () => Promise.resolve('0000 \n'));
     KeepalivedProcess.prototype.ensure = ignore;
     const now = () => this.#nowMs + Math.floor(this.elapsedMs());
     const clock = { wallMs: now, monotonicMs: now };

@@ -16,7 +16,7 @@ import {
 import { WeightLoop, type WeightLoopOptions } from '../../../../src/director/weights/weight-loop.ts';
 import { formatVirtualServiceKey } from '#ipvs';
 import { applyHealth, noHealthMemory, type DesiredState } from '#plan';
-import { kindOf } from '../../../../src/redundancy/peers/message-kinds.ts';
+import { readMessageKind } from '../../../../src/redundancy/peers/message-kinds.ts';
 import { FakeTime } from '../../lib/kube/fake-time.ts';
 import { RecordingLogger } from '../../lib/kube/objects.ts';
 import { desire, realServer, virtualService, webKey } from '../../balancing/plan/world.ts';
@@ -55,7 +55,7 @@ class Director {
     this.#time = time;
     this.declared = declared;
     const send = (bytes: Buffer) =>
-      this.peer?.listeners.get(kindOf(bytes))?.(bytes, '192.0.2.2' as IpAddress);
+      this.peer?.listeners.get(readMessageKind(bytes))?.(bytes, '192.0.2.2' as IpAddress);
     const table = () => this.#table;
     this.options = {
       host: {

@@ -34,7 +34,7 @@ function play(arrivals: readonly number[], outage: number, foreign?: Buffer): re
       const { arrival, applied, turns } = director;
       const [up, down] = second > applied && second <= applied + outage ? [[], ['p']] : [['p'], []];
       const edited = second >= arrival && second < applied ? ['p'] : [];
-      if (turns.take({ up, down, edited }).size < edited.length) director.applied = second;
+      if (turns.deferEdits({ up, down, edited }).size < edited.length) director.applied = second;
     }
   }
   return directors.map(({ applied }) => applied);

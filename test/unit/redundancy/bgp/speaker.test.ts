@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { parseResource } from '#api';
 import { LvsError, parseIpAddress, type Logger } from '#base';
 import { parseProtocols } from '../../../../src/redundancy/bgp/bird-replies.ts';
-import { protocolOf } from '../../../../src/redundancy/bgp/sessions.ts';
+import { toProtocolName } from '../../../../src/redundancy/bgp/sessions.ts';
 import { BgpSpeaker, type SpeakerInput } from '../../../../src/redundancy/bgp/speaker.ts';
 import { groupResources } from '#manifests';
 import { addressPool, bgpPeer } from '../../objects/api/objects.ts';
@@ -22,7 +22,7 @@ const secret = { passwordSecretRef: { namespace: 'net', name: 'bgp' } };
 /** In the words of BIRD 2.0.12. */
 const established = (
   peer: string,
-): string => `1002-${protocolOf(peer)} BGP        ---        up     09:30:01.000  Established
+): string => `1002-${toProtocolName(peer)} BGP        ---        up     09:30:01.000  Established
 1006-  BGP state:          Established
      Neighbor address: 192.0.2.254
    Channel ipv4
@@ -56,7 +56,7 @@ class Host {
     return Promise.resolve();
   }
 
-  ask(command: string): Promise<string> {
+  sendCommand(command: string): Promise<string> {
     if (command.includes('bfd'))
       return Promise.resolve(
         `1020-liveness:\n 192.0.2.254   eth0   ${this.bfdState}   09:30:01.000\n0000 \n`,

@@ -45,7 +45,7 @@ const configuration = defaultFailover();
 /** The report of a healthy director that is in the subnet of the VIPs. */
 const reportOfPeer = (() => {
   let sent;
-  new ReportExchange({ send: (bytes) => (sent = bytes) }, 'networks', { monotonicMs: () => 0 }).tell({
+  new ReportExchange({ send: (bytes) => (sent = bytes) }, 'networks', { monotonicMs: () => 0 }).publish({
     subnets: [`${instanceId} 203.0.113.0/24 203.0.113.1`],
     ranks: [`${instanceId} 0 0`],
   });

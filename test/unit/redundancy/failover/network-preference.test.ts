@@ -14,7 +14,7 @@ function elect(
   const reports = new Map();
   const all = directors.map(({ subnets, linked = subnets, rank = usual, virtualRouterId = 77 }, own) => {
     const preference = new NetworkPreference({
-      tell: (report) => reports.set(own, report),
+      publish: (report) => reports.set(own, report),
       read: () => new Map([...reports].filter(([from]) => from !== own)),
     });
     const entrant = { virtualRouterId, addresses, rank: rank ?? undefined };
@@ -61,7 +61,7 @@ test('a director learns which others lack its subnets, but not from a link that 
   const entrant = { virtualRouterId: 77, addresses, rank: usual };
   const all = [edge, { subnets: [inside] }, { ...edge, linked: [inside] }].map((director, own) => {
     const preference = new NetworkPreference({
-      tell: (report) => reports.set(`director${own}`, report),
+      publish: (report) => reports.set(`director${own}`, report),
       read: () => new Map([...reports].filter(([from]) => from !== `director${own}`)),
     });
     const { subnets, linked = subnets } = director;

@@ -4,7 +4,7 @@ import { defaultFailover, parseDirectorConfiguration } from '#api';
 import { warnOfSettings } from '../../../../src/redundancy/failover/keepalived/setting-warnings.ts';
 import { SyncMonitor } from '../../../../src/redundancy/failover/connections/sync-monitor.ts';
 import { asOpenConnection, encodeSyncMessage, readTableEntry } from '#ipvs';
-import { HeardRecord } from '../../../../src/redundancy/peers/heard-record.ts';
+import { LastMessages } from '../../../../src/redundancy/peers/last-messages.ts';
 import { decodeMessage, encodeMessage, isSameSession } from '#peers';
 
 const vip = '192.0.2.150';
@@ -57,7 +57,7 @@ describe('the connection table', () => {
 });
 
 describe('a master', () => {
-  const record = new HeardRecord();
+  const record = new LastMessages();
   const resendsIn = (watch: SyncMonitor, beats: number, session?: number): number =>
     Array.from({ length: beats }).filter(() => {
       if (session !== undefined) {

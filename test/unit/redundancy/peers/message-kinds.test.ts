@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { encodeResponse } from '../../../../src/redundancy/peers/greetings.ts';
-import { kindOf } from '../../../../src/redundancy/peers/message-kinds.ts';
+import { readMessageKind } from '../../../../src/redundancy/peers/message-kinds.ts';
 
 it("the relay's message and the shortest response share a tag, and are told apart", () => {
   const response = encodeResponse({
@@ -12,5 +12,9 @@ it("the relay's message and the shortest response share a tag, and are told apar
   });
   const relay = response.subarray(0, 4);
   assert.equal(relay.toString(), 'LR\u0001\u0001');
-  assert.deepEqual([response, relay, Buffer.from('LZ')].map(kindOf), ['response', 'relay', undefined]);
+  assert.deepEqual([response, relay, Buffer.from('LZ')].map(readMessageKind), [
+    'response',
+    'relay',
+    undefined,
+  ]);
 });

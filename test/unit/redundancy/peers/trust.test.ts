@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { encodeMessage } from '#peers';
 import { ProvenPeers } from '../../../../src/redundancy/peers/proven-peers.ts';
-import { Trust } from '../../../../src/redundancy/peers/trust.ts';
+import { PeerTrust } from '../../../../src/redundancy/peers/trust.ts';
 import { RecordingLogger } from '../../lib/kube/objects.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'trust-'));
@@ -65,8 +65,8 @@ class Director {
   readonly folder = mkdtempSync(join(root, 'state-'));
   readonly #wire: Wire;
   readonly #source: string;
-  /** Undefined while it is stopped, or runs a release that has no `Trust`. */
-  trust: Trust | undefined;
+  /** Undefined while it is stopped, or runs a release that has no `PeerTrust`. */
+  trust: PeerTrust | undefined;
 
   constructor(wire: Wire, index: number, keys: readonly string[]) {
     this.#wire = wire;
@@ -77,7 +77,7 @@ class Director {
 
   start(keys: readonly string[]): void {
     const send = (bytes: Buffer, to: string) => this.#wire.put({ bytes, from: this.ip, to });
-    this.trust = new Trust(new ProvenPeers(this.folder), new RecordingLogger(), send);
+    this.trust = new PeerTrust(new ProvenPeers(this.folder), new RecordingLogger(), send);
     this.trust.setKeys(keys);
     const others = this.#wire.ips.filter((ip) => ip !== this.ip);
     this.trust.follow({ own: this.ip, others, syncSources: [this.#source] });
@@ -233,10 +233,10 @@ describe('a director beside release 0.2.0', () => {
     const { wire, a, b } = pairWith([], []);
     b.trust = undefined;
     a.start([one]);
-    assert.deepEqual([a.trust.withFullTtl, a.trust.listSyncSources([b.ip])], [[b.ip], [b.ip]]);
+    assert.deepEqual([a.trust.fullTtlSenders, a.trust.listSyncSources([b.ip])], [[b.ip], [b.ip]]);
     greetFor(wire, 6);
     assert.deepEqual([a.believesPlain(b), a.trust.wrapForGroup(greeting)], [true, [greeting]]);
-    assert.deepEqual([a.trust.withFullTtl, a.trust.listSyncSources([b.ip])], [[], undefined]);
+    assert.deepEqual([a.trust.fullTtlSenders, a.trust.listSyncSources([b.ip])], [[], undefined]);
     assert.match(a.problems, /Upgrade it/);
   });
 
@@ -263,7 +263,7 @@ describe('a director beside release 0.2.0', () => {
     const { wire, a, b } = pairWith([], []);
     b.trust = undefined;
     wire.beat(100);
-    assert.deepEqual(a.trust.withFullTtl, [b.ip]);
+    assert.deepEqual(a.trust.fullTtlSenders, [b.ip]);
   });
 });
 

@@ -1,13 +1,16 @@
 import type { IpAddress } from '#base';
 import type { MessageKind } from './message-kinds.ts';
 
-/** Directors greet each other at this interval. Times are counted in beats, so that a frozen process blames no peer. */
+/**
+ * The length of a beat, the interval at which directors send challenges to each other. Times are counted in beats and
+ * not read from a clock, so that a process that was frozen does not take its peers for silent.
+ */
 export const beatMs = 2000;
-/** A director counts as gone after this long without a message. */
+/** A director counts as gone after this many beats without a message. */
 export const silentBeats = 3;
 
 /** The last message of each kind from each director that is not silent. */
-export class HeardRecord {
+export class LastMessages {
   readonly #kinds = new Map<MessageKind, Map<IpAddress, { readonly bytes: Buffer; readonly beat: number }>>();
   #beat = 0;
 
