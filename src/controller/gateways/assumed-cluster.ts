@@ -15,7 +15,7 @@ import {
   type IngressClassRecord,
   type Quotas,
 } from '#cluster';
-import { findIngressClass, ingressController, withListenerSets, type BackendWorld } from '#gateway';
+import { findIngressClass, ingressController, withListenerSets, type BackendLookups } from '#gateway';
 import type { KubeObject } from '#kube';
 import type { GroupedResources } from '#manifests';
 
@@ -26,7 +26,7 @@ export class AssumedCluster {
   readonly #classes: readonly IngressClassRecord[];
   /** The class to which Ingresses move. */
   readonly #target: IngressClassRecord;
-  readonly #rights: Omit<BackendWorld, 'service'>;
+  readonly #rights: Omit<BackendLookups, 'service'>;
 
   constructor(resources: GroupedResources, values: ChartValues) {
     this.#resources = resources;
@@ -85,7 +85,7 @@ export class AssumedCluster {
   });
 
   /** A Service and its port are taken to exist, because they serve already. */
-  worldOf({ namespace, name, port = 80, portName }: BackendRef): BackendWorld {
+  worldOf({ namespace, name, port = 80, portName }: BackendRef): BackendLookups {
     const ports = [parseServicePort({ port, name: portName })];
     return { ...this.#rights, service: () => ({ namespace, name, ports }) };
   }

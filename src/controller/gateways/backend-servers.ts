@@ -1,9 +1,9 @@
 import { objectKey, type IpFamily, type ObjectKey } from '#base';
 import type { GatewayListener, GatewayRecord, ServicePort } from '#cluster';
-import type { Backend, BackendWorld } from '#gateway';
+import type { Backend, BackendLookups } from '#gateway';
 import { gatewayServiceKeyOf, realServerNameOf } from './object-names.ts';
 
-export interface GatewayWorld extends BackendWorld {
+export interface GatewayWorld extends BackendLookups {
   /** Families of the endpoints that are ready behind this port of a Service. */
   readyFamilies(namespace: string, service: string, port: ServicePort): ReadonlySet<IpFamily>;
   /** Returns the IP families in which the Gateway can have an address. */

@@ -9,11 +9,11 @@ import {
   type GatewayRecord,
 } from '#cluster';
 import {
-  endsTls,
+  terminatesTls,
   findCertificateRefs,
   findClientCaRefs,
   findOwnCertificateRef,
-  validationOf,
+  clientValidationOf,
   type AttachedListener,
   type CertificateRights,
 } from '#gateway';
@@ -62,7 +62,7 @@ export function checkClientCas(
   listener: GatewayListener,
   world: CertificateWorld,
 ): CertificateTrouble | undefined {
-  if (validationOf(gateway, listener) === undefined) return undefined;
+  if (clientValidationOf(gateway, listener) === undefined) return undefined;
   const refs = findClientCaRefs(gateway, listener, world);
   const troubles = refs.flatMap<Omit<CertificateTrouble, 'isWithout'>>((ref) =>
     typeof ref === 'string'
@@ -122,8 +122,8 @@ function checkReported(
 /** Whether a listener takes all its certificates from Ingresses, and none asks for TLS. That needs no repair. */
 export function isUnused({ listener, ingresses }: Pick<AttachedListener, 'listener' | 'ingresses'>): boolean {
   const { isForIngresses = false, certificateRefs = [] } = listener.tls ?? {};
-  const hosts = (ingresses?.secrets.size ?? 0) + (ingresses?.passed?.size ?? 0);
-  return endsTls(listener) && isForIngresses && certificateRefs.length === 0 && hosts === 0;
+  const hosts = (ingresses?.secrets.size ?? 0) + (ingresses?.passthroughRoutes?.size ?? 0);
+  return terminatesTls(listener) && isForIngresses && certificateRefs.length === 0 && hosts === 0;
 }
 
 function checkServed(
@@ -132,13 +132,13 @@ function checkServed(
   { report, ...rights }: CertificateWorld,
 ): CertificateTrouble | undefined {
   const { listener, ingresses } = attached;
-  if (!endsTls(listener) || isUnused(attached)) return undefined;
+  if (!terminatesTls(listener) || isUnused(attached)) return undefined;
   const refs = findCertificateRefs(gateway, listener, rights);
   const isUsable = (secret: string): boolean =>
     report.get(secret) === '' || report.get(lastGoodKey(secret)) !== undefined;
   // The events of each Ingress report the problems of its own Secrets.
   const hasOthers =
-    (ingresses?.passed?.size ?? 0) > 0 || [...(ingresses?.secrets.keys() ?? [])].some(isUsable);
+    (ingresses?.passthroughRoutes?.size ?? 0) > 0 || [...(ingresses?.secrets.keys() ?? [])].some(isUsable);
   if (refs.length === 0 && !hasOthers) {
     const message = 'No Ingress has a usable certificate yet.';
     return { status: 'False', reason: 'InvalidCertificateRef', message, isWithout: true, isAwaited: true };

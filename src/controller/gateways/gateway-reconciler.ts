@@ -34,13 +34,13 @@ import {
   findBackends,
   findSnatRemedy,
   keepsClientAddresses,
-  holdsPlace,
+  isAlreadyAdmitted,
   isEdited,
   isListenerSet,
   lacksPublicAddress,
   validateListeners,
-  limitsOfSwitches,
-  methodOf,
+  listUnappliedSettings,
+  clientPreservingMethod,
   needsSwitch,
   withoutExcess,
   type AttachedListener,
@@ -324,7 +324,7 @@ export class GatewayReconciler {
       listeners,
       problems,
       wanted: wanted?.spec as VirtualServiceSpec | undefined,
-      limits: limitsOfSwitches(policy.fields),
+      limits: listUnappliedSettings(policy.fields),
       virtualService,
       rejection: rejection && describeRejection(rejection),
       cluster: {
@@ -398,7 +398,7 @@ export class GatewayReconciler {
     const rejected = this.#quotas.excessOf(objectKey(gateway))?.keys() ?? [];
     if (!isEdited(subject)) return true;
     const whole = wholeGateway(gateway, this.#options.kinds);
-    return ![...rejected].some((route) => holdsPlace(route, whole));
+    return ![...rejected].some((route) => isAlreadyAdmitted(route, whole));
   }
 
   #warn(gateway: GatewayRecord, status: GatewayStatus): WorkResult {
@@ -565,7 +565,7 @@ export class GatewayReconciler {
         .filter(({ listener }) => !needsSwitch(listener))
         .map(({ listener }) => ({ gateway, listener }));
       const checked = checkBackendServers(backends, usages, world);
-      const method = methodOf(gateway, kinds.addressPools.store.part(poolOutline).values());
+      const method = clientPreservingMethod(gateway, kinds.addressPools.store.part(poolOutline).values());
       const winners = this.#winners.winnersOver(route, key);
       return [
         {

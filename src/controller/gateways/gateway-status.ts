@@ -19,7 +19,7 @@ import type {
   ListenerSetRecord,
   ListenerStatus,
 } from '#cluster';
-import { isOfIngress, lacksPublicAddress, needsSwitch, type AttachedListener } from '#gateway';
+import { isIngressRoute, lacksPublicAddress, needsSwitch, type AttachedListener } from '#gateway';
 import { annotationKey, readAnnotations } from '../services/annotations.ts';
 import { addressNotKept } from '../addresses/assign-addresses.ts';
 import { uninstalled } from '../status/uninstalled.ts';
@@ -36,7 +36,7 @@ import { obstacleOf, type ClusterParts } from './listener-obstacles.ts';
 import { fails, holds, withConditions, type DesiredCondition } from './own-conditions.ts';
 
 export interface GatewayStatusInput {
-  /** The result of `methodOf`. @default DR */
+  /** The result of `clientPreservingMethod`. @default DR */
   readonly method?: string;
   readonly gateway: GatewayRecord;
   /** They include those of its ListenerSets, whose problems do not show in the Gateway's status. */
@@ -371,7 +371,7 @@ function listenerStatus(
   return {
     name,
     supportedKinds,
-    attachedRoutes: routes.filter((route) => !isOfIngress(route)).length,
+    attachedRoutes: routes.filter((route) => !isIngressRoute(route)).length,
     conditions: withConditions(stored?.conditions ?? [], desired, { generation, now }),
   };
 }

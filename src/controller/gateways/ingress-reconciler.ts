@@ -15,11 +15,11 @@ import {
   findIngressClass,
   ingressController,
   findSnatRemedy,
-  methodOf,
+  clientPreservingMethod,
   listPasswordSecrets,
   reportIngresses,
   translateIngress,
-  type Excess,
+  type RoutesOverQuota,
   type IngressReport,
 } from '#gateway';
 import { apiVersionOf, type EventRecorder, type KubeClient, type WorkResult } from '#kube';
@@ -65,7 +65,7 @@ export class IngressReconciler {
   }
 
   /** Enqueues the Ingresses of a Gateway whose report has changed. */
-  update(gateway: GatewayRecord, excess: Excess | undefined): void {
+  update(gateway: GatewayRecord, excess: RoutesOverQuota | undefined): void {
     const { kinds, enqueue } = this.#options;
     const key = objectKey(gateway);
     const routes = ingressRoutesOf(kinds, key);
@@ -122,7 +122,7 @@ export class IngressReconciler {
     const gateway = kinds.gateways.isAbsent ? undefined : kinds.gateways.store.part(addressOutline).get(key);
     if (gateway === undefined || !this.#isOurs(gateway))
       return { addresses: [], warnings: [noGateway(ingressClass)] };
-    const method = methodOf(gateway, kinds.addressPools.store.part(poolOutline).values());
+    const method = clientPreservingMethod(gateway, kinds.addressPools.store.part(poolOutline).values());
     const snatRemedy = findSnatRemedy(gateway, method);
     const { routes, problems } = translateIngress(ingress, key, { ...ingressClass.permissions, snatRemedy });
     if (routes.length === 0) return { addresses: [], warnings: problems };

@@ -5,7 +5,7 @@ import { parseIngress } from '#cluster';
 import {
   attachRoutes,
   findBackends,
-  findExcess,
+  findRoutesOverQuota,
   findSnatRemedy,
   isServedDespite,
   joinIngresses,
@@ -61,7 +61,7 @@ export function judgeIngresses(resources: GroupedResources, values: ChartValues)
     };
     return { gateway, own, routes, listeners: attachRoutes(gateway, routes, options) };
   });
-  const excess = findExcess(gateways, cluster.quotas);
+  const excess = findRoutesOverQuota(gateways, cluster.quotas);
   return gateways.flatMap((at) => {
     const reports = reportIngresses(at.routes, at.listeners, excess.get(at));
     return at.own.map(({ resource, key, routes, problems }): IngressVerdict => {

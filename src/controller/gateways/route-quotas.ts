@@ -1,11 +1,11 @@
 import { isSameList, objectKey, type Logger, type ObjectKey, type Problem } from '#base';
 import { gatewayController, gatewayType, type GatewayRecord, type Quotas } from '#cluster';
 import {
-  findBorrowers,
-  findExcess,
+  findNamespacesOverQuota,
+  findRoutesOverQuota,
   needsSwitch,
   type Attachment,
-  type Excess,
+  type RoutesOverQuota,
   type GatewayRoutes,
   type ServedRoute,
 } from '#gateway';
@@ -44,7 +44,7 @@ export class RouteQuotas {
   /** Brings the result up to date, and enqueues the Gateways and routes for which it has changed. */
   readonly refresh: () => void;
   #gateways: ReadonlyMap<ObjectKey, CountedGateway> = new Map();
-  #excess: ReadonlyMap<GatewayRoutes, Excess> = new Map();
+  #excess: ReadonlyMap<GatewayRoutes, RoutesOverQuota> = new Map();
   #rejections: ReadonlyMap<ObjectKey, Rejections> = new Map();
   #borrowers: readonly string[] = [];
 
@@ -53,7 +53,7 @@ export class RouteQuotas {
     this.refresh = options.reads.share(`${quotasKind} all`, () => this.#compute());
   }
 
-  excessOf(gateway: ObjectKey): Excess | undefined {
+  excessOf(gateway: ObjectKey): RoutesOverQuota | undefined {
     this.refresh();
     const counted = this.#gateways.get(gateway);
     return counted && this.#excess.get(counted);
@@ -73,7 +73,7 @@ export class RouteQuotas {
   #compute(): void {
     const gateways = listCounted(this.#options.kinds);
     this.#gateways = new Map(gateways.map((gateway) => [objectKey(gateway), this.#count(gateway)]));
-    this.#excess = findExcess([...this.#gateways.values()], this.#options.quotas);
+    this.#excess = findRoutesOverQuota([...this.#gateways.values()], this.#options.quotas);
     this.#warnOfBorrowers();
     const before = this.#rejections;
     this.#rejections = new Map(
@@ -91,7 +91,7 @@ export class RouteQuotas {
 
   #warnOfBorrowers(): void {
     const { quotas, logger } = this.#options;
-    const borrowers = findBorrowers([...this.#gateways.values()], this.#excess, quotas);
+    const borrowers = findNamespacesOverQuota([...this.#gateways.values()], this.#excess, quotas);
     for (const namespace of borrowers.filter((one) => !this.#borrowers.includes(one)))
       logger.warn('a namespace is over its quota; its newest routes are served only while there is room', {
         namespace,

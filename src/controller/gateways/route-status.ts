@@ -2,7 +2,7 @@ import { apiGroup, routeRangesAnnotation } from '#api';
 import { gatewayController, type GatewayRecord, type ParentRef, type RouteParent } from '#cluster';
 import { isEqualJson, objectKey } from '#base';
 import {
-  remarksOnAppProtocols,
+  listAppProtocolWarnings,
   shadowedAdvice,
   shadowedType,
   type Attachment,
@@ -19,7 +19,7 @@ export interface EvaluatedParent {
   readonly isGatewayRejected: boolean;
   /** Whether the L7 switches see directors instead of the Gateway's clients. */
   readonly isBehindNat: boolean;
-  /** The result of `methodOf`. @default DR */
+  /** The result of `clientPreservingMethod`. @default DR */
   readonly method?: string;
   /** The older route that has all its clients, by listener name. */
   readonly winners: ReadonlyMap<string, string>;
@@ -61,7 +61,7 @@ export function routeParents(
       withRanges(acceptedCondition(parent, refused), route, parent),
       resolvedRefsCondition(backends, remark ?? shares[route.kind], [
         ...readiness.unready,
-        ...remarksOnAppProtocols(route.kind, backends),
+        ...listAppProtocolWarnings(route.kind, backends),
       ]),
       ...partiallyInvalidConditions(refused),
       ...(isShadowed(parent) && !refused.isAll

@@ -16,7 +16,7 @@ import {
   attachRoutes,
   findIngressClass,
   findSnatRemedy,
-  methodOf,
+  clientPreservingMethod,
   ingressController,
   isListenerSet,
   listenerSetOutline,
@@ -26,7 +26,7 @@ import {
   validateListeners,
   withListenerSets,
   attach,
-  endsTls,
+  terminatesTls,
   type Backend,
   type AttachedListener,
   type ListenerRules,
@@ -103,7 +103,10 @@ export function ingressRoutesOf(kinds: TrackedKinds, gateway: ObjectKey): readon
 /** Returns undefined if the L7 switches see the clients of a Gateway. */
 export function snatRemedyOf({ gateways, addressPools }: TrackedKinds, key: ObjectKey): string | undefined {
   const gateway = gateways.store.part(addressOutline).get(key);
-  return gateway && findSnatRemedy(gateway, methodOf(gateway, addressPools.store.part(poolOutline).values()));
+  return (
+    gateway &&
+    findSnatRemedy(gateway, clientPreservingMethod(gateway, addressPools.store.part(poolOutline).values()))
+  );
 }
 
 export function addressOutline({ className, isDeleting, annotations, status }: GatewayRecord) {
@@ -179,7 +182,9 @@ export function mayEncryptBackends(route: ServedRoute, parent: ParentRef, kinds:
   if (gateway === undefined) return false;
   const listeners = validateListeners(wholeGateway(gateway, kinds), listenerRules(kinds));
   const attachment = attach(route, parent, gateway, { listeners, labelsOf: labelsIn(kinds) });
-  return attachment.kind === 'attached' && attachment.listeners.some(({ listener }) => endsTls(listener));
+  return (
+    attachment.kind === 'attached' && attachment.listeners.some(({ listener }) => terminatesTls(listener))
+  );
 }
 
 export function labelsIn({ namespaces }: TrackedKinds) {

@@ -7,7 +7,12 @@ import {
   type ServicePortsRecord,
 } from '#cluster';
 import { isEqualJson } from '#base';
-import { findWinner, validateTlsPolicy, type ProblemOfCaCertificates, type TlsCondition } from '#gateway';
+import {
+  findConflictWinner,
+  validateTlsPolicy,
+  type ProblemOfCaCertificates,
+  type TlsCondition,
+} from '#gateway';
 import { withConditions } from './own-conditions.ts';
 
 export interface TlsPolicyInput {
@@ -59,7 +64,7 @@ function checkTargets(
   policies: readonly BackendTlsPolicyRecord[],
   service: TlsPolicyInput['service'],
 ): TlsCondition | undefined {
-  const winner = findWinner(policy, policies);
+  const winner = findConflictWinner(policy, policies);
   if (winner !== undefined) {
     const message = `BackendTLSPolicy ${winner.name} is older and targets the same Service.`;
     return { status: 'False', reason: 'Conflicted', message };

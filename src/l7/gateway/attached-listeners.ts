@@ -2,7 +2,7 @@ import type { GatewayRecord } from '#cluster';
 import {
   admitsNamespace,
   attach,
-  isOfIngress,
+  isIngressRoute,
   refersTo,
   type LabelsOf,
   type ServedRoute,
@@ -11,7 +11,7 @@ import { isCanary } from './ingress-canaries.ts';
 import { admitIngresses, type IngressAdmission } from './ingress-hosts.ts';
 import { admitPassthrough } from './ingress-passthrough.ts';
 import type { ValidatedListener } from './listeners.ts';
-import type { Excess } from './route-limits.ts';
+import type { RoutesOverQuota } from './route-limits.ts';
 import { compareAge } from './compare-age.ts';
 
 /** A listener and its attached routes, oldest first. */
@@ -27,7 +27,7 @@ interface AttachOptions {
 }
 
 /**
- * Attaches routes without regard to the quotas, which `findExcess` applies to all Gateways together.
+ * Attaches routes without regard to the quotas, which `findRoutesOverQuota` applies to all Gateways together.
  * @param routes at least those that name the Gateway
  */
 export function attachRoutes(
@@ -41,9 +41,10 @@ export function attachRoutes(
       if (!refersTo(parent, gateway)) continue;
       const attachment = attach(route, parent, gateway, { listeners, labelsOf });
       if (attachment.kind === 'attached')
-        for (const one of attachment.listeners) if (suits(route, one)) attached.get(one)?.add(route);
+        for (const validated of attachment.listeners)
+          if (canServeAt(route, validated)) attached.get(validated)?.add(route);
     }
-  const owned = admitIngresses(
+  const withIngresses = admitIngresses(
     listeners.map((validated) => ({
       ...validated,
       routes: [...(attached.get(validated) ?? [])].toSorted(compareAge),
@@ -52,17 +53,22 @@ export function attachRoutes(
       admitsNamespace(listener.allowedNamespaces, namespace, gateway.namespace, labelsOf),
     gateway.quotas,
   );
-  return admitPassthrough(gateway, owned);
+  return admitPassthrough(gateway, withIngresses);
 }
 
-function suits(route: ServedRoute, { listener: { protocol } }: ValidatedListener): boolean {
-  return !isOfIngress(route) || (!isCanary(route) && (route.ingress.protocol ?? protocol) === protocol);
+/** The route of a canary Ingress attaches to no listener. That of another Ingress may be for HTTP or HTTPS only. */
+function canServeAt(route: ServedRoute, { listener: { protocol } }: ValidatedListener): boolean {
+  return !isIngressRoute(route) || (!isCanary(route) && (route.ingress.protocol ?? protocol) === protocol);
 }
 
+/** Removes from each listener the routes that exceed a quota. */
 export function withoutExcess(
   listeners: readonly AttachedListener[],
-  excess: Excess | undefined,
+  excess: RoutesOverQuota | undefined,
 ): readonly AttachedListener[] {
   if (excess === undefined) return listeners;
-  return listeners.map((one) => ({ ...one, routes: one.routes.filter((route) => !excess.has(route)) }));
+  return listeners.map((validated) => ({
+    ...validated,
+    routes: validated.routes.filter((route) => !excess.has(route)),
+  }));
 }

@@ -17,13 +17,13 @@ export type ServedRoute = Layer4Route | HttpRoute | TlsRoute;
 
 export type IngressRoute = HttpRoute & Required<Pick<HttpRoute, 'ingress'>>;
 
-export function isOfIngress(route: ServedRoute): route is IngressRoute {
+export function isIngressRoute(route: ServedRoute): route is IngressRoute {
   return 'ingress' in route;
 }
 
 /** The kind of the object that a user wrote. */
 export function writtenKindOf(route: ServedRoute): string {
-  return isOfIngress(route) ? 'Ingress' : route.kind;
+  return isIngressRoute(route) ? 'Ingress' : route.kind;
 }
 
 /** The result of attaching a route to one of its parents. */
@@ -44,8 +44,11 @@ export function isListenerSet({ group, kind }: Pick<ParentRef, 'group' | 'kind'>
   return group === listenerSetType.group && kind === listenerSetType.kind;
 }
 
-/** A reference to a Gateway means only its own listeners. */
-function isOfParent({ origin }: GatewayListener, parent: ParentRef): boolean {
+/**
+ * A reference to a Gateway selects only the Gateway's own listeners, and not those that its ListenerSets add. A
+ * listener has an `origin` if it comes from a ListenerSet.
+ */
+function belongsToParent({ origin }: GatewayListener, parent: ParentRef): boolean {
   if (!isListenerSet(parent)) return origin === undefined;
   return origin?.set.name === parent.name && origin.set.namespace === parent.namespace;
 }
@@ -56,7 +59,7 @@ export function refersTo(
   gateway: Pick<GatewayRecord, 'namespace' | 'name' | 'listeners'>,
 ): boolean {
   const { group, kind, namespace, name } = parent;
-  if (isListenerSet(parent)) return gateway.listeners.some((listener) => isOfParent(listener, parent));
+  if (isListenerSet(parent)) return gateway.listeners.some((listener) => belongsToParent(listener, parent));
   return (
     group === gatewayType.group &&
     kind === gatewayType.kind &&
@@ -78,12 +81,12 @@ export function attach(
   const { sectionName, port } = parent;
   const [kindOfParent, owner] = isListenerSet(parent) ? [parent.kind, parent] : [gatewayType.kind, gateway];
   const subject = `${kindOfParent} ${owner.name}`;
-  const own = listeners.filter(({ listener }) => isOfParent(listener, parent));
-  if (own.length === 0 && isListenerSet(parent)) {
+  const parentListeners = listeners.filter(({ listener }) => belongsToParent(listener, parent));
+  if (parentListeners.length === 0 && isListenerSet(parent)) {
     const message = `Gateway ${gateway.name} does not allow ${subject}.`;
     return { kind: 'refused', reason: 'NoMatchingParent', message };
   }
-  const named = own.filter(
+  const named = parentListeners.filter(
     ({ listener }) =>
       (sectionName === undefined || (listener.origin ?? listener).name === sectionName) &&
       (port === undefined || listener.port === port),
@@ -115,26 +118,29 @@ export function attach(
     return { kind: 'refused', reason: 'UnsupportedProtocol', message };
   }
   const names = (ofKind.length === 0 ? named : ofKind).map(({ listener }) => listener.name).join(', ');
-  const what = ofKind.length === 0 ? `a ${route.kind}` : `routes of namespace ${route.namespace}`;
+  const disallowed = ofKind.length === 0 ? `a ${route.kind}` : `routes of namespace ${route.namespace}`;
   return {
     kind: 'refused',
     reason: 'NotAllowedByListeners',
-    message: `${subject} does not allow ${what} at listener ${names}.`,
+    message: `${subject} does not allow ${disallowed} at listener ${names}.`,
   };
 }
 
-/** @param own the namespace of the object that has the rule */
+/**
+ * Whether an `allowedNamespaces` rule admits a namespace.
+ * @param ownerNamespace the namespace of the object that has the rule
+ */
 export function admitsNamespace(
   allowedNamespaces: GatewayListener['allowedNamespaces'],
   namespace: string,
-  own: string,
+  ownerNamespace: string,
   labelsOf: LabelsOf,
 ): boolean {
   switch (allowedNamespaces.from) {
     case 'All':
       return true;
     case 'Same':
-      return namespace === own;
+      return namespace === ownerNamespace;
     case 'Selector': {
       const labels = labelsOf(namespace);
       return labels !== undefined && matchesLabels(allowedNamespaces.selector, labels);

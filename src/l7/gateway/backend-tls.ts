@@ -1,6 +1,6 @@
 import { objectKey, type Problem, type Reason } from '#base';
 import { configMapType, serviceType, type BackendTlsPolicyRecord, type ServicePort } from '#cluster';
-import { findPolicyOf } from './tls-targets.ts';
+import { findPolicyForTarget } from './tls-targets.ts';
 
 /** The TLS settings with which an L7 switch connects to the pods of a Service. */
 export interface BackendTls {
@@ -37,7 +37,7 @@ export function findTlsPolicy(
   }: { readonly namespace: string; readonly name: string; readonly port: ServicePort },
 ): BackendTlsPolicyRecord | undefined {
   const { group, kind } = serviceType;
-  return findPolicyOf(policies, { group, kind, namespace, name, portName: port.name });
+  return findPolicyForTarget(policies, { group, kind, namespace, name, portName: port.name });
 }
 
 /** Validates a policy in isolation. The controller reports the result in its status, and L7 switches apply it. */
@@ -101,17 +101,17 @@ function resolveCaCertificates(
   { namespace, caCertificateRefs }: BackendTlsPolicyRecord,
   problemOf: ProblemOfCaCertificates,
 ): TlsCondition {
-  const odd = caCertificateRefs.find(
+  const nonConfigMap = caCertificateRefs.find(
     ({ group, kind }) => group !== configMapType.group || kind !== configMapType.kind,
   );
-  if (odd !== undefined) {
-    const message = `${odd.kind} ${odd.name} cannot hold CA certificates; only a ConfigMap can.`;
+  if (nonConfigMap !== undefined) {
+    const message = `${nonConfigMap.kind} ${nonConfigMap.name} cannot hold CA certificates; only a ConfigMap can.`;
     return { status: 'False', reason: 'InvalidKind', message };
   }
   const problems = caCertificateRefs.map(({ name }) => problemOf(objectKey({ namespace, name })));
-  const known = problems.filter((problem) => problem !== undefined && problem !== '');
-  if (known.length > 0)
-    return { status: 'False', reason: 'InvalidCACertificateRef', message: known.join(' ') };
+  const knownProblems = problems.filter((problem) => problem !== undefined && problem !== '');
+  if (knownProblems.length > 0)
+    return { status: 'False', reason: 'InvalidCACertificateRef', message: knownProblems.join(' ') };
   return problems.includes(undefined)
     ? { status: 'Unknown', reason: 'Pending', message: 'No L7 switch has read its CA certificates yet.' }
     : { status: 'True', reason: 'ResolvedRefs', message: 'Its CA certificates are found.' };

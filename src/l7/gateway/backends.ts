@@ -37,8 +37,12 @@ export type BackendReason =
   | 'EndpointsRefused'
   | 'AddressFamilyMismatch';
 
-export interface BackendWorld {
-  /** What users have written for a Service. @default Service */
+/** Looks up the objects that the backend references of a route depend on. */
+export interface BackendLookups {
+  /**
+   * The kind by which messages name a backend. On a standalone host, users write RealServers instead of Services.
+   * @default Service
+   */
   readonly backendKind?: 'RealServer';
   service(namespace: string, name: string): ServicePortsRecord | undefined;
   grantsOf(namespace: string): Iterable<ReferenceGrantRecord>;
@@ -54,17 +58,17 @@ const protocols = {
   TLSRoute: 'TCP',
 } as const;
 
-type Referring = Pick<ServedRoute, 'kind' | 'namespace' | 'backendRefs'>;
+type ReferringRoute = Pick<ServedRoute, 'kind' | 'namespace' | 'backendRefs'>;
 
 /**
  * Resolves the backends of a route. Permission to use a Service in another namespace is checked first, so that errors
  * reveal nothing about it.
  */
-export function findBackends(route: Referring, world: BackendWorld): readonly Backend[] {
-  return route.backendRefs.map((ref) => findBackend(ref, route, world));
+export function findBackends(route: ReferringRoute, lookups: BackendLookups): readonly Backend[] {
+  return route.backendRefs.map((ref) => findBackend(ref, route, lookups));
 }
 
-function findBackend(ref: BackendRef, { kind, namespace }: Referring, world: BackendWorld): Backend {
+function findBackend(ref: BackendRef, { kind, namespace }: ReferringRoute, lookups: BackendLookups): Backend {
   const invalid = (reason: BackendReason, message: string): Backend => ({
     kind: 'invalid',
     ref,
@@ -72,20 +76,23 @@ function findBackend(ref: BackendRef, { kind, namespace }: Referring, world: Bac
     message,
   });
   const name = objectKey(ref);
-  const { backendKind = 'Service' } = world;
+  const { backendKind = 'Service' } = lookups;
+  // The reference is the DNS name in an Ingress's `auth-url`, and not a Service.
   if (ref.isHost === true)
     return { kind: 'found', ref, port: unlistedPort(ref.port ?? 80), externalName: ref.name };
   if (ref.group !== serviceType.group || ref.kind !== serviceType.kind)
     return invalid('InvalidKind', `${ref.kind} ${name} cannot be a backend; only a Service can.`);
   const from = { group: gatewayType.group, kind, namespace };
-  if (ref.isShared !== true && !mayRefer(from, ref, world.grantsOf(ref.namespace)))
+  // The IngressClass may share the Service of an `auth-url` with all namespaces (`isShared`). That needs no
+  // ReferenceGrant.
+  if (ref.isShared !== true && !mayRefer(from, ref, lookups.grantsOf(ref.namespace)))
     return invalid(
       'RefNotPermitted',
       ref.isShared === false
         ? `The annotation auth-url names Service ${name} of another namespace. List it in the chart value ingress.loginServices, or add a ReferenceGrant for kind ${kind} of namespace ${namespace}.`
         : `No ReferenceGrant of namespace ${ref.namespace} lets a ${kind} of namespace ${namespace} use ${backendKind} ${ref.name}.`,
     );
-  const service = world.service(ref.namespace, ref.name);
+  const service = lookups.service(ref.namespace, ref.name);
   if (service === undefined) return invalid('BackendNotFound', `There is no ${backendKind} ${name}.`);
   const { externalName } = service;
   const subject = `${externalName === undefined ? backendKind : 'Service'} ${name}`;
@@ -93,12 +100,14 @@ function findBackend(ref: BackendRef, { kind, namespace }: Referring, world: Bac
     return invalid('BackendNotFound', `${subject} is of type ExternalName, which a ${kind} cannot use.`);
   const wanted = ref.port ?? ref.portName;
   if (wanted === undefined) return invalid('BackendNotFound', `The port of ${subject} is missing.`);
-  const ports = service.ports.filter((one) => one.port === wanted || one.name === wanted);
-  // Kubernetes does not need the ports of such a Service, so most list none.
+  const ports = service.ports.filter(
+    (servicePort) => servicePort.port === wanted || servicePort.name === wanted,
+  );
+  // Kubernetes does not need the ports of an ExternalName Service, so most of them list none.
   if (externalName !== undefined && service.ports.length === 0 && ref.port !== undefined)
     ports.push(unlistedPort(ref.port));
   const port = ports.find(({ protocol }) => protocol === protocols[kind]);
-  if (port !== undefined && hasRequests(kind) && lacksTls(ref, port, world))
+  if (port !== undefined && hasRequests(kind) && lacksTls(ref, port, lookups))
     return invalid(
       'UnsupportedProtocol',
       `Port ${wanted} of ${subject} ${ref.needsTls === true ? 'expects TLS' : `has appProtocol ${port.appProtocol}`}, which needs a BackendTLSPolicy${ref.mayBeUnverified === false ? ', or the chart value ingress.allowUnverifiedBackends' : ''}.`,
@@ -117,15 +126,18 @@ function unlistedPort(port: number): ServicePort {
   return parseServicePort({ port });
 }
 
-function hasRequests(kind: Referring['kind']): boolean {
+function hasRequests(kind: ReferringRoute['kind']): boolean {
   return kind === 'HTTPRoute' || kind === 'GRPCRoute';
 }
 
-/** Only a policy says how to verify the servers, and a port that expects TLS must not get cleartext. */
-function lacksTls(ref: BackendRef, port: ServicePort, world: BackendWorld): boolean {
+/**
+ * Whether the port expects TLS but has no BackendTLSPolicy. Only a policy says how to verify the servers, and a port
+ * that expects TLS must not get cleartext.
+ */
+function lacksTls(ref: BackendRef, port: ServicePort, lookups: BackendLookups): boolean {
   if (ref.mayBeUnverified === true) return false;
   if (port.appProtocol !== 'kubernetes.io/wss' && ref.needsTls !== true) return false;
-  return findTlsPolicy(world.tlsPoliciesOf(objectKey(ref)), { ...ref, port }) === undefined;
+  return findTlsPolicy(lookups.tlsPoliciesOf(objectKey(ref)), { ...ref, port }) === undefined;
 }
 
 /** The values of `appProtocol` that the L7 switch follows. */
@@ -137,15 +149,15 @@ const appProtocols: ReadonlySet<string> = new Set([
 ]);
 
 /** Returns a sentence for each `appProtocol` that has no effect. Such backends are served all the same. */
-export function remarksOnAppProtocols(
-  kind: Referring['kind'],
+export function listAppProtocolWarnings(
+  kind: ReferringRoute['kind'],
   backends: readonly Backend[],
 ): readonly string[] {
-  const remarks = backends.flatMap((backend) => {
+  const warnings = backends.flatMap((backend) => {
     const appProtocol = backend.kind === 'found' ? backend.port.appProtocol : undefined;
     if (!hasRequests(kind) || appProtocol === undefined || appProtocols.has(appProtocol)) return [];
     const { namespace, name } = backend.ref;
     return `The appProtocol ${appProtocol} of Service ${namespace}/${name} has no effect: HTTP/2 takes kubernetes.io/h2c or a GRPCRoute, and TLS a BackendTLSPolicy.`;
   });
-  return [...new Set(remarks)];
+  return [...new Set(warnings)];
 }

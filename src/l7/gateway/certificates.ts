@@ -20,18 +20,26 @@ export type CertificateRef =
 export type CertificateReason = 'InvalidCertificateRef' | 'RefNotPermitted';
 
 /** Whether the listener terminates TLS. */
-export function endsTls({ protocol, tls }: Pick<GatewayListener, 'protocol' | 'tls'>): boolean {
+export function terminatesTls({ protocol, tls }: Pick<GatewayListener, 'protocol' | 'tls'>): boolean {
   return protocol === 'HTTPS' || (protocol === 'TLS' && tls?.mode !== 'Passthrough');
 }
 
-type Certified = Pick<GatewayRecord, 'namespace' | 'name' | 'createdAt' | 'listeners' | 'quotas'>;
+/** A Gateway or ListenerSet, whose listeners name certificates. */
+type CertificateHolder = Pick<GatewayRecord, 'namespace' | 'name' | 'createdAt' | 'listeners' | 'quotas'>;
 
+/**
+ * What decides whether a listener may use a Secret: ReferenceGrants, and the quota of certificates that the Gateways of
+ * a namespace share.
+ */
 export interface CertificateRights {
   readonly grantsOf: (namespace: string) => Iterable<ReferenceGrantRecord>;
   /** Returns all Gateways of a namespace that L7 switches serve. */
-  readonly gatewaysOf: (namespace: string) => readonly Certified[];
-  /** They count like Gateways. @default none */
-  readonly listenerSetsOf?: ((namespace: string) => readonly Certified[]) | undefined;
+  readonly gatewaysOf: (namespace: string) => readonly CertificateHolder[];
+  /**
+   * Returns the ListenerSets of a namespace. Their certificates count towards its quota like those of Gateways.
+   * @default none
+   */
+  readonly listenerSetsOf?: ((namespace: string) => readonly CertificateHolder[]) | undefined;
   /** Whether the limits that protect tenants from each other are off. */
   readonly isUnlimited?: boolean;
 }
@@ -41,7 +49,7 @@ export interface CertificateRights {
  * checked first, so that errors reveal nothing about it.
  */
 export function findCertificateRefs(
-  gateway: Certified,
+  gateway: CertificateHolder,
   { tls, origin }: Pick<GatewayListener, 'tls' | 'origin'>,
   { grantsOf, gatewaysOf, listenerSetsOf, isUnlimited = false }: CertificateRights,
 ): readonly CertificateRef[] {
@@ -57,8 +65,8 @@ export function findCertificateRefs(
   const [holder, { group, kind }] = origin ? [origin.set, listenerSetType] : [gateway, gatewayType];
   const { namespace } = holder;
   const { quotas = defaultQuotas } = gateway;
-  const own = firstCertificates(holder, quotas);
-  const ofNamespace = certificatesOf(
+  const withinHolderQuota = firstCertificates(holder, quotas);
+  const withinNamespaceQuota = namespaceCertificates(
     [...gatewaysOf(namespace), ...(listenerSetsOf?.(namespace) ?? [])],
     quotas,
   );
@@ -69,11 +77,11 @@ export function findCertificateRefs(
         'InvalidCertificateRef',
         `${ref.kind} ${secret} cannot be a certificate; only a Secret can.`,
       );
-    if (!isUnlimited && (!own.has(secret) || !ofNamespace.has(secret))) {
-      const [most, owner] = own.has(secret)
+    if (!isUnlimited && (!withinHolderQuota.has(secret) || !withinNamespaceQuota.has(secret))) {
+      const [limit, owner] = withinHolderQuota.has(secret)
         ? [quotas.namespace.certificates, `namespace ${namespace}`]
         : [quotas.gateway.certificates, `the ${kind}`];
-      const message = `Secret ${secret} comes after the first ${most} certificates of ${owner}, and no more are served.`;
+      const message = `Secret ${secret} comes after the first ${limit} certificates of ${owner}, and no more are served.`;
       return invalid('InvalidCertificateRef', message);
     }
     if (mayRefer({ group, kind, namespace }, ref, grantsOf(ref.namespace))) return { kind: 'named', secret };
@@ -84,27 +92,33 @@ export function findCertificateRefs(
   });
 }
 
-/** Caches the result for a list of Gateways, because every listener needs it. */
-const known = new WeakMap<
-  Certified,
-  { readonly gateways: readonly Certified[]; readonly secrets: ReadonlySet<string> }
+/**
+ * Caches the result of `namespaceCertificates` under the first Gateway of the list, because every listener needs it.
+ */
+const namespaceSecretsCache = new WeakMap<
+  CertificateHolder,
+  { readonly gateways: readonly CertificateHolder[]; readonly secrets: ReadonlySet<string> }
 >();
 
-/** Older Gateways come first. */
-function certificatesOf(gateways: readonly Certified[], quotas: Quotas): ReadonlySet<string> {
+/** Returns the Secrets that fit into the certificate quota of a namespace. Those of older Gateways come first. */
+function namespaceCertificates(gateways: readonly CertificateHolder[], quotas: Quotas): ReadonlySet<string> {
   const [first] = gateways;
   if (first === undefined) return new Set();
-  const last = known.get(first);
+  const last = namespaceSecretsCache.get(first);
   if (last !== undefined && isSameList(last.gateways, gateways)) return last.secrets;
   const ordered = gateways.toSorted(compareAge);
   const all = new Set(ordered.flatMap((gateway) => [...firstCertificates(gateway, quotas)]));
   const secrets = new Set([...all].slice(0, quotas.namespace.certificates));
-  known.set(first, { gateways, secrets });
+  namespaceSecretsCache.set(first, { gateways, secrets });
   return secrets;
 }
 
-function firstCertificates({ listeners }: Pick<Certified, 'listeners'>, quotas: Quotas): ReadonlySet<string> {
-  const own = listeners.filter(({ origin }) => origin === undefined);
-  const all = new Set(own.flatMap(({ tls }) => (tls?.certificateRefs ?? []).map(objectKey)));
+/** Returns the Secrets that fit into the certificate quota of one Gateway. Listeners from ListenerSets do not count. */
+function firstCertificates(
+  { listeners }: Pick<CertificateHolder, 'listeners'>,
+  quotas: Quotas,
+): ReadonlySet<string> {
+  const ownListeners = listeners.filter(({ origin }) => origin === undefined);
+  const all = new Set(ownListeners.flatMap(({ tls }) => (tls?.certificateRefs ?? []).map(objectKey)));
   return new Set([...all].slice(0, quotas.gateway.certificates));
 }

@@ -14,34 +14,37 @@ import type { CertificateRights } from './certificates.ts';
 
 type Grants = Pick<CertificateRights, 'grantsOf'>;
 type Owner = Pick<GatewayRecord, 'namespace' | 'tls'>;
-type Checking = Pick<GatewayListener, 'protocol' | 'port'> & Partial<Pick<GatewayListener, 'tls'>>;
+type VerifyingListener = Pick<GatewayListener, 'protocol' | 'port'> & Partial<Pick<GatewayListener, 'tls'>>;
 
 /** The `namespace/name` of an object that a Gateway may use, or why it may not. */
 type ResolvedRef = string | Problem;
 
 /** Returns undefined if the listener asks for no client certificates. */
-export function validationOf(
+export function clientValidationOf(
   { tls }: Pick<GatewayRecord, 'tls'>,
-  { protocol, port, tls: own }: Checking,
+  { protocol, port, tls: listenerTls }: VerifyingListener,
 ): ClientValidation | undefined {
-  if (own?.validation !== undefined && own.mode !== 'Passthrough') return own.validation;
-  return protocol === 'HTTPS' ? (tls.ports.find((one) => one.port === port) ?? tls).validation : undefined;
+  if (listenerTls?.validation !== undefined && listenerTls.mode !== 'Passthrough')
+    return listenerTls.validation;
+  return protocol === 'HTTPS'
+    ? (tls.ports.find((portTls) => portTls.port === port) ?? tls).validation
+    : undefined;
 }
 
 /** Resolves the ConfigMaps with which a listener verifies its clients. */
 export function findClientCaRefs(
   gateway: Owner & Pick<GatewayRecord, 'listeners'>,
-  listener: Checking,
+  listener: VerifyingListener,
   grants: Grants,
 ): readonly ResolvedRef[] {
-  const validation = validationOf(gateway, listener);
+  const validation = clientValidationOf(gateway, listener);
   if (validation === undefined) return [];
   const { protocol, port, tls } = listener;
   const differs = (other: GatewayListener) =>
     other.port === port &&
     other.protocol === protocol &&
-    !isEqualJson(validationOf(gateway, other), validation);
-  // HAProxy has one check for all hosts of a port.
+    !isEqualJson(clientValidationOf(gateway, other), validation);
+  // HAProxy verifies the clients of all hosts of a port in the same way, so the listeners of a port must agree.
   if (
     tls?.validation !== undefined &&
     (validation.caCertificateRefs.length === 0 || gateway.listeners.some(differs))
@@ -51,7 +54,7 @@ export function findClientCaRefs(
   }
   return validation.caCertificateRefs.map((ref) =>
     ref.group === configMapType.group && ref.kind === configMapType.kind
-      ? permit(gateway, ref, grants)
+      ? checkReferenceGrant(gateway, ref, grants)
       : {
           reason: 'InvalidCACertificateKind',
           message: `${ref.kind} ${objectKey(ref)} cannot hold CA certificates; only a ConfigMap can.`,
@@ -63,12 +66,13 @@ export function findClientCaRefs(
 export function findOwnCertificateRef(gateway: Owner, grants: Grants): ResolvedRef | undefined {
   const { ownCertificateRef: ref } = gateway.tls;
   if (ref === undefined) return undefined;
-  if (ref.group === secretType.group && ref.kind === secretType.kind) return permit(gateway, ref, grants);
+  if (ref.group === secretType.group && ref.kind === secretType.kind)
+    return checkReferenceGrant(gateway, ref, grants);
   const message = `${ref.kind} ${objectKey(ref)} cannot be a client certificate; only a Secret of the core group can.`;
   return { reason: 'InvalidClientCertificateRef', message };
 }
 
-function permit({ namespace }: Owner, ref: ReferredObject, { grantsOf }: Grants): ResolvedRef {
+function checkReferenceGrant({ namespace }: Owner, ref: ReferredObject, { grantsOf }: Grants): ResolvedRef {
   const { group, kind } = gatewayType;
   if (mayRefer({ group, kind, namespace }, ref, grantsOf(ref.namespace))) return objectKey(ref);
   const message = `No ReferenceGrant of namespace ${ref.namespace} lets a Gateway of namespace ${namespace} use ${ref.kind} ${ref.name}.`;

@@ -1,4 +1,8 @@
-/** Keeps the requests of a protected rule from wider rules while a quota rejects its route. */
+/**
+ * A protected rule turns some clients away, for example by a login. If a quota rejects its route, a wider rule could
+ * serve its requests without that protection. So its paths are closed: a rule without a backend makes those requests
+ * fail.
+ */
 import type { HttpRouteMatch } from '#api';
 import {
   defaultQuotas,
@@ -10,13 +14,16 @@ import {
 } from '#cluster';
 import { withoutExcess, type AttachedListener } from './attached-listeners.ts';
 import type { ServedRoute } from './attachment.ts';
-import { matchStart, startOfPattern } from './ingress-paths.ts';
+import { matchPathsStartingWith, startOfPattern } from './ingress-paths.ts';
 import { prefixOf } from './paths.ts';
-import type { Excess } from './route-limits.ts';
+import type { RoutesOverQuota } from './route-limits.ts';
 import { measureRoutes } from './route-size.ts';
 
-/** A namespace with more closed paths at one listener has their whole hosts closed, which takes one entry each. */
-const mostClosedPaths = 2000;
+/**
+ * If a namespace has more closed paths at one listener, their whole hosts are closed instead. That takes only one entry
+ * of the route map for each host.
+ */
+const maxClosedPaths = 2000;
 
 /** Returns a rule without a backend, whose requests fail. */
 export function closedRule(matches: readonly HttpRouteMatch[]): HttpRouteRuleRecord {
@@ -24,10 +31,13 @@ export function closedRule(matches: readonly HttpRouteMatch[]): HttpRouteRuleRec
   return { kind: 'supported', rule, backendRefs: [], isProtected: true };
 }
 
-/** Removes the rejected routes, and leaves stand-ins for their protected rules. These have no conditions or servers. */
-export function withExcessClosed(
+/**
+ * Removes the routes that exceed a quota, and replaces their protected rules by stand-ins that have no conditions or
+ * servers.
+ */
+export function closeRoutesOverQuota(
   listeners: readonly AttachedListener[],
-  excess: Excess | undefined,
+  excess: RoutesOverQuota | undefined,
   { total }: Quotas = defaultQuotas,
 ): readonly AttachedListener[] {
   if (excess === undefined) return listeners;
@@ -38,8 +48,9 @@ export function withExcessClosed(
     if (standIns.length === 0) return admitted;
     const count = (routes: readonly ServedRoute[]): number =>
       measureRoutes([{ ...admitted, routes }], total).entries;
-    const bounded = [...Map.groupBy(standIns, ({ namespace }) => namespace).values()].flatMap((own) =>
-      count(own) > mostClosedPaths ? own.map(closeHosts) : own,
+    const bounded = [...Map.groupBy(standIns, ({ namespace }) => namespace).values()].flatMap(
+      (namespaceStandIns) =>
+        count(namespaceStandIns) > maxClosedPaths ? namespaceStandIns.map(closeHosts) : namespaceStandIns,
     );
     const fits = count([...admitted.routes, ...bounded]) <= total.entries;
     return { ...admitted, routes: [...admitted.routes, ...(fits ? bounded : bounded.map(closeHosts))] };
@@ -48,30 +59,35 @@ export function withExcessClosed(
 
 function closeRoute(route: ServedRoute): readonly (HttpRoute | TlsRoute)[] {
   if (!('hostnames' in route)) return [];
-  const { sourceRanges, ...bare } = { ...route, backendRefs: [] };
-  if (bare.kind === 'TLSRoute') return sourceRanges === undefined ? [] : [bare];
-  const matches = bare.rules.flatMap((record) =>
+  const { sourceRanges, ...stripped } = { ...route, backendRefs: [] };
+  if (stripped.kind === 'TLSRoute') return sourceRanges === undefined ? [] : [stripped];
+  const matches = stripped.rules.flatMap((record) =>
     record.isProtected === true ? (ruleOf(record)?.matches ?? []) : [],
   );
   return matches.length === 0
     ? []
-    : [{ ...bare, kind: 'HTTPRoute', rules: [closedRule(matches.map(widen))] }];
+    : [{ ...stripped, kind: 'HTTPRoute', rules: [closedRule(matches.map(widen))] }];
 }
 
 function closeHosts(route: HttpRoute | TlsRoute): HttpRoute | TlsRoute {
-  const all = { ...matchStart('/'), headers: [], queryParams: [], prefixLength: Infinity };
-  return route.kind === 'TLSRoute' ? route : { ...route, rules: [closedRule([all])] };
+  const anyPath = { ...matchPathsStartingWith('/'), headers: [], queryParams: [], prefixLength: Infinity };
+  return route.kind === 'TLSRoute' ? route : { ...route, rules: [closedRule([anyPath])] };
 }
 
-/** Drops the conditions of a match, and keeps it ahead of the matches that it has outranked by them. */
+/**
+ * Drops the conditions of a match, such as its headers. The conditions gave it precedence over other matches, so a
+ * higher `prefixLength` now keeps it ahead of those.
+ */
 function widen({ method, call, headers, queryParams, ...match }: HttpRouteMatch): HttpRouteMatch {
-  const bare = { ...match, headers: [], queryParams: [] };
+  const unconditional = { ...match, headers: [], queryParams: [] };
   const { type, value } = match.path;
   if (type === 'RegularExpression') {
-    const [, ofIngress] = (match.ignoresCase === true && /^\(\?i\)\(\?:(.*)\)(?:\.\*)?$/.exec(value)) || [];
-    const start = match.start ?? startOfPattern(ofIngress?.toLowerCase() ?? value.replace(/^\^/, ''));
-    return { prefixLength: Infinity, ...bare, ...matchStart(start) };
+    const [, ingressPattern] =
+      (match.ignoresCase === true && /^\(\?i\)\(\?:(.*)\)(?:\.\*)?$/.exec(value)) || [];
+    const start = match.start ?? startOfPattern(ingressPattern?.toLowerCase() ?? value.replace(/^\^/, ''));
+    return { prefixLength: Infinity, ...unconditional, ...matchPathsStartingWith(start) };
   }
-  if ((method ?? call) === undefined && headers.length + queryParams.length === 0) return bare;
-  return { ...bare, prefixLength: type === 'Exact' ? Infinity : prefixOf(match).length + 0.5 };
+  if ((method ?? call) === undefined && headers.length + queryParams.length === 0) return unconditional;
+  // The half puts it ahead of the matches with the same prefix, and leaves it behind those with a longer one.
+  return { ...unconditional, prefixLength: type === 'Exact' ? Infinity : prefixOf(match).length + 0.5 };
 }

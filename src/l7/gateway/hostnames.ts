@@ -24,7 +24,7 @@ function covers(wide: string, narrow: string): boolean {
 }
 
 /** Returns the names that match a host, most specific first: itself, `*.example.org`, `*.org`, `*`. */
-export function hostsAbove(host: string): readonly string[] {
+export function matchingHostPatterns(host: string): readonly string[] {
   const found = host.startsWith('*') ? [] : [host];
   for (let dot = host.indexOf('.'); dot >= 0; dot = host.indexOf('.', dot + 1))
     found.push(`*${host.slice(dot)}`);

@@ -7,7 +7,7 @@
  */
 export {
   attach,
-  isOfIngress,
+  isIngressRoute,
   isListenerSet,
   refersTo,
   writtenKindOf,
@@ -22,16 +22,16 @@ export {
   type ProblemOfCaCertificates,
   type TlsCondition,
 } from './backend-tls.ts';
-export { findBackends, remarksOnAppProtocols, type Backend, type BackendWorld } from './backends.ts';
-export { remarksOnCertificate } from './certificate-remarks.ts';
-export { endsTls, findCertificateRefs, type CertificateRights } from './certificates.ts';
+export { findBackends, listAppProtocolWarnings, type Backend, type BackendLookups } from './backends.ts';
+export { listCertificateWarnings } from './certificate-warnings.ts';
+export { terminatesTls, findCertificateRefs, type CertificateRights } from './certificates.ts';
 export {
-  claimsHosts,
+  reservesHosts,
   lacksPublicAddress,
   validateListeners,
   findSnatRemedy,
   keepsClientAddresses,
-  methodOf,
+  clientPreservingMethod,
   needsSwitch,
   portNameOf,
   type ValidatedListener,
@@ -41,25 +41,25 @@ export { commonHostnames } from './hostnames.ts';
 export { findIngressClass, ingressController, ingressIndexes, listIngressRoutes } from './ingress-classes.ts';
 export { isServedDespite, reportIngresses, type IngressReport } from './ingress-reports.ts';
 export { translateIngress } from './ingress-routes.ts';
-export { rejectProxySenders, type Surroundings } from './proxy-protocol.ts';
-export { countingFields, limitsOfSwitches } from './request-policy.ts';
+export { rejectProxySenders, type ClusterNetworkContext } from './proxy-protocol.ts';
+export { countingFields, listUnappliedSettings } from './request-policy.ts';
 export { backendsReady, shadowedAdvice, shadowedType } from './route-conditions.ts';
 export {
-  findBorrowers,
-  findExcess,
-  holdsPlace,
+  findNamespacesOverQuota,
+  findRoutesOverQuota,
+  isAlreadyAdmitted,
   isEdited,
-  surelyFit,
+  isSurelyWithinQuotas,
   usageOf,
-  type Excess,
+  type RoutesOverQuota,
   type GatewayRoutes,
   type GatewayUsage,
 } from './route-limits.ts';
 export { addSizes, measureRoutes, takesAllPaths, type RouteSize } from './route-size.ts';
 export { findShadowed } from './shadowed-routes.ts';
-export { findWinner } from './tls-targets.ts';
-export { findClientCaRefs, findOwnCertificateRef, validationOf } from './client-certificates.ts';
+export { findConflictWinner } from './tls-targets.ts';
+export { findClientCaRefs, findOwnCertificateRef, clientValidationOf } from './client-certificates.ts';
 export { listenerSetOutline, withListenerSets } from './listener-sets.ts';
 export { joinIngresses } from './ingress-ranks.ts';
-export { withExcessClosed } from './closed-routes.ts';
-export { describeMissingPasswords, listPasswordSecrets, mostPasswordSecrets } from './ingress-passwords.ts';
+export { closeRoutesOverQuota } from './closed-routes.ts';
+export { describeMissingPasswords, listPasswordSecrets, maxPasswordSecrets } from './ingress-passwords.ts';

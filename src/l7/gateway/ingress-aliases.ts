@@ -4,9 +4,11 @@ import { closedRule } from './closed-routes.ts';
 import { hostConditions } from './ingress-routes.ts';
 
 /**
- * An alias is not served. But nginx protects it like its host, so no wildcard may get those requests.
- * @param routes the ranked routes of one host
- * @returns routes that close their protected paths for each `server-alias` of the host
+ * The L7 switch does not serve the names in the annotation `server-alias`. But ingress-nginx protects an alias like its
+ * host, for example by a login. So requests for the protected paths of an alias must fail, or a route for a wildcard
+ * host could serve them without protection.
+ * @param routes the routes of one host, the oldest first
+ * @returns for each alias, routes without backends that match the protected paths
  */
 export function closeAliases(routes: readonly IngressRoute[]): readonly IngressRoute[] {
   // ingress-nginx takes the aliases of the oldest Ingress that has any.

@@ -3,44 +3,49 @@ import { routeRangesAnnotation, type HttpRouteFilter, type ResponseHeader } from
 import { formatCidr, type Problem } from '#base';
 import { readNetworks } from '#cluster';
 import { readAuthUrl } from './ingress-auth.ts';
-import { canaryReaders, isOfCanary } from './ingress-canary-annotations.ts';
+import { canaryReaders, isCanaryAnnotation } from './ingress-canary-annotations.ts';
 import { limitReaders } from './ingress-limits.ts';
 import {
   isFalse,
   isTrue,
-  listRule,
+  cidrListRule,
   nginxPrefix,
   readCidrs,
   splitList,
-  type Effect,
+  type AnnotationEffect,
   type IngressContext,
   type IngressSettings,
-  type Reader,
+  type AnnotationReader,
 } from './ingress-settings.ts';
-import { findGuardedStarts, readSnippet } from './ingress-snippets.ts';
+import { findProtectedPrefixes, readSnippet } from './ingress-snippets.ts';
 import { isUrl, type RedirectStatus } from './ingress-targets.ts';
 
-export interface ReadAnnotations {
+export interface ParsedAnnotations {
   readonly settings: Readonly<IngressSettings>;
-  /** Why all requests of the Ingress must fail, in whole sentences. */
-  readonly closures: readonly string[];
+  /**
+   * Why all requests of the Ingress must fail, in whole sentences. An annotation that cannot be honoured and may
+   * protect something has this effect (`closes`); a harmless one gives only a warning (`warns`).
+   */
+  readonly failureCauses: readonly string[];
   readonly warnings: readonly Problem[];
 }
 
 /** The L7 switch reserves this many bytes for added headers in each request and response. */
-const mostAddedBytes = 8000;
+const maxAddedBytes = 8000;
 
-/** For an annotation that the row of another one reads. */
-const companion: Reader = () => {};
+/**
+ * The reader for an annotation that the reader of another annotation evaluates, as `enable-cors` does `cors-max-age`.
+ */
+const readElsewhere: AnnotationReader = () => {};
 const ignored =
-  (advice: string): Reader =>
+  (advice: string): AnnotationReader =>
   () => ({ warns: `has no effect: ${advice}` });
 const closesIfTrue =
-  (why: string): Reader =>
+  (why: string): AnnotationReader =>
   (value) =>
     isFalse(value) ? undefined : { closes: why };
 
-const readers: Readonly<Record<string, Reader>> = {
+const readers: Readonly<Record<string, AnnotationReader>> = {
   'ssl-redirect': (value, settings) => {
     if (isFalse(value) && settings.redirectsToHttps === 'WithTls') settings.redirectsToHttps = 'Never';
   },
@@ -72,62 +77,63 @@ const readers: Readonly<Record<string, Reader>> = {
       : undefined;
   },
   'permanent-redirect': redirectReader('permanent-redirect', 301),
-  'permanent-redirect-code': companion,
+  'permanent-redirect-code': readElsewhere,
   'temporal-redirect': redirectReader('temporal-redirect', 302),
-  'temporal-redirect-code': companion,
+  'temporal-redirect-code': readElsewhere,
   'backend-protocol': readProtocol,
   'proxy-read-timeout': readTimeout,
   'proxy-send-timeout': readTimeout,
   'enable-cors': readCors,
-  'cors-allow-origin': companion,
-  'cors-allow-methods': companion,
-  'cors-allow-headers': companion,
-  'cors-allow-credentials': companion,
-  'cors-expose-headers': companion,
-  'cors-max-age': companion,
-  'whitelist-source-range': (value, settings, other) =>
-    other('allowlist-source-range') === undefined ? readSourceRanges(value, settings) : undefined,
+  'cors-allow-origin': readElsewhere,
+  'cors-allow-methods': readElsewhere,
+  'cors-allow-headers': readElsewhere,
+  'cors-allow-credentials': readElsewhere,
+  'cors-expose-headers': readElsewhere,
+  'cors-max-age': readElsewhere,
+  'whitelist-source-range': (value, settings, annotationOf) =>
+    annotationOf('allowlist-source-range') === undefined ? readSourceRanges(value, settings) : undefined,
   'allowlist-source-range': readSourceRanges,
   'denylist-source-range': readDenylist,
-  'auth-url': (value, settings, other) => {
+  'auth-url': (value, settings, annotationOf) => {
     const auth = readAuthUrl(value, {
-      signIn: other('auth-signin'),
-      returnParameter: other('auth-signin-redirect-param'),
-      responseHeaders: splitList(other('auth-response-headers') ?? ''),
+      signIn: annotationOf('auth-signin'),
+      returnParameter: annotationOf('auth-signin-redirect-param'),
+      responseHeaders: splitList(annotationOf('auth-response-headers') ?? ''),
     });
     if (typeof auth === 'string') return { closes: auth };
     settings.auth = auth;
     return undefined;
   },
-  'auth-signin': companion,
-  'auth-signin-redirect-param': companion,
+  'auth-signin': readElsewhere,
+  'auth-signin-redirect-param': readElsewhere,
   'auth-snippet': snippetReader('Login'),
   'configuration-snippet': snippetReader('Server'),
-  'server-snippet': (value, settings, other, context) => {
-    const starts = findGuardedStarts(value);
+  'server-snippet': (value, settings, annotationOf, context) => {
+    const starts = findProtectedPrefixes(value);
     if (starts.length > 0) settings.hostClosure ??= { annotation: 'server-snippet', starts };
-    return snippetReader('Server')(value, settings, other, context);
+    return snippetReader('Server')(value, settings, annotationOf, context);
   },
-  'auth-tls-secret': (_value, settings, other) => {
-    const isOptional = /^(?:off|optional)/.test(other('auth-tls-verify-client') ?? 'on');
-    if (!isOptional || other('auth-tls-match-cn') !== undefined)
+  'auth-tls-secret': (_value, settings, annotationOf) => {
+    const isOptional = /^(?:off|optional)/.test(annotationOf('auth-tls-verify-client') ?? 'on');
+    if (!isOptional || annotationOf('auth-tls-match-cn') !== undefined)
       settings.hostClosure = { annotation: 'auth-tls-secret', starts: ['/'] };
     return { closes: 'asks for client certificates, which only a Gateway can do, for a whole port' };
   },
-  'auth-response-headers': companion,
+  'auth-response-headers': readElsewhere,
   'auth-method': (value) => (value === 'GET' ? undefined : { closes: 'must be GET' }),
   satisfy: (value) =>
     value === 'all' ? undefined : { warns: 'has no effect: a client must pass all checks' },
   'auth-type': readBasicAuth,
-  'auth-secret': (_value, _settings, other) =>
-    other('auth-type') ? undefined : { closes: 'needs auth-type: basic' },
+  'auth-secret': (_value, _settings, annotationOf) =>
+    annotationOf('auth-type') ? undefined : { closes: 'needs auth-type: basic' },
   'auth-secret-type': (value) =>
     /^auth-(?:file|map)$/.test(value) ? undefined : { closes: 'must be auth-file or auth-map' },
-  'auth-realm': companion,
-  'ssl-passthrough': (value, settings, other) => {
+  'auth-realm': readElsewhere,
+  'ssl-passthrough': (value, settings, annotationOf) => {
     if (isFalse(value)) return undefined;
     if (!isTrue(value)) return { closes: 'must be true or false' };
-    if (other('auth-url') ?? other('auth-type')) return { closes: 'would bypass the login of this Ingress' };
+    if (annotationOf('auth-url') ?? annotationOf('auth-type'))
+      return { closes: 'would bypass the login of this Ingress' };
     settings.isPassthrough = true;
     return undefined;
   },
@@ -135,9 +141,9 @@ const readers: Readonly<Record<string, Reader>> = {
   'enable-owasp-core-rules': closesIfTrue('asks for a web application firewall, which the L7 switch lacks'),
   ...canaryReaders,
   ...limitReaders,
-  affinity: (value, settings, other) => {
+  affinity: (value, settings, annotationOf) => {
     if (value !== 'cookie') return { warns: 'has no effect: it must be cookie' };
-    if (isTrue(other('ssl-passthrough') ?? ''))
+    if (isTrue(annotationOf('ssl-passthrough') ?? ''))
       return { warns: 'has no effect: ssl-passthrough hides the cookies' };
     settings.isSticky = true;
     return undefined;
@@ -148,8 +154,11 @@ const readers: Readonly<Record<string, Reader>> = {
   'server-alias': readAliases,
 };
 
-/** For the annotations without a row above. The first match applies. They also cover other controllers. */
-const families: readonly (readonly [RegExp, Reader])[] = [
+/**
+ * Readers, by a pattern of the name, for the annotations that `readers` lacks. The first match applies. They also cover
+ * the annotations of other Ingress controllers.
+ */
+const fallbackReaders: readonly (readonly [RegExp, AnnotationReader])[] = [
   [/snippet/, () => ({ closes: 'is configuration for another proxy, and may protect something' })],
   [
     /^auth-(?:cache|keepalive|always-set-cookie)/,
@@ -168,12 +177,12 @@ const families: readonly (readonly [RegExp, Reader])[] = [
   ],
   [
     /^proxy-ssl-/,
-    (_value, settings, other) => {
+    (_value, settings, annotationOf) => {
       settings.needsTls = true;
       settings.verifiesServers =
-        !/s$/i.test(other('backend-protocol') ?? '') ||
-        other('proxy-ssl-secret') !== undefined ||
-        /^(?:on|true)$/i.test(other('proxy-ssl-verify') ?? '');
+        !/s$/i.test(annotationOf('backend-protocol') ?? '') ||
+        annotationOf('proxy-ssl-secret') !== undefined ||
+        /^(?:on|true)$/i.test(annotationOf('proxy-ssl-verify') ?? '');
       return { warns: 'has no effect: a BackendTLSPolicy says how to verify the servers' };
     },
   ],
@@ -182,7 +191,7 @@ const families: readonly (readonly [RegExp, Reader])[] = [
 export function readAnnotations(
   annotations: Readonly<Record<string, string>>,
   context: IngressContext = {},
-): ReadAnnotations {
+): ParsedAnnotations {
   const settings: IngressSettings = {
     redirectsToHttps: 'WithTls',
     usesRegex: false,
@@ -193,13 +202,13 @@ export function readAnnotations(
     filters: [],
     responseHeaders: [],
   };
-  const closures: string[] = [];
+  const failureCauses: string[] = [];
   const warnings: Problem[] = [];
-  const other = (name: string) => annotations[nginxPrefix + name]?.trim() || undefined;
+  const annotationOf = (name: string) => annotations[nginxPrefix + name]?.trim() || undefined;
   // A canary has the settings of its main Ingress, and `joinCanaries` reports those that differ.
-  const isServedCanary = context.servesCanaries === true && isTrue(other('canary') ?? '');
+  const isServedCanary = context.servesCanaries === true && isTrue(annotationOf('canary') ?? '');
   for (const key of Object.keys(annotations).toSorted()) {
-    if (isServedCanary && !isOfCanary(key)) continue;
+    if (isServedCanary && !isCanaryAnnotation(key)) continue;
     const value = annotations[key]?.trim() ?? '';
     // Charts often render an annotation without a value, and ingress-nginx skips it.
     if (value === '') continue;
@@ -207,19 +216,22 @@ export function readAnnotations(
     const read =
       (key === routeRangesAnnotation ? readSourceRanges : undefined) ??
       (key.startsWith(nginxPrefix) && Object.hasOwn(readers, name) ? readers[name] : undefined) ??
-      families.find(([pattern]) => pattern.test(name))?.[1];
-    const effect = read ? read(value, settings, other, context) : { warns: 'has no effect' };
+      fallbackReaders.find(([pattern]) => pattern.test(name))?.[1];
+    const effect = read ? read(value, settings, annotationOf, context) : { warns: 'has no effect' };
     if (!effect) continue;
-    if ('closes' in effect) closures.push(`The annotation ${key} ${effect.closes}.`);
+    if ('closes' in effect) failureCauses.push(`The annotation ${key} ${effect.closes}.`);
     else warnings.push({ reason: 'AnnotationIgnored', message: `The annotation ${key} ${effect.warns}.` });
   }
-  if (countAddedBytes(settings) > mostAddedBytes)
-    closures.push(`Its annotations add more than ${mostAddedBytes} bytes of headers.`);
-  return { settings, closures, warnings };
+  if (countAddedBytes(settings) > maxAddedBytes)
+    failureCauses.push(`Its annotations add more than ${maxAddedBytes} bytes of headers.`);
+  return { settings, failureCauses, warnings };
 }
 
 function countAddedBytes({ filters, responseHeaders }: IngressSettings): number {
-  const headers = [...filters.flatMap((one) => one.requestHeaderModifier?.set ?? []), ...responseHeaders];
+  const headers = [
+    ...filters.flatMap((filter) => filter.requestHeaderModifier?.set ?? []),
+    ...responseHeaders,
+  ];
   const lists = filters.flatMap(({ cors }) => (cors ? [...cors.allowHeaders, ...cors.exposeHeaders] : []));
   return Buffer.byteLength([...headers.map(({ name, value }) => `${name}: ${value}`), ...lists].join(', '));
 }
@@ -231,7 +243,11 @@ function changeHeaders(headers: readonly Omit<ResponseHeader, 'action'>[]): Http
   return { type: 'RequestHeaderModifier', requestHeaderModifier: { set, add: [], remove } };
 }
 
-function snippetReader(receiver: 'Server' | 'Login'): Reader {
+/**
+ * @param receiver who gets the requests that the snippet changes: the backend (`Server`), or the server of `auth-url`
+ * (`Login`)
+ */
+function snippetReader(receiver: 'Server' | 'Login'): AnnotationReader {
   return (value, settings) => {
     const snippet = readSnippet(value, receiver);
     if (typeof snippet === 'string') return { closes: snippet };
@@ -245,35 +261,38 @@ function snippetReader(receiver: 'Server' | 'Login'): Reader {
   };
 }
 
-function redirectReader(annotation: string, usual: RedirectStatus): Reader {
-  return (url, settings, other) => {
+function redirectReader(annotation: string, defaultStatus: RedirectStatus): AnnotationReader {
+  return (url, settings, annotationOf) => {
     if (!isUrl(url)) return { closes: 'must be an http or https URL' };
-    const code = Number(other(`${annotation}-code`) ?? usual);
-    const status = ([301, 302, 303, 307, 308] as const).find((one) => one === code);
-    settings.redirect = { annotation, url, status: status ?? usual };
+    const code = Number(annotationOf(`${annotation}-code`) ?? defaultStatus);
+    const status = ([301, 302, 303, 307, 308] as const).find((allowed) => allowed === code);
+    settings.redirect = { annotation, url, status: status ?? defaultStatus };
     return status
       ? undefined
-      : { warns: `responds with ${usual}, because its code is not 301, 302, 303, 307 or 308` };
+      : { warns: `responds with ${defaultStatus}, because its code is not 301, 302, 303, 307 or 308` };
   };
 }
 
-function readBasicAuth(...[type, settings, other]: Parameters<Reader>): Effect {
+function readBasicAuth(...[type, settings, annotationOf]: Parameters<AnnotationReader>): AnnotationEffect {
   const [, namespace, name] =
-    /^(?:([-a-z0-9]+)\/)?([a-z0-9][-a-z0-9.]{0,252})$/.exec(other('auth-secret') ?? '') ?? [];
+    /^(?:([-a-z0-9]+)\/)?([a-z0-9][-a-z0-9.]{0,252})$/.exec(annotationOf('auth-secret') ?? '') ?? [];
   if (type !== 'basic' || name === undefined)
     return { closes: 'must be basic, with the name of a Secret in auth-secret' };
-  const realm = (other('auth-realm') ?? '').replaceAll(/\p{Cc}/gu, ' ').slice(0, 256);
+  const realm = (annotationOf('auth-realm') ?? '').replaceAll(/\p{Cc}/gu, ' ').slice(0, 256);
   settings.basicAuth = { namespace, name, realm };
-  // The server gets the password only if a snippet sends it. A login server may have replaced it already.
-  const copied = other('auth-url') ? splitList(other('auth-response-headers')?.toLowerCase() ?? '') : [];
-  const snippet = readSnippet(other('configuration-snippet') ?? '', 'Server');
+  // As in ingress-nginx, the backend gets no Authorization header, which has the password. The header stays if a
+  // snippet passes it on, or if it is copied from the response of the `auth-url` server.
+  const copied = annotationOf('auth-url')
+    ? splitList(annotationOf('auth-response-headers')?.toLowerCase() ?? '')
+    : [];
+  const snippet = readSnippet(annotationOf('configuration-snippet') ?? '', 'Server');
   const passed = typeof snippet === 'string' ? [] : snippet.passedHeaders;
   if (![...copied, ...passed].includes('authorization'))
     settings.filters.push(changeHeaders([{ name: 'Authorization', value: '' }]));
   return undefined;
 }
 
-function readAliases(value: string, settings: IngressSettings): Effect {
+function readAliases(value: string, settings: IngressSettings): AnnotationEffect {
   const names = splitList(value.toLowerCase().replaceAll(/\s/g, ','));
   const aliases = names.filter((name) => /^(?:\*\.)?[a-z0-9][-a-z0-9.]{0,250}$/.test(name)).slice(0, 64);
   settings.aliases = aliases;
@@ -284,7 +303,7 @@ function readAliases(value: string, settings: IngressSettings): Effect {
   return { warns: `has no effect: add a rule for each host${loss}` };
 }
 
-function readProtocol(value: string, settings: IngressSettings): Effect {
+function readProtocol(value: string, settings: IngressSettings): AnnotationEffect {
   const [, protocol, secure] = /^(HTTP|GRPC)(S?)$/.exec(value.toUpperCase()) ?? [];
   if (protocol === undefined) return { closes: 'must be HTTP, HTTPS, GRPC or GRPCS' };
   settings.isGrpc = protocol === 'GRPC';
@@ -293,41 +312,42 @@ function readProtocol(value: string, settings: IngressSettings): Effect {
 }
 
 /** HAProxy has one timeout for both directions, so the longer one applies. */
-function readTimeout(...[value, settings, other]: Parameters<Reader>): Effect {
-  if (/^grpc/i.test(other('backend-protocol') ?? ''))
+function readTimeout(...[value, settings, annotationOf]: Parameters<AnnotationReader>): AnnotationEffect {
+  if (/^grpc/i.test(annotationOf('backend-protocol') ?? ''))
     return { warns: 'has no effect: a gRPC stream may be idle for an hour' };
   if (!/^[1-9]\d*s?$/.test(value)) return { warns: 'has no effect: it must be a number of seconds' };
   settings.timeoutSeconds = Math.min(Math.max(Number.parseInt(value), settings.timeoutSeconds ?? 0), 99_999);
   return undefined;
 }
 
-const usualCorsHeaders =
+const defaultCorsHeaders =
   'DNT,Keep-Alive,User-Agent,X-Requested-With,If-Modified-Since,Cache-Control,Content-Type,Range,Authorization';
 const corsOrigin = /^(?:\*|null|[a-z][-a-z]{0,30}:\/\/(?:\*\.)?[-A-Za-z0-9.]{1,253}(?::\d{1,5})?)$/;
 
 /** As in ingress-nginx, a malformed origin is skipped, and another malformed value gets its default. */
-function readCors(...[value, { filters }, other]: Parameters<Reader>): Effect {
+function readCors(...[value, { filters }, annotationOf]: Parameters<AnnotationReader>): AnnotationEffect {
   if (!isTrue(value)) return undefined;
-  const origins = splitList(other('cors-allow-origin') ?? '*');
+  const origins = splitList(annotationOf('cors-allow-origin') ?? '*');
   const skipped = origins
-    .filter((one) => !corsOrigin.test(one))
-    .map((one) => `the origin ${one.slice(0, 60)}`);
-  const read = (name: string, valid: RegExp, usual: string): readonly string[] => {
-    const items = splitList(other(name) ?? usual);
+    .filter((origin) => !corsOrigin.test(origin))
+    .map((origin) => `the origin ${origin.slice(0, 60)}`);
+  const read = (name: string, valid: RegExp, defaultValue: string): readonly string[] => {
+    const items = splitList(annotationOf(name) ?? defaultValue);
     if (items.every((item) => valid.test(item)) && items.join(', ').length <= 4096) return items;
     skipped.push(name);
-    return splitList(usual);
+    return splitList(defaultValue);
   };
   const isForAll = origins.includes('*');
   const token = /^[-\w!#$%&'*+.^`|~]+$/;
   const cors = {
-    allowOrigins: isForAll ? ['*'] : origins.filter((one) => corsOrigin.test(one)),
-    // nginx responds with "*", for which browsers reject credentials. The filter would name the origin and admit them.
-    allowCredentials: !isForAll && !isFalse(other('cors-allow-credentials') ?? ''),
+    allowOrigins: isForAll ? ['*'] : origins.filter((origin) => corsOrigin.test(origin)),
+    // For all origins, nginx responds with "*", for which browsers reject credentials. Our CORS filter responds with
+    // the request's origin instead, so it would let every site use credentials.
+    allowCredentials: !isForAll && !isFalse(annotationOf('cors-allow-credentials') ?? ''),
     allowMethods: read('cors-allow-methods', /^(?:[a-z]+|\*)$/i, 'GET,PUT,POST,DELETE,PATCH,OPTIONS').map(
-      (one) => one.toUpperCase(),
+      (method) => method.toUpperCase(),
     ),
-    allowHeaders: read('cors-allow-headers', token, usualCorsHeaders),
+    allowHeaders: read('cors-allow-headers', token, defaultCorsHeaders),
     exposeHeaders: read('cors-expose-headers', token, ''),
     maxAge: Math.max(1, Number(read('cors-max-age', /^-?\d{1,10}$/, '1728000')[0] ?? 1)),
     isWildcardOneLabel: true,
@@ -338,20 +358,23 @@ function readCors(...[value, { filters }, other]: Parameters<Reader>): Effect {
     : { warns: `skips what is malformed: ${skipped.slice(0, 5).join(', ')}` };
 }
 
-function readSourceRanges(value: string, settings: IngressSettings): Effect {
+function readSourceRanges(value: string, settings: IngressSettings): AnnotationEffect {
   if (settings.sourceRanges !== undefined) return { closes: 'is a second list of source ranges' };
-  // cert-manager admits everybody to its challenges in this way, which needs no client address.
+  // The Ingresses for the ACME challenges of cert-manager list all addresses. That restricts nobody, so it counts as no
+  // list, and needs no client address.
   const listed = new Set(readNetworks(value.split(/[\s,]+/)).map(formatCidr));
   if (listed.has('0.0.0.0/0') && listed.has('::/0')) return undefined;
   const cidrs = readCidrs(value);
-  if (cidrs === undefined) return { closes: listRule };
+  if (cidrs === undefined) return { closes: cidrListRule };
   settings.sourceRanges = { cidrs };
   return undefined;
 }
 
-function readDenylist(...[value, settings, , { snatRemedy }]: Parameters<Reader>): Effect {
+function readDenylist(
+  ...[value, settings, , { snatRemedy }]: Parameters<AnnotationReader>
+): AnnotationEffect {
   const cidrs = readCidrs(value);
-  if (cidrs === undefined) return { closes: listRule };
+  if (cidrs === undefined) return { closes: cidrListRule };
   if (snatRemedy !== undefined) return { closes: `needs client addresses, which SNAT hides: ${snatRemedy}` };
   settings.deniedRanges = cidrs;
   return undefined;

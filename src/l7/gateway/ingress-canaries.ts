@@ -11,11 +11,12 @@ import {
   type WrittenPath,
 } from '#cluster';
 import type { IngressRoute } from './attachment.ts';
-import { isOfCanary } from './ingress-canary-annotations.ts';
+import { isCanaryAnnotation } from './ingress-canary-annotations.ts';
 import { nginxPrefix } from './ingress-settings.ts';
 
 type Rule = Extract<HttpRouteRuleRecord, { kind: 'supported' }>;
-type Addition = Required<Pick<Rule, 'canary'>> & { readonly backend: BackendRef };
+/** What a canary adds to a rule of its main Ingress: the settings that select its requests, and its backend. */
+type CanaryBackend = Required<Pick<Rule, 'canary'>> & { readonly backend: BackendRef };
 
 export function isCanary({ ingress }: IngressRoute): boolean {
   return ingress.canary !== undefined;
@@ -30,7 +31,7 @@ export function joinCanaries(
   canaries: readonly IngressRoute[],
 ): readonly IngressRoute[] {
   if (canaries.length === 0) return routes;
-  const additions = new Map<WrittenPath, Addition>();
+  const additions = new Map<WrittenPath, CanaryBackend>();
   const joined = canaries.map((route) => addCanary(route, routes, additions));
   const mains = routes.map((route) => {
     const rules = route.rules.map((record) =>
@@ -45,7 +46,7 @@ export function joinCanaries(
 function addCanary(
   route: IngressRoute,
   mains: readonly IngressRoute[],
-  additions: Map<WrittenPath, Addition>,
+  additions: Map<WrittenPath, CanaryBackend>,
 ): IngressRoute {
   if (route.ingress.canary === undefined) return route;
   const { paths, ...canary } = route.ingress.canary;
@@ -55,7 +56,7 @@ function addCanary(
     const found = findMain(path, mains);
     const skip = (why: string) =>
       problems.push(
-        ignoreCanary(`gets no requests for ${route.hostnames.join()}${path.path}, because ${why}`),
+        canaryWarning(`gets no requests for ${route.hostnames.join()}${path.path}, because ${why}`),
       );
     if (found === undefined) {
       skip(
@@ -66,10 +67,10 @@ function addCanary(
     const { port: _port, portName: _portName, ...inherited } = found.backend;
     const backend = { ...inherited, ...path.backend };
     // Flagger and Argo Rollouts also copy the paths of other Services.
-    if (nameOf(backend) === nameOf(found.backend)) continue;
-    const rival = additions.get(found.written)?.canary.ingress;
-    if (rival !== undefined) {
-      skip(`the older canary ${rival} has them`);
+    if (backendName(backend) === backendName(found.backend)) continue;
+    const olderCanary = additions.get(found.written)?.canary.ingress;
+    if (olderCanary !== undefined) {
+      skip(`the older canary ${olderCanary} has them`);
       continue;
     }
     additions.set(found.written, { canary, backend });
@@ -93,12 +94,14 @@ function findMain(
   return undefined;
 }
 
-function nameOf({ kind, name, port, portName }: BackendRef): string {
+function backendName({ kind, name, port, portName }: BackendRef): string {
   return `${kind} ${name}:${port ?? portName}`;
 }
 
-/** The rule for HTTP may be a redirect, which has no backend. */
-function withCanary(record: HttpRouteRuleRecord, addition: Addition | undefined): HttpRouteRuleRecord {
+/**
+ * Adds the canary's backend to a rule. A rule without a backend, such as a redirect from HTTP to HTTPS, stays as it is.
+ */
+function withCanary(record: HttpRouteRuleRecord, addition: CanaryBackend | undefined): HttpRouteRuleRecord {
   if (addition === undefined || record.kind !== 'supported' || record.backendRefs.length === 0) return record;
   const { rule, backendRefs } = record;
   return {
@@ -109,11 +112,15 @@ function withCanary(record: HttpRouteRuleRecord, addition: Addition | undefined)
   };
 }
 
-/** Flagger copies all annotations to the canary, which needs no warning. */
+/**
+ * Warns of each annotation of a canary that differs from its main Ingress. Equal ones need no warning, because Flagger
+ * copies all annotations to the canary.
+ */
 function compareAnnotations({ ingress }: IngressRoute, main: IngressRoute): readonly Problem[] {
   return Object.entries(ingress.annotations ?? {})
     .filter(
-      ([key, value]) => !isOfCanary(key) && value.trim() !== '' && value !== main.ingress.annotations?.[key],
+      ([key, value]) =>
+        !isCanaryAnnotation(key) && value.trim() !== '' && value !== main.ingress.annotations?.[key],
     )
     .map(([key]) => ({
       reason: 'AnnotationIgnored',
@@ -121,8 +128,8 @@ function compareAnnotations({ ingress }: IngressRoute, main: IngressRoute): read
     }));
 }
 
-/** @param effect the rest of a sentence about the Ingress */
-export function ignoreCanary(effect: string): Problem {
+/** @param effect text that continues "With the annotation canary, this Ingress …" */
+export function canaryWarning(effect: string): Problem {
   return {
     reason: 'AnnotationIgnored',
     message: `With the annotation ${nginxPrefix}canary, this Ingress ${effect}.`,

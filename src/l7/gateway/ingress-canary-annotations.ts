@@ -5,100 +5,124 @@ import {
   isTrue,
   nginxPrefix,
   readCount,
-  type OtherAnnotation,
-  type Reader,
+  type AnnotationLookup,
+  type AnnotationReader,
 } from './ingress-settings.ts';
 
 const defaultTotal = 100;
-const permission = advisePermission('serveCanaries', 'serve-canaries');
+const permissionAdvice = advisePermission('serveCanaries', 'serve-canaries');
 const namePattern = /^[-\w.~]{1,256}$/;
 
-/** Each returns why a value has no effect. */
-const checks: Readonly<Record<string, (value: string, other: OtherAnnotation) => string | undefined>> = {
+/** A check for each annotation. It returns why the value has no effect, or undefined if the value is valid. */
+const checks: Readonly<
+  Record<string, (value: string, annotationOf: AnnotationLookup) => string | undefined>
+> = {
   'canary-weight': (value) => (readCount(value) === undefined ? 'it must be a whole number' : undefined),
   'canary-weight-total': (value) =>
     (readCount(value) ?? 0) < defaultTotal ? `it must be a whole number from ${defaultTotal}` : undefined,
   'canary-by-header': (value) => (namePattern.test(value) ? undefined : 'it must be the name of a header'),
   'canary-by-cookie': (value) => (namePattern.test(value) ? undefined : 'it must be the name of a cookie'),
-  'canary-by-header-value': (value, other) => {
-    if (other('canary-by-header') === undefined) return 'it needs canary-by-header';
+  'canary-by-header-value': (value, annotationOf) => {
+    if (annotationOf('canary-by-header') === undefined) return 'it needs canary-by-header';
     return /^[^\p{Cc}]{1,1024}$/u.test(value) ? undefined : 'it must be one line of up to 1024 characters';
   },
-  'canary-by-header-pattern': (value, other) => {
-    if (other('canary-by-header') === undefined) return 'it needs canary-by-header';
-    if (other('canary-by-header-value') !== undefined) return 'canary-by-header-value replaces it';
-    const problem = findPatternProblem(toSearch(value));
+  'canary-by-header-pattern': (value, annotationOf) => {
+    if (annotationOf('canary-by-header') === undefined) return 'it needs canary-by-header';
+    if (annotationOf('canary-by-header-value') !== undefined) return 'canary-by-header-value replaces it';
+    const problem = findPatternProblem(toSearchPattern(value));
     return problem && `it ${problem}`;
   },
 };
 
-export function isOfCanary(key: string): boolean {
+export function isCanaryAnnotation(key: string): boolean {
   return key.startsWith(`${nginxPrefix}canary`);
 }
 
-export const canaryReaders: Readonly<Record<string, Reader>> = {
-  canary: (value, settings, other, { servesCanaries }) => {
+export const canaryReaders: Readonly<Record<string, AnnotationReader>> = {
+  canary: (value, settings, annotationOf, { servesCanaries }) => {
     settings.isCanary = isTrue(value);
     if (!settings.isCanary) return undefined;
     if (servesCanaries !== true)
-      return { warns: `is not permitted, so this Ingress gets no requests: ${permission}` };
-    const valid: OtherAnnotation = (name) => {
-      const written = other(name);
-      return written !== undefined && checks[name]?.(written, other) === undefined ? written : undefined;
+      return { warns: `is not permitted, so this Ingress gets no requests: ${permissionAdvice}` };
+    const validAnnotationOf: AnnotationLookup = (name) => {
+      const written = annotationOf(name);
+      return written !== undefined && checks[name]?.(written, annotationOf) === undefined
+        ? written
+        : undefined;
     };
-    const total = Number(valid('canary-weight-total') ?? defaultTotal);
-    const weight = Math.min(Number(valid('canary-weight') ?? 0), total);
-    settings.canary = { tests: [...listHeaderTests(other, valid), ...listCookieTests(valid)], weight, total };
+    const total = Number(validAnnotationOf('canary-weight-total') ?? defaultTotal);
+    const weight = Math.min(Number(validAnnotationOf('canary-weight') ?? 0), total);
+    settings.canary = {
+      tests: [...listHeaderTests(annotationOf, validAnnotationOf), ...listCookieTests(validAnnotationOf)],
+      weight,
+      total,
+    };
     return undefined;
   },
   ...Object.fromEntries(
-    Object.entries(checks).map(([name, check]): [string, Reader] => [
+    Object.entries(checks).map(([name, check]): [string, AnnotationReader] => [
       name,
-      (value, _settings, other, { servesCanaries }) => {
-        const obstacle = servesCanaries === true ? check(value, other) : permission;
-        const why = isTrue(other('canary') ?? '') ? obstacle : 'it needs canary: "true"';
+      (value, _settings, annotationOf, { servesCanaries }) => {
+        const problem = servesCanaries === true ? check(value, annotationOf) : permissionAdvice;
+        const why = isTrue(annotationOf('canary') ?? '') ? problem : 'it needs canary: "true"';
         return why === undefined ? undefined : { warns: `has no effect: ${why}` };
       },
     ]),
   ),
 };
 
-/** ingress-nginx finds a pattern anywhere in a value. A `.*` at either end adds only steps then. */
-function toSearch(pattern: string): string {
+/**
+ * Returns a pattern that finds the given one anywhere in a header's value, as ingress-nginx does. A `.*` at either end
+ * of the given pattern is dropped, because it would only make matching cost more.
+ */
+function toSearchPattern(pattern: string): string {
   const [, flag = '', rest = ''] = /^(\(\?i\))?(.*)$/s.exec(pattern) ?? [];
   const core = rest.replace(/^\^?\.\*(?![?+])/, '').replace(/(?<!\\)\.\*\$?$/, '');
   return `${flag}${/^\^[^|]*(?:\([^()]*\)[^|]*)*$/.test(core) ? '' : '.*'}(?:${core})`;
 }
 
+/** Returns two tests: the value `always` sends a request to the canary, and `never` keeps it from the canary. */
 function alwaysOrNever(testFor: (word: string) => HeaderTest): readonly CanaryTest[] {
   return ['always', 'never'].map((word) => ({ header: testFor(word), isForCanary: word === 'always' }));
 }
 
-/** @param valid returns only the annotations that have an effect */
-function listHeaderTests(other: OtherAnnotation, valid: OtherAnnotation): readonly CanaryTest[] {
-  const written = valid('canary-by-header')?.toLowerCase();
-  const [value, pattern] = [valid('canary-by-header-value'), valid('canary-by-header-pattern')];
+/** @param validAnnotationOf returns only the annotations that have an effect */
+function listHeaderTests(
+  annotationOf: AnnotationLookup,
+  validAnnotationOf: AnnotationLookup,
+): readonly CanaryTest[] {
+  const written = validAnnotationOf('canary-by-header')?.toLowerCase();
+  const [value, pattern] = [
+    validAnnotationOf('canary-by-header-value'),
+    validAnnotationOf('canary-by-header-pattern'),
+  ];
   // nginx does not tell "_" from "-" in the name.
   const names = written === undefined ? [] : new Set([written, written.replaceAll('_', '-')]);
   return [...names].flatMap((name): readonly CanaryTest[] => {
     if (value !== undefined) return [{ header: { type: 'Exact', name, value }, isForCanary: true }];
     if (pattern !== undefined)
-      return [{ header: search(name, toSearch(pattern), `${name} ~ ${pattern}`), isForCanary: true }];
-    const isMalformed = (other('canary-by-header-value') ?? other('canary-by-header-pattern')) !== undefined;
+      return [
+        { header: regexTest(name, toSearchPattern(pattern), `${name} ~ ${pattern}`), isForCanary: true },
+      ];
+    const isMalformed =
+      (annotationOf('canary-by-header-value') ?? annotationOf('canary-by-header-pattern')) !== undefined;
     return isMalformed ? [] : alwaysOrNever((word) => ({ type: 'Exact', name, value: word }));
   });
 }
 
-function listCookieTests(valid: OtherAnnotation): readonly CanaryTest[] {
-  const name = valid('canary-by-cookie');
+function listCookieTests(validAnnotationOf: AnnotationLookup): readonly CanaryTest[] {
+  const name = validAnnotationOf('canary-by-cookie');
   if (name === undefined) return [];
   // nginx ignores the case of a cookie's name, but not that of its value.
-  const anyCase = name.replaceAll(/[a-z.]/gi, (one) => `[${one.toLowerCase()}${one.toUpperCase()}]`);
+  const anyCase = name.replaceAll(
+    /[a-z.]/gi,
+    (character) => `[${character.toLowerCase()}${character.toUpperCase()}]`,
+  );
   return alwaysOrNever((word) =>
-    search('cookie', `(?:.*;)? *${anyCase}=${word}(?:;|$)`, `cookie ${name}=${word}`),
+    regexTest('cookie', `(?:.*;)? *${anyCase}=${word}(?:;|$)`, `cookie ${name}=${word}`),
   );
 }
 
-function search(name: string, value: string, label: string): HeaderTest {
+function regexTest(name: string, value: string, label: string): HeaderTest {
   return { type: 'RegularExpression', name, value, isOpenEnded: true, label };
 }

@@ -3,19 +3,23 @@ import type { HttpRoute, Ingress, IngressClassRecord } from '#cluster';
 import { readAnnotations } from './ingress-annotations.ts';
 import { joinIngresses } from './ingress-ranks.ts';
 import { translateIngress } from './ingress-routes.ts';
-import type { SharingWorld } from './ingress-sharing.ts';
+import type { HostSharingLookups } from './ingress-sharing.ts';
 
 /** The name of this controller in IngressClasses. */
 export const ingressController = 'networking.lvs-operator.io/ingress';
 
-export interface IngressWorld extends SharingWorld {
+export interface IngressLookups extends HostSharingLookups {
   readonly classes: readonly IngressClassRecord[];
   /** @param className empty for the Ingresses that name no class */
   ingressesOf(className: string): readonly Ingress[];
-  /** See `IngressContext`. @param gateway `namespace/name` */
+  /**
+   * If SNAT hides the client addresses from a Gateway, returns advice on how to keep them.
+   * @param gateway `namespace/name`
+   */
   snatRemedyOf(gateway: string): string | undefined;
 }
 
+/** The index functions of a store of Ingresses: by IngressClass, and by the Services that an Ingress uses. */
 export const ingressIndexes = {
   class: ({ className }: Ingress): readonly string[] => [className],
   service: ({ namespace, rules, defaultBackend, annotations }: Ingress): readonly string[] => {
@@ -24,7 +28,9 @@ export const ingressIndexes = {
       defaultBackend,
       readAnnotations(annotations).settings.auth?.server,
     ];
-    return [...new Set(backends.flatMap((one) => (one ? [objectKey({ namespace, ...one })] : [])))];
+    return [
+      ...new Set(backends.flatMap((backend) => (backend ? [objectKey({ namespace, ...backend })] : []))),
+    ];
   },
 };
 
@@ -38,13 +44,15 @@ export function findIngressClass(
 }
 
 /** Returns the routes of the Ingresses that a Gateway serves. @param gateway `namespace/name` */
-export function listIngressRoutes(gateway: string, world: IngressWorld): readonly HttpRoute[] {
-  const { classes } = world;
+export function listIngressRoutes(gateway: string, lookups: IngressLookups): readonly HttpRoute[] {
+  const { classes } = lookups;
   const routes = ['', ...classes.map(({ name }) => name)].flatMap((className) => {
     const found = findIngressClass(className, classes);
     if (found?.controller !== ingressController || found.gateway !== gateway) return [];
-    const context = { ...found.permissions, snatRemedy: world.snatRemedyOf(gateway) };
-    return world.ingressesOf(className).flatMap((one) => translateIngress(one, gateway, context).routes);
+    const context = { ...found.permissions, snatRemedy: lookups.snatRemedyOf(gateway) };
+    return lookups
+      .ingressesOf(className)
+      .flatMap((ingress) => translateIngress(ingress, gateway, context).routes);
   });
-  return joinIngresses(routes, world);
+  return joinIngresses(routes, lookups);
 }

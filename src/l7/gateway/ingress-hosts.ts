@@ -1,9 +1,12 @@
-/** Which namespace owns a host, and so may serve it and present a certificate for it by an Ingress. */
+/**
+ * Decides which namespace owns a hostname. Only the Ingresses of that namespace may serve the host and present a
+ * certificate for it, unless their class lets namespaces share hosts.
+ */
 import { objectKey, type Problem } from '#base';
 import { defaultQuotas, type GatewayListener, type HttpRoute, type Quotas } from '#cluster';
-import { isOfIngress, type IngressRoute, type ServedRoute } from './attachment.ts';
+import { isIngressRoute, type IngressRoute, type ServedRoute } from './attachment.ts';
 import { compareAge } from './compare-age.ts';
-import { commonHostnames, hostsAbove } from './hostnames.ts';
+import { commonHostnames, matchingHostPatterns } from './hostnames.ts';
 import { matchesIngressHost } from './ingress-routes.ts';
 
 interface ListenerRoutes {
@@ -13,14 +16,14 @@ interface ListenerRoutes {
 
 type Admits = (listener: GatewayListener, namespace: string) => boolean;
 
-/** What a listener makes of its Ingresses. */
+/** The result of admitting Ingresses to one listener. */
 export interface IngressAdmission {
-  /** The hosts for which it presents each Secret, by `namespace/name`. */
+  /** The hosts for which the listener presents each Secret, by `namespace/name`. */
   readonly secrets: ReadonlyMap<string, readonly string[]>;
   /** The routes that have lost their host or their certificate. */
   readonly problems: ReadonlyMap<IngressRoute, Problem>;
-  /** The routes that get the TLS connections of their hosts, by host. */
-  readonly passed?: ReadonlyMap<string, IngressRoute>;
+  /** For `ssl-passthrough`: the route that gets the undecrypted TLS connections of each host. */
+  readonly passthroughRoutes?: ReadonlyMap<string, IngressRoute>;
 }
 
 /** Removes the routes of Ingresses that would take a host from another namespace. */
@@ -29,8 +32,8 @@ export function admitIngresses<Listener extends ListenerRoutes>(
   admits: Admits,
   quotas: Quotas = defaultQuotas,
 ): readonly (Listener & { readonly ingresses?: IngressAdmission })[] {
-  if (!listeners.some(({ routes }) => routes.some(isOfIngress))) return listeners;
-  const all = listeners.map((attached) => ({
+  if (!listeners.some(({ routes }) => routes.some(isIngressRoute))) return listeners;
+  const states = listeners.map((attached) => ({
     attached,
     lost: new Set<ServedRoute>(),
     secrets: new Map<string, string[]>(),
@@ -38,36 +41,39 @@ export function admitIngresses<Listener extends ListenerRoutes>(
   }));
   // A host has one owner on all ports, so that nobody serves by HTTP what another serves by HTTPS.
   const rankOf = rankReservations(listeners, admits);
-  const claims = all
-    .flatMap((at) => at.attached.routes.map((route) => ({ at, route })))
-    .flatMap(({ at, route }) => {
-      if (!('hostnames' in route) || (!isOfIngress(route) && onlyRedirectsToHttps(route))) return [];
-      const hosts = commonHostnames(at.attached.listener.hostname, route.hostnames);
-      return hosts.map((host) => ({ at, route, host, rank: rankOf(host, route.namespace) }));
+  const hostUses = states
+    .flatMap((state) => state.attached.routes.map((route) => ({ state, route })))
+    .flatMap(({ state, route }) => {
+      if (!('hostnames' in route) || (!isIngressRoute(route) && onlyRedirectsToHttps(route))) return [];
+      const hosts = commonHostnames(state.attached.listener.hostname, route.hostnames);
+      return hosts.map((host) => ({ state, route, host, rank: rankOf(host, route.namespace) }));
     })
     .toSorted((a, b) => b.rank - a.rank || compareAge(a.route, b.route));
   const owners = new HostOwners();
-  for (const { at, route, host, rank } of claims) {
+  for (const { state, route, host, rank } of hostUses) {
     const owner = owners.find(host);
     const isForeign = owner !== undefined && owner.namespace !== route.namespace;
     const isShared =
       isForeign && sharesHosts(route) && !owner.isExclusive && rank >= rankOf(host, owner.namespace);
-    if (isOfIngress(route) && isForeign && !isShared) {
-      at.lost.add(route);
-      at.problems.set(route, describeLoss(route, host));
+    if (isIngressRoute(route) && isForeign && !isShared) {
+      state.lost.add(route);
+      state.problems.set(route, describeLoss(route, host));
       continue;
     }
-    owners.claim(host, route, route.hostnames.length === 0 && host.startsWith('*'));
-    if (!isOfIngress(route) || at.attached.listener.tls?.isForIngresses !== true) continue;
+    owners.register(host, route, route.hostnames.length === 0 && host.startsWith('*'));
+    if (!isIngressRoute(route) || state.attached.listener.tls?.isForIngresses !== true) continue;
     const { namespace, ingress } = route;
     if (ingress.secretName === undefined) continue;
     const secret = objectKey({ namespace, name: ingress.secretName });
     const why = owners.admitCertificate(host, route, secret, quotas.namespace.certificates);
-    if (why === undefined) at.secrets.set(secret, [...new Set(at.secrets.get(secret)).add(host)]);
+    if (why === undefined) state.secrets.set(secret, [...new Set(state.secrets.get(secret)).add(host)]);
     else
-      at.problems.set(route, { reason: 'CertificateUnused', message: `Secret ${secret} is not used${why}` });
+      state.problems.set(route, {
+        reason: 'CertificateUnused',
+        message: `Secret ${secret} is not used${why}`,
+      });
   }
-  return all.map(({ attached, lost, secrets, problems }) => ({
+  return states.map(({ attached, lost, secrets, problems }) => ({
     ...attached,
     routes: attached.routes.filter((route) => !lost.has(route)),
     ingresses: { secrets, problems },
@@ -75,7 +81,7 @@ export function admitIngresses<Listener extends ListenerRoutes>(
 }
 
 export function sharesHosts(route: ServedRoute): boolean {
-  return isOfIngress(route) && route.ingress.sharesHosts === true;
+  return isIngressRoute(route) && route.ingress.sharesHosts === true;
 }
 
 function describeLoss({ rules, ingress }: IngressRoute, host: string): Problem {
@@ -93,9 +99,10 @@ function describeLoss({ rules, ingress }: IngressRoute, host: string): Problem {
 }
 
 /**
- * A listener with a hostname that admits only some namespaces reserves its hosts for them. Age cannot protect a host,
- * because an edit keeps it. The listeners of ListenerSets do not count, since tenants write them.
- * @returns how specific the reservation of a host for a namespace is, or 0 without one
+ * A listener that has a hostname and admits only some namespaces reserves its hosts for them. Precedence by age is not
+ * enough, because an old route can be edited to name any host and keeps its age. The listeners of ListenerSets reserve
+ * nothing, since tenants write them.
+ * @returns a function that tells how specific the reservation of a host for a namespace is, or 0 without one
  */
 function rankReservations(listeners: readonly ListenerRoutes[], admits: Admits) {
   const reserving = listeners
@@ -105,8 +112,12 @@ function rankReservations(listeners: readonly ListenerRoutes[], admits: Admits) 
     );
   const byHostname = Map.groupBy(reserving, ({ hostname }) => hostname);
   return (host: string, namespace: string): number => {
-    const hostname = reserving.length === 0 ? undefined : hostsAbove(host).find((one) => byHostname.has(one));
-    if (hostname === undefined || !byHostname.get(hostname)?.some((one) => admits(one, namespace))) return 0;
+    const hostname =
+      reserving.length === 0
+        ? undefined
+        : matchingHostPatterns(host).find((pattern) => byHostname.has(pattern));
+    if (hostname === undefined || !byHostname.get(hostname)?.some((listener) => admits(listener, namespace)))
+      return 0;
     return 2 * hostname.split('.').length + (hostname.startsWith('*') ? 0 : 1);
   };
 }
@@ -119,31 +130,34 @@ interface HostOwner {
   isExclusive?: boolean;
 }
 
-/** It must see the claims in the order of their precedence. */
+/**
+ * Records the owner of each host. The first route that is registered for a host wins, so routes must be registered in
+ * the order of their precedence.
+ */
 class HostOwners {
   readonly #owners = new Map<string, HostOwner>();
   /** The first route of each namespace with a host directly below each wildcard. */
   readonly #below = new Map<string, Map<string, ServedRoute>>();
   readonly #secrets = new Map<string, Set<string>>();
 
-  /** The most specific claim decides. */
+  /** Returns the owner of the most specific hostname or wildcard that covers the host. */
   find(host: string): HostOwner | undefined {
-    for (const above of [host, ...hostsAbove(host)]) {
-      const owner = this.#owners.get(above);
-      const reach = matchesIngressHost(above, host) ? 'OneLabel' : 'All';
-      if (owner !== undefined && (above === host || owner.reach === 'All' || owner.reach === reach))
+    for (const pattern of [host, ...matchingHostPatterns(host)]) {
+      const owner = this.#owners.get(pattern);
+      const reach = matchesIngressHost(pattern, host) ? 'OneLabel' : 'All';
+      if (owner !== undefined && (pattern === host || owner.reach === 'All' || owner.reach === reach))
         return owner;
     }
     return undefined;
   }
 
   /** @param isCatchAll whether the route names no host. It then owns only what no other route names. */
-  claim(host: string, route: ServedRoute, isCatchAll: boolean): void {
+  register(host: string, route: ServedRoute, isCatchAll: boolean): void {
     const { namespace } = route;
-    const reach = isCatchAll ? 'None' : isOfIngress(route) ? 'OneLabel' : 'All';
+    const reach = isCatchAll ? 'None' : isIngressRoute(route) ? 'OneLabel' : 'All';
     const owner = this.#owners.get(host) ?? { namespace, reach };
     if (owner.namespace === namespace && (owner.reach === 'None' || reach === 'All')) owner.reach = reach;
-    owner.isExclusive ||= isOfIngress(route) && !sharesHosts(route);
+    owner.isExclusive ||= isIngressRoute(route) && !sharesHosts(route);
     this.#owners.set(host, owner);
     if (host.startsWith('*')) return;
     const wildcard = host.replace(/^[^.]+/, '*');
@@ -151,8 +165,11 @@ class HostOwners {
     this.#below.set(wildcard, below.set(namespace, below.get(namespace) ?? route));
   }
 
-  /** Returns the end of a sentence that says why a Secret must not be presented for a host. */
-  admitCertificate(host: string, route: ServedRoute, secret: string, most: number): string | undefined {
+  /**
+   * Counts a Secret towards the quota of its namespace. If it must not be presented for the host, returns the reason as
+   * text that continues "Secret … is not used".
+   */
+  admitCertificate(host: string, route: ServedRoute, secret: string, maxSecrets: number): string | undefined {
     const { namespace } = route;
     const below = [...(this.#below.get(host)?.values() ?? [])].filter(
       (other) => !sharesHosts(other) || !sharesHosts(route),
@@ -160,14 +177,17 @@ class HostOwners {
     if (below.some((other) => other.namespace !== namespace && compareAge(other, route) < 0))
       return ` for ${host}, because it would also be presented for an older host of another namespace.`;
     const secrets = this.#secrets.get(namespace) ?? new Set<string>();
-    if (!secrets.has(secret) && secrets.size >= most)
-      return `, because it comes after the first ${most} certificates of its namespace.`;
+    if (!secrets.has(secret) && secrets.size >= maxSecrets)
+      return `, because it comes after the first ${maxSecrets} certificates of its namespace.`;
     this.#secrets.set(namespace, secrets.add(secret));
     return undefined;
   }
 }
 
-/** Such a route usually covers the hosts of all tenants, and serves none of them. */
+/**
+ * A route that only redirects to HTTPS owns no host, because it usually covers the hosts of all tenants and serves none
+ * of them.
+ */
 function onlyRedirectsToHttps(route: ServedRoute): boolean {
   const isToHttps = (record: HttpRoute['rules'][number]) =>
     record.kind === 'supported' &&

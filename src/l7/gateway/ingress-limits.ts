@@ -3,32 +3,32 @@ import type { RequestRate } from '#api';
 import {
   advisePermission,
   isTrue,
-  listRule,
+  cidrListRule,
   readCidrs,
   readCount,
-  type Effect,
-  type OtherAnnotation,
-  type Reader,
+  type AnnotationEffect,
+  type AnnotationLookup,
+  type AnnotationReader,
 } from './ingress-settings.ts';
 
 const defaultMultiplier = 5;
 
-export const limitReaders: Readonly<Record<string, Reader>> = {
+export const limitReaders: Readonly<Record<string, AnnotationReader>> = {
   'proxy-body-size': (...input) => {
     const [value, settings] = input;
     const [, count, unit = ''] = /^(\d+)([kmg]?)$/.exec(value.toLowerCase()) ?? [];
-    if (count === undefined) return lost('it must be a size such as 8m, 512k or 0');
+    if (count === undefined) return warnOfLostProtection('it must be a size such as 8m, 512k or 0');
     if (Number(count) === 0) return undefined;
-    const obstacle = findObstacle(...input);
+    const blocker = findBlocker(...input);
     const bytes = Number(count) * 1024 ** ['', 'k', 'm', 'g'].indexOf(unit);
-    if (!obstacle) settings.maxBodyBytes = Math.min(bytes, Number.MAX_SAFE_INTEGER);
-    return obstacle;
+    if (!blocker) settings.maxBodyBytes = Math.min(bytes, Number.MAX_SAFE_INTEGER);
+    return blocker;
   },
   'limit-rps': rateReader('second'),
   'limit-rpm': rateReader('minute'),
   'limit-burst-multiplier': (...input) =>
     readCount(input[0])
-      ? findObstacle(...input)
+      ? findBlocker(...input)
       : { warns: `has no effect: it must be a whole number from 1, so ${defaultMultiplier} applies` },
   'limit-allowlist': checkExemptions,
   'limit-whitelist': (...input) =>
@@ -37,38 +37,47 @@ export const limitReaders: Readonly<Record<string, Reader>> = {
       : { warns: 'has no effect: limit-allowlist replaces it' },
 };
 
-function lost(why: string): Effect {
+function warnOfLostProtection(why: string): AnnotationEffect {
   return { warns: `has no effect, so this protection is lost: ${why}` };
 }
 
-function findObstacle(...[, , other, { enforcesLimits }]: Parameters<Reader>): Effect {
-  if (enforcesLimits !== true) return lost(advisePermission('enforceLimits', 'enforce-limits'));
-  return isTrue(other('ssl-passthrough') ?? '') ? lost('ssl-passthrough hides the requests') : undefined;
+/**
+ * Returns a warning if no limit can apply to this Ingress: its class does not permit limits, or TLS is passed through.
+ */
+function findBlocker(
+  ...[, , annotationOf, { enforcesLimits }]: Parameters<AnnotationReader>
+): AnnotationEffect {
+  if (enforcesLimits !== true)
+    return warnOfLostProtection(advisePermission('enforceLimits', 'enforce-limits'));
+  return isTrue(annotationOf('ssl-passthrough') ?? '')
+    ? warnOfLostProtection('ssl-passthrough hides the requests')
+    : undefined;
 }
 
-function checkExemptions(...input: Parameters<Reader>): Effect {
-  return readCidrs(input[0]) ? findObstacle(...input) : { warns: `has no effect: it ${listRule}` };
+function checkExemptions(...input: Parameters<AnnotationReader>): AnnotationEffect {
+  return readCidrs(input[0]) ? findBlocker(...input) : { warns: `has no effect: it ${cidrListRule}` };
 }
 
-function rateReader(per: RequestRate['per']): Reader {
-  return (value, settings, other, context) => {
+function rateReader(per: RequestRate['per']): AnnotationReader {
+  return (value, settings, annotationOf, context) => {
     const requests = readCount(value);
     if (requests === 0) return undefined;
-    if (requests === undefined) return lost('it must be a whole number');
-    const obstacle = findObstacle(value, settings, other, context);
-    if (obstacle) return obstacle;
+    if (requests === undefined) return warnOfLostProtection('it must be a whole number');
+    const blocker = findBlocker(value, settings, annotationOf, context);
+    if (blocker) return blocker;
     if (context.snatRemedy !== undefined)
-      return lost(`with SNAT, all clients would share one limit; ${context.snatRemedy}`);
-    // As in ingress-nginx, nobody is limited then, because the clients of that list must not be.
-    const exempt = readExemptions(other);
-    if (exempt === undefined) return lost('the list of its exempt clients is malformed');
-    const burst = requests * (readCount(other('limit-burst-multiplier')) || defaultMultiplier);
+      return warnOfLostProtection(`with SNAT, all clients would share one limit; ${context.snatRemedy}`);
+    // If the list of exempt clients is malformed, nobody is limited, as in ingress-nginx. The limit could otherwise hit
+    // a client that should be exempt.
+    const exempt = readExemptions(annotationOf);
+    if (exempt === undefined) return warnOfLostProtection('the list of its exempt clients is malformed');
+    const burst = requests * (readCount(annotationOf('limit-burst-multiplier')) || defaultMultiplier);
     settings.rateLimit = { rates: [{ requests, per, burst }, ...(settings.rateLimit?.rates ?? [])], exempt };
     return undefined;
   };
 }
 
-function readExemptions(other: OtherAnnotation): ReturnType<typeof readCidrs> {
-  const list = other('limit-allowlist') ?? other('limit-whitelist');
+function readExemptions(annotationOf: AnnotationLookup): ReturnType<typeof readCidrs> {
+  const list = annotationOf('limit-allowlist') ?? annotationOf('limit-whitelist');
   return list === undefined ? [] : readCidrs(list);
 }

@@ -1,13 +1,17 @@
-/** The locations that ingress-nginx makes of the paths of one host, and which of them nginx chooses. */
+/**
+ * Models the `location` blocks that ingress-nginx generates for the paths of one host, and which of them nginx chooses
+ * for a request.
+ */
 import { compilePattern } from '#api';
 import { compareText } from '#base';
 import type { WrittenPath } from '#cluster';
 import { matchRegexLocation, matchTextLocation, splitPattern, type PathMatch } from './ingress-paths.ts';
 
 export interface Location {
+  /** The path of an Ingress from which the location is generated. */
   readonly owner: WrittenPath;
   readonly text: string;
-  /** It takes all requests of the location, and seldom more. */
+  /** Our equivalent of the location. It matches all requests of the location, and seldom others. */
   readonly match: PathMatch;
   /** Of the locations that match a request, the one with the highest rank gets it. */
   readonly rank: number;
@@ -15,7 +19,10 @@ export interface Location {
 }
 
 export class Locations {
-  /** One pattern makes all paths of its host patterns that ignore case, even exact ones. */
+  /**
+   * If one path of a host is a regular expression, ingress-nginx makes all its paths regular expressions that ignore
+   * case, even exact ones.
+   */
   readonly arePatterns: boolean;
   readonly #byOwner: ReadonlyMap<WrittenPath, readonly Location[]>;
   readonly #byStart: ReadonlyMap<string, readonly Location[]>;
@@ -38,14 +45,16 @@ export class Locations {
           a.text.length - b.text.length ||
           compareText(a.text, b.text),
       )
-      .map((one, rank) => ({
-        ...one,
+      .map((location, rank) => ({
+        ...location,
         rank,
-        match: arePatterns ? matchRegexLocation(one.text) : matchTextLocation(one.text || '/', one.isExact),
+        match: arePatterns
+          ? matchRegexLocation(location.text)
+          : matchTextLocation(location.text || '/', location.isExact),
       }));
     this.arePatterns = arePatterns;
     this.#byOwner = Map.groupBy(all, ({ owner }) => owner);
-    this.#byStart = Map.groupBy(all, ({ match }) => this.fold(match.start ?? match.path.value));
+    this.#byStart = Map.groupBy(all, ({ match }) => this.foldCase(match.start ?? match.path.value));
   }
 
   /** Returns none for a path that repeats an older one. */
@@ -53,13 +62,16 @@ export class Locations {
     return this.#byOwner.get(path) ?? [];
   }
 
-  fold(path: string): string {
+  foldCase(path: string): string {
     return this.arePatterns ? path.toLowerCase() : path;
   }
 
-  /** Returns undefined if nginx would respond itself: with 404, or with a redirect that appends a slash. */
-  choose(asked: string): Location | undefined {
-    const path = this.fold(asked);
+  /**
+   * Returns the location that gets a request, or undefined if nginx would respond itself: with 404, or with a redirect
+   * that appends a slash.
+   */
+  choose(requestPath: string): Location | undefined {
+    const path = this.foldCase(requestPath);
     if (!this.arePatterns && !this.#byStart.has(path) && this.#byStart.has(`${path}/`)) return undefined;
     return Array.from({ length: path.length }, (_, last) => this.#byStart.get(path.slice(0, last + 1)) ?? [])
       .flat()
@@ -80,13 +92,16 @@ export class Locations {
       );
   }
 
-  /** Whether nginx reads a path as a regular expression that is more than text. */
+  /** Whether nginx reads a path as a regular expression, and the path has special characters. */
   isExpression({ path }: WrittenPath): boolean {
     return this.arePatterns && splitPattern(path)?.ending !== '';
   }
 }
 
-/** A prefix becomes two locations, so that it matches whole segments. */
+/**
+ * Returns the texts of a path's locations. A prefix `/a` becomes the prefix `/a/` and the exact `/a`, so that it
+ * matches whole segments.
+ */
 function listTexts(
   { path, pathType, isPattern }: WrittenPath,
   exact: ReadonlySet<string>,

@@ -1,4 +1,8 @@
-/** Finds the open paths that lose requests to a protected one against the order of nginx. The L7 switch decides that. */
+/**
+ * Finds the unprotected paths of a host that lose requests to a protected path (one with a login, for example),
+ * although nginx would prefer them. The L7 switch orders paths both by nginx's rank and by length, and a protected path
+ * wins if it is first in either order.
+ */
 import type { WrittenPath } from '#cluster';
 import { isAcmeChallenge, startOfPattern } from './ingress-paths.ts';
 import { prefixOf } from './paths.ts';
@@ -8,20 +12,20 @@ interface RankedPath {
   readonly rank: number;
 }
 
-interface Contender extends RankedPath {
+interface MeasuredPath extends RankedPath {
   readonly length: number;
   /** The text with which all its requests begin. */
   readonly start: string;
-  /** Whether it has spellings that it gets only because its host ignores case. */
+  /** Whether it also matches in other letter cases, only because its host ignores case. */
   readonly hasCases: boolean;
 }
 
-/** These beat the length of any other path. */
+/** The lengths that exact and unsupported paths count as. They exceed the length of any other path. */
 const lengths = { exact: 2e6, unsupported: 1e6 } as const;
 
 /**
  * @param paths the oldest first
- * @returns the rest of a sentence about each such path
+ * @returns for each unprotected path that loses requests, text that continues "The path …"
  */
 export function describeOverlaps(
   paths: readonly RankedPath[],
@@ -30,22 +34,25 @@ export function describeOverlaps(
   const longestFirst = paths
     .flatMap((path) => measure(path, ignoresCase) ?? [])
     .toSorted((a, b) => b.length - a.length);
-  const guards = [...longestFirst.entries()].filter(([, { path }]) => path.isProtected);
+  const protectedPaths = [...longestFirst.entries()].filter(([, { path }]) => path.isProtected);
   const losses = new Map<WrittenPath, string>();
-  for (const [place, own] of longestFirst.entries()) {
-    if (own.path.isProtected) continue;
-    const [other, guard] = guards.find(([, one]) => one.rank <= own.rank && mayOverlap(one, own)) ?? [];
-    if (other === undefined || (other > place && !own.hasCases)) continue;
-    const lost = other < place ? 'the requests' : 'the requests in another letter case';
+  for (const [openIndex, openPath] of longestFirst.entries()) {
+    if (openPath.path.isProtected) continue;
+    const [protectedIndex, protectedPath] =
+      protectedPaths.find(
+        ([, candidate]) => candidate.rank <= openPath.rank && mayOverlap(candidate, openPath),
+      ) ?? [];
+    if (protectedIndex === undefined || (protectedIndex > openIndex && !openPath.hasCases)) continue;
+    const lost = protectedIndex < openIndex ? 'the requests' : 'the requests in another letter case';
     losses.set(
-      own.path,
-      `loses ${lost} that also match the protected path ${guard?.path.path}, unlike in ingress-nginx`,
+      openPath.path,
+      `loses ${lost} that also match the protected path ${protectedPath?.path.path}, unlike in ingress-nginx`,
     );
   }
   return losses;
 }
 
-function measure({ path, rank }: RankedPath, ignoresCase: boolean): Contender | undefined {
+function measure({ path, rank }: RankedPath, ignoresCase: boolean): MeasuredPath | undefined {
   const { match } = path;
   if (match === undefined || isAcmeChallenge(path)) return undefined;
   const isPattern = match.path.type === 'RegularExpression';
@@ -57,8 +64,8 @@ function measure({ path, rank }: RankedPath, ignoresCase: boolean): Contender | 
   return { path, rank, length, hasCases, start: ignoresCase ? start.toLowerCase() : start };
 }
 
-function mayOverlap(a: Contender, b: Contender): boolean {
-  const includes = (outer: Contender, inner: Contender): boolean =>
+function mayOverlap(a: MeasuredPath, b: MeasuredPath): boolean {
+  const includes = (outer: MeasuredPath, inner: MeasuredPath): boolean =>
     outer.length === lengths.exact
       ? inner.length === lengths.exact && inner.path.path.toLowerCase() === outer.path.path.toLowerCase()
       : inner.start.startsWith(outer.start);

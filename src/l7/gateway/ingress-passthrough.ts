@@ -1,19 +1,22 @@
-/** Decides which hosts get `ssl-passthrough`. Their connections bypass all rules, so no rule may need them. */
+/**
+ * Decides which hosts get `ssl-passthrough`. Their TLS connections go to the backend undecrypted and bypass all HTTP
+ * rules, so a host gets it only if no other Ingress or route serves that host.
+ */
 import { objectKey, type Problem } from '#base';
 import type { GatewayRecord } from '#cluster';
-import { isOfIngress, type IngressRoute, type ServedRoute } from './attachment.ts';
-import { validationOf } from './client-certificates.ts';
-import { commonHostnames, hostsAbove } from './hostnames.ts';
+import { isIngressRoute, type IngressRoute, type ServedRoute } from './attachment.ts';
+import { clientValidationOf } from './client-certificates.ts';
+import { commonHostnames, matchingHostPatterns } from './hostnames.ts';
 import type { IngressAdmission } from './ingress-hosts.ts';
 import { isAcmeChallenge } from './ingress-paths.ts';
-import { claimsHosts, type ValidatedListener } from './listeners.ts';
+import { reservesHosts, type ValidatedListener } from './listeners.ts';
 
 interface ListenerRoutes extends ValidatedListener {
   readonly routes: readonly ServedRoute[];
   readonly ingresses?: IngressAdmission;
 }
 
-/** A route that is refused keeps its rules, which have no backend. */
+/** A route whose passthrough is rejected keeps its HTTP rules. They have no backend, so its requests fail. */
 export function admitPassthrough(
   gateway: GatewayRecord,
   listeners: readonly ListenerRoutes[],
@@ -21,50 +24,58 @@ export function admitPassthrough(
   return listeners.map((attached) => {
     const { listener, routes, ingresses } = attached;
     if (ingresses === undefined) return attached;
-    const asking = routes.filter(isOfIngress).filter(({ ingress }) => ingress.passthrough);
-    if (asking.length === 0) return attached;
-    const ofPort = new Set(
+    const requestingRoutes = routes.filter(isIngressRoute).filter(({ ingress }) => ingress.passthrough);
+    if (requestingRoutes.length === 0) return attached;
+    const portHostnames = new Set(
       listeners
-        .filter(claimsHosts)
+        .filter(reservesHosts)
         .flatMap(({ listener: { port, hostname = '*' } }) => (port === listener.port ? hostname : [])),
     );
-    const claims = routes
-      .filter((route) => !isSolver(route))
+    const hostUses = routes
+      .filter((route) => !isAcmeSolver(route))
       .flatMap((route) =>
         'hostnames' in route
           ? commonHostnames(listener.hostname, route.hostnames).map((host) => ({ host, route }))
           : [],
       );
-    const byHost = Map.groupBy(claims, ({ host }) => host);
+    const byHost = Map.groupBy(hostUses, ({ host }) => host);
     const problems = new Map(ingresses.problems);
-    const passed = new Map<string, IngressRoute>();
-    for (const route of asking) {
+    const passthroughRoutes = new Map<string, IngressRoute>();
+    for (const route of requestingRoutes) {
       const [host = ''] = route.hostnames;
-      if (hostsAbove(host).find((one) => ofPort.has(one)) !== (listener.hostname ?? '*')) continue;
-      if (validationOf(gateway, listener) !== undefined)
-        problems.set(route, refuse(host, `the client certificates of port ${listener.port}`));
+      // Only the most specific listener of the port gets the connections of this host.
+      if (
+        matchingHostPatterns(host).find((pattern) => portHostnames.has(pattern)) !==
+        (listener.hostname ?? '*')
+      )
+        continue;
+      if (clientValidationOf(gateway, listener) !== undefined)
+        problems.set(route, describeRejection(host, `the client certificates of port ${listener.port}`));
       else if (
         byHost
           .get(host)
-          ?.some(({ route: other }) => !isOfIngress(other) || objectKey(other) !== objectKey(route))
+          ?.some(({ route: other }) => !isIngressRoute(other) || objectKey(other) !== objectKey(route))
       )
-        problems.set(route, refuse(host, 'the other Ingresses and routes of this host'));
-      else if (!passed.has(host)) passed.set(host, route);
+        problems.set(route, describeRejection(host, 'the other Ingresses and routes of this host'));
+      else if (!passthroughRoutes.has(host)) passthroughRoutes.set(host, route);
     }
-    return { ...attached, ingresses: { ...ingresses, problems, passed } };
+    return { ...attached, ingresses: { ...ingresses, problems, passthroughRoutes } };
   });
 }
 
-/** cert-manager adds such an Ingress for each renewal, and needs only HTTP. */
-function isSolver(route: ServedRoute): boolean {
+/**
+ * Whether the route only serves ACME challenges. cert-manager adds an Ingress for them at each renewal. It needs only
+ * HTTP, so it does not prevent passthrough.
+ */
+function isAcmeSolver(route: ServedRoute): boolean {
   return (
-    isOfIngress(route) &&
+    isIngressRoute(route) &&
     !route.ingress.hostClosure &&
     route.rules.every(({ written }) => written && isAcmeChallenge(written))
   );
 }
 
-function refuse(host: string, bypassed: string): Problem {
+function describeRejection(host: string, bypassed: string): Problem {
   const message = `Its requests for ${host} fail, because the annotation ssl-passthrough would bypass ${bypassed}.`;
   return { reason: 'HostClosed', message };
 }

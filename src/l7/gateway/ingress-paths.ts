@@ -1,10 +1,16 @@
-/** One path of an Ingress as a match: what it takes by itself, and what nginx would give it. */
+/**
+ * Translates one path of an Ingress into a route match: either by the meaning of its `pathType`, or for all requests
+ * that nginx would give it.
+ */
 import { findPatternProblem, isRoutePath, type HttpRouteMatch } from '#api';
 import type { IngressPath } from '#cluster';
 
 export type PathMatch = Omit<HttpRouteMatch, 'headers' | 'queryParams'>;
 
-/** The usual endings of a pattern that only means a prefix, each with the number of the group that has the rest. */
+/**
+ * The usual endings of a regular expression that only means a prefix, as in `/app(/|$)(.*)`. The value is the number of
+ * the capture group that holds the rest of the request's path.
+ */
 const prefixEndings: Readonly<Record<string, number | undefined>> = {
   '(/|$)(.*)': 2,
   '(?:/|$)(.*)': 1,
@@ -14,12 +20,14 @@ const prefixEndings: Readonly<Record<string, number | undefined>> = {
   '': undefined,
 };
 
-/** An ACME server fetches such a path by HTTP, and cannot log in. */
+/**
+ * Whether the path is that of an ACME HTTP-01 challenge. The ACME server fetches it by plain HTTP, and cannot log in.
+ */
 export function isAcmeChallenge({ path }: Pick<IngressPath, 'path'>): boolean {
   return /^\/\.well-known\/acme-challenge\/[\w-]{1,900}$/.test(path);
 }
 
-/** Returns the rest of a sentence about the path if it is not supported. */
+/** If the path is not supported, returns the reason as text that continues "The path …". */
 export function translatePath(
   { path, pathType }: Omit<IngressPath, 'backend'>,
   usesRegex: boolean,
@@ -34,7 +42,11 @@ export function translatePath(
   return 'is not the path of a URL; for a regular expression, set the annotation use-regex';
 }
 
-/** Returns undefined unless a lookup can replace the pattern, which saves a condition and a reload. */
+/**
+ * Splits a regular expression into a literal prefix and one of the `prefixEndings`, or returns undefined if it has
+ * another form. HAProxy can look a prefix up in its map, whereas a regular expression needs a condition in its
+ * configuration, and thus a reload.
+ */
 export function splitPattern(
   path: string,
 ): { readonly literal: string; readonly ending: string; readonly restGroup: number | undefined } | undefined {
@@ -45,7 +57,10 @@ export function splitPattern(
   return undefined;
 }
 
-/** nginx ignores case, and matches only the beginning of a path. */
+/**
+ * Returns a regular expression for the whole path that matches as nginx does: it ignores case, and needs to match only
+ * the beginning of a path.
+ */
 export function toPattern(path: string): string {
   const rest = /(?<!\\)(?:\$|\.\*\)?)$/.test(path) && !path.includes('|') ? '' : '.*';
   return `(?i)(?:${path})${rest}`;
@@ -57,8 +72,8 @@ export function matchRegexLocation(path: string): PathMatch {
   if (!literal.includes('.'))
     return ending.startsWith('(')
       ? { path: { type: 'PathPrefix', value: literal || '/' } }
-      : matchStart(/^\/[(.]/.test(ending) ? `${literal}/` : literal);
-  // The anchor binds only the first alternative.
+      : matchPathsStartingWith(/^\/[(.]/.test(ending) ? `${literal}/` : literal);
+  // In nginx's `^a|b`, the anchor binds only the first alternative, so the others may match anywhere in the path.
   const pattern = toPattern(admitEscapes(splitAlternatives(encodePath(path)).join('|.*')));
   return matchOrWiden(pattern, path, startOfPattern(path));
 }
@@ -67,12 +82,13 @@ export function matchRegexLocation(path: string): PathMatch {
 export function matchTextLocation(path: string, isExact: boolean): PathMatch {
   const value = encodePath(path);
   if (/^[-\w/.~%]*$/.test(value) && isRoutePath(value))
-    return isExact ? { path: { type: 'Exact', value } } : matchStart(value);
+    return isExact ? { path: { type: 'Exact', value } } : matchPathsStartingWith(value);
   const pattern = admitEscapes(value.replaceAll(/[^\w/]/g, String.raw`\$&`)) + (isExact ? '' : '.*');
   return matchOrWiden(pattern, path, /^\/[-\w/.~]{0,200}/.exec(value)?.[0] ?? '/');
 }
 
-export function matchStart(text: string): PathMatch {
+/** Returns a match for all paths that begin with the text. Unlike a plain prefix, the text may end within a segment. */
+export function matchPathsStartingWith(text: string): PathMatch {
   const start = text.slice(0, 1024) || '/';
   return { path: { type: 'PathPrefix', value: start }, ...(!start.endsWith('/') && { start }) };
 }
@@ -88,18 +104,25 @@ function matchPattern(value: string, written: string): PathMatch {
   return { path: { type: 'RegularExpression', value }, prefixLength: written.length };
 }
 
+/** If the regular expression is not supported, matches all paths that begin with `start` instead. */
 function matchOrWiden(pattern: string, written: string, start: string): PathMatch {
   return findPatternProblem(pattern) === undefined
     ? { ...matchPattern(pattern, written), start }
-    : matchStart(start);
+    : matchPathsStartingWith(start);
 }
 
-/** nginx compares the decoded path, and clients can send these characters only as escapes. */
+/**
+ * Percent-encodes spaces and non-ASCII characters. nginx compares the decoded path, whereas we compare what clients
+ * send, and they can send these characters only as escapes.
+ */
 function encodePath(path: string): string {
   return path.toWellFormed().replaceAll(/[ \u{80}-\u{10FFFF}]/gu, encodeURIComponent);
 }
 
-/** Routes do not decode reserved characters, but for nginx `/%40me` is `/@me`. */
+/**
+ * Lets each reserved character of a pattern also match its percent-encoded form. The L7 switch does not decode reserved
+ * characters, but for nginx `/%40me` is `/@me`.
+ */
 function admitEscapes(pattern: string): string {
   return pattern.replaceAll(
     /\[(?:\\.|[^\]\\])*\]|\(\?.|\{[\d,]*\}|(\\?[!&',:;=@]|\\[$()*+])|\\./g,

@@ -1,6 +1,9 @@
 /**
- * Joins the Ingresses of a host. A protected path gets every request that nginx would give it. An open path keeps the
- * meaning of its `pathType`, and its Ingress is told where nginx differs.
+ * Merges the Ingresses of a host, and ranks their paths. A protected path (one with a login or source ranges, for
+ * example) gets every request that nginx would give it. An open path, which has no protection, keeps the meaning of its
+ * `pathType`, and its Ingress gets a warning where nginx differs.
+ * The L7 switch orders the matches of a host in two ways: by this rank, which follows nginx, and by length, as the
+ * Gateway API does. A match with `onlyBy` counts in only one of the two orders.
  */
 import { compareText, isSameList, memoizeWith, objectKey, type Problem } from '#base';
 import { ruleOf, type HttpRouteRuleRecord, type WrittenPath } from '#cluster';
@@ -11,45 +14,59 @@ import { closeAliases } from './ingress-aliases.ts';
 import { isCanary, joinCanaries } from './ingress-canaries.ts';
 import { Locations } from './ingress-locations.ts';
 import { describeOverlaps } from './ingress-overlaps.ts';
-import { isAcmeChallenge, matchStart, toPattern, type PathMatch } from './ingress-paths.ts';
-import { differs, hostConditions } from './ingress-routes.ts';
-import { groupByHost, type SharingWorld } from './ingress-sharing.ts';
+import { isAcmeChallenge, matchPathsStartingWith, toPattern, type PathMatch } from './ingress-paths.ts';
+import { nginxDifference, hostConditions } from './ingress-routes.ts';
+import { groupByHost, type HostSharingLookups } from './ingress-sharing.ts';
 import { normalizePath, prefixesOf, prefixOf } from './paths.ts';
 
-/** These come before all locations, whose ranks count from 0. */
+/**
+ * Special ranks. A higher rank wins, so these beat all nginx locations, whose ranks count from 0. `takenExact` is for a
+ * single URL path that nginx gives to a protected path, `closed` for paths whose requests must fail, and `challenge`
+ * for ACME challenges.
+ */
 const ranks = { exact: 1e6, takenExact: 3e6, appRoot: 4e6, closed: 5e6, challenge: 6e6 } as const;
-/** Less than the distance between two locations, even if it is added for each path of a host. */
-const nudge = 2 ** -20;
+/**
+ * Raises a rank just above another. It stays below the next location's rank, even if it is added once for each path of
+ * a host.
+ */
+const rankIncrement = 2 ** -20;
 
 /** Unchanged hosts must keep the identity of their routes, because quotas and translations are cached by it. */
 const joinOnce = memoizeWith(
   (_oldest: IngressRoute, all: readonly IngressRoute[]) =>
-    joinCanaries(joinHost(all.filter((one) => !isCanary(one))), all.filter(isCanary)),
+    joinCanaries(joinHost(all.filter((route) => !isCanary(route))), all.filter(isCanary)),
   isSameList,
 );
 
-export function joinIngresses(routes: readonly IngressRoute[], world: SharingWorld): readonly IngressRoute[] {
-  const named = new Set(routes.flatMap((route) => (isCanary(route) ? [] : route.hostnames)));
+export function joinIngresses(
+  routes: readonly IngressRoute[],
+  world: HostSharingLookups,
+): readonly IngressRoute[] {
+  const servedHosts = new Set(routes.flatMap((route) => (isCanary(route) ? [] : route.hostnames)));
   return groupByHost(routes, world).flatMap((unordered) => {
     const before = unordered.toSorted(compareAge);
     const [first] = before;
     if (first === undefined) return [];
     const after = joinOnce(first, before);
     // As in ingress-nginx, a host wins against an alias.
-    return after.filter(({ ingress, hostnames }) => ingress.isAlias !== true || !named.has(hostnames.join()));
+    return after.filter(
+      ({ ingress, hostnames }) => ingress.isAlias !== true || !servedHosts.has(hostnames.join()),
+    );
   });
 }
 
 function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
   const paths = [...new Set(routes.flatMap(({ rules }) => rules.flatMap(({ written }) => written ?? [])))];
   const host = new HostPaths(paths);
-  const closers = routes.filter(({ ingress }) => ingress.hostClosure !== undefined);
+  // Some annotations, such as `server-snippet`, may protect paths of the whole host. We cannot apply them, so requests
+  // for those paths fail for all Ingresses of the host (`hostClosure`).
+  const hostClosingRoutes = routes.filter(({ ingress }) => ingress.hostClosure !== undefined);
   const isShared = new Set(routes.map(objectKey)).size > 1;
   const withTls = routes.find(({ ingress }) => ingress.hasTls === true);
   const ranked = routes.map((route) => {
     const { ingress, hostnames } = route;
     const closed = (isShared ? (ingress.hostClosure?.starts ?? []) : []).flatMap((start) =>
-      withCases({ ...matchStart(start), rank: ranks.closed }, host.ignoresCase),
+      withCases({ ...matchPathsStartingWith(start), rank: ranks.closed }, host.ignoresCase),
     );
     const conditions = { headers: hostConditions(hostnames[0]), queryParams: [] };
     const rules = [
@@ -60,7 +77,7 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
     ];
     const problems = [
       ...route.rules.flatMap(({ written }) => (written ? host.differencesOf(written) : [])),
-      ...closers
+      ...hostClosingRoutes
         .filter((closer) => objectKey(closer) !== objectKey(route))
         .slice(0, 4)
         .map(describeClosure),
@@ -72,16 +89,22 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
 }
 
 const root: PathMatch = { path: { type: 'Exact', value: '/' }, rank: ranks.appRoot };
-/** The redirect reaches no server, so it comes first in both orders. */
+/**
+ * The matches for the redirect of `app-root`. It reaches no server and so bypasses no protection, and comes first both
+ * by rank and by length.
+ */
 const appRoot: readonly PathMatch[] = [root, { ...root, prefixLength: Infinity, onlyBy: 'Length' }];
 
-/** Nobody knows which requests an unsupported path means, so only exact paths are exempt from it. */
+/**
+ * Matches everything below the start of a protected path that we do not support. It is unknown which requests that path
+ * means, so by length this match beats all but exact paths.
+ */
 function closeStart(start: string): PathMatch {
   const value = toPattern(start.replaceAll('.', String.raw`\.`));
   return { path: { type: 'RegularExpression', value }, rank: 0, ignoresCase: true, onlyBy: 'Length' };
 }
 
-/** The first match of a rule has the conditions for all. */
+/** Replaces the matches of a rule by these paths. Each gets the header conditions of the rule's first match. */
 function withMatches(record: HttpRouteRuleRecord, paths: readonly PathMatch[]): HttpRouteRuleRecord {
   const [first] = ruleOf(record)?.matches ?? [];
   if (record.kind !== 'supported' || first === undefined) return record;
@@ -89,9 +112,10 @@ function withMatches(record: HttpRouteRuleRecord, paths: readonly PathMatch[]): 
   return { ...record, rule: { ...record.rule, matches } };
 }
 
+/** The ranked matches for the paths of one host, and the ways in which they differ from ingress-nginx. */
 class HostPaths {
   readonly #locations: Locations;
-  /** The first is the path's own match. */
+  /** The matches of each path. The first is the path's own; the others add requests that nginx would give it. */
   readonly #matches = new Map<WrittenPath, PathMatch[]>();
   readonly #differences = new Map<WrittenPath, string>();
   readonly #overlaps: ReadonlyMap<WrittenPath, string>;
@@ -100,7 +124,7 @@ class HostPaths {
   constructor(paths: readonly WrittenPath[]) {
     this.#locations = new Locations(paths);
     this.#rankOwnMatches(paths);
-    for (const path of paths.filter((one) => !isAcmeChallenge(one))) {
+    for (const path of paths.filter((candidate) => !isAcmeChallenge(candidate))) {
       this.#compareReach(path);
       this.#compareRoot(path);
       if (this.#locations.of(path).length === 0)
@@ -129,36 +153,46 @@ class HostPaths {
 
   differencesOf(path: WrittenPath): readonly Problem[] {
     return [this.#differences.get(path), this.#overlaps.get(path)].flatMap((text) =>
-      text === undefined ? [] : differs(`The path ${path.path} ${text}.`),
+      text === undefined ? [] : nginxDifference(`The path ${path.path} ${text}.`),
     );
   }
 
   /** The order is that of nginx, except that an open prefix never hides a longer one, as `/(.*)` would hide `/ui`. */
   #rankOwnMatches(paths: readonly WrittenPath[]): void {
     const locations = this.#locations;
-    const ofOpen = new Map<string, number>();
+    const openPrefixRanks = new Map<string, number>();
     // Of two paths that differ only in case, the protected one must get its requests.
-    const isFavoured = ({ isProtected, path }: WrittenPath) => isProtected && path !== locations.fold(path);
+    const isFavoured = ({ isProtected, path }: WrittenPath) =>
+      isProtected && path !== locations.foldCase(path);
     const ordered = paths
       .flatMap((path) =>
-        path.match ? [{ path, match: path.match, prefix: locations.fold(prefixOf(path.match)) }] : [],
+        path.match ? [{ path, match: path.match, prefix: locations.foldCase(prefixOf(path.match)) }] : [],
       )
       .toReversed()
       .toSorted(
         (a, b) => compareText(a.prefix, b.prefix) || Number(isFavoured(a.path)) - Number(isFavoured(b.path)),
       );
     for (const [index, { path, match, prefix }] of ordered.entries()) {
-      let rank = Math.max(-1, ...locations.of(path).flatMap((one) => (one.isExact ? [] : one.rank)));
+      let rank = Math.max(
+        -1,
+        ...locations.of(path).flatMap((location) => (location.isExact ? [] : location.rank)),
+      );
       if (match.path.type === 'Exact') rank = isAcmeChallenge(path) ? ranks.challenge : ranks.exact + index;
       else if (match.path.type === 'PathPrefix' && path.pathType !== 'Default') {
-        rank = Math.max(rank, ...prefixesOf(prefix).map((above) => (ofOpen.get(above) ?? -2) + nudge));
-        if (!path.isProtected) ofOpen.set(prefix, rank);
+        rank = Math.max(
+          rank,
+          ...prefixesOf(prefix).map((above) => (openPrefixRanks.get(above) ?? -2) + rankIncrement),
+        );
+        if (!path.isProtected) openPrefixRanks.set(prefix, rank);
       }
       this.#matches.set(path, [{ ...match, rank }]);
     }
   }
 
-  /** An open path that wins in both orders takes requests from a protected prefix, which its owner must learn. */
+  /**
+   * Warns the owner of a protected prefix if an open path beats it both by rank and by length, and so serves its
+   * requests without protection.
+   */
   #noteLostProtection(path: WrittenPath, oldestFirst: readonly WrittenPath[]): void {
     const { match } = path;
     if (!path.isProtected || path.pathType === 'Default' || match?.path.type !== 'PathPrefix') return;
@@ -175,11 +209,14 @@ class HostPaths {
     );
   }
 
-  /** nginx may give a path more than its own match takes, such as `/login.php` to `/login`. */
+  /**
+   * Handles a path that matches more in nginx than its `pathType` says, as `/login` matches `/login.php`. A protected
+   * path gets those requests too, and an open one gets a warning.
+   */
   #compareReach(path: WrittenPath): void {
-    const own = path.match;
-    if (own === undefined) return;
-    const wider = this.#locations.of(path).filter(({ match }) => !covers(own, match));
+    const ownMatch = path.match;
+    if (ownMatch === undefined) return;
+    const wider = this.#locations.of(path).filter(({ match }) => !covers(ownMatch, match));
     if (path.isProtected)
       this.#matches.get(path)?.push(...wider.map(({ match, rank }) => ({ ...match, rank })));
     else if (wider.length > 0) this.#differences.set(path, this.#describeReach(path));
@@ -199,53 +236,62 @@ class HostPaths {
     return `matches only ${type === 'Exact' ? 'itself' : 'whole segments'} here; in ingress-nginx it may also match ${value}x`;
   }
 
-  /** nginx may give the very path of a match to another location, such as `/a` for `/a/(.*)`. */
+  /**
+   * Handles the shortest request paths of a match, which nginx may give to another location: we match `/a` for
+   * `/a/(.*)`, and nginx does not. If that location is protected, it gets those requests here too.
+   */
   #compareRoot(path: WrittenPath): void {
     const { match } = path;
     if (match === undefined || match.path.type === 'RegularExpression' || path.pathType === 'Default') return;
-    const roots = (this.#matches.get(path) ?? []).flatMap((one) => {
-      if (one.path.type === 'RegularExpression' || one.rank === ranks.takenExact) return [];
-      return one.path.type === 'Exact' || one.start
-        ? [one.path.value]
-        : [`${prefixOf(one)}/`, prefixOf(one) || '/'];
+    const roots = (this.#matches.get(path) ?? []).flatMap((pathMatch) => {
+      if (pathMatch.path.type === 'RegularExpression' || pathMatch.rank === ranks.takenExact) return [];
+      return pathMatch.path.type === 'Exact' || pathMatch.start
+        ? [pathMatch.path.value]
+        : [`${prefixOf(pathMatch)}/`, prefixOf(pathMatch) || '/'];
     });
-    for (const asked of new Set(roots)) {
-      const { owner } = this.#locations.choose(asked) ?? {};
+    for (const requestPath of new Set(roots)) {
+      const { owner } = this.#locations.choose(requestPath) ?? {};
       if (owner === path) continue;
       const exact: PathMatch = {
-        path: { type: 'Exact', value: asked },
+        path: { type: 'Exact', value: requestPath },
         prefixLength: prefixOf(match).length,
       };
       if (owner?.isProtected === true) this.#matches.get(owner)?.push({ ...exact, rank: ranks.takenExact });
-      if (owner?.match?.path.type === 'Exact' && owner.path === asked && match.path.type !== 'Exact')
+      if (owner?.match?.path.type === 'Exact' && owner.path === requestPath && match.path.type !== 'Exact')
         continue;
       this.#differences.set(
         path,
         owner?.isProtected === true
-          ? `loses requests for ${asked} to the protected path ${owner.path}, as in ingress-nginx`
-          : `matches ${asked} here, which ingress-nginx ${owner ? `gives to the path ${owner.path}` : 'redirects or does not find'}`,
+          ? `loses requests for ${requestPath} to the protected path ${owner.path}, as in ingress-nginx`
+          : `matches ${requestPath} here, which ingress-nginx ${owner ? `gives to the path ${owner.path}` : 'redirects or does not find'}`,
       );
     }
   }
 }
 
-function covers(own: PathMatch, other: PathMatch): boolean {
-  if (own.path.type === other.path.type && own.path.type !== 'PathPrefix')
-    return own.path.value === other.path.value;
-  if (own.path.type !== 'PathPrefix') return false;
-  return (other.start ?? `${prefixOf(other)}/`).startsWith(own.start ?? `${prefixOf(own)}/`);
+function covers(outer: PathMatch, inner: PathMatch): boolean {
+  if (outer.path.type === inner.path.type && outer.path.type !== 'PathPrefix')
+    return outer.path.value === inner.path.value;
+  if (outer.path.type !== 'PathPrefix') return false;
+  return (inner.start ?? `${prefixOf(inner)}/`).startsWith(outer.start ?? `${prefixOf(outer)}/`);
 }
 
-/** The L7 switch looks a path up as it was sent, and then in lower case. */
+/**
+ * If the host ignores case, adds a lower-case copy of the match. The L7 switch looks a path up as it was sent, and then
+ * in lower case.
+ */
 function withCases(match: PathMatch, ignoresCase: boolean): readonly PathMatch[] {
   if (!ignoresCase) return [match];
   const { start } = match;
   const isPattern = match.path.type === 'RegularExpression';
   const path = isPattern ? match.path : { ...match.path, value: normalizePath(match.path.value) };
-  const own = { ...match, path, ignoresCase };
-  if (!/[A-Z]/.test(start ?? (isPattern ? '' : path.value))) return [own];
+  const asWritten = { ...match, path, ignoresCase };
+  if (!/[A-Z]/.test(start ?? (isPattern ? '' : path.value))) return [asWritten];
   const lower = isPattern ? path : { ...path, value: path.value.toLowerCase() };
-  return [own, { ...own, path: lower, ...(start !== undefined && { start: start.toLowerCase() }) }];
+  return [
+    asWritten,
+    { ...asWritten, path: lower, ...(start !== undefined && { start: start.toLowerCase() }) },
+  ];
 }
 
 function describeClosure({ namespace, name, hostnames, ingress: { hostClosure } }: IngressRoute): Problem {
@@ -256,7 +302,7 @@ function describeClosure({ namespace, name, hostnames, ingress: { hostClosure } 
 }
 
 function describePlainHttp({ namespace, name, hostnames }: IngressRoute): Problem {
-  return differs(
+  return nginxDifference(
     `It serves ${hostnames.join()} by HTTP too. ingress-nginx would redirect, because Ingress ${namespace}/${name} has a certificate; add the host to tls.`,
   );
 }

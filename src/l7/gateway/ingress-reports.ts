@@ -1,10 +1,10 @@
 import { objectKey, type Problem } from '#base';
 import type { HttpRoute } from '#cluster';
 import type { AttachedListener } from './attached-listeners.ts';
-import { isOfIngress, type IngressRoute, type ServedRoute } from './attachment.ts';
-import { ignoreCanary, isCanary } from './ingress-canaries.ts';
+import { isIngressRoute, type IngressRoute, type ServedRoute } from './attachment.ts';
+import { canaryWarning, isCanary } from './ingress-canaries.ts';
 import { matchesIngressHost } from './ingress-routes.ts';
-import type { Excess } from './route-limits.ts';
+import type { RoutesOverQuota } from './route-limits.ts';
 
 /** What has become of an Ingress at its Gateway. */
 export interface IngressReport {
@@ -17,7 +17,7 @@ export interface IngressReport {
   readonly canaries?: readonly IngressRoute[];
 }
 
-const ofServed: ReadonlySet<string> = new Set([
+const harmlessReasons: ReadonlySet<string> = new Set([
   'AnnotationIgnored',
   'CertificateUnused',
   'DiffersFromNginx',
@@ -26,24 +26,26 @@ const ofServed: ReadonlySet<string> = new Set([
 
 /** Whether the rules of an Ingress with this problem still reach their servers. */
 export function isServedDespite({ reason }: Pick<Problem, 'reason'>): boolean {
-  return ofServed.has(reason);
+  return harmlessReasons.has(reason);
 }
 
 /**
+ * Reports for each Ingress whether a Gateway serves it, and its problems.
  * @param routes all that name the Gateway
- * @param listeners with their routes before the quotas
+ * @param listeners with their routes before the quotas are applied
+ * @param excess the routes that exceed a quota
  * @returns the reports by the `namespace/name` of each Ingress that has routes
  */
 export function reportIngresses(
   routes: readonly ServedRoute[],
   listeners: readonly AttachedListener[],
-  excess?: Excess,
+  excess?: RoutesOverQuota,
 ): ReadonlyMap<string, IngressReport> {
   const valid = listeners.filter(({ problem }) => problem === undefined);
-  const attached = valid.map((at) => ({ ...at, own: new Set(at.routes) }));
+  const attached = valid.map((listener) => ({ ...listener, routeSet: new Set(listener.routes) }));
   const check = (route: IngressRoute): IngressReport => {
     const { namespace, ingress } = route;
-    const serving = attached.filter(({ own }) => own.has(route));
+    const serving = attached.filter(({ routeSet }) => routeSet.has(route));
     const problems = valid.flatMap(({ ingresses }) => ingresses?.problems.get(route) ?? []);
     const secret = objectKey({ namespace, name: ingress.secretName ?? '' });
     const isPresented = serving.some(({ ingresses }) => ingresses?.secrets.has(secret));
@@ -61,7 +63,7 @@ export function reportIngresses(
     if (
       ingress.hasTls === true &&
       ingress.secretName === undefined &&
-      serving.some((at) => lacksCertificate(at, route))
+      serving.some((listener) => lacksCertificate(listener, route))
     )
       problems.push(noCertificate(route));
     const rejection = excess?.get(route);
@@ -71,19 +73,23 @@ export function reportIngresses(
       problems: rejection === undefined ? problems : [...problems, rejection],
     };
   };
-  const served = valid.flatMap((at) => at.routes).filter((route) => excess?.has(route) !== true);
-  const servedCanaries = new Set(served.filter(isOfIngress).flatMap(listCanaries));
+  const served = valid.flatMap((listener) => listener.routes).filter((route) => excess?.has(route) !== true);
+  const servedCanaries = new Set(served.filter(isIngressRoute).flatMap(listCanaries));
   return new Map(
-    [...Map.groupBy(routes.filter(isOfIngress), objectKey)].map(([key, own]): [string, IngressReport] => {
-      if (own.some(isCanary)) return [key, reportCanary(own, servedCanaries.has(key))];
-      const all = own.filter(({ ingress }) => ingress.isAlias !== true).map(check);
-      const problems = new Map(all.flatMap((one) => one.problems).map((one) => [one.message, one]));
-      const secrets = [...new Set(all.flatMap((one) => one.secrets))];
-      return [
-        key,
-        { isServed: all.some(({ isServed }) => isServed), secrets, problems: [...problems.values()] },
-      ];
-    }),
+    [...Map.groupBy(routes.filter(isIngressRoute), objectKey)].map(
+      ([key, ingressRoutes]): [string, IngressReport] => {
+        if (ingressRoutes.some(isCanary)) return [key, reportCanary(ingressRoutes, servedCanaries.has(key))];
+        const reports = ingressRoutes.filter(({ ingress }) => ingress.isAlias !== true).map(check);
+        const problems = new Map(
+          reports.flatMap((item) => item.problems).map((item) => [item.message, item]),
+        );
+        const secrets = [...new Set(reports.flatMap((report) => report.secrets))];
+        return [
+          key,
+          { isServed: reports.some(({ isServed }) => isServed), secrets, problems: [...problems.values()] },
+        ];
+      },
+    ),
   );
 }
 
@@ -93,12 +99,12 @@ function listCanaries({ rules }: IngressRoute): readonly string[] {
 
 function reportCanary(canaries: readonly IngressRoute[], isServed: boolean): IngressReport {
   const all = canaries.flatMap(({ ingress }) => ingress.problems ?? []);
-  const problems = [...new Map(all.map((one) => [one.message, one])).values()];
+  const problems = [...new Map(all.map((problem) => [problem.message, problem])).values()];
   const why = canaries.some(({ backendRefs }) => backendRefs.length > 0)
     ? 'is not served'
     : 'has the same backends';
   if (!isServed && problems.length === 0)
-    problems.push(ignoreCanary(`gets no requests, because its main Ingress ${why}`));
+    problems.push(canaryWarning(`gets no requests, because its main Ingress ${why}`));
   return { isServed, secrets: [], problems, canaries };
 }
 

@@ -15,26 +15,27 @@ import {
 } from '#cluster';
 import type { IngressRoute } from './attachment.ts';
 import { readAnnotations } from './ingress-annotations.ts';
-import { isAcmeChallenge, matchStart, startOfPattern, translatePath } from './ingress-paths.ts';
+import { isAcmeChallenge, matchPathsStartingWith, startOfPattern, translatePath } from './ingress-paths.ts';
 import { nginxPrefix, type IngressContext, type IngressSettings } from './ingress-settings.ts';
-import { translateRedirect, translateRewrite, type Target } from './ingress-targets.ts';
+import { translateRedirect, translateRewrite, type RewriteOrRedirect } from './ingress-targets.ts';
 
 export interface TranslatedIngress {
-  /** Each has at most one hostname. */
+  /** Each route has at most one hostname. */
   readonly routes: readonly IngressRoute[];
   /** The problems that do not depend on other objects. */
   readonly problems: readonly Problem[];
-  /** Those of them that an annotation causes. */
-  readonly ofAnnotations?: ReadonlySet<Problem>;
+  /** The subset of `problems` that annotations cause. */
+  readonly annotationProblems?: ReadonlySet<Problem>;
 }
 
 type Rule = Extract<HttpRouteRuleRecord, { kind: 'supported' }>;
-/** What a rule does with its requests. Without any part, they fail. */
-type Treatment = Partial<
+/** What a rule does with its requests. If it is empty, they fail. */
+type RuleBehaviour = Partial<
   Pick<Rule, 'backendRefs' | 'authRefs'> & Pick<HttpRouteRule, 'filters' | 'timeouts' | 'actions'>
 >;
 type Path = Omit<IngressPath, 'backend'> & { readonly backend?: IngressBackend | undefined };
-type Part = readonly [host: string | undefined, paths: readonly Path[], place: IngressOrigin];
+/** One entry of `spec.rules`, or the default backend for one host. */
+type HostRule = readonly [host: string | undefined, paths: readonly Path[], place: IngressOrigin];
 type Headers = HttpRouteMatch['headers'];
 
 /** Unchanged routes must keep their identity, because quotas and translations are cached by it. */
@@ -65,7 +66,7 @@ export function hostConditions(host: string | undefined): Headers {
   return [{ type: 'RegularExpression', name: 'Host', value }];
 }
 
-export function differs(message: string): Problem {
+export function nginxDifference(message: string): Problem {
   return { reason: 'DiffersFromNginx', message };
 }
 
@@ -74,15 +75,19 @@ class IngressTranslator {
   readonly #gateway: string;
   readonly #context: IngressContext;
   readonly #settings: Readonly<IngressSettings>;
+  /**
+   * Whether all requests must fail, because the Ingress has a mistake or asks for a protection that we cannot apply.
+   */
   readonly #isClosed: boolean;
+  /** The names of the settings that turn clients away, for messages. With any of them, its paths are protected. */
   readonly #protections: readonly string[];
   /** By message. */
   readonly #problems = new Map<string, Problem>();
-  readonly #ofAnnotations = new Set<Problem>();
+  readonly #annotationProblems = new Set<Problem>();
 
   constructor(ingress: Ingress, gateway: string, context: IngressContext) {
-    const { settings, closures, warnings } = readAnnotations(ingress.annotations, context);
-    const causes = [...(ingress.mistakes ?? []), ...closures];
+    const { settings, failureCauses, warnings } = readAnnotations(ingress.annotations, context);
+    const causes = [...(ingress.mistakes ?? []), ...failureCauses];
     if ((settings.basicAuth?.namespace ?? ingress.namespace) !== ingress.namespace)
       causes.push(`The annotation ${nginxPrefix}auth-secret must name a Secret of this namespace.`);
     this.#ingress = ingress;
@@ -112,9 +117,9 @@ class IngressTranslator {
     const redirected = rules.filter(({ paths }) => paths.length === 0 && this.#settings.redirect);
     const hosts = backend && rules.length === 0 ? [undefined] : hostsOf(backend ? rules : redirected);
     const fallback = [{ path: '/', pathType: 'Default', backend }];
-    const parts: readonly Part[] = [
-      ...rules.map(({ host, paths }, rule): Part => [host, paths, { rule }]),
-      ...hosts.map((host): Part => [host, fallback, { rule: rules.length, isFallback: true }]),
+    const parts: readonly HostRule[] = [
+      ...rules.map(({ host, paths }, rule): HostRule => [host, paths, { rule }]),
+      ...hosts.map((host): HostRule => [host, fallback, { rule: rules.length, isFallback: true }]),
     ];
     const { canary, isCanary } = this.#settings;
     if (canary)
@@ -131,17 +136,20 @@ class IngressTranslator {
   }
 
   #result(routes: readonly IngressRoute[]): TranslatedIngress {
-    return { routes, problems: [...this.#problems.values()], ofAnnotations: this.#ofAnnotations };
+    return { routes, problems: [...this.#problems.values()], annotationProblems: this.#annotationProblems };
   }
 
-  #canaryRoute([host, written, place]: Part, canary: NonNullable<IngressSettings['canary']>): IngressRoute {
-    // An idle canary usually has no pods, which is no problem.
+  #canaryRoute(
+    [host, written, position]: HostRule,
+    canary: NonNullable<IngressSettings['canary']>,
+  ): IngressRoute {
+    // A canary that gets no requests usually has no pods. Weight 0 keeps that from being reported as a problem.
     const weight = Number(canary.weight > 0 || canary.tests.length > 0);
     const paths = written.flatMap(({ backend, ...path }) =>
       backend ? [{ ...path, backend: { ...this.#refTo(backend), weight } }] : [],
     );
     return this.#route(host, [], {
-      ...place,
+      ...position,
       canary: { ...canary, ingress: objectKey(this.#ingress), paths },
     });
   }
@@ -149,33 +157,43 @@ class IngressTranslator {
   #report(reason: Reason, message: string, source: 'spec' | 'annotations' = 'spec'): void {
     const problem = { reason, message };
     this.#problems.set(message, problem);
-    if (source === 'annotations') this.#ofAnnotations.add(problem);
+    if (source === 'annotations') this.#annotationProblems.add(problem);
   }
 
   #reportPartialRedirects(): void {
     const takesAll = ({ path, pathType }: Path) =>
       pathType !== 'Exact' && /^\/\??(?:\(?\.\*\)?)?$/.test(path);
     if (this.#ingress.rules.every(({ paths }) => paths.length === 0 || paths.some(takesAll))) return;
-    const { reason, message } = differs(
+    const { reason, message } = nginxDifference(
       'It redirects only its own paths. ingress-nginx would add the path / unless another Ingress has it.',
     );
     this.#report(reason, message);
   }
 
-  #routesOf(host: string | undefined, paths: readonly Path[], place: IngressOrigin): readonly IngressRoute[] {
+  #routesOf(
+    host: string | undefined,
+    paths: readonly Path[],
+    position: IngressOrigin,
+  ): readonly IngressRoute[] {
     const { redirectsToHttps, hostClosure, aliases } = this.#settings;
     const tls = this.#tlsOf(host);
-    const origin = { ...place, secretName: tls?.secretName, hasTls: tls !== undefined, hostClosure, aliases };
+    const origin = {
+      ...position,
+      secretName: tls?.secretName,
+      hasTls: tls !== undefined,
+      hostClosure,
+      aliases,
+    };
     const headers = hostConditions(host);
-    const own = paths.map((path) => this.#ruleOf(path, headers));
+    const pathRules = paths.map((path) => this.#ruleOf(path, headers));
     if (this.#settings.isPassthrough === true && !this.#isClosed)
-      return this.#passThrough(host, paths, own, place);
-    const served = [...own, ...this.#appRoot(headers)];
+      return this.#passThrough(host, paths, pathRules, position);
+    const served = [...pathRules, ...this.#appRoot(headers)];
     if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && tls === undefined)) {
       const lacksRedirect = redirectsToHttps === 'WithTls' && !paths.every(isAcmeChallenge);
       return [this.#route(host, served, { ...origin, lacksRedirect })];
     }
-    const plain = served.flatMap((record) => {
+    const httpRules = served.flatMap((record) => {
       if (record.written && isAcmeChallenge(record.written)) return [record];
       // Without a certificate, a trusted proxy in front may end TLS, and a redirect would be a loop.
       const behindProxy = tls === undefined ? [withHttpsHeader(record)] : [];
@@ -183,21 +201,24 @@ class IngressTranslator {
     });
     return [
       this.#route(host, served, { ...origin, protocol: 'HTTPS' }),
-      this.#route(host, plain, { ...origin, protocol: 'HTTP' }),
+      this.#route(host, httpRules, { ...origin, protocol: 'HTTP' }),
     ];
   }
 
-  /** The server has the certificate and may verify clients itself, so no request reaches it in another way. */
+  /**
+   * Returns the routes for `ssl-passthrough`. The backend has the certificate and may verify clients itself, so no
+   * request may reach it in another way: the HTTPS rules get no backend, and HTTP is redirected.
+   */
   #passThrough(
     host: string | undefined,
     paths: readonly Path[],
     rules: readonly Rule[],
-    place: IngressOrigin,
+    position: IngressOrigin,
   ): readonly IngressRoute[] {
-    const root =
+    const rootBackend =
       host?.startsWith('*') === false ? paths.find(({ path }) => path === '/')?.backend : undefined;
     const annotation = `The annotation ${nginxPrefix}ssl-passthrough`;
-    if (root === undefined)
+    if (rootBackend === undefined)
       this.#report(
         'PathClosed',
         `${annotation} needs a host without a wildcard, and the path /. Requests for other rules fail.`,
@@ -206,10 +227,10 @@ class IngressTranslator {
     const { redirectsToHttps } = this.#settings;
     if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && !this.#tlsOf(host)))
       this.#report('DiffersFromNginx', `${annotation} always redirects HTTP to HTTPS here.`, 'annotations');
-    const passthrough = root && { ...this.#refTo(root), needsTls: false };
+    const passthrough = rootBackend && { ...this.#refTo(rootBackend), needsTls: false };
     const closed = rules.map((record) => ({ ...record, ...makeRule(record.rule.matches, {}) }));
     // Other Ingresses of the host may rely on its certificate.
-    const origin = { ...place, secretName: this.#tlsOf(host)?.secretName };
+    const origin = { ...position, secretName: this.#tlsOf(host)?.secretName };
     return [
       this.#route(host, closed, { ...origin, protocol: 'HTTPS', passthrough }),
       this.#route(host, rules.map(redirectToHttps), { ...origin, protocol: 'HTTP' }),
@@ -229,39 +250,40 @@ class IngressTranslator {
   #appRoot(headers: Headers): readonly Rule[] {
     const { appRoot } = this.#settings;
     if (appRoot === undefined || this.#isClosed) return [];
-    const treatment = this.#follow('app-root', '/', translateRedirect(appRoot, 302));
-    return [makeRule([{ path: { type: 'Exact', value: '/' }, headers, queryParams: [] }], treatment ?? {})];
+    const behaviour = this.#applyTarget('app-root', '/', translateRedirect(appRoot, 302));
+    return [makeRule([{ path: { type: 'Exact', value: '/' }, headers, queryParams: [] }], behaviour ?? {})];
   }
 
-  #ruleOf({ backend, ...whole }: Path, headers: Headers): Rule {
+  #ruleOf({ backend, ...ingressPath }: Path, headers: Headers): Rule {
     const { usesRegex, rewriteTarget } = this.#settings;
     const isProtected = this.#protections.length > 0;
-    const own = translatePath(whole, usesRegex || rewriteTarget !== undefined);
-    const [path, { pathType }] = [whole.path.slice(0, 1024), whole];
-    const isSupported = typeof own !== 'string';
+    const translated = translatePath(ingressPath, usesRegex || rewriteTarget !== undefined);
+    const [path, { pathType }] = [ingressPath.path.slice(0, 1024), ingressPath];
+    const isSupported = typeof translated !== 'string';
     const start = startOfPattern(path);
     if (!isSupported) {
       const effect = isProtected ? `Requests that begin with ${start} fail` : 'It gets no requests';
-      this.#report('PathClosed', `The path ${path} ${own}. ${effect}.`);
+      this.#report('PathClosed', `The path ${path} ${translated}. ${effect}.`);
     }
-    // A rule without a backend keeps its requests from a wider one, which may lack the protection.
+    // A protected path that we do not support still gets a match, without a backend. Otherwise a wider rule, which may
+    // lack the protection, would get its requests.
     const match = isSupported
-      ? own
+      ? translated
       : isProtected
-        ? { ...matchStart(start), prefixLength: path.length }
+        ? { ...matchPathsStartingWith(start), prefixLength: path.length }
         : undefined;
     const isPattern = usesRegex || (rewriteTarget ?? path) !== path;
     const closedStart = isProtected && !isSupported ? start : undefined;
     const written = { path, pathType, isPattern, isProtected, match, closedStart };
-    const treatment = isSupported && !this.#isClosed ? this.#treat(written, backend) : {};
+    const behaviour = isSupported && !this.#isClosed ? this.#behaviourOf(written, backend) : {};
     return {
-      ...makeRule(match ? [{ ...match, headers, queryParams: [] }] : [], treatment),
+      ...makeRule(match ? [{ ...match, headers, queryParams: [] }] : [], behaviour),
       written,
       isProtected,
     };
   }
 
-  #treat(written: WrittenPath, backend: IngressBackend | undefined): Treatment {
+  #behaviourOf(written: WrittenPath, backend: IngressBackend | undefined): RuleBehaviour {
     const {
       redirect,
       rewriteTarget = written.path,
@@ -275,12 +297,12 @@ class IngressTranslator {
     const backendRefs = backend ? [this.#refTo(backend)] : [];
     if (isAcmeChallenge(written)) return { backendRefs };
     const target = redirect
-      ? this.#follow(
+      ? this.#applyTarget(
           redirect.annotation,
           path,
           translateRedirect(redirect.url, redirect.status, isPattern ? path : '/'),
         )
-      : this.#follow('rewrite-target', path, translateRewrite(rewriteTarget, written));
+      : this.#applyTarget('rewrite-target', path, translateRewrite(rewriteTarget, written));
     if (target === undefined) return {};
     const actions = { ...target.actions, ...(responseHeaders.length > 0 && { responseHeaders }) };
     if (redirect ?? actions.redirect) return { ...target, actions };
@@ -294,7 +316,15 @@ class IngressTranslator {
     };
   }
 
-  #follow(annotation: string, path: string, target: Target | string): Treatment | undefined {
+  /**
+   * Turns a translated rewrite or redirect into filters and actions. If it is an error text, reports that and returns
+   * undefined.
+   */
+  #applyTarget(
+    annotation: string,
+    path: string,
+    target: RewriteOrRedirect | string,
+  ): RuleBehaviour | undefined {
     if (typeof target === 'string') {
       this.#report(
         'PathClosed',
@@ -385,7 +415,7 @@ function redirectToHttps(record: Rule): Rule {
 
 function makeRule(
   matches: readonly HttpRouteMatch[],
-  { backendRefs = [], authRefs = [], ...rest }: Treatment,
+  { backendRefs = [], authRefs = [], ...rest }: RuleBehaviour,
 ): Rule {
   const shares = backendRefs.map(({ weight }) => ({ weight, filters: [] }));
   return {
@@ -396,7 +426,10 @@ function makeRule(
   };
 }
 
-/** The L7 switch keeps this header only from a trusted proxy. */
+/**
+ * Makes a rule match only requests with `X-Forwarded-Proto: https`. Clients cannot forge that, because the L7 switch
+ * keeps this header only from a trusted proxy.
+ */
 function withHttpsHeader(record: Rule): Rule {
   const header = { type: 'Exact', name: 'X-Forwarded-Proto', value: 'https' } as const;
   const matches = record.rule.matches.map((match) => ({ ...match, headers: [...match.headers, header] }));

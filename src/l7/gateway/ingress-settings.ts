@@ -22,7 +22,7 @@ export interface IngressSettings {
   usesRegex: boolean;
   rewriteTarget?: string;
   appRoot?: string;
-  /** It replaces the backends. */
+  /** A redirect with which all paths respond, instead of using their backends. */
   redirect?: { readonly annotation: string; readonly url: string; readonly status: RedirectStatus };
   timeoutSeconds?: number;
   sourceRanges?: SourceRanges;
@@ -40,6 +40,7 @@ export interface IngressSettings {
   isCanary: boolean;
   /** Set if it is a canary, and its class serves them. */
   canary?: Omit<Canary, 'ingress'>;
+  // Set if an annotation that we cannot apply may protect paths of the whole host. Requests for those paths then fail.
   hostClosure?: IngressOrigin['hostClosure'];
   aliases?: readonly string[];
   readonly filters: HttpRouteFilter[];
@@ -48,29 +49,36 @@ export interface IngressSettings {
 
 /** What the effect of an annotation depends on: the permissions of the class, and its Gateway. */
 export interface IngressContext extends IngressPermissions {
-  /** Set if SNAT hides the clients of the Gateway. It says how to end that, as the end of a sentence. */
+  /**
+   * Set if SNAT hides the client addresses from the Gateway. It is advice on how to keep them, for the end of a
+   * message.
+   */
   readonly snatRemedy?: string | undefined;
 }
 
-/** Each text is the rest of a sentence about the annotation. */
-export type Effect = { readonly closes: string } | { readonly warns: string } | undefined | void;
+/**
+ * The outcome of reading an annotation: `closes` makes all requests of the Ingress fail, `warns` gives a warning, and
+ * nothing means that it is applied. Each text continues "The annotation NAME …".
+ */
+export type AnnotationEffect = { readonly closes: string } | { readonly warns: string } | undefined | void;
 
 /** Returns the value of another annotation, by its name without the prefix. */
-export type OtherAnnotation = (name: string) => string | undefined;
+export type AnnotationLookup = (name: string) => string | undefined;
 
-export type Reader = (
+/** Applies the value of one annotation to the settings. */
+export type AnnotationReader = (
   value: string,
   settings: IngressSettings,
-  other: OtherAnnotation,
+  annotationOf: AnnotationLookup,
   context: IngressContext,
-) => Effect;
+) => AnnotationEffect;
 
 /** Returns the end of a sentence that says how to give a class a permission. */
 export function advisePermission(chartValue: string, annotation: string): string {
   return `set the chart value ingress.${chartValue}, or give the IngressClass the annotation ${apiGroup}/${annotation}: "true"`;
 }
 
-/** The spellings that Go accepts. */
+/** Accepts the spellings of Go's `strconv.ParseBool`, which ingress-nginx uses. */
 export function isTrue(value: string): boolean {
   return /^(?:1|t|true)$/i.test(value);
 }
@@ -88,7 +96,7 @@ export function readCount(value: string | undefined): number | undefined {
   return /^\+?\d{1,15}$/.test(value ?? '') ? Number(value) : undefined;
 }
 
-export const listRule = 'must list up to 1000 networks, such as 192.0.2.0/24';
+export const cidrListRule = 'must list up to 1000 networks, such as 192.0.2.0/24';
 
 /** Returns undefined if the list is malformed. As in nginx, a network may have host bits. */
 export function readCidrs(value: string): readonly Cidr[] | undefined {

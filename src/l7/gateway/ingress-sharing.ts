@@ -2,32 +2,37 @@
 import { objectKey } from '#base';
 import type { GatewayRecord } from '#cluster';
 import { attachRoutes } from './attached-listeners.ts';
-import { isOfIngress, type IngressRoute, type LabelsOf } from './attachment.ts';
+import { isIngressRoute, type IngressRoute, type LabelsOf } from './attachment.ts';
 import { sharesHosts } from './ingress-hosts.ts';
 import { validateListeners } from './listeners.ts';
 
-/** It is read only if a class shares hosts. */
-export interface SharingWorld {
+/** These lookups are needed only if an IngressClass lets namespaces share a host. */
+export interface HostSharingLookups {
   gateway(key: string): GatewayRecord | undefined;
   readonly labelsOf: LabelsOf;
 }
 
-/** An Ingress that the Gateway refuses stays with its namespace, or it could change the ranks of the host's paths. */
+/**
+ * Groups the routes by Gateway and host. Namespaces that share a host form one group. A route that the Gateway does not
+ * admit is grouped only with those of its own namespace, so that it cannot change the ranks of other namespaces' paths.
+ */
 export function groupByHost(
   routes: readonly IngressRoute[],
-  world: SharingWorld,
+  lookups: HostSharingLookups,
 ): readonly (readonly IngressRoute[])[] {
   const gateways = Map.groupBy(routes, ({ parentRefs }) => parentRefs.map(objectKey).join());
-  return [...gateways].flatMap(([key, own]) => {
-    const gateway = own.some(sharesHosts) ? world.gateway(key) : undefined;
-    const admitted = new Set(gateway && listAdmitted(gateway, own, world.labelsOf).map(claimOf));
+  return [...gateways].flatMap(([key, gatewayRoutes]) => {
+    const gateway = gatewayRoutes.some(sharesHosts) ? lookups.gateway(key) : undefined;
+    const admitted = new Set(
+      gateway && listAdmitted(gateway, gatewayRoutes, lookups.labelsOf).map(namespacedHost),
+    );
     const hostOf = (route: IngressRoute): string =>
-      admitted.has(claimOf(route)) ? route.hostnames.join() : claimOf(route);
-    return [...Map.groupBy(own, hostOf).values()];
+      admitted.has(namespacedHost(route)) ? route.hostnames.join() : namespacedHost(route);
+    return [...Map.groupBy(gatewayRoutes, hostOf).values()];
   });
 }
 
-function claimOf({ namespace, hostnames }: IngressRoute): string {
+function namespacedHost({ namespace, hostnames }: IngressRoute): string {
   return `${namespace}/${hostnames.join()}`;
 }
 
@@ -37,7 +42,7 @@ function listAdmitted(
   labelsOf: LabelsOf,
 ): readonly IngressRoute[] {
   const listeners = validateListeners(gateway, { hasSwitches: true });
-  return attachRoutes(gateway, routes, { listeners, labelsOf }).flatMap((one) =>
-    one.routes.filter(isOfIngress),
+  return attachRoutes(gateway, routes, { listeners, labelsOf }).flatMap((listener) =>
+    listener.routes.filter(isIngressRoute),
   );
 }

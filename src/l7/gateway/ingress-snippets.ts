@@ -1,4 +1,7 @@
-/** Reads snippets of nginx configuration. A directive that is not known to be harmless may protect something. */
+/**
+ * Reads snippets of nginx configuration. We apply only directives that set headers. Any other directive that is not
+ * known to be harmless may protect something, so the caller makes the requests of its Ingress fail.
+ */
 import type { ResponseHeader } from '#api';
 import { startOfPattern } from './ingress-paths.ts';
 
@@ -12,7 +15,7 @@ interface Directive {
 export interface Snippet {
   /** An empty value removes the header. */
   readonly requestHeaders: { readonly name: string; readonly value: string }[];
-  /** Those that it sets to their usual values, in lower case. */
+  /** The request headers that the snippet sets to the values that they have anyway, in lower case. */
   readonly passedHeaders: string[];
   readonly responseHeaders: ResponseHeader[];
   /** The names of the harmless directives that have no effect. */
@@ -31,7 +34,7 @@ const harmless = new RegExp(
 );
 
 /** The values of `proxy_set_header` that say what every server gets anyway. */
-const sentToAll: Readonly<Record<string, RegExp>> = {
+const usualHeaderValues: Readonly<Record<string, RegExp>> = {
   'x-real-ip': /^\$remote_addr$/,
   'x-forwarded-for': /^\$(?:remote_addr|proxy_add_x_forwarded_for)$/,
   'x-forwarded-host': /^\$(?:(?:best_)?http_)?host$/,
@@ -43,12 +46,12 @@ const sentToAll: Readonly<Record<string, RegExp>> = {
   cookie: /^\$http_cookie$/,
   connection: /^(?:|upgrade|keep-alive|\$connection_upgrade|\$http_connection)$/i,
 };
-const sentToServers = new Map(
-  Object.entries({ ...sentToAll, host: /^\$(?:(?:best_)?http_)?host$/, upgrade: /^\$http_upgrade$/ }),
+const usualForBackends = new Map(
+  Object.entries({ ...usualHeaderValues, host: /^\$(?:(?:best_)?http_)?host$/, upgrade: /^\$http_upgrade$/ }),
 );
-const sentToLogins = new Map(
+const usualForAuthServers = new Map(
   Object.entries({
-    ...sentToAll,
+    ...usualHeaderValues,
     'x-forwarded-method': /^\$request_method$/,
     'x-original-method': /^\$request_method$/,
     'x-forwarded-uri': /^\$request_uri$/,
@@ -58,35 +61,43 @@ const sentToLogins = new Map(
   }),
 );
 
-/** Returns the rest of a sentence about the annotation if the snippet may protect something. */
+/**
+ * If the snippet may protect something, returns the reason as text that continues "The annotation NAME …".
+ * @param receiver who gets the requests that the snippet changes: the backend (`Server`), or the server of `auth-url`
+ * (`Login`)
+ */
 export function readSnippet(text: string, receiver: 'Server' | 'Login'): Snippet | string {
   const directives = parseDirectives(text);
   if (directives === undefined) return 'is not valid configuration for nginx';
   const snippet: Snippet = { requestHeaders: [], passedHeaders: [], responseHeaders: [], ignored: new Set() };
-  const sent = receiver === 'Login' ? sentToLogins : sentToServers;
+  const usualValues = receiver === 'Login' ? usualForAuthServers : usualForBackends;
   for (const directive of directives) {
     const { name, words, block } = directive;
     const [header = '', value = '-'] = words;
-    const isSent =
-      name === 'proxy_set_header' && words.length === 2 && sent.get(header.toLowerCase())?.test(value);
-    if (isSent === true) snippet.passedHeaders.push(header.toLowerCase());
+    const isUsualValue =
+      name === 'proxy_set_header' && words.length === 2 && usualValues.get(header.toLowerCase())?.test(value);
+    if (isUsualValue === true) snippet.passedHeaders.push(header.toLowerCase());
     if (block === undefined && harmless.test(name)) snippet.ignored.add(name);
-    else if (block !== undefined || !(isSent || (receiver === 'Server' && takeHeaders(directive, snippet))))
+    else if (
+      block !== undefined ||
+      !(isUsualValue || (receiver === 'Server' && takeHeaders(directive, snippet)))
+    )
       return `has "${`${name} ${header}`.trim().slice(0, 60)}", which the L7 switch cannot follow, and which may protect something`;
   }
   return snippet;
 }
 
 /** Returns the beginnings of the paths at which a `server-snippet` may turn clients away. */
-export function findGuardedStarts(text: string): readonly string[] {
-  const refuses =
+export function findProtectedPrefixes(text: string): readonly string[] {
+  const restrictingDirective =
     /^(?:deny|return|rewrite|internal|include|limit_except|auth_\w+|ssl_verify_client|secure_link|\w+_by_lua\w*)$/;
   const starts = parseDirectives(text)?.flatMap(({ name, words, block = [] }) => {
     const all = [name, ...words, ...block];
     // A permanent redirect moves a site, while a temporary one may lead to a login.
-    const isInert = (at: number): boolean =>
-      /^(?:off|301|308)$/.test(all[at + 1] ?? '') || (all[at] === 'rewrite' && all[at + 3] === 'permanent');
-    if (!all.some((word, at) => refuses.test(word) && !isInert(at))) return [];
+    const isInert = (index: number): boolean =>
+      /^(?:off|301|308)$/.test(all[index + 1] ?? '') ||
+      (all[index] === 'rewrite' && all[index + 3] === 'permanent');
+    if (!all.some((word, index) => restrictingDirective.test(word) && !isInert(index))) return [];
     const path = name === 'location' ? (words.at(-1) ?? '') : '';
     if (words[0] === '~') return path.startsWith('^') ? startOfPattern(path.slice(1)) : '/';
     if (words[0] === '~*') return path.startsWith('^') ? listCases(startOfPattern(path.slice(1))) : '/';
@@ -95,24 +106,29 @@ export function findGuardedStarts(text: string): readonly string[] {
   return starts === undefined || starts.includes('/') || starts.length > 64 ? ['/'] : [...new Set(starts)];
 }
 
-/** Every spelling of `/ab` begins with `/ab`, `/A` or `/aB`. */
+/** Returns prefixes that cover all letter cases of a text: every spelling of `/ab` begins with `/ab`, `/A` or `/aB`. */
 function listCases(start: string): readonly string[] {
   const lower = start.toLowerCase();
   return [
     lower,
-    ...[...lower.matchAll(/[a-z]/g)].map((one) => lower.slice(0, one.index) + one[0].toUpperCase()),
+    ...[...lower.matchAll(/[a-z]/g)].map((letter) => lower.slice(0, letter.index) + letter[0].toUpperCase()),
   ];
 }
 
-/** Whether a rule may change a header. Routes share connections, so none may change where a message ends. */
-export function isChangeable(name: string): boolean {
+/**
+ * Whether a rule may change a header. Routes share their connections to servers, so no rule may change the headers that
+ * say where a message ends.
+ */
+export function isChangeableHeader(name: string): boolean {
   return /^[\w.-]{1,256}$/.test(name) && !/^(?:content-length|transfer-encoding)$/i.test(name);
 }
 
-/** Returns false unless the directive only gives headers fixed values. */
+/**
+ * Adds the headers of a directive to the snippet. Returns false unless the directive only gives headers fixed values.
+ */
 function takeHeaders({ name: directive, words }: Directive, snippet: Snippet): boolean {
   const isFixed = ({ name, value }: Omit<ResponseHeader, 'action'>): boolean =>
-    isChangeable(name) &&
+    isChangeableHeader(name) &&
     !/^(?:-.*|host|connection|upgrade)$/i.test(name) &&
     /^[ -#%-~]{0,4096}$/.test(value);
   // A long Content-Security-Policy is often written on several lines.
@@ -155,16 +171,16 @@ function parseDirectives(text: string): readonly Directive[] | undefined {
   const tokens = text.match(token) ?? [];
   const directives: Directive[] = [];
   let [pending, depth]: [string[], number] = [[], 0];
-  for (const one of tokens.filter((each) => !/^[\s#]/.test(each))) {
-    const word = (/^["']/.test(one) ? one.slice(1, -1) : one).replaceAll(/\\(["'\\])/g, '$1');
+  for (const lexeme of tokens.filter((each) => !/^[\s#]/.test(each))) {
+    const word = (/^["']/.test(lexeme) ? lexeme.slice(1, -1) : lexeme).replaceAll(/\\(["'\\])/g, '$1');
     if (depth > 0) directives.at(-1)?.block?.push(word);
-    else if (one === '}') return undefined;
-    else if (one === ';' || one === '{') {
+    else if (lexeme === '}') return undefined;
+    else if (lexeme === ';' || lexeme === '{') {
       const [name = '', ...words] = pending;
-      directives.push({ name, words, ...(one === '{' && { block: [] }) });
+      directives.push({ name, words, ...(lexeme === '{' && { block: [] }) });
       pending = [];
     } else pending.push(word);
-    depth += Number(one === '{') - Number(one === '}');
+    depth += Number(lexeme === '{') - Number(lexeme === '}');
   }
   return tokens.join('') === text && depth === 0 && pending.length === 0 ? directives : undefined;
 }

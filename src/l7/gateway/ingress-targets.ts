@@ -1,4 +1,7 @@
-/** The rewrites and redirects of an Ingress. A filter does what it can, because it needs no regular expression. */
+/**
+ * Translates the rewrites and redirects of an Ingress. Where possible, the result is a filter of the Gateway API,
+ * because that needs no regular expression. Otherwise it is an action with a template.
+ */
 import {
   findCaptureProblem,
   parseTemplate,
@@ -10,7 +13,7 @@ import {
 import type { WrittenPath } from '#cluster';
 import { splitPattern, toPattern } from './ingress-paths.ts';
 
-export interface Target extends Pick<IngressActions, 'pattern' | 'rewrite' | 'redirect'> {
+export interface RewriteOrRedirect extends Pick<IngressActions, 'pattern' | 'rewrite' | 'redirect'> {
   readonly filter?: HttpRouteFilter;
 }
 
@@ -25,21 +28,22 @@ export function isUrl(template: string): boolean {
   return /^(?:https?|\$scheme):\/\/./i.test(template);
 }
 
-/** Returns the rest of a sentence about the annotation if it is not supported. */
-export function translateRewrite(target: string, written: WrittenPath): Target | string {
+/** If `rewrite-target` is not supported, returns the reason as text that continues "The annotation NAME …". */
+export function translateRewrite(target: string, written: WrittenPath): RewriteOrRedirect | string {
   const { path, match, isProtected } = written;
   if (target === path) return {};
   if (isUrl(target))
     return withGroups(target, path, {
       redirect: { status: 302, location: target.replace(/\?$/, ''), keepsQuery: !target.endsWith('?') },
     });
-  const change = (to: HttpPathChange): Target => ({
+  const change = (to: HttpPathChange): RewriteOrRedirect => ({
     filter: { type: 'URLRewrite', urlRewrite: { path: to } },
   });
   if (plainPath.test(target)) return change({ type: 'ReplaceFullPath', replaceFullPath: target });
   const [, start = '$', group] = /^(.*\/)\$(\d)$/.exec(target) ?? [];
   const { restGroup, ending } = splitPattern(path) ?? {};
-  // A protected `/app/?(.*)` also gets `/apple`.
+  // A protected path gets all that nginx would give it, so `/app/?(.*)` also gets `/apple`. Replacing a prefix of whole
+  // segments cannot rewrite that.
   const isBySegments = match?.path.type === 'PathPrefix' && !(isProtected && ending === '/?(.*)');
   if (isBySegments && Number(group) === restGroup && plainPath.test(start))
     return change({ type: 'ReplacePrefixMatch', replacePrefixMatch: start });
@@ -47,8 +51,12 @@ export function translateRewrite(target: string, written: WrittenPath): Target |
 }
 
 /** @param location a URL or a path */
-export function translateRedirect(location: string, statusCode: RedirectStatus, path = '/'): Target | string {
-  const to = (settings: Omit<HttpFilterSettings<'RequestRedirect'>, 'statusCode'>): Target => ({
+export function translateRedirect(
+  location: string,
+  statusCode: RedirectStatus,
+  path = '/',
+): RewriteOrRedirect | string {
+  const to = (settings: Omit<HttpFilterSettings<'RequestRedirect'>, 'statusCode'>): RewriteOrRedirect => ({
     filter: { type: 'RequestRedirect', requestRedirect: { ...settings, statusCode } },
   });
   const whole = (replaceFullPath: string) => ({
@@ -71,7 +79,11 @@ export function translateRedirect(location: string, statusCode: RedirectStatus, 
   });
 }
 
-function withGroups(template: string, path: string, target: Target): Target | string {
+/**
+ * Adds the path as a regular expression if the template uses its capture groups. Returns an error text if either is not
+ * supported.
+ */
+function withGroups(template: string, path: string, target: RewriteOrRedirect): RewriteOrRedirect | string {
   const parts = parseTemplate(template);
   if (parts === undefined) return templateRule;
   if (!parts.some((part) => 'group' in part)) return target;

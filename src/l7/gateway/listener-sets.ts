@@ -1,6 +1,6 @@
 /**
- * A ListenerSet's listeners join their Gateway's record, so ports, attachment and quotas have no second path. The
- * Gateway's reconcile also writes the statuses of its ListenerSets.
+ * The listeners of a ListenerSet are added to the record of its Gateway, so the code for ports, attachment and quotas
+ * treats them like the Gateway's own. The Gateway's reconcile also writes the statuses of its ListenerSets.
  */
 import { isSameList, memoizeWith, objectKey } from '#base';
 import type { GatewayRecord, ListenerSetRecord } from '#cluster';
@@ -8,8 +8,8 @@ import { admitsNamespace, type LabelsOf } from './attachment.ts';
 import { compareAge } from './compare-age.ts';
 
 /**
- * Returns a Gateway that also has the listeners of the ListenerSets that it allows, after its own and oldest first.
- * The same objects give the same object.
+ * Returns a Gateway that also has the listeners of the ListenerSets that it allows, after its own and oldest first. The
+ * result is memoized, so the same inputs return the identical object.
  * @param all the ListenerSets that name the Gateway
  */
 export function withListenerSets(
@@ -39,7 +39,10 @@ const addListeners = memoizeWith(
   isSameList,
 );
 
-/** A ListenerSet as others read it. Of its status, only the generation matters, for the quotas. */
+/**
+ * Reduces the status of a ListenerSet to the condition `Accepted`. The quotas need its `observedGeneration` to tell
+ * whether the ListenerSet was edited; other readers need nothing of the status.
+ */
 export function listenerSetOutline(set: ListenerSetRecord): ListenerSetRecord {
   const conditions = set.status.conditions.filter(({ type }) => type === 'Accepted');
   return { ...set, status: { conditions, listeners: [] } };

@@ -19,7 +19,7 @@ const servedProtocols: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The protocols that need an L7 switch to inspect the traffic. Their listeners can share a port. */
-const readByOthers = ['HTTP', 'HTTPS', 'TLS'];
+const switchProtocols = ['HTTP', 'HTTPS', 'TLS'];
 
 export interface ListenerRules {
   /** Whether the cluster has L7 switches. */
@@ -45,31 +45,44 @@ export const enableSwitch = 'Set the chart value switch.enabled=true.';
 
 /** Whether a listener is served by L7 switches. */
 export function needsSwitch({ protocol }: Pick<GatewayListener, 'protocol'>): boolean {
-  return readByOthers.includes(protocol);
+  return switchProtocols.includes(protocol);
 }
 
-type Addressed = Pick<GatewayRecord, 'annotations'> & { status: Pick<GatewayRecord['status'], 'addresses'> };
+type AddressedGateway = Pick<GatewayRecord, 'annotations'> & {
+  status: Pick<GatewayRecord['status'], 'addresses'>;
+};
 type Pools = Parameters<typeof listNodeAddresses>[0];
 
-/** Returns the `forwarding` that keeps client addresses. Another is rejected, and SNAT then stays in force. */
-export function methodOf({ status }: Addressed, pools: Pools = []): 'NAT' | 'DR' {
+/**
+ * Returns the value of the annotation `forwarding` with which a Gateway keeps its client addresses: NAT if it has or
+ * will get the address of a node, and otherwise DR. The other method is rejected for it, and SNAT then stays in force.
+ */
+export function clientPreservingMethod({ status }: AddressedGateway, pools: Pools = []): 'NAT' | 'DR' {
   const all = [...pools];
   const defaults = status.addresses.length === 0 ? all.filter(({ spec }) => spec.default) : [];
-  const willGet = defaults.length > 0 && defaults.every(({ spec }) => spec.announce?.node);
-  const has = listNodeAddresses(all).some((ip) => status.addresses.some(({ value }) => value === ip));
-  return has || willGet ? 'NAT' : 'DR';
+  const willGetNodeAddress = defaults.length > 0 && defaults.every(({ spec }) => spec.announce?.node);
+  const hasNodeAddress = listNodeAddresses(all).some((ip) =>
+    status.addresses.some(({ value }) => value === ip),
+  );
+  return hasNodeAddress || willGetNodeAddress ? 'NAT' : 'DR';
 }
 
 /** Whether the L7 switches of a cluster see the clients of a Gateway, instead of the directors. */
 export function keepsClientAddresses(
-  { annotations }: Pick<Addressed, 'annotations'>,
+  { annotations }: Pick<AddressedGateway, 'annotations'>,
   method: string,
 ): boolean {
   return annotations[`${apiGroup}/forwarding`]?.replace(/^TUN$/, 'DR') === method;
 }
 
-/** Returns undefined if a Gateway of a cluster sees its clients, and otherwise the end of a sentence on how it can. */
-export function findSnatRemedy(gateway: Pick<Addressed, 'annotations'>, method: string): string | undefined {
+/**
+ * Returns undefined if a Gateway of a cluster sees its client addresses. If SNAT hides them, returns advice on how to
+ * keep them, for the end of a message.
+ */
+export function findSnatRemedy(
+  gateway: Pick<AddressedGateway, 'annotations'>,
+  method: string,
+): string | undefined {
   return keepsClientAddresses(gateway, method)
     ? undefined
     : `give the Gateway the annotation ${apiGroup}/forwarding: ${method} (for the chart's Gateway, in ingress.gatewayAnnotations)`;
@@ -86,14 +99,15 @@ export function validateListeners(
   rules: ListenerRules,
 ): readonly ValidatedListener[] {
   const { listeners, quotas = defaultQuotas } = gateway;
-  const own = listeners.filter(({ origin }) => origin === undefined);
-  const users = Map.groupBy(own, socketOf);
-  const added = own.length < listeners.length ? new AddedListeners(own, rules, quotas) : undefined;
+  const ownListeners = listeners.filter(({ origin }) => origin === undefined);
+  const listenersByPort = Map.groupBy(ownListeners, socketOf);
+  const added =
+    ownListeners.length < listeners.length ? new AddedListeners(ownListeners, rules, quotas) : undefined;
   return listeners.map((listener) => {
     const { allowedKinds } = listener;
     const served = routeKindsOf(listener, rules).map((kind) => ({ group: gatewayType.group, kind }));
     const isSupported = ({ group, kind }: RouteKind) =>
-      served.some((own) => own.group === group && own.kind === kind);
+      served.some((servedKind) => servedKind.group === group && servedKind.kind === kind);
     const kinds = allowedKinds.length === 0 ? served : allowedKinds;
     return {
       listener,
@@ -103,7 +117,7 @@ export function validateListeners(
         problemOfProtocol(listener, rules) ??
         (listener.origin
           ? added?.admit(listener)
-          : problemOfPort(listener, users.get(socketOf(listener)) ?? [], rules)) ??
+          : problemOfPort(listener, listenersByPort.get(socketOf(listener)) ?? [], rules)) ??
         problemOfProtection(listener, gateway),
     };
   });
@@ -117,7 +131,10 @@ export function lacksPublicAddress({
   return restrictedRoutability !== undefined && addresses.length === 0;
 }
 
-/** A protection that we cannot apply closes what it protects. */
+/**
+ * A listener serves nobody if it asks for a protection that we cannot apply: filters, or an address of restricted
+ * routability.
+ */
 function problemOfProtection(
   { hasFilters }: GatewayListener,
   gateway: Parameters<typeof lacksPublicAddress>[0],
@@ -132,10 +149,11 @@ function problemOfProtection(
 }
 
 /**
- * Whether a listener keeps its hosts from the wider listeners of its port. One that is closed for a protection does,
- * because a route that is attached to both would otherwise serve its clients without that protection.
+ * Whether a listener keeps the requests for its hosts from the port's listeners with wider hostnames. A valid listener
+ * does, and so does one that serves nobody because we cannot apply its protection. Otherwise a route that is attached
+ * to both listeners would serve those clients without that protection.
  */
-export function claimsHosts({ problem }: ValidatedListener): boolean {
+export function reservesHosts({ problem }: ValidatedListener): boolean {
   return problem === undefined || problem.reason === 'UnsupportedValue';
 }
 
@@ -171,20 +189,20 @@ function problemOfProtocol(listener: GatewayListener, rules: ListenerRules): Lis
  */
 function problemOfPort(
   listener: GatewayListener,
-  users: readonly GatewayListener[],
+  portListeners: readonly GatewayListener[],
   rules: ListenerRules,
 ): ListenerProblem | undefined {
-  if (users.every((user) => routeKindsOf(user, rules).length === 0)) return undefined;
-  const others = users.filter((other) => other !== listener);
-  const strangers = others.filter((other) => !canShare(listener, other));
-  if (strangers.length > 0) {
-    const names = strangers.map(({ name }) => name).join(', ');
+  if (portListeners.every((other) => routeKindsOf(other, rules).length === 0)) return undefined;
+  const others = portListeners.filter((other) => other !== listener);
+  const incompatible = others.filter((other) => !canShare(listener, other));
+  if (incompatible.length > 0) {
+    const names = incompatible.map(({ name }) => name).join(', ');
     const message = `Port ${listener.port} is also the port of listener ${names}, and only one can have it.`;
     return { reason: 'ProtocolConflict', message };
   }
-  const twins = others.filter(({ hostname }) => hostname === listener.hostname);
-  if (twins.length === 0) return undefined;
-  const names = twins.map(({ name }) => name).join(', ');
+  const sameHostname = others.filter(({ hostname }) => hostname === listener.hostname);
+  if (sameHostname.length === 0) return undefined;
+  const names = sameHostname.map(({ name }) => name).join(', ');
   const message = `Listener ${names} has the same port and host name, and only one can have them.`;
   return { reason: 'HostnameConflict', message };
 }
@@ -197,14 +215,15 @@ class AddedListeners {
   readonly #quotas: Quotas;
   #count = 0;
 
-  constructor(own: readonly GatewayListener[], rules: ListenerRules, quotas: Quotas) {
+  constructor(gatewayListeners: readonly GatewayListener[], rules: ListenerRules, quotas: Quotas) {
     this.#quotas = quotas;
-    for (const listener of own) if (routeKindsOf(listener, rules).length > 0) this.#take(listener);
+    for (const listener of gatewayListeners)
+      if (routeKindsOf(listener, rules).length > 0) this.#take(listener);
   }
 
   admit(listener: GatewayListener): ListenerProblem | undefined {
-    const users = this.#ports.get(socketOf(listener));
-    const [first] = users?.values() ?? [];
+    const portListeners = this.#ports.get(socketOf(listener));
+    const [first] = portListeners?.values() ?? [];
     // The other listener may belong to another tenant, so it is not named.
     const earlier = 'A listener of the Gateway or of an older ListenerSet has';
     if (first !== undefined && !canShare(listener, first))
@@ -212,27 +231,31 @@ class AddedListeners {
         reason: 'ProtocolConflict',
         message: `${earlier} port ${listener.port} for ${first.protocol}.`,
       };
-    if (users?.has(listener.hostname) === true)
+    if (portListeners?.has(listener.hostname) === true)
       return { reason: 'HostnameConflict', message: `${earlier} the same port and host name.` };
     const namespace = listener.origin?.set.namespace ?? '';
     const used = this.#namespaces.get(namespace) ?? { listeners: 0, ports: 0 };
-    const { namespace: own, gateway: all } = this.#quotas;
-    const isPortRefused = used.ports >= own.addedPorts || this.#ports.size >= all.ports;
-    const isFull = used.listeners >= own.addedListeners || this.#count >= all.listeners;
-    if (isFull || (users === undefined && isPortRefused)) {
+    const { namespace: namespaceQuota, gateway: gatewayQuota } = this.#quotas;
+    const isPortQuotaUsed = used.ports >= namespaceQuota.addedPorts || this.#ports.size >= gatewayQuota.ports;
+    const isFull = used.listeners >= namespaceQuota.addedListeners || this.#count >= gatewayQuota.listeners;
+    if (isFull || (portListeners === undefined && isPortQuotaUsed)) {
       const message =
-        `The ListenerSets of a namespace can add ${own.addedListeners} listeners and ` +
-        `${own.addedPorts} ports to a Gateway, up to ${all.listeners} and ${all.ports} in all.`;
+        `The ListenerSets of a namespace can add ${namespaceQuota.addedListeners} listeners and ` +
+        `${namespaceQuota.addedPorts} ports to a Gateway, up to ${gatewayQuota.listeners} and ${gatewayQuota.ports} in all.`;
       return { reason: 'TooManyListeners', message };
     }
-    this.#namespaces.set(namespace, { listeners: used.listeners + 1, ports: used.ports + (users ? 0 : 1) });
+    this.#namespaces.set(namespace, {
+      listeners: used.listeners + 1,
+      ports: used.ports + (portListeners ? 0 : 1),
+    });
     this.#take(listener);
     return undefined;
   }
 
   #take(listener: GatewayListener): void {
-    const users = this.#ports.get(socketOf(listener)) ?? new Map<string | undefined, GatewayListener>();
-    this.#ports.set(socketOf(listener), users.set(listener.hostname, listener));
+    const portListeners =
+      this.#ports.get(socketOf(listener)) ?? new Map<string | undefined, GatewayListener>();
+    this.#ports.set(socketOf(listener), portListeners.set(listener.hostname, listener));
     this.#count++;
   }
 }

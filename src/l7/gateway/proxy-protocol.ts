@@ -1,8 +1,14 @@
 import { formatCidr, networkOfHost, overlapsNetworks, type Cidr, type IpAddress } from '#base';
 
-/** Where the connections to a Gateway can come from without passing a proxy. */
-export interface Surroundings {
-  /** See `IngressContext`. */
+/**
+ * The sources from which connections can reach a Gateway without passing a proxy. None of them may be trusted to send
+ * the PROXY protocol.
+ */
+export interface ClusterNetworkContext {
+  /**
+   * Set if SNAT hides the client addresses from the Gateway. It is advice on how to keep them, for the end of a
+   * message.
+   */
   readonly snatRemedy: string | undefined;
   /** The addresses of directors and nodes. */
   readonly nodeAddresses: readonly IpAddress[];
@@ -11,11 +17,11 @@ export interface Surroundings {
 
 /**
  * A sender of the PROXY protocol can claim any client address, so only proxies may be listed.
- * @returns the rest of a sentence about `requests.proxyProtocolFrom` if it is rejected
+ * @returns why the list is rejected, as text that continues "requests.proxyProtocolFrom …", or undefined if it is valid
  */
 export function rejectProxySenders(
   senders: readonly Cidr[],
-  { snatRemedy, nodeAddresses, podCidrs }: Surroundings,
+  { snatRemedy, nodeAddresses, podCidrs }: ClusterNetworkContext,
 ): string | undefined {
   if (senders.length === 0) return undefined;
   if (snatRemedy !== undefined) return `needs the address of the proxy, which SNAT hides; ${snatRemedy}`;

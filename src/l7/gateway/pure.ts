@@ -1,13 +1,13 @@
 /** The part of `gateway` that pure code may import: certificates, host names, paths, schedulers and targets. */
-export { isForListener } from './certificate-remarks.ts';
-export { hostsAbove, sharedHostnames } from './hostnames.ts';
+export { isForListener } from './certificate-warnings.ts';
+export { matchingHostPatterns, sharedHostnames } from './hostnames.ts';
 export { countSegments, normalizePath, prefixOf } from './paths.ts';
-export { findWinner } from './tls-targets.ts';
+export { findConflictWinner } from './tls-targets.ts';
 export {
-  hasIdleShares,
-  idleShares,
-  isOfConnections,
-  keepsClients,
+  hasIneffectiveWeights,
+  ineffectiveWeightsMessage,
+  isConnectionField,
+  selectsByHash,
   requestFields,
   requestSchedulers,
 } from './request-policy.ts';

@@ -36,42 +36,45 @@ export const requestFields = [
 ] as const satisfies readonly (keyof PolicyFields)[];
 
 /** Whether a field applies only to connections to the L7 switches, and not to requests. */
-export function isOfConnections(field: string): boolean {
+export function isConnectionField(field: string): boolean {
   return !requestFields.some((name) => name === field);
 }
 
-/** The fields that count servers. A director would apply them to the L7 switches instead of the pods. */
+/**
+ * The policy fields that count healthy servers. For an HTTP listener, the director's servers are the L7 switches, so a
+ * director would count those instead of the pods.
+ */
 export const countingFields = [
   'quorum',
   'panicThresholdPercent',
 ] as const satisfies readonly (keyof PolicyFields)[];
 
 /** Whether a hash selects the server. A weight change would then move clients, and different ones on each L7 switch. */
-export function keepsClients({ scheduler = 'wrr', requests }: PolicyFields): boolean {
+export function selectsByHash({ scheduler = 'wrr', requests }: PolicyFields): boolean {
   return requests?.hashOn !== undefined || schedulerTraits(scheduler)?.weight === 'Buckets';
 }
 
 /** Whether a policy sets dynamic weights that have no effect, because a hash selects the server. */
-export function hasIdleShares(fields: PolicyFields): boolean {
-  return keepsClients(fields) && (fields.slowStart !== undefined || hasAdvisedWeights(fields));
+export function hasIneffectiveWeights(fields: PolicyFields): boolean {
+  return selectsByHash(fields) && (fields.slowStart !== undefined || hasAdvisedWeights(fields));
 }
 
-export const idleShares =
+export const ineffectiveWeightsMessage =
   'A hash selects the server, so slowStart and weightPolicy have no effect on requests.';
 
 /** Returns one message for each part of a policy that L7 switches do not apply. */
-export function limitsOfSwitches(fields: PolicyFields): readonly string[] {
-  const unread = Object.entries(fields).flatMap(([field, value]) =>
-    value !== undefined && isOfConnections(field) ? [field] : [],
+export function listUnappliedSettings(fields: PolicyFields): readonly string[] {
+  const connectionFields = Object.entries(fields).flatMap(([field, value]) =>
+    value !== undefined && isConnectionField(field) ? [field] : [],
   );
   const { scheduler, healthCheck, weightPolicy } = fields;
   const check = healthCheck && probeSpecOf(healthCheck);
   const needsSecrets = check?.ok === true && tlsReferences(check.spec?.tls) !== undefined;
   return [
-    ...(unread.length === 0
+    ...(connectionFields.length === 0
       ? []
       : [
-          `In its BalancingPolicy, ${unread.join(', ')} applies to connections to L7 switches, not to requests.`,
+          `In its BalancingPolicy, ${connectionFields.join(', ')} applies to connections to L7 switches, not to requests.`,
         ]),
     ...(scheduler === undefined || requestSchedulers.some((name) => name === scheduler)
       ? []
@@ -88,7 +91,7 @@ export function limitsOfSwitches(fields: PolicyFields): readonly string[] {
           `Its weightPolicy ${weightPolicy?.type} needs metrics, which L7 switches do not read: ` +
             'pod weights follow only their requests, as with InFlight.',
         ]),
-    ...(hasIdleShares(fields) ? [idleShares] : []),
+    ...(hasIneffectiveWeights(fields) ? [ineffectiveWeightsMessage] : []),
     ...(healthCheck?.script === undefined
       ? []
       : ['Its healthCheck is a script, which L7 switches do not run, so all servers get requests.']),

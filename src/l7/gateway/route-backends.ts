@@ -4,7 +4,7 @@ import { formatCidr, memoize, objectKey, type Cidr } from '#base';
 import type { BackendRef, HttpRoute, TlsRoute } from '#cluster';
 import { countSegments, prefixOf } from './paths.ts';
 
-/** The backend sections that HAProxy needs for a route at one listener. */
+/** Estimates, for the quotas, the `backend` sections that HAProxy's configuration needs for a route at one listener. */
 export interface RouteBackends {
   readonly sections: readonly Section[];
   /** The size of the filters. Those of a rule count once for each of its sections. */
@@ -14,16 +14,19 @@ export interface RouteBackends {
 interface Section {
   /** Routes share a section with the same key. */
   readonly key: string;
-  /** Its memory in hundredths of a plain section, which takes 62 kB. One more rule takes about one hundredth. */
+  /**
+   * Its memory, in hundredths of a section without filters, which takes 62 kB. Each further HAProxy rule in the section
+   * takes about one hundredth.
+   */
   readonly cost: number;
   /** A redirect depends on the port and scheme, so listeners do not share it. */
-  readonly isOfListener: boolean;
+  readonly isPerListener: boolean;
 }
 
-export const plainCost = 100;
+export const plainSectionCost = 100;
 const costWithoutServers = 25;
 
-/** Follows what `weighBackends` of the L7 switch puts into the key of a backend. */
+/** The keys of the sections must mirror how `weighBackends` of the L7 switch tells backends apart. */
 export const measureBackends = memoize(computeBackends);
 
 function computeBackends(route: HttpRoute | TlsRoute): RouteBackends {
@@ -35,52 +38,60 @@ function computeBackends(route: HttpRoute | TlsRoute): RouteBackends {
     });
   const supported = route.rules.filter((record) => record.kind === 'supported');
   const rules = supported.map(({ rule, backendRefs }) => measureRule(kind, rule, backendRefs));
-  const own = withRanges(route, {
+  const ruleBackends = withRanges(route, {
     sections: rules.flatMap(({ sections }) => sections),
     bytes: rules.reduce((sum, { bytes }) => sum + bytes, 0),
   });
   const authRefs = supported.flatMap((record) => record.authRefs ?? []);
-  return { ...own, sections: [...own.sections, ...authRefs.map((ref) => sectionOf('auth', ref, []))] };
+  return {
+    ...ruleBackends,
+    sections: [...ruleBackends.sections, ...authRefs.map((ref) => sectionOf('auth', ref, []))],
+  };
 }
 
 function withRanges(route: HttpRoute | TlsRoute, plain: RouteBackends): RouteBackends {
   const denied = route.kind === 'TLSRoute' ? undefined : route.ingress?.deniedRanges;
-  return withList(denied, withList(route.sourceRanges?.cidrs, plain));
+  return withCidrList(denied, withCidrList(route.sourceRanges?.cidrs, plain));
 }
 
-/** Each section has its own copy of a list of clients. */
-function withList(cidrs: readonly Cidr[] | undefined, plain: RouteBackends): RouteBackends {
+/** Adds the cost of a list of allowed or denied client networks. Each section has its own copy of the list. */
+function withCidrList(cidrs: readonly Cidr[] | undefined, plain: RouteBackends): RouteBackends {
   if (cidrs === undefined) return plain;
   const text = cidrs.map(formatCidr).join();
-  const [ranges, more] = [hash('sha256', text, 'base64'), 8 + Math.ceil(cidrs.length / 2)];
+  const [ranges, extraCost] = [hash('sha256', text, 'base64'), 8 + Math.ceil(cidrs.length / 2)];
   return {
-    sections: plain.sections.map((one) => ({ ...one, key: `${ranges} ${one.key}`, cost: one.cost + more })),
+    sections: plain.sections.map((section) => ({
+      ...section,
+      key: `${ranges} ${section.key}`,
+      cost: section.cost + extraCost,
+    })),
     bytes: plain.bytes + plain.sections.length * text.length,
   };
 }
 
 function measureRule(kind: string, rule: HttpRouteRule, refs: readonly BackendRef[]): RouteBackends {
   const { filters, timeouts, retry, matches, backendRefs, actions } = rule;
-  const ofActions = measureActions(actions);
+  const actionsSize = measureActions(actions);
   const lengths = new Set(matches.map((match) => countSegments(prefixOf(match))));
   const sections: Section[] = [];
   let bytes = 0;
   for (const index of refs.length === 0 ? [0] : refs.keys()) {
-    const own = backendRefs[index]?.filters ?? [];
-    const all = [...filters, ...own];
+    const backendFilters = backendRefs[index]?.filters ?? [];
+    const all = [...filters, ...backendFilters];
     const text = JSON.stringify([kind, timeouts, retry, all, actions]);
     const settings = all.length === 0 ? text : hash('sha256', text, 'base64');
-    // The rewrite contains the number of segments of the matched prefix.
+    // A rewrite of the prefix contains the number of segments that it replaces, so each prefix length needs its own
+    // section.
     for (const length of all.some(replacesPrefix) ? lengths : [0]) {
       const section = sectionOf(`${settings} ${length}`, refs[index], all);
-      sections.push({ ...section, cost: section.cost + ofActions.cost });
-      bytes += sizeOf(filters) + sizeOf(own) + ofActions.bytes;
+      sections.push({ ...section, cost: section.cost + actionsSize.cost });
+      bytes += sizeOf(filters) + sizeOf(backendFilters) + actionsSize.bytes;
     }
   }
   return { sections, bytes };
 }
 
-/** Each group of a rewrite has its own copy of the pattern. */
+/** In HAProxy's configuration, each capture group that a rewrite uses (`$1`) has its own copy of the pattern. */
 function measureActions({
   pattern,
   rewrite,
@@ -98,9 +109,9 @@ function measureActions({
     ...responseHeaders.map(({ name, value }) => name + value),
     ...(rateLimit?.exempt.map(formatCidr) ?? []),
   ];
-  const ofLimits = (maxBodyBytes ? 5 : 0) + (rateLimit ? 20 + Math.ceil(rateLimit.exempt.length / 2) : 0);
+  const limitsCost = (maxBodyBytes ? 5 : 0) + (rateLimit ? 20 + Math.ceil(rateLimit.exempt.length / 2) : 0);
   return {
-    cost: responseHeaders.length + 10 * groups + (template === '' ? 0 : 5) + ofLimits,
+    cost: responseHeaders.length + 10 * groups + (template === '' ? 0 : 5) + limitsCost,
     bytes: texts.join('').length + (basicAuth ? maxPasswordBytes : 0),
   };
 }
@@ -112,8 +123,11 @@ function sectionOf(
 ): Section {
   return {
     key: ref === undefined ? settings : `${settings} ${objectKey(ref)}:${ref.port ?? ref.portName}`,
-    cost: filters.reduce((sum, filter) => sum + countRules(filter), ref ? plainCost : costWithoutServers),
-    isOfListener: filters.some(({ type }) => type === 'RequestRedirect'),
+    cost: filters.reduce(
+      (sum, filter) => sum + countRules(filter),
+      ref ? plainSectionCost : costWithoutServers,
+    ),
+    isPerListener: filters.some(({ type }) => type === 'RequestRedirect'),
   };
 }
 

@@ -1,4 +1,4 @@
-/** Our own condition of a route. It exists only while it is False. */
+/** A route condition that we add to those of the Gateway API. It is in the status only while it is False. */
 export const backendsReady = {
   type: 'BackendsReady',
   reasons: {
@@ -11,8 +11,14 @@ export const backendsReady = {
   },
 } as const;
 
-/** Our own condition of a route that older ones shadow at all its listeners. It exists only while it is True. */
+/**
+ * The type of a route condition that we add: at all its listeners, older routes get all requests of the route. It is in
+ * the status only while it is True.
+ */
 export const shadowedType = 'Shadowed';
 
-/** In a status of release 0.3.0, only this end of a message tells that a route is shadowed. */
+/**
+ * The end of the message about a shadowed route. A status that release 0.3.0 wrote has no condition `Shadowed`, so
+ * readers recognise such a route by this text.
+ */
 export const shadowedAdvice = 'Give it a listener, hostnames or matches of its own.';

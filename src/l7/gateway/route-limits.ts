@@ -8,22 +8,25 @@ import {
   type ListenerSetRecord,
   type Quotas,
 } from '#cluster';
-import { isOfIngress, type ServedRoute } from './attachment.ts';
+import { isIngressRoute, type ServedRoute } from './attachment.ts';
 import { compareAge } from './compare-age.ts';
 import {
   addSizes,
   findExceeded,
   isWithin,
   measureRoutes,
-  type Payers,
+  type UsageAccounting,
   type RouteSize,
 } from './route-size.ts';
 
-/** Each search measures the routes several times. After this many, all routes that still wait are rejected. */
-const mostSearches = 16;
+/**
+ * Applies the quotas to the routes of all Gateways. A search finds the next route that does not fit, and measures the
+ * routes several times. After this many searches, all routes that are not yet admitted are rejected.
+ */
+const maxSearches = 16;
 
 /** The listeners that the Gateway API allows a Gateway. */
-const mostListeners = 64;
+const maxListeners = 64;
 
 type Rejection = Problem<'LimitExceeded'>;
 
@@ -41,8 +44,8 @@ export interface GatewayRoutes {
   readonly listeners: readonly ListenerRoutes[];
 }
 
-/** The routes that one Gateway rejects. */
-export type Excess = ReadonlyMap<ServedRoute, Rejection>;
+/** The routes that one Gateway rejects because they exceed a quota. */
+export type RoutesOverQuota = ReadonlyMap<ServedRoute, Rejection>;
 
 /** What the routes of one Gateway use at most. */
 export interface GatewayUsage {
@@ -51,108 +54,125 @@ export interface GatewayUsage {
 }
 
 /** A route at one Gateway. A route with several Gateways is admitted to each separately. */
-interface Claim {
+interface Candidate {
   readonly route: ServedRoute;
-  readonly at: GatewayRoutes;
+  readonly gatewayRoutes: GatewayRoutes;
+  /** One of `turns`; a lower turn is admitted first. */
   readonly turn: number;
 }
 
 /**
- * Claims are admitted in this order, and then by age. Age alone would let an edit of an old route, or a new listener
- * for it, displace newer routes. The statuses tell the controller and all L7 switches alike what was there before.
+ * Candidates are admitted in this order, and then by age. Age alone would let an edit of an old route, or a new
+ * listener for it, displace newer routes. The turn is derived from the statuses, so the controller and all L7 switches
+ * agree on it.
+ * `accepted`: the route is unchanged since it was accepted. `ofEditedGateway`: the same, but its Gateway has changed.
+ * `edited`: the route has changed since, or is of an Ingress. `new`: it is in its first generation and not accepted.
+ * `other`: it is in a later generation and not accepted.
  */
 const turns = { accepted: 0, ofEditedGateway: 1, edited: 2, new: 3, other: 4 } as const;
 
-const nothing: RouteSize = { entries: 0, conditions: 0, bytes: 0, steps: 0, backends: 0 };
+const zeroSize: RouteSize = { entries: 0, conditions: 0, bytes: 0, steps: 0, backends: 0 };
 
 /** The last measurement of some routes of a Gateway, by their namespace. An edit then measures only its Gateways. */
-const parts = new WeakMap<GatewayRoutes, Map<string, { routes: readonly ServedRoute[]; size: RouteSize }>>();
+const measurementCache = new WeakMap<
+  GatewayRoutes,
+  Map<string, { routes: readonly ServedRoute[]; size: RouteSize }>
+>();
 
 /**
- * Finds the routes that exceed a limit: first at each Gateway, and then those for which the L7 switches have no room.
- * A namespace whose Gateways together are over its quota borrows that room, and returns it when another needs it.
- * Otherwise a new or edited route never displaces an accepted route of another namespace, and an edited Gateway none
- * of another Gateway.
+ * Finds the routes that exceed a quota: first the quotas of each Gateway, and then the total for the L7 switches. If
+ * the routes of a namespace at all Gateways together exceed its quota, it borrows unused room of the total, and loses
+ * that room when another namespace needs it. Apart from that, a new or edited route never displaces an accepted route
+ * of another namespace, and an edited Gateway never displaces a route of another Gateway.
  * @param gateways all that the L7 switches may serve
  */
-export function findExcess(
+export function findRoutesOverQuota(
   gateways: readonly GatewayRoutes[],
   quotas: Quotas = defaultQuotas,
-): ReadonlyMap<GatewayRoutes, Excess> {
+): ReadonlyMap<GatewayRoutes, RoutesOverQuota> {
   if (allFit(gateways, quotas)) return new Map();
-  const claims = listClaims(gateways);
-  const local = new Map(
-    [...Map.groupBy(claims, ({ at }) => at)].flatMap(([at, own]) =>
-      allFit([at], quotas) ? [] : [...rejectAtGateway(own, quotas)],
+  const candidates = listCandidates(gateways);
+  const rejectedAtGateway = new Map(
+    [...Map.groupBy(candidates, ({ gatewayRoutes }) => gatewayRoutes)].flatMap(([gatewayRoutes, group]) =>
+      allFit([gatewayRoutes], quotas) ? [] : [...rejectAtGateway(group, quotas)],
     ),
   );
-  const rest = claims.filter((claim) => !local.has(claim));
-  const refused = [...local, ...rejectInTotal(rest, quotas)];
+  const rest = candidates.filter((candidate) => !rejectedAtGateway.has(candidate));
+  const rejected = [...rejectedAtGateway, ...rejectInTotal(rest, quotas)];
   return new Map(
-    [...Map.groupBy(refused, ([{ at }]) => at)].map(([at, own]) => [
-      at,
-      new Map(own.map(([{ route }, rejection]) => [route, rejection])),
+    [...Map.groupBy(rejected, ([{ gatewayRoutes }]) => gatewayRoutes)].map(([gatewayRoutes, group]) => [
+      gatewayRoutes,
+      new Map(group.map(([{ route }, rejection]) => [route, rejection])),
     ]),
   );
 }
 
 /** Returns the namespaces that are served beyond their quota. */
-export function findBorrowers(
+export function findNamespacesOverQuota(
   gateways: readonly GatewayRoutes[],
-  excess: ReadonlyMap<GatewayRoutes, Excess>,
+  excess: ReadonlyMap<GatewayRoutes, RoutesOverQuota>,
   quotas: Quotas,
 ): readonly string[] {
   if (allFit(gateways, quotas)) return [];
-  const served = listClaims(gateways).filter(({ at, route }) => excess.get(at)?.has(route) !== true);
+  const served = listCandidates(gateways).filter(
+    ({ gatewayRoutes, route }) => excess.get(gatewayRoutes)?.has(route) !== true,
+  );
   return [...byNamespace(served)]
-    .filter(([namespace, own]) => !isWithin(measureClaims(own, { quotas, namespace }), quotas.namespace))
+    .filter(
+      ([namespace, group]) => !isWithin(measureCandidates(group, { quotas, namespace }), quotas.namespace),
+    )
     .map(([namespace]) => namespace);
 }
 
 function allFit(gateways: readonly GatewayRoutes[], quotas: Quotas): boolean {
-  const used = gateways.map((at) => usageOf(at, quotas));
-  return surelyFit(used, used, quotas);
+  const used = gateways.map((gatewayRoutes) => usageOf(gatewayRoutes, quotas));
+  return isSurelyWithinQuotas(used, used, quotas);
 }
 
-/** No Gateway can have more, so a measurement may stop there. */
-function mostAtGateway({ gateway, total }: Quotas): Pick<RouteSize, 'entries' | 'conditions'> {
+/** The limits that no single Gateway can exceed. A measurement may stop when it reaches them. */
+function gatewayLimits({ gateway, total }: Quotas): Pick<RouteSize, 'entries' | 'conditions'> {
   return { entries: total.entries, conditions: gateway.conditions };
 }
 
-export const usageOf = memoizeWith((at: GatewayRoutes, quotas: Quotas): GatewayUsage => ({
-  size: measureRoutes(at.listeners, mostAtGateway(quotas)),
-  namespaces: new Set(routesOf(at).map(({ namespace }) => namespace)),
+export const usageOf = memoizeWith((gatewayRoutes: GatewayRoutes, quotas: Quotas): GatewayUsage => ({
+  size: measureRoutes(gatewayRoutes.listeners, gatewayLimits(quotas)),
+  namespaces: new Set(routesOf(gatewayRoutes).map(({ namespace }) => namespace)),
 }));
 
 /**
- * Proves cheaply that some Gateways reject no route and take no room from others: all routes fit, and the namespaces
- * of these Gateways would even if each paid for everything at the Gateways that it uses.
+ * A cheap sufficient test that the `checked` Gateways reject no route and take no room from others. It passes if all
+ * routes fit the total, these Gateways fit their quota, and their namespaces fit theirs even if each is charged for all
+ * routes of the Gateways that it uses.
  */
-export function surelyFit(
-  some: readonly GatewayUsage[],
+export function isSurelyWithinQuotas(
+  checked: readonly GatewayUsage[],
   all: readonly GatewayUsage[],
   quotas: Quotas = defaultQuotas,
 ): boolean {
-  const bills = new Map(some.flatMap(({ namespaces }) => [...namespaces].map((name) => [name, nothing])));
+  const namespaceUsages = new Map(
+    checked.flatMap(({ namespaces }) => [...namespaces].map((name) => [name, zeroSize])),
+  );
   for (const { size, namespaces } of all)
     for (const namespace of namespaces) {
-      const bill = bills.get(namespace);
-      if (bill !== undefined) bills.set(namespace, addSizes(bill, size));
+      const usage = namespaceUsages.get(namespace);
+      if (usage !== undefined) namespaceUsages.set(namespace, addSizes(usage, size));
     }
   return (
-    isWithin(all.map(({ size }) => size).reduce(addSizes, nothing), quotas.total) &&
-    some.every(({ size }) => isWithin(size, quotas.gateway)) &&
-    [...bills.values()].every((bill) => isWithin(bill, quotas.namespace))
+    isWithin(all.map(({ size }) => size).reduce(addSizes, zeroSize), quotas.total) &&
+    checked.every(({ size }) => isWithin(size, quotas.gateway)) &&
+    [...namespaceUsages.values()].every((usage) => isWithin(usage, quotas.namespace))
   );
 }
 
 /** Whether the status of a Gateway or ListenerSet is older than its spec. Its routes may then have grown since they were accepted. */
 export function isEdited({ generation, status }: Pick<ListenerSetRecord, 'generation' | 'status'>): boolean {
-  return !status.conditions.some((one) => one.type === 'Accepted' && one.observedGeneration === generation);
+  return !status.conditions.some(
+    (condition) => condition.type === 'Accepted' && condition.observedGeneration === generation,
+  );
 }
 
-/** Whether the status of a route gives it a place among the accepted routes of a Gateway. */
-export function holdsPlace(route: ServedRoute, gateway: GatewayRoutes['gateway']): boolean {
+/** Whether the status of a route shows that the Gateway has accepted its current generation. */
+export function isAlreadyAdmitted(route: ServedRoute, gateway: GatewayRoutes['gateway']): boolean {
   return turnOf(route, gateway) <= turns.ofEditedGateway;
 }
 
@@ -162,138 +182,168 @@ function routesOf({ listeners }: GatewayRoutes): readonly ServedRoute[] {
 }
 
 /** Returns the oldest first. */
-function listClaims(gateways: readonly GatewayRoutes[]): readonly Claim[] {
+function listCandidates(gateways: readonly GatewayRoutes[]): readonly Candidate[] {
   return gateways
     .toSorted((a, b) => compareAge(a.gateway, b.gateway))
-    .flatMap((at) => routesOf(at).map((route) => ({ route, at, turn: turnOf(route, at.gateway) })))
+    .flatMap((gatewayRoutes) =>
+      routesOf(gatewayRoutes).map((route) => ({
+        route,
+        gatewayRoutes,
+        turn: turnOf(route, gatewayRoutes.gateway),
+      })),
+    )
     .toSorted((a, b) => compareAge(a.route, b.route));
 }
 
-/** Returns the claims of each namespace in the order in which it keeps them. An edited route has the place of its age. */
-function byNamespace(claims: readonly Claim[]): ReadonlyMap<string, readonly Claim[]> {
-  const placeOf = ({ turn }: Claim): number =>
+/**
+ * Groups the candidates by namespace, each group in the order of admission within that namespace. There, an edited
+ * route ranks like an accepted one, by its age.
+ */
+function byNamespace(candidates: readonly Candidate[]): ReadonlyMap<string, readonly Candidate[]> {
+  const placeOf = ({ turn }: Candidate): number =>
     turn === turns.edited ? turns.accepted : Math.min(turn, turns.new);
   return Map.groupBy(
-    claims.toSorted((a, b) => placeOf(a) - placeOf(b)),
+    candidates.toSorted((a, b) => placeOf(a) - placeOf(b)),
     ({ route }) => route.namespace,
   );
 }
 
-/** The routes of one Gateway slow each other's requests, so nothing is borrowed here. Backends take only memory. */
-function rejectAtGateway(claims: readonly Claim[], quotas: Quotas): ReadonlyMap<Claim, Rejection> {
-  const refused = new Map(
-    [...byNamespace(claims)].flatMap(([namespace, own]) => [
-      ...admitInOrder(own, (some) => {
-        const size = measureClaims(some, { quotas, namespace });
+/**
+ * Applies the quotas of one Gateway. Its routes slow each other's requests, so no namespace may exceed its quota here.
+ * The quota of backends is left to `rejectInTotal`, because backends take only memory.
+ */
+function rejectAtGateway(
+  candidates: readonly Candidate[],
+  quotas: Quotas,
+): ReadonlyMap<Candidate, Rejection> {
+  const rejected = new Map(
+    [...byNamespace(candidates)].flatMap(([namespace, group]) => [
+      ...admitInOrder(group, (some) => {
+        const size = measureCandidates(some, { quotas, namespace });
         return checkSize({ ...size, backends: 0 }, quotas, { namespace });
       }),
     ]),
   );
-  const queue = claims.filter((claim) => !refused.has(claim)).toSorted((a, b) => a.turn - b.turn);
-  return new Map([...refused, ...admitInOrder(queue, (some) => checkGateway(some, quotas))]);
+  const queue = candidates
+    .filter((candidate) => !rejected.has(candidate))
+    .toSorted((a, b) => a.turn - b.turn);
+  return new Map([...rejected, ...admitInOrder(queue, (some) => checkGateway(some, quotas))]);
 }
 
-function rejectInTotal(claims: readonly Claim[], quotas: Quotas): ReadonlyMap<Claim, Rejection> {
-  const namespaces = byNamespace(claims);
-  const borrowed = new Set<Claim>();
-  const refused = new Map<Claim, Rejection>();
-  for (const [namespace, own] of namespaces) {
+/**
+ * Applies the total quota. Routes beyond the quota of their namespace are admitted last, into the room that is left.
+ */
+function rejectInTotal(candidates: readonly Candidate[], quotas: Quotas): ReadonlyMap<Candidate, Rejection> {
+  const namespaces = byNamespace(candidates);
+  const borrowed = new Set<Candidate>();
+  const rejected = new Map<Candidate, Rejection>();
+  for (const [namespace, group] of namespaces) {
     const options = { quotas, namespace };
-    const check = (some: readonly Claim[]) => checkSize(measureClaims(some, options), quotas, options);
-    const beyond = admitInOrder(own, check);
-    if (beyond.size === 0) continue;
-    const mostCopies = mostListeners * quotas.namespace.conditions;
-    const affordable = new Set(
-      own.slice(
+    const check = (some: readonly Candidate[]) =>
+      checkSize(measureCandidates(some, options), quotas, options);
+    const overQuota = admitInOrder(group, check);
+    if (overQuota.size === 0) continue;
+    const maxCopies = maxListeners * quotas.namespace.conditions;
+    const withinCopyLimit = new Set(
+      group.slice(
         0,
-        countFitting(own, (some) => countCopies(some, options) <= mostCopies),
+        countFitting(group, (some) => countCopies(some, options) <= maxCopies),
       ),
     );
-    for (const [claim, rejection] of beyond)
-      if (affordable.has(claim)) borrowed.add(claim);
-      else refused.set(claim, rejection);
+    for (const [candidate, rejection] of overQuota)
+      if (withinCopyLimit.has(candidate)) borrowed.add(candidate);
+      else rejected.set(candidate, rejection);
   }
-  const queue = claims
-    .filter((claim) => !refused.has(claim))
+  const queue = candidates
+    .filter((candidate) => !rejected.has(candidate))
     .toSorted((a, b) => Number(borrowed.has(a)) - Number(borrowed.has(b)) || a.turn - b.turn);
-  const surplus = admitInOrder(queue, (some) => checkSize(measureClaims(some, { quotas }), quotas, 'total'));
-  // The only namespace can harm no other, so it keeps what was accepted under wider limits.
-  const isKept = ({ turn, route }: Claim): boolean =>
-    namespaces.size === 1 && turn < turns.new && !isOfIngress(route);
-  return new Map([...refused, ...surplus].filter(([claim]) => !isKept(claim)));
+  const surplus = admitInOrder(queue, (some) =>
+    checkSize(measureCandidates(some, { quotas }), quotas, 'total'),
+  );
+  // If only one namespace has routes, it can harm no other. It then keeps the routes that were accepted under higher
+  // quotas.
+  const isKept = ({ turn, route }: Candidate): boolean =>
+    namespaces.size === 1 && turn < turns.new && !isIngressRoute(route);
+  return new Map([...rejected, ...surplus].filter(([candidate]) => !isKept(candidate)));
 }
 
-/** Each listener has a copy of its conditions. A borrower gets no more of these than one Gateway could give it. */
-function countCopies(claims: readonly Claim[], options: MeasureOptions): number {
-  return [...Map.groupBy(claims, ({ at }) => at)].reduce(
-    (sum, [{ listeners }, own]) => sum + listeners.length * measureClaims(own, options).conditions,
+/**
+ * Counts the conditions of routes once for each listener, because each listener has its own copy. A namespace that
+ * exceeds its quota gets no more copies than its quota would give it at one Gateway with `maxListeners`.
+ */
+function countCopies(candidates: readonly Candidate[], options: MeasureOptions): number {
+  return [...Map.groupBy(candidates, ({ gatewayRoutes }) => gatewayRoutes)].reduce(
+    (sum, [{ listeners }, group]) => sum + listeners.length * measureCandidates(group, options).conditions,
     0,
   );
 }
 
 /**
- * Rejects each claim that does not fit after those before it, and with it the later ones of its namespace.
- * @param check returns undefined if the claims fit
+ * Rejects each candidate that does not fit after those before it, and with it the later ones of its namespace.
+ * @param check returns undefined if the candidates fit
  */
 function admitInOrder(
-  claims: readonly Claim[],
-  check: (claims: readonly Claim[]) => Rejection | undefined,
-): ReadonlyMap<Claim, Rejection> {
-  const refused = new Map<Claim, Rejection>();
+  candidates: readonly Candidate[],
+  check: (candidates: readonly Candidate[]) => Rejection | undefined,
+): ReadonlyMap<Candidate, Rejection> {
+  const rejected = new Map<Candidate, Rejection>();
   // Usually all accepted routes fit, so the search begins after them.
-  let kept = claims.filter(({ turn }) => turn === turns.accepted).length;
+  let kept = candidates.filter(({ turn }) => turn === turns.accepted).length;
   for (let searches = 1; ; searches++) {
-    const queue = claims.filter((claim) => !refused.has(claim));
+    const queue = candidates.filter((candidate) => !rejected.has(candidate));
     kept = countFitting(queue, (some) => check(some) === undefined, kept);
     const first = queue[kept];
     const rejection = first && check(queue.slice(0, kept + 1));
-    if (rejection === undefined) return refused;
-    for (const claim of queue.slice(kept))
-      if (claim.route.namespace === first?.route.namespace) refused.set(claim, rejection);
-      else if (searches === mostSearches) refused.set(claim, crowded);
+    if (rejection === undefined) return rejected;
+    for (const candidate of queue.slice(kept))
+      if (candidate.route.namespace === first?.route.namespace) rejected.set(candidate, rejection);
+      else if (searches === maxSearches) rejected.set(candidate, tooManyWaiting);
   }
 }
 
 function turnOf(route: ServedRoute, gateway: GatewayRoutes['gateway']): number {
   // The status of an Ingress does not tell which version was accepted.
-  if (isOfIngress(route)) return turns.edited;
-  const { namespace: own, generation, parents } = route;
-  const ours = parents.flatMap(
-    ({ controllerName, conditions, parentRef: { kind, namespace = own, name } }) => {
+  if (isIngressRoute(route)) return turns.edited;
+  const { namespace: routeNamespace, generation, parents } = route;
+  const ownStatuses = parents.flatMap(
+    ({ controllerName, conditions, parentRef: { kind, namespace = routeNamespace, name } }) => {
       const owners =
         kind === listenerSetType.kind
           ? gateway.listeners.flatMap(({ origin }) => origin?.set ?? [])
           : [gateway];
-      const parent = owners.find((one) => one.namespace === namespace && one.name === name);
+      const parent = owners.find((owner) => owner.namespace === namespace && owner.name === name);
       return controllerName === gatewayController && parent !== undefined ? [{ parent, conditions }] : [];
     },
   );
-  const accepted = ours
+  const accepted = ownStatuses
     .flatMap(({ conditions }) => conditions)
-    // Unsupported rules keep their entries, so that their requests fail.
+    // A route with unsupported rules counts as accepted. Those rules still use entries of the route map, so that their
+    // requests fail.
     .find(
       ({ type, status, reason }) =>
         type === 'Accepted' && (status === 'True' || reason === 'UnsupportedValue'),
     );
   if (accepted === undefined) return generation > 1 ? turns.other : turns.new;
   if (accepted.observedGeneration !== generation) return turns.edited;
-  return isEdited(gateway) || ours.some(({ parent }) => isEdited(parent))
+  return isEdited(gateway) || ownStatuses.some(({ parent }) => isEdited(parent))
     ? turns.ofEditedGateway
     : turns.accepted;
 }
 
 /**
- * A namespace also pays for the entries and conditions that its routes add to those of others. Only a namespace that
- * asks for more is held to that sum.
- * @param claims in the order of admission
+ * Checks the routes of one Gateway against the quotas. A namespace is also charged for the entries and conditions that
+ * its routes add to those of other namespaces. That sum is checked only for namespaces with a new or edited route.
+ * @param candidates in the order of admission
  * @returns undefined if they fit
  */
-function checkGateway(claims: readonly Claim[], quotas: Quotas): Rejection | undefined {
-  const asking = claims.filter(({ turn }) => turn > turns.ofEditedGateway);
-  const bills = new Map(asking.map(({ route }) => [route.namespace, { entries: 0, conditions: 0 }]));
-  const size = measureClaims(claims, { quotas, bills });
+function checkGateway(candidates: readonly Candidate[], quotas: Quotas): Rejection | undefined {
+  const newOrEdited = candidates.filter(({ turn }) => turn > turns.ofEditedGateway);
+  const namespaceUsages = new Map(
+    newOrEdited.map(({ route }) => [route.namespace, { entries: 0, conditions: 0 }]),
+  );
+  const size = measureCandidates(candidates, { quotas, namespaceUsages });
   return [
-    ...[...bills].map(([namespace, bill]) => checkSize(bill, quotas, { namespace })),
+    ...[...namespaceUsages].map(([namespace, usage]) => checkSize(usage, quotas, { namespace })),
     checkSize(size, quotas, 'gateway'),
     checkSize({ entries: size.entries }, quotas, 'total'),
   ].find((rejection) => rejection !== undefined);
@@ -301,60 +351,65 @@ function checkGateway(claims: readonly Claim[], quotas: Quotas): Rejection | und
 
 interface MeasureOptions {
   readonly quotas: Quotas;
-  /** Set if all claims are of this namespace. */
+  /** Set if all candidates are of this namespace. */
   readonly namespace?: string;
-  /** What these namespaces cause is added here. */
-  readonly bills?: ReadonlyMap<string, { entries: number; conditions: number }>;
+  /** By namespace: the measurement adds the entries and conditions that each of these namespaces causes. */
+  readonly namespaceUsages?: ReadonlyMap<string, { entries: number; conditions: number }>;
 }
 
 /** Gateways are measured apart, because their policies can keep them from sharing a backend. */
-function measureClaims(claims: readonly Claim[], { quotas, namespace, bills }: MeasureOptions): RouteSize {
-  const most = namespace === undefined ? quotas.total : quotas.namespace;
-  let sum = nothing;
-  for (const [at, own] of Map.groupBy(claims, (claim) => claim.at)) {
-    const routes = own.map(({ route }) => route);
-    const known = parts.get(at) ?? new Map<string, { routes: readonly ServedRoute[]; size: RouteSize }>();
-    const last = known.get(namespace ?? '');
-    const payers = bills && payersOf(routes, bills);
+function measureCandidates(
+  candidates: readonly Candidate[],
+  { quotas, namespace, namespaceUsages }: MeasureOptions,
+): RouteSize {
+  const limit = namespace === undefined ? quotas.total : quotas.namespace;
+  let sum = zeroSize;
+  for (const [gatewayRoutes, group] of Map.groupBy(candidates, (candidate) => candidate.gatewayRoutes)) {
+    const routes = group.map(({ route }) => route);
+    const cached =
+      measurementCache.get(gatewayRoutes) ??
+      new Map<string, { routes: readonly ServedRoute[]; size: RouteSize }>();
+    const last = cached.get(namespace ?? '');
+    const accounting = namespaceUsages && accountingFor(routes, namespaceUsages);
     const size =
-      payers === undefined && last !== undefined && isSameList(last.routes, routes)
+      accounting === undefined && last !== undefined && isSameList(last.routes, routes)
         ? last.size
         : measureRoutes(
-            select(at.listeners, routes),
-            namespace === undefined ? mostAtGateway(quotas) : most,
-            payers,
+            keepRoutes(gatewayRoutes.listeners, routes),
+            namespace === undefined ? gatewayLimits(quotas) : limit,
+            accounting,
           );
-    parts.set(at, known.set(namespace ?? '', { routes, size }));
+    measurementCache.set(gatewayRoutes, cached.set(namespace ?? '', { routes, size }));
     sum = addSizes(sum, size);
-    if (!isWithin(sum, most)) break;
+    if (!isWithin(sum, limit)) break;
   }
   return sum;
 }
 
-/** Returns undefined if none of the routes has a bill. */
-function payersOf(
+/** Returns undefined if none of the routes is in a namespace whose usage is tracked. */
+function accountingFor(
   routes: readonly ServedRoute[],
-  bills: NonNullable<MeasureOptions['bills']>,
-): Payers | undefined {
-  if (!routes.some(({ namespace }) => bills.has(namespace))) return undefined;
+  namespaceUsages: NonNullable<MeasureOptions['namespaceUsages']>,
+): UsageAccounting | undefined {
+  if (!routes.some(({ namespace }) => namespaceUsages.has(namespace))) return undefined;
   const ranks = new Map(routes.map((route, rank) => [route, rank]));
   return {
     rankOf: (route) => ranks.get(route) ?? 0,
     charge: (rank, dimension, count) => {
-      const bill = bills.get(routes[rank]?.namespace ?? '');
-      if (bill !== undefined) bill[dimension] += count;
+      const usage = namespaceUsages.get(routes[rank]?.namespace ?? '');
+      if (usage !== undefined) usage[dimension] += count;
     },
   };
 }
 
-function select(
+function keepRoutes(
   listeners: readonly ListenerRoutes[],
   routes: readonly ServedRoute[],
 ): readonly ListenerRoutes[] {
   const wanted = new Set(routes);
-  return listeners.map(({ listener, routes: own }) => ({
+  return listeners.map(({ listener, routes: listenerRoutes }) => ({
     listener,
-    routes: own.filter((one) => wanted.has(one)),
+    routes: listenerRoutes.filter((route) => wanted.has(route)),
   }));
 }
 
@@ -363,21 +418,21 @@ function select(
  * @param guess a number that probably fits
  */
 function countFitting(
-  routes: readonly Claim[],
-  fits: (routes: readonly Claim[]) => boolean,
+  routes: readonly Candidate[],
+  fits: (routes: readonly Candidate[]) => boolean,
   guess = 0,
 ): number {
   if (fits(routes)) return routes.length;
   let kept = fits(routes.slice(0, guess)) ? guess : 0;
-  for (let most = routes.length - 1; most > kept;) {
-    const middle = Math.ceil((kept + most) / 2);
+  for (let upperBound = routes.length - 1; upperBound > kept;) {
+    const middle = Math.ceil((kept + upperBound) / 2);
     if (fits(routes.slice(0, middle))) kept = middle;
-    else most = middle - 1;
+    else upperBound = middle - 1;
   }
   return kept;
 }
 
-const crowded: Rejection = {
+const tooManyWaiting: Rejection = {
   reason: 'LimitExceeded',
   message:
     'The routes of too many namespaces wait for room in the L7 switches. An administrator can raise the quotas.',

@@ -1,19 +1,26 @@
 import { compilePattern, type HttpRouteMatch } from '#api';
 import { ruleOf, type GatewayListener, type HttpRoute, type TlsRoute } from '#cluster';
 import type { ServedRoute } from './attachment.ts';
-import { commonHostnames, hostsAbove } from './hostnames.ts';
+import { commonHostnames, matchingHostPatterns } from './hostnames.ts';
 import { normalizePath, prefixOf, prefixesOf } from './paths.ts';
-import { measureBackends, plainCost } from './route-backends.ts';
+import { measureBackends, plainSectionCost } from './route-backends.ts';
 
 /** The resources that routes use in an L7 switch. */
 export interface RouteSize {
   /** One for each hostname and path pair. A hostname inherits the paths of wildcards; see `takesAllPaths`. */
   readonly entries: number;
-  /** The total over all distinct condition lists. A path's list includes those of shorter paths and of wildcards. */
+  /**
+   * A condition is a match that needs more than a lookup of host and path, such as a test of a header. This is the
+   * total length of all distinct lists of conditions. A path's list includes those of shorter paths and of wildcard
+   * hosts.
+   */
   readonly conditions: number;
   /** The size of the condition lists and filters. A rule's filters count once for each of its backends. */
   readonly bytes: number;
-  /** The most steps that the regular expressions of one condition list take for each byte of a request. */
+  /**
+   * The cost of the most expensive condition list: the steps that its regular expressions take for each byte of a
+   * request.
+   */
   readonly steps: number;
   /** HAProxy's backend sections: one for each combination of a Service port, filters and timeouts. */
   readonly backends: number;
@@ -43,8 +50,11 @@ export function addSizes(a: RouteSize, b: RouteSize): RouteSize {
   };
 }
 
-/** An entry or a condition list may exist only because of several routes together. The last of them pays for it. */
-export interface Payers {
+/**
+ * Attributes usage to routes. An entry or a condition list may exist only because of several routes together, and is
+ * then charged to the last of them in the order of admission.
+ */
+export interface UsageAccounting {
   /** The position of a route in the order of admission. */
   rankOf(route: ServedRoute): number;
   charge(rank: number, dimension: 'entries' | 'conditions', count: number): void;
@@ -57,26 +67,35 @@ interface MeasuredCondition {
   readonly steps: number;
 }
 
-interface Level {
+/** The matches of all routes for one host and path. */
+interface PathMatches {
   /** The rank of its first route. */
   rank: number;
   readonly conditions: MeasuredCondition[];
   /** The conditions with a regular expression for the path. They outrank all prefixes, also longer ones. */
   readonly patterns: MeasuredCondition[];
-  /** A match without conditions ends the list. */
+  /**
+   * Whether one of the matches has no conditions. It takes all remaining requests, so the list of conditions ends here.
+   */
   isFinal: boolean;
 }
 
-/** The levels of one host, by path. An exact path is prefixed with `=`. */
-type Levels = Map<string, Level>;
+/** The matches of one host, by path. An exact path is prefixed with `=`. */
+type MatchesByPath = Map<string, PathMatches>;
 
 interface Host {
-  readonly levels: Levels;
-  /** The rank of the first route that makes it inherit paths, or Infinity. */
+  readonly byPath: MatchesByPath;
+  /**
+   * The rank of the first route that makes the host inherit the paths of wildcard hosts, or Infinity if it inherits
+   * none.
+   */
   inheritsFrom: number;
 }
 
-/** @param most the limit; counting may stop early once it is exceeded */
+/**
+ * Measures the routes of some listeners, for the quotas.
+ * @param limit counting may stop early once it is exceeded
+ */
 export function measureRoutes(
   listeners: readonly {
     readonly listener: Pick<GatewayListener, 'hostname'>;
@@ -84,15 +103,15 @@ export function measureRoutes(
     /** Whether the listener has an HTTPRoute, if these are not all of its routes. */
     readonly hasHttp?: boolean;
   }[],
-  most: Pick<RouteSize, 'entries' | 'conditions'>,
-  payers?: Payers,
+  limit: Pick<RouteSize, 'entries' | 'conditions'>,
+  accounting?: UsageAccounting,
 ): RouteSize {
   const size = { entries: 0, conditions: 0, steps: 0, ...measureSections(listeners) };
   const lists = new Map<string, { readonly rank: number; readonly length: number }>();
   for (const { listener, routes, hasHttp } of listeners)
-    for (const { rank, list } of listEntries(hostsOf(listener, routes, { hasHttp, payers }))) {
+    for (const { rank, list } of listEntries(hostsOf(listener, routes, { hasHttp, accounting }))) {
       size.entries++;
-      payers?.charge(rank, 'entries', 1);
+      accounting?.charge(rank, 'entries', 1);
       if (list.length > 0) {
         const text = list.map((condition) => condition.text).join('\n');
         const before = lists.get(text);
@@ -105,9 +124,9 @@ export function measureRoutes(
           size.steps = Math.max(size.steps, steps);
         }
       }
-      if (size.entries > most.entries || size.conditions > most.conditions) return size;
+      if (size.entries > limit.entries || size.conditions > limit.conditions) return size;
     }
-  for (const { rank, length } of lists.values()) payers?.charge(rank, 'conditions', length);
+  for (const { rank, length } of lists.values()) accounting?.charge(rank, 'conditions', length);
   return size;
 }
 
@@ -121,38 +140,40 @@ function measureSections(listeners: readonly { readonly routes: readonly ServedR
   for (const [index, { routes }] of listeners.entries())
     for (const route of routes) {
       if (!('hostnames' in route)) continue;
-      const own = measureBackends(route);
-      bytes += own.bytes;
-      for (const section of own.sections) {
-        const key = section.isOfListener ? `${index} ${section.key}` : section.key;
+      const routeBackends = measureBackends(route);
+      bytes += routeBackends.bytes;
+      for (const section of routeBackends.sections) {
+        const key = section.isPerListener ? `${index} ${section.key}` : section.key;
         if (!keys.has(key)) cost += section.cost;
         keys.add(key);
       }
     }
-  return { bytes, backends: cost / plainCost };
+  return { bytes, backends: cost / plainSectionCost };
 }
 
 /** Yields each pair of hostname and path, with the rank of the route that brings it about. */
 function* listEntries(
   hosts: ReadonlyMap<string, Host>,
 ): Generator<{ readonly rank: number; readonly list: readonly MeasuredCondition[] }> {
-  for (const [name, { levels: own, inheritsFrom }] of hosts) {
-    const above =
-      inheritsFrom === Infinity ? [own] : hostsAbove(name).flatMap((one) => hosts.get(one)?.levels ?? []);
+  for (const [name, { byPath: ownPaths, inheritsFrom }] of hosts) {
+    const hostChain =
+      inheritsFrom === Infinity
+        ? [ownPaths]
+        : matchingHostPatterns(name).flatMap((pattern) => hosts.get(pattern)?.byPath ?? []);
     const ranks = new Map<string, number>();
-    for (const levels of above)
-      for (const [path, level] of levels) {
-        const rank = levels === own ? level.rank : Math.max(level.rank, inheritsFrom);
+    for (const byPath of hostChain)
+      for (const [path, pathMatches] of byPath) {
+        const rank = byPath === ownPaths ? pathMatches.rank : Math.max(pathMatches.rank, inheritsFrom);
         ranks.set(path, Math.min(rank, ranks.get(path) ?? rank));
       }
-    for (const [path, rank] of ranks) yield { rank, list: listOf(path, above) };
+    for (const [path, rank] of ranks) yield { rank, list: listConditions(path, hostChain) };
   }
 }
 
 /**
  * Whether a route has a match for every request to its hostnames. No request then reaches a wider hostname, so a
- * hostname with only such routes inherits no paths. One such route would suffice, but then deleting it would add
- * entries, which no quota can refuse.
+ * hostname whose routes are all of this kind inherits no paths. One such route would suffice, but then deleting it
+ * would add entries, and a quota cannot reject a deletion.
  */
 export function takesAllPaths(route: ServedRoute): boolean {
   return (
@@ -164,29 +185,29 @@ export function takesAllPaths(route: ServedRoute): boolean {
 function hostsOf(
   { hostname }: Pick<GatewayListener, 'hostname'>,
   routes: readonly ServedRoute[],
-  options: { readonly hasHttp: boolean | undefined; readonly payers: Payers | undefined },
+  options: { readonly hasHttp: boolean | undefined; readonly accounting: UsageAccounting | undefined },
 ): ReadonlyMap<string, Host> {
-  const { hasHttp = routes.some(({ kind }) => kind === 'HTTPRoute'), payers } = options;
+  const { hasHttp = routes.some(({ kind }) => kind === 'HTTPRoute'), accounting } = options;
   const hosts = new Map<string, Host>();
   for (const route of routes) {
     if (!('hostnames' in route)) continue;
     const matches = matchesOf(route);
-    const rank = payers?.rankOf(route) ?? 0;
+    const rank = accounting?.rankOf(route) ?? 0;
     const inheritsFrom = matches.length === 0 || takesAllPaths(route) ? Infinity : rank;
     // Beside an HTTPRoute, a GRPCRoute also tests the content type.
     const isGrpc = hasHttp && route.kind === 'GRPCRoute';
     for (const name of commonHostnames(hostname, route.hostnames)) {
-      const host = hosts.get(name) ?? { levels: new Map<string, Level>(), inheritsFrom };
+      const host = hosts.get(name) ?? { byPath: new Map<string, PathMatches>(), inheritsFrom };
       hosts.set(name, host);
       host.inheritsFrom = Math.min(host.inheritsFrom, inheritsFrom);
       for (const match of matches) {
         const path = keyOf(match);
-        const level = host.levels.get(path) ?? { rank, conditions: [], patterns: [], isFinal: false };
-        host.levels.set(path, level);
-        level.rank = Math.min(level.rank, rank);
+        const pathMatches = host.byPath.get(path) ?? { rank, conditions: [], patterns: [], isFinal: false };
+        host.byPath.set(path, pathMatches);
+        pathMatches.rank = Math.min(pathMatches.rank, rank);
         const condition = measureCondition(match, isGrpc);
-        const list = match.path.type === 'RegularExpression' ? level.patterns : level.conditions;
-        if (condition === undefined) level.isFinal = true;
+        const list = match.path.type === 'RegularExpression' ? pathMatches.patterns : pathMatches.conditions;
+        if (condition === undefined) pathMatches.isFinal = true;
         else list.push({ ...condition, rank });
       }
     }
@@ -227,7 +248,7 @@ function matchesOf(route: HttpRoute | TlsRoute): readonly HttpRouteMatch[] {
     const tests = (record.kind === 'supported' && record.canary?.tests) || [];
     // Each test of a canary is one more condition of the match.
     const tested = tests.flatMap(({ header }) =>
-      matches.map((one) => ({ ...one, headers: [...one.headers, header] })),
+      matches.map((match) => ({ ...match, headers: [...match.headers, header] })),
     );
     return [...tested, ...matches];
   });
@@ -238,16 +259,16 @@ function keyOf(match: HttpRouteMatch): string {
 }
 
 /** Returns the conditions that a request for this path is tested against, up to the first unconditional match. */
-function listOf(path: string, above: readonly Levels[]): readonly MeasuredCondition[] {
+function listConditions(path: string, hostChain: readonly MatchesByPath[]): readonly MeasuredCondition[] {
   const found: MeasuredCondition[] = [];
   const paths = path.startsWith('=') ? [path, ...prefixesOf(path.slice(1))] : prefixesOf(path);
-  for (const levels of above) {
-    const own = paths.flatMap((each) => levels.get(each) ?? []);
-    const isDecided = path.startsWith('=') && levels.get(path)?.isFinal === true;
-    if (!isDecided) found.push(...own.flatMap(({ patterns }) => patterns));
-    for (const level of own) {
-      found.push(...level.conditions);
-      if (level.isFinal) return found;
+  for (const byPath of hostChain) {
+    const alongPath = paths.flatMap((each) => byPath.get(each) ?? []);
+    const isDecided = path.startsWith('=') && byPath.get(path)?.isFinal === true;
+    if (!isDecided) found.push(...alongPath.flatMap(({ patterns }) => patterns));
+    for (const pathMatches of alongPath) {
+      found.push(...pathMatches.conditions);
+      if (pathMatches.isFinal) return found;
     }
   }
   return found;

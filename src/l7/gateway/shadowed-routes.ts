@@ -30,7 +30,10 @@ export function findShadowed({ listener, routes }: AttachedListener): ReadonlyMa
   return shadowed;
 }
 
-/** A Gateway is reconciled for each change of one route, and the others keep their identity. */
+/**
+ * Lists the matches of a route as comparable texts. It is memoized, because a Gateway is reconciled whenever one of its
+ * routes changes, and its other routes are then the same objects.
+ */
 const matchesOf = memoize((route: ServedRoute): readonly string[] => {
   if (!('rules' in route)) return [route.kind];
   return route.rules

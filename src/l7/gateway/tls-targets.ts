@@ -21,20 +21,20 @@ interface TargetingPolicy {
  * Finds the policy for a port. One that names the port takes precedence over one for all ports, then the oldest wins.
  * @param policies at least those that name the target
  */
-export function findPolicyOf<Policy extends TargetingPolicy>(
+export function findPolicyForTarget<Policy extends TargetingPolicy>(
   policies: readonly Policy[],
   target: TlsTarget & { readonly namespace: string },
 ): Policy | undefined {
   const named = (portName: string | undefined) =>
     policies
       .filter(({ namespace }) => namespace === target.namespace)
-      .filter(({ targets }) => targets.some((one) => isSameTarget(one, { ...target, portName })))
+      .filter(({ targets }) => targets.some((candidate) => isSameTarget(candidate, { ...target, portName })))
       .toSorted(compareAge)[0];
   return (target.portName === undefined ? undefined : named(target.portName)) ?? named(undefined);
 }
 
 /** Returns the oldest policy that wins one of this policy's targets, or undefined if there is no conflict. */
-export function findWinner<Policy extends TargetingPolicy>(
+export function findConflictWinner<Policy extends TargetingPolicy>(
   policy: Policy,
   policies: readonly Policy[],
 ): Policy | undefined {
@@ -43,7 +43,7 @@ export function findWinner<Policy extends TargetingPolicy>(
       (other) =>
         other.namespace === policy.namespace &&
         compareAge(other, policy) < 0 &&
-        other.targets.some((target) => policy.targets.some((own) => isSameTarget(own, target))),
+        other.targets.some((target) => policy.targets.some((ownTarget) => isSameTarget(ownTarget, target))),
     )
     .toSorted(compareAge)[0];
 }

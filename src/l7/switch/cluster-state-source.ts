@@ -12,7 +12,7 @@ import {
   type Quotas,
   type TlsRoute,
 } from '#cluster';
-import { listIngressRoutes, mostPasswordSecrets, withListenerSets } from '#gateway';
+import { listIngressRoutes, maxPasswordSecrets, withListenerSets } from '#gateway';
 import { caCertificates, passwordSecrets, servedCertificates } from './cluster/certificate-kinds.ts';
 import { CertificateReader } from './cluster/certificate-reader.ts';
 import { CertificateReporter } from './cluster/certificate-reporter.ts';
@@ -302,7 +302,7 @@ export class ClusterStateSource implements DesiredStateSource {
     for (const key of this.#surplusPasswords)
       report.set(
         passwordsReportKey(key),
-        `A namespace can use ${mostPasswordSecrets} Secrets with passwords.`,
+        `A namespace can use ${maxPasswordSecrets} Secrets with passwords.`,
       );
     for (const [secret, one] of refused) report.set(secret, describeRejectedCertificate(secret, one));
     for (const secret of this.#certificates.problems.keys())

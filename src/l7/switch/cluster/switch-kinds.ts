@@ -55,7 +55,7 @@ import {
   type TlsRoute,
   type WatchedKind,
 } from '#cluster';
-import { ingressIndexes, isEdited, listenerSetOutline, methodOf } from '#gateway';
+import { ingressIndexes, isEdited, listenerSetOutline, clientPreservingMethod } from '#gateway';
 import type { ResourceType } from '#kube';
 
 /** The kinds that an L7 switch watches. It writes none of them. */
@@ -213,7 +213,8 @@ export function followSwitchKinds(
     follow(gateways, (before, after) => {
       const pools = [...kinds.addressPools.store.values()];
       const [was, is] = [before, after].map(
-        (gateway) => gateway && { ...gateway, status: [isEdited(gateway), methodOf(gateway, pools)] },
+        (gateway) =>
+          gateway && { ...gateway, status: [isEdited(gateway), clientPreservingMethod(gateway, pools)] },
       );
       if (!isEqualJson(was, is)) listener.onOther();
     }),

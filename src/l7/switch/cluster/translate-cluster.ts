@@ -11,15 +11,15 @@ import {
 import {
   findOwnCertificateRef,
   findSnatRemedy,
-  isOfIngress,
+  isIngressRoute,
   listPasswordSecrets,
-  mostPasswordSecrets,
-  claimsHosts,
+  maxPasswordSecrets,
+  reservesHosts,
   validateListeners,
   needsSwitch,
   keepsClientAddresses,
-  methodOf,
-  remarksOnCertificate,
+  clientPreservingMethod,
+  listCertificateWarnings,
   type CertificateRights,
 } from '#gateway';
 import { createServerPolicy, defaultDrainSettings, type ClusterFacts, type NamespaceLabels } from '#plan';
@@ -70,14 +70,14 @@ export function translateCluster(
     ...rightsOf(objects),
     ports: listPorts(objects, reachable),
     hasSourceNat: true,
-    keepsClients: (gateway) => keepsClientAddresses(gateway, methodOf(gateway, addressPools)),
+    keepsClients: (gateway) => keepsClientAddresses(gateway, clientPreservingMethod(gateway, addressPools)),
     hasEndedSnat: (gateway) => snatRemedyOf(gateway, objects) === undefined,
     proxySendersOf: (gateway) =>
       findProxySenders(
         requestPolicyOf(gateway, objects.gatewayClass(gateway.className), (key) =>
           objects.balancingPolicy(key),
         ),
-        { ...cluster, snatRemedy: findSnatRemedy(gateway, methodOf(gateway, addressPools)) },
+        { ...cluster, snatRemedy: findSnatRemedy(gateway, clientPreservingMethod(gateway, addressPools)) },
       ),
     gateways: listCounted(objects),
     labelsOf: (namespace) => namespaceLabels.get(namespace),
@@ -100,7 +100,10 @@ export function snatRemedyOf(
 ): string | undefined {
   const key = objectKey(gateway);
   const hasEnded = switchServices.some((one) => one.keepsClients && one.gateway === key);
-  return findSnatRemedy(hasEnded ? gateway : { annotations: {} }, methodOf(gateway, addressPools));
+  return findSnatRemedy(
+    hasEnded ? gateway : { annotations: {} },
+    clientPreservingMethod(gateway, addressPools),
+  );
 }
 
 /** The Secrets with certificates that Gateways may present, as `namespace/name`. */
@@ -120,12 +123,12 @@ export function findPasswordSecrets(
   objects: ClusterObjects,
 ): Readonly<Record<'wanted' | 'surplus', readonly string[]>> {
   const routes = listCounted(objects).flatMap((gateway) =>
-    objects.routesOf(objectKey(gateway)).filter(isOfIngress),
+    objects.routesOf(objectKey(gateway)).filter(isIngressRoute),
   );
   const lists = [...Map.groupBy(routes, ({ namespace }) => namespace).values()].map(listPasswordSecrets);
   return {
-    wanted: lists.flatMap((list) => list.slice(0, mostPasswordSecrets)),
-    surplus: lists.flatMap((list) => list.slice(mostPasswordSecrets)),
+    wanted: lists.flatMap((list) => list.slice(0, maxPasswordSecrets)),
+    surplus: lists.flatMap((list) => list.slice(maxPasswordSecrets)),
   };
 }
 
@@ -142,7 +145,7 @@ export function findCertificateRemarks(objects: ClusterObjects, nowMs: number): 
         const certificate = objects.certificate(secret);
         return certificate === undefined
           ? []
-          : remarksOnCertificate(secret, certificate, { hostname, nowMs });
+          : listCertificateWarnings(secret, certificate, { hostname, nowMs });
       });
       return remarks.length === 0 ? [] : [[listenerReportKey(objectKey(gateway), name), remarks.join(' ')]];
     }),
@@ -178,7 +181,7 @@ function listPorts(objects: ClusterObjects, ownAddresses: readonly IpAddress[]):
         port,
         binds: ownAddresses.map((ip) => formatSocket(ip, ownPort)).toSorted(),
         listeners: validateListeners(gateway, { hasSwitches: true })
-          .filter(claimsHosts)
+          .filter(reservesHosts)
           .filter(({ listener }) => listener.port === port && needsSwitch(listener))
           .map(({ listener: { name }, problem }) => ({ gateway, name, isClosed: problem !== undefined })),
         drainMs: defaultDrainSettings.timeoutMs,

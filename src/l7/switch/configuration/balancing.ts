@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { ObjectRef, BalancingPolicyResource, SchedulerName } from '#api';
-import { keepsClients, requestSchedulers } from '#gateway/pure';
+import { selectsByHash, requestSchedulers } from '#gateway/pure';
 import { alwaysReuse } from './server-connections.ts';
 
 /** The BalancingPolicy settings that apply to the servers of a Gateway. */
@@ -103,7 +103,7 @@ export function formatConnectionBalancing(policy: RequestPolicy | undefined): re
 /** Slow start applies to servers that are added while HAProxy runs. */
 function formatSlowStart(spec: RequestPolicy['spec']): readonly string[] {
   const { slowStart } = spec;
-  return !slowStart?.durationSeconds || keepsClients(spec)
+  return !slowStart?.durationSeconds || selectsByHash(spec)
     ? []
     : [`default-server slowstart ${slowStart.durationSeconds}s`];
 }

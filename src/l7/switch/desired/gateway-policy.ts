@@ -1,7 +1,7 @@
 import { apiGroup, defaultCookieName, objectRefOf, type BalancingPolicyResource } from '#api';
 import { objectKey, type Cidr } from '#base';
 import type { GatewayClassRecord, GatewayRecord } from '#cluster';
-import { rejectProxySenders, type Surroundings } from '#gateway';
+import { rejectProxySenders, type ClusterNetworkContext } from '#gateway';
 import { requestFields } from '#gateway/pure';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 
@@ -33,7 +33,7 @@ export function requestPolicyOf(
 /** Returns the senders of the PROXY protocol in a policy, or undefined if it has none or they are rejected. */
 export function findProxySenders(
   policy: RequestPolicy | undefined,
-  surroundings: Surroundings,
+  surroundings: ClusterNetworkContext,
 ): readonly Cidr[] | undefined {
   const senders = policy?.spec.requests?.proxyProtocolFrom ?? [];
   return senders.length === 0 || rejectProxySenders(senders, surroundings) !== undefined

@@ -4,13 +4,13 @@ import { formatCidr, objectKey, type Cidr } from '#base';
 import { lastGoodSentence, type GatewayListener, type GatewayRecord } from '#cluster';
 import {
   attachRoutes,
-  endsTls,
+  terminatesTls,
   findCertificateRefs,
   findClientCaRefs,
   findOwnCertificateRef,
   validateListeners,
-  validationOf,
-  isOfIngress,
+  clientValidationOf,
+  isIngressRoute,
   type AttachedListener,
   type CertificateRights,
   type IngressRoute,
@@ -88,7 +88,7 @@ export function openPorts(
     );
     const { hostname = '*', port } = listener;
     const mode = modeOf(listener);
-    const [validation, file] = [validationOf(gateway, listener), useAuthorities(gateway, listener)];
+    const [validation, file] = [clientValidationOf(gateway, listener), useAuthorities(gateway, listener)];
     const own = findOwnCertificateRef(gateway, world);
     return {
       gateway,
@@ -152,7 +152,7 @@ export function secretsOf(
   listener: GatewayListener,
   rights: CertificateRights,
 ): readonly string[] {
-  if (!endsTls(listener)) return [];
+  if (!terminatesTls(listener)) return [];
   return findCertificateRefs(gateway, listener, rights).flatMap((ref) =>
     ref.kind === 'named' ? [ref.secret] : [],
   );
@@ -172,8 +172,8 @@ function withPassedHosts(open: OpenListener, world: SwitchWorld): readonly OpenL
   const { gateway, listener, mode } = open;
   const isAsked =
     mode === 'HTTPS' &&
-    world.routesOf(objectKey(gateway)).some((one) => isOfIngress(one) && one.ingress.passthrough);
-  const hosts = isAsked ? admissionOf(gateway, listener, world)?.passed : undefined;
+    world.routesOf(objectKey(gateway)).some((one) => isIngressRoute(one) && one.ingress.passthrough);
+  const hosts = isAsked ? admissionOf(gateway, listener, world)?.passthroughRoutes : undefined;
   const passing = { ...open, mode: 'Passthrough', keepsTls: true, certificates: [] } as const;
   return [
     ...(hosts?.has(open.hostname) === true ? [] : [open]),

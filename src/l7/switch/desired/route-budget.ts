@@ -11,7 +11,7 @@ import {
 } from '#gateway';
 
 /**
- * Bounds what the routes of a Gateway use, rejected ones included, so that `surelyFit` can pass a change without a
+ * Bounds what the routes of a Gateway use, rejected ones included, so that `isSurelyWithinQuotas` can pass a change without a
  * new measurement. It counts all that a change touches as new, so it errs on the safe side.
  */
 export class RouteBudget implements GatewayUsage {

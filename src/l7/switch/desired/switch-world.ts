@@ -1,12 +1,12 @@
 import type { BalancingPolicyResource, Certificate, ObjectRef, Passwords } from '#api';
 import type { Cidr } from '#base';
 import type { GatewayClassRecord, GatewayRecord, HttpRoute, PodResources, Quotas, TlsRoute } from '#cluster';
-import type { Backend, BackendWorld, CertificateRights, ProblemOfCaCertificates } from '#gateway';
+import type { Backend, BackendLookups, CertificateRights, ProblemOfCaCertificates } from '#gateway';
 import type { ServerAddress, WrittenCheck } from './server-choice.ts';
 
 /** The objects that an L7 switch serves. `cluster` fills this from watches, and `folder` from manifests. */
 export interface SwitchWorld
-  extends Pick<BackendWorld, 'backendKind' | 'service' | 'tlsPoliciesOf'>, CertificateRights {
+  extends Pick<BackendLookups, 'backendKind' | 'service' | 'tlsPoliciesOf'>, CertificateRights {
   readonly ports: readonly BoundPort[];
   /** Whether directors replace client addresses, unless a Gateway asks to keep them. @default false */
   readonly hasSourceNat?: boolean;

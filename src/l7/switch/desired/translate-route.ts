@@ -3,9 +3,9 @@ import { compareText } from '#base';
 import type { GatewayListener } from '#cluster';
 import {
   commonHostnames,
-  endsTls,
+  terminatesTls,
   findBackends,
-  isOfIngress,
+  isIngressRoute,
   takesAllPaths,
   writtenKindOf,
   type Backend,
@@ -50,7 +50,7 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
   const { port } = listener;
   const hosts = commonHostnames(listener.hostname, route.hostnames);
   const { kind, namespace, name, createdAt } = route;
-  const ingress = isOfIngress(route) ? route.ingress : undefined;
+  const ingress = isIngressRoute(route) ? route.ingress : undefined;
   const denyList = ingress?.deniedRanges;
   // This sorts after every time, and so a default backend after every rule.
   const creationTimestamp = ingress?.isFallback === true ? `ultimately ${createdAt}` : createdAt;
@@ -64,7 +64,7 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
     const outcome = withRule(shares, object, 0);
     return hosts.map((host) => ({ ...anyConnection, host, route: origin, source: route, outcome }));
   }
-  const scheme = endsTls(listener) ? 'https' : 'http';
+  const scheme = terminatesTls(listener) ? 'https' : 'http';
   const ofRoute = {
     route: origin,
     source: route,

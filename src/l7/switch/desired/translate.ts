@@ -2,11 +2,11 @@ import { assert, compareText, isSameList, objectKey, type ListChanges } from '#b
 import { ruleOf, type GatewayRecord } from '#cluster';
 import {
   attachRoutes,
-  findExcess,
-  isOfIngress,
-  surelyFit,
+  findRoutesOverQuota,
+  isIngressRoute,
+  isSurelyWithinQuotas,
   validateListeners,
-  withExcessClosed,
+  closeRoutesOverQuota,
   type AttachedListener,
   type ServedRoute,
 } from '#gateway';
@@ -190,7 +190,9 @@ export class Translation {
     this.#replace(outdated, wanted, { facts, isCharged: parents.size > 0 });
     const budgets = touched.flatMap((gateway) => this.#budgets.get(gateway) ?? []);
     if (budgets.some(({ isKnown }) => !isKnown)) return false;
-    return budgets.length === 0 || surelyFit(budgets, [...this.#budgets.values()], this.#world.quotas);
+    return (
+      budgets.length === 0 || isSurelyWithinQuotas(budgets, [...this.#budgets.values()], this.#world.quotas)
+    );
   }
 
   /** Returns the routes of all Gateways that fit the quotas. */
@@ -201,14 +203,14 @@ export class Translation {
     }));
     const limited = this.#world.isUnlimited === true ? [] : all;
     for (const one of limited) this.#budgets.set(one.gateway, new RouteBudget(one, this.#world.quotas));
-    const excess = findExcess(limited, this.#world.quotas);
+    const excess = findRoutesOverQuota(limited, this.#world.quotas);
     return all.flatMap((one) =>
-      this.#assign(one.gateway, withExcessClosed(one.listeners, excess.get(one), this.#world.quotas)),
+      this.#assign(one.gateway, closeRoutesOverQuota(one.listeners, excess.get(one), this.#world.quotas)),
     );
   }
 
   #attach(gateway: GatewayRecord, routes: readonly ServedRoute[]): readonly AttachedListener[] {
-    if (routes.some(isOfIngress)) this.#withIngresses.add(gateway);
+    if (routes.some(isIngressRoute)) this.#withIngresses.add(gateway);
     return attachRoutes(gateway, routes, {
       listeners: validateListeners(gateway, { hasSwitches: true }),
       labelsOf: (namespace) => this.#world.labelsOf(namespace),
@@ -289,7 +291,7 @@ export class Translation {
     const known = new Map<string, ServerLookup>();
     return wanted.map(({ route }) => {
       const lookups = new Set<ServerLookup>();
-      const isSticky = isOfIngress(route) && route.rules.some((one) => ruleOf(one)?.actions?.isSticky);
+      const isSticky = isIngressRoute(route) && route.rules.some((one) => ruleOf(one)?.actions?.isSticky);
       const policy = isSticky ? withSessions(open.policy, open.gateway) : open.policy;
       const matches = translateRoute(route, {
         listener: open.listener,

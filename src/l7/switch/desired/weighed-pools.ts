@@ -1,5 +1,5 @@
 import { hasAdvisedWeights, type SchedulerName } from '#api';
-import { keepsClients } from '#gateway/pure';
+import { selectsByHash } from '#gateway/pure';
 import type { WeightPolicy } from '#weight';
 import type { BackendSection } from '../configuration/configuration.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
@@ -70,5 +70,5 @@ export class WeighedPools {
 
 /** Whether servers can have different weights under this policy. */
 export function hasOwnWeights({ spec }: Pick<RequestPolicy, 'spec'>): boolean {
-  return hasAdvisedWeights(spec) && !keepsClients(spec);
+  return hasAdvisedWeights(spec) && !selectsByHash(spec);
 }

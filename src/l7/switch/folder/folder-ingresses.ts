@@ -42,7 +42,11 @@ export function listIngresses(
         `The parameters of IngressClass ${found.name} name no Gateway of this folder; give them the apiGroup, kind, namespace and name of one.`,
       );
     const context = { ...found.permissions, snatRemedy: snatRemedyOf(found.gateway) };
-    const { routes, problems, ofAnnotations } = translateIngress(ingress, found.gateway, context);
+    const {
+      routes,
+      problems,
+      annotationProblems: ofAnnotations,
+    } = translateIngress(ingress, found.gateway, context);
     return {
       resource,
       routes,

@@ -5,12 +5,12 @@ import { objectRefOf, type GatewayResource } from '#api';
 import { objectKey, parseObjectKey } from '#base';
 import { gatewayController, type GatewayListener, type GatewayRecord } from '#cluster';
 import {
-  endsTls,
+  terminatesTls,
   findCertificateRefs,
   findClientCaRefs,
   findOwnCertificateRef,
   needsSwitch,
-  remarksOnCertificate,
+  listCertificateWarnings,
   validateListeners,
   type ValidatedListener,
 } from '#gateway';
@@ -189,7 +189,7 @@ function checkCertificates(
   world: FolderWorld,
   { rejectedCertificates, nowMs }: CertificateFacts,
 ): readonly RouteObjectProblem[] {
-  if (!endsTls(listener)) return [];
+  if (!terminatesTls(listener)) return [];
   return findCertificateRefs(gateway, listener, world).flatMap(
     (ref, index): readonly RouteObjectProblem[] => {
       const path = ['tls', 'certificateRefs', index];
@@ -198,7 +198,7 @@ function checkCertificates(
       const certificate = world.certificate(ref.secret);
       const refused = rejectedCertificates.get(ref.secret);
       if (certificate !== undefined && refused === undefined)
-        return remarksOnCertificate(ref.secret, certificate, { hostname: listener.hostname, nowMs }).map(
+        return listCertificateWarnings(ref.secret, certificate, { hostname: listener.hostname, nowMs }).map(
           (message) => ({ path, reason: 'CertificateUnfit', severity: 'warning', message }),
         );
       const message =

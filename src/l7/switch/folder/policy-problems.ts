@@ -2,7 +2,12 @@
 import { hasAdvisedWeights, type BalancingPolicyResource, type FieldPath } from '#api';
 import { objectKey } from '#base';
 import type { BackendTlsPolicyRecord } from '#cluster';
-import { findWinner, hasIdleShares, idleShares, isOfConnections } from '#gateway/pure';
+import {
+  findConflictWinner,
+  hasIneffectiveWeights,
+  ineffectiveWeightsMessage,
+  isConnectionField,
+} from '#gateway/pure';
 import { defaultDrainSettings, type Rejection } from '#plan';
 import { rejectScheduler } from '../configuration/balancing.ts';
 import { findPolicies } from '../desired/gateway-policy.ts';
@@ -39,7 +44,7 @@ function checkBalancingPolicy(spec: BalancingPolicyResource['spec']): readonly R
       `spec.${path.join('.')} applies to connections, which the L7 switch does not forward; remove it.`,
     );
   const { scheduler, sorryServer, weightPolicy, drain } = spec;
-  for (const field of Object.keys(spec)) if (isOfConnections(field)) rejectForConnections(field);
+  for (const field of Object.keys(spec)) if (isConnectionField(field)) rejectForConnections(field);
   // An omitted field has its default, so only other values are reported.
   if (drain !== undefined && drain.settleSeconds * 1000 !== defaultDrainSettings.settleMs)
     rejectForConnections('drain', 'settleSeconds');
@@ -55,7 +60,7 @@ function checkBalancingPolicy(spec: BalancingPolicyResource['spec']): readonly R
       `spec.weightPolicy.type is ${weightPolicy?.type}, which needs a cluster; ` +
         'a standalone L7 switch supports InFlight.',
     );
-  if (hasIdleShares(spec)) reject([], idleShares);
+  if (hasIneffectiveWeights(spec)) reject([], ineffectiveWeightsMessage);
   if (sorryServer?.forwarding !== undefined)
     reject(
       ['sorryServer', 'forwarding'],
@@ -67,7 +72,7 @@ function checkBalancingPolicy(spec: BalancingPolicyResource['spec']): readonly R
 function checkTlsPolicy(policy: BackendTlsPolicyRecord, world: FolderWorld): readonly RouteObjectProblem[] {
   const { namespace, targets, caCertificateRefs } = policy;
   const problems: RouteObjectProblem[] = [];
-  const winner = findWinner(policy, world.records.tlsPolicies);
+  const winner = findConflictWinner(policy, world.records.tlsPolicies);
   if (winner !== undefined) {
     const message = `BackendTLSPolicy ${winner.name} has one of these targets, and takes precedence.`;
     problems.push({ path: ['targetRefs'], reason: 'Conflicted', message });

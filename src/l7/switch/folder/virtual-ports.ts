@@ -6,7 +6,7 @@ import {
 } from '#api';
 import { compareText, formatCidr, isEqualJson, objectKey, type IpAddress } from '#base';
 import type { GatewayListener, GatewayRecord } from '#cluster';
-import { validationOf } from '#gateway';
+import { clientValidationOf } from '#gateway';
 import type { GroupedResources } from '#manifests';
 import { joinPorts, staticPorts } from '#plan';
 import { formatSocket } from '../desired/server-choice.ts';
@@ -137,7 +137,10 @@ function findConflict(
     return { reason: 'PortTaken', path: ['port'], message };
   }
   const rival = protocol === 'HTTPS' ? listeners.find((one) => one.protocol === protocol) : undefined;
-  if (rival !== undefined && !isEqualJson(validationOf(rival.gateway, rival), validationOf(gateway, rival))) {
+  if (
+    rival !== undefined &&
+    !isEqualJson(clientValidationOf(rival.gateway, rival), clientValidationOf(gateway, rival))
+  ) {
     const message = `Gateway ${objectKey(rival.gateway)} has port ${port} with other client certificates; give both the same spec.tls.frontend, or use another port.`;
     return { reason: 'ProtocolConflict', path: ['port'], message };
   }

@@ -1,6 +1,6 @@
 /** Routes one request by the tables, as HAProxy does by the map that is made from them. */
 import { compilePattern } from '#api';
-import { hostsAbove, normalizePath } from '#gateway/pure';
+import { matchingHostPatterns, normalizePath } from '#gateway/pure';
 import type { Condition, ValueMatch } from './route-match.ts';
 import { describePathKey, exactKeyOf, keysAbove, type Decision, type HostTable } from './route-table.ts';
 
@@ -19,7 +19,7 @@ export function findTable<Outcome>(
   tables: readonly HostTable<Outcome>[],
   host: string,
 ): HostTable<Outcome> | undefined {
-  return hostsAbove(host).flatMap((above) => tables.find((table) => table.host === above) ?? [])[0];
+  return matchingHostPatterns(host).flatMap((above) => tables.find((table) => table.host === above) ?? [])[0];
 }
 
 export interface FoundDecision<Outcome> {

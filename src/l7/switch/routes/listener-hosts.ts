@@ -1,6 +1,6 @@
-import { hostsAbove } from '#gateway/pure';
+import { matchingHostPatterns } from '#gateway/pure';
 
 /** Returns the listener with the most specific hostname that matches the host. */
 export function listenerOf(host: string, listeners: ReadonlySet<string>): string | undefined {
-  return hostsAbove(host).find((above) => listeners.has(above));
+  return matchingHostPatterns(host).find((above) => listeners.has(above));
 }

@@ -1,5 +1,5 @@
 import { isSameList } from '#base';
-import { hostsAbove, normalizePath, prefixOf } from '#gateway/pure';
+import { matchingHostPatterns, normalizePath, prefixOf } from '#gateway/pure';
 import {
   compareMatches,
   conditionOf,
@@ -127,7 +127,7 @@ export class RouteTable<Outcome> {
   ): readonly TableEdit<Outcome>[] {
     const inherits = this.#inheriting.has(host);
     const { isNew, didInherit = inherits } = before;
-    const above = inherits || didInherit ? hostsAbove(host) : [host];
+    const above = inherits || didInherit ? matchingHostPatterns(host) : [host];
     const keys = above.flatMap((name) => changed.get(name) ?? []);
     if (keys.length === 0) return [];
     const levelsOf = (names: readonly string[]) => names.flatMap((name) => this.#hosts.get(name) ?? []);

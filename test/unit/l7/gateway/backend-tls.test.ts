@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseBackendTlsPolicy } from '#cluster';
-import { findTlsPolicy, findWinner, validateTlsPolicy } from '#gateway';
+import { findTlsPolicy, findConflictWinner, validateTlsPolicy } from '#gateway';
 
 const target = (name: string, sectionName?: string) => ({
   group: '',
@@ -42,7 +42,7 @@ describe('the policy for a port of a Service', () => {
   it('wins against those with the same target', () => {
     const all = [younger, ofPort, whole];
     assert.deepEqual(
-      all.map((one) => findWinner(one, all)?.name),
+      all.map((one) => findConflictWinner(one, all)?.name),
       ['whole', undefined, undefined],
     );
   });

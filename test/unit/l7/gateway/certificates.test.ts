@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultQuotas, parseGateway, type GatewayRecord } from '#cluster';
-import { remarksOnCertificate } from '../../../../src/l7/gateway/certificate-remarks.ts';
+import { listCertificateWarnings } from '../../../../src/l7/gateway/certificate-warnings.ts';
 import { findCertificateRefs } from '../../../../src/l7/gateway/certificates.ts';
 
 const listener = (name: string, secrets: readonly string[], hostname = `${name}.example.org`) => ({
@@ -113,7 +113,7 @@ describe('a certificate that clients refuse, or soon will, is told', () => {
     ],
   ] as const)
     it(what, () => {
-      const told = remarksOnCertificate('shop/web', given, at).join(' ');
+      const told = listCertificateWarnings('shop/web', given, at).join(' ');
       if (wanted === undefined) assert.equal(told, '');
       else assert.match(told, wanted);
     });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { defaultQuotas, gatewayController, makeQuotas, parseGateway, parseHttpRoute } from '#cluster';
-import { findBorrowers, findExcess } from '../../../../src/l7/gateway/route-limits.ts';
+import { findNamespacesOverQuota, findRoutesOverQuota } from '../../../../src/l7/gateway/route-limits.ts';
 import { measureRoutes } from '../../../../src/l7/gateway/route-size.ts';
 
 interface Asked {
@@ -37,9 +37,9 @@ const gatewayOf = (name: string, generation = 1) =>
     status: { conditions: [{ type: 'Accepted', status: 'True', observedGeneration: 1 }] },
   });
 const refusedOf = (...routes: readonly Route[]) =>
-  [...findExcess([{ gateway: gatewayOf('site'), listeners: [{ listener, routes }] }]).values()].flatMap(
-    (excess) => [...excess.keys()].map(({ namespace, name }) => `${namespace}/${name}`),
-  );
+  [
+    ...findRoutesOverQuota([{ gateway: gatewayOf('site'), listeners: [{ listener, routes }] }]).values(),
+  ].flatMap((excess) => [...excess.keys()].map(({ namespace, name }) => `${namespace}/${name}`));
 const sizeOf = (...routes: readonly ReturnType<typeof route>[]) => {
   const { entries, conditions } = measureRoutes([{ listener, routes }], defaultQuotas.total);
   return { entries, conditions };
@@ -259,7 +259,7 @@ const at = (name: string, routes: readonly Route[], { listeners = 1, generation 
   listeners: list(listeners, () => ({ listener, routes })),
 });
 const refusedAt = (...gateways: readonly ReturnType<typeof at>[]) =>
-  [...findExcess(gateways)].flatMap(([{ gateway }, excess]) =>
+  [...findRoutesOverQuota(gateways)].flatMap(([{ gateway }, excess]) =>
     [...excess].map(
       ([{ namespace, name }, { message }]) =>
         `${gateway.name} ${namespace}/${name}: ${message.split(' would')[0]}`,
@@ -277,7 +277,10 @@ const picky = (namespace: string, age: number) =>
 it('a namespace borrows room beyond its quota, and returns it when another needs it', () => {
   const own = list(5, (age) => at(`g${age}`, [accepted(wide('b', age), 1, `g${age}`)], { listeners: 19 }));
   assert.deepEqual(refusedAt(...own, at('other', [wide('a', 30)])), []);
-  assert.deepEqual(findBorrowers([...own, at('other', [wide('a', 30)])], new Map(), defaultQuotas), ['b']);
+  assert.deepEqual(
+    findNamespacesOverQuota([...own, at('other', [wide('a', 30)])], new Map(), defaultQuotas),
+    ['b'],
+  );
   assert.deepEqual(refusedAt(...own, at('other', [wide('a', 30)], { listeners: 3 })), [
     'g4 b/r4: All namespaces together',
   ]);
@@ -298,7 +301,7 @@ it('the conditions of one Gateway leave those of another alone, until their copi
 it('the only namespace keeps its accepted routes beyond the total, and gets no new ones', () => {
   const own = list(3, (age) => at(`g${age}`, [accepted(picky('b', age), age + 1, `g${age}`)]));
   const quotas = makeQuotas((name) => (name === 'total.conditions' ? 60 : undefined));
-  const excess = findExcess([...own, at('new', [picky('b', 9)])], quotas);
+  const excess = findRoutesOverQuota([...own, at('new', [picky('b', 9)])], quotas);
   assert.deepEqual(
     [...excess.keys()].map(({ gateway }) => gateway.name),
     ['new'],
@@ -310,7 +313,7 @@ it('a rejection names the quota that admits the route once it is raised', () => 
   const raised: string[] = [];
   for (let round = 0; round < 3; round++) {
     const quotas = makeQuotas((name) => (raised.includes(name) ? 1050 : undefined));
-    const [excess] = findExcess([at('site', routes)], quotas).values();
+    const [excess] = findRoutesOverQuota([at('site', routes)], quotas).values();
     const [rejection] = excess?.values() ?? [];
     raised.push(rejection?.message.replace(/.* quota (.*)\.$/, '$1') ?? 'fits');
   }

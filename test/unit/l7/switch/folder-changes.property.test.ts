@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import fc from 'fast-check';
 import { parseResource } from '#api';
-import { hostsAbove } from '#gateway/pure';
+import { matchingHostPatterns } from '#gateway/pure';
 import { makeCertificate } from '#http-server';
 import { groupResources } from '#manifests';
 import { listEntries } from '../../../../src/l7/switch/configuration/route-map.ts';
@@ -153,7 +153,7 @@ function decisionOf(map: ReadonlyMap<string, string>, [listener, asked, path]): 
       if (map.has(whole.slice(0, end))) return map.get(whole.slice(0, end));
     return undefined;
   };
-  const host = hostsAbove(asked).find((above) => map.has(`h/${listener}/${above}`));
+  const host = matchingHostPatterns(asked).find((above) => map.has(`h/${listener}/${above}`));
   const decision = find(asked) ?? find(host);
   const divisions = [...(decision ?? '').matchAll(/(?<![^|])s([\d-]+)/g)];
   return `${decision} ${divisions.every(([, parts]) => map.has(`w/${parts}/0`) && map.has(`w/${parts}/99`))}`;

@@ -8,8 +8,8 @@ import fc from 'fast-check';
 import { gatewayController, makeQuotas, parseGateway, parseHttpRoute, type HttpRoute } from '#cluster';
 import {
   attachRoutes,
-  findBorrowers,
-  findExcess,
+  findNamespacesOverQuota,
+  findRoutesOverQuota,
   measureRoutes,
   validateListeners,
   withoutExcess,
@@ -116,7 +116,7 @@ class Cluster {
       const options = { listeners: validateListeners(gateway, { hasSwitches: true }), labelsOf };
       return { gateway, listeners: attachRoutes(gateway, [...this.routes.values()], options) };
     });
-    const excess = findExcess(all, quotas);
+    const excess = findRoutesOverQuota(all, quotas);
     const served = all.map((one) => ({
       name: one.gateway.name,
       routes: withoutExcess(one.listeners, excess.get(one)).flatMap(({ routes }) => routes),
@@ -126,7 +126,7 @@ class Cluster {
     );
     for (const dimension of ['entries', 'conditions', 'backends'] as const)
       assert.ok(sizes.reduce((sum, size) => sum + size[dimension], 0) <= quotas.total[dimension], dimension);
-    this.borrowers = findBorrowers(all, excess, quotas);
+    this.borrowers = findNamespacesOverQuota(all, excess, quotas);
     return new Set(
       served.flatMap(({ name, routes }) =>
         routes.map((one) => `${name} HTTPRoute ${one.namespace}/${one.name}`),

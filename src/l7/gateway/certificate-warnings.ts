@@ -3,41 +3,41 @@ import { formatTime } from '#base';
 import { sharedHostnames } from './hostnames.ts';
 
 const dayMs = 86_400_000;
-const soonMs = 7 * dayMs;
+const expiryWarningMs = 7 * dayMs;
 
 /**
  * Returns why clients reject a listener's certificate, or soon will. It is still presented, because clients then report
  * what is wrong, and some accept it. Validity dates are not checked if `nowMs` is undefined.
  * @param secret `namespace/name`
  */
-export function remarksOnCertificate(
+export function listCertificateWarnings(
   secret: string,
   { hostNames, startsMs, expiresMs, flaw }: Omit<Certificate, 'pem'>,
   { hostname, nowMs }: { readonly hostname: string | undefined; readonly nowMs: number | undefined },
 ): readonly string[] {
   const subject = `The certificate of Secret ${secret}`;
-  const remarks = isForListener(hostNames, hostname)
+  const warnings = isForListener(hostNames, hostname)
     ? []
     : [`${subject} is not for ${hostname}, so clients refuse it.`];
-  if (flaw !== undefined) remarks.push(`${subject} ${flaw}, so clients refuse it.`);
-  if (nowMs === undefined) return remarks;
+  if (flaw !== undefined) warnings.push(`${subject} ${flaw}, so clients refuse it.`);
+  if (nowMs === undefined) return warnings;
   if (nowMs < startsMs)
-    remarks.push(`${subject} is valid only from ${formatTime(startsMs)}, so clients refuse it until then.`);
+    warnings.push(`${subject} is valid only from ${formatTime(startsMs)}, so clients refuse it until then.`);
   else if (nowMs >= expiresMs)
-    remarks.push(`${subject} has expired at ${formatTime(expiresMs)}, so clients refuse it.`);
+    warnings.push(`${subject} has expired at ${formatTime(expiresMs)}, so clients refuse it.`);
   // Some certificates last only days, and are renewed after two thirds of their lifetime.
-  else if (expiresMs - nowMs < Math.min(soonMs, (expiresMs - startsMs) / 4))
-    remarks.push(`${subject} expires at ${formatTime(expiresMs)}, and has not been renewed yet.`);
-  return remarks;
+  else if (expiresMs - nowMs < Math.min(expiryWarningMs, (expiresMs - startsMs) / 4))
+    warnings.push(`${subject} expires at ${formatTime(expiresMs)}, and has not been renewed yet.`);
+  return warnings;
 }
 
-/** Whether a certificate with these names suits a listener. Any does if the listener has no hostname. */
+/** Whether a certificate with these names suits a listener. Every certificate suits a listener without a hostname. */
 export function isForListener(hostNames: readonly string[], hostname: string | undefined): boolean {
-  return hostname === undefined || hostNames.some((name) => isFor(name, hostname));
+  return hostname === undefined || hostNames.some((name) => matchesHostname(name, hostname));
 }
 
 /** A certificate's wildcard matches one label. A wildcard listener may have certificates for only some of its hosts. */
-function isFor(name: string, hostname: string): boolean {
+function matchesHostname(name: string, hostname: string): boolean {
   if (hostname.startsWith('*.')) return sharedHostnames(name, hostname) !== undefined;
   return name === hostname || (name.startsWith('*.') && name.slice(1) === hostname.replace(/^[^.]+/, ''));
 }
