@@ -169,7 +169,7 @@ export async function compareWithNginx(
     leaks: [],
     silent: [],
     counts: { withheld: 0, alike: 0, reported: 0 },
-    events: rig.desired.refusals,
+    events: rig.desired.rejections,
   };
   for (const host of new Set(ingresses.flatMap(({ spec }) => spec.rules.map((rule) => rule.host)))) {
     const own = ingresses.filter(({ spec }) => spec.rules.some((rule) => rule.host === host));

@@ -6,7 +6,7 @@ import http2 from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { after, it } from 'node:test';
 import fc from 'fast-check';
-import { forHttp2 } from '../../src/l7/switch/configuration/server-connections.ts';
+import { http2Line } from '../../src/l7/switch/configuration/server-connections.ts';
 import { connect, protocols, type Protocol } from './http-exchanges.ts';
 import { startNginx } from './reference-proxy.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
@@ -115,7 +115,7 @@ export async function compareWithNginx(parameters: { numRuns: number; seed?: num
     'HTTP/2': await SwitchRig.start(1, () => http2.createServer(listener)),
   };
   await rigs['HTTP/1.1'].apply(routes);
-  await rigs['HTTP/2'].apply(routes, { lines: [forHttp2] });
+  await rigs['HTTP/2'].apply(routes, { lines: [http2Line] });
   const nginx = await startNginx({
     'HTTP/1.1': rigs['HTTP/1.1'].serverPort(1),
     'HTTP/2': rigs['HTTP/2'].serverPort(1),

@@ -63,7 +63,7 @@ function policy(validation: object, target: object = {}): Resource {
 }
 
 const toServer = route('tls', [{ backendRefs: [serverRef(1)] }]);
-const problems = () => rig.desired?.refusals.map(({ path, reason }) => `${path.join('.')}: ${reason}`);
+const problems = () => rig.desired?.rejections.map(({ path, reason }) => `${path.join('.')}: ${reason}`);
 
 async function askWith(authorities: string, validation = {}): Promise<number> {
   await rig.apply([toServer, configMap(authorities), policy(validation)]);

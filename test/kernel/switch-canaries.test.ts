@@ -281,7 +281,7 @@ describe('a rollout', () => {
     ];
     assert.deepEqual(await replay(objectsOf, weights(100, 0, 5, 25, 50, 100, 0)), Array(5).fill('Live'));
     assert.deepEqual(
-      rig.desired.refusals.filter(({ object }) => object.kind === 'Ingress'),
+      rig.desired.rejections.filter(({ object }) => object.kind === 'Ingress'),
       [],
     );
   });

@@ -44,7 +44,7 @@ const by = (name: string, mode?: string) => ({ validation: { caCertificateRefs: 
 
 const addresses = [{ value: '192.0.2.10' }];
 const secure = { name: 'https', port: 443, protocol: 'HTTPS', tls: { certificateRefs: [{ name: 'site' }] } };
-const problems = () => rig.desired?.refusals.map(({ reason }) => reason);
+const problems = () => rig.desired?.rejections.map(({ reason }) => reason);
 
 function apply(tls: object, ...more: readonly ReturnType<typeof toParsed>[]) {
   const listeners = [{ name: 'http', port: 80, protocol: 'HTTP' }, secure];
@@ -152,7 +152,7 @@ it('the listener of a ListenerSet has its own routes, and the check of its port'
     }),
   );
   assert.deepEqual(
-    rig.desired?.refusals.map(
+    rig.desired?.rejections.map(
       ({ object, path, reason }) => `${object.kind} ${object.name} ${path.join('.')} ${reason}`,
     ),
     [

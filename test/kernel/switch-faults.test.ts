@@ -9,7 +9,7 @@ import { systemClock } from '../../src/cli/system-clock.ts';
 import { systemTimers } from '#kube';
 import { findRejectedCertificates } from '../../src/l7/switch/haproxy/certificates.ts';
 import { readText } from '#runtime';
-import { folderOf } from '../../src/l7/switch/haproxy/files.ts';
+import { switchFolderOf } from '../../src/l7/switch/haproxy/files.ts';
 import { HaproxyProcess } from '../../src/l7/switch/haproxy/haproxy-process.ts';
 import { finishHaproxy, runSwitch, type RunningSwitch } from '#switch';
 import { RecordingLogger } from '../unit/lib/kube/objects.ts';
@@ -25,7 +25,7 @@ const own = '127.0.0.1';
 const port = 18_080;
 const manifestFolder = mkdtempSync(join(tmpdir(), 'manifests-'));
 const stateDirectory = mkdtempSync(join(tmpdir(), 'switch-'));
-const folder = folderOf(stateDirectory);
+const folder = switchFolderOf(stateDirectory);
 const pidFile = join(folder, 'haproxy.pid');
 const options = {
   from: { manifestFolder },

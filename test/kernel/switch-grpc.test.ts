@@ -266,7 +266,7 @@ describe('a GRPCRoute beside an HTTPRoute', () => {
           [call('EchoTwo'), 2],
         ]);
         assert.deepEqual([await statusOf('/'), await statusOf(`/${service}/EchoTwo`)], [302, 302]);
-        assert.deepEqual(rig.desired?.refusals, []);
+        assert.deepEqual(rig.desired?.rejections, []);
       }
     });
 

@@ -201,7 +201,7 @@ describe('ExternalAuth', () => {
       [403, 503, 503, 503, 503, 500],
     );
     assert.deepEqual(
-      rig.desired?.refusals
+      rig.desired?.rejections
         .filter(({ reason }) => reason === 'BackendNotFound')
         .map(({ path }) => path.join('.')),
       ['spec.rules.3.filters.0.externalAuth.backendRef.name'],
@@ -254,7 +254,7 @@ describe('source ranges of a route', () => {
     const from = (address: string) => Promise.all(paths.map((path) => statusFrom(address, path)));
     assert.deepEqual(await from('127.0.0.2'), [200, 200, 200, 403, 403]);
     assert.deepEqual(await from('127.0.0.3'), [200, 403, 403, 403, 403]);
-    assert.match(rig.desired?.refusals.at(-1)?.message ?? '', /all clients are refused: "10.0.0.0\/33"/);
+    assert.match(rig.desired?.rejections.at(-1)?.message ?? '', /all clients are refused: "10.0.0.0\/33"/);
   });
 });
 

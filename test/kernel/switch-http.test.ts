@@ -5,7 +5,7 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import http2 from 'node:http2';
 import { after, describe, it } from 'node:test';
-import { forHttp2 } from '../../src/l7/switch/configuration/server-connections.ts';
+import { http2Line } from '../../src/l7/switch/configuration/server-connections.ts';
 import { sendCommand } from '../../src/l7/switch/haproxy/command-socket.ts';
 import {
   ScriptedServer,
@@ -152,7 +152,7 @@ const hosts = { 'HTTP/1.1': 'http1.test', 'HTTP/2': 'http2.test' };
 async function startSwitch(protocol: Protocol): Promise<SwitchRig> {
   const rig = await SwitchRig.start(1, () => servers[protocol].server);
   await rig.apply([route('r', [{ backendRefs: [serverRef(1)] }])], {
-    lines: protocol === 'HTTP/2' ? [forHttp2] : [],
+    lines: protocol === 'HTTP/2' ? [http2Line] : [],
   });
   return rig;
 }

@@ -10,9 +10,9 @@ import { text } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sendCommand } from '../../src/l7/switch/haproxy/command-socket.ts';
-import { readRefusals } from '../../src/l7/switch/haproxy/counters.ts';
+import { readLimitRejections } from '../../src/l7/switch/haproxy/counters.ts';
 import { readHaproxyVersion } from '../../src/l7/switch/haproxy/haproxy-version.ts';
-import { nameRefusals } from '../../src/l7/switch/switch-report.ts';
+import { sumLimitedByRoute } from '../../src/l7/switch/switch-report.ts';
 import { toParsed } from '../support/parsed.ts';
 import { until } from '../support/until.ts';
 import { gatewayWith, ingress, pathTo, permittedClass, ruleFor } from '../unit/l7/switch/ingress-objects.ts';
@@ -160,7 +160,7 @@ async function compare(host: string, count: number, perSecond = Infinity): Promi
 
 const asClient = (address: string) => ({ localAddress: cdn, headers: { 'x-forwarded-for': address } });
 const countRefusals = async (route: string, limit: string) =>
-  nameRefusals(rig.desired, await readRefusals(rig.socket)).find(
+  sumLimitedByRoute(rig.desired, await readLimitRejections(rig.socket)).find(
     (one) => one.route === route && one.limit === limit,
   )?.requests ?? 0;
 

@@ -134,7 +134,7 @@ function ask(host: string, servername = host, localAddress = '127.0.0.1') {
 }
 
 /** Clients would refuse its certificate, and those of this test do not. */
-const errors = () => rig.desired?.refusals.filter(({ severity }) => severity === 'error');
+const errors = () => rig.desired?.rejections.filter(({ severity }) => severity === 'error');
 
 const isEnded = /ended|ECONNRESET|disconnected|socket|alert/;
 

@@ -16,9 +16,9 @@ import { finishHaproxy } from '../../src/l7/switch/finish-haproxy.ts';
 import type { BackendAllocation } from '../../src/l7/switch/desired/backend-allocations.ts';
 import { translateFolder } from '../../src/l7/switch/folder/translate-folder.ts';
 import type { DesiredSwitchState } from '../../src/l7/switch/desired/desired-state.ts';
-import type { WeightOf } from '../../src/l7/switch/desired/weighed-pools.ts';
+import type { WeightOf } from '../../src/l7/switch/desired/weighted-pools.ts';
 import { AccessLog, type AccessLogOptions } from '../../src/l7/switch/access-log/access-log.ts';
-import { folderOf, readAllocations } from '../../src/l7/switch/haproxy/files.ts';
+import { switchFolderOf, readAllocations } from '../../src/l7/switch/haproxy/files.ts';
 import { HaproxyReconciler, type SwitchChange } from '../../src/l7/switch/haproxy/haproxy-reconciler.ts';
 import { findHaproxy } from '../../src/l7/switch/haproxy/haproxy-process.ts';
 import { askWorker, listWorkers } from '../../src/l7/switch/haproxy/workers.ts';
@@ -151,7 +151,7 @@ export class SwitchRig {
   /** A switch in front of the same real servers that logs its requests. The caller closes the log. */
   async startLogging(options: Pick<AccessLogOptions, 'logger' | 'accessLogger'>) {
     const stateDirectory = mkdtempSync(join(tmpdir(), 'switch-'));
-    mkdirSync(folderOf(stateDirectory));
+    mkdirSync(switchFolderOf(stateDirectory));
     const log = await AccessLog.open({ ...options, stateDirectory, timers });
     const rig = new SwitchRig(await findPort(), await findPort(), this.#servers, {
       stateDirectory,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import net from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import type { Resource } from '#api';
-import type { WeightOf } from '../../src/l7/switch/desired/weighed-pools.ts';
+import type { WeightOf } from '../../src/l7/switch/desired/weighted-pools.ts';
 import { readServerCounters } from '../../src/l7/switch/haproxy/counters.ts';
 import { ServerLoads } from '../../src/l7/switch/server-loads.ts';
 import { realServerObject } from '../support/objects.ts';
@@ -219,7 +219,7 @@ describe('a policy', () => {
   it('has the schedulers that HAProxy has, and refuses the others in words', async () => {
     for (const scheduler of ['rr', 'wrr', 'lc', 'wlc', 'sed', 'nq', 'twos', 'sh', 'mh']) {
       await rig.apply(objects({ scheduler }));
-      assert.deepEqual(rig.desired?.refusals, []);
+      assert.deepEqual(rig.desired?.rejections, []);
       const isByClient = scheduler === 'sh' || scheduler === 'mh';
       assert.equal((await ask(20)).length === 1, isByClient, scheduler);
     }
@@ -228,7 +228,7 @@ describe('a policy', () => {
       objects({ scheduler: 'lblc', drain: { timeoutSeconds: 9, udpSeconds: 9 }, weightPolicy }),
     );
     assert.deepEqual(
-      rig.desired?.refusals.map(({ message }) => message),
+      rig.desired?.rejections.map(({ message }) => message),
       [
         'spec.drain.udpSeconds applies to connections, which the L7 switch does not forward; remove it.',
         'spec.scheduler is lblc, which only IPVS has; the L7 switch has rr, wrr, lc, wlc, sed, nq, twos, sh, mh. Requests use round robin.',
@@ -283,7 +283,7 @@ describe('a policy', () => {
       loads.setPools(rig.desired);
       await Promise.all(Array.from({ length: 8 }, () => rig.ask({ path: `/?slow=${slow}` })));
       loads.update(
-        await readServerCounters(rig.socket, loads.counted, second % 2 === 0 ? 1 : 1000),
+        await readServerCounters(rig.socket, loads.backendsToCount, second % 2 === 0 ? 1 : 1000),
         second * 1000,
       );
       assert.ok(second < 2000, 'the weight does not fall');

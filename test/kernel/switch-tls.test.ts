@@ -136,7 +136,7 @@ describe('listeners with TLS', () => {
       routeTo(1, 'shop'),
       routeTo(2, 'rest'),
     ]);
-    assert.deepEqual(rig.desired?.refusals, []);
+    assert.deepEqual(rig.desired?.rejections, []);
     const seen = async (host: string) => {
       const { status, server, certificate } = await ask(host);
       return [status, server, certificate];
@@ -195,7 +195,7 @@ describe('listeners with TLS', () => {
       routeTo(3, 'rest'),
     ]);
     assert.deepEqual(
-      rig.desired?.refusals.map(({ path }) => path.join('.')),
+      rig.desired?.rejections.map(({ path }) => path.join('.')),
       ['spec.listeners.1.tls.certificateRefs.0.name', 'spec.listeners.2.tls.certificateRefs.1.name'],
     );
     assert.equal((await ask('shop.example.org')).server, 1);

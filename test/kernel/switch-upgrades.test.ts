@@ -5,7 +5,7 @@ import http from 'node:http';
 import http2 from 'node:http2';
 import type { Duplex } from 'node:stream';
 import { after, it } from 'node:test';
-import { forHttp1WebSockets, forHttp2 } from '../../src/l7/switch/configuration/server-connections.ts';
+import { http1WebSocketsLine, http2Line } from '../../src/l7/switch/configuration/server-connections.ts';
 import { protocols, type Protocol } from './http-exchanges.ts';
 import { startNginx } from './reference-proxy.ts';
 import { SwitchRig, route, serverRef } from './switch-rig.ts';
@@ -86,7 +86,7 @@ const rigs = {
 };
 for (const to of protocols)
   await rigs[to].apply([route('r', [{ backendRefs: [serverRef(1)] }])], {
-    lines: to === 'HTTP/2' ? [forHttp2] : [],
+    lines: to === 'HTTP/2' ? [http2Line] : [],
   });
 after(() => Promise.all(protocols.map((protocol) => rigs[protocol].stop())));
 
@@ -97,7 +97,9 @@ for (const from of protocols)
 it('to an h2c server that takes them only by HTTP/1.1', async (test) => {
   const rig = await SwitchRig.start(1, servers['HTTP/1.1']);
   test.after(() => rig.stop());
-  await rig.apply([route('r', [{ backendRefs: [serverRef(1)] }])], { lines: [forHttp2, forHttp1WebSockets] });
+  await rig.apply([route('r', [{ backendRefs: [serverRef(1)] }])], {
+    lines: [http2Line, http1WebSocketsLine],
+  });
   for (const from of protocols) await talk(from, rig.port);
 });
 

@@ -42,7 +42,8 @@ async function load(objects: string, l7 = objects) {
       const [{ match, refusal }] = explainRequest(desired, { ...question, path });
       return refusal?.replace(/^404.*/, '404') ?? match.route.split('/')[1];
     };
-    return { ask, events: desired.refusals };
+    // The old releases have another name for this field.
+    return { ask, events: desired.rejections ?? desired.refusals };
   };
 }
 

@@ -1,4 +1,4 @@
-import { explainInFolder, switchFolderOf, type RouteExplanation, type RouteQuestion } from '#switch';
+import { explainInFolder, switchFolderOf, type RouteExplanation, type RouteQuery } from '#switch';
 import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { stateDirFlag } from '../flags/common-flags.ts';
@@ -57,7 +57,7 @@ async function runRoutesCommand(input: CommandInput, io: CommandIo): Promise<num
   return response.some(({ match }) => match !== undefined) ? 0 : 1;
 }
 
-async function ask(stateDirectory: string, question: RouteQuestion): Promise<RoutesResponse> {
+async function ask(stateDirectory: string, question: RouteQuery): Promise<RoutesResponse> {
   const file = controlSocketFile(switchFolderOf(stateDirectory));
   const line = JSON.stringify(question);
   try {
@@ -69,7 +69,7 @@ async function ask(stateDirectory: string, question: RouteQuestion): Promise<Rou
 }
 
 /** The class `URL` is not used, because it would resolve `/a/../b`, which the L7 switch rejects. @throws UsageError */
-function readQuestion(input: CommandInput): RouteQuestion {
+function readQuestion(input: CommandInput): RouteQuery {
   const [verb, url, ...lines] = input.positionals;
   if (verb !== 'explain' || url === undefined) throw new UsageError('name a URL: routes explain URL');
   const parts =
@@ -96,7 +96,7 @@ function encodeText(text: string): string {
   return text.replaceAll(/[^!-~]+/g, encodeURIComponent);
 }
 
-function readHeader(line: string): RouteQuestion['headers'][number] {
+function readHeader(line: string): RouteQuery['headers'][number] {
   const [, name, value = ''] = /^([\w!#$%&'*+.^`|~-]+):(.*)$/.exec(line) ?? [];
   if (name === undefined) throw new UsageError(`"${line}" is not a header such as "Version: two"`);
   return [name.toLowerCase(), Buffer.from(value.trim()).toString('latin1')];

@@ -6,15 +6,15 @@ import { readText } from '#runtime';
 import type { UsedCertificate } from './desired/desired-state.ts';
 import type { RejectedCertificate } from './desired/open-ports.ts';
 import { findRejectedCertificates } from './haproxy/certificates.ts';
-import { currentFolder, folderOf } from './haproxy/files.ts';
+import { currentFolder, switchFolderOf } from './haproxy/files.ts';
 
 type Certificates = ReadonlyMap<string, Certificate>;
 
 /** Keeps the last good certificate of each Secret in use while HAProxy or clients would reject its renewal. */
 export class CertificateKeeper {
   readonly #stateDirectory: string;
-  /** HAProxy's complaint about each certificate that it has tried, by PEM. It is undefined for a usable one. */
-  #complaints = new Map<string, string | undefined>();
+  /** HAProxy's error for each certificate that it has tried to load, by PEM. It is undefined for a usable one. */
+  #loadErrors = new Map<string, string | undefined>();
   /** The certificates in use, by `NAMESPACE/SECRET`. After a restart, they come from HAProxy's files. */
   #served = new Map<string, Certificate>();
 
@@ -23,6 +23,8 @@ export class CertificateKeeper {
   }
 
   /**
+   * Finds the certificates that must not be served, each with the reason and with the last good certificate of its
+   * Secret.
    * @param desired the certificates of the Secrets, by `NAMESPACE/SECRET`
    * @throws LvsError LVS_SWITCH_UNAVAILABLE
    */
@@ -37,29 +39,29 @@ export class CertificateKeeper {
       }),
     );
     // A certificate from the files is tried too, because HAProxy may have been upgraded since.
-    this.#complaints = new Map([...this.#try(desired), ...this.#try(earlier)]);
+    this.#loadErrors = new Map([...this.#testWithHaproxy(desired), ...this.#testWithHaproxy(earlier)]);
     this.#served = new Map();
-    const refused = new Map<string, RejectedCertificate>();
+    const rejected = new Map<string, RejectedCertificate>();
     for (const [file, certificate] of desired) {
       const last = earlier.get(file);
-      const lastGood = last && this.#complaints.get(last.pem) === undefined ? last : undefined;
+      const lastGood = last && this.#loadErrors.get(last.pem) === undefined ? last : undefined;
       // If clients reject both, the newer one is served, so that they report the current problem.
-      const defectOf = (one: Certificate) => findDefect(one, certificate.usedFor, nowMs);
+      const defectOf = (candidate: Certificate) => findDefect(candidate, certificate.usedFor, nowMs);
       const isLastValid = lastGood !== undefined && defectOf(lastGood) === undefined;
-      const why = this.#complaints.get(certificate.pem) ?? (isLastValid ? defectOf(certificate) : undefined);
-      if (why !== undefined) refused.set(file, { why, lastGood });
+      const why = this.#loadErrors.get(certificate.pem) ?? (isLastValid ? defectOf(certificate) : undefined);
+      if (why !== undefined) rejected.set(file, { why, lastGood });
       const served = why === undefined ? certificate : lastGood;
       if (served !== undefined) this.#served.set(file, served);
     }
-    return refused;
+    return rejected;
   }
 
-  /** Each certificate is tried once. */
-  #try(certificates: Certificates): readonly (readonly [string, string | undefined])[] {
+  /** Returns each PEM with HAProxy's error for it. HAProxy tests each certificate only once. */
+  #testWithHaproxy(certificates: Certificates): readonly (readonly [string, string | undefined])[] {
     const all = [...certificates].map(([file, { pem }]) => [file, pem] as const);
-    const untried = new Map(all.filter(([, pem]) => !this.#complaints.has(pem)));
-    const refused = findRejectedCertificates(folderOf(this.#stateDirectory), untried);
-    return all.map(([file, pem]) => [pem, refused.get(file) ?? this.#complaints.get(pem)]);
+    const untried = new Map(all.filter(([, pem]) => !this.#loadErrors.has(pem)));
+    const rejected = findRejectedCertificates(switchFolderOf(this.#stateDirectory), untried);
+    return all.map(([file, pem]) => [pem, rejected.get(file) ?? this.#loadErrors.get(pem)]);
   }
 }
 
@@ -70,7 +72,10 @@ export function recallCertificate(stateDirectory: string, file: string): Certifi
   return reading.ok ? reading.certificate : undefined;
 }
 
-/** Returns why clients reject a certificate now. It may drop some hostnames, because that can be intended. */
+/**
+ * Returns why clients reject a certificate now. It suffices that the certificate suits one of its listeners, because a
+ * renewal may drop hostnames on purpose.
+ */
 function findDefect(
   { flaw, hostNames, startsMs, expiresMs }: Certificate,
   usedFor: UsedCertificate['usedFor'],

@@ -18,7 +18,7 @@ import { CertificateReader } from './cluster/certificate-reader.ts';
 import { CertificateReporter } from './cluster/certificate-reporter.ts';
 import {
   translateCluster,
-  findCertificateRemarks,
+  findCertificateWarnings,
   findClientCas,
   findPasswordSecrets,
   findSecrets,
@@ -53,10 +53,10 @@ export interface ClusterStateSourceOptions {
   readonly recall?: (secret: string) => Certificate | undefined;
 }
 
-/** A translation, with the changes that it has not seen yet. */
-interface Followed {
+/** The last translation of the objects into a desired state, with the changes that it has not seen yet. */
+interface TrackedTranslation {
   readonly translation: Translation;
-  /** What it depends on, and no watch reports. */
+  /** The inputs of the translation for which no watch reports changes. They are compared at each `compute`. */
   readonly unwatched: readonly unknown[];
   readonly removed: Set<HttpRoute | TlsRoute>;
   readonly added: Set<HttpRoute | TlsRoute>;
@@ -70,20 +70,22 @@ export class ClusterStateSource implements DesiredStateSource {
   readonly #certificates: CertificateReader<Certificate>;
   readonly #caCertificates: CertificateReader<{ readonly pem: string }>;
   readonly #passwords: CertificateReader<Passwords>;
+  /** The Secrets with passwords that exceed the limit of their namespace, and are not read. */
   #surplusPasswords: readonly string[] = [];
   readonly #reporter: CertificateReporter;
   readonly #sessions: SessionSecrets;
   /** The addresses that the translation has looked up among the pods of other namespaces. */
   readonly #staticServers = new Set<IpAddress>();
   #onChange = (): void => {};
-  #unfollow = (): void => {};
-  #followed: Followed | undefined;
-  #limited: DesiredSwitchState['limited'] = new Map();
+  #unsubscribe = (): void => {};
+  #tracked: TrackedTranslation | undefined;
+  /** The namespaces that exceed the quota of servers, as they were last logged. */
+  #limitedNamespaces: DesiredSwitchState['limitedNamespaces'] = new Map();
   /** The backends by DNS name that have a problem, which is logged once. */
-  #misnamed: ReadonlySet<string> = new Set();
+  #loggedNameProblems: ReadonlySet<string> = new Set();
   #version = 0;
   /** The version for which the needed Secrets were last requested. */
-  #wantedFor = -1;
+  #secretsRequestedFor = -1;
   #isStarted = false;
   #apiServerAddresses: readonly IpAddress[] = [];
 
@@ -115,14 +117,14 @@ export class ClusterStateSource implements DesiredStateSource {
       this.forgetTranslation();
       change();
     };
-    this.#unfollow = followSwitchKinds(this.#kinds, (ip) => this.#staticServers.has(ip), {
+    this.#unsubscribe = followSwitchKinds(this.#kinds, (ip) => this.#staticServers.has(ip), {
       onRoute: (before, after) => {
-        if (before && this.#followed?.added.delete(before) === false) this.#followed.removed.add(before);
-        if (after) this.#followed?.added.add(after);
+        if (before && this.#tracked?.added.delete(before) === false) this.#tracked.removed.add(before);
+        if (after) this.#tracked?.added.add(after);
         change();
       },
       onService: (service) => {
-        this.#followed?.services.add(service);
+        this.#tracked?.services.add(service);
         change();
       },
       onOther: this.#onChange,
@@ -143,17 +145,17 @@ export class ClusterStateSource implements DesiredStateSource {
       ({ store, isAbsent }) => isAbsent || store.state.kind === 'synced',
     );
     if (!isComplete) return undefined;
-    if (this.#wantedFor !== this.#version) {
-      const world = this.#world();
-      this.#certificates.want(findSecrets(world));
-      this.#caCertificates.want(new Set([...findCaCertificates(this.#kinds), ...findClientCas(world)]));
+    if (this.#secretsRequestedFor !== this.#version) {
+      const objects = this.#clusterObjects();
+      this.#certificates.want(findSecrets(objects));
+      this.#caCertificates.want(new Set([...findCaCertificates(this.#kinds), ...findClientCas(objects)]));
       if (this.#options.hasIngresses === true) {
-        const { wanted, surplus } = findPasswordSecrets(world);
+        const { wanted, surplus } = findPasswordSecrets(objects);
         this.#passwords.want(new Set(wanted));
         this.#surplusPasswords = surplus;
       }
     }
-    this.#wantedFor = this.#version;
+    this.#secretsRequestedFor = this.#version;
     // A starting L7 switch is not ready without its certificates. Later, a new certificate delays no other change.
     this.#isStarted ||=
       this.#certificates.isComplete &&
@@ -165,29 +167,29 @@ export class ClusterStateSource implements DesiredStateSource {
 
   compute(facts: HostFacts): DesiredSwitchState {
     const unwatched = [...facts.ownAddresses, ...listKinds(this.#kinds).map(({ isAbsent }) => isAbsent)];
-    const last = this.#followed;
-    const isFollowed =
+    const last = this.#tracked;
+    const isUpdated =
       last !== undefined &&
       isSameList(last.unwatched, unwatched) &&
       last.translation.update({ ...last, removed: [...last.removed], added: [...last.added] }, facts);
-    if (!isFollowed) this.#staticServers.clear();
-    const translation = isFollowed ? last.translation : translateCluster(this.#world(), facts);
-    this.#followed = { translation, unwatched, removed: new Set(), added: new Set(), services: new Set() };
+    if (!isUpdated) this.#staticServers.clear();
+    const translation = isUpdated ? last.translation : translateCluster(this.#clusterObjects(), facts);
+    this.#tracked = { translation, unwatched, removed: new Set(), added: new Set(), services: new Set() };
     this.#warnOfLimited(translation.desired);
     this.#warnOfNames(translation.desired);
-    return { ...translation.desired, refusals: [], sessionKeys: this.#sessions.secrets };
+    return { ...translation.desired, rejections: [], sessionKeys: this.#sessions.secrets };
   }
 
   forgetTranslation(): void {
-    this.#followed = undefined;
+    this.#tracked = undefined;
   }
 
-  #warnOfLimited({ limited }: DesiredSwitchState): void {
+  #warnOfLimited({ limitedNamespaces }: DesiredSwitchState): void {
     const message = 'the routes of a namespace need too many servers, so its largest backends get only some';
-    for (const [namespace, servers] of limited)
-      if (this.#limited.get(namespace) !== servers)
+    for (const [namespace, servers] of limitedNamespaces)
+      if (this.#limitedNamespaces.get(namespace) !== servers)
         this.#options.logger.warn(message, { namespace, servers });
-    this.#limited = limited;
+    this.#limitedNamespaces = limitedNamespaces;
   }
 
   #warnOfNames({ names }: DesiredSwitchState): void {
@@ -199,12 +201,12 @@ export class ClusterStateSource implements DesiredStateSource {
       ),
     );
     for (const [key, problem] of problems)
-      if (!this.#misnamed.has(key))
+      if (!this.#loggedNameProblems.has(key))
         this.#options.logger.warn('a backend by DNS name lacks servers', { problem });
-    this.#misnamed = new Set(problems.keys());
+    this.#loggedNameProblems = new Set(problems.keys());
   }
 
-  #world(): ClusterObjects {
+  #clusterObjects(): ClusterObjects {
     const kinds = this.#kinds;
     const { namespaces, referenceGrants, addressPools, switchServices } = kinds;
     const { httpRoutes, grpcRoutes, tlsRoutes, backendTlsPolicies } = kinds;
@@ -278,7 +280,7 @@ export class ClusterStateSource implements DesiredStateSource {
     };
   }
 
-  /** The kubelet kills a pod when its grace period expires. */
+  /** Returns when the kubelet kills the pod of a server, because its grace period expires. */
   deadlineOf(server: string): number | undefined {
     const address = server.slice(0, server.lastIndexOf(':')).replace(/^\[|\]$/g, '');
     const [pod] = this.#kinds.pods.store.byIndex('address', address);
@@ -290,13 +292,13 @@ export class ClusterStateSource implements DesiredStateSource {
     return [];
   }
 
-  reportRejected(refused: HostFacts['rejectedCertificates']): void {
+  reportRejected(rejected: HostFacts['rejectedCertificates']): void {
     const { clock } = this.#options.connection;
     const certificate = (secret: string) =>
-      refused.has(secret) ? refused.get(secret)?.lastGood : this.#certificates.get(secret);
-    const remarks = findCertificateRemarks({ ...this.#world(), certificate }, clock.wallMs());
-    const ofNames = reportNameProblems(this.#followed?.translation.desired.names ?? []);
-    const report = new Map([...this.#certificates.problems, ...remarks, ...ofNames]);
+      rejected.has(secret) ? rejected.get(secret)?.lastGood : this.#certificates.get(secret);
+    const warnings = findCertificateWarnings({ ...this.#clusterObjects(), certificate }, clock.wallMs());
+    const nameProblems = reportNameProblems(this.#tracked?.translation.desired.names ?? []);
+    const report = new Map([...this.#certificates.problems, ...warnings, ...nameProblems]);
     for (const [key, problem] of this.#caCertificates.problems) report.set(caCertificatesKey(key), problem);
     for (const [key, problem] of this.#passwords.problems) report.set(passwordsReportKey(key), problem);
     for (const key of this.#surplusPasswords)
@@ -304,14 +306,17 @@ export class ClusterStateSource implements DesiredStateSource {
         passwordsReportKey(key),
         `A namespace can use ${maxPasswordSecrets} Secrets with passwords.`,
       );
-    for (const [secret, one] of refused) report.set(secret, describeRejectedCertificate(secret, one));
+    for (const [secret, rejection] of rejected)
+      report.set(secret, describeRejectedCertificate(secret, rejection));
+    // An empty text means no problem. The extra entry tells the controller that the Secret's last good certificate is
+    // still served.
     for (const secret of this.#certificates.problems.keys())
       if (report.get(secret) !== '' && certificate(secret) !== undefined) report.set(lastGoodKey(secret), '');
     this.#reporter.publish(report);
   }
 
   async close(): Promise<void> {
-    this.#unfollow();
+    this.#unsubscribe();
     this.#certificates.close();
     this.#caCertificates.close();
     this.#passwords.close();

@@ -11,7 +11,10 @@ export interface ListenerStats extends ListenerResponses {
   readonly realServers: readonly RealServerOverview[];
 }
 
-/** @param failing why each server is down, by the id of its check; undefined before its first probe */
+/**
+ * Describes the routes and servers of each wanted listener, for `status`, `inspect` and `ui`.
+ * @param failing why each server is down, by the id of its check; undefined before its first probe
+ */
 export function describeListeners(
   desired: Pick<DesiredSwitchState, 'configuration' | 'rows' | 'allocations' | 'leaving' | 'checks'>,
   failing: ReadonlyMap<string, FailureReason | undefined>,
@@ -48,7 +51,10 @@ export function describeListeners(
   });
 }
 
-/** @param counted by the name of the listener or backend */
+/**
+ * Adds the counts of responses to a listener and its backends.
+ * @param counted by the name of the listener or backend
+ */
 export function addResponses(
   listener: ListenerStats,
   counted: ReadonlyMap<string, Responses>,
@@ -66,9 +72,10 @@ export function addResponses(
   };
 }
 
-type Use = Pick<NamedShare, 'backend'> & { readonly rule: RuleName; readonly host: string };
+/** A rule that sends requests for a host to a backend. */
+type BackendUse = Pick<NamedShare, 'backend'> & { readonly rule: RuleName; readonly host: string };
 
-function listUses(tables: readonly HostTable<readonly NamedShare[]>[]): readonly Use[] {
+function listUses(tables: readonly HostTable<readonly NamedShare[]>[]): readonly BackendUse[] {
   return tables.flatMap(({ host, paths }) =>
     [...paths.values()]
       .flatMap((decision) => [decision, decision.byLength ?? []].flat())
@@ -78,7 +85,7 @@ function listUses(tables: readonly HostTable<readonly NamedShare[]>[]): readonly
 }
 
 /** @param uses of one route */
-function describeRoute(uses: readonly Use[]): readonly RouteOverview[] {
+function describeRoute(uses: readonly BackendUse[]): readonly RouteOverview[] {
   const object = uses[0]?.rule.object;
   const hostnames = [...new Set(uses.map(({ host }) => host))];
   const backends = [...new Set(uses.map(({ backend }) => backend.name))];

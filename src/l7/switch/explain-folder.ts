@@ -1,5 +1,5 @@
 import { groupResources, readManifestFolder, withStandIns } from '#manifests';
-import { explainRequest, type RouteExplanation, type RouteQuestion } from './desired/explain-request.ts';
+import { explainRequest, type RouteExplanation, type RouteQuery } from './desired/explain-request.ts';
 import { translateFolder } from './folder/translate-folder.ts';
 import { systemCaCertificates } from './system-ca-certificates.ts';
 
@@ -7,10 +7,10 @@ import { systemCaCertificates } from './system-ca-certificates.ts';
  * Explains a request by the routes of a folder, regardless of the host on which the L7 switch runs.
  * @throws LvsError LVS_MANIFEST_FOLDER
  */
-export function explainInFolder(folder: string, question: RouteQuestion): readonly RouteExplanation[] {
+export function explainInFolder(folder: string, query: RouteQuery): readonly RouteExplanation[] {
   const resources = groupResources(withStandIns(readManifestFolder(folder)));
   return explainRequest(
     translateFolder({ ...resources, ownAddresses: undefined, systemCaCertificates }),
-    question,
+    query,
   );
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { pause, type Timers } from '#base';
-import { configurationFile, currentFolder, folderOf } from './haproxy/files.ts';
+import { configurationFile, currentFolder, switchFolderOf } from './haproxy/files.ts';
 import { HaproxyProcess } from './haproxy/haproxy-process.ts';
 
 const pollMs = 200;
@@ -15,11 +15,11 @@ export async function finishHaproxy(
   { delayMs, timers }: { readonly delayMs: number; readonly timers: Timers },
 ): Promise<void> {
   const haproxy = new HaproxyProcess(
-    folderOf(stateDirectory),
+    switchFolderOf(stateDirectory),
     join(currentFolder(stateDirectory), configurationFile),
   );
   await pause(timers, delayMs);
-  // The master ignores signals while it reloads, so one would not be enough.
+  // HAProxy's master process ignores signals while it reloads, so the signal is repeated until it exits.
   while (haproxy.isRunning) {
     haproxy.finish();
     await pause(timers, pollMs);

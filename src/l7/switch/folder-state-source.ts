@@ -54,7 +54,7 @@ export class FolderStateSource implements DesiredStateSource {
   watch(onChange: () => void): void {
     this.#source.watch(onChange);
     this.#drained?.watch(() => {
-      // It is the version.
+      // `version` returns this object, so a copy makes the next reconcile compute the desired state again.
       this.#state &&= { ...this.#state };
       onChange();
     });
@@ -80,7 +80,8 @@ export class FolderStateSource implements DesiredStateSource {
       nowMs: this.#clock.wallMs(),
     };
     const last = this.#translation;
-    // A translation whose update fails must not stay, even if making a new one throws.
+    // A failed update may leave the translation half changed. It is forgotten first, so that it is gone even if the
+    // constructor below throws.
     this.forgetTranslation();
     this.#translation = last?.update(input) === true ? last : new FolderTranslation(input);
     return this.#translation.desired;
@@ -90,24 +91,26 @@ export class FolderStateSource implements DesiredStateSource {
     this.#translation = undefined;
   }
 
-  problems({ refusals, names }: DesiredSwitchState): readonly SwitchProblem[] {
+  problems({ rejections, names }: DesiredSwitchState): readonly SwitchProblem[] {
     if (this.#state === undefined) return [];
     const { problems, notices, omitted, error, heldRemovals, objects } = this.#state;
-    const plain = (message: string): SwitchProblem => ({ message });
+    const toProblem = (message: string): SwitchProblem => ({ message });
     return [
-      ...(error === undefined ? [] : [plain(formatErrorForUser(error))]),
+      ...(error === undefined ? [] : [toProblem(formatErrorForUser(error))]),
       ...[...problems, ...notices.filter(({ severity }) => severity === 'warning')].map((problem) => ({
         location: formatPosition(problem),
         object: problem.object && formatObjectRef(problem.object),
         message: problem.message,
       })),
-      ...formatOmitted({ ...omitted, note: 0 }).map(plain),
+      ...formatOmitted({ ...omitted, note: 0 }).map(toProblem),
       ...(heldRemovals === 0
         ? []
         : [
-            plain(`The last reading lacks ${heldRemovals} objects; they stay until a second reading agrees.`),
+            toProblem(
+              `The last reading lacks ${heldRemovals} objects; they stay until a second reading agrees.`,
+            ),
           ]),
-      ...[...refusals, ...(this.#translation?.shadowed ?? [])].map(
+      ...[...rejections, ...(this.#translation?.shadowed ?? [])].map(
         ({ path, reason, message, ...rejection }) => {
           const object = formatObjectRef(rejection.object);
           const position = objects.get(object)?.locate(path);

@@ -10,9 +10,9 @@
  * It handles neither addresses nor packets, because the director forwards connections to it.
  */
 export type { ListenerStats } from './describe-listeners.ts';
-export type { RouteExplanation, RouteQuestion } from './desired/explain-request.ts';
+export type { RouteExplanation, RouteQuery } from './desired/explain-request.ts';
 export { explainInFolder } from './explain-folder.ts';
-export { folderOf as switchFolderOf } from './haproxy/files.ts';
+export { switchFolderOf } from './haproxy/files.ts';
 export { oldHaproxyWarning, readHaproxyVersion } from './haproxy/haproxy-version.ts';
 export { finishHaproxy } from './finish-haproxy.ts';
 export { openSwitchEndpoint } from './switch-endpoint.ts';

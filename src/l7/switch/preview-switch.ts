@@ -33,14 +33,14 @@ export function previewSwitch(
     systemCaCertificates,
   });
   const description = describeRoutes(desired);
-  const now = new Set(description);
-  const known = new Set(before);
+  const desiredLines = new Set(description);
+  const currentLines = new Set(before);
   return {
     lines: [
-      ...before.filter((line) => !now.has(line)).map((line) => `remove route ${line}`),
-      ...description.filter((line) => !known.has(line)).map((line) => `add route ${line}`),
+      ...before.filter((line) => !desiredLines.has(line)).map((line) => `remove route ${line}`),
+      ...description.filter((line) => !currentLines.has(line)).map((line) => `add route ${line}`),
     ],
-    problems: desired.refusals.map((rejection) => describeRejection(rejection, reading.objects)),
+    problems: desired.rejections.map((rejection) => describeRejection(rejection, reading.objects)),
   };
 }
 

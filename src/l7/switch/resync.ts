@@ -4,9 +4,12 @@ import { listEntries } from './configuration/route-map.ts';
 import type { DesiredStateSource } from './desired-state-source.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 
-/** Translates everything anew from time to time, as a safety net for a translation that has missed a change. */
+/**
+ * The desired state is normally updated change by change. As a safety net for a missed change, this class has all
+ * objects translated anew from time to time.
+ */
 export class Resync {
-  /** How often that has changed what HAProxy gets. */
+  /** How often a full translation has differed from the updated one. */
   repairs = 0;
   readonly #clock: Clock;
   readonly #periodMs: number;
@@ -26,19 +29,21 @@ export class Resync {
 
   /**
    * Computes the desired state, from a new translation if that is due.
-   * @param isAtRest whether no change is known. Only then are repairs counted, since new backends may get any number.
+   * @param hasSameInputs whether no input has changed. Repairs are counted only then, because two translations may give
+   * a new backend different numbers.
    */
   compute(
     source: DesiredStateSource,
     compute: () => DesiredSwitchState,
-    isAtRest: boolean,
+    hasSameInputs: boolean,
   ): DesiredSwitchState {
     if (!this.isDue) return compute();
     this.#dueMs = this.#clock.monotonicMs() + this.#periodMs;
-    const followed = isAtRest ? compute() : undefined;
+    const incremental = hasSameInputs ? compute() : undefined;
     source.forgetTranslation();
     const fresh = compute();
-    if (followed !== undefined && !isDeepStrictEqual(contentOf(followed), contentOf(fresh))) this.repairs++;
+    if (incremental !== undefined && !isDeepStrictEqual(contentOf(incremental), contentOf(fresh)))
+      this.repairs++;
     return fresh;
   }
 }

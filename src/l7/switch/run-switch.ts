@@ -20,10 +20,10 @@ import { backendNameOf } from './desired/named-servers.ts';
 import { FolderStateSource } from './folder-state-source.ts';
 import type { DesiredStateSource } from './desired-state-source.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
-import { explainRequest, type RouteExplanation, type RouteQuestion } from './desired/explain-request.ts';
+import { explainRequest, type RouteExplanation, type RouteQuery } from './desired/explain-request.ts';
 import { reweigh } from './desired/reweigh.ts';
-import type { WeightOf } from './desired/weighed-pools.ts';
-import { checkStateDirectory, folderOf } from './haproxy/files.ts';
+import type { WeightOf } from './desired/weighted-pools.ts';
+import { checkStateDirectory, switchFolderOf } from './haproxy/files.ts';
 import { HaproxyReconciler, type HaproxyReconcilerOptions } from './haproxy/haproxy-reconciler.ts';
 import { warnOfOldHaproxy } from './haproxy/haproxy-version.ts';
 import { findTakenPorts } from './haproxy/taken-ports.ts';
@@ -34,7 +34,7 @@ import { ServerHealth } from './server-health.ts';
 import { ServerLoads } from './server-loads.ts';
 import { ServerNames } from './server-names.ts';
 import { ServerProtocols } from './server-protocols.ts';
-import { SwitchReporter, unlessSilent } from './switch-reporter.ts';
+import { SwitchReporter, ignoreUnavailable } from './switch-reporter.ts';
 import type { SwitchReport } from './switch-report.ts';
 
 export interface RunSwitchOptions extends HaproxyReconcilerOptions {
@@ -52,7 +52,7 @@ export interface RunSwitchOptions extends HaproxyReconcilerOptions {
   readonly logger: Logger;
   /** Whether failed requests are logged. */
   readonly logsRequests?: boolean;
-  /** Where all requests are logged instead. */
+  /** If set, all requests are logged here, and not only the failed ones. */
   readonly accessLogger?: Logger | undefined;
   /** The addresses that this host has now. */
   readonly listAddresses: () => readonly string[];
@@ -67,12 +67,12 @@ export interface RunningSwitch {
   readonly isConfigured: boolean;
   /** Whether HAProxy is running and serves the routes. */
   readonly isReady: boolean;
-  /** How often only a resync has changed the desired state. */
+  /** How often the periodic full translation has found a change that the updates had missed. */
   readonly resyncWrites: number;
   /** Returns the current status, or undefined until the routes have been read. */
   report(): Promise<SwitchReport | undefined>;
   /** Explains a request by the routes that HAProxy has, or returns undefined until it has some. */
-  explain(question: RouteQuestion): readonly RouteExplanation[] | undefined;
+  explain(query: RouteQuery): readonly RouteExplanation[] | undefined;
   /** Describes the routes and servers that HAProxy has behind the wanted listeners. */
   describe(isWanted: (listener: string) => boolean): Promise<readonly ListenerStats[]>;
   /** Reads the manifests again now. */
@@ -85,14 +85,17 @@ export interface RunningSwitch {
 }
 
 /** The interval at which HAProxy and the host's addresses are checked. */
-const checkMs = 1000;
+const checkIntervalMs = 1000;
 /**
  * HAProxy is compared with the desired state this often even without changes, because other programs can send it
  * commands.
  */
-const compareMs = 30_000;
-/** How long changes wait for new DNS names. A series of dead names must not hold up other namespaces. */
-const lookupMs = 4000;
+const compareIntervalMs = 30_000;
+/**
+ * How long a change of routes waits for the lookup of new DNS names. It is limited, so that names that never resolve
+ * cannot hold up other namespaces.
+ */
+const maxLookupWaitMs = 4000;
 
 /**
  * Keeps HAProxy reconciled with the routes of a folder or a cluster, and returns after the first reconcile.
@@ -103,7 +106,7 @@ export async function runSwitch(options: RunSwitchOptions): Promise<RunningSwitc
   warnOfOldHaproxy(options.logger);
   checkStateDirectory(options.stateDirectory);
   // Two processes would keep overwriting each other's routes in one HAProxy.
-  const unlock = lockDirectory(folderOf(options.stateDirectory), 'switch', { logger: options.logger });
+  const unlock = lockDirectory(switchFolderOf(options.stateDirectory), 'switch', { logger: options.logger });
   const accessLog = options.logsRequests === true ? await AccessLog.open(options) : undefined;
   const settings = { ...options.settings, log: accessLog?.settings };
   const agent = new SwitchAgent({ ...options, settings }, openSource(options), { unlock, accessLog });
@@ -119,10 +122,14 @@ function openSource(options: RunSwitchOptions): DesiredStateSource {
     ...options,
     folder: openManifestFolder(from.manifestFolder, clock),
     drainedServers: new DrainedServers(options),
-    lastGoodFile: join(folderOf(stateDirectory), 'last-good.json'),
+    lastGoodFile: join(switchFolderOf(stateDirectory), 'last-good.json'),
   });
 }
 
+/**
+ * The reconcile loop of an L7 switch: computes the desired state from the objects and from what is known about the
+ * servers, and applies it to HAProxy.
+ */
 class SwitchAgent implements RunningSwitch {
   readonly #options: RunSwitchOptions;
   readonly #reconciler: HaproxyReconciler;
@@ -136,8 +143,11 @@ class SwitchAgent implements RunningSwitch {
   readonly #drains: ServerDrains;
   readonly #unlock: () => void;
   readonly #accessLog: AccessLog | undefined;
-  readonly #timer = new ReconcileTimer({ run: () => this.#reconcile(), nextInMs: () => checkMs });
-  /** The state that HAProxy has and the inputs that it came from, or undefined if it is not fully applied. */
+  readonly #timer = new ReconcileTimer({ run: () => this.#reconcile(), nextInMs: () => checkIntervalMs });
+  /**
+   * The state that HAProxy has and the inputs that it came from, or undefined if it is not fully applied. `weights` is
+   * the version of the weights.
+   */
   #last:
     | { readonly inputs: readonly unknown[]; readonly weights: number; readonly desired: DesiredSwitchState }
     | undefined;
@@ -166,7 +176,7 @@ class SwitchAgent implements RunningSwitch {
     this.#health = new ServerHealth({ ...options, onChange: () => this.#timer.wake() });
     this.#names = new ServerNames({
       ...options,
-      file: join(folderOf(options.stateDirectory), 'names.json'),
+      file: join(switchFolderOf(options.stateDirectory), 'names.json'),
       onChange: () => this.#timer.wake(),
     });
     this.#protocols = new ServerProtocols({ ...options, onChange: () => this.#timer.wake() });
@@ -216,8 +226,8 @@ class SwitchAgent implements RunningSwitch {
     return this.#reporter.read();
   }
 
-  explain(question: RouteQuestion): readonly RouteExplanation[] | undefined {
-    return this.#applied && explainRequest(this.#applied, question);
+  explain(query: RouteQuery): readonly RouteExplanation[] | undefined {
+    return this.#applied && explainRequest(this.#applied, query);
   }
 
   async describe(isWanted: (listener: string) => boolean): Promise<readonly ListenerStats[]> {
@@ -268,7 +278,7 @@ class SwitchAgent implements RunningSwitch {
     const version = this.#source.version();
     if (version === undefined) return;
     const ownAddresses = listAddresses();
-    await this.#weigh();
+    await this.#updateWeights();
     this.#drains.update();
     const inputs = [
       version,
@@ -281,30 +291,34 @@ class SwitchAgent implements RunningSwitch {
     const { version: weights } = this.#loads;
     const { isRunning } = this.#reconciler;
     if (!isRunning) this.#watchdog.logExit();
-    const isDue =
-      clock.monotonicMs() - this.#comparedMs >= compareMs ||
+    const isCompareDue =
+      clock.monotonicMs() - this.#comparedMs >= compareIntervalMs ||
       !isRunning ||
       this.#watchdog.isUnreachable ||
       findTakenPorts([...this.#takenPorts]).size < this.#takenPorts.size;
-    const isAtRest = isSameList(inputs, this.#last?.inputs ?? []);
-    const last = isAtRest && !isDue && !this.#resync.isDue ? this.#last : undefined;
+    const hasSameInputs = isSameList(inputs, this.#last?.inputs ?? []);
+    const last = hasSameInputs && !isCompareDue && !this.#resync.isDue ? this.#last : undefined;
     if (last?.weights === weights) return;
-    if (isDue) this.#comparedMs = clock.monotonicMs();
+    if (isCompareDue) this.#comparedMs = clock.monotonicMs();
     this.#last = undefined;
-    const compute = () => this.#resync.compute(this.#source, () => this.#compute(ownAddresses), isAtRest);
+    const compute = () =>
+      this.#resync.compute(this.#source, () => this.#compute(ownAddresses), hasSameInputs);
     let desired: DesiredSwitchState | undefined;
     try {
-      // In a pod, leftover workers end with their container.
+      // Workers of an exited HAProxy may still hold its ports. In a pod, they end with their container, so this is
+      // needed only if we start HAProxy.
       if (!isRunning && this.#options.startsHaproxy !== false) await this.#reconciler.killLeftovers();
-      // With thousands of servers, the weight of one changes nearly every second.
+      // If only weights have changed, the last state is reused. With thousands of servers, some weight changes nearly
+      // every second.
       desired = last === undefined ? compute() : reweigh(last.desired, this.#weightOf);
-      if (this.#applied === undefined) desired = await this.#learnServers(desired, ownAddresses);
+      if (this.#applied === undefined) desired = await this.#discoverServers(desired, ownAddresses);
       void this.#names.follow(desired.names.map(({ name }) => name));
       void this.#protocols.follow(desired.http2Backends);
       this.#names.save();
-      const isDone = await this.#apply(desired, isDue).finally(() => {
-        // Clients do not wait for this, which takes milliseconds with thousands of servers.
-        if (last === undefined && desired !== undefined) this.#follow(desired);
+      const isDone = await this.#apply(desired, isCompareDue).finally(() => {
+        // Updating the checks and weight pools takes milliseconds with thousands of servers, so it comes after HAProxy
+        // has the change.
+        if (last === undefined && desired !== undefined) this.#updateChecksAndPools(desired);
       });
       if (isDone) this.#applied = desired;
       if (isDone && (await this.#endRequests())) this.#last = { inputs, weights, desired };
@@ -313,12 +327,16 @@ class SwitchAgent implements RunningSwitch {
       if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
       const problems = desired === undefined ? [] : this.#source.problems(desired);
       this.#reporter.noteReconcile(desired, false, [...problems, { message: formatErrorForUser(error) }]);
-      await unlessSilent(() => this.#reconciler.startAsBefore());
+      await ignoreUnavailable(() => this.#reconciler.restartWithOldFiles());
     }
   }
 
-  /** A new process must not undo what the last one has learned about the servers that HAProxy has. */
-  async #learnServers(
+  /**
+   * Before the first change, waits for the DNS lookups and HTTP/2 probes, and computes the state again with their
+   * results. Otherwise a new process would remove servers or settings that the running HAProxy has from the previous
+   * one.
+   */
+  async #discoverServers(
     desired: DesiredSwitchState,
     ownAddresses: readonly string[],
   ): Promise<DesiredSwitchState> {
@@ -328,13 +346,16 @@ class SwitchAgent implements RunningSwitch {
     return resolved.http2Backends.length === 0 ? resolved : this.#compute(ownAddresses);
   }
 
-  /** HAProxy keeps its routes until their new names are resolved. The servers of other backends change meanwhile. */
+  /**
+   * Whether the new routes must wait, because their DNS names are not resolved yet. HAProxy then keeps its old routes,
+   * and only the servers of the other backends are updated.
+   */
   async #waitsForNames({ names, allocations }: DesiredSwitchState): Promise<boolean> {
     const unknown = new Set(names.filter(({ addresses }) => addresses === undefined).map(backendNameOf));
     if (unknown.size === 0 || !this.#reconciler.isRunning) return false;
     const nowMs = this.#options.clock.monotonicMs();
     this.#waitingSinceMs ??= nowMs;
-    if (nowMs - this.#waitingSinceMs >= lookupMs) return false;
+    if (nowMs - this.#waitingSinceMs >= maxLookupWaitMs) return false;
     await this.#reconciler.ensureServers({
       allocations: allocations.filter(({ name = '' }) => !unknown.has(name)),
     });
@@ -353,13 +374,15 @@ class SwitchAgent implements RunningSwitch {
       takenPorts: new Set<string>(),
       rejectedCertificates: new Map(),
     };
-    const whole = this.#source.compute(facts);
-    const takenPorts = this.#findTakenPorts(whole);
+    const unfiltered = this.#source.compute(facts);
+    const takenPorts = this.#findTakenPorts(unfiltered);
     this.#takenPorts = takenPorts;
-    const rejectedCertificates = this.#certificates.review(whole.secrets, this.#options.clock.wallMs());
+    const rejectedCertificates = this.#certificates.review(unfiltered.secrets, this.#options.clock.wallMs());
+    // Ports that other programs hold and rejected certificates show only in a first result. If there are any, the state
+    // is computed again without them.
     const desired =
       takenPorts.size + rejectedCertificates.size === 0
-        ? whole
+        ? unfiltered
         : this.#source.compute({ ...facts, takenPorts, rejectedCertificates });
     this.#accessLog?.setNames(desired);
     this.#drains.setServers(desired);
@@ -367,16 +390,18 @@ class SwitchAgent implements RunningSwitch {
     return desired;
   }
 
-  #follow(desired: DesiredSwitchState): void {
+  #updateChecksAndPools(desired: DesiredSwitchState): void {
     this.#health.setChecks(desired.checks);
     this.#loads.setPools(desired);
   }
 
   readonly #weightOf: WeightOf = (pool, server) => this.#loads.weightOf(pool, server);
 
-  async #weigh(): Promise<void> {
-    const { counted, backendCount } = this.#loads;
-    const counters = await unlessSilent(() => this.#reconciler.readServerCounters(counted, backendCount));
+  async #updateWeights(): Promise<void> {
+    const { backendsToCount, backendCount } = this.#loads;
+    const counters = await ignoreUnavailable(() =>
+      this.#reconciler.readServerCounters(backendsToCount, backendCount),
+    );
     this.#loads.update(counters ?? new Map(), this.#options.clock.monotonicMs());
   }
 
@@ -387,7 +412,7 @@ class SwitchAgent implements RunningSwitch {
   async #endRequests(): Promise<boolean> {
     const { overdue } = this.#drains;
     if (overdue.size === 0) return true;
-    const count = await unlessSilent(() => this.#reconciler.endRequests(overdue));
+    const count = await ignoreUnavailable(() => this.#reconciler.endRequests(overdue));
     if (count === undefined) return false;
     this.#drains.noteEnd(overdue);
     if (count > 0)
@@ -399,9 +424,9 @@ class SwitchAgent implements RunningSwitch {
   }
 
   #findTakenPorts({ configuration }: DesiredSwitchState): ReadonlySet<string> {
-    const own = new Set(this.#reconciler.binds);
+    const haproxyBinds = new Set(this.#reconciler.binds);
     return findTakenPorts(
-      configuration.listeners.flatMap(({ binds }) => binds).filter((bind) => !own.has(bind)),
+      configuration.listeners.flatMap(({ binds }) => binds).filter((bind) => !haproxyBinds.has(bind)),
     );
   }
 
@@ -409,10 +434,10 @@ class SwitchAgent implements RunningSwitch {
    * @returns whether HAProxy has the desired state
    * @throws LvsError LVS_SWITCH_UNAVAILABLE
    */
-  async #apply(desired: DesiredSwitchState, isThorough: boolean): Promise<boolean> {
+  async #apply(desired: DesiredSwitchState, isFullCompare: boolean): Promise<boolean> {
     const change = (await this.#waitsForNames(desired))
       ? 'Later'
-      : await this.#reconciler.ensure(desired, !isThorough);
+      : await this.#reconciler.ensure(desired, !isFullCompare);
     if (change !== 'Later') this.#waitingSinceMs = undefined;
     this.#reporter.noteChange(change);
     if (change === 'Nothing' || change === 'Later') return change === 'Nothing';

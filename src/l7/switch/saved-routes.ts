@@ -2,7 +2,7 @@ import type { Resource } from '#api';
 import type { Logger, Timers } from '#base';
 import { readSavedObjects, takeSource, writeNetworksAsText, type ManifestObject } from '#manifests';
 import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
-import { mostToSaveFirst, saveDelayMs } from './haproxy/files.ts';
+import { maxItemsToSaveFirst, saveDelayMs } from './haproxy/files.ts';
 
 type Objects = ReadonlyMap<string, ManifestObject>;
 
@@ -47,11 +47,13 @@ export class SavedRoutes {
     return this.#loaded;
   }
 
-  /** Many objects are saved a moment later, so that their change does not wait for the disk. */
+  /**
+   * Saves the objects. Large sets are saved after a delay, so that applying their change does not wait for the disk.
+   */
   save(objects: Objects): void {
     this.#loaded = new Map();
     this.#unsaved = objects;
-    if (objects.size <= mostToSaveFirst) this.flush();
+    if (objects.size <= maxItemsToSaveFirst) this.flush();
     else this.#cancel ??= this.#timers.after(saveDelayMs, () => this.flush());
   }
 

@@ -3,17 +3,21 @@ import type { Clock, Logger } from '#base';
 import { defaultDrainSettings } from '#plan';
 import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
-import { folderOf, readAllocations } from './haproxy/files.ts';
+import { switchFolderOf, readAllocations } from './haproxy/files.ts';
 
 interface Drain {
   /** When the drain began, in milliseconds since the epoch. It is stored for the next process. */
   readonly sinceMs: number;
   /** When the drain began on the monotonic clock, so that a clock change terminates no requests early. */
   readonly beganMs: number;
+  /** The drain timeout. */
   readonly patienceMs: number;
   /** When the server will terminate by itself, in milliseconds since the epoch. */
   readonly ownDeadlineMs: number | undefined;
-  /** With Over, no client reaches the server any more, and its last requests are about to be terminated. */
+  /**
+   * `Running`: the server may finish its requests. `Over`: the timeout has passed, no client reaches the server any
+   * more, and its last requests are about to be terminated. `Ended`: they are terminated.
+   */
   readonly state: 'Running' | 'Over' | 'Ended';
 }
 
@@ -44,7 +48,8 @@ export interface ServerDrainsOptions {
 }
 
 /**
- * Tracks how long leaving servers keep their requests. It is as long as they keep their connections behind a director.
+ * Tracks how long a removed server may finish its open requests. It gets the same time that a director gives it for its
+ * connections.
  */
 export class ServerDrains {
   readonly #options: ServerDrainsOptions;
@@ -57,7 +62,7 @@ export class ServerDrains {
   constructor(options: ServerDrainsOptions) {
     const { stateDirectory, clock, logger } = options;
     this.#options = options;
-    this.#file = join(folderOf(stateDirectory), 'drains.json');
+    this.#file = join(switchFolderOf(stateDirectory), 'drains.json');
     const saved = loadStoredFile(this.#file, drainsFormat, { logger, keepAside: true }) ?? {};
     this.#drains = new Map(
       Object.entries(saved).map(([server, drain]) => {
@@ -107,14 +112,14 @@ export class ServerDrains {
     const { clock } = this.#options;
     for (const [server, { state }] of this.#drains)
       if (serving.has(server) || (state === 'Ended' && !leaving.has(server))) this.#drains.delete(server);
-    const drain = (patienceMs: number, server: string): void => {
+    const startDrain = (timeoutMs: number, server: string): void => {
       if (serving.has(server)) return;
       const begun = { sinceMs: clock.wallMs(), beganMs: clock.monotonicMs(), ownDeadlineMs: undefined };
       const known = this.#drains.get(server) ?? { ...begun, state: 'Running' };
-      this.#drains.set(server, { ...known, patienceMs });
+      this.#drains.set(server, { ...known, patienceMs: timeoutMs });
     };
-    if (serving !== this.#serving) this.#serving.forEach(drain);
-    leaving.forEach(drain);
+    if (serving !== this.#serving) this.#serving.forEach(startDrain);
+    leaving.forEach(startDrain);
     this.#serving = serving;
     this.#write();
   }

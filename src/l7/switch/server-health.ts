@@ -16,7 +16,10 @@ export class ServerHealth {
   readonly #checker: Checker;
   readonly #log: TransitionLog;
   #failing = new Set<string>();
-  /** The failing checks that were logged. A new server fails too, until it is probed. */
+  /**
+   * The failing checks that were logged. A new server also counts as failing until its first probe, which is not
+   * logged.
+   */
   #logged = new Set<string>();
   #checks: readonly Check[] = [];
   #version = 0;
@@ -28,7 +31,7 @@ export class ServerHealth {
       nowMs: sharedNowMs,
       startWorker: startProbeWorker,
       onCheckStates: () => {
-        if (this.#compare()) options.onChange();
+        if (this.#updateFailing()) options.onChange();
       },
     });
   }
@@ -54,7 +57,7 @@ export class ServerHealth {
     this.#checks = checks;
     this.#checker.setChecks(checks);
     // A check may begin with a server that is down.
-    this.#compare();
+    this.#updateFailing();
   }
 
   async close(): Promise<void> {
@@ -62,7 +65,8 @@ export class ServerHealth {
     this.#log.flush();
   }
 
-  #compare(): boolean {
+  /** Reads the states of all checks, logs their changes, and returns whether the set of failing checks has changed. */
+  #updateFailing(): boolean {
     const failing = new Set<string>();
     const logged = new Set<string>();
     for (const { id, probe } of this.#checks) {

@@ -6,11 +6,12 @@ import {
 } from '#weight';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import type { BackendAllocation } from './desired/backend-allocations.ts';
-import { mostWeight, usualWeight, type WeighedPool } from './desired/weighed-pools.ts';
+import { maxWeight, averageWeight, type WeightedPool } from './desired/weighted-pools.ts';
 import type { ServerCounters } from './haproxy/counters.ts';
 
-interface Weighing {
-  readonly pool: WeighedPool;
+/** A group of servers with load-based weights, and the controller that computes them. */
+interface PoolState {
+  readonly pool: WeightedPool;
   readonly controller: WeightController;
   /** The numbers of its backends. */
   readonly backends: readonly number[];
@@ -23,7 +24,7 @@ interface Weighing {
 export class ServerLoads {
   /** By pool and server. */
   readonly #weights = new Map<string, Map<string, number>>();
-  #weighings = new Map<string, Weighing>();
+  #poolStates = new Map<string, PoolState>();
   #allocations: readonly BackendAllocation[];
   #version = 0;
 
@@ -45,8 +46,8 @@ export class ServerLoads {
   }
 
   /** The numbers of the backends that need their requests counted. */
-  get counted(): readonly number[] {
-    return [...this.#weighings.values()].flatMap(({ pool, backends }) =>
+  get backendsToCount(): readonly number[] {
+    return [...this.#poolStates.values()].flatMap(({ pool, backends }) =>
       pool.policy.type === 'InFlight' ? backends : [],
     );
   }
@@ -63,8 +64,8 @@ export class ServerLoads {
       pools.length === 0 ? [] : allocations.keys(),
       (index) => allocations[index]?.pool,
     );
-    const last = this.#weighings;
-    this.#weighings = new Map(
+    const last = this.#poolStates;
+    this.#poolStates = new Map(
       pools.map((pool) => {
         const known = last.get(pool.key);
         const isSame =
@@ -74,7 +75,7 @@ export class ServerLoads {
         const controller = isSame
           ? known.controller
           : createWeightController({ ...pool, countsRequests: true });
-        const scale = usualWeight / meanEffectiveWeight(pool.scheduler);
+        const scale = averageWeight / meanEffectiveWeight(pool.scheduler);
         controller.observeRealServers(
           [...pool.servers].map(([name, resources]) => {
             const weight = isSame ? undefined : this.weightOf(pool.key, name);
@@ -90,18 +91,18 @@ export class ServerLoads {
         return [pool.key, { pool, controller, backends }];
       }),
     );
-    for (const pool of this.#weights.keys()) if (!this.#weighings.has(pool)) this.#weights.delete(pool);
+    for (const pool of this.#weights.keys()) if (!this.#poolStates.has(pool)) this.#weights.delete(pool);
   }
 
   /** @param counters the counters of the counted backends, by backend number */
   update(counters: ReadonlyMap<number, readonly ServerCounters[]>, nowMs: number): void {
-    for (const { pool, controller, backends } of this.#weighings.values()) {
+    for (const { pool, controller, backends } of this.#poolStates.values()) {
       controller.observeConnections(
         backends.flatMap((number) => this.#readingsOf(number, counters.get(number) ?? [], nowMs)),
       );
       const { weights } = controller.tick(nowMs);
-      const most = Math.max(...[...weights.values()].map(({ effectiveWeight }) => effectiveWeight));
-      const scale = Math.min(usualWeight / meanEffectiveWeight(pool.scheduler), mostWeight / most);
+      const highestWeight = Math.max(...[...weights.values()].map(({ effectiveWeight }) => effectiveWeight));
+      const scale = Math.min(averageWeight / meanEffectiveWeight(pool.scheduler), maxWeight / highestWeight);
       for (const [server, { effectiveWeight }] of weights) {
         const weight = Math.max(1, Math.round(effectiveWeight * scale));
         if (this.weightOf(pool.key, server) === weight) continue;
@@ -130,7 +131,8 @@ export class ServerLoads {
         ...reading,
         totalConnections: requests,
         activeConnections: openRequests,
-        // HAProxy reports whole milliseconds, so a difference of one is not significant.
+        // HAProxy reports whole milliseconds. Adding 5 keeps the step from 1 ms to 2 ms from looking like twice the
+        // response time.
         ...(responseMs === undefined ? {} : { probeMs: responseMs + 5 }),
       };
     });

@@ -32,26 +32,29 @@ export interface ServerNamesOptions {
   readonly onChange: () => void;
 }
 
-interface Followed {
-  /** By family. One that fails keeps its last answer, so that an outage of DNS takes no server away. */
-  readonly answers: Record<IpFamily, readonly IpAddress[]>;
+interface NameState {
+  /** If the lookup for a family fails, its last addresses stay, so that an outage of DNS takes no server away. */
+  readonly byFamily: Record<IpFamily, readonly IpAddress[]>;
   addresses: readonly IpAddress[] | undefined;
   isFailing: boolean;
   cancel: () => void;
 }
 
-/** A TTL counts within these limits. A name without an address is asked for again after the shortest one. */
-const ttlMs = { least: 5000, most: 300_000 };
-/** The interval is at least this long for each name, so that thousands of names do not flood the name server. */
+/** A TTL is clamped to these limits. A name without an address is looked up again after the minimum. */
+const ttlMs = { min: 5000, max: 300_000 };
+/**
+ * The refresh interval is at least this long times the number of names, so that thousands of names do not flood the
+ * name server.
+ */
 const paceMs = 20;
-const mostAddresses = 64;
+const maxAddresses = 64;
 
 /** Resolves the DNS names of backends, and again when their TTL has passed. */
 export class ServerNames {
   readonly #options: ServerNamesOptions;
-  readonly #names = new Map<string, Followed>();
+  readonly #names = new Map<string, NameState>();
   /** The addresses of the last process, until it is known which names are in use. */
-  readonly #recalled = new Map<string, readonly IpAddress[]>();
+  readonly #savedAddresses = new Map<string, readonly IpAddress[]>();
   #version = 0;
   #savedVersion = 0;
 
@@ -59,7 +62,7 @@ export class ServerNames {
     this.#options = options;
     const saved = loadStoredFile(options.file, namesFormat, { logger: options.logger, keepAside: true });
     for (const { name, addresses } of saved?.names ?? [])
-      this.#recalled.set(
+      this.#savedAddresses.set(
         name,
         addresses.flatMap((text) => tryParseIpAddress(text) ?? []),
       );
@@ -84,25 +87,25 @@ export class ServerNames {
     const lookups = [...wanted]
       .filter((name) => !this.#names.has(name))
       .map((name) => {
-        const followed: Followed = {
-          answers: { IPv4: [], IPv6: [], ...Object.groupBy(this.#recalled.get(name) ?? [], ipFamily) },
+        const state: NameState = {
+          byFamily: { IPv4: [], IPv6: [], ...Object.groupBy(this.#savedAddresses.get(name) ?? [], ipFamily) },
           addresses: undefined,
           isFailing: false,
           cancel: () => {},
         };
-        this.#names.set(name, followed);
-        return this.#refresh(name, followed);
+        this.#names.set(name, state);
+        return this.#refresh(name, state);
       });
-    this.#recalled.clear();
+    this.#savedAddresses.clear();
     await Promise.all(lookups);
   }
 
   /** Stores the addresses if they have changed. */
   save(): void {
     if (this.#savedVersion === this.#version) return;
-    const names = [...this.#names].map(([name, { answers }]) => ({
+    const names = [...this.#names].map(([name, { byFamily }]) => ({
       name,
-      addresses: [...answers.IPv4, ...answers.IPv6],
+      addresses: [...byFamily.IPv4, ...byFamily.IPv6],
     }));
     saveFile(this.#options.file, JSON.stringify({ schemaVersion: namesFormat.version, names }), {
       sync: false,
@@ -114,60 +117,63 @@ export class ServerNames {
     void this.follow([]);
   }
 
-  async #refresh(name: string, followed: Followed): Promise<void> {
+  async #refresh(name: string, state: NameState): Promise<void> {
     const { timers, nameServers, logger } = this.#options;
-    // Many Services have an address where Kubernetes expects a name.
+    // Many ExternalName Services have an IP address where Kubernetes expects a name.
     const literal = tryParseIpAddress(name);
-    if (literal !== undefined) return this.#publish(followed, [literal]);
-    // It uses neither search domains nor /etc/hosts, and no thread that file access would wait for.
+    if (literal !== undefined) return this.#publish(state, [literal]);
+    // Unlike getaddrinfo, this resolver uses neither search domains nor /etc/hosts, and does not block the thread pool
+    // that file access needs.
     const resolver = new Resolver({ timeout: 1000, tries: 2 });
     if (nameServers !== undefined) resolver.setServers(nameServers);
-    followed.cancel = () => resolver.cancel();
-    const [four, six] = await Promise.all([
-      readAnswer(resolver.resolve4(name, { ttl: true })),
-      readAnswer(resolver.resolve6(name, { ttl: true })),
+    state.cancel = () => resolver.cancel();
+    const [ipv4, ipv6] = await Promise.all([
+      settleLookup(resolver.resolve4(name, { ttl: true })),
+      settleLookup(resolver.resolve6(name, { ttl: true })),
     ]);
-    if (this.#names.get(name) !== followed) return;
-    const { answers } = followed;
-    answers.IPv4 = four.addresses ?? answers.IPv4;
-    answers.IPv6 = six.addresses ?? answers.IPv6;
-    const error = four.error ?? six.error;
-    if (error !== undefined && !followed.isFailing)
+    if (this.#names.get(name) !== state) return;
+    const { byFamily } = state;
+    byFamily.IPv4 = ipv4.addresses ?? byFamily.IPv4;
+    byFamily.IPv6 = ipv6.addresses ?? byFamily.IPv6;
+    const error = ipv4.error ?? ipv6.error;
+    if (error !== undefined && !state.isFailing)
       logger.warn('the DNS name of a backend cannot be resolved; its last addresses stay in use', {
         name,
         error,
       });
-    followed.isFailing = error !== undefined;
-    const ttls = [...four.ttls, ...six.ttls].map((seconds) => seconds * 1000);
-    const delayMs = followed.isFailing || ttls.length === 0 ? 0 : Math.min(...ttls, ttlMs.most);
-    const pauseMs = Math.max(delayMs, ttlMs.least, this.#names.size * paceMs);
-    followed.cancel = timers.after(pauseMs, () => void this.#refresh(name, followed));
-    this.#publish(followed, [...answers.IPv4, ...answers.IPv6]);
+    state.isFailing = error !== undefined;
+    const ttls = [...ipv4.ttls, ...ipv6.ttls].map((seconds) => seconds * 1000);
+    const delayMs = state.isFailing || ttls.length === 0 ? 0 : Math.min(...ttls, ttlMs.max);
+    const pauseMs = Math.max(delayMs, ttlMs.min, this.#names.size * paceMs);
+    state.cancel = timers.after(pauseMs, () => void this.#refresh(name, state));
+    this.#publish(state, [...byFamily.IPv4, ...byFamily.IPv6]);
   }
 
-  #publish(followed: Followed, addresses: readonly IpAddress[]): void {
-    if (followed.addresses !== undefined && isSameList(followed.addresses, addresses)) return;
-    followed.addresses = addresses;
+  #publish(state: NameState, addresses: readonly IpAddress[]): void {
+    if (state.addresses !== undefined && isSameList(state.addresses, addresses)) return;
+    state.addresses = addresses;
     this.#version++;
     this.#options.onChange();
   }
 }
 
-interface Answer {
-  /** Undefined if no name server has told whether the name has any. */
+interface LookupResult {
+  /** Undefined if the lookup has failed, and empty if the name has no addresses. */
   readonly addresses?: readonly IpAddress[];
   /** In seconds. */
   readonly ttls: readonly number[];
   readonly error?: string;
 }
 
-async function readAnswer(query: Promise<readonly { address: string; ttl: number }[]>): Promise<Answer> {
+async function settleLookup(
+  query: Promise<readonly { address: string; ttl: number }[]>,
+): Promise<LookupResult> {
   try {
     const records = await query;
     // Name servers rotate their records, which must not count as a change.
     const addresses = [...new Set(records.flatMap(({ address }) => tryParseIpAddress(address) ?? []))];
     return {
-      addresses: addresses.toSorted(compareIpAddresses).slice(0, mostAddresses),
+      addresses: addresses.toSorted(compareIpAddresses).slice(0, maxAddresses),
       ttls: records.map(({ ttl }) => ttl),
     };
   } catch (error) {

@@ -4,7 +4,7 @@ import type { DesiredSwitchState } from './desired/desired-state.ts';
 
 export interface ServerProtocolsOptions {
   readonly timers: Timers;
-  /** Called when the answer for a backend changes. */
+  /** Called when the result for a backend changes. */
   readonly onChange: () => void;
 }
 
@@ -12,18 +12,18 @@ type Http2Backend = DesiredSwitchState['http2Backends'][number];
 
 interface Probe {
   backend: Http2Backend;
-  /** The server that was asked last. Its answer holds until another one has given its own. */
+  /** The server that was probed last. Its result holds for the backend until another server has responded. */
   server?: string | undefined;
   hasWebSockets: boolean;
   cancel: () => void;
 }
 
-const patienceMs = 2000;
+const probeTimeoutMs = 2000;
 const retryMs = 5000;
 
 /**
- * Learns whether the servers of HTTP/2 backends take WebSockets that way (RFC 8441). Most need HTTP/1.1 for them, some
- * speak nothing but HTTP/2, and HAProxy cannot try one after the other.
+ * Probes whether the servers of HTTP/2 backends accept WebSockets over HTTP/2 (RFC 8441). Most servers need HTTP/1.1
+ * for WebSockets, some speak only HTTP/2, and HAProxy cannot try one protocol after the other.
  */
 export class ServerProtocols {
   readonly #options: ServerProtocolsOptions;
@@ -34,7 +34,7 @@ export class ServerProtocols {
     this.#options = options;
   }
 
-  /** Increases when an answer changes. */
+  /** Increases when the result for a backend changes. */
   get version(): number {
     return this.#version;
   }
@@ -54,7 +54,7 @@ export class ServerProtocols {
       const probe = this.#probes.get(name) ?? { backend, hasWebSockets: false, cancel: () => {} };
       this.#probes.set(name, probe);
       probe.backend = backend;
-      return backend.servers.includes(probe.server ?? '') ? [] : [this.#askNext(probe)];
+      return backend.servers.includes(probe.server ?? '') ? [] : [this.#probeNextServer(probe)];
     });
     await Promise.all(attempts);
   }
@@ -63,7 +63,7 @@ export class ServerProtocols {
     void this.follow([]);
   }
 
-  async #askNext(probe: Probe): Promise<void> {
+  async #probeNextServer(probe: Probe): Promise<void> {
     const { timers, onChange } = this.#options;
     const { servers, tls } = probe.backend;
     probe.cancel();
@@ -74,7 +74,7 @@ export class ServerProtocols {
     const origin = `${tls === undefined ? 'http' : 'https'}://${probe.server}`;
     const settings = await readSettings(origin, timers, attempt.signal);
     if (attempt.signal.aborted) return;
-    if (settings === undefined) probe.cancel = timers.after(retryMs, () => void this.#askNext(probe));
+    if (settings === undefined) probe.cancel = timers.after(retryMs, () => void this.#probeNextServer(probe));
     else if (probe.hasWebSockets !== (settings.enableConnectProtocol === true)) {
       probe.hasWebSockets = !probe.hasWebSockets;
       this.#version++;
@@ -83,7 +83,10 @@ export class ServerProtocols {
   }
 }
 
-/** Returns undefined if the server sends none. It gets no request, so its certificate does not matter. */
+/**
+ * Returns the HTTP/2 SETTINGS of a server, or undefined if it sends none. The server gets no request, so its
+ * certificate need not be verified.
+ */
 async function readSettings(
   origin: string,
   timers: Timers,
@@ -94,7 +97,7 @@ async function readSettings(
   const session = http2.connect(origin, { rejectUnauthorized: false, servername: '' });
   session.on('remoteSettings', resolve).on('error', giveUp).on('close', giveUp);
   signal.addEventListener('abort', giveUp);
-  const cancel = timers.after(patienceMs, giveUp);
+  const cancel = timers.after(probeTimeoutMs, giveUp);
   const settings = await promise;
   cancel();
   session.destroy();

@@ -14,7 +14,7 @@ import { createSwitchMetrics } from './switch-metrics.ts';
 
 export interface SwitchEndpointOptions {
   readonly listen: ListenAddress;
-  /** Undefined if there is no API server to authorize requests for `/metrics`. */
+  /** Authorizes requests for `/metrics` through the API server. Undefined outside a cluster. */
   readonly guard: EndpointGuard | undefined;
   readonly clock: Clock;
   readonly timers: Timers;

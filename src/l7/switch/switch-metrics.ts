@@ -20,8 +20,8 @@ export function createSwitchMetrics(
   const seconds = (text: string) => Date.parse(text) / 1000;
   metrics.provideValue('lvs_switch_ready', () => (report?.isServing === true ? 1 : 0));
   metrics.provide('lvs_switch_requests_total', () =>
-    listeners().flatMap(({ name: listener, answers }) =>
-      Object.entries(answers).map(([code, count]) => [{ listener, code }, count] as const),
+    listeners().flatMap(({ name: listener, answers: byStatusClass }) =>
+      Object.entries(byStatusClass).map(([code, count]) => [{ listener, code }, count] as const),
     ),
   );
   metrics.provide('lvs_switch_open_connections', () =>
@@ -31,8 +31,8 @@ export function createSwitchMetrics(
     listeners().map(({ name: listener, refusedConnections }) => [{ listener }, refusedConnections]),
   );
   metrics.provide('lvs_switch_backend_requests_total', () =>
-    backends().flatMap(({ name: backend, answers }) =>
-      Object.entries(answers).map(([code, count]) => [{ backend, code }, count] as const),
+    backends().flatMap(({ name: backend, answers: byStatusClass }) =>
+      Object.entries(byStatusClass).map(([code, count]) => [{ backend, code }, count] as const),
     ),
   );
   metrics.provide('lvs_switch_backend_open_requests', () =>

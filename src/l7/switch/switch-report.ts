@@ -15,9 +15,9 @@ import {
   type BackendCounters,
   type Counters,
   type ListenerCounters,
-  type readRefusals,
+  type readLimitRejections,
 } from './haproxy/counters.ts';
-import { folderOf } from './haproxy/files.ts';
+import { switchFolderOf } from './haproxy/files.ts';
 import { readProcessState } from './haproxy/processes.ts';
 
 /** The status of an L7 switch, for users and for Prometheus. */
@@ -38,10 +38,16 @@ export interface SwitchReport {
     /** The weights by server, if they differ. A server with 0 is terminating and keeps only its sessions. */
     readonly weights?: Readonly<Record<string, number>> | undefined;
   } & BackendCounters)[];
-  /** The requests that limits have refused since the last reload. It is absent if no route has limits. */
+  /**
+   * The requests that rate and size limits have rejected since the last reload. It is absent if no route has limits.
+   */
   readonly limited?: readonly LimitedRequests[] | undefined;
-  /** The number of changes of each kind since the process started. */
+  /**
+   * The number of changes to HAProxy since the process started: through its runtime API (`Live`), by a reload, or by
+   * starting it.
+   */
   readonly changes: Readonly<Record<'Live' | 'Reload' | 'Start', number>>;
+  /** The HAProxy workers from before a reload that still finish their connections. */
   readonly oldWorkers: number;
   readonly certificates: readonly {
     readonly secret: string;
@@ -49,7 +55,7 @@ export interface SwitchReport {
     readonly expiresAt: string;
   }[];
   readonly problems: readonly string[];
-  /** The same problems in their parts. Release 0.3.0 lacks them. */
+  /** The same problems as `problems`, split into fields. Reports of release 0.3.0 lack them. */
   readonly causes?: readonly SwitchProblem[] | undefined;
 }
 
@@ -86,30 +92,30 @@ export function nameCounters(
     const servers = slots.flatMap((server) =>
       server === undefined ? [] : [[server, weights?.[server] ?? 1]],
     );
-    const own = {
+    const backend = {
       name,
       ...(weights === undefined ? {} : { weights: Object.fromEntries(servers) }),
       ...counted,
     };
     const known = byName.get(name);
-    byName.set(name, known === undefined ? own : { ...own, ...addBackends(known, own) });
+    byName.set(name, known === undefined ? backend : { ...backend, ...addBackends(known, backend) });
   }
   return {
     listeners: configuration.listeners.flatMap(({ name, binds }, index) => {
-      const own = counters.listeners.get(index + 1);
-      return own === undefined ? [] : [{ name, binds, ...own }];
+      const listenerCounters = counters.listeners.get(index + 1);
+      return listenerCounters === undefined ? [] : [{ name, binds, ...listenerCounters }];
     }),
     backends: [...byName.values()],
   };
 }
 
-/** Sums up the refusals of rules by their routes. */
-export function nameRefusals(
+/** Sums up by route the requests that limits have rejected. HAProxy counts them by the tag of each rule. */
+export function sumLimitedByRoute(
   { rules }: Pick<DesiredSwitchState, 'rules'>,
-  refusals: Awaited<ReturnType<typeof readRefusals>>,
+  rejections: Awaited<ReturnType<typeof readLimitRejections>>,
 ): readonly LimitedRequests[] {
   const sums = new Map<string, LimitedRequests>();
-  for (const { tag, limit, requests } of refusals) {
+  for (const { tag, limit, requests } of rejections) {
     const route = rules.get(tag)?.route;
     const key = `${route} ${limit}`;
     if (route !== undefined)
@@ -122,7 +128,7 @@ export function nameRefusals(
  * Returns a message for each listener at which a connection limit has rejected connections since the last report.
  * @param before the last report
  */
-export function findFullLimits(
+export function describeReachedLimits(
   { listeners }: Pick<SwitchReport, 'listeners'>,
   before: Pick<SwitchReport, 'listeners'> | undefined,
   limits: ReadonlyMap<string, number | undefined>,
@@ -186,13 +192,13 @@ export function confirmServing(report: SwitchReport): SwitchReport {
 }
 
 function fileOf(stateDirectory: string): string {
-  return join(folderOf(stateDirectory), 'status.json');
+  return join(switchFolderOf(stateDirectory), 'status.json');
 }
 
 /** @throws if the disk is full or read-only */
 export function writeReport(stateDirectory: string, report: SwitchReport): void {
   const document = JSON.stringify({ schemaVersion: reportFormat.version, ...report }, undefined, 2);
-  ensureDirectory(folderOf(stateDirectory));
+  ensureDirectory(switchFolderOf(stateDirectory));
   writeFileAtomically(fileOf(stateDirectory), `${document}\n`, { sync: false });
 }
 

@@ -4,15 +4,15 @@ import type { Responses } from '#overview';
 import { warnUnusable, retrySaving } from '#runtime';
 import { hasLimits } from './configuration/request-limits.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
-import { findReachedLimit, readRefusals } from './haproxy/counters.ts';
-import { isLarge, type HaproxyReconciler, type SwitchChange } from './haproxy/haproxy-reconciler.ts';
+import { findReachedLimit, readLimitRejections } from './haproxy/counters.ts';
+import { isLargeState, type HaproxyReconciler, type SwitchChange } from './haproxy/haproxy-reconciler.ts';
 import type { Watchdog } from './haproxy/watchdog.ts';
 import { RecentResponses } from './recent-responses.ts';
 import {
-  findFullLimits,
+  describeReachedLimits,
   formatSwitchProblem,
   nameCounters,
-  nameRefusals,
+  sumLimitedByRoute,
   readReport,
   writeReport,
   type SwitchProblem,
@@ -28,7 +28,7 @@ export interface SwitchReporterOptions {
 }
 
 /** `lvs-operator status` shows numbers of at most this age. */
-const writeMs = 10_000;
+const writeIntervalMs = 10_000;
 
 /** Tracks the status of an L7 switch, logs each problem once, and writes the file that `lvs-operator status` reads. */
 export class SwitchReporter {
@@ -39,8 +39,8 @@ export class SwitchReporter {
   /** Whether HAProxy has had all routes at least once. After that, it can lack only later changes. */
   #hasServed = false;
   #problems: readonly SwitchProblem[] = [];
-  /** Full limits and failed actions at the last `update`. */
-  #findings: readonly string[] = [];
+  /** The messages of the last `update` about reached connection limits and failed actions. */
+  #runtimeProblems: readonly string[] = [];
   #logged = new Set<string>();
   #last: SwitchReport | undefined;
   #writtenMs = Number.NEGATIVE_INFINITY;
@@ -78,9 +78,12 @@ export class SwitchReporter {
     isDone: boolean,
     problems: readonly SwitchProblem[],
   ): void {
-    const isNews = (isDone && !this.#hasServed) || !isEqualJson(problems, this.#problems);
-    // The counters of thousands of backends take long to read, and the next change would wait for them.
-    if (isNews || desired === undefined || !isLarge(desired)) this.#writtenMs = Number.NEGATIVE_INFINITY;
+    const hasStatusChanged = (isDone && !this.#hasServed) || !isEqualJson(problems, this.#problems);
+    // Resetting the time makes the next `update` write the status. A large configuration skips that unless the status
+    // has changed, because the counters of thousands of backends take long to read, and the next change would wait for
+    // them.
+    if (hasStatusChanged || desired === undefined || !isLargeState(desired))
+      this.#writtenMs = Number.NEGATIVE_INFINITY;
     this.#desired = desired ?? this.#desired;
     this.#hasServed ||= isDone;
     this.#problems = problems;
@@ -92,20 +95,20 @@ export class SwitchReporter {
     const desired = this.#desired;
     if (desired === undefined) return undefined;
     const { clock, reconciler, watchdog } = this.#options;
-    const ask = <Value>(read: () => Promise<Value>) =>
-      watchdog.isResponding ? unlessSilent(read) : undefined;
-    const counters = await ask(() => reconciler.readCounters());
-    const refusals = hasLimits(desired.allocations)
-      ? await ask(() => readRefusals(reconciler.process.socket))
+    const queryHaproxy = <Value>(read: () => Promise<Value>) =>
+      watchdog.isResponding ? ignoreUnavailable(read) : undefined;
+    const counters = await queryHaproxy(() => reconciler.readCounters());
+    const rejections = hasLimits(desired.allocations)
+      ? await queryHaproxy(() => readLimitRejections(reconciler.process.socket))
       : undefined;
-    const oldWorkers = (await ask(() => reconciler.countOldWorkers())) ?? 0;
+    const oldWorkers = (await queryHaproxy(() => reconciler.countOldWorkers())) ?? 0;
     return {
       pid: process.pid,
       updatedAt: new Date(clock.wallMs()).toISOString(),
       isServing: this.isServing,
       haproxyPid: reconciler.process.pid,
       ...(counters === undefined ? { listeners: [], backends: [] } : nameCounters(desired, counters)),
-      ...(refusals && { limited: nameRefusals(desired, refusals) }),
+      ...(rejections && { limited: sumLimitedByRoute(desired, rejections) }),
       changes: { ...this.#changes },
       oldWorkers,
       certificates: [...desired.certificates].map(([secret, pem]) => {
@@ -126,17 +129,17 @@ export class SwitchReporter {
   /** Called once a second. */
   async update(): Promise<void> {
     const { clock, stateDirectory, logger, watchdog } = this.#options;
-    if (clock.monotonicMs() - this.#writtenMs < writeMs) return;
-    const ofSwitch = await this.#describeFullSwitch();
+    if (clock.monotonicMs() - this.#writtenMs < writeIntervalMs) return;
+    const switchLimitMessages = await this.#describeFullSwitch();
     const report = await this.read();
     if (report === undefined) return;
     this.#writtenMs = clock.monotonicMs();
     const limits = new Map(
       this.#desired?.configuration.listeners.map(({ name, maxConnections }) => [name, maxConnections]),
     );
-    this.#findings = [
-      ...findFullLimits(report, this.#last, limits),
-      ...ofSwitch,
+    this.#runtimeProblems = [
+      ...describeReachedLimits(report, this.#last, limits),
+      ...switchLimitMessages,
       ...retrySaving(stateDirectory),
       ...(watchdog.failure === undefined ? [] : [formatErrorForUser(watchdog.failure)]),
     ];
@@ -152,10 +155,13 @@ export class SwitchReporter {
     }
   }
 
-  /** A full L7 switch stays ready, because its clients would otherwise fill the others too. */
+  /**
+   * Returns a message if HAProxy has reached its global connection limit. The L7 switch stays ready then, because its
+   * clients would otherwise overload the other switches too.
+   */
   async #describeFullSwitch(): Promise<readonly string[]> {
     if (!this.isServing) return [];
-    const limit = await unlessSilent(() => findReachedLimit(this.#options.reconciler.process.socket));
+    const limit = await ignoreUnavailable(() => findReachedLimit(this.#options.reconciler.process.socket));
     if (limit === undefined) return [];
     return [
       `The L7 switch is full: it has reached its limit of ${limit} connections, so new clients wait. ` +
@@ -164,7 +170,7 @@ export class SwitchReporter {
   }
 
   #listProblems(): Pick<SwitchReport, 'problems' | 'causes'> {
-    const causes = [...this.#problems, ...this.#findings.map((message) => ({ message }))];
+    const causes = [...this.#problems, ...this.#runtimeProblems.map((message) => ({ message }))];
     return { problems: causes.map(formatSwitchProblem), causes };
   }
 
@@ -176,7 +182,7 @@ export class SwitchReporter {
 }
 
 /** Returns undefined if HAProxy does not respond, because it may be stopped or still starting. */
-export async function unlessSilent<Value>(read: () => Promise<Value>): Promise<Value | undefined> {
+export async function ignoreUnavailable<Value>(read: () => Promise<Value>): Promise<Value | undefined> {
   try {
     return await read();
   } catch (error) {

@@ -28,20 +28,20 @@ export interface RouteMessage {
 /** Finds the problems in the routes of a manifest reading, regardless of the host on which the L7 switch runs. */
 export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): readonly RouteMessage[] {
   const resources = groupResources(reading.objects.values());
-  const { refusals } = translateFolder({
+  const { rejections } = translateFolder({
     ...resources,
     ownAddresses: undefined,
     rejectedCertificates: tryCertificates(resources.secrets),
   });
   const records = new FolderRecords(resources);
   const { gateways, gatewayClasses } = records;
-  const named = new Set(
+  const usedBackends = new Set(
     [...records.listRoutes(), ...records.listIngressRoutes()].flatMap(({ backendRefs }) =>
       backendRefs.map(objectKey),
     ),
   );
   const unused = resources.realServers.filter(
-    ({ metadata, spec }) => spec.virtualServiceRef === undefined && !named.has(objectKey(metadata)),
+    ({ metadata, spec }) => spec.virtualServiceRef === undefined && !usedBackends.has(objectKey(metadata)),
   );
   const policies = new Set(
     [...gateways.values(), ...gatewayClasses.values()].map(({ namespace, parametersRef: ref }) =>
@@ -52,7 +52,7 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
     ({ metadata }) => !policies.has(objectKey(metadata)),
   );
   return [
-    ...refusals,
+    ...rejections,
     ...findShadowProblems(records),
     ...unused.map(warnOfUnused('It has no virtualServiceRef, and no route names it, so it is unused.')),
     ...unusedPolicies.map(
@@ -63,7 +63,10 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
   ].map((rejection) => describeRejection(rejection, reading.objects));
 }
 
-/** What OpenSSL accepts differs between hosts, so only an installed HAProxy can tell. */
+/**
+ * Has HAProxy test the certificates, if it is installed. What OpenSSL accepts differs between hosts, so no check of
+ * ours could replace that.
+ */
 function tryCertificates(secrets: GroupedResources['secrets']): ReadonlyMap<string, RejectedCertificate> {
   if (secrets.length === 0 || findDaemonProgram('haproxy') === undefined) return new Map();
   const certificates = new Map(secrets.map(({ metadata, spec }) => [objectKey(metadata), spec.pem]));
@@ -73,7 +76,7 @@ function tryCertificates(secrets: GroupedResources['secrets']): ReadonlyMap<stri
       [...findRejectedCertificates(folder.path, certificates)].map(([file, why]) => [file, { why }]),
     );
   } catch (error) {
-    // The other checks need no writable folder.
+    // If HAProxy cannot run, or there is no writable folder, only this check is skipped.
     if (isLvsError(error, 'LVS_SWITCH_UNAVAILABLE') || (error instanceof Error && 'syscall' in error))
       return new Map();
     throw error;

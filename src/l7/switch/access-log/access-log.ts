@@ -18,25 +18,28 @@ export interface AccessLogOptions {
   readonly accessLogger?: Logger | undefined;
 }
 
-const mostEarlierRules = 1000;
+const maxEarlierRules = 1000;
 const windowMs = 10_000;
 /**
- * The limits of errors per window. Floods, such as a scanner's 404s, must not hide the errors of other routes, so the
- * first error of each kind has a higher limit.
+ * How many errors are logged per window: for each reason and route, and in total. Floods, such as a scanner's 404s,
+ * must not hide the errors of other routes, so the first error of each reason and route is logged up to a higher total.
  */
-const most = { ofKind: 20, inAll: 200, withFirsts: 2000 };
+const logLimits = { perKind: 20, total: 200, totalWithFirsts: 2000 };
 /** Lines wait here while a reconcile blocks this process. The kernel caps it at net.core.rmem_max. */
 const bufferBytes = 4 * 1024 * 1024;
 
 /**
  * Logs the requests that HAProxy reports. The lines come by UDP on loopback, so HAProxy never waits for this process,
- * and old workers are heard too.
+ * and workers from before a reload can still send theirs.
  */
 export class AccessLog {
   readonly #options: AccessLogOptions;
   readonly #socket: Socket;
   #names: LogNames | undefined;
-  /** Open requests may belong to rules that are gone. The most recent of those stay known. */
+  /**
+   * A request may end after its rule was removed. The most recently removed rules are kept here, so that its line can
+   * name the route.
+   */
   readonly #earlierRules = new Map<string, RuleName>();
   /** The errors of this window by reason and route. */
   readonly #counts = new Map<string, number>();
@@ -47,10 +50,11 @@ export class AccessLog {
 
   /** Returns undefined if there is no loopback interface. Requests are served without a log then. */
   static async open(options: AccessLogOptions): Promise<AccessLog | undefined> {
+    // The token is derived from a secret in the state directory, so other programs cannot forge lines.
     const token = logToken(readHandOverKey(options.stateDirectory));
     const configuration = readText(join(currentFolder(options.stateDirectory), configurationFile));
     try {
-      // Another port than that of the running HAProxy costs a reload.
+      // The port that the running HAProxy sends to is tried first, because changing it needs a reload.
       const socket = await bind(findLogPort(configuration ?? '') ?? 0).catch(() => bind(0));
       return new AccessLog(options, socket, token);
     } catch (error) {
@@ -80,7 +84,7 @@ export class AccessLog {
       last?.forEach((rule, tag) => {
         if (!rules.has(tag)) this.#earlierRules.set(tag, rule);
       });
-    const surplus = Math.max(0, this.#earlierRules.size - mostEarlierRules);
+    const surplus = Math.max(0, this.#earlierRules.size - maxEarlierRules);
     for (const tag of [...this.#earlierRules.keys()].slice(0, surplus)) this.#earlierRules.delete(tag);
     this.#names = { configuration, allocations, rules };
   }
@@ -100,7 +104,10 @@ export class AccessLog {
     const kind = `${reason} ${entry['route']}`;
     const count = (this.#counts.get(kind) ?? 0) + 1;
     this.#counts.set(kind, count);
-    if (count <= most.ofKind && this.#logged < (count === 1 ? most.withFirsts : most.inAll)) {
+    if (
+      count <= logLimits.perKind &&
+      this.#logged < (count === 1 ? logLimits.totalWithFirsts : logLimits.total)
+    ) {
       this.#logged++;
       logger.warn('a request failed', entry);
     } else this.#omitted[reason] = (this.#omitted[reason] ?? 0) + 1;

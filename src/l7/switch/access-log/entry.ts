@@ -13,17 +13,22 @@ export type AccessEntry = Readonly<Record<string, string | number | undefined>> 
   readonly reason: Reason | undefined;
 };
 
-/** Returns undefined for a connection that was handed over to another listener, which logs it. */
+/**
+ * Turns a line from HAProxy into a log entry with names. Returns undefined for a connection that was handed over to
+ * another listener, which logs it.
+ */
 export function describeRequest(
   line: LogLine,
   names: LogNames | undefined,
   earlierRules?: LogNames['rules'],
 ): AccessEntry | undefined {
   const { client, forwardedFor = client, serverAddress, serverPort } = line;
+  // Backend sections are named `b1`, `b2` and so on, and frontends `l1`, `l2`.
   const backend = line.backend?.startsWith('b')
     ? names?.allocations[Number(line.backend.slice(1)) - 1]
     : undefined;
   if (backend?.name === '') return undefined;
+  // The target has the form `BACKEND@TAG@TENANT`, where the tag identifies the rule.
   const tag = line.target?.split('@')[1] ?? '';
   const rule = names?.rules.get(tag) ?? earlierRules?.get(tag);
   const { lines = [] } = backend ?? {};

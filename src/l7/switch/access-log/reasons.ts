@@ -33,7 +33,10 @@ const byTermination = {
   K: 'Terminated',
 } as const;
 
-/** Whether a reason is logged without the access log. Clients leave all the time, and filters do as they are told. */
+/**
+ * Whether a reason is logged even if the full access log is off. A client that leaves is normal, and so is a response
+ * from a filter, such as a redirect.
+ */
 export function isError(reason: Reason | undefined): reason is Reason {
   return reason !== undefined && reason !== 'ClientClosed' && reason !== 'Filter';
 }
@@ -44,9 +47,9 @@ export interface Cause {
 }
 
 interface BackendFacts {
-  /** The text with which it responds itself. */
+  /** The text with which the backend responds itself, instead of passing requests to a server. */
   readonly ownResponse: string | undefined;
-  /** Whether it asks an authorization server. */
+  /** Whether the backend asks an authorization server. */
   readonly hasAuth: boolean;
   readonly isDrained: boolean;
 }
@@ -59,6 +62,7 @@ export function findCause(
   const { termination = '--', slot, serverError = '', clientError = 'Success' } = line;
   const status = Number(line.status ?? 0);
   if (termination === '--') return status >= 500 ? { reason: 'ServerError' } : undefined;
+  // The target is the backend that routing chose. A rule that rejects the request appends a mark to it.
   if (line.target?.endsWith(limitMarks.bodySize) === true) return { reason: 'BodyTooLarge' };
   if (line.target?.endsWith(limitMarks.rate) === true) return { reason: 'RateLimited' };
   if (termination.startsWith('L')) {
@@ -73,7 +77,7 @@ export function findCause(
     // A sender of the PROXY protocol may connect without a header to check the port.
     if (/^(?!Connection ).*PROXY/.test(clientError)) return { reason: 'InvalidRequest', detail: clientError };
     const detail = describeTlsError(clientError, line.clientTlsError);
-    // OpenSSL has no complaint about a client that leaves before the handshake, as a health check does.
+    // OpenSSL reports no error for a client that leaves before the handshake, as a health check does.
     const hasLeft =
       !detail.includes('SSL') || /^Connection |^SSL handshake failure$|unexpected eof/.test(detail);
     return hasLeft ? { reason: 'ClientClosed' } : { reason: 'ClientTLSFailed', detail };
@@ -87,12 +91,12 @@ export function findCause(
   return { reason: known[termination] ?? known[termination.charAt(0)] ?? 'InternalError' };
 }
 
-/** @param ofOpenSsl such as `error:0A0000C1:SSL routines::no shared cipher` */
-function describeTlsError(ofHaproxy: string, ofOpenSsl: string | undefined): string {
-  return ofOpenSsl === undefined ? ofHaproxy : `${ofHaproxy}: ${ofOpenSsl.split(':').at(-1)}`;
+/** @param openSslError such as `error:0A0000C1:SSL routines::no shared cipher` */
+function describeTlsError(haproxyError: string, openSslError: string | undefined): string {
+  return openSslError === undefined ? haproxyError : `${haproxyError}: ${openSslError.split(':').at(-1)}`;
 }
 
-/** @returns why a rule has denied a request, or rejected a connection, which has no status */
+/** Returns why a rule of HAProxy has denied a request or rejected a connection. A rejected connection has no status. */
 function findRejection({ status, target, host, method }: LogLine): Reason {
   if (status === '403') return 'ClientNotAllowed';
   if (status === '404') return 'NoRoute';

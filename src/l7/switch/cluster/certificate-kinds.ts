@@ -13,7 +13,7 @@ import type { CertificateKind } from './certificate-reader.ts';
 /** The certificates, with their keys, that listeners present to clients. */
 export const servedCertificates: CertificateKind<Certificate> = {
   type: secretType,
-  keepsLast: true,
+  keepsLastGood: true,
   parse: (object) => {
     const secret = { ...object, apiVersion: 'v1', kind: 'Secret' };
     const parsed = parseResource(secret, { unknownFields: 'ignore' });
@@ -26,14 +26,17 @@ export const servedCertificates: CertificateKind<Certificate> = {
 /** The CA certificates with which backend servers are verified. */
 export const caCertificates: CertificateKind<{ readonly pem: string }> = {
   type: configMapType,
-  keepsLast: false,
+  keepsLastGood: false,
   parse: parseCaCertificates,
 };
 
-/** The users of basic authentication. A bad edit may have been meant to remove one, so it closes the Ingress. */
+/**
+ * The users of basic authentication. An invalid edit may have been meant to remove a user, so the last good content is
+ * not kept, and all requests of the Ingress fail.
+ */
 export const passwordSecrets: CertificateKind<Passwords> = {
   type: secretType,
-  keepsLast: false,
+  keepsLastGood: false,
   parse: (object) => readPasswords(readSecretEntries(object)),
 };
 

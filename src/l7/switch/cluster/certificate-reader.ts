@@ -9,7 +9,7 @@ export interface CertificateKind<Content> {
   /** Returns the certificates of an object, or the reason why it has none. */
   readonly parse: (object: KubeObject) => Content | string;
   /** Whether the last good content stays in use after a bad edit. */
-  readonly keepsLast: boolean;
+  readonly keepsLastGood: boolean;
 }
 
 export interface CertificateReaderOptions<Content> {
@@ -21,7 +21,7 @@ export interface CertificateReaderOptions<Content> {
   readonly onChange: () => void;
 }
 
-interface Held<Content> {
+interface ObjectState<Content> {
   content: Content | undefined;
   /** Why the object cannot be used. Empty if it is usable, and undefined until that is known. */
   problem: string | undefined;
@@ -30,7 +30,7 @@ interface Held<Content> {
   cancel: () => void;
 }
 
-const askTimeoutMs = 5000;
+const requestTimeoutMs = 5000;
 /** A renewed certificate is in use after at most this time. */
 const refreshMs = 30_000;
 /** An object with a problem is reread sooner, so that a new permission or a new Secret takes effect quickly. */
@@ -47,14 +47,17 @@ const paceMs = 50;
  */
 export class CertificateReader<Content extends object> {
   readonly #options: CertificateReaderOptions<Content>;
-  readonly #objects = new Map<string, Held<Content>>();
+  readonly #objects = new Map<string, ObjectState<Content>>();
   #isClosed = false;
 
   constructor(options: CertificateReaderOptions<Content>) {
     this.#options = options;
   }
 
-  /** @param keys all objects that are in use, as `namespace/name` */
+  /**
+   * Sets the objects that are read and refreshed.
+   * @param keys all objects that are in use, as `namespace/name`
+   */
   want(keys: ReadonlySet<string>): void {
     for (const [key, { cancel }] of this.#objects)
       if (!keys.has(key)) {
@@ -63,14 +66,14 @@ export class CertificateReader<Content extends object> {
       }
     for (const key of keys) {
       if (this.#objects.has(key)) continue;
-      const held: Held<Content> = {
+      const state: ObjectState<Content> = {
         content: undefined,
         problem: undefined,
         isMissing: false,
         cancel: () => {},
       };
-      this.#objects.set(key, held);
-      this.#schedule(key, held, 0);
+      this.#objects.set(key, state);
+      this.#schedule(key, state, 0);
     }
   }
 
@@ -100,70 +103,73 @@ export class CertificateReader<Content extends object> {
     this.want(new Set());
   }
 
-  #schedule(key: string, held: Held<Content>, delayMs: number): void {
-    if (this.#isClosed || this.#objects.get(key) !== held) return;
+  #schedule(key: string, state: ObjectState<Content>, delayMs: number): void {
+    if (this.#isClosed || this.#objects.get(key) !== state) return;
     const { timers, random } = this.#options.connection;
     const jitter = 0.9 + random() / 5;
-    held.cancel = timers.after(delayMs * jitter, () => void this.#read(key, held));
+    state.cancel = timers.after(delayMs * jitter, () => void this.#read(key, state));
   }
 
-  async #read(key: string, held: Held<Content>): Promise<void> {
+  async #read(key: string, state: ObjectState<Content>): Promise<void> {
     const { connection, kind, recall, onChange } = this.#options;
-    const before = { ...held };
+    const before = { ...state };
     const name = `${kind.type.kind} ${key}`;
     try {
-      const object = await connection.client.get(kind.type, parseObjectKey(key), { timeoutMs: askTimeoutMs });
+      const object = await connection.client.get(kind.type, parseObjectKey(key), {
+        timeoutMs: requestTimeoutMs,
+      });
       const parsed = kind.parse(object);
-      if (typeof parsed === 'string' && held.problem === undefined) held.content = recall?.(key);
-      take(held, parsed, { name, keepsLast: kind.keepsLast });
+      if (typeof parsed === 'string' && state.problem === undefined) state.content = recall?.(key);
+      recordContent(state, parsed, { name, keepsLast: kind.keepsLastGood });
     } catch (error) {
-      miss(held, { name, key }, error);
+      recordReadError(state, { name, key }, error);
     }
-    const isFine = held.problem === '' && !held.isMissing;
-    this.#schedule(key, held, Math.max(isFine ? refreshMs : retryMs, this.#objects.size * paceMs));
-    const hasChanged = !isDeepStrictEqual(held.content, before.content) || held.problem !== before.problem;
-    if (hasChanged && this.#objects.get(key) === held) onChange();
+    const isFine = state.problem === '' && !state.isMissing;
+    this.#schedule(key, state, Math.max(isFine ? refreshMs : retryMs, this.#objects.size * paceMs));
+    const hasChanged = !isDeepStrictEqual(state.content, before.content) || state.problem !== before.problem;
+    if (hasChanged && this.#objects.get(key) === state) onChange();
   }
 }
 
-function take<Content>(
-  held: Held<Content>,
+function recordContent<Content>(
+  state: ObjectState<Content>,
   parsed: Content | string,
   { name, keepsLast }: { readonly name: string; readonly keepsLast: boolean },
 ): void {
-  held.isMissing = false;
+  state.isMissing = false;
   if (typeof parsed !== 'string') {
-    held.content = parsed;
-    held.problem = '';
+    state.content = parsed;
+    state.problem = '';
     return;
   }
-  if (!keepsLast) held.content = undefined;
-  const last = held.content === undefined ? '' : ` ${lastGoodSentence}`;
-  held.problem = `${name}: ${parsed}.${last}`;
+  if (!keepsLast) state.content = undefined;
+  const last = state.content === undefined ? '' : ` ${lastGoodSentence}`;
+  state.problem = `${name}: ${parsed}.${last}`;
 }
 
-function miss(
-  held: Held<unknown>,
+function recordReadError(
+  state: ObjectState<unknown>,
   { name, key }: { readonly name: string; readonly key: string },
   error: unknown,
 ): void {
   if (!isKubeError(error)) throw error;
   if (error.code === 'LVS_KUBE_DENIED') {
-    held.content = undefined;
-    held.problem = `The L7 switches may not read ${name}. ${adviseRight(key, error.answer)}`;
+    state.content = undefined;
+    state.problem = `The L7 switches may not read ${name}. ${adviseRoleBinding(key, error.answer)}`;
   } else if (error.code === 'LVS_KUBE_NOT_FOUND') {
-    // Some tools replace an object by deleting it first.
-    if (held.content === undefined || held.isMissing) {
-      held.content = undefined;
-      held.problem = describeMissing(name);
+    // Some tools replace an object by deleting it first, so its content is dropped only if it is missing at two reads
+    // in a row.
+    if (state.content === undefined || state.isMissing) {
+      state.content = undefined;
+      state.problem = describeMissing(name);
     }
-    held.isMissing = true;
-  } else if (error.status !== undefined) held.problem ??= `${name} cannot be read: ${error.answer}`;
+    state.isMissing = true;
+  } else if (error.status !== undefined) state.problem ??= `${name} cannot be read: ${error.answer}`;
 }
 
-/** @param answer the response of the API server, which names the ServiceAccount that was denied */
-function adviseRight(key: string, answer: string): string {
-  const account = /system:serviceaccount:([^:"]+:[^:"]+)/.exec(answer)?.[1] ?? 'NAMESPACE:ACCOUNT';
+/** @param response the response of the API server, which names the ServiceAccount that was denied */
+function adviseRoleBinding(key: string, response: string): string {
+  const account = /system:serviceaccount:([^:"]+:[^:"]+)/.exec(response)?.[1] ?? 'NAMESPACE:ACCOUNT';
   const { namespace } = parseObjectKey(key);
   return (
     `Grant access: kubectl create rolebinding lvs-switch-certificates --namespace ${namespace} --clusterrole ` +

@@ -17,7 +17,7 @@ export interface CertificateReporterOptions {
 
 /** The report is rewritten at this interval, because a user or an L7 switch with stale data may have changed it. */
 const repeatMs = 60_000;
-const askTimeoutMs = 5000;
+const requestTimeoutMs = 5000;
 
 /** Reports unusable certificates to the controller. All L7 switches see the same problems and write one ConfigMap. */
 export class CertificateReporter {
@@ -49,7 +49,7 @@ export class CertificateReporter {
       const text = this.#desired;
       const name = { namespace, name: certificateReportName };
       try {
-        await client.mergePatch(configMapType, name, JSON.parse(text), { timeoutMs: askTimeoutMs });
+        await client.mergePatch(configMapType, name, JSON.parse(text), { timeoutMs: requestTimeoutMs });
       } catch (error) {
         if (!isKubeError(error)) throw error;
         if (!this.#isFailing)

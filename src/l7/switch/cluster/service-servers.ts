@@ -1,9 +1,9 @@
 import { ipFamily, objectKey, type IpAddress } from '#base';
 import type { EndpointRecord, EndpointSliceRecord, NodeRecord, PodRecord, ServicePort } from '#cluster';
 import { confirmPod, rankOfState, stateOfEndpoint, stateOnNode, type ServerPolicy } from '#plan';
-import type { Endpoint } from '../desired/switch-world.ts';
+import type { Endpoint } from '../desired/switch-objects.ts';
 
-export interface EndpointWorld {
+export interface EndpointLookups {
   /** @param service `namespace/name` */
   slicesOf(service: string): readonly EndpointSliceRecord[];
   pod(namespace: string, name: string): PodRecord | undefined;
@@ -12,24 +12,27 @@ export interface EndpointWorld {
 }
 
 interface ServerRules {
-  readonly world: EndpointWorld;
+  readonly lookups: EndpointLookups;
   readonly policy: ServerPolicy;
   readonly drainsOnCordon: boolean;
 }
 
-/** The endpoints behind a port of a Service that may receive traffic and can respond. */
+/**
+ * Returns the endpoints behind a port of a Service that may receive traffic and can respond. Each has a rank by its
+ * state, where 0 is ready. Those with the best rank serve, and the others are leaving.
+ */
 export function findServers(
   { namespace, name }: { readonly namespace: string; readonly name: string },
   { name: portName = '' }: ServicePort,
   rules: ServerRules,
 ): readonly Endpoint[] {
-  const ranked = rules.world.slicesOf(objectKey({ namespace, name })).flatMap(({ ports, endpoints }) => {
+  const ranked = rules.lookups.slicesOf(objectKey({ namespace, name })).flatMap(({ ports, endpoints }) => {
     const port = ports.find((each) => each.name === portName && each.protocol === 'TCP')?.port;
     if (port === undefined) return [];
     return endpoints.flatMap((endpoint) => rankEndpoint(endpoint, { namespace, port }, rules) ?? []);
   });
-  const best = ranked.reduce((least, { rank }) => Math.min(least, rank), Infinity);
-  // A pod with an address of each family is one server.
+  const best = ranked.reduce((lowest, { rank }) => Math.min(lowest, rank), Infinity);
+  // A dual-stack pod must count as one server, so only one family is used, and IPv4 is preferred.
   const [family] = ranked
     .filter(({ rank }) => rank === best)
     .map(({ ip }) => ipFamily(ip))
@@ -48,15 +51,16 @@ export function findServers(
 function rankEndpoint(
   endpoint: EndpointRecord,
   { namespace, port }: { readonly namespace: string; readonly port: number },
-  { world, policy, drainsOnCordon }: ServerRules,
+  { lookups, policy, drainsOnCordon }: ServerRules,
 ): (Omit<Endpoint, 'isLeaving'> & { readonly rank: number }) | undefined {
   const { address } = endpoint;
-  const pod = confirmPod(endpoint, namespace, world);
+  const pod = confirmPod(endpoint, namespace, lookups);
+  // The slice claims a pod that the pod's own record does not confirm.
   if (pod !== undefined && 'why' in pod) return undefined;
   const candidate = { address, namespace, isPod: pod !== undefined, ports: [{ port, endPort: port }] };
-  if (policy.rejectionOf(candidate, world) !== undefined) return undefined;
+  if (policy.rejectionOf(candidate, lookups) !== undefined) return undefined;
   const nodeName = pod?.nodeName ?? endpoint.nodeName;
-  const node = nodeName === undefined ? undefined : world.node(nodeName);
+  const node = nodeName === undefined ? undefined : lookups.node(nodeName);
   const rank = rankOfState(stateOnNode(stateOfEndpoint(endpoint, pod), node, drainsOnCordon));
   return rank === undefined ? undefined : { ip: address, port, resources: pod?.resources, rank };
 }

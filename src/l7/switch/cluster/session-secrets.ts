@@ -15,26 +15,26 @@ export interface SessionSecretsOptions {
 
 /** The chart creates this Secret empty. */
 export const sessionSecretName = 'lvs-switch-sessions';
-const entry = 'secrets.json';
-const asideEntry = `${entry}.unreadable`;
-const askTimeoutMs = 5000;
+const secretsEntry = 'secrets.json';
+const unreadableEntry = `${secretsEntry}.unreadable`;
+const requestTimeoutMs = 5000;
 const refreshMs = 600_000;
 const retryMs = 30_000;
 /** Secrets are rotated because a stolen one decrypts the traffic that was recorded since its creation. */
 const lifetimeMs = 12 * 3_600_000;
 
-interface Stored {
+interface StoredSecrets {
   /** Oldest first. The last secret is not used yet, so that all L7 switches know it before any of them needs it. */
   readonly secrets: readonly string[];
   readonly renewedMs: number;
 }
 
-const schema = stored.object<Stored>({
+const schema = stored.object<StoredSecrets>({
   secrets: stored.list(stored.textThat('a secret', (secret) => secret.length > 40)),
   renewedMs: stored.number,
 });
 
-export const sessionSecretsFormat: StoredFormat<Stored> = {
+export const sessionSecretsFormat: StoredFormat<StoredSecrets> = {
   version: 1,
   earlierVersions: [undefined],
   migrate(document) {
@@ -109,44 +109,45 @@ export class SessionSecrets {
     const { connection, namespace, logger } = this.#options;
     const { client, clock } = connection;
     const name = { namespace, name: sessionSecretName };
-    const options = { timeoutMs: askTimeoutMs };
+    const options = { timeoutMs: requestTimeoutMs };
     const object = await client.get(secretType, name, options);
-    const encoded = textOf(fieldsOf(object.data)[entry]);
+    const encoded = textOf(fieldsOf(object.data)[secretsEntry]);
     const decoded =
       encoded === undefined
         ? undefined
         : decodeDocument(sessionSecretsFormat, Buffer.from(encoded, 'base64').toString());
     const known = decoded?.ok === true ? decoded.value : undefined;
     if (decoded?.ok === false) {
-      const problem = `${entry} in Secret ${namespace}/${sessionSecretName} ${decoded.reason}. ${sessionSecretsFormat.fallback}`;
+      const problem = `${secretsEntry} in Secret ${namespace}/${sessionSecretName} ${decoded.reason}. ${sessionSecretsFormat.fallback}`;
       if (decoded.isNewer) {
-        // Newer L7 switches use the entry during a rolling upgrade. Old secrets are dropped, because nothing would
-        // renew them.
+        // The entry is from a newer release, whose L7 switches use it during a rolling upgrade, so it stays. This
+        // switch stops using its old secrets, because nothing would renew them.
         warnUnusable(
           logger,
           `${problem} After a rollback, remove the entry so that L7 switches share sessions again.`,
         );
         return [];
       }
-      warnUnusable(logger, `${problem} The entry is moved to ${asideEntry} until the next renewal.`);
+      warnUnusable(logger, `${problem} The entry is moved to ${unreadableEntry} until the next renewal.`);
     }
     const nowMs = clock.wallMs();
-    // A clock that was far ahead must not stop renewals for years.
+    // The distance counts in both directions, so that a time from a clock that was far ahead cannot stop renewals for
+    // years.
     if (known !== undefined && Math.abs(nowMs - known.renewedMs) < lifetimeMs) return known.secrets;
     const renewed = renew(known, nowMs);
     const { resourceVersion } = object.metadata;
     const text = JSON.stringify({ schemaVersion: sessionSecretsFormat.version, ...renewed });
     // A damaged entry may contain secrets, which must not outlive their lifetime. Null removes it.
     const data = {
-      [entry]: Buffer.from(text).toString('base64'),
-      [asideEntry]: decoded?.ok === false ? encoded : null,
+      [secretsEntry]: Buffer.from(text).toString('base64'),
+      [unreadableEntry]: decoded?.ok === false ? encoded : null,
     };
     await client.mergePatch(secretType, name, { metadata: { resourceVersion }, data }, options);
     return renewed.secrets;
   }
 }
 
-function renew(known: Stored | undefined, nowMs: number): Stored {
+function renew(known: StoredSecrets | undefined, nowMs: number): StoredSecrets {
   const make = () => randomBytes(32).toString('base64');
   const kept = known?.secrets.slice(1) ?? [];
   const made = Array.from({ length: sessionKeyCount - kept.length }, make);

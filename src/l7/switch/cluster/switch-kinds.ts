@@ -146,25 +146,26 @@ export function listKinds(kinds: SwitchKinds): readonly WatchedKind<unknown>[] {
   return Object.values(kinds);
 }
 
-/** What has changed in a cluster. */
-export interface SwitchListener {
+/** Is told what has changed in a cluster. */
+export interface ClusterChangeListener {
   /** A route was added, edited or removed. */
   onRoute(before: HttpRoute | TlsRoute | undefined, after: HttpRoute | TlsRoute | undefined): void;
   /** The ports or endpoints of a Service that routes use may have changed. @param service `namespace/name` */
   onService(service: string): void;
+  /** Any other change, which needs a full translation. */
   onOther(): void;
 }
 
 /**
  * Calls the listener for each relevant change. Pods of unrelated Services change all the time and are ignored.
- * @param isStaticServer whether an address is a server that is not a pod, and so becomes invalid if a foreign pod gets
- * it
+ * @param isStaticServer whether a route uses the address as a server that is not a pod. That server becomes invalid if
+ * a pod of another namespace gets its address.
  * @returns a function that unsubscribes
  */
 export function followSwitchKinds(
   kinds: SwitchKinds,
   isStaticServer: (ip: IpAddress) => boolean,
-  listener: SwitchListener,
+  listener: ClusterChangeListener,
 ): () => void {
   const {
     httpRoutes,
@@ -209,23 +210,24 @@ export function followSwitchKinds(
     follow(nodes, (before, after) => {
       if (!isEqualJson(before, after)) listener.onOther();
     }),
-    // The status of a Gateway counts its routes, so it changes with each new one. The quotas read only its age.
+    // The status of a Gateway counts its routes, so it changes with each new one. Only two facts of the status matter
+    // here: whether it is older than the spec, and whether the Gateway has the address of a node.
     follow(gateways, (before, after) => {
       const pools = [...kinds.addressPools.store.values()];
-      const [was, is] = [before, after].map(
+      const [oldView, newView] = [before, after].map(
         (gateway) =>
           gateway && { ...gateway, status: [isEdited(gateway), clientPreservingMethod(gateway, pools)] },
       );
-      if (!isEqualJson(was, is)) listener.onOther();
+      if (!isEqualJson(oldView, newView)) listener.onOther();
     }),
     follow(listenerSets, (before, after) => {
-      const [was, is] = [before, after].map((set) => set && listenerSetOutline(set));
-      if (!isEqualJson(was, is)) listener.onOther();
+      const [oldView, newView] = [before, after].map((set) => set && listenerSetOutline(set));
+      if (!isEqualJson(oldView, newView)) listener.onOther();
     }),
     ...(ingresses === undefined ? [] : [ingresses]).map((kind) =>
       follow(kind, (before, after) => {
-        const [was, is] = [before, after].map((ingress) => ingress && { ...ingress, addresses: [] });
-        if (!isEqualJson(was, is)) listener.onOther();
+        const [oldView, newView] = [before, after].map((ingress) => ingress && { ...ingress, addresses: [] });
+        if (!isEqualJson(oldView, newView)) listener.onOther();
       }),
     ),
     ...Object.values(others).map(({ store }) => store.subscribe(() => listener.onOther())),

@@ -25,17 +25,17 @@ import {
 import { createServerPolicy, defaultDrainSettings, type ClusterFacts, type NamespaceLabels } from '#plan';
 import { findProxySenders, requestPolicyOf } from '../desired/gateway-policy.ts';
 import { formatSocket } from '../desired/server-choice.ts';
-import type { BoundPort, SwitchWorld } from '../desired/switch-world.ts';
+import type { BoundPort, SwitchObjects } from '../desired/switch-objects.ts';
 import { clientCasOf, ingressSecretsOf, secretsOf } from '../desired/open-ports.ts';
 import { Translation, type RuntimeFacts } from '../desired/translate.ts';
-import { findServers, type EndpointWorld } from './service-servers.ts';
+import { findServers, type EndpointLookups } from './service-servers.ts';
 
 /** The watched objects of a cluster. */
 export interface ClusterObjects
   extends
-    EndpointWorld,
+    EndpointLookups,
     Omit<
-      SwitchWorld,
+      SwitchObjects,
       'ports' | 'gateways' | 'labelsOf' | 'gatewaysOf' | 'endpointsOf' | 'mayServe' | 'proxySendersOf'
     > {
   readonly switchServices: readonly SwitchServiceRecord[];
@@ -65,12 +65,13 @@ export function translateCluster(
   const reachable = ownAddresses.filter(
     (address) => policy.rejectionOf({ address, namespace: '', isPod: true, ports: [] }) === undefined,
   );
-  const world: SwitchWorld = {
+  const switchObjects: SwitchObjects = {
     ...objects,
-    ...rightsOf(objects),
+    ...certificateRightsOf(objects),
     ports: listPorts(objects, reachable),
     hasSourceNat: true,
-    keepsClients: (gateway) => keepsClientAddresses(gateway, clientPreservingMethod(gateway, addressPools)),
+    wantsClientAddresses: (gateway) =>
+      keepsClientAddresses(gateway, clientPreservingMethod(gateway, addressPools)),
     hasEndedSnat: (gateway) => snatRemedyOf(gateway, objects) === undefined,
     proxySendersOf: (gateway) =>
       findProxySenders(
@@ -79,27 +80,30 @@ export function translateCluster(
         ),
         { ...cluster, snatRemedy: findSnatRemedy(gateway, clientPreservingMethod(gateway, addressPools)) },
       ),
-    gateways: listCounted(objects),
+    gateways: listQuotaGateways(objects),
     labelsOf: (namespace) => namespaceLabels.get(namespace),
     endpointsOf: ({ ref, port }, drainsOnCordon) => ({
       name: `Service ${objectKey(ref)}:${port.port}`,
       object: { kind: 'Service', namespace: ref.namespace, name: ref.name },
-      servers: findServers(ref, port, { world: objects, policy, drainsOnCordon }),
+      servers: findServers(ref, port, { lookups: objects, policy, drainsOnCordon }),
     }),
     mayServe: (namespace, { ip: address, port }) =>
       policy.rejectionOf({ address, namespace, isPod: false, ports: [{ port, endPort: port }] }, objects) ===
       undefined,
   };
-  return new Translation(world, facts);
+  return new Translation(switchObjects, facts);
 }
 
-/** Returns undefined once the L7 switches see the clients of a Gateway, which is some time after it has asked for that. */
+/**
+ * Returns advice on how to end SNAT, or undefined if the L7 switches see the client addresses of a Gateway. The
+ * Gateway's annotation is not enough for that: its Service must also report that the directors have ended SNAT.
+ */
 export function snatRemedyOf(
   gateway: GatewayRecord,
   { addressPools, switchServices }: Pick<ClusterObjects, 'addressPools' | 'switchServices'>,
 ): string | undefined {
   const key = objectKey(gateway);
-  const hasEnded = switchServices.some((one) => one.keepsClients && one.gateway === key);
+  const hasEnded = switchServices.some((service) => service.keepsClients && service.gateway === key);
   return findSnatRemedy(
     hasEnded ? gateway : { annotations: {} },
     clientPreservingMethod(gateway, addressPools),
@@ -108,12 +112,12 @@ export function snatRemedyOf(
 
 /** The Secrets with certificates that Gateways may present, as `namespace/name`. */
 export function findSecrets(objects: ClusterObjects): ReadonlySet<string> {
-  const world = { ...objects, labelsOf: (namespace: string) => objects.namespaceLabels.get(namespace) };
+  const withLabels = { ...objects, labelsOf: (namespace: string) => objects.namespaceLabels.get(namespace) };
   return new Set(
     listSecrets(objects).flatMap(({ gateway, listener, secrets }) => [
       ...secrets,
       ...[findOwnCertificateRef(gateway, objects)].filter((ref) => typeof ref === 'string'),
-      ...ingressSecretsOf(gateway, listener, world).keys(),
+      ...ingressSecretsOf(gateway, listener, withLabels).keys(),
     ]),
   );
 }
@@ -122,7 +126,7 @@ export function findSecrets(objects: ClusterObjects): ReadonlySet<string> {
 export function findPasswordSecrets(
   objects: ClusterObjects,
 ): Readonly<Record<'wanted' | 'surplus', readonly string[]>> {
-  const routes = listCounted(objects).flatMap((gateway) =>
+  const routes = listQuotaGateways(objects).flatMap((gateway) =>
     objects.routesOf(objectKey(gateway)).filter(isIngressRoute),
   );
   const lists = [...Map.groupBy(routes, ({ namespace }) => namespace).values()].map(listPasswordSecrets);
@@ -137,17 +141,17 @@ export function findClientCas(objects: ClusterObjects): readonly string[] {
   return listSecrets(objects).flatMap(({ gateway, listener }) => clientCasOf(gateway, listener, objects));
 }
 
-/** Warnings about certificates that clients reject, or soon will, keyed by `listenerReportKey`. */
-export function findCertificateRemarks(objects: ClusterObjects, nowMs: number): ReadonlyMap<string, string> {
+/** Returns warnings about certificates that clients reject, or soon will, keyed by `listenerReportKey`. */
+export function findCertificateWarnings(objects: ClusterObjects, nowMs: number): ReadonlyMap<string, string> {
   return new Map(
     listSecrets(objects).flatMap(({ gateway, listener: { name, hostname }, secrets }) => {
-      const remarks = secrets.flatMap((secret) => {
+      const warnings = secrets.flatMap((secret) => {
         const certificate = objects.certificate(secret);
         return certificate === undefined
           ? []
           : listCertificateWarnings(secret, certificate, { hostname, nowMs });
       });
-      return remarks.length === 0 ? [] : [[listenerReportKey(objectKey(gateway), name), remarks.join(' ')]];
+      return warnings.length === 0 ? [] : [[listenerReportKey(objectKey(gateway), name), warnings.join(' ')]];
     }),
   );
 }
@@ -156,11 +160,11 @@ export function findCertificateRemarks(objects: ClusterObjects, nowMs: number): 
 function listSecrets(
   objects: ClusterObjects,
 ): readonly { gateway: GatewayRecord; listener: GatewayListener; secrets: readonly string[] }[] {
-  const rights = rightsOf(objects);
+  const rights = certificateRightsOf(objects);
   const keys = new Set([...mapSwitchPorts(objects.switchServices).values()].map(({ gateway }) => gateway));
   return [...keys].flatMap((key) => {
     const gateway = objects.gateway(key);
-    if (gateway === undefined || !isOurs(gateway, objects)) return [];
+    if (gateway === undefined || !hasOurClass(gateway, objects)) return [];
     return gateway.listeners.map((listener) => ({
       gateway,
       listener,
@@ -175,7 +179,7 @@ function listPorts(objects: ClusterObjects, ownAddresses: readonly IpAddress[]):
     .toSorted(([a], [b]) => a - b)
     .flatMap(([ownPort, { gateway: key, port }]) => {
       const gateway = objects.gateway(key);
-      if (gateway === undefined || !isOurs(gateway, objects)) return [];
+      if (gateway === undefined || !hasOurClass(gateway, objects)) return [];
       return {
         name: `Gateway ${key} port ${port}`,
         port,
@@ -189,8 +193,11 @@ function listPorts(objects: ClusterObjects, ownAddresses: readonly IpAddress[]):
     });
 }
 
-/** The Gateways that the controller counts too: ours, and those that are still served while their class is missing. */
-function listCounted(objects: ClusterObjects): readonly GatewayRecord[] {
+/**
+ * Lists the Gateways whose routes count towards the quotas, as the controller does: those of our classes, and those
+ * that are still served while their class is missing.
+ */
+function listQuotaGateways(objects: ClusterObjects): readonly GatewayRecord[] {
   const served = new Set(objects.switchServices.map(({ gateway }) => gateway));
   return objects.gateways.filter((gateway) => {
     const found = objects.gatewayClass(gateway.className);
@@ -198,16 +205,17 @@ function listCounted(objects: ClusterObjects): readonly GatewayRecord[] {
   });
 }
 
-function rightsOf(objects: ClusterObjects): CertificateRights {
+function certificateRightsOf(objects: ClusterObjects): CertificateRights {
   return {
     grantsOf: (namespace) => objects.grantsOf(namespace),
     listenerSetsOf: objects.listenerSetsOf,
-    gatewaysOf: (namespace) => objects.gatewaysOf(namespace).filter((one) => isOurs(one, objects)),
+    gatewaysOf: (namespace) =>
+      objects.gatewaysOf(namespace).filter((gateway) => hasOurClass(gateway, objects)),
   };
 }
 
-/** A Gateway that is already served stays so while its class is missing. */
-function isOurs({ className }: GatewayRecord, objects: ClusterObjects): boolean {
+/** A missing class counts as ours, so that a Gateway that is already served stays served. */
+function hasOurClass({ className }: GatewayRecord, objects: ClusterObjects): boolean {
   const { controllerName = gatewayController } = objects.gatewayClass(className) ?? {};
   return controllerName === gatewayController;
 }

@@ -9,7 +9,10 @@ export interface AllowList {
 const deny = 'http-request deny status 403 content-type text/plain string';
 const forbid = String.raw`${deny} "This client address is not allowed.\n"`;
 
-/** Returns the backend directives that refuse the requests of other clients. A trusted proxy may report the client. */
+/**
+ * Returns the backend directives that deny the requests of clients outside the list. A trusted proxy may report the
+ * client's address.
+ */
 export function formatAllowedRequests({ cidrs, isBehindNat }: AllowList): readonly string[] {
   return [
     'http-request set-var(txn.client,ifnotset) src',
@@ -19,34 +22,40 @@ export function formatAllowedRequests({ cidrs, isBehindNat }: AllowList): readon
           String.raw`${deny} "This Gateway does not see client addresses.\n" if { var(txn.client),strcmp(txn.peer) 0 }`,
         ]
       : []),
-    ...refuseOthers(forbid, 'var(txn.client)', cidrs),
+    ...denyUnlisted(forbid, 'var(txn.client)', cidrs),
   ];
 }
 
-/** The same for connections. */
+/**
+ * Returns the backend directives that reject the TCP connections of clients outside the list. Behind SNAT, all are
+ * rejected.
+ */
 export function formatAllowedConnections({ cidrs, isBehindNat }: AllowList): readonly string[] {
-  return refuseOthers('tcp-request content reject', 'src', isBehindNat ? [] : cidrs);
+  return denyUnlisted('tcp-request content reject', 'src', isBehindNat ? [] : cidrs);
 }
 
-/** Returns the backend directives that refuse the requests of these clients. */
+/** Returns the backend directives that deny the requests of these clients. */
 export function formatDeniedRequests(cidrs: readonly Cidr[]): readonly string[] {
   const { acls, condition } = matchNetworks('denied', 'var(txn.client)', cidrs);
-  return [...noteClient, ...acls, `${forbid} if ${condition}`];
+  return [...setClientAddress, ...acls, `${forbid} if ${condition}`];
 }
 
-/** The same for connections. */
+/** Returns the backend directives that reject the TCP connections of these clients. */
 export function formatDeniedConnections(cidrs: readonly Cidr[]): readonly string[] {
   const { acls, condition } = matchNetworks('denied', 'src', cidrs);
   return [...acls, `tcp-request content reject if ${condition}`];
 }
 
-/** Proxies with a dual-stack socket report an IPv4 client as `::ffff:192.0.2.1`. */
+/**
+ * Returns an expression and a condition that turn `::ffff:192.0.2.1` into `192.0.2.1`. Proxies with a dual-stack socket
+ * report an IPv4 client in that form.
+ */
 export function unmapAddress(sample: string): string {
   return `${sample},field(-1,:) if { ${sample},lower -m beg ::ffff: }`;
 }
 
 /** Sets `txn.client` unless a trusted proxy has reported the client. */
-export const noteClient = [
+export const setClientAddress = [
   'http-request set-var(txn.client,ifnotset) src',
   `http-request set-var(txn.client) ${unmapAddress('var(txn.client)')}`,
 ];
@@ -64,7 +73,7 @@ export function matchNetworks(
   };
 }
 
-function refuseOthers(action: string, client: string, cidrs: readonly Cidr[]): readonly string[] {
+function denyUnlisted(action: string, client: string, cidrs: readonly Cidr[]): readonly string[] {
   return splitFamilies('allowed', client, cidrs).flatMap(({ acls, acl, isOfFamily }) => [
     ...acls,
     `${action} if ${isOfFamily}${acls.length === 0 ? '' : ` !${acl}`}`,
@@ -78,11 +87,11 @@ function splitFamilies(
   cidrs: readonly Cidr[],
 ): readonly { readonly acl: string; readonly acls: readonly string[]; readonly isOfFamily: string }[] {
   return (['IPv4', 'IPv6'] as const).map((family) => {
-    const own = cidrs.filter((cidr) => ipFamily(cidr.address) === family).map(formatCidr);
+    const networks = cidrs.filter((cidr) => ipFamily(cidr.address) === family).map(formatCidr);
     const acl = `${name}_${family}`;
     return {
       acl,
-      acls: splitIntoChunks(own, 50).map((part) => `acl ${acl} ${address} -m ip ${part.join(' ')}`),
+      acls: splitIntoChunks(networks, 50).map((part) => `acl ${acl} ${address} -m ip ${part.join(' ')}`),
       isOfFamily: `${family === 'IPv4' ? '!' : ''}{ ${address},lower -m sub : }`,
     };
   });

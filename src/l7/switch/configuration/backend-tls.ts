@@ -10,10 +10,10 @@ export function caCertificatesFile(pem: string): string {
 }
 
 /**
- * Returns the file name for a client certificate and its key. HAProxy loads it when `default-path` no longer applies,
- * so the path is that of the configuration, with an ending.
+ * Returns the file name for the client certificate and key that HAProxy presents to servers. HAProxy loads it when
+ * `default-path` no longer applies, so it is addressed as the path of the configuration (`${.FILE}`) plus a suffix.
  */
-export function ownCertificateFile(pem: string): string {
+export function clientCertificateFile(pem: string): string {
   return `${configurationFile}.${nameOf(pem)}`;
 }
 
@@ -31,16 +31,18 @@ export function listTlsFiles(configuration: string): readonly string[] {
 /**
  * Returns the backend line that enables TLS to the servers. A server that fails verification gets no requests.
  * @param hostname the name that is sent as SNI and must be in the certificate
- * @param ownFile the client certificate
+ * @param file the CA certificates
+ * @param clientFile the client certificate
  */
 export function formatBackendTls(
   { hostname }: { readonly hostname: string },
   file: string,
-  ownFile?: string,
+  clientFile?: string,
 ): string {
-  const own = ownFile === undefined ? '' : ` crt "\${.FILE}${ownFile.slice(configurationFile.length)}"`;
-  return `default-server ssl verify required ca-file ${file}${own} sni str(${hostname}) verifyhost ${hostname}`;
+  const clientOption =
+    clientFile === undefined ? '' : ` crt "\${.FILE}${clientFile.slice(configurationFile.length)}"`;
+  return `default-server ssl verify required ca-file ${file}${clientOption} sni str(${hostname}) verifyhost ${hostname}`;
 }
 
-/** The same line for servers that an administrator has exempted from verification. */
+/** The backend line for TLS to servers that an administrator has exempted from verification. */
 export const unverifiedTls = 'default-server ssl verify none';

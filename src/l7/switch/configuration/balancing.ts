@@ -23,10 +23,11 @@ export interface Balancing {
   readonly isHashed: boolean;
 }
 
-const toClients = ['balance source', 'hash-type consistent'];
+const hashByClient = ['balance source', 'hash-type consistent'];
 /** Hashes the client address that trusted proxies report. */
-const toClientsOfProxies = ['balance hash var(txn.client)', 'hash-type consistent'];
+const hashByForwardedClient = ['balance hash var(txn.client)', 'hash-type consistent'];
 
+/** HAProxy's directives for each scheduler of IPVS that it can imitate. */
 const schedulers: Readonly<Record<(typeof requestSchedulers)[number], readonly string[]>> = {
   // The section `defaults` sets round robin.
   rr: [],
@@ -37,11 +38,14 @@ const schedulers: Readonly<Record<(typeof requestSchedulers)[number], readonly s
   sed: ['balance leastconn'],
   nq: ['balance leastconn'],
   twos: ['balance random(2)'],
-  sh: toClients,
-  mh: toClients,
+  sh: hashByClient,
+  mh: hashByClient,
 };
 
-/** Returns the end of a sentence that explains why HAProxy lacks this scheduler, or undefined if it is supported. */
+/**
+ * If HAProxy lacks this scheduler, returns the reason as text that continues "spec.scheduler …". Otherwise returns
+ * undefined.
+ */
 export function rejectScheduler(scheduler: SchedulerName): string | undefined {
   return linesOf(scheduler) === undefined
     ? `is ${scheduler}, which only IPVS has; the L7 switch has ${requestSchedulers.join(', ')}`
@@ -65,8 +69,8 @@ export function formatBalancing(
   const choice =
     sample !== undefined
       ? [`balance hash ${sample}`, 'hash-type consistent']
-      : hasProxies && byScheduler === toClients
-        ? toClientsOfProxies
+      : hasProxies && byScheduler === hashByClient
+        ? hashByForwardedClient
         : byScheduler;
   const persistence = requests?.persistence?.cookie;
   const suffix = `-${hashText(backend).toString(16)}`;
@@ -108,7 +112,10 @@ function formatSlowStart(spec: RequestPolicy['spec']): readonly string[] {
     : [`default-server slowstart ${slowStart.durationSeconds}s`];
 }
 
-/** A filter may have changed the path since `txn.path` was set. */
+/**
+ * Returns the HAProxy expression whose value is hashed. A path segment is read from `txn.path`, because a filter may
+ * have changed the path itself.
+ */
 function sampleOf(
   hashOn: NonNullable<BalancingPolicyResource['spec']['requests']>['hashOn'],
 ): string | undefined {

@@ -1,28 +1,36 @@
-/** Basic authentication. HAProxy checks the hashes of crypt(3), and a Lua action those of Apache, which it lacks. */
+/**
+ * Basic authentication. HAProxy itself checks the password hashes of crypt(3). It lacks Apache's formats (`$apr1$`,
+ * `{SHA}`), so a Lua action checks those.
+ */
 import { hash } from 'node:crypto';
 import { isCryptHash, type Passwords } from '#api';
 import { quoted } from './quote.ts';
 
-/** A backend carries its users in a comment, so that its directives say all that it needs. */
+/**
+ * A backend lists its users in a comment that begins with this marker. `listUserlists` builds the `userlist` sections
+ * from those comments, so a backend's lines are all that must be stored.
+ */
 const marker = '# userlist ';
 const action = 'http-request lua.check_password ';
-/** The time of a hash grows with the password. */
-const isShort = '{ req.fhdr_cnt(authorization) 1 } { req.fhdr(authorization) -m len le 262 }';
+/** Limits the length of the header, because hashing a long password takes long. */
+const hasShortCredentials = '{ req.fhdr_cnt(authorization) 1 } { req.fhdr(authorization) -m len le 262 }';
 
 export function formatBasicAuth(realm: string, passwords: Passwords): readonly string[] {
-  const { ofCrypt, ofApache } = Object.groupBy(passwords, ([, one]) =>
-    isCryptHash(one) ? 'ofCrypt' : 'ofApache',
+  const { ofCrypt: cryptUsers, ofApache: apacheUsers } = Object.groupBy(passwords, ([, passwordHash]) =>
+    isCryptHash(passwordHash) ? 'ofCrypt' : 'ofApache',
   );
   const join = (users: readonly (readonly string[])[]): string => users.map((user) => user.join(':')).join();
   const challenge = `Basic realm="${realm.replaceAll(/["\\]/g, String.raw`\$&`)}"`;
   return [
-    ...(ofCrypt
+    ...(cryptUsers
       ? [
-          marker + join(ofCrypt),
-          `http-request set-var(txn.known) bool(true) if ${isShort} { http_auth(${nameOf(join(ofCrypt))}) }`,
+          marker + join(cryptUsers),
+          `http-request set-var(txn.known) bool(true) if ${hasShortCredentials} { http_auth(${nameOf(join(cryptUsers))}) }`,
         ]
       : []),
-    ...(ofApache ? ['.if feature(LUA)', `${action}'${join(ofApache)}' if ${isShort}`, '.endif'] : []),
+    ...(apacheUsers
+      ? ['.if feature(LUA)', `${action}'${join(apacheUsers)}' if ${hasShortCredentials}`, '.endif']
+      : []),
     String.raw`http-request return status 401 content-type text/plain string "This needs a password.\n" hdr www-authenticate %[${quoted(challenge)}] if !{ var(txn.known) -m found }`,
   ];
 }
@@ -46,7 +54,7 @@ function nameOf(users: string): string {
   return `u${hash('sha256', users).slice(0, 32)}`;
 }
 
-/** A part of `authScript`. `apr1` is the MD5-based crypt of FreeBSD with another prefix. */
+/** A part of `luaScript`. `apr1` is the MD5-based crypt of FreeBSD with another prefix. */
 export const passwordScript = String.raw`
 local alphabet = './0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz'
 

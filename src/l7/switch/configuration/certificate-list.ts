@@ -13,7 +13,7 @@ export interface ServedCertificate {
    * @default none
    */
   readonly except?: readonly string[];
-  /** The certificate of a tenant is never the default. */
+  /** Whether it comes from an Ingress. Such a certificate belongs to a tenant, and is never the default. */
   readonly isOfIngress?: boolean;
 }
 
@@ -30,24 +30,29 @@ export function shareCertificates(
     const shared = hostNames.flatMap((name) => sharedHostnames(name, hostname) ?? []);
     // The first certificate also serves the listener's names that are in no certificate, so clients report the
     // mismatch.
-    const own = index === 0 && hostname !== '*' ? [hostname] : [];
-    return { file, hostNames: [...new Set([...own, ...shared])] };
+    const listenerNames = index === 0 && hostname !== '*' ? [hostname] : [];
+    return { file, hostNames: [...new Set([...listenerNames, ...shared])] };
   });
 }
 
 /** Each name selects one certificate: that of the oldest Ingress with the name, and otherwise one of the listener. */
 export function joinCertificates(
-  own: readonly ServedCertificate[],
-  ofIngresses: readonly ServedCertificate[],
+  listenerCertificates: readonly ServedCertificate[],
+  ingressCertificates: readonly ServedCertificate[],
 ): readonly ServedCertificate[] {
   const files = new Map(
-    ofIngresses.toReversed().flatMap(({ file, hostNames }) => hostNames.map((name) => [name, file] as const)),
+    ingressCertificates
+      .toReversed()
+      .flatMap(({ file, hostNames }) => hostNames.map((name) => [name, file] as const)),
   );
   return [
-    ...own.map((one) => ({ ...one, hostNames: one.hostNames.filter((name) => !files.has(name)) })),
-    ...ofIngresses.map((one) => ({
-      ...one,
-      hostNames: one.hostNames.filter((name) => files.get(name) === one.file),
+    ...listenerCertificates.map((certificate) => ({
+      ...certificate,
+      hostNames: certificate.hostNames.filter((name) => !files.has(name)),
+    })),
+    ...ingressCertificates.map((certificate) => ({
+      ...certificate,
+      hostNames: certificate.hostNames.filter((name) => files.get(name) === certificate.file),
     })),
   ];
 }
@@ -58,22 +63,23 @@ export function certificateListFile(listener: number): string {
 }
 
 /**
- * HAProxy rejects a line with more than 2048 words or 64 KiB, and with it all routes. A name has up to 253 characters,
- * and each line also has the names of other listeners, as far as they fit.
+ * HAProxy rejects a line with more than 2048 words or 64 KiB, and with it the whole configuration. So a certificate's
+ * names, of up to 253 characters each, are split over several lines. Each line also excludes the names of other
+ * listeners, as far as they fit.
  */
-const mostNames = 150;
-const mostExceptBytes = 24_000;
+const maxNamesPerLine = 150;
+const maxExceptBytes = 24_000;
 
 function formatExcept(names: readonly string[]): readonly string[] {
   let bytes = 0;
-  return names.filter((name) => (bytes += name.length + 2) <= mostExceptBytes).map((name) => `!${name}`);
+  return names.filter((name) => (bytes += name.length + 2) <= maxExceptBytes).map((name) => `!${name}`);
 }
 
 /** @param certificates the first one serves clients without SNI, if there is a listener for all hosts */
 function formatCertificateList(certificates: readonly ServedCertificate[]): string {
   return certificates
     .flatMap(({ file, hostNames, except = [] }) =>
-      (hostNames.length === 0 ? [[]] : splitIntoChunks(hostNames, mostNames)).map((names) => {
+      (hostNames.length === 0 ? [[]] : splitIntoChunks(hostNames, maxNamesPerLine)).map((names) => {
         const filters = names.length === 0 ? ['!*'] : [...names, ...formatExcept(except)];
         return `${file} ${filters.join(' ')}\n`;
       }),

@@ -21,20 +21,25 @@ export function formatCondition(condition: Condition): readonly string[] {
       ...testValue(`${firstValueOf(parameter.name)},url_dec(1)`, parameter),
     ]),
     ...(cookie === undefined ? [] : [`{ req.cook(${cookie}) -m found }`]),
-    ...(isDrawn ? drawn : []),
+    ...(isDrawn ? randomDrawAcls : []),
   ];
 }
 
 /**
- * A request keeps its number, because its conditions may run again for another reading of the path. The first test
- * only sets it, and also holds if it is set already.
+ * The ACLs that match one of `shareParts` requests at random. Conditions may run again for another interpretation of
+ * the path, so the random number is kept in `txn.drawn`. The first ACL always matches, and only sets that variable if
+ * it is unset.
  */
-const drawn = [
+const randomDrawAcls = [
   `!{ rand(${shareParts}),set-var(txn.drawn,ifnotset) -m int lt 0 }`,
   '{ var(txn.drawn) -m int eq 0 }',
 ];
 
-/** Returns the same ACLs for another reading of the path, or undefined if none of them reads the path. */
+/**
+ * Returns the same ACLs for another interpretation of the path, or undefined if none of them reads the path.
+ * @param variable `dotted` is the path with its `.` segments, and `lax` the path without parameters and repeated
+ * separators
+ */
 export function withPath(
   variable: 'dotted' | 'lax',
   tests: readonly string[],

@@ -1,4 +1,4 @@
-import { formatAuthFrontend, formatAuthSettings, isAuthorizer, needsAuthorization } from './external-auth.ts';
+import { formatAuthFrontend, formatLuaSettings, isAuthorizer, needsLua } from './external-auth.ts';
 import { listUserlists } from './basic-auth.ts';
 import { formatFrontend } from './frontends.ts';
 import { socketFolderVariable, type Listener, type ProcessSettings } from './listener.ts';
@@ -6,11 +6,14 @@ import { formatSharing, limitOpenRequests, type BackendClass } from './open-requ
 import { formatLimitSettings, hasLimits, limitTables } from './request-limits.ts';
 import type { ConditionList } from './route-map.ts';
 import { connectionSettings, headerBytes, serverOptions, withConnectionRules } from './server-connections.ts';
-import { forStreams, untimedTable } from './timeouts.ts';
+import { streamTimeoutLine, untimedTable } from './timeouts.ts';
 
 /** A backend section of the configuration. Routes refer to it by number. */
 export interface BackendSection {
-  /** Sections that differ only in their directives share it. Undefined if it cannot have servers. */
+  /**
+   * Identifies its group of servers. Sections that differ only in their directives have the same pool. Undefined if the
+   * section cannot have servers.
+   */
   readonly pool?: string | undefined;
   /** The directives that process its requests and responses. */
   readonly lines: readonly string[];
@@ -28,10 +31,13 @@ export interface Configuration {
 }
 
 /** The directive of a backend that forwards connections instead of requests. */
-export const forConnections = 'mode tcp';
+export const tcpModeLine = 'mode tcp';
 
-/** The only line of a section that is left out of the file. It keeps the numbers of the later ones. */
-export const leftOut = '# left out';
+/**
+ * The only line of a placeholder for a section that is left out of the file. The placeholder keeps the numbers of the
+ * later sections from changing.
+ */
+export const omittedSectionLine = '# left out';
 
 /**
  * The part of a buffer that a long body leaves free. It holds 8000 bytes from header filters, a new path, and our own
@@ -40,7 +46,7 @@ export const leftOut = '# left out';
 const addedBytes = 10_240;
 
 /** The placeholder address of an empty slot. Nothing listens there, and the slot is disabled anyway. */
-const nowhere = asDistance('0.0.0.0:1');
+const emptySlotAddress = withPortAsOffset('0.0.0.0:1');
 
 /**
  * A connection that is busy while its slot gets another server stays in the slot's connection pool. HAProxy 2.6 then
@@ -48,10 +54,10 @@ const nowhere = asDistance('0.0.0.0:1');
  * port is written as an offset from the client's destination port (`connect_server` in its backend.c), so that port is
  * set to 0.
  */
-const fromPortZero = 'tcp-request content set-dst-port int(0)';
+const zeroDestinationPort = 'tcp-request content set-dst-port int(0)';
 
-/** Writes the port as an offset, as in `198.51.100.11:+8080`. See `fromPortZero`. */
-function asDistance(server: string): string {
+/** Writes the port as an offset, as in `198.51.100.11:+8080`. See `zeroDestinationPort`. */
+function withPortAsOffset(server: string): string {
   return server.replace(/\d+$/, '+$&');
 }
 
@@ -64,8 +70,14 @@ export function formatConfiguration(
   settings: ProcessSettings,
   mark: string,
 ): string {
-  const { socket, uid, maxConnections, expectedConnections = maxConnections, spareFiles = 0 } = settings;
-  const hasAuth = needsAuthorization(backends);
+  const {
+    socket,
+    uid,
+    maxConnections,
+    expectedConnections = maxConnections,
+    spareFiles: extraFiles = 0,
+  } = settings;
+  const usesLua = needsLua(backends);
   return [
     '# lvs-operator writes this file. It is replaced at the next change of a route.',
     section('global', [
@@ -87,7 +99,7 @@ export function formatConfiguration(
       '.endif',
       ...connectionSettings,
       ...formatLimitSettings(backends),
-      ...(hasAuth ? formatAuthSettings(settings) : []),
+      ...(usesLua ? formatLuaSettings(settings) : []),
       'ssl-default-bind-options ssl-min-ver TLSv1.2',
       'ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20',
       // All listeners would share the session cache, so one tenant's session could be resumed at another tenant without
@@ -100,7 +112,7 @@ export function formatConfiguration(
       ...(settings.threads === undefined ? [] : [`nbthread ${settings.threads}`]),
       ...(maxConnections === undefined ? [] : [`maxconn ${maxConnections}`]),
       // HAProxy allows itself two file descriptors for each connection and pipe. It opens no pipes without splicing.
-      ...(spareFiles < 2 ? [] : [`maxpipes ${Math.floor(spareFiles / 2)}`]),
+      ...(extraFiles < 2 ? [] : [`maxpipes ${Math.floor(extraFiles / 2)}`]),
       `set-var ${formatSharing(backends)}`,
       ...(uid === undefined ? [] : [`uid ${uid}`, `gid ${uid}`]),
     ]),
@@ -121,9 +133,11 @@ export function formatConfiguration(
       '.endif',
       'timeout http-keep-alive 60s',
       'timeout tunnel 1h',
-      // A client that has closed its half may have left, and a hung server would never close the other. Data restarts it.
+      // A client that has half-closed may have left, and a hung server would never close its own side. Any data
+      // restarts this timeout.
       'timeout server-fin 60s',
-      // A client without timeouts may vanish, and would count against its route's quota for ever.
+      // Sends TCP keepalives. A client of a rule without timeouts may vanish, and would count against its namespace's
+      // quota of such requests for ever.
       'option clitcpka',
       // After a reload, idle client connections are closed only after their next response.
       'option idle-close-on-response',
@@ -141,7 +155,7 @@ export function formatConfiguration(
       const number = index + 1;
       return section(`frontend l${number}`, formatFrontend(listener, { number, conditionLists, settings }));
     }),
-    ...(hasAuth ? [section('frontend authorize', formatAuthFrontend(backends, settings))] : []),
+    ...(usesLua ? [section('frontend authorize', formatAuthFrontend(backends, settings))] : []),
     section('backend none', [
       untimedTable,
       'http-request deny status 404 content-type text/plain string "No route matches.\\n"',
@@ -151,28 +165,29 @@ export function formatConfiguration(
       section(`defaults ${name} from common`, rules),
     ),
     ...backends.flatMap(({ lines, slots, weights }, index) =>
-      lines[0] === leftOut
+      lines[0] === omittedSectionLine
         ? []
         : section(`backend b${index + 1} from ${defaultsOf(lines, slots.length > 0)}`, [
-            ...(slots.length === 0 ? [] : [fromPortZero]),
+            ...(slots.length === 0 ? [] : [zeroDestinationPort]),
             // Other protocols than HTTP may continue after a half-close.
-            ...(lines.includes(forConnections)
+            ...(lines.includes(tcpModeLine)
               ? ['no option abortonclose', ...lines]
               : withConnectionRules(lines, slots.length > 0)),
             ...slots.map((server, slot) =>
               server === undefined
-                ? `server s${slot + 1} ${nowhere} ${serverOptions} disabled`
-                : `server s${slot + 1} ${asDistance(server)} ${serverOptions} weight ${weights?.[server] ?? 1}`,
+                ? `server s${slot + 1} ${emptySlotAddress} ${serverOptions} disabled`
+                : `server s${slot + 1} ${withPortAsOffset(server)} ${serverOptions} weight ${weights?.[server] ?? 1}`,
             ),
           ]),
     ),
   ].join('\n');
 }
 
+/** Returns the name of the `defaults` section that a backend inherits, which limits its open requests. */
 function defaultsOf(lines: readonly string[], hasSlots: boolean): BackendClass {
-  if (lines.includes(forConnections)) return hasSlots ? 'connections' : 'handovers';
+  if (lines.includes(tcpModeLine)) return hasSlots ? 'connections' : 'handovers';
   if (isAuthorizer(lines)) return 'logins';
-  return lines.includes(forStreams) ? 'streams' : 'requests';
+  return lines.includes(streamTimeoutLine) ? 'streams' : 'requests';
 }
 
 function section(title: string, lines: readonly string[]): string {

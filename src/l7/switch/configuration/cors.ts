@@ -15,10 +15,11 @@ export function formatCors(settings: HttpFilterSettings<'CORS'>): readonly strin
     `http-after-response set-header access-control-${name} ${value} if ${[isAllowed, ...tests].join(' ')}`;
   const setList = (name: string, names: readonly string[], ...tests: readonly string[]) =>
     names.length === 0 ? [] : [set(name, `%[${quoted(names.join(', '))}]`, ...tests)];
-  // With credentials, browsers take `*` for a name. Repeating what was asked for is right in both cases.
-  const allow = (name: string, names: readonly string[], asked: string) =>
+  // For `*`, the response repeats what the preflight request asks for. With credentials, browsers would take a `*`
+  // literally, and the repetition is right without them too.
+  const allow = (name: string, names: readonly string[], requestedVariable: string) =>
     names.includes('*')
-      ? [set(name, `%[var(${asked})]`, isPreflight, `{ var(${asked}) -m found }`)]
+      ? [set(name, `%[var(${requestedVariable})]`, isPreflight, `{ var(${requestedVariable}) -m found }`)]
       : setList(name, names, isPreflight);
   return [
     ...allowOrigins.map(
@@ -47,9 +48,9 @@ export function formatCors(settings: HttpFilterSettings<'CORS'>): readonly strin
 function patternOf(origin: string, { isWildcardOneLabel = false }: HttpFilterSettings<'CORS'>): string {
   if (origin === 'null') return origin;
   if (origin === '*') return '[!-~]{1,300}';
-  const [scheme = '', host = '', written] = origin.split(/:\/\/|:/);
+  const [scheme = '', host = '', writtenPort] = origin.split(/:\/\/|:/);
   const standard = scheme === 'https' ? 443 : 80;
-  const port = Number(written ?? standard);
+  const port = Number(writtenPort ?? standard);
   const hosts = host
     .replaceAll('.', '[.]')
     .replace('*', isWildcardOneLabel ? '[a-z0-9-]{1,63}' : '[a-z0-9_.-]{1,253}');

@@ -7,7 +7,7 @@
  */
 import { hash } from 'node:crypto';
 import type { AuthSubrequest, HttpFilterSettings } from '#api';
-import { authScriptEnding } from './auth-script.ts';
+import { luaScriptSuffix } from './lua-script.ts';
 import { checksPasswordsInLua } from './basic-auth.ts';
 import { socketFolderVariable, type ProcessSettings } from './listener.ts';
 import { limitsBodyInLua } from './request-limits.ts';
@@ -18,9 +18,9 @@ const marker = 'description authorizer ';
 const action = 'http-request lua.authorize ';
 
 /**
- * Returns the directives of an authorization server's backend.
- * @param identity differs between such backends
- * @returns also the id by which filters find it. Its number may change while their directives stay.
+ * Returns the directives of an authorization server's backend, and the id by which filters find it. Filters cannot use
+ * the backend's number, because that may change while their directives stay the same.
+ * @param identity any text that differs between the backends of authorization servers
  */
 export function formatAuthorizer(identity: string): {
   readonly id: string;
@@ -45,6 +45,7 @@ export function formatExternalAuth(
   authorizer: string,
 ): readonly string[] {
   const prefix = http.path.replace(/^(?!\/)/, '/').replace(/\/$/, '');
+  // The arguments of the Lua action. Each is `x` plus hexadecimal digits, so that it is one word even if it is empty.
   const words = [
     subrequest?.uri ?? prefix,
     ['authorization', ...http.allowedHeaders].join().toLowerCase(),
@@ -52,16 +53,16 @@ export function formatExternalAuth(
     subrequest?.host ?? '',
     subrequest ? formatSignIn(subrequest) : '',
   ].map((word) => `x${Buffer.from(word).toString('hex')}`);
-  const refuse = 'http-request return status 503 content-type text/plain string';
+  const return503 = 'http-request return status 503 content-type text/plain string';
   return [
     '.if feature(LUA)',
     'http-request unset-var(txn.authorized)',
     `${action}${authorizer} ${words.join(' ')}`,
     // HAProxy continues after an error in Lua, so only an explicit permission counts.
-    String.raw`${refuse} "The authorization server did not respond.\n" if !{ var(txn.authorized) -m found }`,
+    String.raw`${return503} "The authorization server did not respond.\n" if !{ var(txn.authorized) -m found }`,
     'http-response lua.add_cookies if { var(txn.cookies) -m found }',
     '.else',
-    String.raw`${refuse} "ExternalAuth needs an HAProxy with Lua.\n" if TRUE`,
+    String.raw`${return503} "ExternalAuth needs an HAProxy with Lua.\n" if TRUE`,
     '.endif',
   ];
 }
@@ -74,28 +75,35 @@ function formatSignIn({ signIn, returnParameter = 'rd' }: AuthSubrequest): strin
 
 type Sections = readonly { readonly lines: readonly string[] }[];
 
-/** Whether the configuration needs the script and its frontend. Otherwise HAProxy runs no Lua. */
-export function needsAuthorization(backends: Sections): boolean {
+/**
+ * Whether any backend needs the Lua script: for external authorization, Apache's password hashes or a limit of the body
+ * size. Otherwise the configuration has neither the script nor its frontend.
+ */
+export function needsLua(backends: Sections): boolean {
   return backends.some(
     ({ lines }) => hasExternalAuth(lines) || checksPasswordsInLua(lines) || limitsBodyInLua(lines),
   );
 }
 
 /** The directives for the section `global`. Each thread has its own interpreter, so none waits for another. */
-export function formatAuthSettings({ handOverKey }: ProcessSettings): readonly string[] {
+export function formatLuaSettings({ handOverKey }: ProcessSettings): readonly string[] {
   // Several L7 switches may share the folder.
   const name = hash('sha256', `authorize ${handOverKey}`).slice(0, 12);
   return [
     `setenv LVS_AUTH_SOCKET "unix@\${${socketFolderVariable}}/${name}.sock"`,
     `setenv LVS_AUTH_KEY ${handOverKey}`,
     '.if feature(LUA)',
-    // Threads load it when `default-path` no longer applies.
-    `lua-load-per-thread "\${.FILE}${authScriptEnding}"`,
+    // Threads load the script when `default-path` no longer applies, so its path is derived from that of the
+    // configuration.
+    `lua-load-per-thread "\${.FILE}${luaScriptSuffix}"`,
     '.endif',
   ];
 }
 
-/** The directives of the frontend to which the script connects. */
+/**
+ * The directives of the frontend to which the Lua script sends its requests for authorization servers. It accepts only
+ * requests with `handOverKey`, the secret of this HAProxy.
+ */
 export function formatAuthFrontend(
   backends: Sections,
   { uid, handOverKey }: ProcessSettings,

@@ -32,10 +32,12 @@ export function formatFilters(
     .flatMap((filter) => formatFilter(filter, context));
 }
 
-/** A request without this header is invalid, so filters do not remove it. */
+/** A request without Host is invalid, so filters do not remove that header. */
 export const isHost = (name: string): boolean => name.toLowerCase() === 'host';
 
-/** A filter type that the API accepts does not compile without a row here. */
+/**
+ * The formatter of each filter type. The mapped type makes the compiler demand one for every type that the API accepts.
+ */
 const formatters: {
   readonly [Type in HttpFilterType]: (
     settings: HttpFilterSettings<Type>,
@@ -56,7 +58,7 @@ function formatFilter<Type extends HttpFilterType>(
   filter: HttpRouteFilter & { readonly type: Type },
   context: FilterContext,
 ): readonly string[] {
-  // The rule FilterMismatch guarantees the field of the type.
+  // Validation (the rule FilterMismatch) guarantees that a filter has the field for its type.
   const settings = filter[fieldOfFilter[filter.type]] as HttpFilterSettings<Type>;
   return formatters[filter.type](settings, context);
 }
@@ -109,15 +111,16 @@ function redirect(
   context: FilterContext,
 ): readonly string[] {
   const host = hostname ?? '%[req.fhdr(host),host_only]';
-  const suffix = (target: 'http' | 'https', asked: number) =>
-    asked === standardPort[target] ? '' : `:${asked}`;
+  const suffix = (target: 'http' | 'https', targetPort: number) =>
+    targetPort === standardPort[target] ? '' : `:${targetPort}`;
   const to = (target: 'http' | 'https', ending: string) =>
     `http-request redirect code ${statusCode} location ${target}://${host}${ending}%[pathq]`;
   const changed = path === undefined ? [] : changePath(path, context);
   if (scheme !== undefined) return [...changed, to(scheme, suffix(scheme, port ?? standardPort[scheme]))];
   return [
     ...changed,
-    // Behind a trusted proxy, the client keeps the scheme and port that it has used there. See `noteOrigin`.
+    // Behind a trusted proxy, the redirect keeps the scheme and port that the client has used at the proxy.
+    // `request-rules.ts` stores them in `txn.scheme` and `txn.port`.
     ...(['http', 'https'] as const).map(
       (forwarded) =>
         `${to(forwarded, port === undefined ? '%[var(txn.port)]' : suffix(forwarded, port))} if { var(txn.scheme) -m str ${forwarded} }`,

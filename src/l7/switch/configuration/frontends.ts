@@ -5,7 +5,7 @@ import type { Listener, ListenerTls, ProcessSettings } from './listener.ts';
 import { formatLogging } from './log-format.ts';
 import { relaxParser, requestRules } from './request-rules.ts';
 import type { ConditionList } from './route-map.ts';
-import { connectionRules, earlyRules, noteHost, routingRules } from './routing-rules.ts';
+import { connectionRules, earlyRules, setRequestedHost, routingRules } from './routing-rules.ts';
 import { sessionKeysFile } from './session-keys.ts';
 import { declareStreams, untimedQuota } from './timeouts.ts';
 
@@ -22,7 +22,9 @@ export interface FrontendOptions {
  */
 const onlyIpv6 = ' v6only';
 
-/** HAProxy warns of defaults that do not apply. */
+/**
+ * For a TCP frontend, turns off the HTTP options of the `defaults` section. HAProxy would warn that they do not apply.
+ */
 const withoutHttp = ['mode tcp', 'no option http-ignore-probes', 'no option idle-close-on-response'];
 
 /** Without it, HAProxy tells the kernel that more will follow, and each piece of a streamed response waits 200 ms. */
@@ -36,7 +38,7 @@ export function formatFrontend(
   { number, conditionLists, settings }: FrontendOptions,
 ): readonly string[] {
   const { port, binds, wildcardLabels, tls, by, socket, trustedProxies, streamTenants } = listener;
-  const own = formatTls(listener, number, settings);
+  const tlsOptions = formatTls(listener, number, settings);
   const trustsProxies = trustedProxies.length > 0;
   const routing = {
     listener: number,
@@ -44,25 +46,26 @@ export function formatFrontend(
     conditionLists,
     trustsProxies,
     hasStreams: streamTenants.length > 0,
-    mostUntimed: untimedQuota(settings.maxConnections),
+    maxUntimed: untimedQuota(settings.maxConnections),
     isShared: tls?.isShared === true,
   };
   return [
     ...(by === 'Name'
       ? [...withoutHttp, `unique-id-format ${settings.handOverKey}`]
       : [...relaxParser, noDelay]),
-    ...binds.map((bind) => `bind ${bind}${bind.startsWith('[') ? onlyIpv6 : ''}${own}`),
+    ...binds.map((bind) => `bind ${bind}${bind.startsWith('[') ? onlyIpv6 : ''}${tlsOptions}`),
     ...declareStreams(streamTenants),
     ...formatLogging(listener, settings),
     ...trustedProxies.map((network) => `acl trusted src ${network}`),
-    ...(socket === undefined ? limits(listener, settings) : []),
-    ...acceptHandOvers(listener, own, settings),
-    // A handover maps the client again if the proxy has named an IPv6 destination.
+    ...(socket === undefined ? formatConnectionLimits(listener, settings) : []),
+    ...acceptHandOvers(listener, tlsOptions, settings),
+    // When another frontend hands a connection over by the PROXY protocol, an IPv4 client gets the form
+    // `::ffff:a.b.c.d` again if the proxy in front has named an IPv6 destination.
     ...(socket !== undefined && listener.proxySenders ? [unmapSource] : []),
     ...(by === 'Name'
-      ? connectionRules({ listener: number, wildcardLabels, endsTls: tls !== undefined })
-      : inOrderOfUse([
-          noteHost,
+      ? connectionRules({ listener: number, wildcardLabels, terminatesTls: tls !== undefined })
+      : sessionRulesFirst([
+          setRequestedHost,
           ...requestRules(
             {
               port,
@@ -79,8 +82,10 @@ export function formatFrontend(
 }
 
 /**
- * An old worker hands a connection over once it has the ClientHello, which may be after a reload. So a listener that
- * now has its port to itself keeps its socket.
+ * If the listeners of a port have several TLS modes, one frontend reads the SNI and hands each connection over to
+ * another by a Unix socket. This binds that socket.
+ * An old worker hands over only once it has the ClientHello, which may be after a reload. So a listener that now has
+ * its port to itself keeps its socket for a while.
  */
 function acceptHandOvers(
   { socket, formerSocket = '' }: Listener,
@@ -96,39 +101,42 @@ function acceptHandOvers(
 }
 
 /** HAProxy runs the rules of a session first, and warns if they are written later. */
-function inOrderOfUse(rules: readonly string[]): readonly string[] {
-  const isOfSession = (rule: string): boolean => rule.startsWith('tcp-request session ');
-  return [...rules.filter(isOfSession), ...rules.filter((rule) => !isOfSession(rule))];
+function sessionRulesFirst(rules: readonly string[]): readonly string[] {
+  const isSessionRule = (rule: string): boolean => rule.startsWith('tcp-request session ');
+  return [...rules.filter(isSessionRule), ...rules.filter((rule) => !isSessionRule(rule))];
 }
 
-function limits(
+function formatConnectionLimits(
   { maxConnections, trustedProxies, isDirect, proxySenders }: Listener,
   { maxConnectionsOfClient, maxConnectionsOfDirector = maxConnectionsOfClient }: ProcessSettings,
 ): readonly string[] {
-  const ofAddress = isDirect ? maxConnectionsOfClient : maxConnectionsOfDirector;
-  const ofClient = (when: string) => [
+  const limitPerAddress = isDirect ? maxConnectionsOfClient : maxConnectionsOfDirector;
+  const clientLimitRules = (when: string) => [
     `tcp-request ${when} track-sc0 src,ipmask(32,64)`,
     // A trusted proxy is exempt, because it carries the connections of many clients.
-    `tcp-request ${when} reject if { sc0_conn_cur gt ${ofAddress} }${trustedProxies.length === 0 ? '' : ' !trusted'}`,
+    `tcp-request ${when} reject if { sc0_conn_cur gt ${limitPerAddress} }${trustedProxies.length === 0 ? '' : ' !trusted'}`,
   ];
-  const ofListener =
+  const listenerLimitRules =
     maxConnections === undefined ? [] : [`tcp-request connection reject if { fe_conn gt ${maxConnections} }`];
   return [
     'stick-table type ipv6 size 100k expire 1m store conn_cur',
     // The client behind a proxy is known only in the session, which begins after the TLS handshake.
     ...(proxySenders === undefined
-      ? [...ofClient('connection'), ...ofListener]
+      ? [...clientLimitRules('connection'), ...listenerLimitRules]
       : [
-          ...ofListener,
+          ...listenerLimitRules,
           ...expectProxyProtocol(proxySenders),
-          ...ofClient('connection'),
+          ...clientLimitRules('connection'),
           unmapSource,
-          ...ofClient('session'),
+          ...clientLimitRules('session'),
         ]),
   ];
 }
 
-/** The senders skip the further rules for connections. */
+/**
+ * Demands the PROXY protocol from these senders. Their connections skip the later `tcp-request connection` rules, which
+ * would see the proxy's address.
+ */
 function expectProxyProtocol(senders: readonly Cidr[]): readonly string[] {
   const { acls, condition } = matchNetworks('proxy', 'src', senders);
   return [
@@ -143,14 +151,17 @@ function formatTls(
   { hasSessionKeys }: Pick<ProcessSettings, 'hasSessionKeys'>,
 ): string {
   if (tls === undefined) return '';
-  const others = tls.hasDefault ? '' : ' strict-sni';
+  const strictSni = tls.hasDefault ? '' : ' strict-sni';
   // TCP listeners offer no ALPN, because their protocol is up to the clients and servers.
   const protocols = by === 'Request' ? ' alpn h2,http/1.1' : '';
   const sessions = hasSessionKeys ? ` tls-ticket-keys ${sessionKeysFile(number)}` : '';
-  return ` ssl crt-list ${certificateListFile(number)}${protocols}${others}${sessions}${formatClientCheck(tls)}`;
+  return ` ssl crt-list ${certificateListFile(number)}${protocols}${strictSni}${sessions}${formatClientCheck(tls)}`;
 }
 
-/** Sessions are not resumed, because a ticket may be older than the check or its CA certificates. */
+/**
+ * Returns the bind options that verify client certificates. Session tickets are off, because a ticket may be older than
+ * this check or its CA certificates.
+ */
 function formatClientCheck({ clientCheck }: ListenerTls): string {
   if (clientCheck === undefined) return '';
   const verify = clientCheck.isOptional ? 'optional ca-ignore-err all crt-ignore-err all' : 'required';

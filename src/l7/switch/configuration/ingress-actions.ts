@@ -1,4 +1,7 @@
-/** The backend directives for what only the rules of Ingresses do. */
+/**
+ * Formats the backend directives for the features that only Ingresses have: the headers of ingress-nginx, and rewrites
+ * and redirects with variables.
+ */
 import {
   captureGroup,
   parseTemplate,
@@ -7,7 +10,7 @@ import {
   type TemplateVariable,
 } from '#api';
 import { quoted } from './quote.ts';
-import { ofIngressNginx } from './request-rules.ts';
+import { nginxClientHeaderPattern } from './request-rules.ts';
 import { parentOrNul } from './request-target.ts';
 
 const samples: Readonly<Record<TemplateVariable, string>> = {
@@ -19,14 +22,15 @@ const samples: Readonly<Record<TemplateVariable, string>> = {
 };
 
 /**
- * Sets the headers that servers behind ingress-nginx believe. The frontend has removed `X-Real-IP` and `X-Forwarded-*`
- * unless they come from a trusted proxy. As in ingress-nginx, a client may choose the id of its request.
+ * Sets the headers about the client that servers behind ingress-nginx rely on. The frontend has removed `X-Real-IP` and
+ * `X-Forwarded-*` unless they come from a trusted proxy. As in ingress-nginx, a client may choose the id of its
+ * request.
  */
 export function formatIngressHeaders(trustsProxies: boolean): readonly string[] {
   const add = (name: string, sample: string, mayExist = trustsProxies): string =>
     `http-request add-header ${name} %[${sample}]${mayExist ? ` if !{ req.fhdr(${name}) -m found }` : ''}`;
   return [
-    `http-request del-header '^${ofIngressNginx}$' -m reg if { var(txn.unusual) -m found }`,
+    `http-request del-header '^${nginxClientHeaderPattern}$' -m reg if { var(txn.unusual) -m found }`,
     ...(trustsProxies ? ['http-request set-var(txn.client,ifnotset) src'] : []),
     add('x-real-ip', trustsProxies ? 'var(txn.client)' : 'src'),
     add('x-forwarded-host', samples.http_host),
@@ -36,7 +40,10 @@ export function formatIngressHeaders(trustsProxies: boolean): readonly string[] 
   ];
 }
 
-/** These follow the filters, so that a login server sees the client's path. */
+/**
+ * Returns the directives for rewrites, redirects and response headers. They must follow the filters, so that an
+ * authorization server sees the client's original path.
+ */
 export function formatActions({
   pattern,
   rewrite,
@@ -46,17 +53,18 @@ export function formatActions({
   const parts = parseTemplate(redirect?.location ?? rewrite ?? '') ?? [];
   const groups = new Set(parts.flatMap((part) => ('group' in part ? part.group : [])));
   return [
-    ...[...groups].flatMap((group) => (pattern === undefined ? [] : noteGroup(pattern, group))),
+    ...[...groups].flatMap((group) => (pattern === undefined ? [] : setGroupVariable(pattern, group))),
     ...(rewrite === undefined ? [] : formatRewrite(rewrite)),
     ...(redirect === undefined ? [] : formatRedirect(redirect)),
-    // A snippet hides the server's header, and adds its own, in any order.
+    // Removals come first. A snippet may hide the server's header and add its own, and nginx does that in whichever
+    // order they are written.
     ...responseHeaders
       .toSorted((a, b) => Number(b.action === 'Remove') - Number(a.action === 'Remove'))
       .map(formatResponseHeader),
   ];
 }
 
-function noteGroup(pattern: string, group: number): string {
+function setGroupVariable(pattern: string, group: number): string {
   return String.raw`http-request set-var(txn.group${group}) 'var(txn.path),regsub("${captureGroup(pattern, group)}","\1")'`;
 }
 
@@ -72,7 +80,7 @@ function formatTemplate(template: string): string {
 const hasQuery = '{ query -m len gt 0 }';
 
 /** Sets `txn.target`. */
-function noteTarget(template: string, keepsQuery: boolean): readonly string[] {
+function setTargetVariable(template: string, keepsQuery: boolean): readonly string[] {
   const set = 'http-request set-var-fmt(txn.target)';
   const separator = template.includes('?') ? '&' : '?';
   return [
@@ -84,7 +92,7 @@ function noteTarget(template: string, keepsQuery: boolean): readonly string[] {
 /** As in nginx, a final `?` drops the client's query. */
 function formatRewrite(template: string): readonly string[] {
   return [
-    ...noteTarget(template.replace(/\?$/, '') || '/', !template.endsWith('?')),
+    ...setTargetVariable(template.replace(/\?$/, '') || '/', !template.endsWith('?')),
     'http-request set-var-fmt(txn.target) /%[var(txn.target)] if !{ var(txn.target) -m beg / }',
     'http-request set-pathq %[var(txn.target)]',
     // From `/app(.*)` to `/public/$1`, the path `/app../x` would leave its folder.
@@ -98,7 +106,7 @@ function formatRedirect({
   keepsQuery,
 }: NonNullable<IngressActions['redirect']>): readonly string[] {
   return [
-    ...noteTarget(location, keepsQuery),
+    ...setTargetVariable(location, keepsQuery),
     `http-request redirect code ${status} location %[var(txn.target)]`,
   ];
 }

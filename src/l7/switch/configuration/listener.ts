@@ -13,11 +13,14 @@ export interface Listener {
   readonly wildcardLabels: readonly number[];
   /** Undefined if the listener does not terminate TLS. */
   readonly tls: ListenerTls | undefined;
-  /** Whether the listener routes each request, or each connection by SNI. */
+  /** Whether the listener routes each HTTP request (`Request`), or each TLS connection by its SNI (`Name`). */
   readonly by: 'Request' | 'Name';
   /** The socket on which another listener hands over connections, or undefined if clients connect directly. */
   readonly socket: string | undefined;
-  /** The socket that it would have if its port had listeners of another mode. */
+  /**
+   * The handover socket that it would have if its port also had listeners of another TLS mode. Workers from before a
+   * reload may still use it.
+   */
   readonly formerSocket?: string | undefined;
   /** Undefined if the listener has no connection limit of its own. */
   readonly maxConnections: number | undefined;
@@ -27,7 +30,7 @@ export interface Listener {
   readonly trustedProxies: readonly string[];
   /** The proxies that must send the PROXY protocol. @default none */
   readonly proxySenders?: readonly Cidr[];
-  /** The tenants with a GRPCRoute here. Their clients may be idle in the middle of a request. */
+  /** The short names of the namespaces with a GRPCRoute here. Their clients may be idle in the middle of a request. */
   readonly streamTenants: readonly string[];
 }
 
@@ -60,15 +63,24 @@ export interface ProcessSettings {
   readonly maxConnections: number | undefined;
   /** About how many connections HAProxy takes. @default maxConnections */
   readonly expectedConnections?: number | undefined;
-  /** The file descriptors beyond two for each connection, for HTTP/2 requests and logins. @default 0 */
+  /**
+   * The file descriptors beyond two for each connection, for HTTP/2 requests and for requests to authorization servers.
+   * @default 0
+   */
   readonly spareFiles?: number | undefined;
   /** The sockets to which old workers may still hand over connections. @default none */
   readonly recentSockets?: ReadonlySet<string>;
   /** The connection limit per client, which is an IPv4 address or an IPv6 /64. */
   readonly maxConnectionsOfClient: number;
-  /** Replaces that limit on listeners where the address is that of a director. @default the same limit */
+  /**
+   * Replaces the limit per client on listeners behind SNAT, where all clients have the address of a director.
+   * @default maxConnectionsOfClient
+   */
   readonly maxConnectionsOfDirector?: number | undefined;
-  /** The UDP port on loopback to which HAProxy reports errors, or all requests. */
+  /**
+   * The UDP port on loopback to which HAProxy sends its log. With `hasAll` it logs all requests, and otherwise only
+   * errors.
+   */
   readonly log?: { readonly port: number; readonly hasAll: boolean } | undefined;
   /** The secret with which the listeners of this HAProxy authenticate each other. */
   readonly handOverKey: string;

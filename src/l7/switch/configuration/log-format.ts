@@ -2,7 +2,10 @@
 import { createHash } from 'node:crypto';
 import type { Listener, ProcessSettings } from './listener.ts';
 
-/** Whatever a client controls is in base64, so that it cannot end a field. Queries never leave HAProxy. */
+/**
+ * The fields in HAProxy's log format. Whatever a client controls is in base64, so that it cannot end a field. Query
+ * strings are cut off, and never leave HAProxy.
+ */
 const fields = {
   client: '%ci',
   forwardedFor: '%[var(txn.client)]',
@@ -58,15 +61,17 @@ export function formatLogging({ by }: Listener, { log, handOverKey }: ProcessSet
     `error-log-format ${line}`,
     // A director's health check is a connection without data.
     'option dontlognull',
-    // HAProxy then formats no line for a good request. It takes "return" for success, and "deny" for an error.
+    // HAProxy then formats no line for a successful request. It counts a response by `http-request return` as a
+    // success, and one by `http-request deny` as an error.
     ...(log.hasAll ? [] : ['option dontlog-normal']),
     ...(by === 'Request' ? ['capture request header host len 255'] : []),
   ];
 }
 
 /**
- * The first word of each line. Other programs of the host cannot know it, and workers with another format send another
- * one.
+ * Returns the first word of each log line, without which the line is ignored. It is derived from a secret, so other
+ * programs of the host cannot forge lines, and from the fields, so lines of old workers with another format are not
+ * misread.
  */
 export function logToken(handOverKey: string): string {
   return createHash('sha256')
@@ -105,5 +110,8 @@ export function findLogPort(configuration: string): number | undefined {
   return port === undefined ? undefined : Number(port);
 }
 
-/** A line of the backend that responds for drained servers. Its status does not tell it from an invalid gRPC backend. */
+/**
+ * A comment line that marks the backend that responds when all servers are drained. The log needs it, because an
+ * invalid gRPC backend also responds with 503.
+ */
 export const drainedTag = '# NoReadyServer';

@@ -1,21 +1,27 @@
 /**
- * The rate limits and body sizes of Ingresses. They use stick counter 1, which is otherwise only for rules without
- * timeouts, and no Ingress has those. Counters beyond the third would need HAProxy 2.8.
+ * The rate limits and body sizes of Ingresses. They use HAProxy's stick counter 1. Its only other use is for rules
+ * without timeouts, which no Ingress has. Counters beyond the third would need HAProxy 2.8.
  */
 import { hash } from 'node:crypto';
 import type { IngressActions, RateLimit, RequestRate } from '#api';
-import { matchNetworks, noteClient } from './allow-list.ts';
+import { matchNetworks, setClientAddress } from './allow-list.ts';
 
 type LimitKind = 'rate' | 'bodySize';
 
-/** Counts the refused requests in `gpc0`, by `TAG/KIND`. The tag is that of the rule. */
-export const refusalTable = 'refusals';
+/**
+ * The stick table that counts the rejected requests in `gpc0`, by `TAG/KIND`. The tag is the rule's short name in the
+ * route map.
+ */
+export const rejectionTable = 'refusals';
 const bucketTable = 'buckets';
 const bodyFilter = 'filter lua.limit_body';
 
-/** These end `txn.to` of a refused request, because its status does not always tell the log why. */
+/**
+ * One of these is appended to `txn.to` (the chosen backend) of a rejected request, because its status does not always
+ * tell the log why.
+ */
 export const limitMarks = { rate: '@rate', bodySize: '@size' } as const;
-const refusals = {
+const rejectionMessages = {
   rate: 'This client has sent too many requests.',
   bodySize: 'The body of this request is too large.',
 } as const;
@@ -31,7 +37,7 @@ export function formatLimits({ maxBodyBytes, rateLimit }: IngressActions): reado
 }
 
 export function hasLimits(backends: Sections): boolean {
-  return backends.some(({ lines }) => lines.some((line) => line.includes(` table ${refusalTable} `)));
+  return backends.some(({ lines }) => lines.some((line) => line.includes(` table ${rejectionTable} `)));
 }
 
 export function limitsBodyInLua(lines: readonly string[]): boolean {
@@ -47,41 +53,44 @@ export function formatLimitSettings(backends: Sections): readonly string[] {
 /** The title and the directive of each table's section. A full table forgets the client that was admitted longest ago. */
 export const limitTables = [
   [`backend ${bucketTable}`, 'stick-table type string len 40 size 100k expire 1h store gpt(2),gpc0'],
-  [`backend ${refusalTable}`, 'stick-table type string len 20 size 100k store gpc0'],
+  [`backend ${rejectionTable}`, 'stick-table type string len 20 size 100k store gpc0'],
 ] as const;
 
-function trackRefusals(counter: number, kind: LimitKind, condition: string): string {
-  return `http-request track-sc${counter} var(txn.to),field(2,@),concat(/${kind}) table ${refusalTable} if ${condition}`;
+function trackRejections(counter: number, kind: LimitKind, condition: string): string {
+  return `http-request track-sc${counter} var(txn.to),field(2,@),concat(/${kind}) table ${rejectionTable} if ${condition}`;
 }
 
 /** @param acl the requests to count and deny */
-function refuse(kind: LimitKind, acl: string, status: number): readonly string[] {
+function countAndDeny(kind: LimitKind, acl: string, status: number): readonly string[] {
   return [
     `http-request set-var(txn.to) var(txn.to),concat(${limitMarks[kind]}) if ${acl}`,
-    trackRefusals(1, kind, acl),
+    trackRejections(1, kind, acl),
     `http-request sc-inc-gpc0(1) if ${acl}`,
-    String.raw`http-request deny status ${status} content-type text/plain string "${refusals[kind]}\n" if ${acl}`,
+    String.raw`http-request deny status ${status} content-type text/plain string "${rejectionMessages[kind]}\n" if ${acl}`,
   ];
 }
 
-/** HAProxy 2.6 may show an aborted body to the server as a complete one, so it checks only a declared length and its buffer. */
+/**
+ * From HAProxy 3.0, a Lua filter also limits bodies without a declared length. HAProxy 2.6 may show an aborted body to
+ * the server as a complete one, so there only the declared length and the buffered part are checked.
+ */
 function formatBodySize(bytes: number): readonly string[] {
   return [
     // `req.hdr_val` would wrap around at 4 GiB.
     `acl too_large req.fhdr(content-length) -m int gt ${bytes}`,
     `acl too_large req.body_len gt ${bytes}`,
-    ...refuse('bodySize', 'too_large', 413),
+    ...countAndDeny('bodySize', 'too_large', 413),
     '.if version_atleast(3.0)',
     '.if feature(LUA)',
     bodyFilter,
     `http-request set-var(txn.most_bytes) int(${bytes}) if { req.fhdr(transfer-encoding) -m found } || { fc_http_major eq 2 } !{ req.fhdr(content-length) -m found } !{ var(txn.websocket) -m found }`,
-    trackRefusals(3, 'bodySize', '{ var(txn.most_bytes) -m found }'),
+    trackRejections(3, 'bodySize', '{ var(txn.most_bytes) -m found }'),
     '.endif',
     '.endif',
   ];
 }
 
-/** A part of `authScript`. It counts a body without a declared length while that passes, and holds none of it. */
+/** A part of `luaScript`. It counts a body without a declared length while that passes, and holds none of it. */
 export const bodySizeScript = `
 local LimitBody = { id = 'limit body', flags = filter.FLT_CFG_FL_HTX }
 LimitBody.__index = LimitBody
@@ -107,7 +116,7 @@ function LimitBody:http_payload(txn, message)
   txn.f:sc_inc_gpc0(3)
   txn:set_var('txn.to', txn:get_var('txn.to') .. '${limitMarks.bodySize}')
   if self.has_response then txn:done() end
-  txn:done({ status = 413, headers = { ['content-type'] = { 'text/plain' } }, body = '${refusals.bodySize}\\n' })
+  txn:done({ status = 413, headers = { ['content-type'] = { 'text/plain' } }, body = '${rejectionMessages.bodySize}\\n' })
 end
 
 core.register_filter('limit_body', LimitBody, function(class) return class end)
@@ -115,16 +124,18 @@ core.register_filter('limit_body', LimitBody, function(class) return class end)
 
 /** Stick tables store 32 bits, so all times are modulo this plus one. */
 const wrap = `and(${2 ** 32 - 1})`;
-/** With these, a time takes longer to wrap around into a full bucket than an idle client stays in the table. */
-const [mostTicksPerMs, mostCapacity] = [1000, 2 ** 29];
+/**
+ * These limits keep the 32-bit times unambiguous: an idle client's entry expires from the table before its time wraps
+ * around and makes the bucket look full.
+ */
+const [maxTicksPerMs, maxCapacity] = [1000, 2 ** 29];
 /** Each thread has its own copy of the time, which may be behind that of another. */
 const clockSlackMs = 10_000;
-/** Each of them may admit a request to a bucket that another is just filling. */
-const mostThreads = 4096;
+/** Threads check a bucket at the same time, so each of them may admit one request beyond its capacity. */
+const maxThreads = 4096;
 
 /**
- * A leaky bucket, as nginx has. HAProxy's `http_req_rate` also counts refused requests, and knows no burst.
- *
+ * A leaky bucket, as nginx has. HAProxy's `http_req_rate` would also count rejected requests, and allows no burst.
  * A client's entry has the number of admitted requests and, for each rate, a start time. The bucket is empty at the
  * start time plus one interval for each request. Threads share an entry without losing requests, because only the
  * number changes, atomically, while the bucket has content.
@@ -134,14 +145,14 @@ function formatRateLimit({ ingress, rates, exempt }: RateLimit): readonly string
   const listed = matchNetworks('exempt', 'var(txn.client)', exempt);
   const buckets = rates.map(formatBucket);
   return [
-    ...noteClient,
+    ...setClientAddress,
     `http-request set-var-fmt(txn.bucket) ${id}%[var(txn.client),ipmask(32,64)]`,
     ...(exempt.length === 0
       ? []
       : [...listed.acls, `http-request unset-var(txn.bucket) if ${listed.condition}`]),
     `http-request set-var(txn.admitted) var(txn.bucket),table_gpc0(${bucketTable})`,
     ...buckets.flatMap(({ check }) => check),
-    ...refuse('rate', 'too_fast', 503),
+    ...countAndDeny('rate', 'too_fast', 503),
     `http-request track-sc1 var(txn.bucket) table ${bucketTable}`,
     ...buckets.map(({ restart }) => restart),
     'http-request sc-inc-gpc0(1)',
@@ -154,11 +165,11 @@ function formatBucket(
 ): { readonly check: readonly string[]; readonly restart: string } {
   const intervalMs = (per === 'second' ? 1000 : 60_000) / requests;
   // Up to 10,000 requests a second, an interval has at least 100 ticks, so rounding changes the rate by less than 1 %.
-  const ticksPerMs = Math.min(Math.ceil(100 / intervalMs), mostTicksPerMs);
+  const ticksPerMs = Math.min(Math.ceil(100 / intervalMs), maxTicksPerMs);
   const interval = Math.max(Math.round(intervalMs * ticksPerMs), 1);
-  const capacity = Math.min(burst * interval, mostCapacity);
+  const capacity = Math.min(burst * interval, maxCapacity);
   // A level above this has wrapped around from below zero.
-  const highest = capacity + mostThreads * interval + clockSlackMs * ticksPerMs;
+  const highest = capacity + maxThreads * interval + clockSlackMs * ticksPerMs;
   // `start` is the start time with which the bucket would be empty now.
   const [start, level] = [`txn.start${index}`, `txn.level${index}`];
   return {

@@ -25,21 +25,21 @@ export const relaxParser = [
 /**
  * The checks that every request passes before it is routed. Each case that they reject would let a client mislead a
  * server or bypass the routes.
- *
- * Most requests have nothing that a check would reject or change. One test finds them, and they skip the others. So a
- * new check needs its case in `ordinaryTests`.
+ * Most requests are ordinary: they have nothing that a check would reject or change. One test finds them, and they skip
+ * the checks. So a new check needs its case in `ordinaryTests`.
  * @param early the rules that precede the checks. An ordinary request has `txn.path` by then, and without trusted
  * proxies it is ready for a server.
  */
 export function requestRules(input: RequestInput, early: readonly string[]): readonly string[] {
   const { port, scheme, trustsProxies } = input;
-  const unusual = (action: string, ...tests: readonly string[]) =>
+  const unlessOrdinary = (action: string, ...tests: readonly string[]) =>
     ['http-request', action, 'if !ordinary', ...tests].join(' ');
-  const reject = (...tests: readonly string[]) => unusual('deny deny_status 400', ...tests);
+  const reject = (...tests: readonly string[]) => unlessOrdinary('deny deny_status 400', ...tests);
   const isWebSocket = '{ var(txn.websocket) -m bool }';
   const origin = [`x-forwarded-proto ${scheme}`, `x-forwarded-port ${port}`];
   const identity = ['x-forwarded-for %[src]', ...origin];
-  // Its name fits `aboutClient`, so no client can send it on another listener either.
+  // The name of this header matches `clientHeaderPattern`, so a client cannot forge it, even on a listener without
+  // client certificates.
   const certificate =
     input.checksClients === true
       ? [
@@ -58,7 +58,7 @@ export function requestRules(input: RequestInput, early: readonly string[]): rea
     // The target host must be unambiguous.
     reject('!{ req.fhdr_cnt(host) 1 }'),
     reject(`!{ req.fhdr(host) -m reg '^${validHost}$' }`),
-    unusual('deny deny_status 405', '{ method CONNECT }'),
+    unlessOrdinary('deny deny_status 405', '{ method CONNECT }'),
     // In `a/b`, HAProxy takes `/b` as the path, while servers take all of it.
     reject(
       `!{ url -m beg / } !{ url -m str * } !{ url -i -m reg '^https?://${userInfo}${validHost}(?:/|$)' }`,
@@ -71,24 +71,25 @@ export function requestRules(input: RequestInput, early: readonly string[]): rea
     ...normalizeTarget(reject),
     // Only WebSocket upgrades are allowed, because traffic after an upgrade bypasses the routes. Connection must not
     // name a header that we set, because the next proxy would drop it.
-    unusual('set-var(txn.websocket) bool(true)', '{ req.hdr(upgrade) -i websocket }'),
-    ...hopHeaders.map((name) => unusual(`del-header ${name}`)),
+    unlessOrdinary('set-var(txn.websocket) bool(true)', '{ req.hdr(upgrade) -i websocket }'),
+    ...hopHeaders.map((name) => unlessOrdinary(`del-header ${name}`)),
     `http-request set-header connection Upgrade if ${isWebSocket}`,
     `http-request set-header upgrade websocket if ${isWebSocket}`,
     ...(trustsProxies
       ? [
-          ...keepClient,
-          ...noteOrigin(scheme),
+          ...trustedProxyRules,
+          ...setForwardedOrigin(scheme),
           ...origin.map((header) => `http-request set-header ${header}${unlessForwarded}`),
         ]
       : // Only the L7 switch may identify the client. This also removes what was added above.
-        [`del-header '^${aboutClient}$' -m reg`, ...identity.map((header) => `add-header ${header}`)].map(
-          (action) => unusual(action),
-        )),
+        [
+          `del-header '^${clientHeaderPattern}$' -m reg`,
+          ...identity.map((header) => `add-header ${header}`),
+        ].map((action) => unlessOrdinary(action))),
     ...certificate,
-    unusual('set-var(txn.unusual) bool(true)'),
+    unlessOrdinary('set-var(txn.unusual) bool(true)'),
     // From here on, every request counts as ordinary.
-    unusual('set-var(txn.path) path'),
+    unlessOrdinary('set-var(txn.path) path'),
   ];
 }
 
@@ -100,9 +101,9 @@ function ordinaryTests(trustsProxies: boolean): readonly string[] {
   const names = [
     'host',
     'transfer-encoding',
-    ofIngressNginx,
+    nginxClientHeaderPattern,
     ...hopHeaders,
-    ...(trustsProxies ? [] : [aboutClient]),
+    ...(trustsProxies ? [] : [clientHeaderPattern]),
   ];
   const otherLines = String.raw`(?:(?!(?:${names.join('|')}):)${headerName}: [^\n\x00]*+\n)*+`;
   return [
@@ -121,12 +122,15 @@ const headerName = String.raw`[!#$%&\x27*+.^_\x60|~0-9a-z-]++`;
 const hopHeaders = ['connection', 'upgrade', 'http2-settings'];
 
 /** Headers that identify the client to servers. Some servers treat "_" as "-". */
-const aboutClient =
+const clientHeaderPattern =
   '(?:x[-_](?:forwarded(?:[-_].*)?|real[-_]ip|original[-_]url|rewrite[-_]url)|forwarded|proxy)';
-/** More of them, which only the backends of Ingresses remove. A request with one has `txn.unusual`. */
-export const ofIngressNginx = 'x[-_](?:scheme|original[-_]forwarded[-_](?:for|host))';
-/** Those of `aboutClient` that a trusted proxy may send. */
-const fromProxy = '(x-forwarded-[a-z0-9-]+|x-real-ip)$';
+/**
+ * Further headers that identify the client, which only the backends of Ingresses remove. A request with one is not
+ * ordinary, and so has `txn.unusual`.
+ */
+export const nginxClientHeaderPattern = 'x[-_](?:scheme|original[-_]forwarded[-_](?:for|host))';
+/** The headers of `clientHeaderPattern` that a trusted proxy may send. */
+const proxyHeaderPattern = '(x-forwarded-[a-z0-9-]+|x-real-ip)$';
 
 type Headers = readonly (readonly [name: string, value: string])[];
 
@@ -135,11 +139,13 @@ type Headers = readonly (readonly [name: string, value: string])[];
  * proxies, the request is taken to come from one.
  */
 export function headersForRoutes(sent: Headers, { port, scheme, trustsProxies }: RequestInput): Headers {
-  const isAboutClient = new RegExp(`^${aboutClient}$`);
-  const isBelieved = new RegExp(`^${fromProxy}`);
-  const kept = sent.filter(([name]) => !isAboutClient.test(name) || (trustsProxies && isBelieved.test(name)));
+  const isAboutClient = new RegExp(`^${clientHeaderPattern}$`);
+  const isAllowedFromProxy = new RegExp(`^${proxyHeaderPattern}`);
+  const kept = sent.filter(
+    ([name]) => !isAboutClient.test(name) || (trustsProxies && isAllowedFromProxy.test(name)),
+  );
   const listOf = (name: string) =>
-    kept.flatMap(([own, value]) => (own === name ? value.toLowerCase().split(/\s*,\s*/) : []));
+    kept.flatMap(([headerName, value]) => (headerName === name ? value.toLowerCase().split(/\s*,\s*/) : []));
   const [forwarded = ''] = listOf('x-forwarded-proto');
   const isForwarded = forwarded === 'http' || forwarded === 'https';
   const isWebSocket = listOf('upgrade').includes('websocket');
@@ -160,9 +166,9 @@ export function headersForRoutes(sent: Headers, { port, scheme, trustsProxies }:
  * Trusted proxies may identify the client, too. `Forwarded` is not passed on, because it would lack our hop.
  * `txn.client` is the address that the last proxy saw.
  */
-const keepClient = [
-  `http-request del-header '^${aboutClient}$' -m reg if !trusted`,
-  `http-request del-header '^(?!${fromProxy})${aboutClient}$' -m reg if trusted`,
+const trustedProxyRules = [
+  `http-request del-header '^${clientHeaderPattern}$' -m reg if !trusted`,
+  `http-request del-header '^(?!${proxyHeaderPattern})${clientHeaderPattern}$' -m reg if trusted`,
   'http-request set-var(txn.client) src',
   'http-request set-var(txn.client) req.hdr_ip(x-forwarded-for,-1) if trusted { req.hdr_ip(x-forwarded-for,-1) -m found }',
   // Some servers read only one line, and others reject several.
@@ -170,18 +176,21 @@ const keepClient = [
   `http-request set-var(txn.chain) ${joinLines('x-forwarded-for')} if { req.fhdr_cnt(x-forwarded-for) gt 1 }`,
   'http-request set-header x-forwarded-for "%[var(txn.chain)], %[src]" if { var(txn.chain) -m len gt 0 }',
   'http-request set-header x-forwarded-for %[src] if !{ var(txn.chain) -m len gt 0 }',
-  // A chain of proxies may make a list, which begins with what the client has used. A scheme has no case.
+  // A chain of proxies may send a list, whose first value is what the client has used. It is put into lower case,
+  // because a scheme is case-insensitive.
   ...['x-forwarded-proto', 'x-forwarded-port'].map(
     (name) => `http-request set-header ${name} %[req.hdr(${name},1),lower] if { req.hdr(${name}) -m found }`,
   ),
+  // `txn.told` means that a trusted proxy has reported the client's scheme.
   'http-request set-var(txn.told) bool(true) if trusted { req.fhdr(x-forwarded-proto) -m str http https }',
 ];
 
 /**
- * Notes for redirects what the client has asked a trusted proxy for: `txn.scheme`, and `txn.port` such as `:8443` unless
- * it is the standard one. A proxy that names our scheme and no port may just forward the port of the listener.
+ * Stores for redirects what the client has used at a trusted proxy: `txn.scheme`, and `txn.port` such as `:8443` unless
+ * it is the standard one. Nothing is stored if the proxy reports the listener's own scheme and no port, because it may
+ * just pass the listener's port on.
  */
-function noteOrigin(scheme: 'http' | 'https'): readonly string[] {
+function setForwardedOrigin(scheme: 'http' | 'https'): readonly string[] {
   const isForwarded = '{ var(txn.told) -m bool }';
   const hasPort = `{ req.fhdr(x-forwarded-port) -m reg '^[1-9][0-9]{0,4}$' }`;
   const isStandard = (name: string, port: number) =>

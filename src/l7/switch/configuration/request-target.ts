@@ -1,16 +1,24 @@
-/** Routes see a normalized path and query. Servers get the original, because a signature may cover its bytes. */
+/**
+ * Routes see a normalized path and query. Servers get the original, because a signature may cover its bytes. Servers
+ * also differ in how they interpret a path, so the other interpretations are stored too, and routing checks that none
+ * of them bypasses a protected rule.
+ */
 import { normalizePath } from '#gateway/pure';
 
 const badEscape = /%(?![0-9A-Fa-f]{2})/;
 const separator = String.raw`(?:[/\x5c]|%2F|%5C)`;
-/** For a normalized path. HAProxy's decoder cannot help, because in 3.4 it fails at `%00`. */
+/**
+ * Matches a `..` segment or a NUL byte in a normalized path, also if they are percent-encoded. HAProxy's decoder cannot
+ * be used instead, because in 3.4 it fails at `%00`.
+ */
 export const parentOrNul = `(?:^|${separator})[.][.](?:${separator}|;|%3B|$)|%00`;
 /** Whatever some server would resolve as `/./` in a normalized path. */
 const dotSegments = `${separator}(?:[.](?:(?:;|%3B)[^/]*)?(?:${separator}|$))+`;
 /** Many servers ignore the parameters of a segment, and read any series of separators as one slash. */
 const parameters = '(?:;|%3B)[^/]*';
-const hasLaxReading = String.raw`//|[;\x5c]|%(?:2F|3B|5C)`;
+const ambiguousCharacters = String.raw`//|[;\x5c]|%(?:2F|3B|5C)`;
 const slashes = '(?:/|%2F)+';
+/** Backslashes and parameters, which nginx leaves in a path although other servers interpret them. */
 const keptByNginx = String.raw`[;\x5c]|%3B|%5C`;
 
 /** An escape that normalization keeps, and that hides neither NUL, a separator nor parameters. */
@@ -22,10 +30,15 @@ export const ordinaryTarget = String.raw`^(?:https?://[A-Za-z0-9._:-]++)?(?:${or
 /** The test for a path that had `.` segments. `txn.dotted` holds it with them. */
 export const hadDotSegments = '{ var(txn.dotted) -m found }';
 
-/** The test for a path that some servers read as another one, which `txn.lax` holds. */
+/**
+ * The test for a path that lenient servers read as another one: without the parameters of its segments, and with each
+ * series of separators as one slash. `txn.lax` holds that path.
+ */
 export const hasLaxPath = '{ var(txn.lax) -m found }';
 
-/** The test for a path that nginx reads in a third way, which `txn.merged` holds: it only merges slashes. */
+/**
+ * The test for a path that nginx reads in a third way, because it only merges slashes. `txn.merged` holds that path.
+ */
 export const hasMergedPath = '{ var(txn.merged) -m found }';
 
 /** @param reject returns a rule that rejects an unusual request if all tests match */
@@ -38,8 +51,8 @@ export function normalizeTarget(reject: (...tests: readonly string[]) => string)
     // decode to `a`.
     reject(`{ path -m reg '${badEscape.source}' }`),
     'http-request set-var(txn.sent) pathq if { url -m sub % }',
-    // Servers would resolve these to a path that belongs to another route. These two take no condition: with one,
-    // HAProxy 2.6 and 3.0 silently merge slashes instead.
+    // Servers would decode these escapes to a path that belongs to another route. The two rules have no `if`, because
+    // with one, HAProxy 2.6 and 3.0 silently merge slashes instead.
     'http-request normalize-uri percent-decode-unreserved',
     'http-request normalize-uri percent-to-uppercase',
     reject(`{ path -m reg '${parentOrNul}' }`),
@@ -47,22 +60,25 @@ export function normalizeTarget(reject: (...tests: readonly string[]) => string)
     `http-request set-var(txn.sent,ifnotset) pathq if ${hadDotSegments}`,
     `http-request set-var(txn.resolved) 'path,regsub("${dotSegments}",/,g)' if ${hadDotSegments}`,
     `http-request set-path %[var(txn.resolved)] if ${hadDotSegments}`,
-    `http-request set-var(txn.lax) 'path,regsub("${parameters}",,g),regsub("${separator}+",/,g)' if !ordinary { path -m reg '${hasLaxReading}' }`,
+    `http-request set-var(txn.lax) 'path,regsub("${parameters}",,g),regsub("${separator}+",/,g)' if !ordinary { path -m reg '${ambiguousCharacters}' }`,
     `http-request set-var(txn.merged) 'path,regsub("${slashes}",/,g)' if ${hasLaxPath} { path -m reg '//|%2F' } { path -m reg '${keptByNginx}' }`,
   ];
 }
 
-/** Follows the routing, and precedes the filters. */
+/** Restores the path and query that the client has sent. It must follow the routing, and precede the filters. */
 export const restoreTarget = 'http-request set-pathq %[var(txn.sent)] if { var(txn.sent) -m found }';
 
-/** Returns the end of a sentence that says why `normalizeTarget` rejects a path, or undefined if it accepts it. */
+/**
+ * If `normalizeTarget` rejects a path, returns the reason as text that continues "the path …". Otherwise returns
+ * undefined.
+ */
 export function rejectPath(path: string): string | undefined {
   if (badEscape.test(path)) return 'has a "%" without two hexadecimal digits';
   return new RegExp(parentOrNul).test(normalizePath(path)) ? 'has a segment "..", or a NUL byte' : undefined;
 }
 
 /** Returns what `txn.lax` would hold for a path without `.` segments. */
-export function readLaxly(path: string): string {
+export function toLaxPath(path: string): string {
   return normalizePath(path)
     .replaceAll(new RegExp(parameters, 'g'), '')
     .replaceAll(new RegExp(`${separator}+`, 'g'), '/');

@@ -13,11 +13,12 @@ export type Shares = readonly {
   readonly tag?: string | undefined;
   /** Identifies the namespace of the rule. */
   readonly tenant?: string | undefined;
+  /** Whether the rule lifts the timeouts of its clients. */
   readonly isUntimed?: boolean | undefined;
 }[];
 
-/** Begins the tag of a rule that turns clients away. */
-export const guardMark = '~';
+/** Begins the tag of a protected rule, which turns some clients away, for example by a login. */
+export const protectedMark = '~';
 
 /** A list of conditions as it appears in the configuration. Many decisions can share it. */
 export interface ConditionList {
@@ -25,9 +26,15 @@ export interface ConditionList {
   readonly conditions: readonly (readonly string[])[];
   /** The listeners that have a path with this list. Requests to other listeners do not evaluate it. */
   readonly listeners: ReadonlySet<number>;
-  /** Whether a decision with this list has a rule that turns clients away. */
-  readonly hasGuard?: boolean;
-  /** Whether it belongs to the `byLength` of its decisions. */
+  /**
+   * Whether the list tests the path, and leads to a protected rule. It then also runs for the lenient interpretation of
+   * the path.
+   */
+  readonly hasProtectedRule?: boolean;
+  /**
+   * Whether the list is for the second decision of a path (`byLength`), which orders Ingresses by the longest match
+   * instead of by nginx's rank.
+   */
   readonly isByLength?: boolean;
 }
 
@@ -35,7 +42,7 @@ export interface ConditionList {
 export type Entries = readonly (readonly [string, string])[];
 
 /** A host of a listener, or one of its paths. */
-export interface Place {
+export interface MapLocation {
   /** The first listener has number 1. */
   readonly listener: number;
   readonly host: string;
@@ -43,14 +50,14 @@ export interface Place {
   readonly path?: string | undefined;
 }
 
-/** Entries that change together. A row keeps its identity until they may have changed. */
+/** Entries that change together. The row stays the same object until they may have changed. */
 export interface MapRow<Outcome> {
   readonly entries: Entries;
-  /** Undefined for the entries that divide requests. */
-  readonly place?: Place;
+  /** Undefined for the `w/` entries, which split requests by weight. */
+  readonly location?: MapLocation;
   readonly decision?: Decision<Outcome>;
-  /** The parts of each division that the decision has. */
-  readonly divisions?: readonly (readonly number[])[];
+  /** For each split by weight in the decision, the percentages of its backends. */
+  readonly weightSplits?: readonly (readonly number[])[];
 }
 
 /**
@@ -79,14 +86,15 @@ export class RouteMap<Outcome> {
   readonly #sharesOf: (outcome: Outcome) => Shares;
   readonly #rows = new Map<string, MapRow<Outcome>>();
   /** The decisions that `commit` has to write, by key. */
-  readonly #pending = new Map<string, Required<Pick<MapRow<Outcome>, 'place' | 'decision'>>>();
+  readonly #pending = new Map<string, Required<Pick<MapRow<Outcome>, 'location' | 'decision'>>>();
   readonly #lists = new Tally<{
     readonly listener: number;
     readonly conditions: Conditions;
+    /** Whether the list tests the path and leads to a protected rule, as in `ConditionList`. */
     readonly hasGuard: boolean;
     readonly isByLength: boolean;
   }>();
-  readonly #divisions = new Tally<readonly number[]>();
+  readonly #weightSplits = new Tally<readonly number[]>();
   #numbers: ReadonlyMap<string, number> = new Map();
   #conditionLists: readonly ConditionList[] = [];
 
@@ -96,23 +104,23 @@ export class RouteMap<Outcome> {
   }
 
   /** @param owner the host name of its listener, if the port has several */
-  addHost(place: Place, owner: string | undefined): void {
-    const home = homeOf(place);
-    const entries: Entries = [[`h/${home}`, place.host]];
-    this.#rows.set(`h/${home}`, {
-      place,
-      entries: owner === undefined ? entries : [...entries, [`l/${home}`, owner]],
+  addHost(location: MapLocation, owner: string | undefined): void {
+    const hostKey = hostKeyOf(location);
+    const entries: Entries = [[`h/${hostKey}`, location.host]];
+    this.#rows.set(`h/${hostKey}`, {
+      location,
+      entries: owner === undefined ? entries : [...entries, [`l/${hostKey}`, owner]],
     });
   }
 
-  setDecision(place: Place, decision: Decision<Outcome>): void {
-    this.#pending.set(keyOf(place), { place, decision });
+  setDecision(location: MapLocation, decision: Decision<Outcome>): void {
+    this.#pending.set(keyOf(location), { location, decision });
   }
 
-  remove(place: Place): void {
-    const key = keyOf(place);
+  remove(location: MapLocation): void {
+    const key = keyOf(location);
     this.#countList(this.#rows.get(key), -1);
-    this.#countDivisions(this.#rows.get(key), -1);
+    this.#countWeightSplits(this.#rows.get(key), -1);
     this.#rows.delete(key);
   }
 
@@ -123,46 +131,57 @@ export class RouteMap<Outcome> {
       this.#countList(this.#rows.get(key), -1);
       this.#countList(row, 1);
     }
-    if (this.#lists.commit().hasOtherKeys) {
+    if (this.#lists.commit().haveKeysChanged) {
       this.#numberLists();
-      for (const [key, { place, decision }] of this.#rows)
-        if (place && decision && (decision.conditional.length > 0 || decision.byLength) && !pending.has(key))
-          pending.set(key, { place, decision });
+      for (const [key, { location, decision }] of this.#rows)
+        if (
+          location &&
+          decision &&
+          (decision.conditional.length > 0 || decision.byLength) &&
+          !pending.has(key)
+        )
+          pending.set(key, { location, decision });
     }
-    for (const [key, { place, decision }] of pending) {
-      const row = { place, decision, ...this.#formatDecision(key, decision) };
-      this.#countDivisions(this.#rows.get(key), -1);
-      this.#countDivisions(row, 1);
+    for (const [key, { location, decision }] of pending) {
+      const row = { location, decision, ...this.#formatDecision(key, decision) };
+      this.#countWeightSplits(this.#rows.get(key), -1);
+      this.#countWeightSplits(row, 1);
       this.#rows.set(key, row);
     }
     pending.clear();
-    for (const key of this.#divisions.commit().touched) {
-      const parts = this.#divisions.values.get(key);
+    for (const key of this.#weightSplits.commit().touched) {
+      const parts = this.#weightSplits.values.get(key);
       if (parts === undefined) this.#rows.delete(key);
-      else if (!this.#rows.has(key)) this.#rows.set(key, { entries: formatDivision(key, parts) });
+      else if (!this.#rows.has(key)) this.#rows.set(key, { entries: formatWeightSplit(key, parts) });
     }
     return { rows: [...this.#rows.values()], conditionLists: this.#conditionLists };
   }
 
   #countList(
-    { place, decision }: Omit<MapRow<Outcome>, 'entries'> = {},
+    { location, decision }: Omit<MapRow<Outcome>, 'entries'> = {},
     step: Step,
     isByLength = false,
   ): void {
-    if (place === undefined || decision === undefined) return;
-    if (decision.byLength) this.#countList({ place, decision: decision.byLength }, step, true);
+    if (location === undefined || decision === undefined) return;
+    if (decision.byLength) this.#countList({ location, decision: decision.byLength }, step, true);
     if (decision.conditional.length === 0) return;
-    const hasGuard =
+    const hasProtectedRule =
       decision.conditional.some(({ condition }) => condition.path !== undefined) &&
       listOutcomes(decision).some((outcome) =>
-        this.#sharesOf(outcome).some(({ tag }) => tag?.startsWith(guardMark)),
+        this.#sharesOf(outcome).some(({ tag }) => tag?.startsWith(protectedMark)),
       );
-    const use = { listener: place.listener, conditions: listOf(decision), hasGuard, isByLength };
+    const use = {
+      listener: location.listener,
+      conditions: conditionsOf(decision),
+      hasGuard: hasProtectedRule,
+      isByLength,
+    };
     this.#lists.count(JSON.stringify(use), use, step);
   }
 
-  #countDivisions(row: MapRow<Outcome> | undefined, step: Step): void {
-    for (const parts of row?.divisions ?? []) this.#divisions.count(`w/${parts.join('-')}`, parts, step);
+  #countWeightSplits(row: MapRow<Outcome> | undefined, step: Step): void {
+    for (const parts of row?.weightSplits ?? [])
+      this.#weightSplits.count(`w/${parts.join('-')}`, parts, step);
   }
 
   #numberLists(): void {
@@ -175,13 +194,16 @@ export class RouteMap<Outcome> {
     this.#conditionLists = lists.map(([, uses]) => ({
       conditions: uses[0]?.conditions ?? [],
       listeners: new Set(uses.map(({ listener }) => listener)),
-      ...(uses.some(({ hasGuard }) => hasGuard) && { hasGuard: true }),
+      ...(uses.some(({ hasGuard: hasProtectedRule }) => hasProtectedRule) && { hasProtectedRule: true }),
       ...(uses[0]?.isByLength === true && { isByLength: true }),
     }));
   }
 
-  #formatDecision(key: string, decision: Decision<Outcome>): Pick<MapRow<Outcome>, 'entries' | 'divisions'> {
-    const divisions: (readonly number[])[] = [];
+  #formatDecision(
+    key: string,
+    decision: Decision<Outcome>,
+  ): Pick<MapRow<Outcome>, 'entries' | 'weightSplits'> {
+    const weightSplits: (readonly number[])[] = [];
     const formatShares = (outcome: Outcome | undefined): string => {
       const shares = outcome === undefined ? [] : this.#sharesOf(outcome);
       const names = shares.map(({ backend, tag, tenant, isUntimed }) =>
@@ -189,21 +211,21 @@ export class RouteMap<Outcome> {
       );
       if (names.length < 2) return names[0] ?? 'none';
       const parts = divideParts(shares.map(({ weight }) => weight));
-      divisions.push(parts);
+      weightSplits.push(parts);
       return [`s${parts.join('-')}`, ...names].join(':');
     };
-    const format = (name: string, one: Decision<Outcome>): readonly [value: string, rest: Entries] => {
-      const mark = one.ignoresCase ? 'i' : '';
-      const otherwise = formatShares(one.otherwise);
-      if (one.conditional.length === 0) return [mark + otherwise, []];
-      const number = this.#numbers.get(JSON.stringify([listOf(one), one !== decision]));
-      const outcomes = one.conditional.map(({ outcome }) => formatShares(outcome));
+    const format = (name: string, part: Decision<Outcome>): readonly [value: string, rest: Entries] => {
+      const mark = part.ignoresCase ? 'i' : '';
+      const otherwise = formatShares(part.otherwise);
+      if (part.conditional.length === 0) return [mark + otherwise, []];
+      const number = this.#numbers.get(JSON.stringify([conditionsOf(part), part !== decision]));
+      const outcomes = part.conditional.map(({ outcome }) => formatShares(outcome));
       return splitDecision(name, `${mark}c${number}|${otherwise}`, outcomes);
     };
     const [value, rest] = format(key, decision);
-    if (decision.byLength === undefined) return { entries: [[key, value], ...rest], divisions };
+    if (decision.byLength === undefined) return { entries: [[key, value], ...rest], weightSplits };
     const [byLength, more] = format(`!${key}`, decision.byLength);
-    return { entries: [[key, `!${byLength}!${value}`], ...rest, ...more], divisions };
+    return { entries: [[key, `!${byLength}!${value}`], ...rest, ...more], weightSplits };
   }
 }
 
@@ -219,26 +241,28 @@ export function listTables<Outcome>(
   listener: number,
 ): readonly HostTable<Outcome>[] {
   const hosts = new Map<string, Map<string, Decision<Outcome>>>();
-  for (const { place, decision } of rows) {
-    if (place?.listener !== listener) continue;
-    const paths = hosts.get(place.host) ?? new Map<string, Decision<Outcome>>();
-    hosts.set(place.host, paths);
-    if (place.path !== undefined && decision !== undefined) paths.set(place.path, decision);
+  for (const { location, decision } of rows) {
+    if (location?.listener !== listener) continue;
+    const paths = hosts.get(location.host) ?? new Map<string, Decision<Outcome>>();
+    hosts.set(location.host, paths);
+    if (location.path !== undefined && decision !== undefined) paths.set(location.path, decision);
   }
   return Array.from(hosts, ([host, paths]) => ({ host, paths })).toSorted((a, b) =>
     compareText(a.host, b.host),
   );
 }
 
-function homeOf({ listener, host }: Place): string {
+function hostKeyOf({ listener, host }: MapLocation): string {
   return `${listener}/${host}`;
 }
 
-function keyOf(place: Place): string {
-  return place.path === undefined ? `h/${homeOf(place)}` : `p/${homeOf(place)}${place.path}`;
+function keyOf(location: MapLocation): string {
+  return location.path === undefined
+    ? `h/${hostKeyOf(location)}`
+    : `p/${hostKeyOf(location)}${location.path}`;
 }
 
-function formatDivision(key: string, parts: readonly number[]): Entries {
+function formatWeightSplit(key: string, parts: readonly number[]): Entries {
   return parts
     .flatMap((part, index) => Array.from({ length: part }, () => index + 1))
     .map((backend, number) => [`${key}/${number}`, String(backend)]);
@@ -251,11 +275,12 @@ function splitDecision(
 ): readonly [value: string, rest: Entries] {
   const [first = '', ...others] = splitIntoChunks(outcomes, outcomesInEntry).map((part) => part.join('|'));
   if (others.length === 0) return [`${head}|${first}`, []];
-  // The name depends only on the key, because the map may be replaced between the two lookups.
+  // The name of the continuation depends only on the key, because the map may be replaced between the lookup of a
+  // decision and that of its continuation.
   const more = `m/${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;
   return [`${head}|${first}|${more}`, others.map((part, index) => [`${more}/${index + 1}`, part] as const)];
 }
 
-function listOf({ conditional }: Decision<unknown>): Conditions {
+function conditionsOf({ conditional }: Decision<unknown>): Conditions {
   return conditional.map(({ condition }) => formatCondition(condition));
 }

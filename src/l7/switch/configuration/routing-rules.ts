@@ -3,18 +3,28 @@ import { exactEnding } from '../routes/route-table.ts';
 import { shareParts } from '../routes/share.ts';
 import { withPath } from './conditions.ts';
 import { hadDotSegments, hasLaxPath, hasMergedPath, restoreTarget } from './request-target.ts';
-import { guardMark, outcomesInEntry, type ConditionList } from './route-map.ts';
-import { besideStreams, liftClientTimeouts } from './timeouts.ts';
+import { protectedMark, outcomesInEntry, type ConditionList } from './route-map.ts';
+import { grpcNamespaceAcl, liftClientTimeouts } from './timeouts.ts';
 
+/**
+ * Formats the frontend rules that find the backend of a request in the route map (`route-map.ts`). `txn.asked` holds
+ * the host that the client has named, and `txn.host` the hostname or wildcard of the map that matches it. `txn.to`
+ * first holds the decision for the path, and finally the backend. Its first letter says what it is: `b` a backend, `s`
+ * a split by weight, `c` a list of conditions, `u` a backend without client timeouts; a leading `i` ignores case.
+ * A protected rule turns some clients away, for example by a login. Servers interpret paths in different ways (see
+ * `request-target.ts`), so a request is rejected if another interpretation of its path belongs to a protected rule that
+ * it would miss.
+ */
 export const mapFile = 'routes.map';
 /** The Gateway API limits a rule to this many backends. */
-const mostShares = 16;
+const maxShares = 16;
 /** HAProxy rejects a line with more than 64 words, and with it all routes. A test has up to six words. */
-const mostTests = 8;
+const maxTestsPerRule = 8;
 /**
- * The label counts of most wildcards. They are always configured, so that adding the first wildcard needs no reload.
+ * How many labels follow the `*` in most wildcard hosts. Lookups for these depths are always configured, so that adding
+ * the first wildcard needs no reload.
  */
-const usualLabels = [3, 2];
+const defaultWildcardDepths = [3, 2];
 
 interface RoutingInput {
   readonly listener: number;
@@ -22,43 +32,55 @@ interface RoutingInput {
   readonly conditionLists: readonly ConditionList[];
   /** Whether the hosts of a port with TLS are divided among several listeners. */
   readonly isShared: boolean;
-  /** Whether `besideStreams` is defined. Such requests take no shortcut, because the last rules set their timeout. */
+  /**
+   * Whether the port has a GRPCRoute. Requests that match `grpcNamespaceAcl` must then pass all rules, because the last
+   * ones set their timeout.
+   */
   readonly hasStreams: boolean;
-  /** Whether ordinary requests need the checks, too. */
+  /** Whether the listener has trusted proxies. No request may then skip the checks of `request-rules.ts`. */
   readonly trustsProxies: boolean;
-  readonly mostUntimed: number;
+  /** How many requests without client timeouts a namespace may have open. */
+  readonly maxUntimed: number;
 }
 
 type NumberedList = ConditionList & { readonly number: number };
-/** The variables with the decisions for a path and for its lax reading. */
-type Order = Readonly<Record<'to' | 'other', string>>;
+/** The names of the variables that hold the decisions for a path (`to`) and for its lax interpretation (`other`). */
+type DecisionVariables = Readonly<Record<'to' | 'other', string>>;
 
-/** Names the variable for the `byLength` of the decision in another one. */
+/**
+ * A path of an Ingress may have two decisions: by nginx's rank, and by the longest match. This returns the name of the
+ * variable for the second.
+ */
 const byLength = (variable: string): string => `${variable}_by_length`;
-const ofRank: Order = { to: 'to', other: 'other' };
-const ofLength: Order = { to: byLength('to'), other: byLength('other') };
+const rankVariables: DecisionVariables = { to: 'to', other: 'other' };
+const lengthVariables: DecisionVariables = { to: byLength('to'), other: byLength('other') };
 
 const hasBackend = '{ var(txn.to) -m beg b }';
 const lookUp = (key: string, how = 'map_str') => `${key},${how}(${mapFile})`;
 
-type Reading = 'path' | 'dotted' | 'lax' | 'merged';
+/**
+ * The normalized path, the path with its `.` segments, the path as lenient servers read it, and the path as nginx reads
+ * it.
+ */
+type PathVariant = 'path' | 'dotted' | 'lax' | 'merged';
 
-const keyOf = (listener: number, host: 'asked' | 'host', path: Reading = 'path') =>
+const keyOf = (listener: number, host: 'asked' | 'host', path: PathVariant = 'path') =>
   `str(p/${listener}/),concat(,txn.${host}),concat(,txn.${path},${exactEnding})`;
 const findDecision = (...place: Parameters<typeof keyOf>) => lookUp(keyOf(...place), 'map_beg');
 const findInLowerCase = (...place: Parameters<typeof keyOf>) => lookUp(`${keyOf(...place)},lower`, 'map_beg');
 
 /** Must precede all other rules for requests. */
-export const noteHost = 'http-request set-var(txn.asked) req.fhdr(host),host_only,lower,rtrim(.)';
+export const setRequestedHost = 'http-request set-var(txn.asked) req.fhdr(host),host_only,lower,rtrim(.)';
 
 /**
- * Sets `txn.host`, and ends the rules for an ordinary request to a path with no conditions and one or two backends. A
- * host that a route names takes one lookup, because only hosts that `findHost` would find have paths in the map.
+ * The fast path: sets `txn.host`, and ends the rules for an ordinary request to a path with no conditions and one or
+ * two backends. A host that a route names literally takes only one lookup: the map has paths only for hosts that
+ * `findHost` would find, so that step can be skipped.
  */
 export function earlyRules(input: RoutingInput): readonly string[] {
   const { listener, isShared, hasStreams, trustsProxies } = input;
   if (trustsProxies) return findHost(input, 'http-request', 'txn');
-  const usualTimeout = hasStreams ? [`!${besideStreams}`] : [];
+  const usualTimeout = hasStreams ? [`!${grpcNamespaceAcl}`] : [];
   const allowSingle = (host: 'asked' | 'host') =>
     [
       'http-request allow if ordinary',
@@ -95,12 +117,12 @@ export function earlyRules(input: RoutingInput): readonly string[] {
 /** Finds the backend of a request in the map that `RouteMap` describes. */
 export function routingRules(input: RoutingInput): readonly string[] {
   const { listener, conditionLists, isShared, hasStreams } = input;
-  const isDone = hasStreams ? `${hasBackend} !${besideStreams}` : hasBackend;
-  const isPlain = `${isDone} !${hasLaxPath} !${hadDotSegments} !{ var(txn.${ofLength.to}) -m found }`;
-  const isOpen = `!${hasGuardIn('to')}`;
+  const isDone = hasStreams ? `${hasBackend} !${grpcNamespaceAcl}` : hasBackend;
+  const isPlain = `${isDone} !${hasLaxPath} !${hadDotSegments} !{ var(txn.${lengthVariables.to}) -m found }`;
+  const isUnprotected = `!${isProtectedIn('to')}`;
   const allowPlain = [
-    // A request that has its guard needs no second order.
-    `http-request unset-var(txn.${ofLength.to}) if ${hasGuardIn('to')} ${hasBackend}`,
+    // A request whose rule is already protected needs no decision by length.
+    `http-request unset-var(txn.${lengthVariables.to}) if ${isProtectedIn('to')} ${hasBackend}`,
     `${restoreTarget} ${isPlain}`,
     `http-request allow if ${isPlain}`,
   ];
@@ -115,22 +137,22 @@ export function routingRules(input: RoutingInput): readonly string[] {
           `http-request deny status 421 content-type text/plain string "This host needs a connection of its own.\\n" if { var(txn.listener) -m found } !{ var(txn.listener),strcmp(sess.listener) 0 }`,
         ]
       : []),
-    ...noteDecision(listener, 'path', 'to'),
+    ...setDecisionVariable(listener, 'path', 'to'),
     // Most requests have their backend by now, and can skip the conditions and shares of other routes.
     ...allowPlain,
-    ...compareReadings(listener),
+    ...comparePathVariants(listener),
     ...runConditions(
       lists.filter(({ isByLength }) => isByLength !== true),
-      ofRank,
+      rankVariables,
     ),
     ...allowPlain,
-    `http-request deny deny_status 400 if ${missesGuard(ofRank)}`,
+    `http-request deny deny_status 400 if ${laxPathBypassesProtection(rankVariables)}`,
     ...runConditions(
       lists.filter(({ isByLength }) => isByLength),
-      ofLength,
+      lengthVariables,
     ),
-    `http-request deny deny_status 400 if ${isOpen} ${missesGuard(ofLength)} || ${isOpen} { var(txn.misread) -m found }`,
-    `http-request set-var(txn.to) var(txn.${ofLength.to}) if ${isOpen} ${hasGuardIn(ofLength.to)}`,
+    `http-request deny deny_status 400 if ${isUnprotected} ${laxPathBypassesProtection(lengthVariables)} || ${isUnprotected} { var(txn.misread) -m found }`,
+    `http-request set-var(txn.to) var(txn.${lengthVariables.to}) if ${isUnprotected} ${isProtectedIn(lengthVariables.to)}`,
     ...chooseShare('http-request'),
     restoreTarget,
     ...liftClientTimeouts(input),
@@ -138,8 +160,11 @@ export function routingRules(input: RoutingInput): readonly string[] {
   ];
 }
 
-/** Sets a variable to the decision for one reading of the path, as `findDecision` of `routes` finds it. */
-function noteDecision(listener: number, path: Reading, variable: string): readonly string[] {
+/**
+ * Sets a variable to the decision for one interpretation of the path. `findDecision` in `routes/find-rule.ts` does the
+ * same in TypeScript.
+ */
+function setDecisionVariable(listener: number, path: PathVariant, variable: string): readonly string[] {
   const set = `http-request set-var(txn.${variable})`;
   const exists = `if { var(txn.${path}) -m found }`;
   const isInLowerCase = `{ ${findInLowerCase(listener, 'host', path)},field(-1,!),set-var(txn.lower) -m beg i }`;
@@ -151,14 +176,15 @@ function noteDecision(listener: number, path: Reading, variable: string): readon
   ];
 }
 
-const hasGuardIn = (variable: string) => `{ var(txn.${variable}) -m sub @${guardMark} }`;
-const losesGuard = (variable: string, to = 'to') =>
-  `${hasGuardIn(variable)} !{ var(txn.${variable}),strcmp(txn.${to}) 0 }`;
-const missesGuard = ({ to, other }: Order): string =>
-  `${losesGuard(other, to)} !{ var(txn.${other}) -m beg c }`;
+const isProtectedIn = (variable: string) => `{ var(txn.${variable}) -m sub @${protectedMark} }`;
+/** The test that a variable has a protected rule, and differs from the decision that the request gets. */
+const bypassesProtection = (variable: string, to = 'to') =>
+  `${isProtectedIn(variable)} !{ var(txn.${variable}),strcmp(txn.${to}) 0 }`;
+const laxPathBypassesProtection = ({ to, other }: DecisionVariables): string =>
+  `${bypassesProtection(other, to)} !{ var(txn.${other}) -m beg c }`;
 
-/** Replaces the decisions of one order with their outcomes. */
-function runConditions(lists: readonly NumberedList[], order: Order): readonly string[] {
+/** Replaces decisions that have conditions by their outcomes, either for the order by rank or for the one by length. */
+function runConditions(lists: readonly NumberedList[], order: DecisionVariables): readonly string[] {
   const takeOtherwise = (variable: string, start: string): string =>
     `http-request set-var(txn.${variable}) var(txn.${variable}),field(2,|) if { var(txn.${variable}) -m beg ${start} }`;
   return [
@@ -167,58 +193,67 @@ function runConditions(lists: readonly NumberedList[], order: Order): readonly s
     ),
     takeOtherwise(order.to, 'c'),
     ...lists
-      .filter(({ hasGuard }) => hasGuard)
+      .filter(({ hasProtectedRule }) => hasProtectedRule)
       .map(({ number }) => takeOtherwise(order.other, `c${number}|`)),
   ];
 }
 
-/** Leaves the decision for the lax reading in `txn.other`. */
-function compareReadings(listener: number): readonly string[] {
+/**
+ * Rejects a request if another interpretation of its path would change the protection. Leaves the decision for the lax
+ * interpretation in `txn.other`.
+ */
+function comparePathVariants(listener: number): readonly string[] {
   const reject = 'http-request deny deny_status 400 if';
   return [
-    // Some servers resolve `.` segments and others do not, so the same rules must apply to both readings.
-    ...noteDecision(listener, 'dotted', 'literal'),
+    // Some servers resolve `.` segments and others do not, so the same rules must apply to both interpretations.
+    ...setDecisionVariable(listener, 'dotted', 'literal'),
     `${reject} ${hadDotSegments} !{ var(txn.literal),strcmp(txn.to) 0 }`,
     // `//admin` must not reach by a wider rule what the rule for `/admin` protects.
-    ...noteDecision(listener, 'lax', 'other'),
-    `${reject} ${losesGuard('other')}`,
-    // The third reading is too rare to run the patterns of Ingresses for it.
-    ...noteDecision(listener, 'merged', 'third'),
-    `${reject} ${losesGuard('third')} || ${hasMergedPath} ${hasGuardIn('third')} { ${findInLowerCase(listener, 'host', 'merged')},field(-1,!) -m beg ic }`,
-    // In the order by length, this matters only if the request turns out to be open.
+    ...setDecisionVariable(listener, 'lax', 'other'),
+    `${reject} ${bypassesProtection('other')}`,
+    // nginx's interpretation rarely differs, so no conditions are run for it. If they could lead to a protected rule,
+    // the request is rejected.
+    ...setDecisionVariable(listener, 'merged', 'third'),
+    `${reject} ${bypassesProtection('third')} || ${hasMergedPath} ${isProtectedIn('third')} { ${findInLowerCase(listener, 'host', 'merged')},field(-1,!) -m beg ic }`,
+    // A mismatch in the decisions by length is only noted, because it matters only if the request's rule turns out to
+    // be unprotected.
     ...['literal', 'other', 'third'].map(
-      (one) => `http-request set-var(txn.misread) bool(true) if ${losesGuard(byLength(one), ofLength.to)}`,
+      (variable) =>
+        `http-request set-var(txn.misread) bool(true) if ${bypassesProtection(byLength(variable), lengthVariables.to)}`,
     ),
   ];
 }
 
 /**
- * Conditions see the path without `.` segments. One that matches only with them must not lose to a wider rule. Beside a
- * guard, they also decide for the lax reading.
+ * Returns the rules for one condition of a list. Conditions see the path without `.` segments. If one matches only with
+ * them, the request is rejected, so that it cannot reach a wider rule. If the list has a protected rule, the condition
+ * is also evaluated for the lax interpretation.
  */
 function conditionRules(
   tests: readonly string[],
-  { number: list, hasGuard = false, to, other }: NumberedList & Order,
+  { number: list, hasProtectedRule = false, to, other }: NumberedList & DecisionVariables,
   nth: number,
 ): readonly string[] {
   const dotted = withPath('dotted', tests);
-  const isOpen = (variable: string) => `var(txn.${variable}) -m beg c${list}|`;
+  const isUndecided = (variable: string) => `var(txn.${variable}) -m beg c${list}|`;
   const decide = (variable: string, some: readonly string[], chain: string) =>
-    chainTests(some, isOpen(variable), chain, `set-var(txn.${variable}) ${outcomeOf(variable, nth)}`);
+    chainTests(some, isUndecided(variable), chain, `set-var(txn.${variable}) ${outcomeOf(variable, nth)}`);
   return [
     ...decide(to, tests, `${list}.${nth}`),
-    ...(dotted ? chainTests(dotted, isOpen(to), `${list}.${nth}.dotted`, 'deny deny_status 400') : []),
-    ...(hasGuard ? decide(other, withPath('lax', tests) ?? tests, `${list}.${nth}.lax`) : []),
+    ...(dotted ? chainTests(dotted, isUndecided(to), `${list}.${nth}.dotted`, 'deny deny_status 400') : []),
+    ...(hasProtectedRule ? decide(other, withPath('lax', tests) ?? tests, `${list}.${nth}.lax`) : []),
   ];
 }
 
 /** Returns one rule, or a chain of rules if there are many tests. Each records for the next that its tests matched. */
 function chainTests(tests: readonly string[], first: string, chain: string, last: string): readonly string[] {
-  return (tests.length === 0 ? [[]] : splitIntoChunks(tests, mostTests)).map((part, step, { length }) => {
-    const soFar = step === 0 ? first : `var(txn.held) -m str ${chain}.${step}`;
-    const action = step === length - 1 ? last : `set-var(txn.held) str(${chain}.${step + 1})`;
-    return `http-request ${action} if { ${soFar} } ${part.join(' ')}`;
-  });
+  return (tests.length === 0 ? [[]] : splitIntoChunks(tests, maxTestsPerRule)).map(
+    (part, step, { length }) => {
+      const soFar = step === 0 ? first : `var(txn.held) -m str ${chain}.${step}`;
+      const action = step === length - 1 ? last : `set-var(txn.held) str(${chain}.${step + 1})`;
+      return `http-request ${action} if { ${soFar} } ${part.join(' ')}`;
+    },
+  );
 }
 
 /** Returns the expression that reads the outcome of the nth condition from a decision. */
@@ -230,16 +265,16 @@ function outcomeOf(variable: string, nth: number): string {
 
 interface ConnectionInput extends Pick<RoutingInput, 'listener' | 'wildcardLabels'> {
   /** Whether this listener terminates TLS, instead of passing it through to the server. */
-  readonly endsTls: boolean;
+  readonly terminatesTls: boolean;
 }
 
 /** Routes a connection by SNI. A connection with an unknown name is rejected. */
 export function connectionRules(input: ConnectionInput): readonly string[] {
-  const { listener, endsTls } = input;
+  const { listener, terminatesTls } = input;
   const when = 'tcp-request content';
   return [
-    ...(endsTls ? [] : ['tcp-request inspect-delay 5s', `${when} reject if !{ req.ssl_hello_type 1 }`]),
-    `${when} set-var(txn.asked) ${endsTls ? 'ssl_fc_sni' : 'req.ssl_sni'},lower,rtrim(.)`,
+    ...(terminatesTls ? [] : ['tcp-request inspect-delay 5s', `${when} reject if !{ req.ssl_hello_type 1 }`]),
+    `${when} set-var(txn.asked) ${terminatesTls ? 'ssl_fc_sni' : 'req.ssl_sni'},lower,rtrim(.)`,
     ...findHost(input, when, 'txn'),
     `${when} set-var(txn.to) ${lookUp(`str(p/${listener}/),concat(,txn.host,/)`)}`,
     ...chooseShare(when),
@@ -248,7 +283,7 @@ export function connectionRules(input: ConnectionInput): readonly string[] {
   ];
 }
 
-type Moment = 'http-request' | 'tcp-request session' | 'tcp-request content';
+type RulePhase = 'http-request' | 'tcp-request session' | 'tcp-request content';
 
 /**
  * Finds the listener that the SNI of a connection belongs to. Requests for another listener's hosts are rejected,
@@ -265,10 +300,10 @@ function rejectMisdirected(input: RoutingInput): readonly string[] {
 /** Sets the variable `host` to the most specific hostname in the map that matches the variable `asked`. */
 function findHost(
   { listener, wildcardLabels }: Pick<RoutingInput, 'listener' | 'wildcardLabels'>,
-  when: Moment,
+  when: RulePhase,
   scope: 'txn' | 'sess',
 ): readonly string[] {
-  const depths = [...new Set([...usualLabels, ...wildcardLabels])].toSorted((a, b) => b - a);
+  const depths = [...new Set([...defaultWildcardDepths, ...wildcardLabels])].toSorted((a, b) => b - a);
   const set = (name: string, value: string) => `${when} set-var(${scope}.${name}) ${value}`;
   const isUnknown = `if !{ var(${scope}.host) -m found }`;
   return [
@@ -287,13 +322,13 @@ function findHost(
 }
 
 /** Picks a backend by weight. If the map is replaced between two lookups, the first backend serves the request. */
-function chooseShare(when: Moment): readonly string[] {
+function chooseShare(when: RulePhase): readonly string[] {
   return [
     `${when} set-var(txn.parts) var(txn.to),field(1,:),bytes(1) if { var(txn.to) -m beg s }`,
     `${when} set-var(txn.number) rand(${shareParts}) if { var(txn.parts) -m found }`,
     `${when} set-var(txn.share) str(w/),concat(,txn.parts,/),concat(,txn.number),map_str(${mapFile},1) if { var(txn.parts) -m found }`,
     ...Array.from(
-      { length: mostShares },
+      { length: maxShares },
       (_, index) =>
         `${when} set-var(txn.to) var(txn.to),field(${index + 2},:) if { var(txn.share) -m str ${index + 1} }`,
     ),

@@ -1,14 +1,14 @@
-/** How requests use connections to servers, so that HTTP's rules hold when either side goes away. */
-import { forStreams } from './timeouts.ts';
+/** The directives that decide which requests may share a connection to a server, and when a request may be repeated. */
+import { streamTimeoutLine } from './timeouts.ts';
 
 /** The headers of a request or response must fit into one buffer. Some applications keep 20 kB in cookies. */
 export const headerBytes = 30_720;
 
 /** The directive of a backend with HTTP/2 servers. */
-export const forHttp2 = 'default-server proto h2';
+export const http2Line = 'default-server proto h2';
 
-/** The directive of such a backend whose servers take WebSockets only by HTTP/1.1. */
-export const forHttp1WebSockets = 'default-server ws h1';
+/** The directive of an HTTP/2 backend whose servers accept WebSockets only by HTTP/1.1. */
+export const http1WebSocketsLine = 'default-server ws h1';
 
 /** The directive of a backend that shares server connections for POST requests, too. */
 export const alwaysReuse = 'http-reuse always';
@@ -38,32 +38,34 @@ const isIdempotent = '{ method GET HEAD OPTIONS TRACE PUT DELETE }';
 const expectsContinue = '{ req.hdr(expect) -i 100-continue }';
 const isChunked = '{ req.fhdr(transfer-encoding) -m found }';
 const isFromHttp1 = '{ fc_http_major eq 1 }';
-const hasLogin = '{ req.fhdr(authorization) -i -m beg NTLM Negotiate Nego2 }';
+const hasConnectionAuth = '{ req.fhdr(authorization) -i -m beg NTLM Negotiate Nego2 }';
 /** The signature `NTLMSSP`, which Negotiate may wrap in SPNEGO. */
 const hasNtlmToken = '{ \'req.fhdr(authorization),word(2," "),b64dec,hex\' -m sub 4E544C4D53535000 }';
-const isAlone = '{ var(txn.alone) -m found }';
-const closeIfAlone = `http-request add-header connection close if ${isAlone}`;
-const noteLogin = `http-request set-var(sess.login,ifnotset) uuid if ${hasLogin}`;
+const needsOwnConnection = '{ var(txn.alone) -m found }';
+const closeOwnConnection = `http-request add-header connection close if ${needsOwnConnection}`;
+const noteLogin = `http-request set-var(sess.login,ifnotset) uuid if ${hasConnectionAuth}`;
 const usePoolOfLogin = 'http-request set-var(txn.alone,ifnotset) var(sess.login)';
 
 /** Adds the directives that every backend for requests needs to those of its route. */
 export function withConnectionRules(lines: readonly string[], hasServers: boolean): readonly string[] {
   const noRetry = `http-request disable-l7-retry if !${isIdempotent}`;
   // gRPC streams are slow by nature, and all calls are POSTs that must share connections.
-  if (lines.includes(forStreams))
+  if (lines.includes(streamTimeoutLine))
     return [noRetry, ...lines, '.if version_atleast(3.0)', noteLogin, usePoolOfLogin, '.endif'];
   // The connection is chosen after the filters, so that none can remove "Connection: close".
   return [noRetry, ...bufferBody, ...lines, ...(hasServers ? chooseConnection(lines) : [])];
 }
 
 /**
- * A body that arrives byte by byte would hold a server for hours. The wait would answer `Expect` itself, so it is
- * skipped there, and where the frontend allows a stream. Afterwards, any other request is complete unless it fills the
- * buffer. Headers count, because long ones leave room for only a short body.
+ * Buffers the body before a server gets the request, because a body that arrives byte by byte would hold the server for
+ * hours. Waiting makes HAProxy respond to `Expect: 100-continue` itself, so it is skipped for such requests, and for
+ * those that the frontend has marked with `txn.alone`. Afterwards, a request is complete unless it fills the buffer;
+ * one that may be incomplete gets a server connection of its own. Headers count towards that size, because long ones
+ * leave room for only a short body.
  */
 const bufferBody = [
   `http-request set-var(txn.alone) uuid if ${expectsContinue}`,
-  `http-request wait-for-body time 10s if !${isAlone}`,
+  `http-request wait-for-body time 10s if !${needsOwnConnection}`,
   // In a condition, `req.len` causes a warning for each backend.
   'http-request set-var(req.size) req.len',
   `http-request set-var(txn.alone) uuid if { var(req.size) -m int gt ${headerBytes * 0.75} } || ${isChunked}`,
@@ -88,16 +90,16 @@ function chooseConnection(lines: readonly string[]): readonly string[] {
     '.if version_atleast(3.0)',
     ...(lines.includes(alwaysReuse) ? [] : [`http-request set-var(txn.alone) uuid if !${isIdempotent}`]),
     // HTTP/2 has no "Connection: close", so these connections stay idle until HAProxy purges them.
-    ...(lines.includes(forHttp2) ? ['default-server pool-max-conn 64'] : []),
+    ...(lines.includes(http2Line) ? ['default-server pool-max-conn 64'] : []),
     noteLogin,
-    `http-request allow if !${isAlone} !{ var(sess.login) -m found }`,
+    `http-request allow if !${needsOwnConnection} !{ var(sess.login) -m found }`,
     `http-request unset-var(txn.alone) if { var(sess.login) -m found } ${isFromHttp1}`,
-    closeIfAlone,
+    closeOwnConnection,
     usePoolOfLogin,
     '.else',
-    `http-request set-var(txn.alone) uuid if ${hasLogin} !${hasNtlmToken}`,
-    `http-request unset-var(txn.alone) if ${hasLogin} ${hasNtlmToken} ${isFromHttp1}`,
-    closeIfAlone,
+    `http-request set-var(txn.alone) uuid if ${hasConnectionAuth} !${hasNtlmToken}`,
+    `http-request unset-var(txn.alone) if ${hasConnectionAuth} ${hasNtlmToken} ${isFromHttp1}`,
+    closeOwnConnection,
     '.endif',
   ];
 }

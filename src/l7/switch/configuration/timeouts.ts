@@ -3,20 +3,26 @@ import { splitIntoChunks } from '#base';
 
 /** The idle timeout of a gRPC stream. */
 const streamTimeout = '1h';
-/** The directive of a backend that has streams. */
-export const forStreams = `timeout server ${streamTimeout}`;
+/** The directive of a backend for gRPC streams. Other code also recognises such a backend by it. */
+export const streamTimeoutLine = `timeout server ${streamTimeout}`;
 
 /** The ACL for a request to any route of a namespace with a GRPCRoute on this port. */
-export const besideStreams = 'beside_streams';
-/** See `RouteMap`. All shares of a decision have the same tenant. */
+export const grpcNamespaceAcl = 'beside_streams';
+/**
+ * The short name of the request's namespace. `txn.to` has the form `BACKEND@TAG@TENANT`, and all backends of a decision
+ * have the same tenant.
+ */
 const tenantOfRequest = 'var(txn.to),field(3,@)';
 
-/** Defines `besideStreams` in a frontend. HAProxy 2.6 has one client timeout for all requests of a port. */
+/**
+ * Defines the ACL `grpcNamespaceAcl` in a frontend. Before 3.0, HAProxy cannot set the client timeout per request, so
+ * all requests of the port get the long one.
+ */
 export function declareStreams(tenants: readonly string[]): readonly string[] {
   if (tenants.length === 0) return [];
   return [
     ...splitIntoChunks(tenants, 50).map(
-      (part) => `acl ${besideStreams} ${tenantOfRequest} -m beg -- ${part.join(' ')}`,
+      (part) => `acl ${grpcNamespaceAcl} ${tenantOfRequest} -m beg -- ${part.join(' ')}`,
     ),
     '.if !version_atleast(3.0)',
     `timeout client ${streamTimeout}`,
@@ -24,10 +30,16 @@ export function declareStreams(tenants: readonly string[]): readonly string[] {
   ];
 }
 
-/** Counts the open requests without client timeouts, by tenant. It belongs into the backend `none`. */
+/**
+ * The stick table that counts the open requests without client timeouts, by namespace. It is declared in the backend
+ * `none`.
+ */
 export const untimedTable = 'stick-table type string len 16 size 100k expire 1m store conn_cur';
 
-/** The requests without client timeouts that one namespace may have open. Its clients could hold them for ever. */
+/**
+ * How many requests without client timeouts one namespace may have open. They are limited because its clients could
+ * hold them for ever.
+ */
 export function untimedQuota(maxConnections = 8000): number {
   return Math.ceil(maxConnections / 4);
 }
@@ -38,23 +50,25 @@ export function untimedQuota(maxConnections = 8000): number {
  */
 export function liftClientTimeouts({
   hasStreams,
-  mostUntimed,
+  maxUntimed,
 }: {
   readonly hasStreams: boolean;
-  readonly mostUntimed: number;
+  readonly maxUntimed: number;
 }): readonly string[] {
-  const asks = '{ var(txn.to) -m beg u }';
+  // The route map puts a `u` before the backend of a rule without timeouts.
+  const wantsNoTimeout = '{ var(txn.to) -m beg u }';
   const isGranted = '{ var(txn.untimed) -m found }';
   return [
-    `http-request track-sc1 ${tenantOfRequest} table none if ${asks}`,
-    `http-request set-var(txn.untimed) bool(true) if ${asks} { sc1_conn_cur le ${mostUntimed} }`,
-    `http-request set-var(txn.to) var(txn.to),bytes(1) if ${asks}`,
+    `http-request track-sc1 ${tenantOfRequest} table none if ${wantsNoTimeout}`,
+    `http-request set-var(txn.untimed) bool(true) if ${wantsNoTimeout} { sc1_conn_cur le ${maxUntimed} }`,
+    `http-request set-var(txn.to) var(txn.to),bytes(1) if ${wantsNoTimeout}`,
     '.if version_atleast(3.0)',
-    ...(hasStreams ? [`http-request set-timeout client ${streamTimeout} if ${besideStreams}`] : []),
+    ...(hasStreams ? [`http-request set-timeout client ${streamTimeout} if ${grpcNamespaceAcl}`] : []),
     `http-request set-timeout client ${foreverMs}ms if ${isGranted}`,
     '.endif',
-    // The backend does not wait for the body of a request that has its own server connection. HTTP/2 does not tell
-    // whether a body without a length follows, so the method decides.
+    // A request that may still be sending its body gets `txn.alone`: a server connection of its own, for which the
+    // backend does not wait for the body. HTTP/2 does not tell whether a body without a length follows, so the method
+    // decides.
     `http-request set-var(txn.length) req.fhdr(content-length) if ${isGranted}`,
     `http-request set-var(txn.alone) uuid if ${isGranted} !{ method GET HEAD OPTIONS DELETE } !{ req.body_len,sub(txn.length) ge 0 }`,
   ];
@@ -89,8 +103,8 @@ function parseDuration(text: string): number {
 }
 
 /** More would let one request multiply the load of a failing server. */
-const mostRetries = 10;
-const usualRetries = 3;
+const maxRetries = 10;
+const defaultRetries = 3;
 
 /**
  * Repeats a request after a failed connection, one of the listed statuses, or `backendRequest`. HAProxy has no limit for
@@ -105,7 +119,7 @@ export function formatRetries({
     parseDuration(text ?? ''),
   );
   const fitting = attemptMs === 0 ? 0 : Math.floor((totalMs || foreverMs) / attemptMs) - 1;
-  const count = Math.min(retry.attempts ?? usualRetries, mostRetries, fitting > 0 ? fitting : Infinity);
+  const count = Math.min(retry.attempts ?? defaultRetries, maxRetries, fitting > 0 ? fitting : Infinity);
   const causes = ['conn-failure', 'empty-response', ...(fitting > 0 ? ['response-timeout'] : [])];
   return [`retries ${count}`, `retry-on ${[...causes, ...new Set(retry.codes)].join(' ')}`];
 }

@@ -1,6 +1,6 @@
 import { compareText, isSameList } from '#base';
 import { hashText } from '../configuration/balancing.ts';
-import { leftOut, type BackendSection } from '../configuration/configuration.ts';
+import { omittedSectionLine, type BackendSection } from '../configuration/configuration.ts';
 import { formatIngressHeaders } from '../configuration/ingress-actions.ts';
 import type { Backend } from './backends.ts';
 
@@ -15,18 +15,26 @@ export interface BackendAllocation extends BackendSection {
   readonly name: string | undefined;
 }
 
-/** The spare sections for RealServers that are added later. Each costs 10 kB, and a reload takes longer with many. */
-const spares = { fewest: 16, share: 1 / 20 };
-export const fewestSlots = 8;
-/** Sections keep the slots of servers that have gone, which saves reloads, until this many are in sparse sections. */
-const mostSparseSlots = 16_384;
-/** Free sections stay, which saves reloads, until there are this many beyond the spare ones. */
-const mostSurplus = 256;
+/**
+ * How many free sections are kept in reserve, so that a new backend needs no reload: at least `min`, or this share of
+ * the used ones. Each costs 10 kB, and a reload takes longer with many.
+ */
+const reserve = { min: 16, share: 1 / 20 };
+/** A slot is a `server` line of a section. Its address can change without a reload, but the number of slots cannot. */
+export const minSlots = 8;
+/**
+ * Sections keep the slots of servers that have gone, which saves reloads. They shrink once the mostly empty sections
+ * together have more slots than this.
+ */
+const maxSparseSlots = 16_384;
+/** Free sections stay, which saves reloads, until there are this many beyond the reserve. */
+const maxSurplusSections = 256;
 
 /**
- * Assigns each backend a section. The existing sections suffice as long as new backends consist only of servers, and
+ * Assigns each backend a section. A new backend takes a free section that has the same directives and enough slots, and
  * HAProxy then needs no reload.
- * @param changing the numbers of the used sections that may change. `backends` may then lack those of the others.
+ * @param changing the numbers of the used sections that may change. `backends` need not contain the backends of the
+ * other sections.
  */
 export function allocateBackends(
   last: readonly BackendAllocation[],
@@ -42,78 +50,94 @@ export function allocateBackends(
     desired.delete(allocation.key);
     kept[number - 1] =
       backend === undefined
-        ? { ...allocation, ...nobody, slots: allocation.slots.map(() => undefined) }
-        : { ...allocation, ...ownerOf(backend), slots: slotsOf(backend, allocation.slots) };
+        ? { ...allocation, ...noBackend, slots: allocation.slots.map(() => undefined) }
+        : { ...allocation, ...backendFieldsOf(backend), slots: slotsOf(backend, allocation.slots) };
   }
   if (desired.size === 0 && last.length > 0) return kept;
   // A section that has only just become free may still have in-flight requests, so it is not reused yet.
   const free = [...last.keys()].filter((index) => last[index]?.key === undefined);
-  const homeless = [...desired.values()].filter((backend) => {
+  const unplaced = [...desired.values()].filter((backend) => {
     const fitting = free.findIndex((index) => fits(kept[index], backend));
     const [index] = fitting < 0 ? [] : free.splice(fitting, 1);
     const allocation = index === undefined ? undefined : kept[index];
     if (index === undefined || allocation === undefined) return true;
-    kept[index] = { ...allocation, ...ownerOf(backend), slots: slotsOf(backend, allocation.slots) };
+    kept[index] = { ...allocation, ...backendFieldsOf(backend), slots: slotsOf(backend, allocation.slots) };
     return false;
   });
-  if (homeless.length === 0 && last.length > 0) return kept;
+  if (unplaced.length === 0 && last.length > 0) return kept;
   // A reload is needed anyway, so free sections can be redefined.
   const unused = new Set(free);
   const allocations: BackendAllocation[] = kept.map((allocation, index) =>
     unused.has(index)
-      ? (occupy(homeless.shift()) ??
-        (isLeftOut(allocation) || ofIngresses.some((lines) => isSameList(lines, allocation.lines))
+      ? (newSectionFor(unplaced.shift()) ??
+        (isLeftOut(allocation) || ingressHeaderLines.some((lines) => isSameList(lines, allocation.lines))
           ? allocation
-          : spare))
+          : reserveSection))
       : allocation,
   );
-  allocations.push(...homeless.flatMap((backend) => occupy(backend) ?? []));
-  return withSpares(allocations);
+  allocations.push(...unplaced.flatMap((backend) => newSectionFor(backend) ?? []));
+  return withReserveSections(allocations);
 }
 
 /** Removes the free sections from HAProxy after many backends have gone. That takes a reload. */
 export function releaseSections(allocations: readonly BackendAllocation[]): readonly BackendAllocation[] {
-  const free = allocations.filter((one) => one.key === undefined && !isLeftOut(one));
-  if (free.length <= countSpares(allocations) + mostSurplus) return allocations;
+  const free = allocations.filter((section) => section.key === undefined && !isLeftOut(section));
+  if (free.length <= reserveSizeFor(allocations) + maxSurplusSections) return allocations;
   // In-flight requests stay in the old worker, so even a section that has only just become free can go.
-  return withSpares(allocations.map((one) => (one.key === undefined ? gap : one)));
-}
-
-/** The backends of Ingresses set headers, so they have spare sections of their own. */
-function withSpares(allocations: readonly BackendAllocation[]): readonly BackendAllocation[] {
-  const used = allocations.filter(({ key }) => key !== undefined);
-  const groups = Map.groupBy(
-    used,
-    ({ lines }) => ofIngresses.find((start) => start.every((line, at) => line === lines[at])) ?? spare.lines,
+  return withReserveSections(
+    allocations.map((section) => (section.key === undefined ? omittedSection : section)),
   );
-  const missing = [...new Map([[spare.lines, []], ...groups])].flatMap(([lines, own]) => {
-    const present = allocations.filter((one) => one.key === undefined && isSameList(one.lines, lines));
-    return Array.from({ length: countSpares(own) - present.length }, () => ({ ...spare, lines }));
-  });
-  return [...allocations.map((one) => (isLeftOut(one) ? (missing.shift() ?? one) : one)), ...missing];
-}
-
-const ofIngresses = [false, true].map(formatIngressHeaders);
-
-function countSpares(allocations: readonly BackendAllocation[]): number {
-  const used = allocations.filter(({ key }) => key !== undefined).length;
-  return Math.max(spares.fewest, Math.ceil(used * spares.share));
-}
-
-function isLeftOut({ lines }: BackendAllocation): boolean {
-  return lines[0] === leftOut;
 }
 
 /**
- * Gives the sections of a running HAProxy the servers of a state that needs a reload. Their number, directives and slot
- * counts stay. If the filters of a section are about to change, it follows its servers under their new key.
+ * Adds free sections up to the reserve. The backends of Ingresses have directives that set headers, so they have a
+ * reserve of their own.
+ */
+function withReserveSections(allocations: readonly BackendAllocation[]): readonly BackendAllocation[] {
+  const used = allocations.filter(({ key }) => key !== undefined);
+  const groups = Map.groupBy(
+    used,
+    ({ lines }) =>
+      ingressHeaderLines.find((start) => start.every((line, index) => line === lines[index])) ??
+      reserveSection.lines,
+  );
+  const missing = [...new Map([[reserveSection.lines, []], ...groups])].flatMap(([lines, usedSections]) => {
+    const present = allocations.filter(
+      (section) => section.key === undefined && isSameList(section.lines, lines),
+    );
+    return Array.from({ length: reserveSizeFor(usedSections) - present.length }, () => ({
+      ...reserveSection,
+      lines,
+    }));
+  });
+  return [
+    ...allocations.map((section) => (isLeftOut(section) ? (missing.shift() ?? section) : section)),
+    ...missing,
+  ];
+}
+
+const ingressHeaderLines = [false, true].map(formatIngressHeaders);
+
+function reserveSizeFor(allocations: readonly BackendAllocation[]): number {
+  const used = allocations.filter(({ key }) => key !== undefined).length;
+  return Math.max(reserve.min, Math.ceil(used * reserve.share));
+}
+
+function isLeftOut({ lines }: BackendAllocation): boolean {
+  return lines[0] === omittedSectionLine;
+}
+
+/**
+ * For a desired state that needs a reload, returns what the running HAProxy can get meanwhile: its sections with the
+ * new servers. Their numbers, directives and slot counts stay. A backend whose filters change gets a new key, so it is
+ * then found by its pool.
  */
 export function withServersOf(
   running: readonly BackendAllocation[],
   desired: readonly BackendAllocation[],
 ): readonly BackendAllocation[] {
-  const byKey = new Map(desired.map((one) => [one.key, one]));
-  const byServers = new Map(desired.map((one) => [one.pool, one]));
+  const byKey = new Map(desired.map((section) => [section.key, section]));
+  const byServers = new Map(desired.map((section) => [section.pool, section]));
   return running.map((old) => {
     const next = byKey.get(old.key) ?? (old.pool === undefined ? undefined : byServers.get(old.pool));
     if (old.key === undefined || next === undefined || next === old) return old;
@@ -125,29 +149,34 @@ export function withServersOf(
   });
 }
 
-/** Returns memory after many servers have gone. A section that hashes to its slots is never sparse. */
+/**
+ * Shrinks mostly empty sections to free memory after many servers have gone. A section that hashes to its slots is
+ * never that empty.
+ */
 export function shrinkSections(allocations: readonly BackendAllocation[]): readonly BackendAllocation[] {
   const serversOf = ({ slots }: BackendAllocation) => slots.filter((server) => server !== undefined);
   const sparse = allocations.filter(
-    (one) => one.slots.length > 2 * fewestSlots && serversOf(one).length <= one.slots.length / 4,
+    (section) => section.slots.length > 2 * minSlots && serversOf(section).length <= section.slots.length / 4,
   );
-  if (sparse.reduce((sum, { slots }) => sum + slots.length, 0) <= mostSparseSlots) return allocations;
+  if (sparse.reduce((sum, { slots }) => sum + slots.length, 0) <= maxSparseSlots) return allocations;
   const shrinking = new Set(sparse);
-  return allocations.map((one) =>
-    shrinking.has(one) ? { ...one, slots: assignSlots(spare.slots, serversOf(one)) } : one,
+  return allocations.map((section) =>
+    shrinking.has(section)
+      ? { ...section, slots: assignSlots(reserveSection.slots, serversOf(section)) }
+      : section,
   );
 }
 
 /** The slots of a new section. With hashing, at most half of them are used, which keeps collisions rare. */
 export function countSlots(servers: number, isHashed = false): number {
-  return 2 ** Math.ceil(Math.log2(Math.max(servers, fewestSlots))) * (isHashed ? 2 : 1);
+  return 2 ** Math.ceil(Math.log2(Math.max(servers, minSlots))) * (isHashed ? 2 : 1);
 }
 
-const nobody = { key: undefined, pool: undefined, name: undefined, weights: undefined };
-const spare: BackendAllocation = { ...nobody, lines: [], slots: emptySlots(fewestSlots) };
-const gap: BackendAllocation = { ...nobody, lines: [leftOut], slots: [] };
+const noBackend = { key: undefined, pool: undefined, name: undefined, weights: undefined };
+const reserveSection: BackendAllocation = { ...noBackend, lines: [], slots: emptySlots(minSlots) };
+const omittedSection: BackendAllocation = { ...noBackend, lines: [omittedSectionLine], slots: [] };
 
-function ownerOf({
+function backendFieldsOf({
   key,
   pool,
   name,
@@ -156,11 +185,11 @@ function ownerOf({
   return { key, pool, name, weights };
 }
 
-function occupy(backend: Backend | undefined): BackendAllocation | undefined {
+function newSectionFor(backend: Backend | undefined): BackendAllocation | undefined {
   if (backend === undefined) return undefined;
   // The first servers of an empty backend need no reload either.
-  const slots = slotsOf(backend, backend.pool === undefined ? [] : spare.slots);
-  return { ...ownerOf(backend), lines: backend.lines, slots };
+  const slots = slotsOf(backend, backend.pool === undefined ? [] : reserveSection.slots);
+  return { ...backendFieldsOf(backend), lines: backend.lines, slots };
 }
 
 function fits(allocation: BackendAllocation | undefined, backend: Backend): boolean {

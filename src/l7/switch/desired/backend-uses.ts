@@ -5,12 +5,15 @@ import {
   shrinkSections,
   type BackendAllocation,
 } from './backend-allocations.ts';
-import type { Backend, RuleName, WeighedBackend } from './backends.ts';
+import type { Backend, RuleName, WeightedBackend } from './backends.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 import { ServerQuota } from './server-quota.ts';
-import type { SwitchWorld } from './switch-world.ts';
+import type { SwitchObjects } from './switch-objects.ts';
 
-type Uses = Pick<DesiredSwitchState, 'allocations' | 'rules' | 'serving' | 'leaving' | 'limited'>;
+type UsedResources = Pick<
+  DesiredSwitchState,
+  'allocations' | 'rules' | 'serving' | 'leaving' | 'limitedNamespaces'
+>;
 type Drains = Tally<readonly [server: string, drainMs: number]>;
 
 /** Tracks which backends, rules and servers the matches use, and gives the backends their numbers. */
@@ -23,13 +26,13 @@ export class BackendUses {
   readonly #served = new Tally<true>();
   readonly #numbers = new Map<string, number>();
   readonly #quota: ServerQuota | undefined;
-  #last: Uses;
+  #last: UsedResources;
   #isNew = true;
 
   /** @param allocations those of the previous desired state */
   constructor(
     allocations: readonly BackendAllocation[],
-    { isUnlimited = false, quotas }: Pick<SwitchWorld, 'isUnlimited' | 'quotas'>,
+    { isUnlimited = false, quotas }: Pick<SwitchObjects, 'isUnlimited' | 'quotas'>,
   ) {
     this.#quota = isUnlimited ? undefined : new ServerQuota(quotas);
     this.#last = {
@@ -37,19 +40,19 @@ export class BackendUses {
       rules: new Map(),
       serving: new Map(),
       leaving: new Map(),
-      limited: new Map(),
+      limitedNamespaces: new Map(),
     };
     this.#index([], allocations);
   }
 
   /** Whether these are the last allocations, apart from their weights. */
-  isAt(allocations: readonly BackendAllocation[]): boolean {
+  hasAllocations(allocations: readonly BackendAllocation[]): boolean {
     const last = this.#last.allocations;
     return (
       last.length === allocations.length &&
-      last.every((one, at) => {
-        const other = allocations[at];
-        return one === other || (one.key === other?.key && one.slots === other?.slots);
+      last.every((allocation, index) => {
+        const other = allocations[index];
+        return allocation === other || (allocation.key === other?.key && allocation.slots === other?.slots);
       })
     );
   }
@@ -62,8 +65,12 @@ export class BackendUses {
     return this.#numbers.get(key) ?? 0;
   }
 
-  /** @param drainMs the drain timeout at the listener of the match */
-  count(outcome: readonly WeighedBackend[], drainMs: number, step: Step): void {
+  /**
+   * Adds or removes one use of the backends of a match.
+   * @param drainMs the drain timeout at the listener of the match
+   * @param step 1 to add, -1 to remove
+   */
+  count(outcome: readonly WeightedBackend[], drainMs: number, step: Step): void {
     for (const { backend, rule } of outcome) {
       const { key, servers, leaving = [] } = backend;
       this.#backends.count(key, backend, step);
@@ -75,8 +82,11 @@ export class BackendUses {
     }
   }
 
-  /** @param before the last allocations, with the weights that HAProxy has */
-  commit(before: readonly BackendAllocation[]): Uses {
+  /**
+   * Applies the counted changes, and allocates sections for the backends.
+   * @param before the last allocations, with the weights that HAProxy has
+   */
+  commit(before: readonly BackendAllocation[]): UsedResources {
     const last = this.#last;
     const quota = this.#quota;
     const touched = [...new Set([...this.#backends.commit().touched, ...(quota?.commit() ?? [])])];
@@ -90,10 +100,10 @@ export class BackendUses {
     this.#isNew = false;
     this.#last = {
       allocations,
-      limited: quota?.limited ?? last.limited,
-      rules: this.#rules.commit().hasOtherKeys ? new Map(this.#rules.values) : last.rules,
-      serving: this.#serving.commit().hasOtherKeys ? findLongest(this.#serving) : last.serving,
-      leaving: this.#leaving.commit().hasOtherKeys ? findLongest(this.#leaving) : last.leaving,
+      limitedNamespaces: quota?.limited ?? last.limitedNamespaces,
+      rules: this.#rules.commit().haveKeysChanged ? new Map(this.#rules.values) : last.rules,
+      serving: this.#serving.commit().haveKeysChanged ? findLongest(this.#serving) : last.serving,
+      leaving: this.#leaving.commit().haveKeysChanged ? findLongest(this.#leaving) : last.leaving,
     };
     return this.#last;
   }

@@ -23,20 +23,23 @@ import {
   type RequestPolicy,
 } from '../configuration/balancing.ts';
 import { formatBasicAuth } from '../configuration/basic-auth.ts';
-import { forConnections, type BackendSection } from '../configuration/configuration.ts';
+import { tcpModeLine, type BackendSection } from '../configuration/configuration.ts';
 import { formatAuthorizer } from '../configuration/external-auth.ts';
 import { formatFilters, type FilterContext } from '../configuration/filters.ts';
 import { formatActions, formatIngressHeaders } from '../configuration/ingress-actions.ts';
 import { formatLimits } from '../configuration/request-limits.ts';
-import { guardMark } from '../configuration/route-map.ts';
-import { forHttp1WebSockets, forHttp2 } from '../configuration/server-connections.ts';
-import { forStreams, formatRetries, formatTimeouts } from '../configuration/timeouts.ts';
+import { protectedMark } from '../configuration/route-map.ts';
+import { http1WebSocketsLine, http2Line } from '../configuration/server-connections.ts';
+import { streamTimeoutLine, formatRetries, formatTimeouts } from '../configuration/timeouts.ts';
 import { findTargetChanges, type TargetChanges } from './explain-filters.ts';
 
 /** Where requests go: to real servers, or to a response from the L7 switch itself. Equal keys mean equal backends. */
 export interface Backend {
   readonly key: string;
-  /** The key of its `FoundServers`. Backends that differ only in their directives share it, and their weights. */
+  /**
+   * The key of its `FoundServers`. Backends that differ only in their directives have the same pool, and share the
+   * weights of its servers.
+   */
   readonly pool?: string;
   /** The display name, such as `RealServer default/web:80`. It is empty for a handover to another listener. */
   readonly name: string;
@@ -53,13 +56,15 @@ export interface Backend {
   readonly hasStreams?: boolean;
   /** Servers that only clients with a cookie reach, and only until their drain is over. */
   readonly leaving?: readonly string[];
-  /** The id by which ExternalAuth filters find it. Such a backend gets no clients. */
+  /**
+   * Set for the backend of an authorization server: the id by which ExternalAuth filters find it. It gets no clients.
+   */
   readonly authorizer?: string;
   /** The rewrites and redirects among its directives, for `routes explain`. */
   readonly changes?: TargetChanges | undefined;
 }
 
-export interface WeighedBackend {
+export interface WeightedBackend {
   readonly backend: Backend;
   /** With 0, the backend gets only clients that have its cookie. */
   readonly weight: number;
@@ -75,8 +80,8 @@ export interface WeighedBackend {
   };
 }
 
-/** A share without the servers of its backend, whose weights change between translations. */
-export type NamedShare = Omit<WeighedBackend, 'backend'> & {
+/** One of the weighted backends of a rule, without its servers, whose weights change between translations. */
+export type NamedShare = Omit<WeightedBackend, 'backend'> & {
   readonly backend: Pick<Backend, 'name' | 'object' | 'changes'>;
 };
 
@@ -95,23 +100,24 @@ export interface RuleName {
 
 /**
  * Marks the backends of a rule as belonging to it.
- * @param isGuard whether the rule turns clients away
+ * @param isProtected whether the rule turns some clients away, for example by a login
  */
 export function withRule(
-  backends: readonly WeighedBackend[],
+  backends: readonly WeightedBackend[],
   object: ObjectRef & { readonly namespace: string },
   index: number,
-  isGuard = false,
-): readonly WeighedBackend[] {
+  isProtected = false,
+): readonly WeightedBackend[] {
   const { namespace } = object;
   const route = formatObjectRef(object);
-  const tag = (isGuard ? guardMark : '') + hash('sha256', `${route} ${index}`, 'base64url').slice(0, 8);
+  const tag =
+    (isProtected ? protectedMark : '') + hash('sha256', `${route} ${index}`, 'base64url').slice(0, 8);
   const tenant = hash('sha256', namespace, 'base64url').slice(0, 11);
   const rule = { object, route, index, tag, namespace, tenant };
   return backends.map(({ backend, weight }) => ({ backend, weight, rule }));
 }
 
-/** The listener of a rule. */
+/** What a rule's directives depend on beyond the rule: its listener, route and policy. */
 export interface RuleContext extends FilterContext {
   /** Whether the rule belongs to a GRPCRoute. */
   readonly isGrpc: boolean;
@@ -141,7 +147,7 @@ export interface FoundServers {
   readonly leaving: readonly string[];
   /** Whether the servers use HTTP/2 with prior knowledge. */
   readonly isHttp2?: boolean;
-  /** Whether they take WebSockets only by HTTP/1.1 all the same. */
+  /** Whether they accept WebSockets only by HTTP/1.1, although they use HTTP/2. */
   readonly needsHttp1WebSockets?: boolean;
   /** The directive for TLS to the servers, or undefined for plaintext. */
   readonly tls?: string | undefined;
@@ -159,36 +165,39 @@ export function weighBackends(
   rule: HttpRouteRule,
   context: RuleContext,
   serversOf: (index: number) => FoundServers | UnusableBackend,
-): readonly WeighedBackend[] {
+): readonly WeightedBackend[] {
   if (rule.actions?.basicAuth && context.passwords === undefined)
-    return [{ backend: answer(500, 'The passwords of this route cannot be used.', []), weight: 1 }];
+    return [{ backend: fixedResponse(500, 'The passwords of this route cannot be used.', []), weight: 1 }];
   const filters = listExternalAuth(rule);
   if (filters.length === 0) return shareRequests(rule, context, serversOf);
-  const asked = filters.flatMap((filter, index) => {
+  const authBackends = filters.flatMap((filter, index) => {
     const servers = context.authServers?.[index];
-    return typeof servers === 'object' ? [{ filter, backend: authorizerOf(servers) }] : [];
+    return typeof servers === 'object' ? [{ filter, backend: authBackendOf(servers) }] : [];
   });
-  if (asked.length < filters.length)
+  if (authBackends.length < filters.length)
     return [
-      { backend: answer(500, 'The authorization server of this route cannot be used.', []), weight: 1 },
+      {
+        backend: fixedResponse(500, 'The authorization server of this route cannot be used.', []),
+        weight: 1,
+      },
     ];
-  const authorizers = new Map(asked.map(({ filter, backend }) => [filter, backend.authorizer]));
+  const authorizers = new Map(authBackends.map(({ filter, backend }) => [filter, backend.authorizer]));
   return [
     ...shareRequests(rule, { ...context, authorizers }, serversOf),
-    ...asked.map(({ backend }) => ({ backend, weight: 0 })),
+    ...authBackends.map(({ backend }) => ({ backend, weight: 0 })),
   ];
 }
 
-function authorizerOf(found: FoundServers): Backend & { readonly authorizer: string } {
+function authBackendOf(found: FoundServers): Backend & { readonly authorizer: string } {
   const protocol = formatProtocol(found, found.isHttp2 === true);
-  const { id, lines: own } = formatAuthorizer([found.key, ...protocol].join('\n'));
-  const lines = [...own, ...protocol];
+  const { id, lines: authLines } = formatAuthorizer([found.key, ...protocol].join('\n'));
+  const lines = [...authLines, ...protocol];
   const servers = found.isDrained ? [] : found.servers;
-  return { ...ownServers(found), key: [found.key, ...lines].join('\n'), lines, servers, authorizer: id };
+  return { ...serverFieldsOf(found), key: [found.key, ...lines].join('\n'), lines, servers, authorizer: id };
 }
 
 function formatProtocol({ tls }: FoundServers, isHttp2: boolean): readonly string[] {
-  return [...(isHttp2 ? [forHttp2] : []), ...(tls === undefined ? [] : [isHttp2 ? `${tls} alpn h2` : tls])];
+  return [...(isHttp2 ? [http2Line] : []), ...(tls === undefined ? [] : [isHttp2 ? `${tls} alpn h2` : tls])];
 }
 
 export function isRedirect({ filters, actions }: HttpRouteRule): boolean {
@@ -220,19 +229,23 @@ function shareRequests(
   rule: HttpRouteRule,
   context: RuleContext,
   serversOf: (index: number) => FoundServers | UnusableBackend,
-): readonly WeighedBackend[] {
+): readonly WeightedBackend[] {
   const { filters, backendRefs, timeouts, retry, actions } = rule;
   const { isGrpc } = context;
   // gRPC clients map 503 to UNAVAILABLE, while 500 maps to no status that they know.
-  const missing = isGrpc ? 503 : 500;
-  const own = formatRule(rule, context);
+  const missingStatus = isGrpc ? 503 : 500;
+  const ruleLines = formatRule(rule, context);
   if (isRedirect(rule)) {
     const changes = findTargetChanges(filters, context.prefix, actions);
     return [
-      { backend: { key: own.join('\n'), name: 'a redirect', lines: own, servers: [], changes }, weight: 1 },
+      {
+        backend: { key: ruleLines.join('\n'), name: 'a redirect', lines: ruleLines, servers: [], changes },
+        weight: 1,
+      },
     ];
   }
-  // Without CORS, a browser would report a forbidden origin instead of the status.
+  // The L7 switch's own error responses get the CORS headers too. Without them, a browser would report a forbidden
+  // origin instead of the status.
   const corsOf = (some: typeof filters) =>
     formatFilters(
       some.filter(({ type }) => type === 'CORS'),
@@ -244,33 +257,34 @@ function shareRequests(
     const servers = serversOf(index);
     if (typeof servers === 'string')
       return {
-        backend: answer(missing, servers, [...cors, ...corsOf(ref.filters)]),
+        backend: fixedResponse(missingStatus, servers, [...cors, ...corsOf(ref.filters)]),
         weight,
         isDrained: false,
         isKept: false,
       };
     const { policy, scheme } = context;
     const isHttp2 = isGrpc || servers.isHttp2 === true;
-    // The cookie uses the name, because the key changes with the policy, which would break all sessions.
+    // The cookie is derived from the backend's name. Its key changes with the policy, which would break all sessions.
     const balancing = policy && formatBalancing(policy, { backend: servers.name, scheme });
     const lines = [
-      ...own,
+      ...ruleLines,
       ...formatFilters(ref.filters, context),
       ...formatTimeouts(timeouts),
       ...formatRetries({ retry, timeouts }),
       ...(balancing?.lines ?? []),
       ...formatProtocol(servers, isHttp2),
-      ...(servers.needsHttp1WebSockets === true && !isGrpc ? [forHttp1WebSockets] : []),
-      ...(isGrpc ? [forStreams] : []),
+      ...(servers.needsHttp1WebSockets === true && !isGrpc ? [http1WebSocketsLine] : []),
+      ...(isGrpc ? [streamTimeoutLine] : []),
     ];
     const key = [servers.key, ...lines].join('\n');
     const { isDrained } = servers;
     const { cookie, isHashed = false } = balancing ?? {};
-    // A backend without new requests is kept for its in-flight ones, unless its servers are leaving.
+    // A backend that gets no new requests stays configured with weight 0, for its in-flight requests and sessions. It
+    // goes if its servers are leaving and it has no cookie.
     const isKept = cookie !== undefined || servers.leaving.length === 0;
     const changes = findTargetChanges([...filters, ...ref.filters], context.prefix, actions);
     return {
-      backend: { ...ownServers(servers), key, lines, cookie, isHashed, hasStreams: isGrpc, changes },
+      backend: { ...serverFieldsOf(servers), key, lines, cookie, isHashed, hasStreams: isGrpc, changes },
       weight,
       isDrained,
       isKept,
@@ -280,15 +294,18 @@ function shareRequests(
   // Servers that a user has drained give their share to the others, and keep the clients that have their cookie.
   const serving = weighed.filter(({ isDrained }) => !isDrained);
   const kept = found
-    .filter((one) => !serving.includes(one) && one.isKept)
+    .filter((share) => !serving.includes(share) && share.isKept)
     .map(({ backend }) => ({ backend, weight: 0 }));
   if (serving.length > 0) return [...serving, ...kept];
   return weighed.length > 0
     ? [
-        { backend: answer(503, 'All servers of this route are drained.', [drainedTag, ...cors]), weight: 1 },
+        {
+          backend: fixedResponse(503, 'All servers of this route are drained.', [drainedTag, ...cors]),
+          weight: 1,
+        },
         ...kept,
       ]
-    : [{ backend: answer(missing, 'This route has no backend.', cors), weight: 1 }, ...kept];
+    : [{ backend: fixedResponse(missingStatus, 'This route has no backend.', cors), weight: 1 }, ...kept];
 }
 
 /**
@@ -299,13 +316,13 @@ export function weighConnections(
   backendRefs: readonly { readonly weight: number }[],
   { policy, allowList, denyList }: Pick<RuleContext, 'policy' | 'allowList' | 'denyList'>,
   serversOf: (index: number) => FoundServers | UnusableBackend,
-): readonly WeighedBackend[] {
+): readonly WeightedBackend[] {
   const found = backendRefs.flatMap((ref, index) => {
     const { weight } = ref;
     const servers = serversOf(index);
-    if (typeof servers === 'string') return [{ backend: rejection, weight }];
+    if (typeof servers === 'string') return [{ backend: rejectingBackend, weight }];
     const lines = [
-      forConnections,
+      tcpModeLine,
       ...(allowList ? formatAllowedConnections(allowList) : []),
       ...(denyList ? formatDeniedConnections(denyList) : []),
       ...formatConnectionBalancing(policy),
@@ -313,24 +330,26 @@ export function weighConnections(
     ];
     const key = [servers.key, ...lines].join('\n');
     if (servers.isDrained && servers.leaving.length > 0) return [];
-    return [{ backend: { ...ownServers(servers), key, lines }, weight: servers.isDrained ? 0 : weight }];
+    return [{ backend: { ...serverFieldsOf(servers), key, lines }, weight: servers.isDrained ? 0 : weight }];
   });
-  return found.some(({ weight }) => weight > 0) ? found : [{ backend: rejection, weight: 1 }, ...found];
+  return found.some(({ weight }) => weight > 0)
+    ? found
+    : [{ backend: rejectingBackend, weight: 1 }, ...found];
 }
 
-function ownServers(found: FoundServers): Omit<Backend, 'key' | 'lines'> {
+function serverFieldsOf(found: FoundServers): Omit<Backend, 'key' | 'lines'> {
   const { key: pool, name, object, servers, weights, leaving } = found;
   return { pool, name, object, servers, weights, leaving };
 }
 
-const rejection: Backend = {
+const rejectingBackend: Backend = {
   key: 'refusal',
   name: 'no server',
-  lines: [forConnections, 'tcp-request content reject'],
+  lines: [tcpModeLine, 'tcp-request content reject'],
   servers: [],
 };
 
-function answer(status: number, text: string, cors: readonly string[]): Backend {
+function fixedResponse(status: number, text: string, cors: readonly string[]): Backend {
   const line = `http-request return status ${status} content-type text/plain string "${text}\\n"`;
   const lines = [...cors, line];
   return { key: lines.join('\n'), name: `status ${status}`, lines, servers: [] };

@@ -1,14 +1,15 @@
 import type { Canary, HttpRouteRule } from '#api';
 import type { RouteMatch } from '../routes/route-match.ts';
 import { divideFinely, shareParts } from '../routes/share.ts';
-import type { FoundServers, UnusableBackend, WeighedBackend } from './backends.ts';
+import type { FoundServers, UnusableBackend, WeightedBackend } from './backends.ts';
 
-type Outcome = readonly WeighedBackend[];
+/** The weighted backends that get the requests of a match. */
+type Outcome = readonly WeightedBackend[];
 export type Variant = Pick<RouteMatch<Outcome>, 'variant' | 'outcome'>;
 
 /**
- * Divides the requests of a rule between its main backend and its canary. Weights and pods change only the outcomes,
- * because other conditions would need a reload.
+ * Divides the requests of a rule between its main backend and its canary. The conditions are the same whatever the
+ * weights and pods are, and only their outcomes change, because a change of conditions needs a reload.
  * @param servers those of the canary
  * @param weigh returns the outcome of the rule with other weights
  * @returns the variants in their order. The last has no condition.
@@ -32,6 +33,8 @@ export function splitForCanary(
     outcome: giveCanary(isForCanary ? shareParts : 0),
   }));
   if (total === shareParts) return [...tested, { outcome: giveCanary(weight) }];
+  // A split has only `shareParts` steps. For a finer weight, one in `shareParts` requests is drawn at random and gets a
+  // split of its own.
   const { drawn, usual } = divideFinely(weight / total);
   return [
     ...tested,

@@ -1,4 +1,4 @@
-import { guardMark, listTables } from '../configuration/route-map.ts';
+import { protectedMark, listTables } from '../configuration/route-map.ts';
 import { divideParts, shareParts } from '../routes/share.ts';
 import type { Condition } from '../routes/route-match.ts';
 import { describePathKey, type Decision, type HostTable } from '../routes/route-table.ts';
@@ -24,9 +24,12 @@ function describePort(port: number, tables: readonly HostTable<readonly NamedSha
       .toSorted((a, b) => (a.path < b.path ? -1 : 1))
       .flatMap(({ path, decision }) => {
         const prefix = `port ${port} ${host}${path}`;
-        const lines = describeDecision(prefix, decision, (shares) => !isInside(shares));
-        const guards = decision.byLength ? describeDecision(prefix, decision.byLength, isGuard) : [];
-        return [...guards.filter((line) => !lines.includes(line)), ...lines];
+        const lines = describeDecision(prefix, decision, (shares) => !isHandOver(shares));
+        // The second decision of an Ingress's path, by the longest match, applies only if its rule is protected.
+        const protectedLines = decision.byLength
+          ? describeDecision(prefix, decision.byLength, isProtectedOutcome)
+          : [];
+        return [...protectedLines.filter((line) => !lines.includes(line)), ...lines];
       }),
   );
 }
@@ -47,12 +50,13 @@ function describeDecision(
   ];
 }
 
-export function isGuard(shares: readonly NamedShare[]): boolean {
-  return shares.some(({ rule }) => rule?.tag.startsWith(guardMark));
+/** Whether the backends belong to a protected rule, which turns some clients away, for example by a login. */
+export function isProtectedOutcome(shares: readonly NamedShare[]): boolean {
+  return shares.some(({ rule }) => rule?.tag.startsWith(protectedMark));
 }
 
 /** Whether the backends only hand over to another listener, which describes its own routes. */
-function isInside(shares: readonly NamedShare[]): boolean {
+function isHandOver(shares: readonly NamedShare[]): boolean {
   return shares.every(({ backend }) => backend.name === '');
 }
 

@@ -10,15 +10,16 @@ import type { BackendAllocation } from './backend-allocations.ts';
 import type { NameUse } from './named-servers.ts';
 import type { RoutedPort } from './port-layers.ts';
 import type { BackendCheck } from './server-choice.ts';
-import type { WeighedPool } from './weighed-pools.ts';
+import type { WeightedPool } from './weighted-pools.ts';
 
 /** The desired state of HAProxy. Most parts keep their identity while they do not change. */
 export interface DesiredSwitchState {
   readonly configuration: Configuration;
   /** The map of all routes, in no particular order. */
   readonly rows: readonly MapRow<readonly NamedShare[]>[];
-  /** The rules by their tags in the entries. */
+  /** The rules by their tags, the short names that the entries of the map use. */
   readonly rules: ReadonlyMap<string, RuleName>;
+  /** The backend sections of HAProxy, and the backend that occupies each. */
   readonly allocations: readonly BackendAllocation[];
   /** The certificates and their keys in PEM, by `NAMESPACE/SECRET`. */
   readonly certificates: ReadonlyMap<string, string>;
@@ -35,14 +36,18 @@ export interface DesiredSwitchState {
   /** The backends of HTTP routes whose servers use HTTP/2. */
   readonly http2Backends: readonly Pick<FoundServers, 'name' | 'servers' | 'tls'>[];
   /** The servers that have load-based weights. */
-  readonly pools: readonly WeighedPool[];
+  readonly pools: readonly WeightedPool[];
   /** The drain timeout of each serving server, in milliseconds, by `198.51.100.11:8080`. */
   readonly serving: ReadonlyMap<string, number>;
   /** The drain timeout of each server that is leaving and still serves clients with a cookie. */
   readonly leaving: ReadonlyMap<string, number>;
-  /** The namespaces with too many servers, and the most that each of their backends gets. */
-  readonly limited: ReadonlyMap<string, number>;
-  readonly refusals: readonly Rejection[];
+  /**
+   * The namespaces that exceed their quota of servers, each with the number of servers to which its backends are
+   * limited.
+   */
+  readonly limitedNamespaces: ReadonlyMap<string, number>;
+  /** The problems of objects that the translation has found. */
+  readonly rejections: readonly Rejection[];
 }
 
 export interface UsedCertificate extends Certificate {
@@ -50,7 +55,10 @@ export interface UsedCertificate extends Certificate {
   readonly usedFor: readonly (string | undefined)[];
 }
 
-/** @param needs what its routes need beyond the usual rules */
+/**
+ * Converts a frontend into the settings from which its configuration is formatted.
+ * @param needs the settings that follow from its routes
+ */
 export function describeListener(
   {
     name,
@@ -90,13 +98,15 @@ function describeTls(certificates: NonNullable<RoutedPort['certificates']>): Lis
   const ordered = [...certificates].toSorted(
     ([a], [b]) => Number(b === '*') - Number(a === '*') || compareText(a, b),
   );
-  const withOwn = ordered.flatMap(([name, own]) => (own.length === 0 || name.startsWith('*') ? [] : [name]));
+  const exactHostsWithCertificates = ordered.flatMap(([name, served]) =>
+    served.length === 0 || name.startsWith('*') ? [] : [name],
+  );
   return {
-    certificates: ordered.flatMap(([listener, own]) =>
-      own.map(({ file, hostNames }) => ({
+    certificates: ordered.flatMap(([listener, served]) =>
+      served.map(({ file, hostNames }) => ({
         file,
         hostNames: hostNames.filter((name) => listenerOf(name, names) === listener),
-        except: withOwn.filter(
+        except: exactHostsWithCertificates.filter(
           (name) => name !== listener && hostNames.includes(name.replace(/^[^.]+/, '*')),
         ),
       })),

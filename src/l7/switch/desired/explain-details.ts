@@ -12,6 +12,7 @@ export interface ExplainedDetails {
   readonly canary?: string;
 }
 
+/** Reads the details from the first backend of the rule, because all of them carry the same. */
 export function explainDetails([first]: readonly NamedShare[]): ExplainedDetails {
   const { rateLimit, maxBodyBytes, canary } = first?.details ?? {};
   return {

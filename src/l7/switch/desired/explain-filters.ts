@@ -31,18 +31,21 @@ export interface ExplainedTarget {
   readonly redirect?: string;
 }
 
-/** Returns undefined if no filter changes the target. @param prefix the matched one */
+/**
+ * Returns undefined if no filter changes the target.
+ * @param prefix the path prefix that the rule has matched
+ */
 export function findTargetChanges(
   all: readonly HttpRouteFilter[],
   prefix: string,
   actions: IngressActions = {},
 ): TargetChanges | undefined {
   const filters = all.filter(({ urlRewrite, requestRedirect }) => urlRewrite ?? requestRedirect);
-  const isOfPrefix = filters.some(
+  const replacesPrefix = filters.some(
     ({ urlRewrite, requestRedirect }) => (urlRewrite ?? requestRedirect)?.path?.type === 'ReplacePrefixMatch',
   );
   if (actions.rewrite ?? actions.redirect) return { filters, segments: 0, actions };
-  return filters.length === 0 ? undefined : { filters, segments: isOfPrefix ? countSegments(prefix) : 0 };
+  return filters.length === 0 ? undefined : { filters, segments: replacesPrefix ? countSegments(prefix) : 0 };
 }
 
 const standardPort = { http: 80, https: 443 } as const;
@@ -58,9 +61,10 @@ export function explainTarget(
     host = change?.hostname ?? host;
     if (change?.path !== undefined) path = changePath(path, change.path, segments);
     if (requestRedirect === undefined) continue;
-    const { statusCode, scheme: asked } = requestRedirect;
-    const scheme = asked ?? target.scheme;
-    const port = requestRedirect.port ?? (asked === undefined ? target.port : standardPort[asked]);
+    const { statusCode, scheme: requestedScheme } = requestRedirect;
+    const scheme = requestedScheme ?? target.scheme;
+    const port =
+      requestRedirect.port ?? (requestedScheme === undefined ? target.port : standardPort[requestedScheme]);
     const suffix = port === standardPort[scheme] ? '' : `:${port}`;
     return { redirect: `${statusCode} ${scheme}://${host}${suffix}${path}${query}` };
   }

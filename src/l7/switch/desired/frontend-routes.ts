@@ -4,11 +4,11 @@ import { listenerOf } from '../routes/listener-hosts.ts';
 import { decide, type TableEdit } from '../routes/route-table.ts';
 import { Tally, type Step } from '../routes/tally.ts';
 import type { BackendUses } from './backend-uses.ts';
-import type { WeighedBackend } from './backends.ts';
+import type { WeightedBackend } from './backends.ts';
 import { describeListener } from './desired-state.ts';
 import type { Matches, RoutedPort } from './port-layers.ts';
 
-type Outcome = readonly WeighedBackend[];
+type Outcome = readonly WeightedBackend[];
 
 /**
  * Puts the tables of the listeners of one frontend into the map. A request belongs to one listener by its host, and
@@ -20,9 +20,11 @@ export class FrontendRoutes {
   readonly #map: RouteMap<Outcome>;
   readonly #uses: BackendUses;
   /** The hostnames of its listeners, or undefined if it has only one. */
-  readonly #names: ReadonlySet<string> | undefined;
+  readonly #listenerHostnames: ReadonlySet<string> | undefined;
+  /** The depths of the frontend's wildcard hosts, such as 2 for `*.example.org`. */
   readonly #wildcardLabels = new Tally<number>();
-  readonly #streams = new Tally<string>();
+  /** The short names of the namespaces that have gRPC backends here. */
+  readonly #grpcTenants = new Tally<string>();
   #listener: Listener | undefined;
 
   constructor(
@@ -34,22 +36,27 @@ export class FrontendRoutes {
     this.#number = number;
     this.#map = map;
     this.#uses = uses;
-    this.#names = port.handOvers.size < 2 ? undefined : new Set(port.handOvers.keys());
-    // A listener without routes still claims its hosts, so that no less specific listener responds for them.
-    for (const host of this.#names ?? []) this.#countHost(host, host, 1);
+    this.#listenerHostnames = port.handOvers.size < 2 ? undefined : new Set(port.handOvers.keys());
+    // A listener without routes still gets an entry for its hostname, so that no less specific listener responds for
+    // its hosts.
+    for (const host of this.#listenerHostnames ?? []) this.#countHost(host, host, 1);
   }
 
+  /** Adds (`step` 1) or removes (-1) what these matches use: their backends, and the long timeouts of gRPC. */
   count(matches: Matches, step: Step): void {
     for (const { outcome } of matches) {
       this.#uses.count(outcome, this.port.drainMs, step);
       const tenant = outcome.find(({ backend }) => backend.hasStreams === true)?.rule?.tenant;
-      if (tenant !== undefined) this.#streams.count(tenant, tenant, step);
+      if (tenant !== undefined) this.#grpcTenants.count(tenant, tenant, step);
     }
   }
 
-  /** @param hostname that of the listener with the changed table */
+  /**
+   * Applies the changes of a listener's table to the map.
+   * @param hostname that of the listener with the changed table
+   */
   edit(hostname: string, edits: readonly TableEdit<Outcome>[]): void {
-    const names = this.#names;
+    const names = this.#listenerHostnames;
     for (const { host, path, matches } of edits) {
       if (names !== undefined && listenerOf(host, names) !== hostname) continue;
       const place = { listener: this.#number, host, path };
@@ -60,20 +67,22 @@ export class FrontendRoutes {
     }
   }
 
-  /** The result keeps its identity unless it changes. */
+  /** Returns the settings of the frontend. The result is the same object as before unless they have changed. */
   commit(): Listener {
-    const isChanged = [this.#wildcardLabels.commit(), this.#streams.commit()].some((one) => one.hasOtherKeys);
+    const isChanged = [this.#wildcardLabels.commit(), this.#grpcTenants.commit()].some(
+      (result) => result.haveKeysChanged,
+    );
     if (this.#listener === undefined || isChanged)
       this.#listener = describeListener(this.port, {
         wildcardLabels: [...this.#wildcardLabels.values.values()].toSorted((a, b) => a - b),
-        streamTenants: [...this.#streams.values.keys()].toSorted(),
+        streamTenants: [...this.#grpcTenants.values.keys()].toSorted(),
       });
     return this.#listener;
   }
 
   #countHost(host: string, hostname: string, step: Step): void {
     const place = { listener: this.#number, host };
-    if (step > 0) this.#map.addHost(place, this.#names && hostname);
+    if (step > 0) this.#map.addHost(place, this.#listenerHostnames && hostname);
     else this.#map.remove(place);
     if (!host.startsWith('*.')) return;
     const labels = host.split('.').length - 1;

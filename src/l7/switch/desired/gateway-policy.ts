@@ -14,9 +14,9 @@ export function requestPolicyOf(
   policyBy: (key: string) => BalancingPolicyResource | undefined,
 ): RequestPolicy | undefined {
   const found = findPolicies([gateway, gatewayClass], policyBy);
-  const [nearest] = found;
-  if (nearest === undefined) return undefined;
-  const source = found.find(({ spec }) => spec.requests !== undefined) ?? nearest;
+  const [primary] = found;
+  if (primary === undefined) return undefined;
+  const source = found.find(({ spec }) => spec.requests !== undefined) ?? primary;
   const { namespace, name, uid = `${namespace}-${name}` } = source.metadata;
   const fields = requestFields.flatMap((field) => {
     const value = found.find(({ spec }) => spec[field] !== undefined)?.spec[field];
@@ -24,7 +24,7 @@ export function requestPolicyOf(
   });
   return {
     id: found.map(({ metadata }) => objectKey(metadata)).join(' and '),
-    object: objectRefOf(nearest),
+    object: objectRefOf(primary),
     cookieKey: uid.replaceAll('.', '_'),
     spec: Object.fromEntries(fields),
   };
@@ -33,17 +33,15 @@ export function requestPolicyOf(
 /** Returns the senders of the PROXY protocol in a policy, or undefined if it has none or they are rejected. */
 export function findProxySenders(
   policy: RequestPolicy | undefined,
-  surroundings: ClusterNetworkContext,
+  context: ClusterNetworkContext,
 ): readonly Cidr[] | undefined {
   const senders = policy?.spec.requests?.proxyProtocolFrom ?? [];
-  return senders.length === 0 || rejectProxySenders(senders, surroundings) !== undefined
-    ? undefined
-    : senders;
+  return senders.length === 0 || rejectProxySenders(senders, context) !== undefined ? undefined : senders;
 }
 
 /**
- * Turns the session cookie on. Its key belongs to the Gateway, because the Ingresses of one host and Service would
- * otherwise overwrite each other's cookie.
+ * Turns the session cookie on, for an Ingress that asks for affinity. The cookie's key is derived from the Gateway and
+ * not from the Ingress, because the Ingresses of one host and Service would otherwise overwrite each other's cookie.
  */
 export function withSessions(
   policy: RequestPolicy | undefined,

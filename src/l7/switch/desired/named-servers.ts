@@ -1,7 +1,7 @@
 import type { ObjectRef } from '#api';
 import { ipFamily, objectKey, type IpAddress } from '#base';
 import { dnsBackendKey } from '#cluster';
-import type { Endpoints, FoundBackend, SwitchWorld } from './switch-world.ts';
+import type { Endpoints, FoundBackend, SwitchObjects } from './switch-objects.ts';
 
 /** A backend's use of a DNS name. */
 export interface NameUse {
@@ -10,19 +10,22 @@ export interface NameUse {
   readonly addresses: readonly IpAddress[] | undefined;
   readonly object: ObjectRef;
   readonly port: number;
-  /** The addresses that get no requests, because its namespace may not use them. */
+  /** The addresses that get no requests, because the backend's namespace may not use them as servers. */
   readonly missed: readonly IpAddress[];
 }
 
-/** Whoever controls a name chooses its addresses, so each must pass the rule for static servers. */
+/**
+ * Turns the addresses of a DNS name into servers. Whoever controls a name chooses its addresses, so each must pass the
+ * same check (`mayServe`) as an address that a user writes.
+ */
 export function findNamedServers(
   { ref, port: { port } }: FoundBackend,
   { name, addresses }: Pick<NameUse, 'name' | 'addresses'>,
-  world: Pick<SwitchWorld, 'mayServe'>,
+  objects: Pick<SwitchObjects, 'mayServe'>,
 ): { readonly endpoints: Endpoints; readonly use: NameUse } {
   const { namespace } = ref;
   const object = { kind: ref.isHost === true ? 'Host' : 'Service', namespace, name: ref.name };
-  const allowed = addresses?.filter((ip) => world.mayServe(namespace, { ip, port })) ?? [];
+  const allowed = addresses?.filter((ip) => objects.mayServe(namespace, { ip, port })) ?? [];
   const rejected = addresses?.filter((ip) => !allowed.includes(ip)) ?? [];
   // A server with an address of each family must not count twice.
   const [family] = allowed.map(ipFamily).toSorted();
@@ -39,13 +42,13 @@ export function backendNameOf({ object, port }: Pick<NameUse, 'object' | 'port'>
   return `${object.kind} ${objectKey(object)}:${port}`;
 }
 
-/** Names the backend in each problem. */
+/** Returns a problem for each backend whose DNS name has no address, or addresses that it may not use. */
 export function listNameProblems(
   names: readonly NameUse[],
 ): readonly { readonly object: string; readonly message: string }[] {
   return names.flatMap((use) => {
     const message = describeProblem(use, use.missed.join(', '));
-    return message === undefined ? [] : { object: formatUser(use), message };
+    return message === undefined ? [] : { object: formatBackend(use), message };
   });
 }
 
@@ -56,20 +59,20 @@ export function reportNameProblems(names: readonly NameUse[]): readonly (readonl
       use.missed.length === use.addresses?.length ? describeProblem(use, 'an address') : undefined;
     return problem === undefined
       ? []
-      : [[dnsBackendKey(use.object, use.port), `${formatUser(use)}: ${problem}`] as const];
+      : [[dnsBackendKey(use.object, use.port), `${formatBackend(use)}: ${problem}`] as const];
   });
 }
 
-const formatUser = ({ object }: NameUse): string => `${object.kind} ${objectKey(object)}`;
+const formatBackend = ({ object }: NameUse): string => `${object.kind} ${objectKey(object)}`;
 
 function describeProblem(
   { name, addresses, object, port, missed }: NameUse,
-  what: string,
+  addressText: string,
 ): string | undefined {
   const start = `${name} resolves to`;
   if (missed.length === 0) return addresses?.length === 0 ? `${start} no address.` : undefined;
   return (
-    `${start} ${what}, which namespace ${object.namespace} may not use on port ${port}. A server must lie in the ` +
+    `${start} ${addressText}, which namespace ${object.namespace} may not use on port ${port}. A server must lie in the ` +
     'realServerCIDRs of an AddressPool, and must be no reserved address or control port.'
   );
 }

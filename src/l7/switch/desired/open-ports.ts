@@ -1,4 +1,7 @@
-/** What the desired state takes from Gateways, their policies and their certificates, apart from any route. */
+/**
+ * Computes the part of the desired state that does not depend on routes: the frontends and certificates of the
+ * Gateways' ports.
+ */
 import type { Certificate } from '#api';
 import { formatCidr, objectKey, type Cidr } from '#base';
 import { lastGoodSentence, type GatewayListener, type GatewayRecord } from '#cluster';
@@ -21,11 +24,11 @@ import { joinCertificates, shareCertificates } from '../configuration/certificat
 import type { UsedCertificate } from './desired-state.ts';
 import { requestPolicyOf } from './gateway-policy.ts';
 import { layOutPort, type ListenerMode, type PortListener, type RoutedPort } from './port-layers.ts';
-import type { Caller } from './server-finder.ts';
-import type { BoundPort, SwitchWorld } from './switch-world.ts';
+import type { ListenerContext } from './server-finder.ts';
+import type { BoundPort, SwitchObjects } from './switch-objects.ts';
 
 export interface RejectedCertificate {
-  /** The end of a sentence about the certificate. */
+  /** The reason, as text that continues "The certificate of Secret …". */
   readonly why: string;
   /** The certificate that is served instead. */
   readonly lastGood?: Certificate | undefined;
@@ -37,11 +40,14 @@ export function describeRejectedCertificate(secret: string, { why, lastGood }: R
 }
 
 /** A listener of a Gateway on one port. */
-export interface OpenListener extends PortListener, Caller {
+export interface OpenListener extends PortListener, ListenerContext {
   readonly gateway: GatewayRecord;
   readonly listener: GatewayListener;
-  /** Set for the part of an HTTPS listener that passes the host of this route through. */
-  readonly passed?: IngressRoute;
+  /**
+   * Set for an Ingress with `ssl-passthrough`. This is then a listener of its own for the host of that route, split off
+   * from an HTTPS listener.
+   */
+  readonly passthroughRoute?: IngressRoute;
 }
 
 export interface OpenPorts {
@@ -54,15 +60,15 @@ export interface OpenPorts {
   readonly caCertificates: ReadonlyMap<string, string>;
 }
 
-/** @param refusedCertificates by `NAMESPACE/SECRET` */
+/** @param rejectedCertificates by `NAMESPACE/SECRET` */
 export function openPorts(
-  world: SwitchWorld,
+  objects: SwitchObjects,
   rejectedCertificates: ReadonlyMap<string, RejectedCertificate>,
 ): OpenPorts {
   const secrets = new Map<string, UsedCertificate>();
-  const use = (file: string, hostnames: UsedCertificate['usedFor']): Certificate | undefined => {
-    const refused = rejectedCertificates.get(file);
-    const certificate = refused === undefined ? world.certificate(file) : refused.lastGood;
+  const useCertificate = (file: string, hostnames: UsedCertificate['usedFor']): Certificate | undefined => {
+    const rejected = rejectedCertificates.get(file);
+    const certificate = rejected === undefined ? objects.certificate(file) : rejected.lastGood;
     if (certificate !== undefined)
       secrets.set(file, { ...certificate, usedFor: [...(secrets.get(file)?.usedFor ?? []), ...hostnames] });
     return certificate;
@@ -70,8 +76,8 @@ export function openPorts(
   const caCertificates = new Map<string, string>();
   /** Returns undefined if there is no usable CA certificate. */
   const useAuthorities = (gateway: GatewayRecord, listener: GatewayListener): string | undefined => {
-    const pem = clientCasOf(gateway, listener, world)
-      .map((key) => world.caCertificates(key) ?? '')
+    const pem = clientCasOf(gateway, listener, objects)
+      .map((key) => objects.caCertificates(key) ?? '')
       .join('');
     if (pem === '') return undefined;
     const file = caCertificatesFile(pem);
@@ -79,17 +85,18 @@ export function openPorts(
     return file;
   };
   const open = (gateway: GatewayRecord, listener: GatewayListener): OpenListener => {
-    const usable = secretsOf(gateway, listener, world).flatMap((file) => {
-      const certificate = use(file, [listener.hostname]);
+    const usable = secretsOf(gateway, listener, objects).flatMap((file) => {
+      const certificate = useCertificate(file, [listener.hostname]);
       return certificate === undefined ? [] : [{ file, hostNames: certificate.hostNames }];
     });
-    const ofIngresses = [...ingressSecretsOf(gateway, listener, world)].flatMap(([file, hostNames]) =>
-      use(file, hostNames) === undefined ? [] : [{ file, hostNames, isOfIngress: true }],
+    const ingressCertificates = [...ingressSecretsOf(gateway, listener, objects)].flatMap(
+      ([file, hostNames]) =>
+        useCertificate(file, hostNames) === undefined ? [] : [{ file, hostNames, isOfIngress: true }],
     );
     const { hostname = '*', port } = listener;
     const mode = modeOf(listener);
     const [validation, file] = [clientValidationOf(gateway, listener), useAuthorities(gateway, listener)];
-    const own = findOwnCertificateRef(gateway, world);
+    const clientCertificateRef = findOwnCertificateRef(gateway, objects);
     return {
       gateway,
       listener,
@@ -99,29 +106,31 @@ export function openPorts(
       certificates:
         validation && file === undefined
           ? []
-          : joinCertificates(shareCertificates(usable, hostname), ofIngresses),
+          : joinCertificates(shareCertificates(usable, hostname), ingressCertificates),
       clientCheck: validation && file !== undefined ? { file, isOptional: validation.isOptional } : undefined,
-      ownCertificate: typeof own === 'string' ? use(own, [])?.pem : undefined,
+      clientCertificate:
+        typeof clientCertificateRef === 'string' ? useCertificate(clientCertificateRef, [])?.pem : undefined,
       namespace: gateway.namespace,
       port,
-      policy: requestPolicyOf(gateway, world.gatewayClass(gateway.className), (key) =>
-        world.balancingPolicy(key),
+      policy: requestPolicyOf(gateway, objects.gatewayClass(gateway.className), (key) =>
+        objects.balancingPolicy(key),
       ),
-      keepsTls: mode === 'Passthrough',
+      isPassthrough: mode === 'Passthrough',
     };
   };
-  const ports = world.ports.map((port) => {
+  const ports = objects.ports.map((port) => {
     const listeners = port.listeners.flatMap(({ gateway, name, isClosed }): readonly OpenListener[] => {
-      const listener = gateway.listeners.find((one) => one.name === name);
+      const listener = gateway.listeners.find((candidate) => candidate.name === name);
       if (listener === undefined) return [];
       const opened = open(gateway, listener);
-      return isClosed === true ? [{ ...opened, isClosed }] : withPassedHosts(opened, world);
+      return isClosed === true ? [{ ...opened, isClosed }] : withPassthroughHosts(opened, objects);
     });
     const policies = listeners.map(({ policy }) => policy);
-    // Its change reloads HAProxy, so the connections that still have SNAT never meet a denylist.
-    const isDirect = listeners.every(({ gateway }) => world.hasEndedSnat?.(gateway));
-    // The Gateways of a port have equal lists.
-    const proxySenders = listeners[0] && world.proxySendersOf(listeners[0].gateway);
+    // Whether SNAT has ended for all Gateways of the port. A change of this flag reloads HAProxy, so connections that
+    // still have SNAT stay with the old worker, and are never tested against a denylist.
+    const isDirect = listeners.every(({ gateway }) => objects.hasEndedSnat?.(gateway));
+    // Gateways can share a port only if they have the same senders, so the first one speaks for all.
+    const proxySenders = listeners[0] && objects.proxySendersOf(listeners[0].gateway);
     const settings = {
       ...applyPolicies(port, policies),
       ...(isDirect && { isDirect }),
@@ -162,33 +171,37 @@ export function secretsOf(
 export function ingressSecretsOf(
   gateway: GatewayRecord,
   listener: GatewayListener,
-  world: Pick<SwitchWorld, 'routesOf' | 'labelsOf'>,
+  objects: Pick<SwitchObjects, 'routesOf' | 'labelsOf'>,
 ): ReadonlyMap<string, readonly string[]> {
-  return (listener.tls?.isForIngresses && admissionOf(gateway, listener, world)?.secrets) ?? new Map();
+  return (listener.tls?.isForIngresses && admissionOf(gateway, listener, objects)?.secrets) ?? new Map();
 }
 
 /** Each host with `ssl-passthrough` is laid out like a TLS listener of its own. */
-function withPassedHosts(open: OpenListener, world: SwitchWorld): readonly OpenListener[] {
+function withPassthroughHosts(open: OpenListener, objects: SwitchObjects): readonly OpenListener[] {
   const { gateway, listener, mode } = open;
-  const isAsked =
+  const hasPassthrough =
     mode === 'HTTPS' &&
-    world.routesOf(objectKey(gateway)).some((one) => isIngressRoute(one) && one.ingress.passthrough);
-  const hosts = isAsked ? admissionOf(gateway, listener, world)?.passthroughRoutes : undefined;
-  const passing = { ...open, mode: 'Passthrough', keepsTls: true, certificates: [] } as const;
+    objects.routesOf(objectKey(gateway)).some((route) => isIngressRoute(route) && route.ingress.passthrough);
+  const hosts = hasPassthrough ? admissionOf(gateway, listener, objects)?.passthroughRoutes : undefined;
+  const passing = { ...open, mode: 'Passthrough', isPassthrough: true, certificates: [] } as const;
   return [
     ...(hosts?.has(open.hostname) === true ? [] : [open]),
-    ...Array.from(hosts ?? [], ([hostname, passed]) => ({ ...passing, hostname, passed })),
+    ...Array.from(hosts ?? [], ([hostname, passthroughRoute]) => ({
+      ...passing,
+      hostname,
+      passthroughRoute,
+    })),
   ];
 }
 
 function admissionOf(
-  ...[gateway, listener, world]: Parameters<typeof ingressSecretsOf>
+  ...[gateway, listener, objects]: Parameters<typeof ingressSecretsOf>
 ): AttachedListener['ingresses'] {
-  const attached = attachRoutes(gateway, world.routesOf(objectKey(gateway)), {
+  const attached = attachRoutes(gateway, objects.routesOf(objectKey(gateway)), {
     listeners: validateListeners(gateway, { hasSwitches: true }),
-    labelsOf: (namespace) => world.labelsOf(namespace),
+    labelsOf: (namespace) => objects.labelsOf(namespace),
   });
-  return attached.find((one) => one.listener === listener)?.ingresses;
+  return attached.find((candidate) => candidate.listener === listener)?.ingresses;
 }
 
 /** Gateways that share a port get the lowest limit, the proxies that all of them trust, and the longest drain. */

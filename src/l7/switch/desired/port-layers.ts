@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import type { Cidr } from '#base';
 import type { ServedCertificate } from '../configuration/certificate-list.ts';
-import { forConnections } from '../configuration/configuration.ts';
+import { tcpModeLine } from '../configuration/configuration.ts';
 import { socketFolderVariable, type ClientCheck, type Listener } from '../configuration/listener.ts';
 import type { RouteMatch } from '../routes/route-match.ts';
-import type { WeighedBackend } from './backends.ts';
+import type { WeightedBackend } from './backends.ts';
 
-export type Matches = readonly RouteMatch<readonly WeighedBackend[]>[];
+export type Matches = readonly RouteMatch<readonly WeightedBackend[]>[];
 
 /** `Terminate` and `Passthrough` are the modes of a TLS listener, which forwards connections instead of requests. */
 export type ListenerMode = 'HTTP' | 'HTTPS' | 'Terminate' | 'Passthrough';
@@ -20,9 +20,15 @@ export interface RoutedPort extends Pick<
   readonly name: string;
   readonly port: number;
   readonly binds: readonly string[];
-  /** The matches that hand connections over, for the hostname of each listener. `*` means all hosts. */
+  /**
+   * For the hostname of each listener of the port, the matches that hand its connections over to another frontend. The
+   * list is empty if there is no handover. `*` means all hosts.
+   */
   readonly handOvers: ReadonlyMap<string, Matches>;
-  /** It serves the routes of these listeners. The others only claim their hosts. */
+  /**
+   * The listeners whose routes this frontend serves. The port's other listeners only reserve their hosts here, so that
+   * no wider listener responds for them.
+   */
   readonly served: readonly PortListener[];
   /** The certificates by listener hostname, or undefined if the port does not terminate TLS. */
   readonly certificates: ReadonlyMap<string, readonly ServedCertificate[]> | undefined;
@@ -40,13 +46,13 @@ export interface PortListener {
   readonly hostname: string;
   readonly mode: ListenerMode;
   /**
-   * The certificates of a listener that terminates TLS. Without any, it serves no clients but still claims its hosts,
+   * The certificates of a listener that terminates TLS. Without any, it serves no clients but still reserves its hosts,
    * so that no other listener responds for them.
    */
   readonly certificates: readonly ServedCertificate[];
-  /** Set if it only claims its hosts, whatever its mode and certificates. */
+  /** Set if it serves no clients and only reserves its hosts, whatever its mode and certificates. */
   readonly isClosed?: true;
-  /** It is the same for all HTTPS listeners of a port. */
+  /** How client certificates are verified. It is the same for all HTTPS listeners of a port. */
   readonly clientCheck?: ClientCheck | undefined;
 }
 
@@ -67,9 +73,9 @@ export function layOutPort(port: OpenPort, listeners: readonly PortListener[]): 
   if (only === undefined) return [];
   if (others.length === 0)
     return [{ ...port, ...serveBy(only, listeners), socket: undefined, formerSocket: socketOf(port, only) }];
-  const ending = modes.filter((mode) => mode !== 'Passthrough');
-  const sockets = new Map<ListenerMode, string>(ending.map((mode) => [mode, socketOf(port, mode)]));
-  const first = new Map(
+  const terminatingModes = modes.filter((mode) => mode !== 'Passthrough');
+  const sockets = new Map<ListenerMode, string>(terminatingModes.map((mode) => [mode, socketOf(port, mode)]));
+  const handOvers = new Map(
     listeners.map((listener): readonly [string, Matches] => {
       const { hostname, mode } = listener;
       const socket = sockets.get(mode);
@@ -78,7 +84,7 @@ export function layOutPort(port: OpenPort, listeners: readonly PortListener[]): 
   );
   const served = serving.filter(({ mode }) => mode === 'Passthrough');
   return [
-    { ...port, handOvers: first, served, certificates: undefined, by: 'Name', socket: undefined },
+    { ...port, handOvers, served, certificates: undefined, by: 'Name', socket: undefined },
     ...[...sockets].map(([mode, socket]) => ({
       ...port,
       name: `${port.name} ${mode}`,
@@ -94,27 +100,36 @@ function isServing({ mode, certificates, isClosed }: PortListener): boolean {
   return isClosed !== true && (mode === 'HTTP' || mode === 'Passthrough' || certificates.length > 0);
 }
 
-/** Listeners of other modes also claim their hosts here, but without routes. */
+/**
+ * Returns the part of a frontend that serves the listeners of one mode. Listeners of other modes only reserve their
+ * hosts in it.
+ */
 function serveBy(
   mode: ListenerMode,
   listeners: readonly PortListener[],
 ): Pick<RoutedPort, 'handOvers' | 'served' | 'certificates' | 'clientCheck' | 'by'> {
-  const isOwn = (listener: PortListener) => listener.mode === mode && isServing(listener);
+  const isServedHere = (listener: PortListener) => listener.mode === mode && isServing(listener);
   return {
     handOvers: new Map(listeners.map(({ hostname }) => [hostname, []])),
-    served: listeners.filter(isOwn),
-    clientCheck: listeners.find(isOwn)?.clientCheck,
+    served: listeners.filter(isServedHere),
+    clientCheck: listeners.find(isServedHere)?.clientCheck,
     certificates:
       mode === 'HTTPS' || mode === 'Terminate'
-        ? new Map(listeners.map((one) => [one.hostname, isOwn(one) ? one.certificates : []]))
+        ? new Map(
+            listeners.map((listener) => [
+              listener.hostname,
+              isServedHere(listener) ? listener.certificates : [],
+            ]),
+          )
         : undefined,
     by: mode === 'HTTP' || mode === 'HTTPS' ? 'Request' : 'Name',
   };
 }
 
 /**
- * The name is unique on this host, because no other HAProxy can have the same port. The socket is a file, because a
- * worker cannot pause an abstract socket, and would exit instead of continuing to serve when a reload fails.
+ * Returns the Unix socket for handovers to a frontend. Its name is unique on this host, because no other HAProxy can
+ * have the same port. It is a file, because a worker cannot pause an abstract socket, and would exit instead of
+ * continuing to serve when a reload fails.
  */
 function socketOf({ name, binds }: OpenPort, mode: ListenerMode): string {
   const text = `${binds[0] ?? name} ${mode}`;
@@ -123,7 +138,7 @@ function socketOf({ name, binds }: OpenPort, mode: ListenerMode): string {
 }
 
 function handOver(host: string, socket: string): Matches[number] {
-  const lines = [forConnections, `server own ${socket} send-proxy-v2 proxy-v2-options unique-id`];
+  const lines = [tcpModeLine, `server own ${socket} send-proxy-v2 proxy-v2-options unique-id`];
   return {
     ...anyConnection,
     route: { metadata: { namespace: '', name: '' } },

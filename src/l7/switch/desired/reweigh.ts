@@ -1,5 +1,5 @@
 import type { DesiredSwitchState } from './desired-state.ts';
-import type { WeightOf } from './weighed-pools.ts';
+import type { WeightOf } from './weighted-pools.ts';
 
 /** Returns the same desired state with the current server weights. */
 export function reweigh<State extends Pick<DesiredSwitchState, 'allocations' | 'configuration'>>(
@@ -9,12 +9,12 @@ export function reweigh<State extends Pick<DesiredSwitchState, 'allocations' | '
   const allocations = desired.allocations.map((allocation) => {
     const { pool, weights } = allocation;
     if (pool === undefined || weights === undefined) return allocation;
-    const now = Object.entries(weights).map(
+    const currentWeights = Object.entries(weights).map(
       // A weight of 0 stays, because that server only keeps its sessions.
       ([server, weight]) => [server, weight === 0 ? 0 : (weightOf(pool, server) ?? weight)] as const,
     );
-    if (now.every(([server, weight]) => weights[server] === weight)) return allocation;
-    return { ...allocation, weights: Object.fromEntries(now) };
+    if (currentWeights.every(([server, weight]) => weights[server] === weight)) return allocation;
+    return { ...allocation, weights: Object.fromEntries(currentWeights) };
   });
   return { ...desired, allocations, configuration: { ...desired.configuration, backends: allocations } };
 }

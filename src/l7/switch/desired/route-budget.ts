@@ -11,18 +11,19 @@ import {
 } from '#gateway';
 
 /**
- * Bounds what the routes of a Gateway use, rejected ones included, so that `isSurelyWithinQuotas` can pass a change without a
- * new measurement. It counts all that a change touches as new, so it errs on the safe side.
+ * Keeps an upper bound of what the routes of a Gateway use of the quotas, rejected routes included. With it,
+ * `isSurelyWithinQuotas` can accept a change without measuring all routes again. Everything that a change touches is
+ * counted as new, so the bound errs on the safe side.
  */
 export class RouteBudget implements GatewayUsage {
   readonly namespaces: Set<string>;
-  readonly #most: RouteSize;
+  readonly #namespaceQuota: RouteSize;
   #used: RouteSize;
   #isKnown = true;
 
   constructor(routes: GatewayRoutes, quotas: Quotas = defaultQuotas) {
     const { size, namespaces } = usageOf(routes, quotas);
-    this.#most = quotas.namespace;
+    this.#namespaceQuota = quotas.namespace;
     this.#used = size;
     this.namespaces = new Set(namespaces);
   }
@@ -35,8 +36,8 @@ export class RouteBudget implements GatewayUsage {
     return this.#isKnown;
   }
 
-  /** For a change of unknown size. */
-  giveUp(): void {
+  /** Marks the bound as unknown, after a change of unknown size. All routes must then be measured again. */
+  invalidate(): void {
     this.#isKnown = false;
   }
 
@@ -50,9 +51,9 @@ export class RouteBudget implements GatewayUsage {
     readonly hasHttp: boolean;
     readonly entries: number;
   }): void {
-    const more = measureRoutes([change], this.#most);
-    // The measurement may have stopped early.
-    if (more.entries > this.#most.entries) this.giveUp();
-    this.#used = addSizes(this.#used, { ...more, entries: change.entries });
+    const added = measureRoutes([change], this.#namespaceQuota);
+    // The measurement stops when it exceeds the quota, so the true size is then unknown.
+    if (added.entries > this.#namespaceQuota.entries) this.invalidate();
+    this.#used = addSizes(this.#used, { ...added, entries: change.entries });
   }
 }

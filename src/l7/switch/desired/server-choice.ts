@@ -33,9 +33,12 @@ export interface ServerChoiceOptions {
   readonly isUp: (check: string) => boolean;
   /** Whether a server gets requests now, by `198.51.100.11:8080`. */
   readonly isServed: (server: string) => boolean;
-  /** The same for the beginning of a check, which matters only while the check is new. */
+  /**
+   * Whether a server counts as up when its check starts. It has the value of `isServed`, but matters only while the
+   * check is new.
+   */
   readonly beginsUp: (server: string) => boolean;
-  readonly refuse: (rejection: Rejection) => void;
+  readonly reject: (rejection: Rejection) => void;
 }
 
 /** Selects the servers that get requests by their health, and collects the health checks that this needs. */
@@ -84,7 +87,10 @@ export class ServerChoice {
     });
   }
 
-  /** Without a check that can run, all servers count as healthy. */
+  /**
+   * Whether the L7 switch can run a check. If not, this reports the problem, and the caller counts all servers as
+   * healthy.
+   */
   #canRun({ spec, object, path }: WrittenCheck): boolean {
     const problem =
       spec.script === undefined
@@ -93,7 +99,7 @@ export class ServerChoice {
     const found = probeSpecOf(spec);
     const needsSecrets = found.ok && tlsReferences(found.spec?.tls) !== undefined;
     if (problem === undefined && !needsSecrets) return true;
-    this.#options.refuse({
+    this.#options.reject({
       object,
       severity: 'error',
       path: [...path, ...(problem?.path ?? [])],

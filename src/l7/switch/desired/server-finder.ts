@@ -5,15 +5,15 @@ import type { Rejection } from '#plan';
 import {
   caCertificatesFile,
   formatBackendTls,
-  ownCertificateFile,
+  clientCertificateFile,
   unverifiedTls,
 } from '../configuration/backend-tls.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 import type { FoundServers, UnusableBackend } from './backends.ts';
 import { findNamedServers, type NameUse } from './named-servers.ts';
 import { formatSocket, ServerChoice, type ServerGroup, type WrittenCheck } from './server-choice.ts';
-import type { Endpoints, FoundBackend, SwitchWorld } from './switch-world.ts';
-import { WeighedPools, hasOwnWeights, type WeighedPool, type WeightOf } from './weighed-pools.ts';
+import type { Endpoints, FoundBackend, SwitchObjects } from './switch-objects.ts';
+import { WeightedPools, usesLoadWeights, type WeightedPool, type WeightOf } from './weighted-pools.ts';
 
 /** What an L7 switch has learned about servers. */
 export interface ServerFacts {
@@ -24,11 +24,14 @@ export interface ServerFacts {
   readonly hasLeft: (server: string) => boolean;
   /** The addresses of a DNS name, which keep their identity until they change. @default none is resolved yet */
   readonly addressesOf?: ((name: string) => readonly IpAddress[] | undefined) | undefined;
-  /** Whether the servers of an HTTP/2 backend take WebSockets that way, by its name. @default none do */
+  /**
+   * Whether the servers of an HTTP/2 backend accept WebSockets over HTTP/2, by the backend's name.
+   * @default none do
+   */
   readonly hasHttp2WebSockets?: ((backend: string) => boolean) | undefined;
 }
 
-/** The facts that a finding can depend on. A new weight needs no new finding. */
+/** The facts that the result of `findServers` can depend on. A new weight does not make that result outdated. */
 export interface LookupFacts extends ServerFacts {
   /** Whether HAProxy has a server now. */
   readonly isServed: (server: string) => boolean;
@@ -39,105 +42,107 @@ export interface ServerLookup {
   readonly servers: FoundServers | UnusableBackend;
   readonly checks: ServerChoice['checks'];
   /** The servers that have load-based weights. */
-  readonly pools: readonly WeighedPool[];
+  readonly pools: readonly WeightedPool[];
   /** The CA certificates that the servers are verified with: the file and its PEM. */
   readonly caCertificates: readonly (readonly [string, string])[];
   /** Health checks that cannot run. */
-  readonly refusals: readonly Rejection[];
+  readonly rejections: readonly Rejection[];
   /** The DNS names that the servers come from. */
   readonly names: readonly NameUse[];
-  /** The finding is outdated when one of these has another answer. */
-  readonly questions: readonly Question[];
+  /** The facts that this lookup has read. It is outdated when one of them has another value. */
+  readonly dependencies: readonly FactDependency[];
 }
 
-interface Question {
+interface FactDependency {
   readonly fact: Exclude<keyof LookupFacts, 'weightOf' | 'addressesOf'>;
-  readonly about: string;
-  readonly answer: boolean;
+  readonly subject: string;
+  readonly value: boolean;
 }
 
-export function isOutdated({ questions, names }: ServerLookup, facts: LookupFacts): boolean {
+export function isOutdated({ dependencies, names }: ServerLookup, facts: LookupFacts): boolean {
   return (
     names.some(({ name, addresses }) => facts.addressesOf?.(name) !== addresses) ||
-    questions.some(({ fact, about, answer }) => (facts[fact]?.(about) ?? false) !== answer)
+    dependencies.some(({ fact, subject, value }) => (facts[fact]?.(subject) ?? false) !== value)
   );
 }
 
 /** The listener that needs servers. */
-export interface Caller {
+export interface ListenerContext {
   /** The namespace of the Gateway. */
   readonly namespace: string;
   /** The port that clients connect to. */
   readonly port: number;
   readonly policy: RequestPolicy | undefined;
   /** Whether TLS is passed through to the servers. */
-  readonly keepsTls: boolean;
-  /** The client certificate and its key, in PEM. */
-  readonly ownCertificate?: string | undefined;
+  readonly isPassthrough: boolean;
+  /** The client certificate that the Gateway presents to servers, and its key, in PEM. */
+  readonly clientCertificate?: string | undefined;
 }
 
 /** Finds the servers of a backend that get requests under the policy of a Gateway. */
 export function findServers(
   backend: FoundBackend,
-  caller: Caller,
-  { world, facts }: { readonly world: SwitchWorld; readonly facts: LookupFacts },
+  listener: ListenerContext,
+  { objects, facts }: { readonly objects: SwitchObjects; readonly facts: LookupFacts },
 ): ServerLookup {
-  return new ServerFinder(world, facts).find(backend, caller);
+  return new ServerFinder(objects, facts).find(backend, listener);
 }
 
-/** Collects one finding. */
+/** Performs one lookup, and collects what it needs and which facts it has read. */
 class ServerFinder {
-  readonly #world: SwitchWorld;
+  readonly #objects: SwitchObjects;
   readonly #hasLeft: ServerFacts['hasLeft'];
   readonly #addressesOf: ServerFacts['addressesOf'];
   readonly #hasHttp2WebSockets: (backend: string) => boolean;
   readonly #names: NameUse[] = [];
   readonly #choice: ServerChoice;
-  readonly #pools: WeighedPools;
+  readonly #pools: WeightedPools;
   readonly #caCertificates: (readonly [string, string])[] = [];
-  readonly #refusals: Rejection[] = [];
-  readonly #questions: Question[] = [];
+  readonly #rejections: Rejection[] = [];
+  readonly #dependencies: FactDependency[] = [];
 
-  constructor(world: SwitchWorld, facts: LookupFacts) {
-    const ask = (fact: Question['fact']) => (about: string) => {
-      const answer = facts[fact]?.(about) ?? false;
-      this.#questions.push({ fact, about, answer });
-      return answer;
+  constructor(objects: SwitchObjects, facts: LookupFacts) {
+    const recordReads = (fact: FactDependency['fact']) => (subject: string) => {
+      const value = facts[fact]?.(subject) ?? false;
+      this.#dependencies.push({ fact, subject, value });
+      return value;
     };
-    this.#world = world;
-    this.#hasLeft = ask('hasLeft');
-    this.#hasHttp2WebSockets = ask('hasHttp2WebSockets');
+    this.#objects = objects;
+    this.#hasLeft = recordReads('hasLeft');
+    this.#hasHttp2WebSockets = recordReads('hasHttp2WebSockets');
     this.#addressesOf = facts.addressesOf;
     this.#choice = new ServerChoice({
-      isUp: ask('isUp'),
-      isServed: ask('isServed'),
+      isUp: recordReads('isUp'),
+      isServed: recordReads('isServed'),
       beginsUp: facts.isServed,
-      refuse: (rejection) => this.#refusals.push(rejection),
+      reject: (rejection) => this.#rejections.push(rejection),
     });
-    this.#pools = new WeighedPools(facts.weightOf);
+    this.#pools = new WeightedPools(facts.weightOf);
   }
 
-  find(backend: FoundBackend, caller: Caller): ServerLookup {
+  find(backend: FoundBackend, listener: ListenerContext): ServerLookup {
     return {
-      servers: this.#serversOf(backend, caller),
+      servers: this.#serversOf(backend, listener),
       checks: this.#choice.checks,
       pools: this.#pools.list,
       caCertificates: this.#caCertificates,
-      refusals: this.#refusals,
+      rejections: this.#rejections,
       names: this.#names,
-      questions: this.#questions,
+      dependencies: this.#dependencies,
     };
   }
 
-  #serversOf(backend: FoundBackend, caller: Caller): ServerLookup['servers'] {
-    const { policy, keepsTls } = caller;
+  #serversOf(backend: FoundBackend, listener: ListenerContext): ServerLookup['servers'] {
+    const { policy, isPassthrough } = listener;
     const endpoints = this.#endpointsOf(backend, policy?.spec.drain?.onCordon === true);
     if (endpoints === undefined) return 'The backend of this route does not exist.';
-    const tls = keepsTls ? undefined : this.#tlsOf(backend, caller);
-    if (tls?.isRefused === true) return 'The BackendTLSPolicy of this backend cannot be used.';
+    const tls = isPassthrough ? undefined : this.#tlsOf(backend, listener);
+    if (tls?.isUnusable === true) return 'The BackendTLSPolicy of this backend cannot be used.';
 
-    const { key, chosen } = this.#choose(backend.ref.namespace, endpoints, caller);
-    const bySocket = new Map(endpoints.servers.map((one) => [formatSocket(one.ip, one.port), one]));
+    const { key, chosen } = this.#choose(backend.ref.namespace, endpoints, listener);
+    const bySocket = new Map(
+      endpoints.servers.map((endpoint) => [formatSocket(endpoint.ip, endpoint.port), endpoint]),
+    );
     const container = policy?.spec.weightPolicy?.container;
     const resources = new Map(
       chosen.map((server) => {
@@ -150,7 +155,7 @@ class ServerFinder {
     );
     const weights = this.#pools.weigh(key, policy, resources);
     // Only a cookie leads to a pod that is leaving.
-    const hasSessions = policy?.spec.requests?.persistence !== undefined && !keepsTls;
+    const hasSessions = policy?.spec.requests?.persistence !== undefined && !isPassthrough;
     const leavingPods = hasSessions
       ? [...bySocket].flatMap(([server, { isLeaving }]) => (isLeaving === true ? [server] : []))
       : [];
@@ -169,7 +174,7 @@ class ServerFinder {
           : { ...weights, ...Object.fromEntries(kept.map((server) => [server, 0])) },
       isDrained: endpoints.state !== undefined,
       isReady: this.#choice.healthy.some(
-        (one) => chosen.includes(one) && bySocket.get(one)?.isLastResort !== true,
+        (server) => chosen.includes(server) && bySocket.get(server)?.isLastResort !== true,
       ),
       leaving,
       isHttp2,
@@ -180,11 +185,11 @@ class ServerFinder {
 
   #endpointsOf(backend: FoundBackend, drainsOnCordon: boolean): Endpoints | undefined {
     const { externalName: name } = backend;
-    if (name === undefined) return this.#world.endpointsOf(backend, drainsOnCordon);
+    if (name === undefined) return this.#objects.endpointsOf(backend, drainsOnCordon);
     const { endpoints, use } = findNamedServers(
       backend,
       { name, addresses: this.#addressesOf?.(name) },
-      this.#world,
+      this.#objects,
     );
     this.#names.push(use);
     return endpoints;
@@ -193,41 +198,46 @@ class ServerFinder {
   /** Returns undefined if the servers get plaintext. */
   #tlsOf(
     { ref, port }: FoundBackend,
-    { ownCertificate }: Caller,
-  ): { readonly isRefused: boolean; readonly line?: string } | undefined {
-    const world = this.#world;
-    const policy = findTlsPolicy(world.tlsPoliciesOf(objectKey(ref)), { ...ref, port });
+    { clientCertificate }: ListenerContext,
+  ): { readonly isUnusable: boolean; readonly line?: string } | undefined {
+    const objects = this.#objects;
+    const policy = findTlsPolicy(objects.tlsPoliciesOf(objectKey(ref)), { ...ref, port });
     if (policy === undefined && ref.needsTls !== true) return undefined;
     if (policy === undefined && ref.mayBeUnverified === true)
-      return { isRefused: false, line: unverifiedTls };
+      return { isUnusable: false, line: unverifiedTls };
     // An https URL is verified as a browser would.
-    const ofUrl =
+    const urlTls =
       ref.isHost === true ? ({ hostname: ref.name, caCertificates: 'System' } as const) : undefined;
-    const tls = policy === undefined ? ofUrl : validateTlsPolicy(policy, world.problemOfCaCertificates).tls;
+    const tls =
+      policy === undefined ? urlTls : validateTlsPolicy(policy, objects.problemOfCaCertificates).tls;
     const keys = tls?.caCertificates === 'System' ? ['System'] : (tls?.caCertificates ?? []);
-    const pem = keys.map((key) => world.caCertificates(key) ?? '').join('');
-    if (tls === undefined || pem === '') return { isRefused: true };
+    const pem = keys.map((key) => objects.caCertificates(key) ?? '').join('');
+    if (tls === undefined || pem === '') return { isUnusable: true };
     const file = caCertificatesFile(pem);
     this.#caCertificates.push([file, pem]);
-    if (ownCertificate === undefined) return { isRefused: false, line: formatBackendTls(tls, file) };
-    const ownFile = ownCertificateFile(ownCertificate);
-    this.#caCertificates.push([ownFile, ownCertificate]);
-    return { isRefused: false, line: formatBackendTls(tls, file, ownFile) };
+    if (clientCertificate === undefined) return { isUnusable: false, line: formatBackendTls(tls, file) };
+    const clientFile = clientCertificateFile(clientCertificate);
+    this.#caCertificates.push([clientFile, clientCertificate]);
+    return { isUnusable: false, line: formatBackendTls(tls, file, clientFile) };
   }
 
-  /** Gateways share the key, unless their policies can lead to different servers or weights. */
+  /**
+   * Chooses the servers by their health, and returns them with a key that identifies the choice. Gateways get the same
+   * key for a backend, unless their policies can lead to different servers or weights.
+   */
   #choose(
     namespace: string,
     endpoints: Endpoints,
-    caller: Caller,
+    listener: ListenerContext,
   ): { readonly key: string; readonly chosen: readonly string[] } {
-    const { policy } = caller;
+    const { policy } = listener;
     const { healthCheck, sorryServer, drain } = policy?.spec ?? {};
     const check = endpoints.check ?? checkOf(policy, healthCheck, ['healthCheck']);
-    const sorry = this.#sorryGroup(caller, check);
+    const sorry = this.#sorryGroup(listener, check);
     const isSelective = check !== undefined || sorryServer !== undefined || drain?.onCordon === true;
-    const by = policy !== undefined && (isSelective || hasOwnWeights(policy)) ? ` by ${policy.id}` : '';
-    const key = `${endpoints.name}${by}${sorry === undefined ? '' : `, ${sorry.id}`}`;
+    const policySuffix =
+      policy !== undefined && (isSelective || usesLoadWeights(policy)) ? ` by ${policy.id}` : '';
+    const key = `${endpoints.name}${policySuffix}${sorry === undefined ? '' : `, ${sorry.id}`}`;
     const servers = endpoints.servers.filter(({ isLeaving }) => isLeaving !== true);
     const group = { id: key, backend: endpoints.name, namespace, servers, check };
     return { key, chosen: this.#choice.choose(group, sorry, policy?.spec) };
@@ -235,13 +245,13 @@ class ServerFinder {
 
   /** @param inherited the health check of the real servers, which sorry servers use by default */
   #sorryGroup(
-    { namespace, port: listenerPort, policy }: Caller,
+    { namespace, port: listenerPort, policy }: ListenerContext,
     inherited: WrittenCheck | undefined,
   ): ServerGroup | undefined {
     const { addresses = [], port = listenerPort, healthCheck } = policy?.spec.sorryServer ?? {};
     const servers = addresses
       .map((ip) => ({ ip, port }))
-      .filter((server) => this.#world.mayServe(namespace, server));
+      .filter((server) => this.#objects.mayServe(namespace, server));
     if (servers.length === 0) return undefined;
     const id = `sorry ${servers.map((server) => formatSocket(server.ip, server.port)).join()}`;
     return {

@@ -1,19 +1,19 @@
 import { defaultQuotas, type Quotas } from '#cluster';
 import { hashText } from '../configuration/balancing.ts';
 import { Tally, type Step } from '../routes/tally.ts';
-import { countSlots, fewestSlots } from './backend-allocations.ts';
+import { countSlots, minSlots } from './backend-allocations.ts';
 import type { Backend, RuleName } from './backends.ts';
 
 /**
- * Every backend has its own copy of the servers of its Service, so a namespace could multiply many backends by many
- * endpoints. Over its quota, its largest backends get only some of their servers. Its routes stay, because an
- * autoscaler must not get a route rejected.
+ * Applies the quota of server slots in HAProxy. Every backend has its own copy of the servers of its Service, so a
+ * namespace could multiply many backends by many endpoints. Over its quota, its largest backends get only some of their
+ * servers. Its routes stay, because an autoscaler must not get a route rejected.
  */
 export class ServerQuota {
   /** The server slots that a namespace may have beyond the first eight of each backend. */
   readonly #slots: number;
   readonly #large = new Tally<{ readonly namespace: string; readonly backend: Backend }>();
-  /** The most servers of the backends that cannot have all, by key. */
+  /** The maximum number of servers of each backend that cannot have all its servers, by the backend's key. */
   #caps: ReadonlyMap<string, number> = new Map();
   #limited: ReadonlyMap<string, number> = new Map();
 
@@ -21,13 +21,14 @@ export class ServerQuota {
     this.#slots = quotas.namespace.serverSlots;
   }
 
-  /** The namespaces that are over their quota, with the most servers that each of their backends gets. */
+  /** The namespaces that are over their quota, with the maximum number of servers that each of their backends gets. */
   get limited(): ReadonlyMap<string, number> {
     return this.#limited;
   }
 
+  /** Adds (`step` 1) or removes (-1) a rule's use of a backend. */
   count(backend: Backend, rule: RuleName | undefined, step: Step): void {
-    if (rule === undefined || backend.servers.length <= fewestSlots) return;
+    if (rule === undefined || backend.servers.length <= minSlots) return;
     const { namespace } = rule;
     this.#large.count(`${namespace} ${backend.key}`, { namespace, backend }, step);
   }
@@ -42,7 +43,8 @@ export class ServerQuota {
         this.#slots,
       );
       if (cap < Infinity) limited.set(namespace, cap);
-      // Namespaces may share a backend, and none takes servers from another.
+      // A backend that several namespaces share gets the highest of their caps, so that none takes servers from
+      // another.
       for (const { backend } of uses) caps.set(backend.key, Math.max(cap, caps.get(backend.key) ?? 0));
     }
     this.#caps = new Map([...caps].filter(([, cap]) => cap < Infinity));
@@ -50,7 +52,10 @@ export class ServerQuota {
     return [...before.keys(), ...this.#caps.keys()].filter((key) => before.get(key) !== this.#caps.get(key));
   }
 
-  /** Each backend begins at another server, so that together they use all. */
+  /**
+   * Limits a backend to its cap. Each backend begins at another server of the list, so that together they use all
+   * servers.
+   */
   apply(backend: Backend): Backend {
     const { key, servers, weights } = backend;
     const cap = this.#caps.get(key) ?? Infinity;
@@ -63,15 +68,15 @@ export class ServerQuota {
   }
 }
 
-/** Returns the most servers that each of these backends can have, or Infinity if all fit. */
+/** Returns the maximum number of servers that each of these backends can have, or Infinity if all fit. */
 function findCap(backends: readonly Backend[], slots: number): number {
   const fits = (cap: number): boolean =>
     backends.reduce(
-      (sum, { servers, isHashed }) => sum + countSlots(Math.min(servers.length, cap), isHashed) - fewestSlots,
+      (sum, { servers, isHashed }) => sum + countSlots(Math.min(servers.length, cap), isHashed) - minSlots,
       0,
     ) <= slots;
   if (fits(Infinity)) return Infinity;
-  let cap = fewestSlots;
+  let cap = minSlots;
   while (fits(2 * cap)) cap *= 2;
   return cap;
 }

@@ -21,21 +21,25 @@ import {
   withRule,
   type FoundServers,
   type UnusableBackend,
-  type WeighedBackend,
+  type WeightedBackend,
 } from './backends.ts';
 import { splitForCanary } from './canary-split.ts';
 import { anyConnection, type Matches } from './port-layers.ts';
-import type { SwitchWorld } from './switch-world.ts';
+import type { SwitchObjects } from './switch-objects.ts';
 
 interface RouteContext {
   readonly listener: GatewayListener;
   readonly policy: RequestPolicy | undefined;
-  readonly world: SwitchWorld;
+  readonly objects: SwitchObjects;
   /** Whether connections come from a director's address instead of the client's. */
   readonly isBehindNat: boolean;
   /** Whether TLS is passed through to the servers. */
-  readonly keepsTls: boolean;
-  /** @param isAuth whether it authorizes requests. No policy applies then, because a sorry server would allow all. */
+  readonly isPassthrough: boolean;
+  /**
+   * Returns the servers of a backend.
+   * @param isAuth whether the backend is an authorization server. No BalancingPolicy applies then, because a sorry
+   * server would allow all requests.
+   */
   readonly serversOf: (backend: Backend | undefined, isAuth?: boolean) => FoundServers | UnusableBackend;
 }
 
@@ -45,19 +49,20 @@ const maxMatches = 64;
 /** Returns the matches of a route at one listener. */
 export function translateRoute(route: ServedRoute, context: RouteContext): Matches {
   if (!('hostnames' in route)) return [];
-  const { listener, policy, world, isBehindNat, serversOf } = context;
+  const { listener, policy, objects, isBehindNat, serversOf } = context;
   const allowList = route.sourceRanges && { cidrs: route.sourceRanges.cidrs, isBehindNat };
   const { port } = listener;
   const hosts = commonHostnames(listener.hostname, route.hostnames);
   const { kind, namespace, name, createdAt } = route;
   const ingress = isIngressRoute(route) ? route.ingress : undefined;
   const denyList = ingress?.deniedRanges;
-  // This sorts after every time, and so a default backend after every rule.
+  // A default backend must lose against every rule. Routes are ordered by their timestamps as text, and the prefix
+  // `ultimately` sorts after every date.
   const creationTimestamp = ingress?.isFallback === true ? `ultimately ${createdAt}` : createdAt;
   const origin = { metadata: { namespace, name, creationTimestamp } };
   const object = { kind: writtenKindOf(route), namespace, name };
-  if (route.kind === 'TLSRoute' || context.keepsTls) {
-    const backends = findBackends(route, world);
+  if (route.kind === 'TLSRoute' || context.isPassthrough) {
+    const backends = findBackends(route, objects);
     const shares = weighConnections(route.backendRefs, { policy, allowList, denyList }, (index) =>
       serversOf(backends[index]),
     );
@@ -65,7 +70,7 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
     return hosts.map((host) => ({ ...anyConnection, host, route: origin, source: route, outcome }));
   }
   const scheme = terminatesTls(listener) ? 'https' : 'http';
-  const ofRoute = {
+  const routeFields = {
     route: origin,
     source: route,
     hidesWider: takesAllPaths(route),
@@ -81,21 +86,22 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
       ? record
       : { rule: record.closed, backendRefs: [], authRefs: [], canary: undefined };
     if (rule === undefined) return [];
-    const backends = findBackends({ kind, namespace, backendRefs }, world);
-    const authServers = findBackends({ kind, namespace, backendRefs: authRefs }, world).map((backend) =>
+    const backends = findBackends({ kind, namespace, backendRefs }, objects);
+    const authServers = findBackends({ kind, namespace, backendRefs: authRefs }, objects).map((backend) =>
       serversOf(backend, true),
     );
-    const users = rule.actions?.basicAuth && world.passwords?.(rule.actions.basicAuth.secret);
+    const users = rule.actions?.basicAuth && objects.passwords?.(rule.actions.basicAuth.secret);
     const passwords = typeof users === 'string' ? undefined : users;
     const { isProtected } = record;
-    const isGuard = isProtected === true || (backendRefs.length === 0 && !isRedirect(rule));
-    const marks = marksOf(rule, canary);
+    const turnsClientsAway = isProtected === true || (backendRefs.length === 0 && !isRedirect(rule));
+    const extras = extraFieldsOf(rule, canary);
     return rule.matches.flatMap((match, matchIndex) => {
-      // The further matches of an Ingress's rule are other spellings of the first.
+      // The further matches of an Ingress's rule are variants of the first, such as its lower-case form. The prefix
+      // that a rewrite replaces comes from the first.
       const [written = match] = ingress ? rule.matches : [];
       const prefix = written.path.type === 'PathPrefix' ? prefixOf(written) : '';
       const isGrpc = kind === 'GRPCRoute';
-      const ofRule = {
+      const ruleContext = {
         prefix,
         port,
         scheme,
@@ -106,33 +112,44 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
         authServers,
         passwords,
       } as const;
-      const weigh = (weights = rule.backendRefs): readonly WeighedBackend[] => {
-        const shares = weighBackends({ ...rule, backendRefs: weights }, ofRule, (index) =>
+      const weigh = (weights = rule.backendRefs): readonly WeightedBackend[] => {
+        const shares = weighBackends({ ...rule, backendRefs: weights }, ruleContext, (index) =>
           serversOf(backends[index]),
         );
-        const named = withRule(shares, object, ingress?.rule ?? ruleIndex, isGuard);
-        return marks ? named.map((share) => ({ ...share, ...marks })) : named;
+        const named = withRule(shares, object, ingress?.rule ?? ruleIndex, turnsClientsAway);
+        return extras ? named.map((share) => ({ ...share, ...extras })) : named;
       };
       const variants = canary
         ? splitForCanary(canary, serversOf(backends[1]), weigh)
         : [{ outcome: weigh() }];
       const order = ruleIndex * maxMatches + matchIndex;
       // An Ingress has all requests for its paths, whatever the protocol of its servers.
-      const own = ingress ? {} : { isGrpc };
+      const grpcField = ingress ? {} : { isGrpc };
       return hosts.flatMap((host) =>
         keepSessions(
-          variants.map((one) => ({ ...ofRoute, ...own, ...one, host, match, order, isProtected })),
+          variants.map((variant) => ({
+            ...routeFields,
+            ...grpcField,
+            ...variant,
+            host,
+            match,
+            order,
+            isProtected,
+          })),
         ),
       );
     });
   });
 }
 
-/** Returns what all shares of a rule have beside their backends, if anything. */
-function marksOf(
+/**
+ * Returns the fields that all backends of a rule get in addition: whether it lifts timeouts, or its details for `routes
+ * explain`.
+ */
+function extraFieldsOf(
   { timeouts, actions }: HttpRouteRule,
   canary: Canary | undefined,
-): Pick<WeighedBackend, 'isUntimed' | 'details'> | undefined {
+): Pick<WeightedBackend, 'isUntimed' | 'details'> | undefined {
   if (isUntimed(timeouts)) return { isUntimed: true };
   return (canary ?? actions?.rateLimit ?? actions?.maxBodyBytes)
     ? { details: { ...actions, canary } }
@@ -140,9 +157,9 @@ function marksOf(
 }
 
 /**
- * If a match has several backends, a client with the cookie of one stays there. The cookie matches come first, as in
- * ingress-nginx also before the tests of a canary.
- * @param variants those of one match, which is the last
+ * If a match has several backends, adds a match for the cookie of each, so that a client stays with its backend. The
+ * cookie matches come first, and as in ingress-nginx also before the tests of a canary.
+ * @param variants the matches for the tests of a canary, followed by the plain match
  */
 function keepSessions(variants: Matches): Matches {
   const match = variants.at(-1);
@@ -155,7 +172,7 @@ function keepSessions(variants: Matches): Matches {
           {
             ...match,
             cookie: share.backend.cookie,
-            outcome: hasGone(share) ? match.outcome : [{ ...share, weight: 1 }],
+            outcome: losesItsSessions(share) ? match.outcome : [{ ...share, weight: 1 }],
           },
         ],
   );
@@ -164,8 +181,9 @@ function keepSessions(variants: Matches): Matches {
 }
 
 /**
- * The sessions of a backend without servers go to the others. Its condition stays, because removing it needs a reload.
+ * Whether the clients with a backend's cookie go to the other backends, as they do if it has no servers. The condition
+ * for its cookie stays, because removing it needs a reload.
  */
-function hasGone({ backend, losesSessions = false }: WeighedBackend): boolean {
+function losesItsSessions({ backend, losesSessions = false }: WeightedBackend): boolean {
   return losesSessions || backend.servers.length === 0;
 }

@@ -14,7 +14,7 @@ import { RouteMap } from '../configuration/route-map.ts';
 import { RouteTable, type TableEdit } from '../routes/route-table.ts';
 import type { BackendAllocation } from './backend-allocations.ts';
 import { BackendUses } from './backend-uses.ts';
-import type { FoundServers, WeighedBackend } from './backends.ts';
+import type { FoundServers, WeightedBackend } from './backends.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 import { FrontendRoutes } from './frontend-routes.ts';
 import { withSessions } from './gateway-policy.ts';
@@ -29,7 +29,7 @@ import {
   type LookupFacts,
   type ServerFacts,
 } from './server-finder.ts';
-import type { SwitchWorld } from './switch-world.ts';
+import type { SwitchObjects } from './switch-objects.ts';
 import { translateRoute } from './translate-route.ts';
 
 /** The state of a running L7 switch that the translation depends on, in addition to the objects. */
@@ -46,7 +46,8 @@ export interface RouteChanges extends ListChanges<ServedRoute> {
   readonly services: ReadonlySet<string>;
 }
 
-type Outcome = readonly WeighedBackend[];
+/** The weighted backends that get the requests of a match. */
+type Outcome = readonly WeightedBackend[];
 
 interface ListenerState {
   readonly open: OpenListener;
@@ -61,31 +62,34 @@ interface Placement {
   readonly route: ServedRoute;
   readonly listener: ListenerState;
   readonly matches: Matches;
-  /** Only those that have more than servers. */
+  /**
+   * The lookups of its servers that need more than a list of servers, such as health checks, or that depend on facts
+   * that may change.
+   */
   readonly lookups: readonly ServerLookup[];
 }
 
-type Wanted = Pick<Placement, 'route' | 'listener'>;
-type Needs = Pick<
+type RouteAtListener = Pick<Placement, 'route' | 'listener'>;
+/** The parts of the desired state that are collected from the lookups of servers. */
+type LookupResults = Pick<
   DesiredSwitchState,
-  'checks' | 'pools' | 'caCertificates' | 'refusals' | 'names' | 'http2Backends'
+  'checks' | 'pools' | 'caCertificates' | 'rejections' | 'names' | 'http2Backends'
 >;
 
 /**
  * Translates Gateways and routes into the desired state of HAProxy. It omits what `gateway` rejects. The controller and
  * `folder/route-problems.ts` apply the same rules and report to the user.
- *
- * It then follows changes of routes, endpoints and health, at the cost of what they touch. Any other change of the
- * world needs a new translation.
+ * `update` then applies changes of routes, endpoints and health, and recomputes only what they touch. A change of any
+ * other object needs a new translation.
  */
 export class Translation {
-  readonly #world: SwitchWorld;
-  readonly #refused: readonly unknown[];
+  readonly #objects: SwitchObjects;
+  readonly #rejectedCertificates: readonly unknown[];
   readonly #uses: BackendUses;
   readonly #map: RouteMap<Outcome>;
   readonly #frontends: readonly FrontendRoutes[];
   readonly #listeners: ReadonlyMap<GatewayRecord, readonly ListenerState[]>;
-  /** It is empty without limits. */
+  /** What the routes of each Gateway use of the quotas. It is empty if the quotas are off. */
   readonly #budgets = new Map<GatewayRecord, RouteBudget>();
   readonly #gateways: readonly GatewayRecord[];
   /** The Gateways with Ingresses, where any route can change who owns a host. */
@@ -95,15 +99,15 @@ export class Translation {
   readonly #placements = new Map<ServedRoute | string, Set<Placement>>();
   readonly #withLookups = new Set<Placement>();
   /** The CA certificates that verify clients. */
-  readonly #clientCas: Needs['caCertificates'];
-  #needs: Needs;
+  readonly #clientCas: LookupResults['caCertificates'];
+  #lookupResults: LookupResults;
   /** Undefined once an update has given up or thrown, because the tables may then be half changed. */
   #desired: DesiredSwitchState | undefined;
 
-  /** @param world must show later changes of Services and endpoints */
-  constructor(world: SwitchWorld, facts: RuntimeFacts) {
-    const { listeners, frontends, secrets, caCertificates } = openPorts(world, facts.rejectedCertificates);
-    const uses = new BackendUses(facts.allocations, world);
+  /** @param objects must show later changes of Services and endpoints */
+  constructor(objects: SwitchObjects, facts: RuntimeFacts) {
+    const { listeners, frontends, secrets, caCertificates } = openPorts(objects, facts.rejectedCertificates);
+    const uses = new BackendUses(facts.allocations, objects);
     const map = new RouteMap((outcome: Outcome) =>
       outcome
         .filter(({ weight }) => weight > 0)
@@ -115,10 +119,10 @@ export class Translation {
           isUntimed,
         })),
     );
-    this.#world = world;
+    this.#objects = objects;
     this.#clientCas = caCertificates;
-    this.#needs = collectNeeds([], caCertificates);
-    this.#refused = listRejected(facts);
+    this.#lookupResults = collectLookupResults([], caCertificates);
+    this.#rejectedCertificates = listRejected(facts);
     this.#uses = uses;
     this.#map = map;
     this.#frontends = frontends.map((port, index) => new FrontendRoutes(port, index + 1, { map, uses }));
@@ -127,7 +131,9 @@ export class Translation {
         frontend.count(matches, 1);
         frontend.edit(hostname, new RouteTable<Outcome>().update([], matches));
       }
-    const frontendOf = new Map(this.#frontends.flatMap((one) => one.port.served.map((own) => [own, one])));
+    const frontendOf = new Map(
+      this.#frontends.flatMap((frontend) => frontend.port.served.map((listener) => [listener, frontend])),
+    );
     this.#listeners = Map.groupBy(
       listeners.map((open) => ({
         open,
@@ -137,7 +143,7 @@ export class Translation {
       })),
       ({ open }) => open.gateway,
     );
-    this.#gateways = [...new Set([...this.#listeners.keys(), ...(world.gateways ?? [])])];
+    this.#gateways = [...new Set([...this.#listeners.keys(), ...(objects.gateways ?? [])])];
     const files = new Set(
       frontends.flatMap(({ certificates }) =>
         [...(certificates?.values() ?? [])].flat().map(({ file }) => file),
@@ -156,7 +162,7 @@ export class Translation {
     return this.#desired;
   }
 
-  /** @returns false if a new translation is needed. This one then has no result, and refuses further updates. */
+  /** @returns false if a new translation is needed. This one then has no result, and accepts no further updates. */
   update(changes: RouteChanges, facts: RuntimeFacts): boolean {
     if (this.#desired === undefined) return false;
     this.#desired = undefined;
@@ -165,15 +171,24 @@ export class Translation {
     return true;
   }
 
-  /** @returns whether that was enough. Only the edited tables show whether the routes still fit their quotas. */
+  /**
+   * Applies the changes to the route tables.
+   * @returns false if a new translation is needed. Whether the routes still fit their quotas shows only after the edit.
+   */
   #editTables({ removed, added, services }: RouteChanges, facts: RuntimeFacts): boolean {
-    if (!isSameList(this.#refused, listRejected(facts)) || !this.#uses.isAt(facts.allocations)) return false;
+    if (
+      !isSameList(this.#rejectedCertificates, listRejected(facts)) ||
+      !this.#uses.hasAllocations(facts.allocations)
+    )
+      return false;
     const gone = new Set(removed);
-    const known = this.#withServed(facts);
+    const lookupFacts = this.#withServed(facts);
     const outdated = [
       ...new Set([
         ...[...removed, ...services].flatMap((key) => [...(this.#placements.get(key) ?? [])]),
-        ...[...this.#withLookups].filter(({ lookups }) => lookups.some((one) => isOutdated(one, known))),
+        ...[...this.#withLookups].filter(({ lookups }) =>
+          lookups.some((lookup) => isOutdated(lookup, lookupFacts)),
+        ),
       ]),
     ];
     const parents = new Set([...removed, ...added].flatMap(({ parentRefs }) => parentRefs.map(objectKey)));
@@ -191,21 +206,25 @@ export class Translation {
     const budgets = touched.flatMap((gateway) => this.#budgets.get(gateway) ?? []);
     if (budgets.some(({ isKnown }) => !isKnown)) return false;
     return (
-      budgets.length === 0 || isSurelyWithinQuotas(budgets, [...this.#budgets.values()], this.#world.quotas)
+      budgets.length === 0 || isSurelyWithinQuotas(budgets, [...this.#budgets.values()], this.#objects.quotas)
     );
   }
 
   /** Returns the routes of all Gateways that fit the quotas. */
-  #admit(): readonly Wanted[] {
+  #admit(): readonly RouteAtListener[] {
     const all = this.#gateways.map((gateway) => ({
       gateway,
-      listeners: this.#attach(gateway, this.#world.routesOf(objectKey(gateway))),
+      listeners: this.#attach(gateway, this.#objects.routesOf(objectKey(gateway))),
     }));
-    const limited = this.#world.isUnlimited === true ? [] : all;
-    for (const one of limited) this.#budgets.set(one.gateway, new RouteBudget(one, this.#world.quotas));
-    const excess = findRoutesOverQuota(limited, this.#world.quotas);
-    return all.flatMap((one) =>
-      this.#assign(one.gateway, closeRoutesOverQuota(one.listeners, excess.get(one), this.#world.quotas)),
+    const limited = this.#objects.isUnlimited === true ? [] : all;
+    for (const gatewayRoutes of limited)
+      this.#budgets.set(gatewayRoutes.gateway, new RouteBudget(gatewayRoutes, this.#objects.quotas));
+    const excess = findRoutesOverQuota(limited, this.#objects.quotas);
+    return all.flatMap((gatewayRoutes) =>
+      this.#assign(
+        gatewayRoutes.gateway,
+        closeRoutesOverQuota(gatewayRoutes.listeners, excess.get(gatewayRoutes), this.#objects.quotas),
+      ),
     );
   }
 
@@ -213,31 +232,40 @@ export class Translation {
     if (routes.some(isIngressRoute)) this.#withIngresses.add(gateway);
     return attachRoutes(gateway, routes, {
       listeners: validateListeners(gateway, { hasSwitches: true }),
-      labelsOf: (namespace) => this.#world.labelsOf(namespace),
+      labelsOf: (namespace) => this.#objects.labelsOf(namespace),
     });
   }
 
-  #assign(gateway: GatewayRecord, attached: readonly AttachedListener[]): readonly Wanted[] {
+  /** Pairs each attached route with the states of the listeners that serve it. */
+  #assign(gateway: GatewayRecord, attached: readonly AttachedListener[]): readonly RouteAtListener[] {
     const budget = this.#budgets.get(gateway);
-    return attached.flatMap(({ listener: own, routes }) => {
-      const listeners = this.#listeners.get(gateway)?.filter(({ open }) => open.listener === own) ?? [];
-      // Its routes count towards the limits, but it has no table that would tell their size.
-      if (listeners.length === 0 && routes.length > 0) budget?.giveUp();
+    return attached.flatMap(({ listener: gatewayListener, routes }) => {
+      const listeners =
+        this.#listeners.get(gateway)?.filter(({ open }) => open.listener === gatewayListener) ?? [];
+      // The routes of a listener that is not open count towards the quotas, but it has no table that would tell their
+      // size.
+      if (listeners.length === 0 && routes.length > 0) budget?.invalidate();
       for (const { namespace } of routes) budget?.namespaces.add(namespace);
       const admitted = new Set(routes);
       return listeners.flatMap((listener) => {
-        const { passed } = listener.open;
-        return (passed ? [passed].filter((one) => admitted.has(one)) : routes).map((route) => ({
-          route,
-          listener,
-        }));
+        const { passthroughRoute } = listener.open;
+        return (passthroughRoute ? [passthroughRoute].filter((route) => admitted.has(route)) : routes).map(
+          (route) => ({
+            route,
+            listener,
+          }),
+        );
       });
     });
   }
 
+  /**
+   * Replaces placements in the tables and the map. With `isCharged`, the change is added to the budgets of the
+   * Gateways.
+   */
   #replace(
     outdated: readonly Placement[],
-    wanted: readonly Wanted[],
+    wanted: readonly RouteAtListener[],
     { facts, isCharged }: { readonly facts: RuntimeFacts; readonly isCharged: boolean },
   ): void {
     const before = Map.groupBy(outdated, ({ listener }) => listener);
@@ -259,7 +287,7 @@ export class Translation {
       const hasHttp = counts.httpRoutes > 0;
       const budget = isCharged ? this.#budgets.get(open.gateway) : undefined;
       // The first HTTPRoute gives every match of a GRPCRoute another condition.
-      if (hasHttp !== hadHttp) budget?.giveUp();
+      if (hasHttp !== hadHttp) budget?.invalidate();
       budget?.charge({
         listener: open.listener,
         routes: listRoutes(edits),
@@ -271,7 +299,7 @@ export class Translation {
     for (const placement of outdated) this.#index(placement, 'delete');
     for (const placement of fresh) this.#index(placement, 'add');
     if ([...outdated, ...fresh].some(({ lookups }) => lookups.length > 0))
-      this.#needs = collectNeeds([...this.#withLookups], this.#clientCas);
+      this.#lookupResults = collectLookupResults([...this.#withLookups], this.#clientCas);
   }
 
   #index(placement: Placement, action: 'add' | 'delete'): void {
@@ -285,20 +313,26 @@ export class Translation {
     }
   }
 
-  #place(listener: ListenerState, wanted: readonly Wanted[], facts: RuntimeFacts): readonly Placement[] {
+  #place(
+    listener: ListenerState,
+    wanted: readonly RouteAtListener[],
+    facts: RuntimeFacts,
+  ): readonly Placement[] {
     const { open } = listener;
-    const sources = { world: this.#world, facts: this.#withServed(facts) };
+    const sources = { objects: this.#objects, facts: this.#withServed(facts) };
     const known = new Map<string, ServerLookup>();
     return wanted.map(({ route }) => {
       const lookups = new Set<ServerLookup>();
-      const isSticky = isIngressRoute(route) && route.rules.some((one) => ruleOf(one)?.actions?.isSticky);
+      const isSticky =
+        isIngressRoute(route) && route.rules.some((record) => ruleOf(record)?.actions?.isSticky);
       const policy = isSticky ? withSessions(open.policy, open.gateway) : open.policy;
       const matches = translateRoute(route, {
         listener: open.listener,
         policy,
-        keepsTls: open.keepsTls,
-        world: this.#world,
-        isBehindNat: this.#world.hasSourceNat === true && !this.#world.keepsClients?.(open.gateway),
+        isPassthrough: open.isPassthrough,
+        objects: this.#objects,
+        isBehindNat:
+          this.#objects.hasSourceNat === true && !this.#objects.wantsClientAddresses?.(open.gateway),
         serversOf: (backend, isAuth = false) => {
           if (backend?.kind !== 'found') return 'The backend of this route does not exist.';
           const key = `${objectKey(backend.ref)}:${backend.port.port} ${isAuth} ${isSticky} ${backend.ref.needsTls}`;
@@ -318,7 +352,7 @@ export class Translation {
     const { rows, conditionLists } = this.#map.commit();
     const listeners = this.#frontends.map((frontend) => frontend.commit());
     const configuration = { listeners, conditionLists, backends: uses.allocations };
-    const desired = { ...this.#fixed, ...this.#needs, ...uses, rows, configuration };
+    const desired = { ...this.#fixed, ...this.#lookupResults, ...uses, rows, configuration };
     return desired.pools.length === 0 ? desired : reweigh(desired, weightOf);
   }
 
@@ -355,32 +389,35 @@ function hasOnlyServers({
   checks,
   pools,
   caCertificates,
-  refusals,
+  rejections,
   names,
-  questions,
+  dependencies,
 }: ServerLookup): boolean {
-  return [checks, pools, caCertificates, refusals, names, questions].every(({ length }) => length === 0);
+  return [checks, pools, caCertificates, rejections, names, dependencies].every(({ length }) => length === 0);
 }
 
 function listHttp2Backends(placements: readonly Placement[]): readonly FoundServers[] {
   const found = placements
     .flatMap(({ route, lookups }) => (route.kind === 'HTTPRoute' ? lookups : []))
     .flatMap(({ servers }) => (typeof servers === 'object' && servers.isHttp2 === true ? [servers] : []));
-  return [...new Map(found.map((one) => [`${one.key} ${one.tls}`, one]))]
+  return [...new Map(found.map((servers) => [`${servers.key} ${servers.tls}`, servers]))]
     .toSorted(([a], [b]) => compareText(a, b))
-    .map(([, one]) => one);
+    .map(([, servers]) => servers);
 }
 
-function collectNeeds(placements: readonly Placement[], clientCas: Needs['caCertificates']): Needs {
+function collectLookupResults(
+  placements: readonly Placement[],
+  clientCas: LookupResults['caCertificates'],
+): LookupResults {
   const all = [...new Set(placements.flatMap(({ lookups }) => lookups))];
   return {
-    checks: [...new Map(all.flatMap(({ checks }) => checks).map((one) => [one.id, one])).values()],
-    pools: [...new Map(all.flatMap(({ pools }) => pools).map((one) => [one.key, one])).values()],
+    checks: [...new Map(all.flatMap(({ checks }) => checks).map((check) => [check.id, check])).values()],
+    pools: [...new Map(all.flatMap(({ pools }) => pools).map((pool) => [pool.key, pool])).values()],
     caCertificates: new Map([...clientCas, ...all.flatMap(({ caCertificates }) => caCertificates)]),
     http2Backends: listHttp2Backends(placements),
-    refusals: all.flatMap(({ refusals }) => refusals),
-    names: [...new Map(all.flatMap(({ names }) => names).map((one) => [JSON.stringify(one), one]))]
+    rejections: all.flatMap(({ rejections }) => rejections),
+    names: [...new Map(all.flatMap(({ names }) => names).map((use) => [JSON.stringify(use), use]))]
       .toSorted(([a], [b]) => compareText(a, b))
-      .map(([, one]) => one),
+      .map(([, use]) => use),
   };
 }

@@ -1,4 +1,4 @@
-/** Gives the Ingresses of a folder their routes. */
+/** Translates the Ingresses in a folder of manifests into routes. */
 import { objectRefOf, validateIngress, type IngressResource } from '#api';
 import { memoize, objectKey, type Problem } from '#base';
 import { parseIngress, parseIngressClass, type Ingress } from '#cluster';
@@ -23,46 +23,46 @@ export function listIngresses(
   { ingresses, ingressClasses, gateways }: GroupedResources,
   snatRemedyOf: (gateway: string) => string | undefined,
 ): readonly FolderIngress[] {
-  const classes = ingressClasses.map((one) => parseIngressClass({ ...one, metadata: { ...one.metadata } }));
+  const classes = ingressClasses.map((resource) =>
+    parseIngressClass({ ...resource, metadata: { ...resource.metadata } }),
+  );
   const keys = new Set(gateways.map(({ metadata }) => objectKey(metadata)));
   return ingresses.flatMap((resource) => {
     const ingress = recordOf(resource);
     const found = findIngressClass(ingress.className, classes);
-    const idle = (severity: Rejection['severity'], message: string) => ({
+    const unserved = (severity: Rejection['severity'], message: string) => ({
       resource,
       routes: [],
       problems: [ingressProblem(resource, { reason: 'NoMatchingParent', message, severity })],
     });
     if (found === undefined)
-      return idle('warning', `It is not served, because the folder has no ${describeClass(ingress)}.`);
+      return unserved('warning', `It is not served, because the folder has no ${describeClass(ingress)}.`);
     if (found.controller !== ingressController) return [];
     if (found.gateway === undefined || !keys.has(found.gateway))
-      return idle(
+      return unserved(
         'error',
         `The parameters of IngressClass ${found.name} name no Gateway of this folder; give them the apiGroup, kind, namespace and name of one.`,
       );
     const context = { ...found.permissions, snatRemedy: snatRemedyOf(found.gateway) };
-    const {
-      routes,
-      problems,
-      annotationProblems: ofAnnotations,
-    } = translateIngress(ingress, found.gateway, context);
+    const { routes, problems, annotationProblems } = translateIngress(ingress, found.gateway, context);
     return {
       resource,
       routes,
-      problems: problems.map((problem) => ingressProblem(resource, problem, ofAnnotations?.has(problem))),
+      problems: problems.map((problem) =>
+        ingressProblem(resource, problem, annotationProblems?.has(problem)),
+      ),
     };
   });
 }
 
-/** @returns a warning if the Ingress is served in spite of the problem */
+/** Locates a problem in the manifest of an Ingress. It is a warning if the Ingress is served in spite of it. */
 export function ingressProblem(
   resource: IngressResource,
   { reason, message, severity: given }: Problem & { readonly severity?: Rejection['severity'] },
-  isOfAnnotation = false,
+  isInAnnotation = false,
 ): Rejection {
   const severity = given ?? (isServedDespite({ reason }) ? 'warning' : 'error');
-  const path = isOfAnnotation ? ['metadata', 'annotations'] : ['spec'];
+  const path = isInAnnotation ? ['metadata', 'annotations'] : ['spec'];
   return { object: objectRefOf(resource), path, severity, reason, message };
 }
 
@@ -77,7 +77,7 @@ const recordOf = memoize((resource: IngressResource): Ingress => {
   const isName = (name: string | undefined) => /^(?:\*\.)?[a-z0-9][-a-z0-9.]{0,252}$/.test(name ?? 'none');
   return {
     ...parsed,
-    // An Ingress without a creationTimestamp is the newest.
+    // An Ingress without a creationTimestamp is the newest, because `never` sorts after every date.
     createdAt: metadata.creationTimestamp ?? 'never',
     rules: parsed.rules
       .map((rule) => ({ ...rule, host: rule.host?.toLowerCase() }))

@@ -18,14 +18,14 @@ import type { Rejection } from '#plan';
 import { findPolicies } from '../desired/gateway-policy.ts';
 import { describeRejectedCertificate } from '../desired/open-ports.ts';
 import type { RuntimeFacts } from '../desired/translate.ts';
-import { locate, type FolderWorld, type RouteObjectProblem } from './folder-world.ts';
+import { locateProblems, type FolderObjects, type RouteObjectProblem } from './folder-objects.ts';
 import type { VirtualPorts } from './virtual-ports.ts';
 
 interface CertificateFacts extends Pick<RuntimeFacts, 'rejectedCertificates'> {
   readonly nowMs: number | undefined;
 }
 
-/** Gives the listeners of Gateways their ports. */
+/** Assigns each HTTP, HTTPS and TLS listener the port of a VirtualService, and returns the problems with that. */
 export function openListeners(gateways: readonly GatewayRecord[], ports: VirtualPorts): readonly Rejection[] {
   return gateways.flatMap((gateway) =>
     gateway.listeners.flatMap((listener) =>
@@ -40,35 +40,37 @@ function atListener(
   problems: readonly RouteObjectProblem[],
 ): readonly Rejection[] {
   const { set, name } = listener.origin ?? { set: undefined, name: listener.name };
-  const index = (set ?? gateway).listeners.findIndex((one) => one.name === name);
-  return locate(set ? 'ListenerSet' : 'Gateway', set ?? gateway, ['listeners', index], problems);
+  const index = (set ?? gateway).listeners.findIndex((candidate) => candidate.name === name);
+  return locateProblems(set ? 'ListenerSet' : 'Gateway', set ?? gateway, ['listeners', index], problems);
 }
 
 export function findGatewayProblems(
-  world: FolderWorld,
+  objects: FolderObjects,
   written: readonly GatewayResource[],
   facts: CertificateFacts,
 ): readonly Rejection[] {
-  const { gateways } = world.records;
-  const ofGateways = written.flatMap((resource) => {
+  const { gateways } = objects.records;
+  const gatewayProblems = written.flatMap((resource) => {
     const gateway = gateways.get(objectKey(resource.metadata));
     if (gateway === undefined) return [];
     return [
-      ...Object.keys(gateway.annotations).map((key) => idleAnnotation(resource, key)),
-      ...locate('Gateway', gateway, [], checkGateway(gateway, resource, world)),
-      ...locate('Gateway', gateway, ['tls'], checkClientCertificates(gateway, world, facts)),
-      ...validateListeners(gateway, { hasSwitches: true }).flatMap((one) =>
-        atListener(gateway, one.listener, [
-          ...checkListener(one),
-          ...checkCertificates(gateway, one.listener, world, facts),
+      ...Object.keys(gateway.annotations).map((key) => ineffectiveAnnotation(resource, key)),
+      ...locateProblems('Gateway', gateway, [], checkGateway(gateway, resource, objects)),
+      ...locateProblems('Gateway', gateway, ['tls'], checkClientCertificates(gateway, objects, facts)),
+      ...validateListeners(gateway, { hasSwitches: true }).flatMap((validated) =>
+        atListener(gateway, validated.listener, [
+          ...checkListener(validated),
+          ...checkCertificates(gateway, validated.listener, objects, facts),
         ]),
       ),
     ];
   });
-  return [...ofGateways, ...findIdleSets(world)];
+  return [...gatewayProblems, ...findUnusedListenerSets(objects)];
 }
 
-function findIdleSets({ records: { gateways, listenerSets } }: FolderWorld): readonly Rejection[] {
+function findUnusedListenerSets({
+  records: { gateways, listenerSets },
+}: FolderObjects): readonly Rejection[] {
   return [...listenerSets.values()].flatMap((set) => {
     const gateway = gateways.get(set.gateway ?? '');
     if (gateway?.listeners.some(({ origin }) => origin?.set === set) === true) return [];
@@ -76,7 +78,7 @@ function findIdleSets({ records: { gateways, listenerSets } }: FolderWorld): rea
       gateway === undefined
         ? `There is no Gateway ${set.gateway}; create it, or correct the name.`
         : `Gateway ${set.gateway} does not allow ListenerSets of namespace ${set.namespace}; see its allowedListeners.`;
-    return locate(
+    return locateProblems(
       'ListenerSet',
       set,
       ['parentRef'],
@@ -87,28 +89,32 @@ function findIdleSets({ records: { gateways, listenerSets } }: FolderWorld): rea
 
 function checkClientCertificates(
   gateway: GatewayRecord,
-  world: FolderWorld,
+  objects: FolderObjects,
   { rejectedCertificates }: CertificateFacts,
 ): readonly RouteObjectProblem[] {
-  const ofClients = gateway.listeners
-    .flatMap((listener) => findClientCaRefs(gateway, listener, world))
+  const caProblems = gateway.listeners
+    .flatMap((listener) => findClientCaRefs(gateway, listener, objects))
     .map((ref) =>
       typeof ref === 'string'
-        ? { reason: 'InvalidCACertificateRef' as const, message: world.problemOfCaCertificates(ref) ?? '' }
+        ? { reason: 'InvalidCACertificateRef' as const, message: objects.problemOfCaCertificates(ref) ?? '' }
         : ref,
     )
     .flatMap((problem) => (problem.message === '' ? [] : [{ ...problem, path: ['frontend'] }]));
-  const [own, path] = [findOwnCertificateRef(gateway, world), ['backend', 'clientCertificateRef']];
-  if (typeof own !== 'string') return own === undefined ? ofClients : [...ofClients, { ...own, path }];
-  const refused = rejectedCertificates.get(own);
-  if (refused === undefined && world.certificate(own) !== undefined) return ofClients;
-  const message = refused
-    ? describeRejectedCertificate(own, refused)
-    : `There is no Secret ${own} with a valid certificate, so servers get no client certificate.`;
-  return [...ofClients, { path, reason: 'InvalidClientCertificateRef', message }];
+  const [clientCertificate, path] = [
+    findOwnCertificateRef(gateway, objects),
+    ['backend', 'clientCertificateRef'],
+  ];
+  if (typeof clientCertificate !== 'string')
+    return clientCertificate === undefined ? caProblems : [...caProblems, { ...clientCertificate, path }];
+  const rejected = rejectedCertificates.get(clientCertificate);
+  if (rejected === undefined && objects.certificate(clientCertificate) !== undefined) return caProblems;
+  const message = rejected
+    ? describeRejectedCertificate(clientCertificate, rejected)
+    : `There is no Secret ${clientCertificate} with a valid certificate, so servers get no client certificate.`;
+  return [...caProblems, { path, reason: 'InvalidClientCertificateRef', message }];
 }
 
-function idleAnnotation(gateway: GatewayResource, key: string): Rejection {
+function ineffectiveAnnotation(gateway: GatewayResource, key: string): Rejection {
   const message = `The annotation ${key} has no effect from files; write such settings in the VirtualService.`;
   const path = ['metadata', 'annotations', key];
   return { object: objectRefOf(gateway), path, severity: 'warning', reason: 'UnsupportedValue', message };
@@ -117,12 +123,12 @@ function idleAnnotation(gateway: GatewayResource, key: string): Rejection {
 function checkGateway(
   { namespace, className, parametersRef }: GatewayRecord,
   { spec }: GatewayResource,
-  world: FolderWorld,
+  objects: FolderObjects,
 ): readonly RouteObjectProblem[] {
   const problems: RouteObjectProblem[] = [];
   if (
     parametersRef !== undefined &&
-    world.balancingPolicy(objectKey({ ...parametersRef, namespace })) === undefined
+    objects.balancingPolicy(objectKey({ ...parametersRef, namespace })) === undefined
   ) {
     const message =
       `There is no BalancingPolicy ${parametersRef.name} in namespace ${namespace}; create it, ` +
@@ -143,15 +149,15 @@ function checkGateway(
       message,
     });
   }
-  const { controllerName = gatewayController, parametersRef: ofClass } =
-    world.records.gatewayClasses.get(className) ?? {};
+  const { controllerName = gatewayController, parametersRef: classParameters } =
+    objects.records.gatewayClasses.get(className) ?? {};
   const path = ['gatewayClassName'];
   if (controllerName !== gatewayController) {
     const message = `GatewayClass ${className} belongs to ${controllerName}. The Gateway is served, without the parameters of that class; write controllerName: ${gatewayController}.`;
     problems.push({ path, severity: 'warning', reason: 'UnsupportedValue', message });
   } else if (
-    ofClass !== undefined &&
-    findPolicies([world.gatewayClass(className)], (key) => world.balancingPolicy(key)).length === 0
+    classParameters !== undefined &&
+    findPolicies([objects.gatewayClass(className)], (key) => objects.balancingPolicy(key)).length === 0
   ) {
     const message = `The parametersRef of GatewayClass ${className} names no BalancingPolicy of this folder; give it the group, kind, namespace and name of one.`;
     problems.push({ path, reason: 'InvalidParameters', message });
@@ -186,25 +192,25 @@ function checkListener({ listener, hasInvalidKinds }: ValidatedListener): readon
 function checkCertificates(
   gateway: GatewayRecord,
   listener: GatewayListener,
-  world: FolderWorld,
+  objects: FolderObjects,
   { rejectedCertificates, nowMs }: CertificateFacts,
 ): readonly RouteObjectProblem[] {
   if (!terminatesTls(listener)) return [];
-  return findCertificateRefs(gateway, listener, world).flatMap(
+  return findCertificateRefs(gateway, listener, objects).flatMap(
     (ref, index): readonly RouteObjectProblem[] => {
       const path = ['tls', 'certificateRefs', index];
       if (ref.kind === 'invalid') return [{ ...ref, path: [...path, 'namespace'] }];
       const { namespace, name } = parseObjectKey(ref.secret);
-      const certificate = world.certificate(ref.secret);
-      const refused = rejectedCertificates.get(ref.secret);
-      if (certificate !== undefined && refused === undefined)
+      const certificate = objects.certificate(ref.secret);
+      const rejected = rejectedCertificates.get(ref.secret);
+      if (certificate !== undefined && rejected === undefined)
         return listCertificateWarnings(ref.secret, certificate, { hostname: listener.hostname, nowMs }).map(
           (message) => ({ path, reason: 'CertificateUnfit', severity: 'warning', message }),
         );
       const message =
-        refused === undefined
+        rejected === undefined
           ? `There is no Secret ${name} with a valid certificate in namespace ${namespace}, so its hosts are not served.`
-          : describeRejectedCertificate(ref.secret, refused);
+          : describeRejectedCertificate(ref.secret, rejected);
       return [{ path: [...path, 'name'], reason: 'InvalidCertificateRef', message }];
     },
   );

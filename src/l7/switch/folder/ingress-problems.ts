@@ -12,53 +12,54 @@ import type { Rejection } from '#plan';
 import { describeRejectedCertificate } from '../desired/open-ports.ts';
 import type { RuntimeFacts } from '../desired/translate.ts';
 import { ingressProblem } from './folder-ingresses.ts';
-import type { FolderWorld } from './folder-world.ts';
+import type { FolderObjects } from './folder-objects.ts';
 import { checkBackend } from './route-problems.ts';
 
 export function findIngressProblems(
-  world: FolderWorld,
+  objects: FolderObjects,
   { rejectedCertificates }: Pick<RuntimeFacts, 'rejectedCertificates'>,
 ): readonly Rejection[] {
-  const { ingresses, gateways } = world.records;
+  const { ingresses, gateways } = objects.records;
   if (ingresses.length === 0) return [];
   const reports = new Map(
     [...gateways].flatMap(([key, gateway]) => {
-      const routes = world.routesOf(key);
+      const routes = objects.routesOf(key);
       const listeners = validateListeners(gateway, { hasSwitches: true });
-      const labelsOf = (namespace: string) => world.labelsOf(namespace);
+      const labelsOf = (namespace: string) => objects.labelsOf(namespace);
       return [...reportIngresses(routes, attachRoutes(gateway, routes, { listeners, labelsOf }))];
     }),
   );
   return ingresses.flatMap(({ resource, routes, problems }) => {
     const {
-      problems: ofGateway = [],
+      problems: gatewayProblems = [],
       secrets = [],
       canaries,
     } = reports.get(objectKey(resource.metadata)) ?? {};
-    const ofBackends = (canaries ?? routes)
-      .flatMap((route) => findBackends(route, world))
+    const backendProblems = (canaries ?? routes)
+      .flatMap((route) => findBackends(route, objects))
       .flatMap((backend) =>
-        checkBackend(backend, world).map((problem) => ({
+        checkBackend(backend, objects).map((problem) => ({
           ...problem,
+          // Only the backend of an `auth-url` has `isShared`. Its problems are located in the annotations.
           isOfLogin: backend.ref.isShared === false,
         })),
       );
-    const ofSecrets = secrets.flatMap((secret) => {
+    const secretProblems = secrets.flatMap((secret) => {
       const rejected = rejectedCertificates.get(secret);
-      if (rejected === undefined && world.certificate(secret) !== undefined) return [];
+      if (rejected === undefined && objects.certificate(secret) !== undefined) return [];
       const message = rejected
         ? describeRejectedCertificate(secret, rejected)
         : `There is no Secret ${secret} with a valid certificate.`;
       return [{ reason: 'InvalidCertificateRef' as const, message }];
     });
-    const ofPasswords = listPasswordSecrets(routes)
-      .map((secret) => world.passwords?.(secret))
+    const passwordProblems = listPasswordSecrets(routes)
+      .map((secret) => objects.passwords?.(secret))
       .filter((users) => typeof users === 'string')
       .map(describeMissingPasswords);
     return [
       ...problems,
-      ...[...ofGateway, ...ofBackends, ...ofSecrets, ...ofPasswords].map((one) =>
-        ingressProblem(resource, one, 'isOfLogin' in one && one.isOfLogin === true),
+      ...[...gatewayProblems, ...backendProblems, ...secretProblems, ...passwordProblems].map((problem) =>
+        ingressProblem(resource, problem, 'isOfLogin' in problem && problem.isOfLogin === true),
       ),
     ];
   });

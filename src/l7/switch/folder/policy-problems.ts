@@ -11,26 +11,33 @@ import {
 import { defaultDrainSettings, type Rejection } from '#plan';
 import { rejectScheduler } from '../configuration/balancing.ts';
 import { findPolicies } from '../desired/gateway-policy.ts';
-import { locate, type FolderWorld, type RouteObjectProblem } from './folder-world.ts';
+import { locateProblems, type FolderObjects, type RouteObjectProblem } from './folder-objects.ts';
 
-export function findPolicyProblems(world: FolderWorld): readonly Rejection[] {
-  const { gateways, tlsPolicies } = world.records;
+export function findPolicyProblems(objects: FolderObjects): readonly Rejection[] {
+  const { gateways, tlsPolicies } = objects.records;
   return [
     ...[...gateways.values()].flatMap((gateway) =>
-      findPolicies([gateway, world.gatewayClass(gateway.className)], (key) =>
-        world.balancingPolicy(key),
+      findPolicies([gateway, objects.gatewayClass(gateway.className)], (key) =>
+        objects.balancingPolicy(key),
       ).flatMap(({ metadata, spec }) => {
         const { addresses = [], port } = spec.sorryServer ?? {};
         const ports = port === undefined ? gateway.listeners.map((listener) => listener.port) : [port];
-        const ofSorryServers = addresses.flatMap((ip, index) =>
+        const sorryServerProblems = addresses.flatMap((ip, index) =>
           ports
-            .flatMap((each) => world.refusalOf(gateway.namespace, { ip, port: each }) ?? [])
+            .flatMap((each) => objects.serverProblemOf(gateway.namespace, { ip, port: each }) ?? [])
             .map((problem) => ({ ...problem, path: ['sorryServer', 'addresses', index] })),
         );
-        return locate('BalancingPolicy', metadata, [], [...checkBalancingPolicy(spec), ...ofSorryServers]);
+        return locateProblems(
+          'BalancingPolicy',
+          metadata,
+          [],
+          [...checkBalancingPolicy(spec), ...sorryServerProblems],
+        );
       }),
     ),
-    ...tlsPolicies.flatMap((policy) => locate('BackendTLSPolicy', policy, [], checkTlsPolicy(policy, world))),
+    ...tlsPolicies.flatMap((policy) =>
+      locateProblems('BackendTLSPolicy', policy, [], checkTlsPolicy(policy, objects)),
+    ),
   ];
 }
 
@@ -69,16 +76,19 @@ function checkBalancingPolicy(spec: BalancingPolicyResource['spec']): readonly R
   return problems;
 }
 
-function checkTlsPolicy(policy: BackendTlsPolicyRecord, world: FolderWorld): readonly RouteObjectProblem[] {
+function checkTlsPolicy(
+  policy: BackendTlsPolicyRecord,
+  objects: FolderObjects,
+): readonly RouteObjectProblem[] {
   const { namespace, targets, caCertificateRefs } = policy;
   const problems: RouteObjectProblem[] = [];
-  const winner = findConflictWinner(policy, world.records.tlsPolicies);
+  const winner = findConflictWinner(policy, objects.records.tlsPolicies);
   if (winner !== undefined) {
     const message = `BackendTLSPolicy ${winner.name} has one of these targets, and takes precedence.`;
     problems.push({ path: ['targetRefs'], reason: 'Conflicted', message });
   }
   for (const [index, { name, portName }] of targets.entries()) {
-    const ports = world.records.realServers.get(objectKey({ namespace, name }))?.spec.ports;
+    const ports = objects.records.realServers.get(objectKey({ namespace, name }))?.spec.ports;
     if (ports !== undefined && (portName === undefined || ports.some((port) => port.name === portName)))
       continue;
     const cause =
@@ -93,7 +103,7 @@ function checkTlsPolicy(policy: BackendTlsPolicyRecord, world: FolderWorld): rea
     });
   }
   for (const [index, { name }] of caCertificateRefs.entries()) {
-    if (world.problemOfCaCertificates(objectKey({ namespace, name })) === '') continue;
+    if (objects.problemOfCaCertificates(objectKey({ namespace, name })) === '') continue;
     const message =
       `There is no ConfigMap ${name} with CA certificates in namespace ${namespace}. Without any, ` +
       'its servers get no requests.';

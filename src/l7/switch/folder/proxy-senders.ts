@@ -6,16 +6,20 @@ import { rejectProxySenders } from '#gateway';
 import type { GroupedResources } from '#manifests';
 import type { Rejection } from '#plan';
 import { findPolicies } from '../desired/gateway-policy.ts';
-import { locate } from './folder-world.ts';
+import { locateProblems } from './folder-objects.ts';
 import type { FolderRecords } from './records.ts';
 
-/** It is empty for a Gateway whose policy lists no senders. */
+/** The accepted senders of a Gateway, or why they are rejected. Both are absent if its policy lists no senders. */
 export interface ProxySenders {
   readonly accepted?: readonly Cidr[];
   readonly rejections?: readonly Rejection[];
 }
 
-/** A folder does not name the directors. They are known where they run an L7 switch, and by their VIPs. */
+/**
+ * Returns a function that checks the senders of a Gateway. No sender may cover a director, but a folder does not list
+ * the directors. So this uses the addresses that it does know: the Gateway's VIPs, the hosts that run its L7 switches,
+ * and this host.
+ */
 export function checkProxySenders(
   {
     balancingPolicies,
@@ -35,8 +39,8 @@ export function checkProxySenders(
       .virtualServicesOf(gateway)
       .flatMap(({ metadata, spec }) => [
         ...(spec.addresses ?? []).flatMap(({ ip }) => ip ?? []),
-        ...realServers.flatMap((one) =>
-          virtualServiceKeyOf(one) === objectKey(metadata) ? (one.spec.addresses ?? []) : [],
+        ...realServers.flatMap((realServer) =>
+          virtualServiceKeyOf(realServer) === objectKey(metadata) ? (realServer.spec.addresses ?? []) : [],
         ),
       ]);
     const why = rejectProxySenders(senders, {
@@ -48,7 +52,7 @@ export function checkProxySenders(
     const message = `For Gateway ${objectKey(gateway)}, spec.requests.proxyProtocolFrom ${why}.`;
     const path = ['requests', 'proxyProtocolFrom'];
     return {
-      rejections: locate('BalancingPolicy', policy.metadata, path, [
+      rejections: locateProblems('BalancingPolicy', policy.metadata, path, [
         { reason: 'InvalidParameters', message },
       ]),
     };

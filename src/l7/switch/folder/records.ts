@@ -41,9 +41,12 @@ export type Route = HttpRoute | TlsRoute;
 
 type RouteResource = RequestRoute | TlsRouteResource;
 
-/** Maps are by `namespace/name`. The routes and their RealServers can change. */
+/**
+ * The records of one folder. Its maps are keyed by `namespace/name`. `update` can change the routes and their
+ * RealServers; everything else is fixed.
+ */
 export class FolderRecords {
-  /** Sorted by name, which is also their precedence for contested ports. */
+  /** Sorted by name. If several Gateways want the same port, the first one gets it. */
   readonly gateways: ReadonlyMap<string, GatewayRecord>;
   readonly listenerSets: ReadonlyMap<string, ListenerSetRecord>;
   readonly labelsOf: (namespace: string) => Readonly<Record<string, string>> | undefined;
@@ -54,7 +57,7 @@ export class FolderRecords {
   readonly ingresses: readonly FolderIngress[];
   /** The backends of all Ingresses, by RealServer. */
   readonly ingressBackends: ReadonlyMap<string, readonly BackendRef[]>;
-  /** By the key of their implicit Gateway. */
+  /** By the key of their implicit Gateway (see `parent`). */
   readonly #virtualServices: ReadonlyMap<string, VirtualServiceResource>;
   readonly #byNamespace: ReadonlyMap<string, readonly VirtualServiceResource[]>;
   readonly #implicitGateways = new Map<string, GatewayRecord>();
@@ -62,7 +65,7 @@ export class FolderRecords {
   readonly #externalServices: ReadonlyMap<string, ServicePortsRecord>;
   readonly #routes = new Map<RouteResource, Route>();
   /** The routes that name each RealServer. */
-  readonly #users = new Map<string, Set<RouteResource>>();
+  readonly #routesByRealServer = new Map<string, Set<RouteResource>>();
   readonly #services = new Map<string, ServicePortsRecord | undefined>();
 
   constructor(resources: GroupedResources) {
@@ -77,7 +80,8 @@ export class FolderRecords {
     const quotas = makeQuotas(() => Infinity);
     this.gateways = byKey(
       byName(resources.gateways.map(asObject).map(parseGateway)).map((gateway) =>
-        // Session cookies would be derived from the uid, which only some copies of a file have.
+        // The uid is dropped. Session cookies would be derived from it, and the copies of a file on different hosts may
+        // not all have it.
         withListenerSets({ ...gateway, quotas, uid: '' }, sets.get(objectKey(gateway)) ?? [], this.labelsOf),
       ),
     );
@@ -90,16 +94,21 @@ export class FolderRecords {
       .map(parseBackendTlsPolicy)
       .map((policy) => ({ ...policy, targets: policy.targets.map(asService) }));
     this.gatewayClasses = new Map(
-      resources.gatewayClasses.map((one) => [one.metadata.name, parseGatewayClass(asObject(one))]),
+      resources.gatewayClasses.map((resource) => [
+        resource.metadata.name,
+        parseGatewayClass(asObject(resource)),
+      ]),
     );
     this.#virtualServices = new Map(
-      resources.virtualServices.map((one) => [
-        objectKey({ namespace: one.metadata.namespace, name: implicitName(one.metadata.name) }),
-        one,
+      resources.virtualServices.map((service) => [
+        objectKey({ namespace: service.metadata.namespace, name: implicitName(service.metadata.name) }),
+        service,
       ]),
     );
     this.#byNamespace = Map.groupBy(resources.virtualServices, ({ metadata }) => metadata.namespace);
-    this.#realServers = new Map(resources.realServers.map((one) => [objectKey(one.metadata), one]));
+    this.#realServers = new Map(
+      resources.realServers.map((realServer) => [objectKey(realServer.metadata), realServer]),
+    );
     this.#externalServices = byKey(resources.externalServices.map(asObject).map(parseServicePorts));
     this.ingresses = listIngresses(resources, (key) => this.snatRemedyOf(key));
     this.ingressBackends = Map.groupBy(
@@ -129,7 +138,10 @@ export class FolderRecords {
     return isListenerSet(parent) ? (this.listenerSets.get(key)?.gateway ?? '') : key;
   }
 
-  /** A Gateway represents each VirtualService that routes name as a parent. No real Gateway can have such a name. */
+  /**
+   * Returns the Gateway for the key of a route's parent. A route may also name a VirtualService as its parent, which an
+   * implicit Gateway then represents. That has a name that no real Gateway can have.
+   */
   parent(key: string): GatewayRecord | undefined {
     const virtualService = this.#virtualServices.get(key);
     if (virtualService === undefined) return this.gateways.get(key);
@@ -147,22 +159,32 @@ export class FolderRecords {
     return all.filter(({ metadata }) => metadata.name === name);
   }
 
-  /** Returns undefined if the L7 switch sees the clients of a Gateway, and otherwise how it can. */
+  /**
+   * Returns undefined if the L7 switch sees the client addresses of a Gateway. If SNAT hides them, returns advice on
+   * how to keep them.
+   */
   snatRemedyOf(key: string): string | undefined {
     const gateway = this.parent(key);
     if (gateway === undefined) return undefined;
-    const hiding = this.virtualServicesOf(gateway).find(
-      (one) =>
-        one.spec.forwarding.sourceNAT === true &&
-        listSwitchablePorts(one).some(({ port }) => gateway.listeners.some((own) => own.port === port)),
+    const serviceWithSnat = this.virtualServicesOf(gateway).find(
+      (service) =>
+        service.spec.forwarding.sourceNAT === true &&
+        listSwitchablePorts(service).some(({ port }) =>
+          gateway.listeners.some((listener) => listener.port === port),
+        ),
     );
-    return hiding && `use DR, TUN or NAT without sourceNAT in VirtualService ${objectKey(hiding.metadata)}`;
+    return (
+      serviceWithSnat &&
+      `use DR, TUN or NAT without sourceNAT in VirtualService ${objectKey(serviceWithSnat.metadata)}`
+    );
   }
 
   service(key: string): ServicePortsRecord | undefined {
     if (!this.#realServers.has(key)) return this.#externalServices.get(key);
     if (!this.#services.has(key)) {
-      const routes = [...(this.#users.get(key) ?? [])].flatMap((one) => this.#routes.get(one) ?? []);
+      const routes = [...(this.#routesByRealServer.get(key) ?? [])].flatMap(
+        (resource) => this.#routes.get(resource) ?? [],
+      );
       const refs = routes.flatMap(({ backendRefs }) => backendRefs).filter((ref) => objectKey(ref) === key);
       this.#services.set(
         key,
@@ -172,22 +194,27 @@ export class FolderRecords {
     return this.#services.get(key);
   }
 
-  /** @returns the changed records. A route changes with its RealServers, because it may take their port. */
+  /**
+   * Applies changes of the manifests.
+   * @returns the changed records. A route also changes with its RealServers, because a reference without a port takes
+   * the RealServer's only port.
+   */
   update(
     routes: ListChanges<RouteResource>,
     realServers: ListChanges<RealServerResource>,
   ): ListChanges<Route> {
     for (const { metadata } of realServers.removed) this.#realServers.delete(objectKey(metadata));
-    for (const one of realServers.added) this.#realServers.set(objectKey(one.metadata), one);
-    const users = new Set(
+    for (const realServer of realServers.added)
+      this.#realServers.set(objectKey(realServer.metadata), realServer);
+    const affectedRoutes = new Set(
       [...realServers.removed, ...realServers.added].flatMap(({ metadata }) => [
-        ...(this.#users.get(objectKey(metadata)) ?? []),
+        ...(this.#routesByRealServer.get(objectKey(metadata)) ?? []),
       ]),
     );
-    for (const route of routes.removed) users.delete(route);
+    for (const route of routes.removed) affectedRoutes.delete(route);
     return {
-      removed: [...routes.removed, ...users].flatMap((route) => this.#remove(route) ?? []),
-      added: [...users, ...routes.added].map((route) => this.#add(route)),
+      removed: [...routes.removed, ...affectedRoutes].flatMap((route) => this.#remove(route) ?? []),
+      added: [...affectedRoutes, ...routes.added].map((route) => this.#add(route)),
     };
   }
 
@@ -195,7 +222,10 @@ export class FolderRecords {
     const route = routeRecord(resource, this.#realServers);
     this.#routes.set(resource, route);
     for (const key of route.backendRefs.map(objectKey)) {
-      this.#users.set(key, (this.#users.get(key) ?? new Set<RouteResource>()).add(resource));
+      this.#routesByRealServer.set(
+        key,
+        (this.#routesByRealServer.get(key) ?? new Set<RouteResource>()).add(resource),
+      );
       this.#services.delete(key);
     }
     return route;
@@ -205,8 +235,8 @@ export class FolderRecords {
     const route = this.#routes.get(resource);
     this.#routes.delete(resource);
     for (const key of route?.backendRefs.map(objectKey) ?? []) {
-      this.#users.get(key)?.delete(resource);
-      if (this.#users.get(key)?.size === 0) this.#users.delete(key);
+      this.#routesByRealServer.get(key)?.delete(resource);
+      if (this.#routesByRealServer.get(key)?.size === 0) this.#routesByRealServer.delete(key);
       this.#services.delete(key);
     }
     return route;
@@ -224,7 +254,10 @@ export function virtualServiceOf({ name }: { readonly name: string }): string | 
   return name.startsWith(implicitPrefix) ? name.slice(implicitPrefix.length) : undefined;
 }
 
-/** The L7 switch can serve only these ports. Other traffic arrives on varying ports, or is not TCP. */
+/**
+ * Returns the ports that the L7 switch can serve: single TCP ports. With a range or `portGrouping: Together`, traffic
+ * arrives on varying ports.
+ */
 export function listSwitchablePorts({
   spec,
 }: VirtualServiceResource): VirtualServiceResource['spec']['ports'] {
@@ -232,7 +265,10 @@ export function listSwitchablePorts({
   return spec.ports.filter(({ protocol, endPort }) => protocol === 'TCP' && endPort === undefined);
 }
 
-/** Each port is an HTTP listener for all hosts. */
+/**
+ * Returns the Gateway that represents a VirtualService as the parent of routes. Each port is an HTTP listener for all
+ * hosts.
+ */
 function implicitGateway(virtualService: VirtualServiceResource): GatewayRecord {
   const { namespace, name } = virtualService.metadata;
   const listeners = listSwitchablePorts(virtualService).map((port) => ({ ...port, protocol: 'HTTP' }));
@@ -243,7 +279,7 @@ function routeRecord(resource: RouteResource, realServers: FolderRecords['realSe
   const parsed = parseGatewayRoute(resource.kind, asObject(resource));
   const route = {
     ...parsed,
-    // A route without a creationTimestamp is the newest.
+    // A route without a creationTimestamp is the newest, because `never` sorts after every date.
     createdAt: resource.metadata.creationTimestamp ?? 'never',
     hostnames: resource.spec.hostnames,
     parentRefs: parsed.parentRefs.map(asGateway),

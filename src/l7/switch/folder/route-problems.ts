@@ -12,9 +12,9 @@ import {
 } from '#gateway';
 import type { Rejection } from '#plan';
 import { isHost } from '../configuration/filters.ts';
-import type { SwitchWorld } from '../desired/switch-world.ts';
+import type { SwitchObjects } from '../desired/switch-objects.ts';
 import { Tally, type Step } from '../routes/tally.ts';
-import { locate, type FolderWorld, type RouteObjectProblem } from './folder-world.ts';
+import { locateProblems, type FolderObjects, type RouteObjectProblem } from './folder-objects.ts';
 import { virtualServiceOf, type FolderRecords, type Route } from './records.ts';
 import type { VirtualPorts } from './virtual-ports.ts';
 
@@ -22,28 +22,32 @@ import type { VirtualPorts } from './virtual-ports.ts';
 export class RouteParents {
   readonly #records: FolderRecords;
   readonly #ports: VirtualPorts;
-  readonly #labelsOf: SwitchWorld['labelsOf'];
+  readonly #labelsOf: SwitchObjects['labelsOf'];
   readonly #listeners = new Map<GatewayRecord, readonly ValidatedListener[]>();
   /** The ports of VirtualServices that routes attach to, with the problems of opening them. */
   readonly #opened = new Tally<readonly RouteObjectProblem[]>();
 
-  constructor(records: FolderRecords, ports: VirtualPorts, labelsOf: SwitchWorld['labelsOf']) {
+  constructor(records: FolderRecords, ports: VirtualPorts, labelsOf: SwitchObjects['labelsOf']) {
     this.#records = records;
     this.#ports = ports;
     this.#labelsOf = labelsOf;
   }
 
+  /** Adds (`step` 1) or removes (-1) a route's use of its parents, and returns its problems with them. */
   count(route: Route, step: Step): readonly Rejection[] {
     return route.parentRefs.flatMap((parent, index) =>
-      locate(route.kind, route, ['parentRefs', index], this.#check(route, parent, step)),
+      locateProblems(route.kind, route, ['parentRefs', index], this.#check(route, parent, step)),
     );
   }
 
-  /** @returns whether the ports are certainly those of the last call. Route names decide who gets a contested one. */
+  /**
+   * @returns whether the open ports are certainly those of the last call. If two ports want the same socket, that is
+   * not certain, because the order of route names decides which one gets it.
+   */
   commit(): boolean {
-    const { hasOtherKeys } = this.#opened.commit();
+    const { haveKeysChanged } = this.#opened.commit();
     const isContested = [...this.#opened.values.values()].flat().some(({ reason }) => reason === 'PortTaken');
-    return !hasOtherKeys && !isContested;
+    return !haveKeysChanged && !isContested;
   }
 
   #open(gateway: GatewayRecord, listener: GatewayListener, step: Step): readonly RouteObjectProblem[] {
@@ -60,8 +64,8 @@ export class RouteParents {
       const named = isListenerSet(parent)
         ? `ListenerSet ${parent.name} with a Gateway`
         : `Gateway ${parent.name}`;
-      const what = virtualService === undefined ? named : `VirtualService ${virtualService}`;
-      const message = `There is no ${what} in namespace ${parent.namespace}; create it, or correct the name.`;
+      const missingParent = virtualService === undefined ? named : `VirtualService ${virtualService}`;
+      const message = `There is no ${missingParent} in namespace ${parent.namespace}; create it, or correct the name.`;
       return [{ path: ['name'], reason: 'NoMatchingParent', message }];
     }
     const listeners = this.#listeners.get(gateway) ?? validateListeners(gateway, { hasSwitches: true });
@@ -88,12 +92,17 @@ export class RouteParents {
   }
 }
 
-export function findBackendProblems(route: Route, world: FolderWorld): readonly Rejection[] {
+export function findBackendProblems(route: Route, objects: FolderObjects): readonly Rejection[] {
   const rules = route.kind === 'TLSRoute' ? [route] : route.rules;
   return rules.flatMap((rule, ruleIndex) => {
     const check = (backendRefs: readonly BackendRef[], pathOf: (index: number) => FieldPath) =>
-      findBackends({ ...route, backendRefs }, world).flatMap((backend, index) =>
-        locate(route.kind, route, ['rules', ruleIndex, ...pathOf(index)], checkBackend(backend, world)),
+      findBackends({ ...route, backendRefs }, objects).flatMap((backend, index) =>
+        locateProblems(
+          route.kind,
+          route,
+          ['rules', ruleIndex, ...pathOf(index)],
+          checkBackend(backend, objects),
+        ),
       );
     return [
       ...check('backendRefs' in rule ? rule.backendRefs : [], (index) => ['backendRefs', index]),
@@ -104,13 +113,13 @@ export function findBackendProblems(route: Route, world: FolderWorld): readonly 
 
 /** Where a rule names its authorization servers, in the order of `listExternalAuth`. */
 function listAuthPaths({ filters, backendRefs }: HttpRouteRule): readonly FieldPath[] {
-  const within = (own: readonly HttpRouteFilter[], owner: FieldPath) =>
-    own.flatMap(({ externalAuth }, index) =>
+  const within = (ownerFilters: readonly HttpRouteFilter[], owner: FieldPath) =>
+    ownerFilters.flatMap(({ externalAuth }, index) =>
       externalAuth ? [[...owner, 'filters', index, 'externalAuth', 'backendRef']] : [],
     );
   return [
     ...within(filters, []),
-    ...backendRefs.flatMap((ref, at) => within(ref.filters, ['backendRefs', at])),
+    ...backendRefs.flatMap((ref, refIndex) => within(ref.filters, ['backendRefs', refIndex])),
   ];
 }
 
@@ -124,15 +133,17 @@ export function findRangeProblems({ kind, namespace, name, sourceRanges }: Route
 }
 
 export function findFilterProblems(route: Route): readonly Rejection[] {
-  return (route.kind === 'TLSRoute' ? [] : route.rules).flatMap((one, index) => {
-    if (one.kind !== 'supported') return [];
-    return locate(
+  return (route.kind === 'TLSRoute' ? [] : route.rules).flatMap((record, index) => {
+    if (record.kind !== 'supported') return [];
+    return locateProblems(
       route.kind,
       route,
       ['rules', index],
       [
-        ...checkFilters(one.rule.filters, []),
-        ...one.rule.backendRefs.flatMap(({ filters }, at) => checkFilters(filters, ['backendRefs', at])),
+        ...checkFilters(record.rule.filters, []),
+        ...record.rule.backendRefs.flatMap(({ filters }, refIndex) =>
+          checkFilters(filters, ['backendRefs', refIndex]),
+        ),
       ],
     );
   });
@@ -140,34 +151,39 @@ export function findFilterProblems(route: Route): readonly Rejection[] {
 
 function checkFilters(filters: readonly HttpRouteFilter[], owner: FieldPath): readonly RouteObjectProblem[] {
   return filters.flatMap(({ requestHeaderModifier }, index): readonly RouteObjectProblem[] => {
-    const at = requestHeaderModifier?.remove.findIndex(isHost) ?? -1;
-    if (at === -1) return [];
-    const path = [...owner, 'filters', index, 'requestHeaderModifier', 'remove', at];
+    const hostIndex = requestHeaderModifier?.remove.findIndex(isHost) ?? -1;
+    if (hostIndex === -1) return [];
+    const path = [...owner, 'filters', index, 'requestHeaderModifier', 'remove', hostIndex];
     const message = 'Host is not removed, because every request needs it. A URLRewrite filter can change it.';
     return [{ path, severity: 'warning', reason: 'UnsupportedValue', message }];
   });
 }
 
-export function checkBackend(backend: Backend, world: FolderWorld): readonly RouteObjectProblem[] {
+export function checkBackend(backend: Backend, objects: FolderObjects): readonly RouteObjectProblem[] {
   const { ref } = backend;
-  const { addresses = [] } = world.records.realServers.get(objectKey(ref))?.spec ?? {};
+  const { addresses = [] } = objects.records.realServers.get(objectKey(ref))?.spec ?? {};
   if (backend.kind === 'invalid') {
     if (backend.reason === 'RefNotPermitted') return [{ ...backend, path: ['namespace'] }];
+    // For an ExternalName Service, TLS or a named port, the message from `gateway` is right. Otherwise the cause is put
+    // in terms of RealServers.
     const isExplained =
-      world.service(ref.namespace, ref.name)?.externalName !== undefined ||
+      objects.service(ref.namespace, ref.name)?.externalName !== undefined ||
       ref.needsTls === true ||
       ref.portName !== undefined;
-    return [isExplained ? backend : explainMissing(ref, world)];
+    return [isExplained ? backend : explainMissing(ref, objects)];
   }
   const problems = addresses.flatMap(
-    (ip) => world.refusalOf(ref.namespace, { ip, port: backend.port.port }) ?? [],
+    (ip) => objects.serverProblemOf(ref.namespace, { ip, port: backend.port.port }) ?? [],
   );
   const severity = problems.length === addresses.length ? 'error' : 'warning';
   return problems.map((problem) => ({ ...problem, severity, path: ['name'] }));
 }
 
 /** Explains why a RealServer yields no Service with this port. */
-function explainMissing({ namespace, name, port }: BackendRef, { records }: FolderWorld): RouteObjectProblem {
+function explainMissing(
+  { namespace, name, port }: BackendRef,
+  { records }: FolderObjects,
+): RouteObjectProblem {
   const realServer = records.realServers.get(objectKey({ namespace, name }));
   if (realServer === undefined)
     return {

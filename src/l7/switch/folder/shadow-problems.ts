@@ -8,10 +8,13 @@ import {
   type ServedRoute,
 } from '#gateway';
 import type { Rejection } from '#plan';
-import { locate } from './folder-world.ts';
+import { locateProblems } from './folder-objects.ts';
 import type { FolderRecords } from './records.ts';
 
-/** Warns of the routes that get no clients at any of their listeners. It takes time for every route. */
+/**
+ * Warns of the routes that get no clients at any of their listeners, because older routes have all their matches. This
+ * examines every route, so it is slow for many.
+ */
 export function findShadowProblems(records: FolderRecords): readonly Rejection[] {
   const routes = records.listRoutes();
   const parents = [...routes, ...records.listIngressRoutes()].flatMap((route) =>
@@ -19,7 +22,7 @@ export function findShadowProblems(records: FolderRecords): readonly Rejection[]
   );
   const winners = new Map<ServedRoute, ServedRoute>();
   const serving = new Set<ServedRoute>();
-  for (const [name, own] of Map.groupBy(parents, ({ key }) => key)) {
+  for (const [name, gatewayRoutes] of Map.groupBy(parents, ({ key }) => key)) {
     const gateway = records.parent(name);
     if (gateway === undefined) continue;
     const options = {
@@ -28,7 +31,7 @@ export function findShadowProblems(records: FolderRecords): readonly Rejection[]
     };
     for (const attached of attachRoutes(
       gateway,
-      own.map(({ route }) => route),
+      gatewayRoutes.map(({ route }) => route),
       options,
     )) {
       const shadowed = findShadowed(attached);
@@ -40,6 +43,6 @@ export function findShadowProblems(records: FolderRecords): readonly Rejection[]
     const winner = winners.get(route);
     if (winner === undefined || serving.has(route)) return [];
     const message = `It is shadowed: ${writtenKindOf(winner)} ${objectKey(winner)} comes first and has its clients. ${shadowedAdvice}`;
-    return locate(route.kind, route, [], [{ severity: 'warning', reason: 'Shadowed', message }]);
+    return locateProblems(route.kind, route, [], [{ severity: 'warning', reason: 'Shadowed', message }]);
   });
 }

@@ -5,10 +5,10 @@ import type { GroupedResources } from '#manifests';
 import { compilePools, createServerPolicy, type Rejection } from '#plan';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { formatSocket } from '../desired/server-choice.ts';
-import type { BoundPort, Endpoints, SwitchWorld } from '../desired/switch-world.ts';
+import type { BoundPort, Endpoints, SwitchObjects } from '../desired/switch-objects.ts';
 import { Translation, type RuntimeFacts } from '../desired/translate.ts';
 import { findGatewayProblems, openListeners } from './gateway-problems.ts';
-import type { FolderWorld } from './folder-world.ts';
+import type { FolderObjects } from './folder-objects.ts';
 import { findIngressProblems } from './ingress-problems.ts';
 import { findPolicyProblems } from './policy-problems.ts';
 import { checkProxySenders } from './proxy-senders.ts';
@@ -22,7 +22,10 @@ import {
 import { findShadowProblems } from './shadow-problems.ts';
 import { isBoundByName, VirtualPorts, type HostPorts } from './virtual-ports.ts';
 
-/** Without the facts of a running L7 switch, all servers are up and HAProxy accepts all certificates. */
+/**
+ * The objects of a folder. The facts of a running L7 switch are optional: without them, all servers count as up and all
+ * certificates as accepted.
+ */
 export interface FolderInput extends GroupedResources, HostPorts, Partial<RuntimeFacts> {
   /**
    * Mozilla's CA certificates, in PEM.
@@ -50,12 +53,14 @@ type RouteProblems = Readonly<Record<'parents' | 'backends' | 'filters', readonl
 /** Like `translateFolder`. It then follows changes of routes, their RealServers and their health. */
 export class FolderTranslation {
   readonly #parents: RouteParents;
-  readonly #world: FolderWorld;
+  readonly #objects: FolderObjects;
   readonly #translation: Translation;
-  /** The problems of the ports of Gateways that are bound by address, and of those that are bound by name. */
+  /**
+   * The problems of the ports of Gateways that find their VirtualService by address, and of those that find it by name.
+   */
   readonly #portProblems: Readonly<Record<'byAddress' | 'byName', readonly Rejection[]>>;
   readonly #rejectedSenders: readonly Rejection[];
-  /** Only routes that have some. */
+  /** Has only the routes with problems. */
   readonly #routeProblems = new Map<Route, RouteProblems>();
   #input: FolderInput;
   #shadowed: readonly Rejection[] | undefined;
@@ -64,7 +69,7 @@ export class FolderTranslation {
     const records = new FolderRecords(input);
     const { labelsOf } = records;
     const sendersOf = checkProxySenders(input, records);
-    const proxySendersOf: SwitchWorld['proxySendersOf'] = (gateway) => sendersOf(gateway).accepted;
+    const proxySendersOf: SwitchObjects['proxySendersOf'] = (gateway) => sendersOf(gateway).accepted;
     const ports = new VirtualPorts(input, input, {
       proxySendersOf,
       virtualServicesOf: (gateway) => records.virtualServicesOf(gateway),
@@ -77,74 +82,83 @@ export class FolderTranslation {
       gateways.filter((gateway) => !isBoundByName(gateway)),
       ports,
     );
-    const ofParents = new Map(routes.map((route) => [route, this.#parents.count(route, 1)]));
+    const parentProblems = new Map(routes.map((route) => [route, this.#parents.count(route, 1)]));
     this.#parents.commit();
     this.#portProblems = { byAddress, byName: openListeners(gateways.filter(isBoundByName), ports) };
     this.#rejectedSenders = gateways.flatMap((gateway) => sendersOf(gateway).rejections ?? []);
-    this.#world = makeWorld(input, records, {
+    this.#objects = makeFolderObjects(input, records, {
       ports: ports.list(),
       labelsOf,
       proxySendersOf,
       routes: [...routes, ...records.listIngressRoutes()],
     });
-    this.#translation = new Translation(this.#world, factsOf(input));
-    this.#checkRoutes(ofParents);
+    this.#translation = new Translation(this.#objects, factsOf(input));
+    this.#checkRoutes(parentProblems);
   }
 
   get desired(): DesiredSwitchState {
-    const [world, input, { desired }] = [this.#world, this.#input, this.#translation];
-    const ofRoutes = byName([...this.#routeProblems.keys()]).flatMap(
-      (one) => this.#routeProblems.get(one) ?? [],
+    const [objects, input, { desired }] = [this.#objects, this.#input, this.#translation];
+    const routeProblems = byName([...this.#routeProblems.keys()]).flatMap(
+      (route) => this.#routeProblems.get(route) ?? [],
     );
-    const refusals: readonly Rejection[] = [
+    const rejections: readonly Rejection[] = [
       ...this.#portProblems.byAddress,
-      ...ofRoutes.flatMap(({ parents }) => parents),
+      ...routeProblems.flatMap(({ parents }) => parents),
       ...this.#portProblems.byName,
-      ...findGatewayProblems(world, input.gateways, { ...factsOf(input), nowMs: input.nowMs }),
-      ...ofRoutes.flatMap(({ backends }) => backends),
-      ...ofRoutes.flatMap(({ filters }) => filters),
-      ...findIngressProblems(world, factsOf(input)),
-      ...findPolicyProblems(world),
+      ...findGatewayProblems(objects, input.gateways, { ...factsOf(input), nowMs: input.nowMs }),
+      ...routeProblems.flatMap(({ backends }) => backends),
+      ...routeProblems.flatMap(({ filters }) => filters),
+      ...findIngressProblems(objects, factsOf(input)),
+      ...findPolicyProblems(objects),
       ...this.#rejectedSenders,
-      ...desired.refusals,
+      ...desired.rejections,
     ];
     // A route or a policy with several listeners has the same problem at each.
-    return { ...desired, refusals: [...new Map(refusals.map((one) => [JSON.stringify(one), one])).values()] };
+    return {
+      ...desired,
+      rejections: [
+        ...new Map(rejections.map((rejection) => [JSON.stringify(rejection), rejection])).values(),
+      ],
+    };
   }
 
-  /** These warnings are no part of `desired`, so that a change does not wait for them. */
+  /**
+   * The warnings about routes that get no clients. They take long to find, so they are not part of `desired`, and a
+   * change does not wait for them.
+   */
   get shadowed(): readonly Rejection[] {
-    return (this.#shadowed ??= findShadowProblems(this.#world.records));
+    return (this.#shadowed ??= findShadowProblems(this.#objects.records));
   }
 
   /** @returns false if a new translation is needed, and this one must no longer be used */
   update(input: FolderInput): boolean {
     const last = this.#input;
     this.#input = input;
-    if (!hasSameFrame(last, input)) return false;
+    if (!hasSameFixedInputs(last, input)) return false;
     const realServers = diffLists(last.realServers, input.realServers);
-    // These decide where the L7 switch listens.
+    // RealServers with a `virtualServiceRef` decide where the L7 switch listens, so their change needs a new
+    // translation.
     const edited = [...realServers.removed, ...realServers.added];
     if (edited.some(({ spec }) => spec.virtualServiceRef)) return false;
-    if (edited.some(({ metadata }) => this.#world.records.ingressBackends.has(objectKey(metadata))))
+    if (edited.some(({ metadata }) => this.#objects.records.ingressBackends.has(objectKey(metadata))))
       return false;
     const routesOf = ({ httpRoutes, tlsRoutes }: FolderInput) => [...httpRoutes, ...tlsRoutes];
     const routes = diffLists(routesOf(last), routesOf(input));
     if (routes.removed.length + routes.added.length > 0) this.#shadowed = undefined;
-    const changes = this.#world.records.update(routes, realServers);
+    const changes = this.#objects.records.update(routes, realServers);
     for (const route of changes.removed) {
       this.#parents.count(route, -1);
       this.#routeProblems.delete(route);
     }
-    const ofParents = new Map(changes.added.map((route) => [route, this.#parents.count(route, 1)]));
+    const parentProblems = new Map(changes.added.map((route) => [route, this.#parents.count(route, 1)]));
     if (!this.#parents.commit()) return false;
-    this.#checkRoutes(ofParents);
+    this.#checkRoutes(parentProblems);
     return this.#translation.update({ ...changes, services: new Set() }, factsOf(input));
   }
 
-  #checkRoutes(ofParents: ReadonlyMap<Route, readonly Rejection[]>): void {
-    for (const [route, parents] of ofParents) {
-      const backends = findBackendProblems(route, this.#world);
+  #checkRoutes(parentProblems: ReadonlyMap<Route, readonly Rejection[]>): void {
+    for (const [route, parents] of parentProblems) {
+      const backends = findBackendProblems(route, this.#objects);
       const filters = [...findFilterProblems(route), ...findRangeProblems(route)];
       if (parents.length + backends.length + filters.length > 0)
         this.#routeProblems.set(route, { parents, backends, filters });
@@ -163,9 +177,12 @@ function factsOf(input: FolderInput): RuntimeFacts {
   };
 }
 
-/** Whether all that a translation cannot follow is the same. The compiler asks for each new kind here. */
-function hasSameFrame(a: FolderInput, b: FolderInput): boolean {
-  const isFollowed: Readonly<Record<keyof GroupedResources, boolean>> = {
+/**
+ * Whether the inputs that `update` cannot change are the same. The table is typed so that each new kind of object must
+ * be listed.
+ */
+function hasSameFixedInputs(a: FolderInput, b: FolderInput): boolean {
+  const isUpdatable: Readonly<Record<keyof GroupedResources, boolean>> = {
     httpRoutes: true,
     tlsRoutes: true,
     realServers: true,
@@ -188,15 +205,15 @@ function hasSameFrame(a: FolderInput, b: FolderInput): boolean {
     unreadableNamespaces: false,
     unreadableVirtualServices: false,
   };
-  const kinds = Object.keys(isFollowed) as (keyof GroupedResources)[];
+  const kinds = Object.keys(isUpdatable) as (keyof GroupedResources)[];
   return (
-    kinds.every((kind) => isFollowed[kind] || isSameList<unknown>(a[kind], b[kind])) &&
+    kinds.every((kind) => isUpdatable[kind] || isSameList<unknown>(a[kind], b[kind])) &&
     isSameList(a.ownAddresses, b.ownAddresses) &&
     isSameList([...(a.takenPorts ?? [])], [...(b.takenPorts ?? [])])
   );
 }
 
-function makeWorld(
+function makeFolderObjects(
   input: FolderInput,
   records: FolderRecords,
   {
@@ -204,14 +221,15 @@ function makeWorld(
     labelsOf,
     proxySendersOf,
     routes: all,
-  }: Pick<SwitchWorld, 'ports' | 'labelsOf' | 'proxySendersOf'> & { readonly routes: readonly Route[] },
-): FolderWorld {
+  }: Pick<SwitchObjects, 'ports' | 'labelsOf' | 'proxySendersOf'> & { readonly routes: readonly Route[] },
+): FolderObjects {
   const byKey = <Resource extends { readonly metadata: Parameters<typeof objectKey>[0] }>(
     list: readonly Resource[],
-  ) => new Map(list.map((one) => [objectKey(one.metadata), one]));
+  ) => new Map(list.map((resource) => [objectKey(resource.metadata), resource]));
   const [secrets, configMaps] = [byKey(input.secrets), byKey(input.configMaps)];
   const passwords = byKey(input.passwords);
-  // The uid is dropped, because session cookies would be derived from it, and only some copies of a file have it.
+  // The uid is dropped. Session cookies would be derived from it, and the copies of a file on different hosts may not
+  // all have it.
   const policies = byKey(
     input.balancingPolicies.map(({ metadata: { namespace, name }, ...policy }) => ({
       ...policy,
@@ -225,14 +243,14 @@ function makeWorld(
     })),
   );
   const routes = Map.groupBy(parents, ({ key }) => key);
-  const refusalOf = createRejectionOf(input, ports);
+  const serverProblemOf = createServerCheck(input, ports);
   return {
     backendKind: 'RealServer',
     records,
     ports,
     labelsOf,
     proxySendersOf,
-    refusalOf,
+    serverProblemOf,
     // The limits protect the tenants of a cluster from each other, and a folder has one owner.
     isUnlimited: true,
     gatewaysOf: () => [],
@@ -257,22 +275,22 @@ function makeWorld(
     caCertificates: (key) => (key === 'System' ? input.systemCaCertificates : configMaps.get(key)?.spec.pem),
     endpointsOf: ({ ref, port }) => {
       const realServer = records.realServers.get(objectKey(ref));
-      return realServer && endpointsOf(realServer, port.port, refusalOf);
+      return realServer && endpointsOf(realServer, port.port, serverProblemOf);
     },
-    mayServe: (namespace, server) => refusalOf(namespace, server) === undefined,
+    mayServe: (namespace, server) => serverProblemOf(namespace, server) === undefined,
   };
 }
 
 function endpointsOf(
   realServer: RealServerResource,
   port: number,
-  refusalOf: FolderWorld['refusalOf'],
+  serverProblemOf: FolderObjects['serverProblemOf'],
 ): Endpoints | undefined {
   const { metadata } = realServer;
   const { addresses = [], healthCheck, weight, state, drainedAddresses = [] } = realServer.spec;
   const servers = addresses
     .map((ip) => ({ ip, port, ...(drainedAddresses.includes(ip) && { isLeaving: true }) }))
-    .filter((server) => refusalOf(metadata.namespace, server) === undefined);
+    .filter((server) => serverProblemOf(metadata.namespace, server) === undefined);
   if (servers.length === 0) return undefined;
   const object = objectRefOf(realServer);
   return {
@@ -284,11 +302,14 @@ function endpointsOf(
   };
 }
 
-/** Applies the policy for all real servers, and also rejects servers that would loop back to the L7 switch. */
-function createRejectionOf(
+/**
+ * Returns a function that says why an address may not be a server. It applies the same policy as for any real server,
+ * and also rejects addresses that would loop back to the L7 switch.
+ */
+function createServerCheck(
   { addressPools, virtualServices, ownAddresses = [] }: FolderInput,
   ports: readonly BoundPort[],
-): FolderWorld['refusalOf'] {
+): FolderObjects['serverProblemOf'] {
   const facts = {
     ownAddresses: ownAddresses as readonly IpAddress[],
     uplinks: [],

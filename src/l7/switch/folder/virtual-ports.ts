@@ -10,8 +10,8 @@ import { clientValidationOf } from '#gateway';
 import type { GroupedResources } from '#manifests';
 import { joinPorts, staticPorts } from '#plan';
 import { formatSocket } from '../desired/server-choice.ts';
-import type { BoundPort, SwitchWorld } from '../desired/switch-world.ts';
-import type { RouteObjectProblem } from './folder-world.ts';
+import type { BoundPort, SwitchObjects } from '../desired/switch-objects.ts';
+import type { RouteObjectProblem } from './folder-objects.ts';
 import { listSwitchablePorts, virtualServiceOf, type FolderRecords } from './records.ts';
 
 export interface HostPorts {
@@ -21,15 +21,16 @@ export interface HostPorts {
   readonly takenPorts?: ReadonlySet<string> | undefined;
 }
 
-type GatewayFacts = Pick<FolderRecords, 'virtualServicesOf'> & Pick<SwitchWorld, 'proxySendersOf'>;
+type GatewayFacts = Pick<FolderRecords, 'virtualServicesOf'> & Pick<SwitchObjects, 'proxySendersOf'>;
 
 interface OpenPort extends BoundPort {
   readonly listeners: (GatewayListener & { readonly gateway: GatewayRecord })[];
 }
 
 /**
- * Gives listeners the ports of VirtualServices, as the controller does in a cluster. A port arrives on this host at those
- * of its RealServers that are addresses of the host. NAT hides which VIP a client meant, so no two ports share a socket.
+ * Gives listeners the ports of VirtualServices, as the controller does in a cluster. The L7 switch is itself a real
+ * server of the VirtualService, so it listens on those addresses of its RealServers that belong to this host. NAT hides
+ * which VIP a client meant, so no two ports may share a socket.
  */
 export class VirtualPorts {
   readonly #host: HostPorts;
@@ -52,32 +53,36 @@ export class VirtualPorts {
 
   /** The first listener of a port decides whether the port uses TLS, and the first to claim a hostname keeps it. */
   add(gateway: GatewayRecord, listener: GatewayListener): readonly RouteObjectProblem[] {
-    const found = this.#gateways.virtualServicesOf(gateway).flatMap((one) =>
-      listSwitchablePorts(one)
+    const found = this.#gateways.virtualServicesOf(gateway).flatMap((service) =>
+      listSwitchablePorts(service)
         .filter(({ port }) => port === listener.port)
-        .map((own) => [one, own] as const),
+        .map((servicePort) => [service, servicePort] as const),
     );
     if (found.length === 0) return [noVirtualService(gateway, listener.port)];
     return found.flatMap(([virtualService, virtualPort]) => {
       const port = this.#open(virtualService, virtualPort);
       if ('reason' in port) return port;
-      if (port.listeners.some((one) => one.gateway === gateway && one.name === listener.name)) return [];
+      if (port.listeners.some((other) => other.gateway === gateway && other.name === listener.name))
+        return [];
       const conflict = findConflict(port, gateway, listener) ?? this.#compareSenders(port, gateway);
       if (conflict === undefined) port.listeners.push({ ...listener, gateway });
       return conflict ?? [];
     });
   }
 
-  /** The PROXY header comes before anything that tells the Gateways of a port apart. */
+  /**
+   * The Gateways of a port must accept the PROXY protocol from the same senders, because its header comes before
+   * anything that tells the Gateways apart.
+   */
   #compareSenders(
     { port, listeners: [first] }: OpenPort,
     gateway: GatewayRecord,
   ): RouteObjectProblem | undefined {
     if (first === undefined) return undefined;
-    const [theirs, own] = [first.gateway, gateway].map((one) =>
-      this.#gateways.proxySendersOf(one)?.map(formatCidr).toSorted(),
+    const [existingSenders, newSenders] = [first.gateway, gateway].map((owner) =>
+      this.#gateways.proxySendersOf(owner)?.map(formatCidr).toSorted(),
     );
-    if (isEqualJson(theirs, own)) return undefined;
+    if (isEqualJson(existingSenders, newSenders)) return undefined;
     const message = `Gateway ${objectKey(first.gateway)} has port ${port} with other senders of the PROXY protocol; give both the same requests.proxyProtocolFrom, or use another port.`;
     return { reason: 'ProtocolConflict', path: ['port'], message };
   }
@@ -136,16 +141,17 @@ function findConflict(
     const message = `Port ${port} belongs to ${owner}. To share it, list the address in spec.addresses.`;
     return { reason: 'PortTaken', path: ['port'], message };
   }
-  const rival = protocol === 'HTTPS' ? listeners.find((one) => one.protocol === protocol) : undefined;
+  const otherHttps =
+    protocol === 'HTTPS' ? listeners.find((other) => other.protocol === protocol) : undefined;
   if (
-    rival !== undefined &&
-    !isEqualJson(clientValidationOf(rival.gateway, rival), clientValidationOf(gateway, rival))
+    otherHttps !== undefined &&
+    !isEqualJson(clientValidationOf(otherHttps.gateway, otherHttps), clientValidationOf(gateway, otherHttps))
   ) {
-    const message = `Gateway ${objectKey(rival.gateway)} has port ${port} with other client certificates; give both the same spec.tls.frontend, or use another port.`;
+    const message = `Gateway ${objectKey(otherHttps.gateway)} has port ${port} with other client certificates; give both the same spec.tls.frontend, or use another port.`;
     return { reason: 'ProtocolConflict', path: ['port'], message };
   }
   const isOtherProtocol = first !== undefined && (first.protocol === 'HTTP') !== (protocol === 'HTTP');
-  const holder = isOtherProtocol ? first : listeners.find((one) => one.hostname === hostname);
+  const holder = isOtherProtocol ? first : listeners.find((other) => other.hostname === hostname);
   if (holder === undefined) return undefined;
   const owner = `Gateway ${objectKey(holder.gateway)}`;
   const reason = isOtherProtocol ? 'ProtocolConflict' : 'HostnameConflict';
@@ -178,12 +184,12 @@ function noVirtualService({ namespace, name, addresses }: GatewayRecord, port: n
 function noSwitch(
   { metadata }: VirtualServiceResource,
   { port }: VirtualPort,
-  isAnywhere: boolean,
+  isHostUnknown: boolean,
 ): RouteObjectProblem {
   return {
     reason: 'NoSwitch',
-    severity: isAnywhere ? 'error' : 'warning',
-    message: isAnywhere
+    severity: isHostUnknown ? 'error' : 'warning',
+    message: isHostUnknown
       ? `VirtualService ${metadata.name} sends port ${port} to no L7 switch; ` +
         'create a RealServer with the address and a free port of the host that runs it.'
       : `No RealServer of VirtualService ${metadata.name} is on this host for port ${port}, ` +
@@ -200,17 +206,17 @@ function bindsOf(
 ): readonly string[] {
   const isOwn = (ip: IpAddress) => ownAddresses?.includes(ip) ?? true;
   const method = spec.forwarding?.method ?? virtualService.spec.forwarding.method;
-  const own = (spec.addresses ?? []).filter(isOwn);
-  const only = spec.virtualServiceRef?.port;
-  const virtualPorts = virtualService.spec.ports.filter(({ name }) => (only ?? name) === name);
+  const localAddresses = (spec.addresses ?? []).filter(isOwn);
+  const portName = spec.virtualServiceRef?.port;
+  const virtualPorts = virtualService.spec.ports.filter(({ name }) => (portName ?? name) === name);
   const join = joinPorts(staticPorts(spec, virtualService.spec), virtualPorts, method);
   const joined =
     join.kind === 'joined' ? join.ports.find(({ virtual }) => virtual === virtualPort) : undefined;
-  if (own.length === 0 || joined === undefined) return [];
+  if (localAddresses.length === 0 || joined === undefined) return [];
   // DR and TUN packets are still addressed to the VIP, which is on the loopback device of the L7 switch.
   const addresses =
     method === 'NAT'
-      ? own
+      ? localAddresses
       : (virtualService.spec.addresses ?? []).flatMap(({ ip }) => ip ?? []).filter(isOwn);
   return addresses.map((ip) => formatSocket(ip, joined.port));
 }

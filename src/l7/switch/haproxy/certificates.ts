@@ -3,59 +3,61 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { findWeakCertificate } from '#api';
 import { sendCommand } from './command-socket.ts';
-import { inStateDirectory, writeFolder } from './files.ts';
+import { withWriteErrors, writeFolder } from './files.ts';
 import { findHaproxy } from './haproxy-process.ts';
-import { mostBytes, refused } from './run-time-changes.ts';
+import { maxPayloadBytes, commandError } from './run-time-changes.ts';
 
 /** Certificates and their keys in PEM, by `NAMESPACE/SECRET`. */
 type Certificates = ReadonlyMap<string, string>;
 
 /** Whether a certificate is too long for a runtime command, and so needs a reload. */
-export function isTooLong([, pem]: readonly [file: string, pem: string]): boolean {
-  return pem.length > mostBytes;
+export function exceedsCommandSize([, pem]: readonly [file: string, pem: string]): boolean {
+  return pem.length > maxPayloadBytes;
 }
 
 /**
  * Replaces a certificate in the running process. Open connections are not affected.
  * @throws LvsError LVS_SWITCH_UNAVAILABLE, and the old certificate stays in use
  */
-export async function exchangeCertificate(socket: string, file: string, pem: string): Promise<void> {
+export async function replaceCertificate(socket: string, file: string, pem: string): Promise<void> {
   await sendCommand(socket, `set ssl cert ${file}`, pem.trim().split('\n'));
-  const answer = await sendCommand(socket, `commit ssl cert ${file}`);
-  if (answer.includes('Success')) return;
+  const response = await sendCommand(socket, `commit ssl cert ${file}`);
+  if (response.includes('Success')) return;
   await sendCommand(socket, `abort ssl cert ${file}`);
-  throw refused('commit ssl cert', answer);
+  throw commandError('commit ssl cert', response);
 }
 
 /**
  * Finds the certificates that would make HAProxy reject its whole configuration. OpenSSL has its own rules for keys and
  * signatures, which differ between hosts. HAProxy names most bad certificates in one run, so even hundreds do not delay
- * the routes of other tenants.
+ * the routes of other tenants. The rest are found by bisection.
  * @param folder where temporary files are written
- * @returns the cause by `NAMESPACE/SECRET`, as the end of a sentence about the certificate
- * @throws LvsError LVS_SWITCH_UNAVAILABLE when they cannot be written
+ * @returns the cause by `NAMESPACE/SECRET`, as text that continues "The certificate of Secret …"
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE when the temporary files cannot be written
  */
 export function findRejectedCertificates(
   folder: string,
   certificates: Certificates,
 ): ReadonlyMap<string, string> {
-  const complaint = certificates.size === 0 ? undefined : tryCertificates(folder, certificates);
-  if (complaint === undefined) return new Map();
+  const errorOutput = certificates.size === 0 ? undefined : tryCertificates(folder, certificates);
+  if (errorOutput === undefined) return new Map();
   const named = new Map(
-    complaint.split('[ALERT]').flatMap((alert) => {
+    errorOutput.split('[ALERT]').flatMap((alert) => {
       const file = /'bind [^']+'.*? '([^' ]+\/[^' ]+)'/.exec(alert)?.[1] ?? '';
       return certificates.has(file)
         ? [[file, describeRejection(alert, certificates.get(file))] as const]
         : [];
     }),
   );
-  const all = [...certificates].filter(([file]) => !named.has(file));
-  if (named.size > 0) return new Map([...named, ...findRejectedCertificates(folder, new Map(all))]);
-  if (all.length === 1)
-    return new Map(all.map(([file, pem]) => [file, describeRejection(complaint.split('[ALERT]')[1], pem)]));
-  const middle = Math.ceil(all.length / 2);
+  const remaining = [...certificates].filter(([file]) => !named.has(file));
+  if (named.size > 0) return new Map([...named, ...findRejectedCertificates(folder, new Map(remaining))]);
+  if (remaining.length === 1)
+    return new Map(
+      remaining.map(([file, pem]) => [file, describeRejection(errorOutput.split('[ALERT]')[1], pem)]),
+    );
+  const middle = Math.ceil(remaining.length / 2);
   return new Map(
-    [all.slice(0, middle), all.slice(middle)].flatMap((half) => [
+    [remaining.slice(0, middle), remaining.slice(middle)].flatMap((half) => [
       ...findRejectedCertificates(folder, new Map(half)),
     ]),
   );
@@ -82,7 +84,7 @@ function tryCertificates(folder: string, certificates: Certificates): string | u
     ...[...certificates.keys()].map((file) => `  bind 127.0.0.1:1 ssl crt ${file}`),
     '',
   ].join('\n');
-  inStateDirectory(() => writeFolder(trial, [...certificates, ['haproxy.cfg', configuration]]));
+  withWriteErrors(() => writeFolder(trial, [...certificates, ['haproxy.cfg', configuration]]));
   try {
     const { status, stderr } = spawnSync(findHaproxy(), ['-c', '-f', join(trial, 'haproxy.cfg')], {
       encoding: 'utf8',

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { LvsError } from '#base';
 
 /** HAProxy responds within microseconds, unless its host is overloaded. */
-const patienceMs = 10_000;
+const commandTimeoutMs = 10_000;
 
 /**
  * Sends one command to an HAProxy socket and returns the whole response. User text belongs in the payload, where only
@@ -11,17 +11,17 @@ const patienceMs = 10_000;
  */
 export function sendCommand(socket: string, command: string, payload?: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    let answer = '';
+    let response = '';
     const connection = connect(socket);
     const fail = (cause?: Error): void => {
       connection.destroy();
       reject(new LvsError('LVS_SWITCH_UNAVAILABLE', `HAProxy does not respond at ${socket}.`, { cause }));
     };
     connection.setEncoding('utf8');
-    connection.setTimeout(patienceMs, () => fail());
+    connection.setTimeout(commandTimeoutMs, () => fail());
     connection.on('error', fail);
-    connection.on('data', (text: string) => (answer += text));
-    connection.on('close', () => resolve(answer.trim()));
+    connection.on('data', (text: string) => (response += text));
+    connection.on('close', () => resolve(response.trim()));
     const lines = payload === undefined ? [command] : [`${command} <<`, ...payload, ''];
     connection.write(`${lines.join('\n')}\n`);
   });

@@ -1,6 +1,6 @@
 import { splitIntoChunks, tryParseNumber } from '#base';
 import { stored } from '#runtime';
-import { refusalTable } from '../configuration/request-limits.ts';
+import { rejectionTable } from '../configuration/request-limits.ts';
 import { sendCommand } from './command-socket.ts';
 
 /** What HAProxy has counted since its last reload. */
@@ -11,16 +11,17 @@ export interface Counters {
 }
 
 /** Response counts by status class, such as `2xx`. */
-export type Answers = Readonly<Record<(typeof classes)[number], number>>;
+export type ResponseCounts = Readonly<Record<(typeof statusClasses)[number], number>>;
 
 export interface ListenerCounters {
-  readonly answers: Answers;
+  /** The responses by status class. This is the field's name in status.json. */
+  readonly answers: ResponseCounts;
   readonly openConnections: number;
   readonly refusedConnections: number;
 }
 
 export interface BackendCounters {
-  readonly answers: Answers;
+  readonly answers: ResponseCounts;
   readonly openRequests: number;
   readonly errors: number;
   /** The average over the last 1024 requests, or undefined if there were none. */
@@ -29,7 +30,7 @@ export interface BackendCounters {
 }
 
 const { number, object, optional } = stored;
-const answers = object<Answers>({
+const responseCounts = object<ResponseCounts>({
   '1xx': number,
   '2xx': number,
   '3xx': number,
@@ -38,9 +39,13 @@ const answers = object<Answers>({
 });
 
 /** The counters in status.json. A new one must be optional, because files from earlier releases lack it. */
-export const storedListenerCounters = { answers, openConnections: number, refusedConnections: number };
+export const storedListenerCounters = {
+  answers: responseCounts,
+  openConnections: number,
+  refusedConnections: number,
+};
 export const storedBackendCounters = {
-  answers,
+  answers: responseCounts,
   openRequests: number,
   errors: number,
   responseMs: optional(number),
@@ -75,11 +80,12 @@ export interface ServerCounters {
   readonly responseMs: number | undefined;
 }
 
-const classes = ['1xx', '2xx', '3xx', '4xx', '5xx'] as const;
+const statusClasses = ['1xx', '2xx', '3xx', '4xx', '5xx'] as const;
 
 type Row = Readonly<Record<string, string>>;
 
-const numbers = [
+/** The columns of `show stat` that are used; section 9.1 of HAProxy's management guide describes them. */
+const numericColumns = [
   'scur',
   'stot',
   'lbtot',
@@ -90,24 +96,26 @@ const numbers = [
   'bck',
   'dcon',
   'dses',
-  ...classes.map((name) => `hrsp_${name}` as const),
+  ...statusClasses.map((name) => `hrsp_${name}` as const),
 ] as const;
-const read: ReadonlySet<string> = new Set(['pxname', 'svname', ...numbers]);
+const usedColumns: ReadonlySet<string> = new Set(['pxname', 'svname', ...numericColumns]);
 
 /** @throws LvsError LVS_SWITCH_UNAVAILABLE */
 export async function readCounters(socket: string): Promise<Counters> {
-  // Servers are omitted, because thousands of backends would yield hundreds of thousands of numbers.
+  // Type 3 selects frontends and backends. Servers are omitted, because thousands of backends would yield hundreds of
+  // thousands of numbers.
   return parseCounters(await sendCommand(socket, 'show stat -1 3 -1'));
 }
 
 /**
- * Reads how many requests the limits of each rule have refused.
+ * Reads how many requests the rate and size limits of each rule have rejected. A rule is named by its tag in the route
+ * map.
  * @throws LvsError LVS_SWITCH_UNAVAILABLE
  */
-export async function readRefusals(
+export async function readLimitRejections(
   socket: string,
 ): Promise<readonly { readonly tag: string; readonly limit: string; readonly requests: number }[]> {
-  const table = await sendCommand(socket, `show table ${refusalTable}`);
+  const table = await sendCommand(socket, `show table ${rejectionTable}`);
   return Array.from(
     table.matchAll(/ key=(\S+)\/(\w+) .* gpc0=(\d+)/g),
     ([, tag = '', limit = '', count]) => ({
@@ -119,7 +127,8 @@ export async function readRefusals(
 }
 
 /**
- * Returns HAProxy's limit of connections if its newest worker has reached it. Clients come and go, so 99 % count too.
+ * Returns HAProxy's limit of connections if its newest worker has reached it. The count fluctuates as clients come and
+ * go, so 99 % of the limit count as reached.
  * @throws LvsError LVS_SWITCH_UNAVAILABLE
  */
 export async function findReachedLimit(socket: string): Promise<number | undefined> {
@@ -129,24 +138,24 @@ export async function findReachedLimit(socket: string): Promise<number | undefin
 }
 
 /** A query for one backend takes HAProxy as long as listing the servers of this many backends in bulk. */
-const backendsOfQuestion = 16;
+const singleQueryCost = 16;
 
 /**
  * Reads the server counters of some backends, keyed by backend number.
- * @param all how many backends HAProxy has
+ * @param backendCount how many backends HAProxy has
  * @throws LvsError LVS_SWITCH_UNAVAILABLE
  */
 export async function readServerCounters(
   socket: string,
   backends: readonly number[],
-  all: number,
+  backendCount: number,
 ): Promise<ReadonlyMap<number, readonly ServerCounters[]>> {
   const found = new Map<number, ServerCounters[]>(backends.map((backend) => [backend, []]));
   if (backends.length === 0) return found;
-  const asked =
-    backends.length * backendsOfQuestion < all ? backends.map((backend) => `b${backend}`) : ['-1'];
+  const targets =
+    backends.length * singleQueryCost < backendCount ? backends.map((backend) => `b${backend}`) : ['-1'];
   // The commands are sent in batches, because HAProxy reads only one buffer of them.
-  for (const part of splitIntoChunks(asked, 100)) {
+  for (const part of splitIntoChunks(targets, 100)) {
     const commands = part.map((backend) => `show stat ${backend} 4 -1 no-maint`);
     for (const table of (await sendCommand(socket, commands.join(';'))).split('\n\n'))
       for (const row of parseRows(table))
@@ -165,7 +174,7 @@ function parseRows(text: string): readonly Row[] {
   const [head = '', ...lines] = text.split('\n');
   const names = head.replace('# ', '').split(',');
   // Each line has a hundred cells, and few are read.
-  const desired = names.map((name) => (read.has(name) ? name : undefined));
+  const desired = names.map((name) => (usedColumns.has(name) ? name : undefined));
   desired.length = 1 + desired.findLastIndex((name) => name !== undefined);
   return lines.map((line) => {
     const row: Record<string, string> = {};
@@ -190,13 +199,13 @@ export function parseCounters(text: string): Counters {
     if (number <= 0) continue;
     if (name.startsWith('l'))
       listeners.set(number, {
-        answers: answersOf(row),
+        answers: responseCountsOf(row),
         openConnections: count(row, 'scur'),
         refusedConnections: count(row, 'dcon') + count(row, 'dses'),
       });
     else
       backends.set(number, {
-        answers: answersOf(row),
+        answers: responseCountsOf(row),
         openRequests: count(row, 'scur'),
         errors: count(row, 'econ') + count(row, 'eresp'),
         responseMs: responseMsOf(row),
@@ -210,10 +219,12 @@ function responseMsOf(row: Row): number | undefined {
   return count(row, 'lbtot') === 0 ? undefined : count(row, 'rtime');
 }
 
-function answersOf(row: Row): Answers {
-  return Object.fromEntries(classes.map((name) => [name, count(row, `hrsp_${name}`)])) as Answers;
+function responseCountsOf(row: Row): ResponseCounts {
+  return Object.fromEntries(
+    statusClasses.map((name) => [name, count(row, `hrsp_${name}`)]),
+  ) as ResponseCounts;
 }
 
-function count(row: Row, name: (typeof numbers)[number]): number {
+function count(row: Row, name: (typeof numericColumns)[number]): number {
   return tryParseNumber(row[name]) ?? 0;
 }

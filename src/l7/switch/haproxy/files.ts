@@ -12,7 +12,7 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { LvsError } from '#base';
 import { loadStoredFile, readText, stored, type LoadOptions, type StoredFormat } from '#runtime';
-import { authScript, authScriptEnding } from '../configuration/auth-script.ts';
+import { luaScript, luaScriptSuffix } from '../configuration/lua-script.ts';
 import { listTlsFiles } from '../configuration/backend-tls.ts';
 import { configurationFile } from '../configuration/listener.ts';
 import { mapFile } from '../configuration/routing-rules.ts';
@@ -23,10 +23,10 @@ const allocationsFile = 'places.json';
 const descriptionFile = 'routes.txt';
 
 /**
- * The files of more routes, backends or objects take milliseconds to write. They are written after HAProxy has a
- * change, at most this late, so that one write serves many changes.
+ * Up to this many routes, backends or objects, the files are written before HAProxy gets a change. Larger files take
+ * milliseconds to write, so they follow after at most `saveDelayMs`, and one write serves many changes.
  */
-export const mostToSaveFirst = 1000;
+export const maxItemsToSaveFirst = 1000;
 export const saveDelayMs = 2000;
 
 /** What HAProxy starts with, and what we need to know of it after a restart. */
@@ -63,7 +63,7 @@ export const allocationsFormat: StoredFormat<readonly StoredAllocation[]> = {
 };
 
 /** The absolute folder of the L7 switch in a state directory. HAProxy would take a relative path for a hostname. */
-export function folderOf(stateDirectory: string): string {
+export function switchFolderOf(stateDirectory: string): string {
   return resolve(stateDirectory, 'switch');
 }
 
@@ -79,9 +79,9 @@ export function checkStateDirectory(stateDirectory: string): void {
       hint: 'Give --state-dir a path of at most 69 bytes, without spaces, quotes, commas, backslashes, "#" and "$".',
     });
   try {
-    mkdirSync(folderOf(path), { recursive: true, mode: 0o700 });
+    mkdirSync(switchFolderOf(path), { recursive: true, mode: 0o700 });
     // Only reading is required, because an HAProxy that already runs is adopted even on a read-only disk.
-    accessSync(folderOf(path), constants.R_OK | constants.X_OK);
+    accessSync(switchFolderOf(path), constants.R_OK | constants.X_OK);
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
     throw new LvsError(
@@ -97,19 +97,19 @@ export function checkStateDirectory(stateDirectory: string): void {
 
 /** The folder that HAProxy reads. It is replaced atomically, so that HAProxy never starts with half of a change. */
 export function currentFolder(stateDirectory: string): string {
-  return join(folderOf(stateDirectory), 'current');
+  return join(switchFolderOf(stateDirectory), 'current');
 }
 
 /**
- * Reads or creates the secret with which listeners authenticate each other. It is kept, because a new one needs a
- * reload.
+ * Reads or creates the secret with which the frontends of HAProxy authenticate each other when one hands a connection
+ * over. It is stored, because a new one needs a reload.
  */
 export function readHandOverKey(stateDirectory: string): string {
-  const file = join(folderOf(stateDirectory), 'hand-over.key');
+  const file = join(switchFolderOf(stateDirectory), 'hand-over.key');
   const known = readText(file);
   if (known !== undefined && /^[0-9a-f]{32}$/.test(known)) return known;
   const made = randomBytes(16).toString('hex');
-  inStateDirectory(() => writeFileSync(file, made, { mode: 0o600 }));
+  withWriteErrors(() => writeFileSync(file, made, { mode: 0o600 }));
   return made;
 }
 
@@ -122,12 +122,12 @@ export function readBinds(stateDirectory: string): readonly string[] {
 /** Reads the last written backend allocations, or returns an empty list if there are none. */
 export function readAllocations(stateDirectory: string, options: LoadOptions): readonly BackendAllocation[] {
   // The current folder is removed after the next change, so an unusable file is set aside outside of it.
-  const asidePath = join(folderOf(stateDirectory), allocationsFile);
+  const asidePath = join(switchFolderOf(stateDirectory), allocationsFile);
   const path = join(currentFolder(stateDirectory), allocationsFile);
   return (loadStoredFile(path, allocationsFormat, { ...options, asidePath }) ?? []).map(
     ({ key, name, lines, slots, weights }) => ({
       key,
-      // The file has the pool only as the first line of the key.
+      // The file does not store the pool, which is the first line of the key.
       pool: key?.split('\n', 1)[0],
       name,
       lines,
@@ -172,7 +172,7 @@ export function writeFiles(
       ...readOldCaCertificates(current, configuration),
       ...caCertificates,
     ]),
-    ...(configuration.includes(authScriptEnding) && { [configurationFile + authScriptEnding]: authScript }),
+    ...(configuration.includes(luaScriptSuffix) && { [configurationFile + luaScriptSuffix]: luaScript }),
     [configurationFile]: configuration,
     [mapFile]: entries
       .map(([key, value]) => `${key} ${value}\n`)
@@ -192,8 +192,8 @@ export function writeFiles(
   };
   if (Object.entries(files).every(([name, text]) => text === readText(join(current, name)))) return false;
   const next = readLink(current) === 'a' ? 'b' : 'a';
-  const folder = join(folderOf(stateDirectory), next);
-  inStateDirectory(() => {
+  const folder = join(switchFolderOf(stateDirectory), next);
+  withWriteErrors(() => {
     writeFolder(folder, Object.entries(files));
     check(join(folder, configurationFile));
     // A backup that follows symlinks restores this as a directory, which a symlink cannot replace.
@@ -225,8 +225,11 @@ export function replaceLink(path: string, target: string): void {
   renameSync(`${path}.new`, path);
 }
 
-/** @throws LvsError LVS_SWITCH_UNAVAILABLE in place of the system error of a full or broken disk */
-export function inStateDirectory<Result>(write: () => Result): Result {
+/**
+ * Runs a write to the state directory.
+ * @throws LvsError LVS_SWITCH_UNAVAILABLE in place of the system error of a full or broken disk
+ */
+export function withWriteErrors<Result>(write: () => Result): Result {
   try {
     return write();
   } catch (cause) {
@@ -247,7 +250,8 @@ export function readLink(path: string): string | undefined {
 }
 
 /**
- * A released backend keeps its lines until the next reload, and HAProxy rejects a configuration if a file is missing.
+ * Reads the certificate files that the configuration names from the old folder. The section of a removed backend keeps
+ * its lines until the next reload, and HAProxy rejects a configuration if a file is missing.
  */
 function readOldCaCertificates(
   folder: string,

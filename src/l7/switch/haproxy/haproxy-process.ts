@@ -3,12 +3,12 @@ import { existsSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LvsError } from '#base';
 import { Daemon, findDaemonProgram } from '#runtime';
-import { inStateDirectory, readLink, replaceLink } from './files.ts';
+import { withWriteErrors, readLink, replaceLink } from './files.ts';
 import { sendCommand } from './command-socket.ts';
 import { findProcesses } from './processes.ts';
 
 /** A check of 10,000 backends takes two seconds. */
-const checkMs = 60_000;
+const checkTimeoutMs = 60_000;
 
 /** An exit of the master that we did not ask for. */
 export interface Exit {
@@ -18,7 +18,7 @@ export interface Exit {
 }
 
 export interface RunningWorker {
-  /** The mark of its configuration. */
+  /** The hash that identifies its configuration. It is written as the `description`, which `show info` reports. */
   readonly mark: string;
   /** Changes whenever HAProxy reads its files. */
   readonly id: string;
@@ -32,7 +32,7 @@ export class HaproxyProcess {
   /** The master, if this process has started it. */
   #child: ChildProcess | undefined;
   #exit: Exit | undefined;
-  /** The last master whose exit is accounted for. */
+  /** The pid of the last master whose exit has been recorded. */
   #exitedPid: number | undefined;
   /** The last known pid of the master. The pid file can be lost, and on a full disk it stays empty. */
   #knownPid: number | undefined;
@@ -78,7 +78,7 @@ export class HaproxyProcess {
   check(file: string): void {
     const { status, signal, error, stderr } = spawnSync(findHaproxy(), ['-c', '-f', file], {
       encoding: 'utf8',
-      timeout: checkMs,
+      timeout: checkTimeoutMs,
       // HAProxy repeats a warning for each backend.
       maxBuffer: Number.POSITIVE_INFINITY,
     });
@@ -113,10 +113,10 @@ export class HaproxyProcess {
 
   /** Starts HAProxy, which outlives this process, so that clients are served without us. */
   start(): void {
-    // Starting empties the log.
+    // The cause of an earlier exit is read first, because starting empties the log.
     this.#noteExit();
     const args = ['-W', '-S', `${this.masterSocket},mode,600`, '-p', this.#daemon.pidFile, '-f', this.#file];
-    const child = inStateDirectory(() => {
+    const child = withWriteErrors(() => {
       rmSync(this.#finishingMark, { force: true });
       return this.#daemon.start(findHaproxy(), args);
     });
@@ -124,7 +124,10 @@ export class HaproxyProcess {
     this.#child = child;
   }
 
-  /** The master discards signals until it has executed itself again, which it does after it has started a worker. */
+  /**
+   * Whether the master cannot receive signals yet. After starting a worker, it executes itself again, and discards
+   * signals until then.
+   */
   get isLoading(): boolean {
     const { pid } = this;
     return pid !== undefined && this.#daemon.lacksHandler(pid, 'SIGUSR2');
@@ -132,8 +135,8 @@ export class HaproxyProcess {
 
   /** A new worker takes over the listeners. The old one exits when its last client has left. */
   reload(): void {
-    // Each reload logs a line for each backend, which would fill the disk.
-    if (existsSync(this.#daemon.logFile)) inStateDirectory(() => truncateSync(this.#daemon.logFile));
+    // The log is emptied first. Each reload logs a line for each backend, which would otherwise fill the disk.
+    if (existsSync(this.#daemon.logFile)) withWriteErrors(() => truncateSync(this.#daemon.logFile));
     this.#daemon.signal(this.pid, 'SIGUSR2');
   }
 
@@ -147,7 +150,7 @@ export class HaproxyProcess {
     this.#daemon.signal(this.pid, 'SIGUSR1');
   }
 
-  /** Stops HAProxy gracefully, and leaves a marker that tells the reconciler so. */
+  /** Stops HAProxy gracefully, and leaves a marker so that the reconciler does not reload it meanwhile. */
   finish(): void {
     const pid = this.pid;
     if (pid === undefined) return;
@@ -155,7 +158,7 @@ export class HaproxyProcess {
     try {
       this.stop();
     } catch (error) {
-      // HAProxy goes on serving, so it must go on following its routes.
+      // HAProxy goes on serving, so the marker must go, or it would get no more changes.
       rmSync(this.#finishingMark, { force: true });
       throw error;
     }
@@ -167,11 +170,14 @@ export class HaproxyProcess {
     return marked !== undefined && Number(marked) === this.pid;
   }
 
-  /** Without the pid file, the next process would mistake HAProxy for an unrelated program. */
+  /**
+   * Writes the pid file again if it is lost. Without it, the next L7 switch process would mistake HAProxy for an
+   * unrelated program.
+   */
   restorePidFile(): void {
     const pid = this.pid;
     if (pid !== undefined && pid !== this.#daemon.pid)
-      inStateDirectory(() => writeFileSync(this.#daemon.pidFile, `${pid}\n`));
+      withWriteErrors(() => writeFileSync(this.#daemon.pidFile, `${pid}\n`));
   }
 
   /** The last alert or line that HAProxy has logged, for error messages. */

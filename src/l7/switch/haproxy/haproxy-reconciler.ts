@@ -1,20 +1,20 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isLvsError, LvsError, pause, type Clock, type Logger, type Timers } from '#base';
-import { needsAuthorization } from '../configuration/external-auth.ts';
+import { needsLua } from '../configuration/external-auth.ts';
 import type { ProcessSettings } from '../configuration/listener.ts';
 import { formatSharing } from '../configuration/open-requests.ts';
 import { listEntries } from '../configuration/route-map.ts';
 import { withServersOf } from '../desired/backend-allocations.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
-import { exchangeCertificate, isTooLong } from './certificates.ts';
+import { replaceCertificate, exceedsCommandSize } from './certificates.ts';
 import { readCounters, readServerCounters, type Counters, type ServerCounters } from './counters.ts';
 import {
   configurationFile,
   currentFolder,
-  folderOf,
-  inStateDirectory,
-  mostToSaveFirst,
+  switchFolderOf,
+  withWriteErrors,
+  maxItemsToSaveFirst,
   readBinds,
   readAllocations,
   readHandOverKey,
@@ -23,7 +23,7 @@ import {
 import { HaproxyProcess, type RunningWorker } from './haproxy-process.ts';
 import { planMapEdits } from './map-edits.ts';
 import { findSurplusWorkers } from './old-workers.ts';
-import { exchangeSessionKeys, formatSessionKeys } from './session-keys.ts';
+import { updateSessionKeys, formatSessionKeys } from './session-keys.ts';
 import {
   editMap,
   findServerChanges,
@@ -60,20 +60,23 @@ export interface HaproxyReconcilerOptions {
 }
 
 /** The socket folder when HAProxy runs as another user, which cannot enter the state directory. */
-const openFolder = '/run/lvs-switch';
-const patienceMs = 30_000;
+const sharedSocketFolder = '/run/lvs-switch';
+const loadTimeoutMs = 30_000;
 /** The time that a request may take from choosing a backend to connecting to its server. */
 const removalDelayMs = 50;
-/** An old worker waits 5 s for a ClientHello, and a reload may take its time. */
-const handOverMs = 5000 + patienceMs;
+/**
+ * How long an old worker may still hand a connection over to another frontend's socket: it waits 5 s for a ClientHello,
+ * and the reload itself may be slow.
+ */
+const handOverMs = 5000 + loadTimeoutMs;
 
 /**
- * Reconciles HAProxy with the desired state. A change is written to the files first, so either process can restart at
- * any moment and find the complete state. Runtime commands then apply the change, and a reload is used only for what
- * they cannot do.
- *
+ * Reconciles HAProxy with the desired state. A change is written to the files first, so that this process or HAProxy
+ * can restart at any moment and find the complete state. Runtime commands then apply the change, and a reload is used
+ * only for what they cannot do.
  * The files of a large state follow its runtime commands a moment later. An HAProxy that restarts meanwhile has a
- * complete older state. A process that starts meanwhile cannot know which backend has which number, so it reloads.
+ * complete older state. An L7 switch process that starts meanwhile cannot know which backend has which number, so it
+ * reloads HAProxy.
  */
 export class HaproxyReconciler {
   readonly #options: HaproxyReconcilerOptions;
@@ -86,11 +89,11 @@ export class HaproxyReconciler {
   #certificates: DesiredSwitchState['certificates'] | undefined;
   /** The state that our own commands gave the running process, or undefined if it is unknown. */
   #live: (Pick<DesiredSwitchState, 'allocations' | 'rows'> & { readonly worker: string }) | undefined;
-  /** The state that the files lack. */
+  /** The state that HAProxy has, but that is not yet written to the files. */
   #unsaved:
     | { readonly desired: DesiredSwitchState; readonly options: FileOptions; readonly dueMs: number }
     | undefined;
-  /** Whether the last process has left HAProxy ahead of the files. */
+  /** Whether the previous L7 switch process has left HAProxy with changes that the files lack. */
   #needsReload: boolean;
   /** The session ticket keys of the running process by file, or undefined if they are unknown. */
   #sessionKeys: ReadonlyMap<string, string> | undefined;
@@ -100,33 +103,34 @@ export class HaproxyReconciler {
    * A failed reload leaves dead files in place of the sockets. Later workers take over the old sockets by path, so no
    * program could reach them again. Extra leading slashes make a path new to HAProxy, which then recreates the file.
    */
-  #slashes = '';
+  #socketPathPrefix = '';
   /** When HAProxy was last known to hand connections over to each socket. */
   readonly #handedOverMs = new Map<string, number>();
 
   constructor(options: HaproxyReconcilerOptions) {
     const { stateDirectory, settings } = options;
     this.#options = options;
-    mkdirSync(folderOf(stateDirectory), { recursive: true, mode: 0o700 });
-    this.#socketFolder = settings.uid === undefined ? folderOf(stateDirectory) : openFolder;
+    mkdirSync(switchFolderOf(stateDirectory), { recursive: true, mode: 0o700 });
+    this.#socketFolder = settings.uid === undefined ? switchFolderOf(stateDirectory) : sharedSocketFolder;
     this.#files = new StateFiles(stateDirectory);
     this.#needsReload = this.#files.isBehind;
     this.#handOverKey = readHandOverKey(stateDirectory);
     this.#haproxy = new HaproxyProcess(
-      folderOf(stateDirectory),
+      switchFolderOf(stateDirectory),
       join(currentFolder(stateDirectory), configurationFile),
     );
   }
 
   /**
-   * @param trustsItself whether to assume that HAProxy still has what we last sent. Querying 10,000 backends takes a
+   * Brings HAProxy to the desired state.
+   * @param skipsQuery whether to assume that HAProxy still has what we last sent. Querying 10,000 backends takes a
    * second.
    * @throws LvsError LVS_SWITCH_UNAVAILABLE, and HAProxy continues with its previous state
    */
-  async ensure(desired: DesiredSwitchState, trustsItself = false): Promise<SwitchChange> {
+  async ensure(desired: DesiredSwitchState, skipsQuery = false): Promise<SwitchChange> {
     const { settings, clock, reloadPauseMs = 3000 } = this.#options;
     if (this.#haproxy.isFinishing) return 'Later';
-    const own = {
+    const processSettings = {
       ...settings,
       socket: this.#haproxy.socket,
       handOverKey: this.#handOverKey,
@@ -135,7 +139,9 @@ export class HaproxyReconciler {
     };
     if (desired.configuration.listeners.some((listener) => listener.socket !== undefined))
       this.#makeSocketFolder();
-    const mark = this.#files.markOf(desired, own);
+    // The mark is a hash of all that only a reload can change. The running worker reports the mark of its
+    // configuration.
+    const mark = this.#files.markOf(desired, processSettings);
     const running = this.#haproxy.isRunning ? await this.#haproxy.findWorker() : undefined;
     const isCurrent = running?.mark === mark && !this.#needsReload;
     if (running !== undefined && !isCurrent && clock.monotonicMs() - this.#reloadedMs < reloadPauseMs) {
@@ -143,13 +149,16 @@ export class HaproxyReconciler {
       return 'Later';
     }
     if (running === undefined && this.#haproxy.isRunning)
-      this.#slashes = '/'.repeat((this.#slashes.length + 1) % 4);
-    const paths = { socket: this.#slashes + own.socket, socketFolder: this.#slashes + own.socketFolder };
+      this.#socketPathPrefix = '/'.repeat((this.#socketPathPrefix.length + 1) % 4);
+    const paths = {
+      socket: this.#socketPathPrefix + processSettings.socket,
+      socketFolder: this.#socketPathPrefix + processSettings.socketFolder,
+    };
     const options = {
-      settings: { ...own, ...paths, recentSockets: this.#listRecentSockets(!isCurrent) },
+      settings: { ...processSettings, ...paths, recentSockets: this.#listRecentSockets(!isCurrent) },
       mark,
     };
-    const live = trustsItself && this.#live?.worker === running?.id ? this.#live : undefined;
+    const live = skipsQuery && this.#live?.worker === running?.id ? this.#live : undefined;
     const before = this.#live;
     // A process that starts from now on reads the files that are written below.
     this.#live = undefined;
@@ -160,7 +169,8 @@ export class HaproxyReconciler {
         await this.ensureServers(desired);
         throw error;
       });
-    const canWait = live !== undefined && isLarge(desired) && desired.certificates === this.#certificates;
+    const canWait =
+      live !== undefined && isLargeState(desired) && desired.certificates === this.#certificates;
     const isWritten = canWait ? this.#writeLater(desired, options) : this.#write(desired, options);
     this.#haproxy.restorePidFile();
     const isChanged = await this.#sendChanges(desired, live);
@@ -169,7 +179,10 @@ export class HaproxyReconciler {
     return isWritten || isChanged ? 'Live' : 'Nothing';
   }
 
-  /** They are not part of the mark, so they go with a reload that is needed anyway. */
+  /**
+   * Lists the handover sockets that old workers may still use. They are not part of the configuration's mark, so an
+   * expired one causes no reload, and is dropped at the next reload that is needed anyway.
+   */
   #listRecentSockets(isReload: boolean): ReadonlySet<string> {
     const nowMs = this.#options.clock.monotonicMs();
     for (const { socket } of this.#written?.configuration.listeners ?? [])
@@ -188,7 +201,10 @@ export class HaproxyReconciler {
     if (worker !== undefined) await this.#sendServers(desired, worker);
   }
 
-  /** Changes the servers of a worker that awaits a reload, so that one tenant's edits delay no other's failover. */
+  /**
+   * Changes the servers of a worker that awaits a reload, so that the edits of one tenant do not delay the failover of
+   * another's servers.
+   */
   async #sendServers(desired: Pick<DesiredSwitchState, 'allocations'>, worker: RunningWorker): Promise<void> {
     const live = this.#live;
     if (live?.worker !== worker.id) return;
@@ -240,7 +256,7 @@ export class HaproxyReconciler {
   }
 
   #makeSocketFolder(): void {
-    inStateDirectory(() => mkdirSync(this.#socketFolder, { recursive: true, mode: 0o711 }));
+    withWriteErrors(() => mkdirSync(this.#socketFolder, { recursive: true, mode: 0o711 }));
   }
 
   /** Starts or reloads HAProxy with new files. */
@@ -250,11 +266,11 @@ export class HaproxyReconciler {
     old: RunningWorker | undefined,
   ): Promise<SwitchChange> {
     const { clock, startsHaproxy = true } = this.#options;
-    if (needsAuthorization(desired.allocations)) this.#makeSocketFolder();
+    if (needsLua(desired.allocations)) this.#makeSocketFolder();
     this.#write(desired, { ...options, check: (file) => this.#haproxy.check(file) });
     this.#haproxy.restorePidFile();
     const isStart = !this.#haproxy.isRunning;
-    // A new process has nothing but the files.
+    // A new HAProxy starts from the files, so it cannot be ahead of them.
     if (isStart) this.#needsReload = false;
     if (isStart && !startsHaproxy) return 'Later';
     if (isStart) this.#haproxy.start();
@@ -278,9 +294,9 @@ export class HaproxyReconciler {
     live: Pick<DesiredSwitchState, 'allocations' | 'rows'> | undefined,
   ): Promise<boolean> {
     const { socket } = this.#haproxy;
-    await this.#exchangeCertificates(certificates);
+    await this.#replaceCertificates(certificates);
     const keys = formatSessionKeys(sessionKeys, configuration.listeners);
-    await exchangeSessionKeys(socket, keys, this.#sessionKeys);
+    await updateSessionKeys(socket, keys, this.#sessionKeys);
     this.#sessionKeys = keys;
     const { additions, removals } = findServerChanges(
       allocations,
@@ -309,7 +325,7 @@ export class HaproxyReconciler {
    * better than none.
    * @throws LvsError LVS_SWITCH_UNAVAILABLE
    */
-  async startAsBefore(): Promise<void> {
+  async restartWithOldFiles(): Promise<void> {
     if (this.isRunning || !this.isConfigured || this.#options.startsHaproxy === false) return;
     this.#live = this.#certificates = this.#sessionKeys = undefined;
     this.#haproxy.start();
@@ -360,9 +376,9 @@ export class HaproxyReconciler {
    */
   readServerCounters(
     backends: readonly number[],
-    all: number,
+    backendCount: number,
   ): Promise<ReadonlyMap<number, readonly ServerCounters[]>> {
-    return readServerCounters(this.#haproxy.socket, backends, all);
+    return readServerCounters(this.#haproxy.socket, backends, backendCount);
   }
 
   /** Workers of earlier configurations, which still have clients. */
@@ -385,18 +401,22 @@ export class HaproxyReconciler {
     this.#haproxy.stop();
   }
 
-  /** A process that we did not start may have older certificates than its files. */
-  async #exchangeCertificates(certificates: DesiredSwitchState['certificates']): Promise<void> {
+  /**
+   * Sends the changed certificates. An HAProxy that we did not start may have older certificates than its files, so it
+   * gets all of them.
+   */
+  async #replaceCertificates(certificates: DesiredSwitchState['certificates']): Promise<void> {
     const changed = [...certificates].filter(
-      (certificate) => !isTooLong(certificate) && this.#certificates?.get(certificate[0]) !== certificate[1],
+      (certificate) =>
+        !exceedsCommandSize(certificate) && this.#certificates?.get(certificate[0]) !== certificate[1],
     );
-    for (const [file, pem] of changed) await exchangeCertificate(this.#haproxy.socket, file, pem);
+    for (const [file, pem] of changed) await replaceCertificate(this.#haproxy.socket, file, pem);
     this.#certificates = certificates;
   }
 
   async #untilMasterCatchesSignals(): Promise<void> {
     const { clock, timers } = this.#options;
-    const untilMs = clock.monotonicMs() + patienceMs;
+    const untilMs = clock.monotonicMs() + loadTimeoutMs;
     while (this.#haproxy.isLoading && clock.monotonicMs() < untilMs) await pause(timers, 20);
   }
 
@@ -415,7 +435,7 @@ export class HaproxyReconciler {
 
   async #waitFor(isWanted: (worker: RunningWorker) => boolean): Promise<RunningWorker> {
     const { clock } = this.#options;
-    const untilMs = clock.monotonicMs() + patienceMs;
+    const untilMs = clock.monotonicMs() + loadTimeoutMs;
     for (;;) {
       const worker = await this.#haproxy.findWorker();
       if (worker !== undefined && isWanted(worker)) return worker;
@@ -429,8 +449,9 @@ export class HaproxyReconciler {
   }
 }
 
-export function isLarge({ rows, allocations }: DesiredSwitchState): boolean {
-  return rows.length + allocations.length > mostToSaveFirst;
+/** Whether a state is so large that its files are written after HAProxy has the change. */
+export function isLargeState({ rows, allocations }: DesiredSwitchState): boolean {
+  return rows.length + allocations.length > maxItemsToSaveFirst;
 }
 
 /**

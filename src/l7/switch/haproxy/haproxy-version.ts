@@ -4,7 +4,7 @@ import { findHaproxy } from './haproxy-process.ts';
 
 const keyring = '/usr/share/keyrings/haproxy.gpg';
 
-/** No configuration corrects these faults. */
+/** The warning about HAProxy before 3.0. No configuration can correct the faults that it names. */
 export const oldHaproxyWarning = {
   message:
     'this HAProxy can make a truncated HTTP/2 body look complete, and clients repeat a POST whose server has died',

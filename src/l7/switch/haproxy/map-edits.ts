@@ -1,4 +1,7 @@
-/** Changes the map entry by entry, in an order in which every request gets either its old or its new decision. */
+/**
+ * Changes HAProxy's route map entry by entry, in an order in which every request is routed either as before or as after
+ * the change.
+ */
 import { diffLists } from '#base';
 import { listEntries, type Entries, type MapRow } from '../configuration/route-map.ts';
 
@@ -16,10 +19,16 @@ type Kind = keyof typeof prefixes;
 
 const isKind = (key: string, kind: Kind): boolean => key.startsWith(prefixes[kind]);
 
-/** HAProxy 2.6 searches the whole map for each `set` and `del`, so replacing it is faster than many of those. */
-const mostSearches = 100;
-const mostAdditions = 2000;
-/** Only `add` takes a payload. In a command, `;` and `\` are special, and so is `<<`. */
+/**
+ * The limit of `set` and `del` commands. HAProxy 2.6 searches the whole map for each of them, so beyond it, replacing
+ * the map is faster.
+ */
+const maxSearches = 100;
+const maxEdits = 2000;
+/**
+ * The text that is safe in a `set` or `del` command, where `;`, `\` and `<<` are special. Only `add` can send its
+ * entries as a payload, which may hold any text.
+ */
 const plainWord = /^[\w%&'()*+,./:=?@|~!$-]+$/;
 
 /**
@@ -32,10 +41,11 @@ export function planMapEdits(before: Rows, after: Rows): readonly MapEdit[] | un
   const edits = compareEntries(listEntries(removed), listEntries(added));
   const searches = edits.filter(({ verb }) => verb !== 'add');
   const isPossible =
-    searches.length <= mostSearches &&
-    edits.length <= mostAdditions &&
+    searches.length <= maxSearches &&
+    edits.length <= maxEdits &&
     searches.every(({ key, value }) => plainWord.test(key + value)) &&
-    // Decisions of several entries, and the listeners of hosts, must change at once.
+    // Some changes must be atomic, and so need a new map: those of a decision that spans several entries, and of the
+    // listener that owns a host.
     edits.every(({ verb, key }) => !isKind(key, 'continuation') && (verb !== 'set' || isKind(key, 'path')));
   if (!isPossible) return undefined;
   const select = (verb: MapEdit['verb'], ...kinds: readonly Kind[]) =>
@@ -44,20 +54,20 @@ export function planMapEdits(before: Rows, after: Rows): readonly MapEdit[] | un
       .toSorted((a, b) => (rankOf(b.key) - rankOf(a.key)) * (verb === 'add' ? 1 : -1));
   const [newHosts, goneHosts] = [select('add', 'host'), select('del', 'host')];
   const [newPaths, gonePaths] = [select('add', 'path'), select('del', 'path')];
-  const homes = new Set([...newHosts, ...goneHosts].map(homeOf));
-  const isWithHost = (edit: MapEdit): boolean => homes.has(homeOf(edit));
+  const changedHosts = new Set([...newHosts, ...goneHosts].map(hostKeyOf));
+  const isOfChangedHost = (edit: MapEdit): boolean => changedHosts.has(hostKeyOf(edit));
   return [
     // No request reaches these yet.
     ...select('add', 'split', 'listener'),
-    ...newPaths.filter(isWithHost),
+    ...newPaths.filter(isOfChangedHost),
     // Each of these gives some requests their new decision.
     ...newHosts,
-    ...newPaths.filter((edit) => !isWithHost(edit)),
+    ...newPaths.filter((edit) => !isOfChangedHost(edit)),
     ...select('set', 'path'),
-    ...gonePaths.filter((edit) => !isWithHost(edit)),
+    ...gonePaths.filter((edit) => !isOfChangedHost(edit)),
     ...goneHosts,
     // No request reaches these any more.
-    ...gonePaths.filter(isWithHost),
+    ...gonePaths.filter(isOfChangedHost),
     ...select('del', 'split', 'listener'),
   ];
 }
@@ -79,6 +89,6 @@ function rankOf(key: string): number {
 }
 
 /** Returns the listener and the host of a key. */
-function homeOf({ key }: MapEdit): string {
+function hostKeyOf({ key }: MapEdit): string {
   return key.split('/', 3).slice(1).join('/');
 }

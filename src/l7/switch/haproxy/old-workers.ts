@@ -16,12 +16,13 @@ export interface SurplusWorker extends Worker {
  * @param master the master socket
  */
 export async function findSurplusWorkers(master: string): Promise<readonly SurplusWorker[]> {
-  const old = (await unlessSilent(listWorkers(master), [])).filter(({ isOld }) => isOld);
+  const old = (await ignoreUnavailable(listWorkers(master), [])).filter(({ isOld }) => isOld);
   if (old.length < maxOldWorkers) return [];
   const counted: SurplusWorker[] = [];
   for (const worker of old) {
-    const shown = await unlessSilent(askWorker(master, worker, 'show sess'), '');
-    // The command itself is a stream of the frontend GLOBAL.
+    const shown = await ignoreUnavailable(askWorker(master, worker, 'show sess'), '');
+    // Only the streams of our frontends (`l1`, `l2`, …) count. The command itself appears as a stream of the frontend
+    // GLOBAL.
     counted.push({ ...worker, streams: shown.match(/^0x.* fe=l\d/gm)?.length ?? 0 });
   }
   return counted
@@ -29,8 +30,8 @@ export async function findSurplusWorkers(master: string): Promise<readonly Surpl
     .slice(0, old.length + 1 - maxOldWorkers);
 }
 
-/** A silent process must not prevent the reload, which may be what repairs it. */
-async function unlessSilent<Result>(response: Promise<Result>, fallback: Result): Promise<Result> {
+/** Returns the fallback if HAProxy does not respond. That must not prevent the reload, which may be what repairs it. */
+async function ignoreUnavailable<Result>(response: Promise<Result>, fallback: Result): Promise<Result> {
   try {
     return await response;
   } catch (error) {

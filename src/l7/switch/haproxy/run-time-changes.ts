@@ -6,7 +6,7 @@ import { sendCommand } from './command-socket.ts';
 import type { MapEdit } from './map-edits.ts';
 
 /** HAProxy drops a payload that does not fit into its 16 KiB buffer, and version 2.6 does so silently. */
-export const mostBytes = 12_000;
+export const maxPayloadBytes = 12_000;
 
 /**
  * Replaces all entries of the map atomically. They are counted before the commit, because HAProxy may have dropped
@@ -16,15 +16,16 @@ export const mostBytes = 12_000;
 export async function replaceMap(socket: string, entries: Entries): Promise<void> {
   const prepared = await sendCommand(socket, `prepare map ${mapFile}`);
   const version = /New version created: (\d+)/.exec(prepared)?.[1];
-  if (version === undefined) throw refused('prepare map', prepared);
+  if (version === undefined) throw commandError('prepare map', prepared);
   for (const part of splitPayload(entries.map(([key, value]) => `${key} ${value}`))) {
-    const answer = await sendCommand(socket, `add map @${version} ${mapFile}`, part);
-    if (answer !== '') throw refused('add map', answer);
+    const response = await sendCommand(socket, `add map @${version} ${mapFile}`, part);
+    if (response !== '') throw commandError('add map', response);
   }
   const written = countLines(await sendCommand(socket, `show map @${version} ${mapFile}`));
-  if (written !== entries.length) throw refused('add map', `${written} of ${entries.length} entries arrived`);
-  const answer = await sendCommand(socket, `commit map @${version} ${mapFile}`);
-  if (answer !== '') throw refused('commit map', answer);
+  if (written !== entries.length)
+    throw commandError('add map', `${written} of ${entries.length} entries arrived`);
+  const response = await sendCommand(socket, `commit map @${version} ${mapFile}`);
+  if (response !== '') throw commandError('commit map', response);
 }
 
 /** Whether the map has these entries and no others. */
@@ -43,8 +44,8 @@ export async function hasEntries(socket: string, entries: Entries): Promise<bool
  */
 export async function editMap(socket: string, edits: readonly MapEdit[]): Promise<void> {
   const send = async (command: string, payload?: readonly string[]): Promise<void> => {
-    const answer = await sendCommand(socket, command, payload);
-    if (answer !== '') throw refused(command, answer);
+    const response = await sendCommand(socket, command, payload);
+    if (response !== '') throw commandError(command, response);
   };
   let additions: string[] = [];
   for (const [index, { verb, key, value }] of edits.entries()) {
@@ -62,8 +63,8 @@ export async function editMap(socket: string, edits: readonly MapEdit[]): Promis
  */
 export async function sendSettings(socket: string, commands: readonly string[]): Promise<void> {
   for (const command of commands) {
-    const answer = await sendCommand(socket, command);
-    if (!/^$|changed|no need to change/.test(answer)) throw refused(command, answer);
+    const response = await sendCommand(socket, command);
+    if (!/^$|changed|no need to change/.test(response)) throw commandError(command, response);
   }
 }
 
@@ -80,19 +81,20 @@ type Servers = (
 
 /**
  * Returns the commands that give each slot its desired server. In-flight requests are not affected.
- * @param before the backends that HAProxy has, or its servers
+ * @param before the backend sections that HAProxy has, or a function that returns the server in each of its slots
  */
 export function findServerChanges(
   backends: readonly BackendSection[],
   before: readonly BackendSection[] | Servers,
 ): ServerChanges {
-  const [present, same] = typeof before === 'function' ? [before, []] : [serversOf(before), before];
+  const [currentServerOf, knownSections] =
+    typeof before === 'function' ? [before, []] : [serversOf(before), before];
   const additions: string[] = [];
   const removals: string[] = [];
-  for (const backend of [...backends.keys()].filter((index) => backends[index] !== same[index])) {
+  for (const backend of [...backends.keys()].filter((index) => backends[index] !== knownSections[index])) {
     const { slots = [], weights } = backends[backend] ?? {};
     for (const [slot, server] of slots.entries()) {
-      const known = present(backend, slot);
+      const known = currentServerOf(backend, slot);
       if (server === undefined) {
         if (known !== undefined) removals.push(`set server ${nameOf(backend, slot)} state maint`);
         continue;
@@ -159,7 +161,7 @@ function* splitPayload(lines: readonly string[]): Generator<readonly string[]> {
   let part: string[] = [];
   let bytes = 0;
   for (const line of lines) {
-    if (bytes + line.length + 1 > mostBytes && part.length > 0) {
+    if (bytes + line.length + 1 > maxPayloadBytes && part.length > 0) {
       yield part;
       part = [];
       bytes = 0;
@@ -174,6 +176,6 @@ function countLines(text: string): number {
   return text === '' ? 0 : text.split('\n').length;
 }
 
-export function refused(operation: string, answer: string): LvsError {
-  return new LvsError('LVS_SWITCH_UNAVAILABLE', `HAProxy refuses "${operation}": ${answer}`, { operation });
+export function commandError(operation: string, response: string): LvsError {
+  return new LvsError('LVS_SWITCH_UNAVAILABLE', `HAProxy refuses "${operation}": ${response}`, { operation });
 }

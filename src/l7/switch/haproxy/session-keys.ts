@@ -1,11 +1,11 @@
 import { hkdfSync } from 'node:crypto';
 import { sessionKeysFile } from '../configuration/session-keys.ts';
 import { sendCommand } from './command-socket.ts';
-import { refused } from './run-time-changes.ts';
+import { commandError } from './run-time-changes.ts';
 
 type Keys = ReadonlyMap<string, string>;
 
-const bytes = 80;
+const keyBytes = 80;
 
 interface KeyedListener {
   readonly name: string;
@@ -13,8 +13,8 @@ interface KeyedListener {
 }
 
 /**
- * Derives the session ticket keys of all listeners that terminate TLS, by file name. Each listener has its own, or one
- * tenant's session could be resumed at another tenant without the client seeing a certificate.
+ * Derives the session ticket keys of all listeners that terminate TLS, by file name. Each listener has its own keys.
+ * Otherwise one tenant's session could be resumed at another tenant without the client seeing a certificate.
  * @param secrets the secrets that all L7 switches share, oldest first
  */
 export function formatSessionKeys(secrets: readonly string[], listeners: readonly KeyedListener[]): Keys {
@@ -28,7 +28,7 @@ export function formatSessionKeys(secrets: readonly string[], listeners: readonl
 }
 
 function deriveKey(secret: string, listener: string): string {
-  return Buffer.from(hkdfSync('sha256', secret, '', listener, bytes)).toString('base64');
+  return Buffer.from(hkdfSync('sha256', secret, '', listener, keyBytes)).toString('base64');
 }
 
 /**
@@ -37,15 +37,11 @@ function deriveKey(secret: string, listener: string): string {
  * @param known the keys that the process has, or undefined if they are unknown
  * @throws LvsError LVS_SWITCH_UNAVAILABLE
  */
-export async function exchangeSessionKeys(
-  socket: string,
-  keys: Keys,
-  known: Keys | undefined,
-): Promise<void> {
+export async function updateSessionKeys(socket: string, keys: Keys, known: Keys | undefined): Promise<void> {
   for (const [file, text] of keys)
     for (const key of findNewKeys(linesOf(text), linesOf(known?.get(file) ?? ''))) {
-      const answer = await sendCommand(socket, `set ssl tls-key ${file} ${key}`);
-      if (!answer.includes('updated')) throw refused('set ssl tls-key', answer);
+      const response = await sendCommand(socket, `set ssl tls-key ${file} ${key}`);
+      if (!response.includes('updated')) throw commandError('set ssl tls-key', response);
     }
 }
 

@@ -8,19 +8,20 @@ import type { ProcessSettings } from '../configuration/listener.ts';
 import { listEntries } from '../configuration/route-map.ts';
 import { describeRoutes } from '../desired/describe-routes.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
-import { isTooLong } from './certificates.ts';
-import { folderOf, inStateDirectory, writeFiles } from './files.ts';
+import { exceedsCommandSize } from './certificates.ts';
+import { switchFolderOf, withWriteErrors, writeFiles } from './files.ts';
 import { formatSessionKeys } from './session-keys.ts';
 
 /** How a desired state becomes HAProxy's files. */
 export interface FileOptions {
   readonly settings: ProcessSettings;
+  /** The hash that identifies the configuration; see `markOf`. */
   readonly mark: string;
   /** Throws if HAProxy rejects the configuration. */
   readonly check?: ((file: string) => void) | undefined;
 }
 
-/** Writes desired states to the files, and knows whether HAProxy is ahead of those. */
+/** Writes desired states to HAProxy's files, and tracks whether the running HAProxy has changes that the files lack. */
 export class StateFiles {
   readonly #stateDirectory: string;
   /** This file exists while HAProxy may have changes that the other files lack. */
@@ -30,7 +31,7 @@ export class StateFiles {
 
   constructor(stateDirectory: string) {
     this.#stateDirectory = stateDirectory;
-    this.#marker = join(folderOf(stateDirectory), 'unsaved');
+    this.#marker = join(switchFolderOf(stateDirectory), 'unsaved');
     this.#isBehind = existsSync(this.#marker);
   }
 
@@ -41,13 +42,17 @@ export class StateFiles {
   /** @throws LvsError LVS_SWITCH_UNAVAILABLE */
   setBehind(isBehind: boolean): void {
     if (isBehind === this.#isBehind) return;
-    inStateDirectory(() =>
+    withWriteErrors(() =>
       isBehind ? writeFileSync(this.#marker, '', { mode: 0o600 }) : rmSync(this.#marker, { force: true }),
     );
     this.#isBehind = isBehind;
   }
 
-  /** Returns a hash of all that only a reload can change. @param settings always the same, apart from session keys */
+  /**
+   * Returns a hash of all that only a reload can change.
+   * @param settings must be the same in each call, apart from `hasSessionKeys`, because the hash is cached by the
+   * desired state
+   */
   markOf(desired: DesiredSwitchState, settings: ProcessSettings): string {
     const last = this.#marked;
     const mark =
@@ -82,7 +87,7 @@ function hash(
   const certificateLists = formatCertificateLists(configuration.listeners);
   return createHash('sha256')
     .update(formatConfiguration({ ...configuration, backends }, settings, ''))
-    .update(JSON.stringify([...certificateLists, ...[...certificates].filter(isTooLong)]))
+    .update(JSON.stringify([...certificateLists, ...[...certificates].filter(exceedsCommandSize)]))
     .digest('hex')
     .slice(0, 16);
 }
@@ -95,9 +100,12 @@ function hasSameShape(a: DesiredSwitchState, b: DesiredSwitchState): boolean {
     a.certificates === b.certificates &&
     a.sessionKeys.length === b.sessionKeys.length &&
     a.allocations.length === b.allocations.length &&
-    a.allocations.every((one, index) => {
+    a.allocations.every((allocation, index) => {
       const other = b.allocations[index];
-      return one === other || (one.lines === other?.lines && one.slots.length === other.slots.length);
+      return (
+        allocation === other ||
+        (allocation.lines === other?.lines && allocation.slots.length === other.slots.length)
+      );
     })
   );
 }

@@ -14,10 +14,10 @@ export interface WatchdogOptions {
 }
 
 const tickMs = 1000;
-/** A process hangs if it neither responds nor runs at this many ticks. */
+/** A process counts as hung once it has neither responded nor been runnable at this many ticks. */
 const hangTicks = 6;
 /** HAProxy is not ready after this many ticks without a response, whatever the cause. */
-const silentTicks = 7;
+const unreadyTicks = 7;
 
 /**
  * Logs the exits of HAProxy, and kills it when it hangs, so that it is started again. It has its own timer, because a
@@ -29,13 +29,13 @@ export class Watchdog {
   readonly #workerProbe: Probe;
   #master: number | undefined;
   #workers: readonly Worker[] = [];
-  /** At how many ticks each suspect process was idle. */
-  #strikes: ReadonlyMap<number, number> = new Map();
-  #silence = 0;
+  /** For each process that does not respond, at how many ticks it was also not runnable. */
+  #idleTicks: ReadonlyMap<number, number> = new Map();
+  #ticksWithoutResponse = 0;
   /** The last exit that was logged, until HAProxy responds again. A crash loop would log it every second. */
   #loggedExit: string | undefined;
   #cancel = (): void => {};
-  /** Why a process that hangs could not be killed at the last tick. */
+  /** Why a hung process could not be killed at the last tick. */
   failure: LvsError | undefined;
 
   constructor(options: WatchdogOptions) {
@@ -46,12 +46,12 @@ export class Watchdog {
   }
 
   get isResponding(): boolean {
-    return this.#silence < silentTicks;
+    return this.#ticksWithoutResponse < unreadyTicks;
   }
 
   /** Whether the worker's socket is missing or dead, which a reload repairs. */
   get isUnreachable(): boolean {
-    return this.#silence > 1 && this.#workerProbe.state === 'Unreachable';
+    return this.#ticksWithoutResponse > 1 && this.#workerProbe.state === 'Unreachable';
   }
 
   start(): void {
@@ -72,10 +72,10 @@ export class Watchdog {
     this.#master = pid;
     this.failure = undefined;
     this.logExit();
-    // A finishing HAProxy has closed its sockets.
+    // An HAProxy that is shutting down gracefully has closed its sockets, so it is not probed.
     const isWatched = pid !== undefined && !haproxy.isFinishing;
     if (isWatched && !isNew) this.#checkProcess(pid);
-    else [this.#silence, this.#strikes, this.#workers] = [0, new Map(), []];
+    else [this.#ticksWithoutResponse, this.#idleTicks, this.#workers] = [0, new Map(), []];
     if (isWatched) for (const probe of [this.#masterProbe, this.#workerProbe]) probe.send();
     if (isNew || wasResponding !== this.isResponding) onChange();
   }
@@ -83,17 +83,17 @@ export class Watchdog {
   #checkProcess(master: number): void {
     const { haproxy, logger } = this.#options;
     const hasResponded = this.#workerProbe.state === 'Responded';
-    this.#silence = hasResponded ? 0 : this.#silence + 1;
+    this.#ticksWithoutResponse = hasResponded ? 0 : this.#ticksWithoutResponse + 1;
     if (hasResponded) this.#loggedExit = undefined;
     const isIdle = (state: ProcessState) => state === 'Sleeping' || state === 'Stopped';
-    this.#strikes = new Map(
-      this.#findSuspects(master).map((pid) => [
+    this.#idleTicks = new Map(
+      this.#findUnresponsive(master).map((pid) => [
         pid,
-        (this.#strikes.get(pid) ?? 0) + Number(isIdle(readProcessState(pid))),
+        (this.#idleTicks.get(pid) ?? 0) + Number(isIdle(readProcessState(pid))),
       ]),
     );
-    for (const [pid, strikes] of this.#strikes) {
-      if (strikes < hangTicks) continue;
+    for (const [pid, idleTicks] of this.#idleTicks) {
+      if (idleTicks < hangTicks) continue;
       const isOld = this.#workers.some((worker) => worker.pid === pid && worker.isOld);
       const outcome = attempt(() => haproxy.kill(isOld ? [pid] : undefined));
       if (isLvsError(outcome)) this.failure = outcome;
@@ -105,8 +105,9 @@ export class Watchdog {
     }
   }
 
-  #findSuspects(master: number): readonly number[] {
-    // A worker also seems silent while the master loads its configuration.
+  #findUnresponsive(master: number): readonly number[] {
+    // If the master does not respond, only the master counts, because a worker also seems silent while the master loads
+    // its configuration.
     if (this.#masterProbe.state === 'Waiting') return [master];
     const old = this.#workers.filter(({ pid, isOld }) => isOld && readProcessState(pid) === 'Stopped');
     const current = this.#workers.find(({ isOld }) => !isOld)?.pid ?? master;
@@ -144,7 +145,8 @@ class Probe {
       this.state = 'Responded';
     } catch (error) {
       if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
-      // A timeout has no cause, and EAGAIN means that the backlog is full.
+      // The state stays `Waiting` after a timeout, whose error has no `cause`, and after EAGAIN, which means that the
+      // socket's backlog is full.
       const { code = 'EAGAIN' } = (error.cause ?? {}) as NodeJS.ErrnoException;
       if (code !== 'EAGAIN') this.state = 'Unreachable';
     } finally {

@@ -1,10 +1,13 @@
-/** Routes one request by the tables, as HAProxy does by the map that is made from them. */
+/**
+ * Routes one request by the route tables, as HAProxy does by the map that is made from them. `routes explain` uses
+ * this.
+ */
 import { compilePattern } from '#api';
 import { matchingHostPatterns, normalizePath } from '#gateway/pure';
 import type { Condition, ValueMatch } from './route-match.ts';
-import { describePathKey, exactKeyOf, keysAbove, type Decision, type HostTable } from './route-table.ts';
+import { describePathKey, exactKeyOf, coveringKeys, type Decision, type HostTable } from './route-table.ts';
 
-/** Each character of a text is one byte, because HAProxy compares bytes. */
+/** A request to explain. Each character of its texts stands for one byte, because HAProxy compares bytes. */
 export interface SampleRequest {
   /** In lower case, without a port. */
   readonly host: string;
@@ -19,7 +22,9 @@ export function findTable<Outcome>(
   tables: readonly HostTable<Outcome>[],
   host: string,
 ): HostTable<Outcome> | undefined {
-  return matchingHostPatterns(host).flatMap((above) => tables.find((table) => table.host === above) ?? [])[0];
+  return matchingHostPatterns(host).flatMap(
+    (pattern) => tables.find((table) => table.host === pattern) ?? [],
+  )[0];
 }
 
 export interface FoundDecision<Outcome> {
@@ -28,34 +33,44 @@ export interface FoundDecision<Outcome> {
   readonly decision: Decision<Outcome>;
 }
 
-/** Returns the decisions of both orders for a path. */
+/**
+ * Returns the decision for a path. For Ingresses, that follows nginx's ranks, and `byLength` may hold a second one that
+ * follows the longest match.
+ */
 export function findDecision<Outcome>(
   { paths }: HostTable<Outcome>,
-  written: string,
+  requestPath: string,
 ): (FoundDecision<Outcome> & { readonly byLength: FoundDecision<Outcome> | undefined }) | undefined {
-  const normal = normalizePath(written);
-  const [own, lower] = [normal, normal.toLowerCase()].map(
+  const normal = normalizePath(requestPath);
+  const [asSent, inLowerCase] = [normal, normal.toLowerCase()].map(
     (path) =>
-      keysAbove(exactKeyOf(path)).flatMap((key) => {
+      coveringKeys(exactKeyOf(path)).flatMap((key) => {
         const decision = paths.get(key);
         return decision === undefined ? [] : [{ path: describePathKey(key), decision }];
       })[0],
   );
-  const found = (own === undefined || own.decision.ignoresCase) && lower?.decision.ignoresCase ? lower : own;
+  const found =
+    (asSent === undefined || asSent.decision.ignoresCase) && inLowerCase?.decision.ignoresCase
+      ? inLowerCase
+      : asSent;
   if (found === undefined) return undefined;
   const { byLength: _, ...decision } = found.decision;
   return {
     path: found.path,
     decision,
-    byLength: own?.decision.byLength && { path: own.path, decision: own.decision.byLength },
+    byLength: asSent?.decision.byLength && { path: asSent.path, decision: asSent.decision.byLength },
   };
 }
 
-/** Returns the tests of a condition that a request fails. The compiler asks for each new kind of test here. */
+/**
+ * Returns the tests of a condition that a request fails. The type `Required` forces each new kind of test to be handled
+ * here.
+ */
 export function findUnmet(condition: Condition, request: SampleRequest): Required<Condition> {
   const path = normalizePath(request.path);
   const [, service, ...call] = path.split('/');
-  const valuesOf = (name: string) => request.headers.flatMap(([own, value]) => (own === name ? [value] : []));
+  const valuesOf = (name: string) =>
+    request.headers.flatMap(([headerName, value]) => (headerName === name ? [value] : []));
   const unlessMatches = (pattern: string | undefined, text: string | undefined) =>
     pattern !== undefined && isMatch({ type: 'RegularExpression', value: pattern }, text)
       ? undefined
@@ -90,7 +105,7 @@ function isMatch({ type, value, isOpenEnded }: Omit<ValueMatch, 'name'>, text: s
 function firstValueOf(name: string, query: string): string | undefined {
   const pair = normalizePath(query)
     .split('&')
-    .find((one) => one.startsWith(`${name}=`));
+    .find((parameter) => parameter.startsWith(`${name}=`));
   const value = pair?.slice(name.length + 1).replaceAll('+', ' ');
   if (value === undefined || /%(?![0-9A-F]{2})/.test(value)) return undefined;
   return value.replaceAll(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));

@@ -9,7 +9,7 @@ export interface RouteMatch<Outcome> {
   readonly host: string;
   readonly match: HttpRouteMatch;
   readonly route: Pick<HttpRouteResource, 'metadata'>;
-  /** The route as the Gateway has it. A handover to another listener has none. */
+  /** The route from which the match comes. A match that hands connections over to another listener has none. */
   readonly source?: ServedRoute;
   /** Only requests with this cookie match. */
   readonly cookie?: string | undefined;
@@ -17,11 +17,16 @@ export interface RouteMatch<Outcome> {
   readonly variant?: Pick<Condition, 'headers' | 'isDrawn'>;
   /** Whether the match belongs to a GRPCRoute. */
   readonly isGrpc?: boolean;
-  /** Whether its route leaves no request for this hostname to a wider one. */
+  /**
+   * Whether its route matches every request for this hostname, so that the paths of wildcard hosts are not inherited.
+   */
   readonly hidesWider?: boolean;
-  /** Whether narrower hostnames do not inherit it. Those of Ingresses would serve the hosts of other namespaces. */
+  /**
+   * Set if the match is not inherited by narrower hostnames. Ingresses set it, because a wildcard of theirs would
+   * otherwise serve the hosts of other namespaces.
+   */
   readonly isForOwnHost?: boolean;
-  /** Whether its author wants some clients turned away. */
+  /** Whether its rule turns some clients away, for example by a login. No wider rule may then get its requests. */
   readonly isProtected?: boolean | undefined;
   /** The position of the match in its route. */
   readonly order: number;
@@ -68,7 +73,10 @@ function firstOfEach(list: readonly ValueMatch[]): readonly ValueMatch[] {
   return list.filter(({ name }, index) => list.findIndex((other) => other.name === name) === index);
 }
 
-/** Puts the winner first. The matches of Ingresses keep the order of their ranks, and are merged with the others. */
+/**
+ * Sorts matches so that the winner comes first. The matches of Ingresses have a `rank` that follows nginx. They keep
+ * that order among themselves, and the other matches are merged in by the precedence of the Gateway API.
+ */
 export function orderMatches<Match extends RouteMatch<unknown>>(matches: readonly Match[]): readonly Match[] {
   const sorted = matches.toSorted(compareMatches);
   const ranked = sorted
@@ -78,10 +86,12 @@ export function orderMatches<Match extends RouteMatch<unknown>>(matches: readonl
   const merged = sorted
     .filter(({ match }) => match.rank === undefined)
     .flatMap((other) => {
-      const firstLoser = ranked.findIndex((one) => compareMatches(one, other) > 0);
-      // A literal path that wins leaves the other nothing, so all that outrank it come first, too.
+      const firstLoser = ranked.findIndex((ingressMatch) => compareMatches(ingressMatch, other) > 0);
+      // If an Ingress's literal path beats the other match, it takes all requests that both match. So all Ingress
+      // matches that outrank that path come before the other match, too.
       const lastWinner = ranked.findLastIndex(
-        (one) => one.match.path.type !== 'RegularExpression' && compareMatches(one, other) < 0,
+        (ingressMatch) =>
+          ingressMatch.match.path.type !== 'RegularExpression' && compareMatches(ingressMatch, other) < 0,
       );
       return [
         ...ranked.splice(0, firstLoser < 0 ? ranked.length : Math.max(firstLoser, lastWinner + 1)),
@@ -104,15 +114,23 @@ export function compareMatches(a: RouteMatch<unknown>, b: RouteMatch<unknown>): 
     conditionOf(b.match).headers.length - conditionOf(a.match).headers.length ||
     conditionOf(b.match).queryParams.length - conditionOf(a.match).queryParams.length ||
     compareText(ageOf(a.route), ageOf(b.route)) ||
-    // One chart may create a route and an Ingress of one name in the same second. The route wins.
+    // One chart may create a route and an Ingress of the same name in the same second. The route wins; only Ingresses
+    // set `isForOwnHost`.
     Number(a.isForOwnHost === true) - Number(b.isForOwnHost === true) ||
     a.order - b.order
   );
 }
 
-/** The Gateway API leaves the rank of a regular expression open. Below prefixes, it would lose to every `/`. */
+/**
+ * The Gateway API leaves the precedence of a regular expression open. We put it above prefixes, because it would
+ * otherwise lose to every `/`.
+ */
 const pathRanks = { Exact: 2, RegularExpression: 1, PathPrefix: 0 } as const;
 
+/**
+ * A match of an Ingress may set `prefixLength`, and then ranks like a prefix of that length. Infinity beats even exact
+ * paths.
+ */
 function pathRank({ match: { path, prefixLength } }: RouteMatch<unknown>): number {
   if (prefixLength === Infinity) return pathRanks.Exact + 1;
   return pathRanks[prefixLength === undefined ? path.type : 'PathPrefix'];

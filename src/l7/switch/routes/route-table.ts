@@ -15,11 +15,12 @@ export interface Decision<Outcome> {
   readonly conditional: readonly { readonly condition: Condition; readonly outcome: Outcome }[];
   /** The outcome if no condition matches, or undefined if no route matches then. */
   readonly otherwise: Outcome | undefined;
-  /** Such a decision yields to that for the path in lower case, if that one ignores case too. */
+  /** Set if the path is looked up again in lower case. The decision found there wins if it ignores case too. */
   readonly ignoresCase?: true;
   /**
-   * The ranks of Ingresses follow nginx, which may give an open path what the longest match protects. This decision
-   * goes by length and minds case. It wins if only its outcome is protected.
+   * A second decision, which orders the matches by length and is case-sensitive. The main one follows the ranks of
+   * nginx for Ingresses, which may give a request to an unprotected path although its longest match is protected (by a
+   * login, for example). This one wins if its outcome is protected and that of the main one is not.
    */
   readonly byLength?: Decision<Outcome>;
 }
@@ -63,8 +64,11 @@ export function describePathKey(key: string): string {
   return key.endsWith(exactEnding) ? key.slice(0, -exactEnding.length) : `${key}…`;
 }
 
-/** `/a/b/?` → `/a/b/?`, `/a/b/`, `/a/` and `/`. @param hasStarts whether keys may end within a segment */
-export function keysAbove(key: string, hasStarts = true): readonly string[] {
+/**
+ * Returns the keys that cover a key, the most specific first: `/a/b/?` gives `/a/b/?`, `/a/b/`, `/a/` and `/`.
+ * @param hasStarts whether keys may end within a segment
+ */
+export function coveringKeys(key: string, hasStarts = true): readonly string[] {
   const found = [key];
   for (let end = key.length - 1; end > 0; end--)
     if (hasStarts || key[end - 1] === '/') found.push(key.slice(0, end));
@@ -72,7 +76,7 @@ export function keysAbove(key: string, hasStarts = true): readonly string[] {
 }
 
 /** With more changed paths, it is faster to decide all paths of a host again than to find those below them. */
-const mostPathsToCompare = 64;
+const maxPathsToCompare = 64;
 
 /**
  * The matches of a listener by host and path. Each path of a host sees all matches that could apply, including those of
@@ -83,6 +87,7 @@ export class RouteTable<Outcome> {
   readonly #hosts = new Map<string, Map<string, readonly RouteMatch<Outcome>[]>>();
   /** By host, how many of its matches leave requests to wider hosts. A host without any inherits no paths. */
   readonly #inheriting = new Map<string, number>();
+  /** Whether any match so far is for a text that may end within a segment, which makes more keys possible. */
   #hasStarts = false;
 
   /** @returns all hosts and paths that the change can affect */
@@ -95,20 +100,20 @@ export class RouteTable<Outcome> {
     const fresh = new Set<string>();
     const changed = new Map<string, readonly string[]>();
     const didInherit = new Map<string, boolean>();
-    for (const [host, ofHost] of Map.groupBy([...removed, ...added], (match) => match.host)) {
+    for (const [host, hostMatches] of Map.groupBy([...removed, ...added], (match) => match.host)) {
       if (!this.#hosts.has(host)) fresh.add(host);
       const paths = this.#hosts.get(host) ?? new Map<string, readonly RouteMatch<Outcome>[]>();
       this.#hosts.set(host, paths);
-      const byPath = Map.groupBy(ofHost, pathKeyOf);
-      for (const [path, ofPath] of byPath) {
-        const matches = [...(paths.get(path) ?? []), ...ofPath].filter((match) => !gone.has(match));
+      const byPath = Map.groupBy(hostMatches, pathKeyOf);
+      for (const [path, pathMatches] of byPath) {
+        const matches = [...(paths.get(path) ?? []), ...pathMatches].filter((match) => !gone.has(match));
         if (matches.length > 0) paths.set(path, matches);
         else paths.delete(path);
       }
       changed.set(host, [...byPath.keys()]);
       let count = this.#inheriting.get(host) ?? 0;
       didInherit.set(host, count > 0);
-      for (const match of ofHost) if (match.hidesWider !== true) count += gone.has(match) ? -1 : 1;
+      for (const match of hostMatches) if (match.hidesWider !== true) count += gone.has(match) ? -1 : 1;
       if (count > 0) this.#inheriting.set(host, count);
       else this.#inheriting.delete(host);
     }
@@ -127,21 +132,21 @@ export class RouteTable<Outcome> {
   ): readonly TableEdit<Outcome>[] {
     const inherits = this.#inheriting.has(host);
     const { isNew, didInherit = inherits } = before;
-    const above = inherits || didInherit ? matchingHostPatterns(host) : [host];
-    const keys = above.flatMap((name) => changed.get(name) ?? []);
+    const hostChain = inherits || didInherit ? matchingHostPatterns(host) : [host];
+    const keys = hostChain.flatMap((name) => changed.get(name) ?? []);
     if (keys.length === 0) return [];
-    const levelsOf = (names: readonly string[]) => names.flatMap((name) => this.#hosts.get(name) ?? []);
-    const levels = levelsOf(inherits ? above : [host]);
+    const tablesOf = (names: readonly string[]) => names.flatMap((name) => this.#hosts.get(name) ?? []);
+    const tables = tablesOf(inherits ? hostChain : [host]);
     const isGone = this.#hosts.get(host)?.size === 0;
-    const isWhole = isNew || isGone || inherits !== didInherit || keys.length > mostPathsToCompare;
+    const affectsAllPaths = isNew || isGone || inherits !== didInherit || keys.length > maxPathsToCompare;
     const paths = new Set(keys);
-    for (const level of levelsOf(above))
-      for (const path of level.keys())
-        if (isWhole || keys.some((key) => path.startsWith(key))) paths.add(path);
+    for (const table of tablesOf(hostChain))
+      for (const path of table.keys())
+        if (affectsAllPaths || keys.some((key) => path.startsWith(key))) paths.add(path);
     const edits = [...paths].map((path): TableEdit<Outcome> => {
-      if (isGone || !levels.some((level) => level.has(path))) return { host, path, matches: undefined };
-      const matches = keysAbove(path, this.#hasStarts)
-        .flatMap((key) => levels.flatMap((level) => level.get(key) ?? []))
+      if (isGone || !tables.some((table) => table.has(path))) return { host, path, matches: undefined };
+      const matches = coveringKeys(path, this.#hasStarts)
+        .flatMap((key) => tables.flatMap((table) => table.get(key) ?? []))
         .filter((match) => match.isForOwnHost !== true || match.host === host);
       return { host, path, matches };
     });
@@ -149,18 +154,23 @@ export class RouteTable<Outcome> {
   }
 }
 
-/** Orders the matches that can apply to a path, up to the first unconditional one. */
+/**
+ * Returns the decision for a path: the matches that can apply to it in their order, up to the first unconditional one.
+ */
 export function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decision<Outcome> {
   const ranked = orderMatches(matches.filter(({ match }) => match.onlyBy !== 'Length'));
-  // A path that exists only for the other order must not end the lookup in lower case.
+  // If a path has matches only for the order by length, its empty decision by rank must still ignore case. Otherwise it
+  // would prevent the lookup in lower case.
   const byRank = { ...decideInOrder(ranked), ...(ranked.length === 0 && caseOf(matches)) };
   if (matches.every(({ match }) => match.rank === undefined)) return byRank;
-  const written = matches.filter(({ match }) => match.onlyBy !== 'Rank').toSorted(compareMatches);
-  const { conditional, otherwise } = decideInOrder(written);
+  const lengthOrdered = matches.filter(({ match }) => match.onlyBy !== 'Rank').toSorted(compareMatches);
+  const { conditional, otherwise } = decideInOrder(lengthOrdered);
   const byLength = { conditional, otherwise };
-  const hasGuard = written.slice(0, conditional.length + 1).some(({ isProtected }) => isProtected);
-  const isOther = byRank.ignoresCase ?? !isSameList(listOutcomes(byRank), listOutcomes(byLength));
-  return hasGuard && isOther ? { ...byRank, byLength } : byRank;
+  const hasProtectedRule = lengthOrdered
+    .slice(0, conditional.length + 1)
+    .some(({ isProtected }) => isProtected);
+  const mayDiffer = byRank.ignoresCase ?? !isSameList(listOutcomes(byRank), listOutcomes(byLength));
+  return hasProtectedRule && mayDiffer ? { ...byRank, byLength } : byRank;
 }
 
 export function listOutcomes<Outcome>({ conditional, otherwise }: Decision<Outcome>): readonly Outcome[] {
@@ -172,8 +182,10 @@ function decideInOrder<Outcome>(ordered: readonly RouteMatch<Outcome>[]): Decisi
   // Where both kinds of route match, a GRPCRoute leaves all but gRPC calls to the HTTPRoutes.
   const hasHttp = ordered.some(({ isGrpc }) => isGrpc !== true);
   for (const [index, { match, cookie, variant, isGrpc = false, outcome }] of ordered.entries()) {
-    const own = { ...conditionOf(match), cookie, isGrpc: isGrpc && hasHttp };
-    const condition = variant ? { ...own, ...variant, headers: [...own.headers, ...variant.headers] } : own;
+    const baseCondition = { ...conditionOf(match), cookie, isGrpc: isGrpc && hasHttp };
+    const condition = variant
+      ? { ...baseCondition, ...variant, headers: [...baseCondition.headers, ...variant.headers] }
+      : baseCondition;
     if (isAlwaysTrue(condition))
       return { conditional, otherwise: outcome, ...caseOf(ordered.slice(0, index + 1)) };
     conditional.push({ condition, outcome });
@@ -181,10 +193,14 @@ function decideInOrder<Outcome>(ordered: readonly RouteMatch<Outcome>[]): Decisi
   return { conditional, otherwise: undefined, ...caseOf(ordered) };
 }
 
-/** The lookup in lower case would miss the `/Admin` of an HTTPRoute. */
+/**
+ * A decision ignores case if one of its matches does, and no case-sensitive match has an upper-case letter. The lookup
+ * in lower case would miss such a match, as with the `/Admin` of an HTTPRoute.
+ */
 function caseOf(matches: readonly RouteMatch<unknown>[]): Pick<Decision<unknown>, 'ignoresCase'> {
   const isCaseless = ({ match }: RouteMatch<unknown>): boolean => match.ignoresCase === true;
-  return matches.some(isCaseless) && matches.every((one) => isCaseless(one) || !/[A-Z]/.test(pathKeyOf(one)))
+  return matches.some(isCaseless) &&
+    matches.every((match) => isCaseless(match) || !/[A-Z]/.test(pathKeyOf(match)))
     ? { ignoresCase: true }
     : {};
 }

@@ -24,8 +24,9 @@ export function divideParts(weights: readonly number[]): readonly number[] {
 }
 
 /**
- * Divides a fraction that is too fine for one split. The split `drawn` is for one in 100 requests, and `usual` for the
- * others, which together give steps of 1 in 10,000. Only 0 and 1 become none and all.
+ * Expresses a fraction that is too fine for one split of 100 parts. One in 100 requests is drawn at random and gets the
+ * split `drawn`, and the others get `usual`. Together they give steps of 1 in 10,000. The result is never rounded to no
+ * requests or to all, unless the fraction is 0 or 1.
  * @returns the parts of each split that the fraction gets
  */
 export function divideFinely(fraction: number): Readonly<Record<'drawn' | 'usual', number>> {

@@ -1,7 +1,10 @@
 /** 1 adds a use, and -1 removes one. */
 export type Step = 1 | -1;
 
-/** Counts the uses of values by key, and keeps a value as long as it has any. The last one added for a key counts. */
+/**
+ * Counts the uses of values by key, and keeps a value as long as it has any. If several values are added for a key, the
+ * last one is kept.
+ */
 export class Tally<Value> {
   readonly #counts = new Map<string, number>();
   readonly #values = new Map<string, Value>();
@@ -19,18 +22,18 @@ export class Tally<Value> {
    * Drops the values without a use.
    * @returns the keys that were counted since the last call, and whether any has come or gone
    */
-  commit(): { readonly touched: readonly string[]; readonly hasOtherKeys: boolean } {
-    let hasOtherKeys = false;
+  commit(): { readonly touched: readonly string[]; readonly haveKeysChanged: boolean } {
+    let haveKeysChanged = false;
     for (const [key, wasUsed] of this.#touched) {
       const isUsed = this.#counts.get(key) !== 0;
-      hasOtherKeys ||= isUsed !== wasUsed;
+      haveKeysChanged ||= isUsed !== wasUsed;
       if (isUsed) continue;
       this.#counts.delete(key);
       this.#values.delete(key);
     }
     const touched = [...this.#touched.keys()];
     this.#touched = new Map();
-    return { touched, hasOtherKeys };
+    return { touched, haveKeysChanged };
   }
 
   /** It is up to date after `commit`, and changes in place. */

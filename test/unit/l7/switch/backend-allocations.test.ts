@@ -6,7 +6,7 @@ import {
   releaseSections,
   type BackendAllocation,
 } from '../../../../src/l7/switch/desired/backend-allocations.ts';
-import { leftOut } from '../../../../src/l7/switch/configuration/configuration.ts';
+import { omittedSectionLine } from '../../../../src/l7/switch/configuration/configuration.ts';
 import { divideParts } from '../../../../src/l7/switch/routes/share.ts';
 
 const backend = fc.record({
@@ -65,7 +65,7 @@ it('unused sections leave HAProxy, and their numbers are used again', () => {
     last = releaseSections(allocateBackends(last, [...others, ...quiet]));
     assert.equal(last[2000]?.key, 'quiet0');
     assert.ok(last.length <= 4200, `${last.length} numbers`);
-    sizes.push(last.filter(({ lines }) => lines[0] !== leftOut).length);
+    sizes.push(last.filter(({ lines }) => lines[0] !== omittedSectionLine).length);
   }
   assert.deepEqual(sizes, [2102, 2102, 2102, 17, 18]);
 });

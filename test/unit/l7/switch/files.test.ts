@@ -6,13 +6,13 @@ import { it } from 'node:test';
 import {
   checkStateDirectory,
   currentFolder,
-  folderOf,
+  switchFolderOf,
   writeFiles,
 } from '../../../../src/l7/switch/haproxy/files.ts';
 
 it('authorities stay as long as the configuration names them', () => {
   const folder = mkdtempSync(join(tmpdir(), 'switch-'));
-  mkdirSync(folderOf(folder), { recursive: true });
+  mkdirSync(switchFolderOf(folder), { recursive: true });
   const none = new Map<string, string>();
   const write = (configuration: string, caCertificates: ReadonlyMap<string, string>) =>
     writeFiles(
@@ -43,7 +43,7 @@ it('authorities stay as long as the configuration names them', () => {
 });
 
 it('a state directory may be relative, and one that HAProxy cannot name is refused in words', () => {
-  assert.equal(folderOf('state'), join(process.cwd(), 'state/switch'));
+  assert.equal(switchFolderOf('state'), join(process.cwd(), 'state/switch'));
   for (const path of ['/my state', '/a,b', `/${'x'.repeat(69)}`])
     assert.throws(() => checkStateDirectory(path), /cannot have its sockets/);
 });
@@ -52,7 +52,7 @@ it('a state directory is created, or refused with advice', (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'switch-'));
   context.after(() => rmSync(folder, { recursive: true }));
   checkStateDirectory(join(folder, 'new'));
-  assert.equal(statSync(folderOf(join(folder, 'new'))).mode & 0o777, 0o700);
+  assert.equal(statSync(switchFolderOf(join(folder, 'new'))).mode & 0o777, 0o700);
   writeFileSync(join(folder, 'file'), '');
   assert.throws(() => checkStateDirectory(join(folder, 'file')), {
     code: 'LVS_SWITCH_UNAVAILABLE',

@@ -66,7 +66,7 @@ function translate(
       query: '',
       headers: Object.entries({ host: asked, ...headers }),
     })[0].match;
-  const problems = desired.refusals.map(
+  const problems = desired.rejections.map(
     ({ object, reason, message }) => `${object.name} ${reason}: ${message}`,
   );
   return { desired, explain, problems };

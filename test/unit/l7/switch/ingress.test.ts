@@ -75,7 +75,7 @@ function translate(...objects: readonly object[]) {
     const [{ match } = {}] = explainRequest(desired, question);
     return match === undefined ? 'nobody' : `${match.route}: ${match.backends}`;
   };
-  const problems = desired.refusals.map(({ object, reason }) => `${object.name} ${reason}`);
+  const problems = desired.rejections.map(({ object, reason }) => `${object.name} ${reason}`);
   const lines = desired.allocations.flatMap((one) => one.lines).join('\n');
   return { desired, ask, problems, lines };
 }
@@ -450,7 +450,7 @@ describe('a protected path beside an open pattern that is written longer', () =>
       open('docs', '/docs/admin'),
     );
     assert.match(ask(shop, '/docs/admin'), /docs:/);
-    const told = desired.refusals.filter(({ message }) =>
+    const told = desired.rejections.filter(({ message }) =>
       message.includes('requests that also match the protected path /.*/admin'),
     );
     assert.deepEqual(
@@ -542,9 +542,9 @@ it('ssl-passthrough does not bypass the client certificates of a Gateway', () =>
 });
 
 it('an Ingress of a class that the folder lacks gets only a warning, whatever it contains', () => {
-  const { refusals } = translate(ingress('other', { ingressClassName: 'nginx', rules: 7 })).desired;
+  const { rejections } = translate(ingress('other', { ingressClassName: 'nginx', rules: 7 })).desired;
   assert.deepEqual(
-    refusals.map(({ severity }) => severity),
+    rejections.map(({ severity }) => severity),
     ['warning'],
   );
 });

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, it } from 'node:test';
-import { folderOf } from '../../../../src/l7/switch/haproxy/files.ts';
+import { switchFolderOf } from '../../../../src/l7/switch/haproxy/files.ts';
 import { ServerDrains } from '../../../../src/l7/switch/server-drains.ts';
 
 let stateDirectory: string;
@@ -12,7 +12,7 @@ let nowMs: number;
 const deadlines = new Map<string, number>();
 beforeEach(() => {
   stateDirectory = mkdtempSync(join(tmpdir(), 'drains-'));
-  mkdirSync(folderOf(stateDirectory), { recursive: true });
+  mkdirSync(switchFolderOf(stateDirectory), { recursive: true });
   nowMs = 1_000_000;
   deadlines.clear();
 });
@@ -59,7 +59,7 @@ it('a server that leaves has the time of its policy, also when the process ends 
 });
 
 it('a file that cannot be written ends nothing, and is written later', () => {
-  const obstacle = join(folderOf(stateDirectory), 'drains.json.new');
+  const obstacle = join(switchFolderOf(stateDirectory), 'drains.json.new');
   mkdirSync(obstacle);
   const first = start();
   set(first, ['a', 'b']);

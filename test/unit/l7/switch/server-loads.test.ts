@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { BackendAllocation } from '../../../../src/l7/switch/desired/backend-allocations.ts';
-import type { WeighedPool } from '../../../../src/l7/switch/desired/weighed-pools.ts';
+import type { WeightedPool } from '../../../../src/l7/switch/desired/weighted-pools.ts';
 import { ServerLoads } from '../../../../src/l7/switch/server-loads.ts';
 
 const fast = '10.8.0.1:80';
 const slow = '10.8.0.2:80';
 
 function poolOf(
-  policy: WeighedPool['policy'],
+  policy: WeightedPool['policy'],
   cpuLimits: Readonly<Record<string, number>> = {},
-): WeighedPool {
+): WeightedPool {
   const others = { cpuRequest: undefined, memoryLimit: undefined };
   const limits = { [fast]: undefined, [slow]: undefined, ...cpuLimits };
   const servers = new Map(
@@ -42,7 +42,7 @@ describe('weights of servers behind a switch', () => {
   it('follow the requests: a server that answers slowly gets fewer', () => {
     const loads = new ServerLoads([]);
     loads.setPools({ pools: [poolOf({ type: 'InFlight' })], allocations });
-    assert.deepEqual(loads.counted, [2]);
+    assert.deepEqual(loads.backendsToCount, [2]);
     serve(loads, [20, 20]);
     assert.deepEqual(weightsOf(loads), [64, 64]);
     const other = new ServerLoads([]);
@@ -62,7 +62,7 @@ describe('weights of servers behind a switch', () => {
   it('follow CPU limits without any count, and never exceed what HAProxy takes', () => {
     const loads = new ServerLoads([]);
     loads.setPools({ pools: [poolOf({ type: 'CPULimit' }, { [fast]: 1, [slow]: 3 })], allocations });
-    assert.deepEqual(loads.counted, []);
+    assert.deepEqual(loads.backendsToCount, []);
     loads.update(new Map(), 1000);
     const [one = 0, three = 0] = weightsOf(loads);
     assert.ok(Math.abs(three / one - 3) < 0.1, `${one} and ${three}`);

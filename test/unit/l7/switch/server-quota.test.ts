@@ -28,7 +28,7 @@ function follow(isUnlimited = false) {
     const serversOf = (name: string) =>
       allocations.filter((one) => one.name === name).map(({ slots }) => slots.filter(Boolean));
     return {
-      limited: [...settled.limited],
+      limitedNamespaces: [...settled.limitedNamespaces],
       slots: allocations.reduce((sum, { slots }) => sum + slots.length, 0),
       countsOf: (name: string) => [...new Set(serversOf(name).map(({ length }) => length))],
       usedOf: (name: string) => new Set(serversOf(name).flat()).size,
@@ -41,10 +41,10 @@ it('a namespace that multiplies backends by endpoints gets fewer servers in each
   const [first, more] = [backendsOf('b', 100, 200), backendsOf('b', 200, 200).slice(100)];
   assert.deepEqual(change([], [...backendsOf('a', 2, 1000), ...first]).countsOf('b'), [200]);
   const over = change([], more);
-  assert.deepEqual(over.limited, [['b', 128]]);
+  assert.deepEqual(over.limitedNamespaces, [['b', 128]]);
   assert.deepEqual([over.countsOf('a'), over.countsOf('b'), over.usedOf('b')], [[1000], [128], 200]);
   const again = change(more, []);
-  assert.deepEqual([again.limited, again.countsOf('b')], [[], [200]]);
+  assert.deepEqual([again.limitedNamespaces, again.countsOf('b')], [[], [200]]);
 });
 
 it('a backend that another namespace shares keeps its servers', () => {

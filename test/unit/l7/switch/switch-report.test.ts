@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseCounters } from '../../../../src/l7/switch/haproxy/counters.ts';
-import { findFullLimits, nameCounters, type SwitchReport } from '../../../../src/l7/switch/switch-report.ts';
+import {
+  describeReachedLimits,
+  nameCounters,
+  type SwitchReport,
+} from '../../../../src/l7/switch/switch-report.ts';
 import { createSwitchMetrics } from '../../../../src/l7/switch/switch-metrics.ts';
 
 const answers = { '1xx': 0, '2xx': 5, '3xx': 0, '4xx': 1, '5xx': 2 };
@@ -57,7 +61,7 @@ it('a backend has the weights of its servers, if they differ', () => {
 describe('a limit that refuses connections is named', () => {
   const before = { listeners: [{ ...listener, refusedConnections: 2 }] };
   const find = (limit: number | undefined, last = before) =>
-    findFullLimits({ listeners: [listener] }, last, new Map([[listener.name, limit]]));
+    describeReachedLimits({ listeners: [listener] }, last, new Map([[listener.name, limit]]));
 
   it('while it does', () => {
     assert.deepEqual(find(7), ['port 80 is full: it has 7 connections, and requests.maxConnections is 7.']);

@@ -209,15 +209,15 @@ describe('from files', () => {
     ],
   ])
     it(what, () => {
-      const { refusals, ...desired } = compute(objects);
-      const told = refusals.map(
+      const { rejections, ...desired } = compute(objects);
+      const told = rejections.map(
         ({ severity, object: { kind }, path, reason }) => `${severity} ${kind} ${path.join('.')} ${reason}`,
       );
       assert.deepEqual([describeRoutes(desired), told], [served, problems]);
     });
 
   it('a Gateway without addresses takes the VirtualService of its name, and no other', () => {
-    const { configuration, refusals } = compute([
+    const { configuration, rejections } = compute([
       gateway(),
       api('Gateway', 'infra/copy', { listeners: [http] }),
       ...entrance('second', 2),
@@ -227,7 +227,7 @@ describe('from files', () => {
       ['198.51.100.1:8001'],
     );
     assert.deepEqual(
-      refusals.map(({ reason }) => reason),
+      rejections.map(({ reason }) => reason),
       ['NoVirtualService'],
     );
   });
@@ -247,10 +247,10 @@ describe('from files', () => {
     ];
     for (const explicit of [direct, byAddress])
       for (const listener of [{}, { hostname: 'x.example.org' }]) {
-        const { rows, refusals } = compute([pages, ...explicit, gateway(listener)]);
+        const { rows, rejections } = compute([pages, ...explicit, gateway(listener)]);
         assert.deepEqual(listEntries(rows), listEntries(compute([pages, ...explicit]).rows));
         assert.deepEqual(
-          refusals.map(({ object: { name }, reason }) => `${name} ${reason}`),
+          rejections.map(({ object: { name }, reason }) => `${name} ${reason}`),
           ['edge PortTaken'],
         );
       }
@@ -270,18 +270,18 @@ describe('from files', () => {
 
   it('an annotation for the controller gets a warning', () => {
     const metadata = { name: 'edge', namespace: 'infra', annotations: { [`${ours}/forwarding`]: 'DR' } };
-    const { refusals } = compute([
+    const { rejections } = compute([
       object(`${theirs}/v1`, 'Gateway', 'infra/edge', { listeners: [http] }, { metadata }),
     ]);
     assert.deepEqual(
-      refusals.map(({ severity, path }) => [severity, path.at(-1)]),
+      rejections.map(({ severity, path }) => [severity, path.at(-1)]),
       [['warning', `${ours}/forwarding`]],
     );
   });
 
   it('a filter that removes Host gets a warning', () => {
     const filters = [{ type: 'RequestHeaderModifier', requestHeaderModifier: { remove: ['x-a', 'HOST'] } }];
-    const { refusals } = compute([
+    const { rejections } = compute([
       gateway(),
       api('HTTPRoute', 'shop/cart', {
         parentRefs: [{ name: 'edge', namespace: 'infra' }],
@@ -291,7 +291,7 @@ describe('from files', () => {
       }),
     ]);
     assert.deepEqual(
-      refusals.map(({ severity, path }) => `${severity} ${path.join('.')}`),
+      rejections.map(({ severity, path }) => `${severity} ${path.join('.')}`),
       [
         'warning spec.rules.0.filters.0.requestHeaderModifier.remove.1',
         'warning spec.rules.0.backendRefs.0.filters.0.requestHeaderModifier.remove.1',
@@ -301,12 +301,12 @@ describe('from files', () => {
 
   it('a GatewayClass gives its Gateways a policy', () => {
     const parametersRef = { group: ours, kind: 'BalancingPolicy', namespace: 'infra', name: 'all' };
-    const { configuration, refusals } = compute([
+    const { configuration, rejections } = compute([
       gateway(),
       api('GatewayClass', 'lvs', { controllerName: `${ours}/gateway`, parametersRef }),
       own('BalancingPolicy', 'infra/all', { requests: { maxConnections: 77 } }),
     ]);
-    assert.deepEqual([refusals, configuration.listeners[0]?.maxConnections], [[], 77]);
+    assert.deepEqual([rejections, configuration.listeners[0]?.maxConnections], [[], 77]);
   });
 
   it('the limits between the tenants of a cluster do not apply', () => {
@@ -321,7 +321,7 @@ describe('from files', () => {
         ],
       }),
     );
-    const { refusals, ...desired } = compute([gateway(), ...routes]);
-    assert.deepEqual([describeRoutes(desired).length, refusals], [300, []]);
+    const { rejections, ...desired } = compute([gateway(), ...routes]);
+    assert.deepEqual([describeRoutes(desired).length, rejections], [300, []]);
   });
 });

@@ -2,8 +2,12 @@ import { hash } from 'node:crypto';
 import { passwordScript } from './basic-auth.ts';
 import { bodySizeScript } from './request-limits.ts';
 
-/** The Lua actions of `external-auth.ts`. They set `txn.authorized` only if the server has allowed the request. */
-export const authScript = String.raw`-- lvs-operator writes this file.
+/**
+ * The one Lua script that HAProxy loads. It has the actions of `external-auth.ts`, which set `txn.authorized` only if
+ * the authorization server has allowed the request. It ends with the password check of `basic-auth.ts` and the filter
+ * for body sizes of `request-limits.ts`.
+ */
+export const luaScript = String.raw`-- lvs-operator writes this file.
 local address, key = os.getenv('LVS_AUTH_SOCKET'), os.getenv('LVS_AUTH_KEY')
 local most_seconds = 10
 -- A refusal must fit into one buffer.
@@ -217,5 +221,8 @@ core.register_action('add_cookies', { 'http-res' }, function(txn)
 end)
 ${passwordScript}${bodySizeScript}`;
 
-/** The script's file is named like the configuration, with this ending. A new script thus reloads HAProxy. */
-export const authScriptEnding = `.${hash('sha256', authScript).slice(0, 8)}.lua`;
+/**
+ * The script's file is named like the configuration, with this suffix. The suffix has a hash of the script, so a new
+ * script changes the configuration and reloads HAProxy.
+ */
+export const luaScriptSuffix = `.${hash('sha256', luaScript).slice(0, 8)}.lua`;

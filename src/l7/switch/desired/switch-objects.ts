@@ -4,24 +4,38 @@ import type { GatewayClassRecord, GatewayRecord, HttpRoute, PodResources, Quotas
 import type { Backend, BackendLookups, CertificateRights, ProblemOfCaCertificates } from '#gateway';
 import type { ServerAddress, WrittenCheck } from './server-choice.ts';
 
-/** The objects that an L7 switch serves. `cluster` fills this from watches, and `folder` from manifests. */
-export interface SwitchWorld
+/**
+ * The objects that an L7 switch serves. The folder `cluster` provides them from watches, and `folder` from manifests.
+ */
+export interface SwitchObjects
   extends Pick<BackendLookups, 'backendKind' | 'service' | 'tlsPoliciesOf'>, CertificateRights {
   readonly ports: readonly BoundPort[];
   /** Whether directors replace client addresses, unless a Gateway asks to keep them. @default false */
   readonly hasSourceNat?: boolean;
-  /** Whether a Gateway has asked for that, in the way that fits its address. @default none has */
-  readonly keepsClients?: (gateway: GatewayRecord) => boolean;
-  /** Whether the directors have followed that wish. @default they have not */
+  /**
+   * Whether a Gateway has asked to keep its client addresses, with the forwarding method that suits its address.
+   * @default none has
+   */
+  readonly wantsClientAddresses?: (gateway: GatewayRecord) => boolean;
+  /**
+   * Whether the directors have ended SNAT for a Gateway that has asked for it.
+   * @default they have not
+   */
   readonly hasEndedSnat?: (gateway: GatewayRecord) => boolean;
-  /** The result of `findProxySenders`. */
+  /**
+   * The proxies from which a Gateway accepts the PROXY protocol, or undefined if there are none or its list is
+   * rejected.
+   */
   proxySendersOf(gateway: GatewayRecord): readonly Cidr[] | undefined;
   /** The Gateways whose routes count towards the quotas even if they have no port. */
   readonly gateways?: readonly GatewayRecord[];
   /** @default defaultQuotas */
   readonly quotas?: Quotas | undefined;
   gatewayClass(name: string): GatewayClassRecord | undefined;
-  /** Returns at least the routes that reference the Gateway at first. Keys here and below are `namespace/name`. */
+  /**
+   * Returns at least the routes that reference the Gateway. It is read only for a full translation; later routes arrive
+   * as changes. Keys here and below are `namespace/name`.
+   */
   routesOf(gateway: string): readonly (HttpRoute | TlsRoute)[];
   labelsOf(namespace: string): Readonly<Record<string, string>> | undefined;
   balancingPolicy(key: string): BalancingPolicyResource | undefined;
@@ -34,7 +48,10 @@ export interface SwitchWorld
   caCertificates(key: string): string | undefined;
   /** Returns only addresses that may receive traffic, or undefined if the backend cannot be used. */
   endpointsOf(backend: FoundBackend, drainsOnCordon: boolean): Endpoints | undefined;
-  /** Whether a namespace may name this address as a sorry server. */
+  /**
+   * Whether a namespace may use this address as a server that is not a pod: a sorry server, or an address of a DNS
+   * name.
+   */
   mayServe(namespace: string, server: ServerAddress): boolean;
 }
 
@@ -51,7 +68,7 @@ export interface BoundPort {
   readonly listeners: readonly {
     readonly gateway: GatewayRecord;
     readonly name: string;
-    /** Whether it only keeps its hosts from the other listeners. */
+    /** Whether the listener serves nobody, and only keeps the requests for its hosts from the other listeners. */
     readonly isClosed?: boolean;
   }[];
   /** The drain timeout for Gateways that set none in a policy. */
@@ -66,7 +83,10 @@ export interface Endpoints {
   readonly servers: readonly Endpoint[];
   /** A health check that replaces that of the policy. */
   readonly check?: WrittenCheck | undefined;
-  /** Set if a user has disabled the servers. `Quiesced` keeps their sessions, and `Drained` does until its timeout. */
+  /**
+   * Set if a user has disabled the servers. With `Quiesced`, clients that have a session cookie still reach them; with
+   * `Drained`, they do so only until the drain timeout.
+   */
   readonly state?: 'Quiesced' | 'Drained' | undefined;
 }
 

@@ -1,14 +1,14 @@
 import type { FieldPath, ObjectRef } from '#api';
 import type { Rejection } from '#plan';
 import type { ServerAddress } from '../desired/server-choice.ts';
-import type { SwitchWorld } from '../desired/switch-world.ts';
+import type { SwitchObjects } from '../desired/switch-objects.ts';
 import type { FolderRecords } from './records.ts';
 
 /** What the translator gets from a folder, and what is needed to explain its problems. */
-export interface FolderWorld extends SwitchWorld {
+export interface FolderObjects extends SwitchObjects {
   readonly records: FolderRecords;
   /** Returns why an address may not be a server, or undefined if it may. */
-  readonly refusalOf: (namespace: string, server: ServerAddress) => RouteObjectProblem | undefined;
+  readonly serverProblemOf: (namespace: string, server: ServerAddress) => RouteObjectProblem | undefined;
 }
 
 /** A problem of a part of an object. Its path starts at that part. */
@@ -19,7 +19,7 @@ export interface RouteObjectProblem extends Pick<Rejection, 'reason' | 'message'
 }
 
 /** Adds the object and the full field path to problems, so that `validate` can find the file and line. */
-export function locate(
+export function locateProblems(
   kind: ObjectRef['kind'],
   { namespace, name }: { readonly namespace: string; readonly name: string },
   part: FieldPath,

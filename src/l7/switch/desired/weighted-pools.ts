@@ -5,12 +5,12 @@ import type { BackendSection } from '../configuration/configuration.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 
 /** Servers that share requests by their load. */
-export interface WeighedPool {
-  /** The first line in the keys of its backends. */
+export interface WeightedPool {
+  /** Identifies the servers. The backends that use them have it as their `pool`. */
   readonly key: string;
   readonly scheduler: SchedulerName;
   readonly policy: WeightPolicy;
-  /** Set if a written `slowStart` replaces the ramp of the policy. */
+  /** Set if the user has written a `slowStart`. HAProxy applies that, so the computed weights must have no ramp. */
   readonly directorsRamp?: true;
   /** By `198.51.100.11:8080`. */
   readonly servers: ReadonlyMap<string, ServerSize | undefined>;
@@ -26,19 +26,19 @@ export interface ServerSize {
 export type WeightOf = (pool: string, server: string) => number | undefined;
 
 /** The weight of an average server. It leaves room for four times as much. */
-export const usualWeight = 64;
-export const mostWeight = 256;
+export const averageWeight = 64;
+export const maxWeight = 256;
 
 /** Collects the servers that get their weights from a policy, and returns their current weights. */
-export class WeighedPools {
+export class WeightedPools {
   readonly #weightOf: WeightOf;
-  readonly #pools = new Map<string, WeighedPool>();
+  readonly #pools = new Map<string, WeightedPool>();
 
   constructor(weightOf: WeightOf) {
     this.#weightOf = weightOf;
   }
 
-  get list(): readonly WeighedPool[] {
+  get list(): readonly WeightedPool[] {
     return [...this.#pools.values()];
   }
 
@@ -46,9 +46,9 @@ export class WeighedPools {
   weigh(
     key: string,
     policy: RequestPolicy | undefined,
-    servers: WeighedPool['servers'],
+    servers: WeightedPool['servers'],
   ): BackendSection['weights'] {
-    if (policy === undefined || !hasOwnWeights(policy)) return undefined;
+    if (policy === undefined || !usesLoadWeights(policy)) return undefined;
     const { scheduler = 'wrr', weightPolicy, slowStart } = policy.spec;
     const { type, minPercent, maxPercent } = weightPolicy ?? {};
     const limits = {
@@ -63,12 +63,12 @@ export class WeighedPools {
       servers,
     });
     return Object.fromEntries(
-      [...servers.keys()].map((server) => [server, this.#weightOf(key, server) ?? usualWeight]),
+      [...servers.keys()].map((server) => [server, this.#weightOf(key, server) ?? averageWeight]),
     );
   }
 }
 
 /** Whether servers can have different weights under this policy. */
-export function hasOwnWeights({ spec }: Pick<RequestPolicy, 'spec'>): boolean {
+export function usesLoadWeights({ spec }: Pick<RequestPolicy, 'spec'>): boolean {
   return hasAdvisedWeights(spec) && !selectsByHash(spec);
 }
