@@ -49,7 +49,7 @@ export function addressOwnersOf(
             for (const owner of ofGateways()) onChange(owner.key, owner);
         }),
       ];
-      return () => unsubscribe.forEach((end) => end());
+      return () => unsubscribe.forEach((unsubscribeStore) => unsubscribeStore());
     },
   };
 }
@@ -66,7 +66,7 @@ export async function whenGatewaysListed(
     await pause(timers, pollMs);
 }
 
-function serviceOwner(service: ServiceRecord, isOurs: boolean): AddressOwner {
+function serviceOwner(service: ServiceRecord, isServedByUs: boolean): AddressOwner {
   const { namespace, name, createdAt, isRestored, ports, ingress, accepted, hints } = service;
   const named = desiredAddresses(service);
   return {
@@ -75,17 +75,17 @@ function serviceOwner(service: ServiceRecord, isOurs: boolean): AddressOwner {
     name,
     key: objectKey(service),
     createdAt,
-    state: stateOf(isOurs, accepted?.status),
+    state: stateOf(isServedByUs, accepted?.status),
     isRestored,
     ports,
     named: parseAll(named),
     published: parseAll(ingress.flatMap(({ ip }) => ip ?? [])),
     assigned: parseAll(hints.assigned),
-    ...hintedWishes(service, named),
+    ...readForeignHints(service, named),
   };
 }
 
-function gatewayOwner(gateway: GatewayRecord, isOurs: boolean): AddressOwner {
+function gatewayOwner(gateway: GatewayRecord, isServedByUs: boolean): AddressOwner {
   const { namespace, name, createdAt, isRestored, listeners, status } = gateway;
   return {
     kind: 'Gateway',
@@ -93,18 +93,21 @@ function gatewayOwner(gateway: GatewayRecord, isOurs: boolean): AddressOwner {
     name,
     key: gatewayServiceKeyOf(gateway),
     createdAt,
-    state: stateOf(isOurs, status.conditions.find(({ type }) => type === 'Accepted')?.status),
+    state: stateOf(isServedByUs, status.conditions.find(({ type }) => type === 'Accepted')?.status),
     isRestored,
     ports: listeners.map(({ protocol, port }) => ({ protocol: protocol === 'UDP' ? 'UDP' : 'TCP', port })),
     named: parseAll(namedAddresses(gateway)),
     published: parseAll(status.addresses.map(({ value }) => value)),
     assigned: [],
-    ...hintedWishes(gateway, namedAddresses(gateway)),
+    ...readForeignHints(gateway, namedAddresses(gateway)),
   };
 }
 
-/** The annotations of other load balancers count only where ours are absent. */
-function hintedWishes(
+/**
+ * Reads the addresses, the pool and the sharing key that annotations of other load balancers ask for ("hints"). Each
+ * hint counts only if our own annotation or the spec does not set the same thing.
+ */
+function readForeignHints(
   owner: ServiceRecord | GatewayRecord,
   named: readonly string[],
 ): Pick<AddressOwner, 'hinted' | 'hintedPool' | 'sharingKey'> {
@@ -120,12 +123,12 @@ function hintedWishes(
   };
 }
 
-function stateOf(isOurs: boolean, accepted: string | undefined): AddressOwner['state'] {
-  if (!isOurs) return 'foreign';
+function stateOf(isServedByUs: boolean, accepted: string | undefined): AddressOwner['state'] {
+  if (!isServedByUs) return 'foreign';
   return accepted === 'False' ? 'refused' : 'ours';
 }
 
-/** Skips what is no address, such as a host name, or 0.0.0.0 and ::, with which kube-vip asks for DHCP. */
+/** Parses IP addresses. It skips host names, and 0.0.0.0 and ::, with which kube-vip asks for DHCP. */
 function parseAll(texts: readonly string[]): readonly IpAddress[] {
   const ips = texts.flatMap((text) => tryParseIpAddress(text) ?? []);
   return [...new Set(ips)].filter((ip) => ip !== '0.0.0.0' && ip !== '::').slice(0, maxAddresses);

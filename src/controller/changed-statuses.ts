@@ -2,11 +2,13 @@ import { isEqualJson } from '#base';
 import type { DecidedPart } from './cluster-decisions.ts';
 import type { ControllerKinds } from './stores/controller-stores.ts';
 
-/** Finds the VirtualServices and AddressPools that need their status compared with a decision. */
+/**
+ * Finds the VirtualServices and AddressPools whose status may have to be written after a decision (a run of `decide`).
+ */
 export class ChangedStatuses {
   readonly #kinds: Pick<ControllerKinds, 'virtualServices' | 'addressPools'>;
-  /** The store entries at their last decisions, by work queue key. */
-  readonly #compared = new Map<string, unknown>();
+  /** The store entry that each object had at its last decision, by work queue key. */
+  readonly #lastEntries = new Map<string, unknown>();
   #addressPools: readonly string[] = [];
 
   constructor(kinds: Pick<ControllerKinds, 'virtualServices' | 'addressPools'>) {
@@ -20,11 +22,11 @@ export class ChangedStatuses {
   list(part: DecidedPart): readonly string[] {
     const { store } = this.#kinds.addressPools;
     const pools = [...store.keys(), ...store.malformed.keys()];
-    const named = new Set([...this.#addressPools, ...pools]);
+    const poolNames = new Set([...this.#addressPools, ...pools]);
     this.#addressPools = pools;
     return [
       ...this.#listOf('virtualServices', part.services, part),
-      ...this.#listOf('addressPools', named, part),
+      ...this.#listOf('addressPools', poolNames, part),
     ];
   }
 
@@ -39,9 +41,9 @@ export class ChangedStatuses {
       // If the newest version cannot be parsed, its status has to say that.
       const stored = store.malformed.get(key) ?? store.entry(key);
       const isSame =
-        this.#compared.get(id) === stored && isEqualJson(last?.[kind].get(key), next[kind].get(key));
-      if (stored === undefined) this.#compared.delete(id);
-      else this.#compared.set(id, stored);
+        this.#lastEntries.get(id) === stored && isEqualJson(last?.[kind].get(key), next[kind].get(key));
+      if (stored === undefined) this.#lastEntries.delete(id);
+      else this.#lastEntries.set(id, stored);
       if (!isSame) yield id;
     }
   }

@@ -1,12 +1,14 @@
 /**
- * The decisions for the whole cluster, at a cost that follows the size of each change.
+ * Keeps the result of `decide` (addresses and statuses) for the whole cluster, at a cost that follows the size of each
+ * change.
  *
  * Most VirtualServices are stable: they have their addresses, and matter to others only because these are taken. So
- * `decide` gets only the services that have changed or are unstable, and those that are tied to them (`findScope`).
- * Guarantee: unless `isBehind`, the result is that of `decide` for the whole cluster. Its addresses always are.
+ * `decide` gets only a scope: the services that have changed or are unstable, and those that are tied to them
+ * (`findScope`). Guarantee: unless `isBehind`, the result is that of `decide` for the whole cluster. Its addresses
+ * always are.
  *
- * Services are tied by an address, a sharing key or a pool's limit. A change of pools or node addresses takes one
- * decision for all, and a change of directors takes all in turns.
+ * Services are tied by an address, a sharing key or a pool's limit. After a change of pools or node addresses, all
+ * services are decided at once. After a change of directors, all are decided too, but in batches.
  */
 import { isIntercepting, requestedAddresses, type VirtualAddressSpec } from '#api';
 import { objectKey, type IpAddress, type ObjectKey } from '#base';
@@ -23,8 +25,14 @@ import {
   changedReports,
   type DecisionContext,
 } from './scope/context-change.ts';
-import { findScope, pick, viewOf, type Scope } from './scope/find-scope.ts';
-import { Footprints, hasSharingKey, serverAddresses, sizeOf, wantedAddresses } from './scope/footprints.ts';
+import { findScope, pickEntries, viewOf, type Scope } from './scope/find-scope.ts';
+import {
+  Footprints,
+  hasSharingKey,
+  serverAddresses,
+  tableSizeOf,
+  wantedAddresses,
+} from './scope/footprints.ts';
 import type {
   ClusterContext,
   ClusterLookup,
@@ -47,26 +55,33 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   readonly realServers = new Map<ObjectKey, RealServerSummary>();
   addressPools: ReadonlyMap<string, AddressPoolDecision> = new Map();
   health = new FleetHealth([]);
+  /** The decided specs of the VirtualAddress objects ("address records"), by address. */
   readonly #records: Record<string, VirtualAddressSpec> = {};
+  /** The addresses whose decided record differs from the stored one. */
   readonly #unstored = new Set<IpAddress>();
   readonly #states = new Map<ObjectKey, ServiceState>();
-  readonly #members = new Map<ObjectKey, string>();
+  /** The address requests of each VirtualService that was accepted with its present sharing keys. */
+  readonly #sharingMembers = new Map<ObjectKey, string>();
+  /** The addresses, RealServers and IPVS table size that each VirtualService had at its last decision. */
   readonly #footprints = new Footprints();
-  /** What may change with time or with other services. Every decision includes it. */
+  /**
+   * The services and addresses whose result may change with time or with other services. Every decision includes them.
+   */
   #unstable: ClusterPart = { services: [], addresses: [] };
   /** The VirtualServices that wait for the next report of a director. */
   readonly #unprogrammed = new Set<ObjectKey>();
   /** The VirtualServices that were last decided with other directors, oldest first. */
   readonly #outdated = new Set<ObjectKey>();
-  readonly #outdatedAtOnce: number;
+  readonly #outdatedBatchSize: number;
   #last: { readonly context: DecisionContext; readonly decisions: Decisions } | undefined;
 
   /**
-   * @param outdatedAtOnce how many VirtualServices one decision takes after a change of directors. All of a large
-   * cluster would hold up endpoints and the Lease for seconds, at each step of a rolling update of the directors.
+   * @param outdatedBatchSize how many VirtualServices one decision takes after a change of directors. Deciding all
+   * services of a large cluster at once would delay endpoint updates and the Lease renewal for seconds, at each step of
+   * a rolling update of the directors.
    */
-  constructor(outdatedAtOnce = 250) {
-    this.#outdatedAtOnce = outdatedAtOnce;
+  constructor(outdatedBatchSize = 250) {
+    this.#outdatedBatchSize = outdatedBatchSize;
   }
 
   /** Whether more decisions have to follow, even if nothing changes. */
@@ -84,7 +99,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
     const partial = this.#findPartialScope(cluster, context);
     const scope = partial ?? this.#findWholeScope(cluster);
     const view = viewOf(scope, cluster, this.#records);
-    const last = this.#last && this.#recall(scope, this.#last.decisions);
+    const last = this.#last && this.#lastDecisionsFor(scope, this.#last.decisions);
     const decided = decide(view, last?.state, nowMs, absent);
     const next =
       partial === undefined || last === undefined
@@ -107,20 +122,21 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
     const before = this.#last?.context;
     if (before === undefined || affectsAll(before, context)) return undefined;
     const scope = this.#findScope(cluster, ...this.#followDirectors(before, context));
-    const isInPool = poolTestOf(context);
+    const isInPool = createInPoolTest(context);
     for (const ip of scope.addresses) {
       const [decided, stored] = [this.#records[ip], cluster.recordOf(ip)];
-      // Adoption marks all records. A restored record outside the pools may have the address of any real server.
+      // While a new leader creates records from existing statuses (`adopting`), all records carry that mark, so all are
+      // in scope. A record that was restored from a backup and lies outside the pools may collide with any real server.
       if (decided?.adopting === true || stored?.adopting === true) return undefined;
       if (decided === undefined && stored !== undefined && !isInPool(ip)) return undefined;
     }
     const sizes = [...scope.services].map(
-      ([key, objects]) => [key, sizeOf(objects, this.#states.get(key)?.assignment)] as const,
+      ([key, objects]) => [key, tableSizeOf(objects, this.#states.get(key)?.assignment)] as const,
     );
     return this.#footprints.mayExceedLimits(sizes) ? undefined : scope;
   }
 
-  /** Returns what has to be decided now because of directors. */
+  /** Returns the services and addresses that have to be decided now because directors or their reports have changed. */
   #followDirectors(before: DecisionContext, after: DecisionContext): readonly ClusterPart[] {
     const parts: ClusterPart[] = [];
     if (affectsAllStatuses(before, after)) {
@@ -131,7 +147,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
         addresses: [],
       });
     }
-    return [...parts, { services: [...this.#outdated].slice(0, this.#outdatedAtOnce), addresses: [] }];
+    return [...parts, { services: [...this.#outdated].slice(0, this.#outdatedBatchSize), addresses: [] }];
   }
 
   #findScope(cluster: ClusterLookup, ...more: readonly ClusterPart[]): Scope {
@@ -152,22 +168,25 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   }
 
   /** The last decisions for the services of a scope. */
-  #recall({ services, addresses }: Scope, last: Decisions): Decisions {
+  #lastDecisionsFor({ services, addresses }: Scope, last: Decisions): Decisions {
     const keys = [...services.keys()];
     const realServers = keys.flatMap((key) => this.#footprints.get(key)?.realServers ?? []);
     return {
       ...last,
-      virtualServices: pick(keys, (key) => this.virtualServices.get(key)),
-      realServers: pick(realServers, (key) => this.realServers.get(key)),
+      virtualServices: pickEntries(keys, (key) => this.virtualServices.get(key)),
+      realServers: pickEntries(realServers, (key) => this.realServers.get(key)),
       state: {
-        allocations: { addresses: Object.fromEntries(pick(addresses, (ip) => this.#records[ip])), marks: {} },
+        allocations: {
+          addresses: Object.fromEntries(pickEntries(addresses, (ip) => this.#records[ip])),
+          marks: {},
+        },
         unstored: new Set([...addresses].filter((ip) => this.#unstored.has(ip))),
         releases: last.state.releases,
         claims: {
           ...last.state.claims,
-          members: Object.fromEntries(pick(keys, (key) => this.#members.get(key))),
+          members: Object.fromEntries(pickEntries(keys, (key) => this.#sharingMembers.get(key))),
         },
-        virtualServices: pick(keys, (key) => this.#states.get(key)),
+        virtualServices: pickEntries(keys, (key) => this.#states.get(key)),
       },
     };
   }
@@ -189,9 +208,9 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
       const state = next.state.virtualServices.get(key);
       setOrDelete(this.virtualServices, key, next.virtualServices.get(key));
       setOrDelete(this.#states, key, state);
-      setOrDelete(this.#members, key, next.state.claims.members[key]);
+      setOrDelete(this.#sharingMembers, key, next.state.claims.members[key]);
       const footprint = {
-        ...sizeOf(objects, state?.assignment),
+        ...tableSizeOf(objects, state?.assignment),
         addresses: held.get(key) ?? [],
         realServers: objects.realServers.map(({ entry }) => entry.key),
         hasSharingKey: hasSharingKey(objects),
@@ -203,9 +222,9 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
 
   #findUnstable({ services, addresses }: Scope, { view, last, next }: DecidedPart): ClusterPart {
     const { allocations, unstored } = next.state;
-    const isInPool = poolTestOf(view);
+    const isInPool = createInPoolTest(view);
     const isVirtual = (ip: IpAddress): boolean => this.#records[ip] !== undefined || isInPool(ip);
-    const isAtRest = (ip: IpAddress): boolean => {
+    const isSettled = (ip: IpAddress): boolean => {
       const record = allocations.addresses[ip];
       const before =
         last === undefined ? view.virtualAddresses.get(ip) : last.state.allocations.addresses[ip];
@@ -217,7 +236,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
     return {
       services: [...view.unreadableServices, ...unstable.map(([key]) => key)],
       addresses: [...addresses, ...(Object.keys(allocations.addresses) as IpAddress[])].filter(
-        (ip) => !isAtRest(ip),
+        (ip) => !isSettled(ip),
       ),
     };
   }
@@ -225,9 +244,10 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   #noteUnprogrammed({ services, next }: DecidedPart, absent: readonly AbsentDirector[]): void {
     for (const key of services) {
       const programming = next.virtualServices.get(key)?.programming;
-      // Until its status has the assignment, no report can change the result.
-      const isStored = next.state.virtualServices.get(key)?.present !== undefined;
-      if (isStored && programming !== undefined && lacksDirectors(programming, absent))
+      // Directors serve an assignment only once the status has it. Until then, no director's report can change the
+      // result.
+      const isStored = next.state.virtualServices.get(key)?.storedSince !== undefined;
+      if (isStored && programming !== undefined && awaitsDirectors(programming, absent))
         this.#unprogrammed.add(key);
       else this.#unprogrammed.delete(key);
     }
@@ -235,7 +255,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
 }
 
 /**
- * Whether a VirtualService has all that it asks for, and is in no other's way except by its own addresses.
+ * Whether a VirtualService has all that it asks for, and affects other services only by occupying its own addresses.
  * @param isVirtual whether an address is a VIP, or may become one
  */
 function isStable(
@@ -244,15 +264,16 @@ function isStable(
   isVirtual: (ip: IpAddress) => boolean,
 ): boolean {
   const spec = objects.virtualService?.specOnly.spec;
-  // No address ties services with overlapping networks together.
+  // A service for whole networks may conflict with another whose networks overlap. They share no VIP by which
+  // `findScope` could find that, so such a service is part of every decision.
   if (spec !== undefined && isIntercepting(spec)) return false;
-  const own = decision?.assignment?.addresses.map(({ ip }) => ip) ?? [];
+  const assignedIps = decision?.assignment?.addresses.map(({ ip }) => ip) ?? [];
   const isServed =
     decision?.acceptance.kind === 'accepted' &&
     !decision.warnings.some(({ reason }) => reason === 'OutsidePool');
   return (
-    (spec === undefined || (isServed && own.length >= requestedAddresses(spec).length)) &&
-    wantedAddresses(objects).every((ip) => own.includes(ip) || !isVirtual(ip)) &&
+    (spec === undefined || (isServed && assignedIps.length >= requestedAddresses(spec).length)) &&
+    wantedAddresses(objects).every((ip) => assignedIps.includes(ip) || !isVirtual(ip)) &&
     !serverAddresses(objects).some(isVirtual)
   );
 }
@@ -261,14 +282,17 @@ function isHeld({ holders, adopting = false }: VirtualAddressSpec): boolean {
   return !adopting && holders.length > 0 && holders.every(({ releasedAt }) => releasedAt === undefined);
 }
 
-function lacksDirectors(
-  { verdict, programmed, directors }: Programming,
+function awaitsDirectors(
+  { verdict: state, programmed, directors }: Programming,
   absent: readonly AbsentDirector[],
 ): boolean {
-  return verdict.kind === 'refused' || programmed < directors - absent.length;
+  return state.kind === 'refused' || programmed < directors - absent.length;
 }
 
-/** Adds the addresses outside a view to the counts of its pools. None of them is released. */
+/**
+ * Corrects the pools' counts after a partial decision, by adding the allocated addresses outside its view. Released
+ * addresses are always in the view, so their count needs no correction.
+ */
 function countWholePools(view: ClusterView, last: Decisions, next: Decisions): Decisions['addressPools'] {
   const inView = describePools(view, last.state.allocations.addresses);
   return new Map(
@@ -279,7 +303,7 @@ function countWholePools(view: ClusterView, last: Decisions, next: Decisions): D
   );
 }
 
-function poolTestOf({ addressPools }: ClusterContext): (ip: IpAddress) => boolean {
+function createInPoolTest({ addressPools }: ClusterContext): (ip: IpAddress) => boolean {
   const { list } = compilePools(
     addressPools.map(({ specOnly }) => specOnly),
     undefined,

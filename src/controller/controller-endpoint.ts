@@ -17,7 +17,7 @@ export type ControllerEndpointOptions = Omit<ProcessEndpointOptions, 'liveness' 
  * An election attempt is a few requests with client-side timeouts, so it finishes within this time even if the API
  * server hangs.
  */
-const longestAttemptMs = 180_000;
+const maxAttemptMs = 180_000;
 
 /** Opens `/healthz`, `/readyz` and `/metrics`. */
 export function openControllerEndpoint(options: ControllerEndpointOptions): Promise<Endpoint> {
@@ -43,7 +43,7 @@ function checkElection({ controller, clock, retryPeriodMs }: ControllerEndpointO
   return {
     name: 'election',
     problem:
-      sinceMs < longestAttemptMs + 2 * retryPeriodMs
+      sinceMs < maxAttemptMs + 2 * retryPeriodMs
         ? undefined
         : `the controller has not checked its Lease for ${Math.round(sinceMs / 1000)} s`,
   };

@@ -66,16 +66,19 @@ function provideSliceMetrics(metrics: ControllerMetrics, { realServerSlices }: C
 
 function providePoolMetrics(metrics: ControllerMetrics, { addressPools }: ControllerKinds): void {
   type Counts = NonNullable<ReturnType<typeof readAddressPoolStatus>['counts']>;
-  const ofPools = function* (value: (counts: Counts) => number) {
+  const valuesByPool = function* (value: (counts: Counts) => number) {
     for (const pool of addressPools.store.values()) {
       const { counts } = readAddressPoolStatus(pool);
       if (counts !== undefined) yield [{ pool: pool.metadata.name }, value(counts)] as const;
     }
   };
-  metrics.provide('lvs_controller_pool_addresses', () => ofPools(({ addresses }) => Number(addresses)));
-  metrics.provide('lvs_controller_pool_allocated_addresses', () => ofPools(({ allocated }) => allocated));
+  metrics.provide('lvs_controller_pool_addresses', () => valuesByPool(({ addresses }) => Number(addresses)));
+  metrics.provide('lvs_controller_pool_allocated_addresses', () =>
+    valuesByPool(({ allocated }) => allocated),
+  );
+  // `quarantined` is the older name of `released` in a pool's status.
   metrics.provide('lvs_controller_pool_released_addresses', () =>
-    ofPools(({ quarantined = 0, released = quarantined }) => released),
+    valuesByPool(({ quarantined = 0, released = quarantined }) => released),
   );
 }
 

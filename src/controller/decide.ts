@@ -20,11 +20,11 @@ import { findClientPaths } from './directors/client-paths.ts';
 import { FleetHealth } from './directors/fleet-health.ts';
 import { reportsByAddress, type AddressInUse } from './addresses/addresses-in-use.ts';
 import { assignAddresses, type ServiceAssignment } from './addresses/assign-addresses.ts';
-import { isServedAlike, type Assignment } from './addresses/assignment.ts';
+import { isEquivalentAssignment, type Assignment } from './addresses/assignment.ts';
 import {
   findUnstored,
   type LeaderState,
-  type PresentForm,
+  type StoredAssignment,
   type ServiceState,
 } from './addresses/leader-state.ts';
 import { compareVersions } from './directors/live-directors.ts';
@@ -45,7 +45,7 @@ export interface VirtualServiceDecision extends ServiceAssignment, ServiceReport
   readonly check: string;
   readonly weightPolicy: string;
   readonly programming: Programming;
-  /** Director reports that other hosts use one of its addresses. */
+  /** The reports of directors that another host on the network uses one of the service's addresses. */
   readonly addressesInUse: readonly AddressInUse[];
 }
 
@@ -77,48 +77,50 @@ export function decide(
   const routedPools = new Set(
     view.addressPools.flatMap(({ entry, specOnly }) => (specOnly.spec.announce?.routed ? entry.key : [])),
   );
-  const ofNodes = listNodeAddresses(view.addressPools.map(({ specOnly }) => specOnly));
+  const nodeAddresses = listNodeAddresses(view.addressPools.map(({ specOnly }) => specOnly));
   const inUse = reportsByAddress(
     workingDirectors(view.directors, absent),
     view.addressPools.map(({ specOnly }) => specOnly),
   );
-  const versions = new NeededVersionsOfServices(view);
-  const behind = Map.groupBy(
+  const versions = new NeededVersionFinder(view);
+  const realServersByService = Map.groupBy(
     view.realServers.map(({ specOnly }) => specOnly),
     virtualServiceKeyOf,
   );
   const virtualServices = new Map<ObjectKey, VirtualServiceDecision>();
   const states = new Map<ObjectKey, ServiceState>();
-  for (const seen of view.virtualServices) {
-    const { key, uid, object } = seen.entry;
+  for (const storedService of view.virtualServices) {
+    const { key, uid, object } = storedService.entry;
     const service = assigned.virtualServices.get(key);
     if (service === undefined) continue;
     const { assignment } = service;
     const before = last?.virtualServices.get(key);
-    const present = presentForm(seen, assignment, before?.present);
-    const isSame = before?.uid === uid && before.assignment === assignment && before.present === present;
-    states.set(key, isSame ? before : { uid, assignment, present });
-    const wasProgrammed = wasProgrammedBefore(seen, assignment);
-    const needed = present && versions.of(seen, present, wasProgrammed);
-    const addresses = assignment?.addresses.map((one) => {
-      const pool = allocations.addresses[one.ip]?.lastPool?.name;
-      return pool === undefined ? one : { ...one, pool };
+    const storedSince = findStoredAssignment(storedService, assignment, before?.storedSince);
+    const isSame =
+      before?.uid === uid && before.assignment === assignment && before.storedSince === storedSince;
+    states.set(key, isSame ? before : { uid, assignment, storedSince });
+    const wasProgrammed = wasProgrammedBefore(storedService, assignment);
+    const needed = storedSince && versions.of(storedService, storedSince, wasProgrammed);
+    const addresses = assignment?.addresses.map((address) => {
+      const pool = allocations.addresses[address.ip]?.lastPool?.name;
+      return pool === undefined ? address : { ...address, pool };
     });
-    const vips = addresses?.filter(({ ip }) => !ofNodes.includes(ip)) ?? [];
+    const vips = addresses?.filter(({ ip }) => !nodeAddresses.includes(ip)) ?? [];
     const nodes =
       addresses?.flatMap(
-        ({ ip }) => (ofNodes.includes(ip) && findNodeOf(ip, view.facts.cluster?.nodes)) || [],
+        ({ ip }) => (nodeAddresses.includes(ip) && findNodeOf(ip, view.facts.cluster?.nodes)) || [],
       ) ?? [];
-    const own = nodes.length === 0 ? fleet : fleetOfNodes(nodes, view.directors, absent);
-    // The directors of its nodes speak for all addresses of a service, since it is not Ready without them.
-    const paths = findClientPaths(own.reporting, own === fleet ? vips : [], routedPools);
+    const serviceFleet = nodes.length === 0 ? fleet : fleetOfNodes(nodes, view.directors, absent);
+    // If a service has the address of a node, only the directors of its nodes are considered, also for its other
+    // addresses, because the service is not Ready without these directors.
+    const paths = findClientPaths(serviceFleet.reporting, serviceFleet === fleet ? vips : [], routedPools);
     virtualServices.set(key, {
       uid,
       generation: object.metadata.generation,
       ...service,
-      check: describeChecks(object, behind.get(key) ?? []),
+      check: describeChecks(object, realServersByService.get(key) ?? []),
       weightPolicy: object.spec.weightPolicy?.type ?? 'Static',
-      programming: own.ask({
+      programming: serviceFleet.programmingOf({
         object: `VirtualService ${key}`,
         needed,
         wasProgrammed,
@@ -127,7 +129,7 @@ export function decide(
         hasNetworks: assignment?.intercept !== undefined,
       }),
       addressesInUse: assignment?.addresses.flatMap(({ ip }) => inUse.get(ip) ?? []) ?? [],
-      ...sumUpReports(own.reporting, key, paths),
+      ...sumUpReports(serviceFleet.reporting, key, paths),
     });
   }
   return {
@@ -146,14 +148,17 @@ export function decide(
   };
 }
 
-/** Lists the types in use, because a RealServer may replace the check of its VirtualService. */
+/**
+ * Lists the types of health check in use. There may be several, because a RealServer may replace the check of its
+ * VirtualService.
+ */
 function describeChecks(
   { spec }: VirtualServiceResource,
   realServers: readonly RealServerResource[],
 ): string {
   const types = realServers
-    .filter((one) => one.spec.refuse === undefined)
-    .map((one) => healthCheckTypeOf(one.spec.healthCheck ?? spec.healthCheck));
+    .filter((realServer) => realServer.spec.refuse === undefined)
+    .map((realServer) => healthCheckTypeOf(realServer.spec.healthCheck ?? spec.healthCheck));
   return [...new Set(types)].toSorted().join() || healthCheckTypeOf(spec.healthCheck);
 }
 
@@ -161,18 +166,19 @@ function describeChecks(
  * Finds the resource version since which the API server has stored this spec with this assignment. It is compared with
  * the versions that directors report.
  */
-function presentForm(
-  seen: StoredObject<VirtualServiceResource>,
+function findStoredAssignment(
+  storedService: StoredObject<VirtualServiceResource>,
   assignment: Assignment | undefined,
-  last: PresentForm | undefined,
-): PresentForm | undefined {
-  const { object, resourceVersion } = seen.entry;
+  last: StoredAssignment | undefined,
+): StoredAssignment | undefined {
+  const { object, resourceVersion } = storedService.entry;
   const { generation } = object.metadata;
   if (assignment === undefined) return undefined;
   if (last !== undefined && last.generation === generation && last.assignment === assignment) return last;
   const stored = storedStatus(object);
   if (!isStored(stored, assignment)) return undefined;
-  // At the start of a session, the previous leader may already have seen it programmed, at an unknown version.
+  // For a new leader, the status may say already that this generation is programmed, but not since which version.
+  // Version 0 is used then, which every director has reached.
   const isKnown = last === undefined && stored.programmedGeneration === generation;
   return { generation, assignment, version: isKnown ? '0' : resourceVersion };
 }
@@ -189,21 +195,22 @@ function wasProgrammedBefore(
 /** Whether the stored status contains the assignment. Usually we wrote it ourselves, so each pair is compared once. */
 function isStored(stored: StoredStatus, assignment: Assignment | undefined): boolean {
   if (assignment === undefined || stored.assignment === undefined) return assignment === stored.assignment;
-  return isStoredAlike(stored.assignment, assignment);
+  return isSameAsStored(stored.assignment, assignment);
 }
 
-const isStoredAlike = memoizeWith((stored: Assignment, decided: Assignment) =>
-  isServedAlike(stored, decided),
+const isSameAsStored = memoizeWith((stored: Assignment, decided: Assignment) =>
+  isEquivalentAssignment(stored, decided),
 );
 
 /**
- * The versions that the kernels must contain before a VirtualService counts as programmed. The first time this includes
- * its real servers. Later they change all the time, and `Programmed` stays true.
+ * Finds the resource versions that the directors must have applied before a VirtualService counts as programmed. Until
+ * it is programmed for the first time, these include the versions of its RealServers and slices. Later those change all
+ * the time, so they are left out and `Programmed` stays true.
  */
-class NeededVersionsOfServices {
+class NeededVersionFinder {
   readonly #view: ClusterView;
-  #ofRealServers: ReadonlyMap<ObjectKey, string> | undefined;
-  #ofSlices: ReadonlyMap<ObjectKey, string> | undefined;
+  #realServerVersions: ReadonlyMap<ObjectKey, string> | undefined;
+  #sliceVersions: ReadonlyMap<ObjectKey, string> | undefined;
 
   constructor(view: ClusterView) {
     this.#view = view;
@@ -211,21 +218,21 @@ class NeededVersionsOfServices {
 
   of(
     { entry }: StoredObject<VirtualServiceResource>,
-    { version }: PresentForm,
+    { version }: StoredAssignment,
     wasProgrammed: boolean,
   ): NeededVersions {
     if (wasProgrammed) return { virtualServices: version };
-    this.#ofRealServers ??= newestVersions(
+    this.#realServerVersions ??= newestVersions(
       this.#view.realServers.flatMap(({ specOnly, specVersion }) => {
         const key = virtualServiceKeyOf(specOnly);
         return key === undefined ? [] : [[key, specVersion] as const];
       }),
     );
-    this.#ofSlices ??= newestVersions(
+    this.#sliceVersions ??= newestVersions(
       this.#view.realServerSlices.map(({ object, resourceVersion }) => [serviceOf(object), resourceVersion]),
     );
-    const realServers = this.#ofRealServers.get(entry.key);
-    const realServerSlices = this.#ofSlices.get(entry.key);
+    const realServers = this.#realServerVersions.get(entry.key);
+    const realServerSlices = this.#sliceVersions.get(entry.key);
     return {
       virtualServices: version,
       ...(realServers === undefined ? {} : { realServers }),

@@ -1,7 +1,10 @@
 import type { Logger } from '#base';
 import type { DecidedPart } from './cluster-decisions.ts';
 
-/** The debug log of a round. @param changed the kinds whose objects have changed since the last one */
+/**
+ * Logs at debug level what one run of `decide` has decided for each VirtualService.
+ * @param changed the kinds whose objects have changed since the last run
+ */
 export function logDecisions(
   logger: Logger,
   changed: readonly string[],

@@ -2,19 +2,19 @@ import type { Clock, Timers } from '#base';
 import type { Urgency } from './stores/view-builder.ts';
 
 /** Events come in bursts, so one decision handles all events within this window. */
-const gatherMs = 15;
+const batchWindowMs = 15;
 /**
- * While users keep changing objects, decisions are a quarter of that time apart, within these limits. Each has a cost
- * of its own, and causes writes.
+ * The limits of the interval between decisions while users keep changing objects. The interval is a quarter of the time
+ * for which the changes have gone on, because each decision has a fixed cost and causes writes.
  */
-const soonIntervalMs = { least: 50, most: 400 };
+const userChangeIntervalMs = { min: 50, max: 400 };
 /**
  * Changes that no user made are batched longer, so that endpoint updates go first and our own writes come back in the
  * same batch. An endpoint that is added or removed causes four such changes, and each would need a decision.
  */
-const gatherLaterMs = 60;
+const backgroundBatchWindowMs = 60;
 /** The time from the end of one decision to the next, for changes that no user made. */
-const laterIntervalMs = 500;
+const backgroundIntervalMs = 500;
 /** The next decision waits this multiple of the last one's duration, which limits CPU use. */
 const restFactor = 3;
 
@@ -24,7 +24,7 @@ export interface DecisionTimerOptions {
   readonly decide: () => void;
 }
 
-/** Schedules decisions: soon after a change, but rate-limited to bound CPU use. */
+/** Schedules the controller's decisions (runs of `decide`): soon after a change, but rate-limited to bound CPU use. */
 export class DecisionTimer {
   readonly #options: DecisionTimerOptions;
   /** Wall-clock time minus monotonic time, measured at construction. */
@@ -52,15 +52,17 @@ export class DecisionTimer {
     return this.#pending !== undefined;
   }
 
+  /** @param urgency `soon` for a change by a user, `later` for others, such as a director's report or our own write */
   onChange(urgency: Urgency): void {
     const nowMs = this.#options.clock.monotonicMs();
     const sinceMs = nowMs - this.#decidedMs;
-    if (urgency === 'later') return this.wake(Math.max(gatherLaterMs, laterIntervalMs - sinceMs));
-    const { least, most } = soonIntervalMs;
-    const firstMs = nowMs - this.#burst.lastMs > laterIntervalMs ? nowMs : this.#burst.firstMs;
+    if (urgency === 'later')
+      return this.wake(Math.max(backgroundBatchWindowMs, backgroundIntervalMs - sinceMs));
+    const { min, max } = userChangeIntervalMs;
+    const firstMs = nowMs - this.#burst.lastMs > backgroundIntervalMs ? nowMs : this.#burst.firstMs;
     this.#burst = { firstMs, lastMs: nowMs };
-    const intervalMs = Math.min(Math.max((nowMs - firstMs) / 4, least), most);
-    this.wake(Math.max(gatherMs, intervalMs - sinceMs));
+    const intervalMs = Math.min(Math.max((nowMs - firstMs) / 4, min), max);
+    this.wake(Math.max(batchWindowMs, intervalMs - sinceMs));
   }
 
   /** Schedules a decision after this delay, unless an earlier one is pending. */

@@ -4,7 +4,7 @@ import type { ControllerKinds } from './stores/controller-stores.ts';
 import { storedStatus } from './addresses/stored-status.ts';
 import { AbsenceReports } from './directors/absence-reports.ts';
 import { AbsentDirectors, type AbsentDirector } from './directors/absent-directors.ts';
-import { DirectorGarbage } from './directors/director-garbage.ts';
+import { DirectorGarbageCollector } from './directors/director-garbage.ts';
 
 export interface DirectorReconcilerOptions {
   readonly kinds: ControllerKinds;
@@ -20,7 +20,7 @@ export class DirectorReconciler {
   readonly #kinds: ControllerKinds;
   readonly #detector: AbsentDirectors;
   readonly #reports: AbsenceReports;
-  readonly #garbage: DirectorGarbage;
+  readonly #garbage: DirectorGarbageCollector;
 
   constructor(options: DirectorReconcilerOptions) {
     const { kinds, logger } = options;
@@ -33,13 +33,14 @@ export class DirectorReconciler {
       realServers: kinds.realServers.store,
       realServerSlices: kinds.realServerSlices.store,
       addressPools: kinds.addressPools.store,
+      // Whether the previous leader has already reported an absent director in the status of a service.
       isAbsenceReported: () =>
         [...kinds.virtualServices.store.values()].some((service) =>
           storedStatus(service).status.conditions.some(({ reason }) => reason === 'DirectorAbsent'),
         ),
     });
     this.#reports = new AbsenceReports({ ...options, ...stores });
-    this.#garbage = new DirectorGarbage({
+    this.#garbage = new DirectorGarbageCollector({
       ...options,
       ...stores,
       onDeleted: (director) => logger.info('a Director was deleted, as its node is gone', { director }),
@@ -58,9 +59,11 @@ export class DirectorReconciler {
    */
   check(nowMs: number): { readonly names: readonly string[]; readonly wakeInMs: number | undefined } {
     const { absent, wakeInMs } = this.#detector.check(nowMs);
-    const suspects = [...this.#kinds.directors.store.values()].filter((one) => this.#garbage.isSuspect(one));
+    const withoutNode = [...this.#kinds.directors.store.values()].filter((director) =>
+      this.#garbage.isNodeMissing(director),
+    );
     return {
-      names: [...this.#reports.update(absent), ...suspects.map(({ metadata }) => metadata.name)],
+      names: [...this.#reports.update(absent), ...withoutNode.map(({ metadata }) => metadata.name)],
       wakeInMs,
     };
   }

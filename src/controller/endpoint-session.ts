@@ -26,7 +26,7 @@ import { RejectedWrites } from './rejected-writes.ts';
 
 export interface EndpointSessionOptions extends ReconcileQueueOptions {
   readonly kinds: ControllerKinds;
-  /** Fenced: a process that no longer leads writes nothing. */
+  /** A fenced client: writes fail when this process does not lead. */
   readonly client: KubeClient;
   readonly statusWriter: StatusWriter;
   readonly grants: GrantedServices;
@@ -42,7 +42,7 @@ export interface EndpointSessionOptions extends ReconcileQueueOptions {
 interface Leader {
   readonly failures: FailureReports;
   readonly decisions: Pick<Decisions, 'realServers' | 'health'>;
-  /** Whether an uninstall has withdrawn all directors. */
+  /** Whether lvs-operator is being uninstalled, so that the directors have cleaned up and stopped serving. */
   isWithdrawn(): boolean;
   /** Enqueues a VirtualService because its status may have to change. */
   enqueueVirtualService(key: ObjectKey): void;
@@ -50,7 +50,10 @@ interface Leader {
   reportUnreadable(key: ObjectKey, signal: AbortSignal): Promise<void>;
 }
 
-/** Keeps the slices and the status of each RealServer up to date, including load-based weights. */
+/**
+ * Keeps the RealServerSlices and the status of each RealServer up to date while this process leads, including
+ * load-based weights.
+ */
 export class EndpointSession {
   readonly queue: WorkQueue;
   readonly weights: WeightLoop;
@@ -61,7 +64,7 @@ export class EndpointSession {
   readonly #policies = new EndpointPolicies();
   /** Rejected slice writes, by RealServer. The VirtualService's status reports them too. */
   readonly #rejections: RejectedWrites;
-  #unfollow: () => void = () => {};
+  #unsubscribe: () => void = () => {};
 
   constructor(options: EndpointSessionOptions, leader: Leader) {
     const { kinds, client, recorder } = options;
@@ -105,6 +108,8 @@ export class EndpointSession {
       relist: (signal) => relist([kinds.pods, kinds.endpointSlices] as WatchedKind<unknown>[], signal),
       onEmpty: enqueueVirtualServiceOf,
       onStatus: (realServer, conditions) => {
+        // The RealServer and the VirtualService of a Gateway are written one after the other, so a missing
+        // VirtualService deserves no event.
         const isInTransit =
           isGenerated(realServer) && conditions.some(({ reason }) => reason === 'VirtualServiceNotFound');
         if (!isInTransit) recordTransitions(recorder, realServer, conditions);
@@ -122,29 +127,31 @@ export class EndpointSession {
   /** Call it after the first decision. */
   start(signal: AbortSignal): void {
     this.#reconciler.begin(signal);
-    const ends = [
+    const subscriptions = [
       this.#reconciler.follow((key) => this.#enqueue(key)),
       this.#kinds.realServers.store.subscribe((change) => {
-        // Its VirtualService repeats the faults, and has to drop them again.
-        for (const side of beforeAndAfterOf(change)) {
-          const key = virtualServiceKeyOf(side);
-          if (key !== undefined && faultsOfRealServer(side).length > 0)
+        // The status of a VirtualService repeats the faults of its RealServers, so it is updated when one appears or
+        // ends.
+        for (const version of beforeAndAfterOf(change)) {
+          const key = virtualServiceKeyOf(version);
+          if (key !== undefined && faultsOfRealServer(version).length > 0)
             this.#leader.enqueueVirtualService(key);
         }
       }),
     ];
-    this.#unfollow = () => ends.forEach((end) => end());
+    this.#unsubscribe = () => subscriptions.forEach((unsubscribe) => unsubscribe());
     this.queue.start();
     this.weights.start();
     const resync = (keys: readonly ObjectKey[]): void => {
-      // Weights change with time alone, so their writes are no sign of a missed change.
+      // Load-based weights change with time alone. Their writes are no sign of a missed change, so these RealServers
+      // are enqueued as ordinary work, which the resync metric does not count.
       for (const key of keys) this.queue[this.weights.isWeighed(key) ? 'add' : 'resync'](`RealServer ${key}`);
     };
     void this.#resync.repeat(() => [...this.#kinds.realServers.store.keys()], resync, signal);
   }
 
   stop(): Promise<void> {
-    this.#unfollow();
+    this.#unsubscribe();
     this.weights.stop();
     return this.queue.stop();
   }
@@ -157,13 +164,16 @@ export class EndpointSession {
       .find((rejection) => rejection !== undefined);
   }
 
-  /** Whether slices of this VirtualService are stored, or about to be. A Service always gets a RealServer. */
+  /**
+   * Whether slices of this VirtualService are stored, or about to be. If a Service owns it, a RealServer is certain to
+   * follow.
+   */
   expectsEndpoints(virtualService: ObjectKey): boolean {
     const { realServers, virtualServices } = this.#kinds;
-    const own = realServers.store.byIndex('virtualService', virtualService);
-    if (own.length === 0)
+    const ownRealServers = realServers.store.byIndex('virtualService', virtualService);
+    if (ownRealServers.length === 0)
       return isOwnerOfType(serviceType, virtualServices.store.get(virtualService)?.metadata.controller);
-    return own.some(({ metadata }) => !this.#reconciler.isEmpty(objectKey(metadata)));
+    return ownRealServers.some(({ metadata }) => !this.#reconciler.isEmpty(objectKey(metadata)));
   }
 
   /** Enqueues the RealServers that a decision affects. */

@@ -16,7 +16,7 @@ export { openControllerEndpoint } from './controller-endpoint.ts';
 export { allMetrics, type ControllerMetrics } from './all-metrics.ts';
 export { defaultLeaseName, runController, type Controller } from './run-controller.ts';
 export { withdrawDirectors } from './directors/withdraw-directors.ts';
-export { isMarkedAbsent } from './directors/director-trouble.ts';
+export { isMarkedAbsent } from './directors/absence-cause.ts';
 export { isOurListenerSet } from './gateways/listener-set-status.ts';
 export { findLastingWarnings } from './services/repeated-warnings.ts';
 export { loadBalancerClass } from './services/service-objects.ts';

@@ -8,14 +8,14 @@ import { RecordWriter } from './addresses/record-writer.ts';
 import { ChangedStatuses } from './changed-statuses.ts';
 import { ClusterDecisions } from './cluster-decisions.ts';
 import { DecisionTimer } from './decision-timer.ts';
-import { areWithdrawn, type AbsentDirector } from './directors/absent-directors.ts';
+import { isUninstalling, type AbsentDirector } from './directors/absent-directors.ts';
 import { DirectorReconciler } from './director-reconciler.ts';
-import { recordOwners } from './directors/owner-events.ts';
+import { recordElectionEvents } from './directors/owner-events.ts';
 import { EndpointSession, type EndpointSessionOptions } from './endpoint-session.ts';
 import { openReconcileQueue, splitKey } from './reconcile-queue.ts';
 import { recordAddressChanges } from './status/address-events.ts';
 import { ConditionEvents } from './status/condition-events.ts';
-import { findSubject } from './status/event-subject.ts';
+import { findEventSubject } from './status/event-subject.ts';
 import { FailureReports } from './status/failure-reports.ts';
 import { StatusReconciler } from './status/status-reconciler.ts';
 import type { AddressOwners } from './stores/address-owner.ts';
@@ -34,7 +34,7 @@ export interface LeaderSessionOptions extends EndpointSessionOptions {
   readonly apiServerAddresses: readonly IpAddress[];
 }
 
-/** A pause in which a renewal of the Lease can complete. */
+/** The length of a pause between long computations, in which a renewal of the Lease can complete. */
 const renewalMs = 250;
 
 export type QueueName = 'status' | 'endpoints';
@@ -56,7 +56,7 @@ export class LeaderSession {
   readonly #endpoints: EndpointSession;
   readonly #directors: DirectorReconciler;
   readonly #events: ConditionEvents;
-  readonly #addressRecords: RecordWriter;
+  readonly #addressWriter: RecordWriter;
   readonly #statuses: StatusReconciler;
   readonly #timer: DecisionTimer;
   readonly #changedStatuses: ChangedStatuses;
@@ -68,7 +68,7 @@ export class LeaderSession {
       this.#queue.add(`VirtualService ${objectKey(holder)}`);
   });
   #view: ViewBuilder | undefined;
-  #unfollow: () => void = () => {};
+  #unsubscribe: () => void = () => {};
 
   constructor(options: LeaderSessionOptions) {
     const { kinds, unreadable, client, statusWriter, recorder, clock, timers, logger } = options;
@@ -77,18 +77,18 @@ export class LeaderSession {
     const failures = new FailureReports({
       logger,
       recorder,
-      find: (key) => findSubject(kinds, this.#records, key),
+      find: (key) => findEventSubject(kinds, this.#records, key),
     });
     this.#directors = new DirectorReconciler(options);
     this.#endpoints = new EndpointSession(options, {
       failures,
       decisions: this.#decisions,
-      isWithdrawn: () => areWithdrawn(this.absentDirectors),
+      isWithdrawn: () => isUninstalling(this.absentDirectors),
       reportUnreadable: (key, signal) => this.#statuses.unreadable('realServers', key, signal),
       enqueueVirtualService: (key) => this.#queue.add(`VirtualService ${key}`),
     });
     this.#events = new ConditionEvents(recorder, timers);
-    this.#addressRecords = new RecordWriter({
+    this.#addressWriter = new RecordWriter({
       client,
       store: kinds.virtualAddresses.store,
       decided: () => this.#records,
@@ -99,12 +99,12 @@ export class LeaderSession {
       kinds,
       unreadable,
       statusWriter,
-      addressRecords: this.#addressRecords,
+      addressRecords: this.#addressWriter,
       events: this.#events,
       clock,
       decisions: this.#decisions,
-      weightBasis: (key) => this.#endpoints.weights.basisOf(key),
-      isWithdrawn: () => areWithdrawn(this.absentDirectors),
+      weightBasis: (key) => this.#endpoints.weights.statusOf(key),
+      isWithdrawn: () => isUninstalling(this.absentDirectors),
       recordRejection: (ip) => this.#recordRejections.get(virtualAddressName(ip)),
       sliceRejection: (key) => this.#endpoints.rejectionOf(key),
       expectsEndpoints: (key) => this.#endpoints.expectsEndpoints(key),
@@ -153,11 +153,11 @@ export class LeaderSession {
     this.#view = new ViewBuilder(this.#options, (urgency) => this.#timer.onChange(urgency));
     const beganMs = clock.monotonicMs();
     this.#decide();
-    const unfollow = [
+    const subscriptions = [
       this.#options.kinds.directorPods?.store.subscribe(() => this.#timer.onChange('later')),
-      recordOwners(this.#options.kinds.directors.store, this.#options.recorder),
+      recordElectionEvents(this.#options.kinds.directors.store, this.#options.recorder),
     ];
-    this.#unfollow = () => unfollow.forEach((end) => end?.());
+    this.#unsubscribe = () => subscriptions.forEach((unsubscribe) => unsubscribe?.());
     // In a large cluster, the first decision and the first reconcile of all endpoints take seconds each.
     if (clock.monotonicMs() - beganMs > renewalMs) await pause(timers, renewalMs, signal);
     if (signal.aborted) return;
@@ -175,18 +175,18 @@ export class LeaderSession {
     this.#stop.abort();
     this.#timer.stop();
     this.#view?.close();
-    this.#unfollow();
+    this.#unsubscribe();
     await Promise.all([this.#queue.stop(), this.#endpoints.stop()]);
     this.#events.stop();
   }
 
-  /** The address records of the last decision. */
+  /** The specs of the VirtualAddress objects according to the last decision, by address. */
   get #records(): AddressRecords {
     return this.#decisions.records;
   }
 
   #resync(keys: readonly string[]): void {
-    // Changes that wait for their decision are not the work of the resync.
+    // Pending changes are decided first. Otherwise their writes would be counted as repairs by the resync.
     if (this.#timer.isPending) this.#decide();
     const subjects = keys.map(splitKey);
     this.#decide(subjects.flatMap(({ kind, name }) => (kind === 'VirtualService' ? [name] : [])));
@@ -200,13 +200,13 @@ export class LeaderSession {
     const cluster = this.#view?.build(resynced);
     if (cluster === undefined) return;
     const nowMs = this.#timer.wallMs();
-    const wasWithdrawn = areWithdrawn(this.absentDirectors);
+    const wasWithdrawn = isUninstalling(this.absentDirectors);
     const { names, wakeInMs } = this.#directors.check(beganMs);
     const part = this.#decisions.update(cluster, nowMs, this.absentDirectors);
     logDecisions(this.#options.logger, [...(cluster.changed.kinds ?? [])], part);
     const { view, last, next } = part;
     for (const name of names) this.#queue.add(`Director ${name}`);
-    if (wasWithdrawn !== areWithdrawn(this.absentDirectors)) this.#enqueueAll();
+    if (wasWithdrawn !== isUninstalling(this.absentDirectors)) this.#enqueueAll();
     if (wakeInMs !== undefined) this.#timer.wake(wakeInMs);
     if (this.#decisions.isBehind) this.#timer.onChange('soon');
     recordAddressChanges(this.#options.recorder, view, { last, next });
@@ -231,7 +231,7 @@ export class LeaderSession {
       case 'VirtualService':
         return this.#statuses.virtualService(name, signal);
       case 'VirtualAddress':
-        return this.#addressRecords.write(name, signal);
+        return this.#addressWriter.write(name, signal);
       case 'AddressPool':
         return this.#statuses.addressPool(name, signal);
       default:

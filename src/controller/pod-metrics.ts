@@ -1,4 +1,7 @@
-/** Directors know real servers by address and port. This series adds the names of their pods. */
+/**
+ * Yields the metric series that maps real servers to their pods and nodes, because directors know real servers only by
+ * address and port.
+ */
 import { isIntercepting, type RealServerSliceSpec, type VirtualServiceResource } from '#api';
 import { objectKey } from '#base';
 import { formatRealServerKey } from '#ipvs/pure';
@@ -10,7 +13,7 @@ export function* listPodSeries({
   realServerSlices,
   pods,
 }: ControllerKinds): Series<'virtual_service' | 'real_server' | 'address' | 'pod_name' | 'node_name'> {
-  // A join fails if two pods have the same address and port, as they may in two RealServers.
+  // A PromQL join fails on duplicate series, and two RealServers may list pods with the same address and port.
   const seen = new Set<string>();
   for (const {
     metadata: { namespace },
@@ -39,6 +42,7 @@ export function* listPodSeries({
   }
 }
 
+/** Returns the ports under which the endpoints of a slice appear as real servers in IPVS. */
 function listKernelPorts(
   slice: RealServerSliceSpec,
   service: VirtualServiceResource | undefined,
@@ -47,6 +51,6 @@ function listKernelPorts(
   if (service === undefined || service.spec.forwarding.deliverTo === 'Node') return [];
   const { ports, portGrouping } = service.spec;
   const numbers = (slice.ports.length > 0 ? slice.ports : ports).map(({ port }) => port);
-  // A service for several ports lists a server that keeps them with port 0.
+  // If one IPVS service covers several ports, a real server that keeps the client's destination port has port 0.
   return portGrouping === 'Together' || isIntercepting(service.spec) ? [0, ...numbers] : numbers;
 }

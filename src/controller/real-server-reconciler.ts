@@ -19,27 +19,27 @@ import { realServerType } from '#cluster';
 import { isKubeError, type KubeClient, type KubeError, type StatusWriter, type WorkResult } from '#kube';
 import type { Rejection, ServerPolicy } from '#plan';
 import { catchRejection } from './services/owned-objects.ts';
-import { spareServed } from './endpoints/endpoint-policy.ts';
+import { exemptServedEndpoints } from './endpoints/endpoint-policy.ts';
 import type { GrantedServices } from './endpoints/granted-services.ts';
 import { LingeringEndpoints } from './endpoints/lingering-endpoints.ts';
 import type { EndpointStores } from './stores/indexes.ts';
 import { computeRealServerStatus, type RealServerStatusInput } from './status/real-server-status.ts';
 import type { RejectedWrites } from './rejected-writes.ts';
 import { watchRealServerTriggers } from './endpoints/real-server-triggers.ts';
-import { resolveEndpoints, type EndpointWorld, type Resolution } from './endpoints/resolve-endpoints.ts';
+import { resolveEndpoints, type EndpointLookup, type Resolution } from './endpoints/resolve-endpoints.ts';
 import { SliceView } from './endpoints/slice-view.ts';
 import { SliceWriter } from './endpoints/slice-writer.ts';
 import {
   sliceEntryOf,
   storedEntry,
-  withoutNew,
+  withoutNewEndpoints,
   backupEntryOf,
   type SliceEntry,
   type SliceOwner,
   type StoredSlice,
 } from './endpoints/slice-writes.ts';
 import { endpointName, StartupHold, type RemovalCount } from './endpoints/startup-hold.ts';
-import { worldOf } from './endpoints/store-world.ts';
+import { createEndpointLookup } from './endpoints/store-lookup.ts';
 import type { WeightLoop, WeightsOfRealServer } from './weights/weight-loop.ts';
 
 export interface RealServerReconcilerOptions {
@@ -77,18 +77,18 @@ export interface RealServerReconcilerOptions {
 const statusIntervalMs = 1000;
 
 /** The in-memory state of one RealServer. Losing it is harmless. */
-interface Memory {
+interface RealServerState {
   readonly uid: string;
-  statusMs: number;
+  statusWrittenMs: number;
   isEmpty: boolean;
   readonly lingering: LingeringEndpoints;
   /** The last status that was sent, until the watch delivers the next version. */
-  sent: RealServerStatus | undefined;
+  sentStatus: RealServerStatus | undefined;
   conditions: readonly Condition[] | undefined;
 }
 
 /** The endpoints of a RealServer with their weights. */
-interface Weighed {
+interface WeightedEndpoints {
   readonly resolution: Resolution;
   readonly weights: WeightsOfRealServer | undefined;
 }
@@ -109,7 +109,7 @@ export class RealServerReconciler {
   readonly #options: RealServerReconcilerOptions;
   readonly #slices: SliceView;
   readonly #writer: SliceWriter;
-  readonly #memories = new Map<ObjectKey, Memory>();
+  readonly #states = new Map<ObjectKey, RealServerState>();
   readonly #startupHold: StartupHold;
   #enqueue: (key: ObjectKey) => void = () => {};
 
@@ -132,7 +132,7 @@ export class RealServerReconciler {
     this.#enqueue = enqueue;
     const endSlices = this.#slices.watch(enqueue);
     const endOthers = watchRealServerTriggers(this.#options.stores, enqueue, (before, after) =>
-      this.#isEcho(before, after),
+      this.#isOwnStatusWrite(before, after),
     );
     const endGrants = this.#options.grants.subscribe(enqueue);
     for (const { metadata, spec } of this.#options.stores.realServerSlices.values())
@@ -155,7 +155,7 @@ export class RealServerReconciler {
 
   /** Whether the last reconcile of a RealServer found no endpoints for its VirtualService, or could not store them. */
   isEmpty(key: ObjectKey): boolean {
-    return this.#memories.get(key)?.isEmpty === true;
+    return this.#states.get(key)?.isEmpty === true;
   }
 
   /** @param key `namespace/name` of a RealServer that may be deleted */
@@ -163,7 +163,7 @@ export class RealServerReconciler {
     const { realServers, virtualServices } = this.#options.stores;
     const entry = realServers.entry(key);
     if (entry === undefined) {
-      this.#memories.delete(key);
+      this.#states.delete(key);
       this.#options.weights?.forget(key);
       this.#options.rejections?.note(key, undefined);
       this.#options.statusWriter.forget(realServerType, key);
@@ -172,12 +172,13 @@ export class RealServerReconciler {
     const realServer = entry.object;
     // The garbage collector deletes its slices.
     if (realServer.metadata.deletionTimestamp !== undefined) return done;
-    // The existing slices stay until the routes of the owning Gateway are known.
+    // A RealServer of a Gateway may use a Service of another namespace only with a ReferenceGrant. Until the Gateway's
+    // routes have been read, that is unknown, and the existing slices stay.
     if (this.#options.grants.evaluate(realServer) === 'unknown')
       return { kind: 'again', afterMs: unknownGrantMs };
-    const memory = this.#memoryOf(key, entry.uid);
-    const world = this.#worldOf(realServer, entry.uid);
-    const resolution = resolve(realServer, world);
+    const state = this.#stateOf(key, entry.uid);
+    const lookup = this.#lookupFor(realServer, entry.uid);
+    const resolution = resolve(realServer, lookup);
     const hasVirtualService = virtualServices.get(virtualServiceKeyOf(realServer) ?? '') !== undefined;
     const owner: SliceOwner = {
       namespace: realServer.metadata.namespace,
@@ -187,37 +188,37 @@ export class RealServerReconciler {
       virtualServiceName: realServer.spec.virtualServiceRef?.name ?? '',
     };
     const weights = this.#weigh(realServer, entry.uid, resolution);
-    const entries = memory.lingering.add(
+    const entries = state.lingering.add(
       resolution.endpoints.map((endpoint) =>
         realServer.spec.backup === true
           ? backupEntryOf(endpoint)
           : sliceEntryOf(endpoint, weights?.weights.get(endpoint.address)),
       ),
-      { realServer, resolution, world, stored: this.#slices.slicesOf(owner).own },
+      { realServer, resolution, lookup, stored: this.#slices.slicesOf(owner).own },
     );
     const rejection = await this.#writeSlices(owner, entries, signal);
     if (rejection === undefined) weights?.noteWritten();
-    const wasEmpty = memory.isEmpty;
-    memory.isEmpty = hasVirtualService && (resolution.endpoints.length === 0 || rejection !== undefined);
-    if (memory.isEmpty && !wasEmpty) this.#options.onEmpty?.(key);
+    const wasEmpty = state.isEmpty;
+    state.isEmpty = hasVirtualService && (resolution.endpoints.length === 0 || rejection !== undefined);
+    if (state.isEmpty && !wasEmpty) this.#options.onEmpty?.(key);
     this.#options.rejections?.note(key, rejection);
     const result = await this.#writeStatus(
       key,
       { resolution, weights, rejection: rejection?.answer },
-      memory,
+      state,
       signal,
     );
     // Throwing makes the queue retry.
     if (rejection !== undefined) throw rejection;
-    return memory.lingering.isWaiting ? { kind: 'again', afterMs: statusIntervalMs } : result;
+    return state.lingering.isWaiting ? { kind: 'again', afterMs: statusIntervalMs } : result;
   }
 
   /** Whether a change is only our own status write, after which there is nothing to do. */
-  #isEcho(before: RealServerResource, after: RealServerResource): boolean {
-    const memory = this.#memories.get(objectKey(after.metadata));
-    if (memory?.sent === undefined) return false;
-    const expected = { ...before, status: memory.sent };
-    memory.sent = undefined;
+  #isOwnStatusWrite(before: RealServerResource, after: RealServerResource): boolean {
+    const state = this.#states.get(objectKey(after.metadata));
+    if (state?.sentStatus === undefined) return false;
+    const expected = { ...before, status: state.sentStatus };
+    state.sentStatus = undefined;
     return isEqualJson(expected, after);
   }
 
@@ -235,30 +236,30 @@ export class RealServerReconciler {
     return weights.weigh(realServer, endpoints, stored);
   }
 
-  #worldOf(realServer: RealServerResource, uid: string): EndpointWorld {
+  #lookupFor(realServer: RealServerResource, uid: string): EndpointLookup {
     const { stores, policy } = this.#options;
     const grant = this.#options.grants.evaluate(realServer);
-    const spared = spareServed(policy(), (address) =>
+    const lenientPolicy = exemptServedEndpoints(policy(), (address) =>
       this.#slices
         .slicesOf({ ...realServer.metadata, uid })
-        .own.some(({ resource }) => resource.spec.endpoints.some((one) => one.address === address)),
+        .own.some(({ resource }) => resource.spec.endpoints.some((endpoint) => endpoint.address === address)),
     );
-    return worldOf(realServer, stores, { policy: spared, grant });
+    return createEndpointLookup(realServer, stores, { policy: lenientPolicy, grant });
   }
 
-  #memoryOf(key: ObjectKey, uid: string): Memory {
-    const known = this.#memories.get(key);
+  #stateOf(key: ObjectKey, uid: string): RealServerState {
+    const known = this.#states.get(key);
     if (known?.uid === uid) return known;
-    const memory = {
+    const state = {
       uid,
-      statusMs: Number.NEGATIVE_INFINITY,
+      statusWrittenMs: Number.NEGATIVE_INFINITY,
       isEmpty: false,
       lingering: new LingeringEndpoints(this.#options.clock),
-      sent: undefined,
+      sentStatus: undefined,
       conditions: undefined,
     };
-    this.#memories.set(key, memory);
-    return memory;
+    this.#states.set(key, state);
+    return state;
   }
 
   /** @returns the API server's rejection, or undefined if the slices were stored */
@@ -269,11 +270,11 @@ export class RealServerReconciler {
   ): Promise<KubeError | undefined> {
     const write = (choose: (own: readonly StoredSlice[]) => readonly SliceEntry[]) =>
       catchRejection(() =>
-        this.#writer.write(owner, (own) => this.#withHeld(owner, own, choose(own)), signal),
+        this.#writer.write(owner, (own) => this.#withHeldEndpoints(owner, own, choose(own)), signal),
       );
     const rejection = await write(() => found);
     // A quota may block new slices, but removed endpoints must still leave the existing ones.
-    if (rejection !== undefined) await write((own) => withoutNew(own, found));
+    if (rejection !== undefined) await write((own) => withoutNewEndpoints(own, found));
     return rejection;
   }
 
@@ -298,13 +299,13 @@ export class RealServerReconciler {
 
   async #writeStatus(
     key: ObjectKey,
-    { resolution, weights, rejection }: Weighed & { readonly rejection: string | undefined },
-    memory: Memory,
+    { resolution, weights, rejection }: WeightedEndpoints & { readonly rejection: string | undefined },
+    state: RealServerState,
     signal: AbortSignal,
   ): Promise<WorkResult> {
     const { stores, statusWriter, clock, rejectionsOf, onStatus } = this.#options;
     const entry = stores.realServers.entry(key);
-    if (entry === undefined || entry.uid !== memory.uid || stores.realServers.malformed.has(key)) return done;
+    if (entry === undefined || entry.uid !== state.uid || stores.realServers.malformed.has(key)) return done;
     const now = formatTime(clock.wallMs());
     const realServer = entry.object;
     const { namespace, name } = realServer.metadata;
@@ -314,9 +315,9 @@ export class RealServerReconciler {
       resolution,
       weights: weights?.weights,
       writeRejection: rejection,
-      refusals: rejectionsOf(key),
+      rejections: rejectionsOf(key),
       ...(this.#options.healthOf?.(key) ?? { health: undefined, directors: 0 }),
-      lastConditions: memory.conditions,
+      lastConditions: state.conditions,
       now,
     });
     const subject = {
@@ -325,21 +326,21 @@ export class RealServerReconciler {
       status: realServer.status,
     };
     const nowMs = clock.monotonicMs();
-    const waitMs = memory.statusMs + statusIntervalMs - nowMs;
+    const waitMs = state.statusWrittenMs + statusIntervalMs - nowMs;
     if (waitMs > 0) return { kind: 'again', afterMs: waitMs };
-    memory.sent = status;
+    state.sentStatus = status;
     const outcome = await statusWriter.write(subject, status, signal);
-    if (outcome === 'unchanged') memory.sent = undefined;
+    if (outcome === 'unchanged') state.sentStatus = undefined;
     const result = requeueAtDeadline(status.conditions, now);
     if (outcome !== 'written') return result;
-    memory.statusMs = nowMs;
-    if (memory.conditions !== status.conditions) onStatus?.(realServer, status.conditions);
-    memory.conditions = status.conditions;
+    state.statusWrittenMs = nowMs;
+    if (state.conditions !== status.conditions) onStatus?.(realServer, status.conditions);
+    state.conditions = status.conditions;
     return result;
   }
 
   /** Adds the endpoints that are not found any more, but stay until a second list confirms their removal. */
-  #withHeld(
+  #withHeldEndpoints(
     owner: SliceOwner,
     own: readonly StoredSlice[],
     entries: readonly SliceEntry[],
@@ -369,7 +370,9 @@ export class RealServerReconciler {
       existing += stored.size;
       if (stored.size === 0) continue;
       const found = new Set(
-        resolve(entry.object, this.#worldOf(entry.object, entry.uid)).endpoints.map(({ address }) => address),
+        resolve(entry.object, this.#lookupFor(entry.object, entry.uid)).endpoints.map(
+          ({ address }) => address,
+        ),
       );
       for (const address of stored) if (!found.has(address)) removed.add(endpointName(key, address));
     }
@@ -377,12 +380,15 @@ export class RealServerReconciler {
   }
 }
 
-function resolve(realServer: RealServerResource, world: EndpointWorld): Resolution {
+function resolve(realServer: RealServerResource, lookup: EndpointLookup): Resolution {
   if (realServer.spec.virtualServiceRef === undefined)
     return { endpoints: [], refused: [], absence: undefined };
-  return resolveEndpoints(realServer, world);
+  return resolveEndpoints(realServer, lookup);
 }
 
 const done: WorkResult = { kind: 'done' };
-/** The retry delay for an unknown grant. A new leader reads all routes within a second. */
+/**
+ * The retry delay while it is unknown whether a RealServer may use a Service of another namespace. A new leader reads
+ * all routes within a second.
+ */
 const unknownGrantMs = 1000;

@@ -25,10 +25,10 @@ export interface QueueWork {
 const resumeMs = 300_000;
 
 /**
- * Limits the reconciles of one key. While the deletion of an owner has not arrived, we would otherwise recreate its
- * objects as fast as the garbage collector deletes them.
+ * Limits how often one key is reconciled. If a Service or Gateway was deleted and its watch event has not arrived yet,
+ * we would otherwise recreate its objects as fast as the garbage collector deletes them.
  */
-const paceOfKey = { burst: 30, refillMs: 20 };
+const rateLimitPerKey = { burst: 30, refillMs: 20 };
 
 /** Creates a work queue that serves namespaces round-robin and reports persistent failures. */
 export function openReconcileQueue(
@@ -36,10 +36,11 @@ export function openReconcileQueue(
   work: QueueWork,
   failures: FailureReports,
 ): WorkQueue {
-  const pace = new RateLimit(paceOfKey);
+  const rateLimit = new RateLimit(rateLimitPerKey);
   const queue: WorkQueue = new WorkQueue({
     work: async (key, signal) => {
-      if (!pace.take(key, clock.monotonicMs())) return { kind: 'again', afterMs: paceOfKey.refillMs };
+      if (!rateLimit.take(key, clock.monotonicMs()))
+        return { kind: 'again', afterMs: rateLimitPerKey.refillMs };
       const result = await resync.run(
         () => queue.isResync(key),
         () => work.reconcile(key, signal),

@@ -6,7 +6,7 @@ import type { KubeError } from '#kube';
  * status of the object that needs the write reports it.
  */
 export class RejectedWrites {
-  readonly #answers = new Map<ObjectKey, string>();
+  readonly #messages = new Map<ObjectKey, string>();
   readonly #onChange: (key: ObjectKey) => void;
 
   /** @param onChange called when the rejection for a key appears, changes or clears */
@@ -16,14 +16,14 @@ export class RejectedWrites {
 
   /** @returns the API server's response, or undefined if the last write was accepted */
   get(key: ObjectKey): string | undefined {
-    return this.#answers.get(key);
+    return this.#messages.get(key);
   }
 
   /** @param error undefined if the write was accepted or is no longer needed */
   note(key: ObjectKey, error: KubeError | undefined): void {
-    const before = this.#answers.get(key);
-    if (error === undefined) this.#answers.delete(key);
-    else this.#answers.set(key, error.answer);
-    if (before !== this.#answers.get(key)) this.#onChange(key);
+    const before = this.#messages.get(key);
+    if (error === undefined) this.#messages.delete(key);
+    else this.#messages.set(key, error.answer);
+    if (before !== this.#messages.get(key)) this.#onChange(key);
   }
 }

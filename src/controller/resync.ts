@@ -19,21 +19,24 @@ export class Resync {
     this.#options = options;
   }
 
-  /** Passes on all keys once in each period, a few at a time, until the signal aborts. */
+  /**
+   * Passes all keys to `resync` once in each period, in small batches that are spread over the period, until the signal
+   * aborts.
+   */
   async repeat(
     list: () => readonly string[],
     resync: (keys: readonly string[]) => void,
     signal: AbortSignal,
   ): Promise<void> {
     const { timers, periodMs = 600_000 } = this.#options;
-    const turns = Math.min(60, Math.ceil(periodMs / 1000));
+    const batches = Math.min(60, Math.ceil(periodMs / 1000));
     while (Number.isFinite(periodMs)) {
       const keys = list();
-      const endOf = (turn: number): number => Math.floor((keys.length * turn) / turns);
-      for (let turn = 0; turn < turns; turn++) {
-        await pause(timers, periodMs / turns, signal);
+      const endOf = (batch: number): number => Math.floor((keys.length * batch) / batches);
+      for (let batch = 0; batch < batches; batch++) {
+        await pause(timers, periodMs / batches, signal);
         if (signal.aborted) return;
-        if (endOf(turn) < endOf(turn + 1)) resync(keys.slice(endOf(turn), endOf(turn + 1)));
+        if (endOf(batch) < endOf(batch + 1)) resync(keys.slice(endOf(batch), endOf(batch + 1)));
       }
     }
   }
@@ -43,6 +46,7 @@ export class Resync {
     return this.#isResync.run(isResync, reconcile);
   }
 
+  /** Wraps a transport, so that `onWrite` is called for each write that a resync alone has caused. */
   countWrites(transport: KubeTransport): KubeTransport {
     const request: KubeTransport['request'] = async (sent) => {
       const isCounted = sent.method !== 'GET' && this.#isResync.getStore()?.() === true;

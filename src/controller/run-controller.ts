@@ -7,7 +7,7 @@ import { addressOwnersOf } from './address-owners.ts';
 import { followChart } from './chart/follow-chart.ts';
 import { provideControllerMetrics } from './controller-metrics.ts';
 import type { ControllerMetrics } from './all-metrics.ts';
-import { ingressIndexes } from './gateways/store-world.ts';
+import { ingressIndexes } from './gateways/store-lookup.ts';
 import { areKindsSynced, startKinds, stopKinds, watchControllerKinds } from './stores/controller-stores.ts';
 import type { NodeSelector } from './directors/director-labels.ts';
 import { GrantedServices } from './endpoints/granted-services.ts';
@@ -29,11 +29,11 @@ export interface ControllerOptions {
   readonly directorNamespace?: string | undefined;
   /** The nodes that get the director label. @default users set it */
   readonly directorNodes?: NodeSelector | undefined;
-  /** The ConfigMap in `namespace` that lists the pools and peers of a Helm release. @default none */
+  /** The ConfigMap in `namespace` that lists the AddressPools and BGPPeers of a Helm release. @default none */
   readonly chartObjects?: string | undefined;
   /** Whether L7 switches run in `namespace` to serve the HTTP and HTTPS listeners of Gateways. @default false */
   readonly hasSwitches?: boolean | undefined;
-  /** Whether they serve Ingresses too. @default false */
+  /** Whether the L7 switches serve Ingresses too. @default false */
   readonly hasIngresses?: boolean | undefined;
   /** @default defaultQuotas */
   readonly quotas?: Quotas | undefined;
@@ -113,13 +113,19 @@ export async function runController(options: ControllerOptions): Promise<Control
 
   const begin = (signal: AbortSignal): void => {
     const fenced = new KubeClient(fencedTransport(client.transport, election));
-    const led = openSession(options, { kinds, unreadable, client: fenced, apiServerAddresses, prometheus });
+    const sessions = openSession(options, {
+      kinds,
+      unreadable,
+      client: fenced,
+      apiServerAddresses,
+      prometheus,
+    });
     metrics?.count('lvs_controller_leader_sessions_total', {});
-    current = led;
+    current = sessions;
     signal.addEventListener('abort', end, { once: true });
     // The previous session may still be stopping. Its writes fail, but two sessions must not decide concurrently.
     void ended
-      .then(() => Promise.all(led.all.map((session) => session.start())))
+      .then(() => Promise.all(sessions.all.map((session) => session.start())))
       .catch((error: unknown) => {
         logger.error('the controller could not start as the leader', {
           reason: formatErrorForUser(error),
@@ -210,7 +216,8 @@ function openSession(
 } {
   const { clock, serverClock, timers, random } = connection;
   const time = { clock, timers, random };
-  const countResyncWrites = (by: number) => metrics?.count('lvs_controller_resync_writes_total', {}, by);
+  const countResyncWrites = (count: number) =>
+    metrics?.count('lvs_controller_resync_writes_total', {}, count);
   countResyncWrites(0);
   const resync = new Resync({ timers, periodMs: resyncMs, onWrite: () => countResyncWrites(1) });
   const client = new KubeClient(resync.countWrites(shared.client.transport));
@@ -248,7 +255,7 @@ function openSession(
   });
   const nodes = directorNodes && nodeSession({ ...common, fieldManager, selector: directorNodes });
   const peers = bgpPeerSession({ ...common, fieldManager });
-  const all = [session, services, gateways, peers, nodes].filter((one) => one !== undefined);
+  const all = [session, services, gateways, peers, nodes].filter((candidate) => candidate !== undefined);
   return { session, services, gateways, all, recorder };
 }
 
@@ -261,7 +268,10 @@ function leaseTimes({ durationMs, renewDeadlineMs, retryPeriodMs }: ControllerOp
   };
 }
 
-/** Read each time, because the kubelet replaces the token before it expires. */
+/**
+ * Reads the token with which the controller polls the directors. It is read each time, because the kubelet replaces it
+ * before it expires.
+ */
 async function readDirectorToken(file: string | undefined): Promise<string | undefined> {
   return file === undefined ? undefined : `Bearer ${(await readFile(file, 'utf8')).trim()}`;
 }

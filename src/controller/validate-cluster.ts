@@ -33,10 +33,10 @@ import {
   listSharedServers,
   type ServicePods,
 } from '#plan';
-import { judgeIngresses, type IngressVerdict } from './gateways/ingress-verdicts.ts';
-import { isOnNode, isOurService, objectsOf } from './services/service-objects.ts';
-import { strayAnnotations } from './services/annotations.ts';
-import { hintAtGroups } from './weights/group-hint.ts';
+import { predictIngressOutcomes, type IngressOutcome } from './gateways/ingress-outcomes.ts';
+import { usesNodeAddress, isOurService, translateService } from './services/service-objects.ts';
+import { warnOfWrongKindAnnotations } from './services/annotations.ts';
+import { suggestGroupWeights } from './weights/group-hint.ts';
 
 export interface ClusterProblem extends Problem {
   /** `FILE:LINE:COLUMN` */
@@ -45,32 +45,40 @@ export interface ClusterProblem extends Problem {
   readonly severity: Severity;
 }
 
-/** An object, and what the user has written for it: itself, or a Service. */
-interface Written {
+/**
+ * An object to check, with the manifest that it comes from. `source` is the object itself, or the Service from which
+ * the controller would generate it.
+ */
+interface SourcedResource {
   readonly resource: Resource;
   readonly source: ObjectRef;
   readonly locate: ManifestObject['locate'];
 }
 
 type Report = (
-  place: Omit<Written, 'resource'>,
+  place: Omit<SourcedResource, 'resource'>,
   path: FieldPath,
   found: Problem & { severity: Severity },
 ) => void;
 
 const noCluster = { nodeAddresses: [], podCidrs: [], serviceCidrs: [], apiServerAddresses: [] };
 
-/** @param values without them, a closed Ingress is no error: it may be for another controller, or be allowed */
+/**
+ * Returns the problems that a cluster would report for these manifests, and for each Ingress how it would be served
+ * (`verdict`).
+ * @param values the values of the Helm chart. Without them, an Ingress whose requests would fail gets only a warning,
+ * because it may be for another controller, or the values may allow what it needs.
+ */
 export function validateForCluster(
   reading: ManifestReading,
   values?: ChartValues,
 ): {
-  readonly ingresses: readonly { readonly object: string; readonly verdict: IngressVerdict['verdict'] }[];
+  readonly ingresses: readonly { readonly object: string; readonly verdict: IngressOutcome['outcome'] }[];
   readonly problems: readonly ClusterProblem[];
   readonly summary: string;
 } {
   const problems: ClusterProblem[] = [...reading.problems, ...reading.notices]
-    // The cluster has the programs for the other kinds.
+    // In a cluster, other controllers handle the kinds that are not ours.
     .filter(({ reason }) => reason !== 'ForeignKind')
     .map(({ object, severity, reason, message, ...position }) => ({
       where: formatPosition(position),
@@ -90,29 +98,29 @@ export function validateForCluster(
       message: `${object}: ${message}`,
     });
   };
-  const all = new Map<string, Written>(
-    [...reading.objects].map(([key, one]) => [
+  const objectsByRef = new Map<string, SourcedResource>(
+    [...reading.objects].map(([key, manifest]) => [
       key,
-      { resource: one.resource, source: one.ref, locate: (path) => one.locate(path) },
+      { resource: manifest.resource, source: manifest.ref, locate: (path) => manifest.locate(path) },
     ]),
   );
-  addServices(reading, all, report);
-  for (const written of all.values()) {
+  addServices(reading, objectsByRef, report);
+  for (const written of objectsByRef.values()) {
     const { kind, metadata, spec } = written.resource;
-    const ofPool = kind === 'AddressPool' ? warnOfPool({ metadata, spec }, true) : [];
-    for (const warning of kind === 'RealServer' ? [warnOfEmptySelector(spec) ?? []].flat() : ofPool)
+    const poolWarnings = kind === 'AddressPool' ? warnOfPool({ metadata, spec }, true) : [];
+    for (const warning of kind === 'RealServer' ? [warnOfEmptySelector(spec) ?? []].flat() : poolWarnings)
       report(written, ['spec'], { ...warning, severity: 'warning' });
     if (kind !== 'RealServer' || spec.virtualServiceRef !== undefined) continue;
     const message =
       'spec.virtualServiceRef is required in a cluster; write { name: … } with the name of its VirtualService.';
     report(written, ['spec'], { severity: 'error', reason: 'MissingField', message });
   }
-  const resources = groupResources(all.values(), reading.brokenObjects.values());
+  const resources = groupResources(objectsByRef.values(), reading.brokenObjects.values());
   const hasPools = resources.addressPools.length > 0;
   const desired = computeDesiredState({
     ...resources,
     ...(hasPools
-      ? { addressPools: resources.addressPools.map(admitBySelector) }
+      ? { addressPools: resources.addressPools.map(assumeSelectorMatches) }
       : assumePool(resources.virtualServices)),
     facts: {
       ownAddresses: [],
@@ -128,27 +136,36 @@ export function validateForCluster(
     ...listSharedServers(desired, listServicePods(reading)),
     ...listMixedFamilies(desired),
     ...listChecksOfSeveralPorts(desired),
-  ].map((one) => ({ ...one, severity: 'note' as const }));
-  for (const { object, path, ...found } of [...desired.rejections, ...hintAtGroups(resources), ...notes]) {
-    const written = all.get(formatObjectRef(object));
-    // The VirtualService has its own message.
+  ].map((note) => ({ ...note, severity: 'note' as const }));
+  for (const { object, path, ...found } of [
+    ...desired.rejections,
+    ...suggestGroupWeights(resources),
+    ...notes,
+  ]) {
+    const written = objectsByRef.get(formatObjectRef(object));
+    // A rejected VirtualService has its own message, which its RealServers need not repeat.
     if (written === undefined || found.reason === 'VirtualServiceNotAccepted') continue;
-    // The cluster may have it already.
+    // A VirtualService that the files lack is only a warning, because the cluster may have it already.
     report(
       written,
       path,
       found.reason === 'VirtualServiceNotFound' ? { ...found, severity: 'warning' } : found,
     );
   }
-  const ofLoss = values ? 'error' : 'warning';
-  const severities = { Served: 'note', Differs: 'warning', Closed: ofLoss, Unprotected: ofLoss } as const;
-  const ingresses = judgeIngresses(resources, values ?? {}).map(({ resource, verdict, findings }) => {
+  const failureSeverity = values ? 'error' : 'warning';
+  const severities = {
+    Served: 'note',
+    Differs: 'warning',
+    Closed: failureSeverity,
+    Unprotected: failureSeverity,
+  } as const;
+  const ingresses = predictIngressOutcomes(resources, values ?? {}).map(({ resource, outcome, findings }) => {
     const object = formatObjectRef(objectRefOf(resource));
-    const written = all.get(object);
+    const written = objectsByRef.get(object);
     if (written !== undefined)
-      for (const one of findings)
-        report(written, ['metadata', 'name'], { ...one, severity: severities[one.verdict] });
-    return { object, verdict };
+      for (const finding of findings)
+        report(written, ['metadata', 'name'], { ...finding, severity: severities[finding.outcome] });
+    return { object, verdict: outcome };
   });
   const objects = formatCount(reading.objects.size + (reading.services?.length ?? 0), 'object');
   const unchecked =
@@ -161,19 +178,26 @@ export function validateForCluster(
 }
 
 /** Adds the objects that the controller would make of the Services. */
-function addServices(reading: ManifestReading, all: Map<string, Written>, report: Report): void {
-  const pools = compilePools(groupResources(all.values(), []).addressPools.map(admitBySelector), undefined);
+function addServices(
+  reading: ManifestReading,
+  objectsByRef: Map<string, SourcedResource>,
+  report: Report,
+): void {
+  const pools = compilePools(
+    groupResources(objectsByRef.values(), []).addressPools.map(assumeSelectorMatches),
+    undefined,
+  );
   for (const { value, position } of reading.services ?? []) {
     const written = parseService({ ...value, metadata: value['metadata'] ?? {} } as KubeObject);
     const service = withDefaults(written);
-    // Without a class, only our annotations tell that it is meant for us.
+    // A Service without a class counts as ours only if it has one of our annotations.
     if (!isOurService(service, Object.keys(service.annotations).length > 0)) continue;
     const { namespace, name } = service;
     const place = { source: { kind: 'Service', namespace, name }, locate: () => position };
-    for (const warning of strayAnnotations(service, 'Service'))
+    for (const warning of warnOfWrongKindAnnotations(service, 'Service'))
       report(place, [], { ...warning, severity: 'warning' });
-    const isLocalOnNode = service.externalTrafficPolicy === 'Local' && isOnNode(service, { pools });
-    const translated = objectsOf(service, undefined, undefined, isLocalOnNode);
+    const isLocalOnNode = service.externalTrafficPolicy === 'Local' && usesNodeAddress(service, { pools });
+    const translated = translateService(service, undefined, undefined, isLocalOnNode);
     if (translated.kind === 'refused')
       for (const problem of translated.problems) report(place, [], { ...problem, severity: 'error' });
     for (const { type, written: spec } of translated.kind === 'served' ? translated.objects : []) {
@@ -181,8 +205,8 @@ function addServices(reading: ManifestReading, all: Map<string, Written>, report
       if (!parsed.ok) continue;
       const key = formatObjectRef(objectRefOf(parsed.resource));
       const message = `It needs the name of ${key}, which is among the files; rename one of them.`;
-      if (all.has(key)) report(place, [], { severity: 'error', reason: 'NameTaken', message });
-      else all.set(key, { ...place, resource: parsed.resource });
+      if (objectsByRef.has(key)) report(place, [], { severity: 'error', reason: 'NameTaken', message });
+      else objectsByRef.set(key, { ...place, resource: parsed.resource });
     }
   }
 }
@@ -197,9 +221,9 @@ function listServicePods({ services = [] }: ManifestReading): ReadonlyMap<string
       ];
       const targets = (Array.isArray(ports) ? ports : []).map(fieldsOf);
       const targetPorts = new Map(
-        targets.map((one) => [
-          typeof one['name'] === 'string' ? one['name'] : '',
-          one['targetPort'] ?? one['port'],
+        targets.map((port) => [
+          typeof port['name'] === 'string' ? port['name'] : '',
+          port['targetPort'] ?? port['port'],
         ]),
       );
       return [`${String(namespace)}/${String(name)}`, { selector: selector ?? undefined, targetPorts }];
@@ -218,13 +242,16 @@ function withDefaults(service: ServiceRecord): ServiceRecord {
   };
 }
 
-/** Only the cluster knows the labels of its namespaces. */
-function admitBySelector(pool: AddressPoolResource): AddressPoolResource {
+/** Makes a pool with a `namespaceSelector` admit all namespaces, because only the cluster knows their labels. */
+function assumeSelectorMatches(pool: AddressPoolResource): AddressPoolResource {
   const { namespaceSelector, ...spec } = pool.spec;
   return namespaceSelector === undefined ? pool : { ...pool, spec: { ...spec, namespaces: ['*'] } };
 }
 
-/** Pools usually belong to another team. One that allows everything lets the checks go on beyond the addresses. */
+/**
+ * Invents a pool that allows everything, for manifests that have none. Pools usually belong to another team, and
+ * without one the checks would stop at the addresses.
+ */
 function assumePool(services: readonly VirtualServiceResource[]): {
   readonly addressPools: readonly AddressPoolResource[];
   readonly virtualServices: readonly VirtualServiceResource[];
@@ -244,8 +271,8 @@ function assumePool(services: readonly VirtualServiceResource[]): {
       spec: { ...pool.spec, addresses: [...pool.spec.addresses, ...named], realServerCIDRs, intercept },
     })),
     virtualServices: services.map((service) => {
-      const addresses = service.spec.addresses?.map((one) =>
-        one.pool === undefined ? one : { ...one, pool: 'assumed' },
+      const addresses = service.spec.addresses?.map((address) =>
+        address.pool === undefined ? address : { ...address, pool: 'assumed' },
       );
       return addresses === undefined ? service : { ...service, spec: { ...service.spec, addresses } };
     }),

@@ -45,7 +45,7 @@ export interface SessionWork {
   ): Reconciler;
 }
 
-/** No event reports that a CRD is gone. */
+/** How often to check whether a watched kind has lost its CRD, which no watch event reports. */
 const pollMs = 1000;
 
 /**
@@ -82,8 +82,8 @@ export class WorkSession {
   }
 
   /**
-   * Enqueues the owners of the objects in a store. An owner that was deleted reads nothing, and may have left some.
-   * The VirtualServices and RealServers of the subjects need no call.
+   * Enqueues the owners of the objects in a store, now and whenever an object changes. Tracked reads cannot do that for
+   * a deleted owner, which may have left objects behind. `start` calls this for VirtualServices and RealServers.
    */
   followOwned<T>(
     store: Pick<ReadableStore<T>, 'values' | 'subscribe'>,
@@ -111,10 +111,10 @@ export class WorkSession {
           if (change.kind !== 'listed') this.queue.add(`${subject.type.kind} ${change.key}`);
         }),
       );
-    const ownerOf = ({ metadata }: { readonly metadata: Owned }): string | undefined => {
+    const ownerOf = ({ metadata }: { readonly metadata: OwnedMetadata }): string | undefined => {
       const { namespace, controller } = metadata;
-      const isOurs = this.#subjects.some(({ type }) => isOwnerOfType(type, controller));
-      return isOurs && controller
+      const isReconciledHere = this.#subjects.some(({ type }) => isOwnerOfType(type, controller));
+      return isReconciledHere && controller
         ? `${controller.kind} ${objectKey({ namespace, name: controller.name })}`
         : undefined;
     };
@@ -154,12 +154,12 @@ export class WorkSession {
     const { type, store } = this.#subjects.find((subject) => subject.type.kind === kind) ?? {};
     const uid = store?.entry(name)?.uid;
     if (type === undefined || uid === undefined) return undefined;
-    const { namespace, name: own } = parseObjectKey(name);
+    const { namespace, name: objectName } = parseObjectKey(name);
     return {
       apiVersion: apiVersionOf(type),
       kind,
       ...(namespace !== undefined && { namespace }),
-      name: own,
+      name: objectName,
       uid,
     };
   }
@@ -171,4 +171,4 @@ function retryConflict(error: unknown): WorkResult {
   return { kind: 'again', afterMs: 200 };
 }
 
-type Owned = Pick<VirtualServiceResource['metadata'], 'namespace' | 'controller'>;
+type OwnedMetadata = Pick<VirtualServiceResource['metadata'], 'namespace' | 'controller'>;

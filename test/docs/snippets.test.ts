@@ -6,7 +6,7 @@ import { apiVersion, parseDirectorConfiguration, parseResource } from '#api';
 import { parseCommandLine } from '../../src/cli/command.ts';
 import { loadCommands } from '../../src/cli/commands.ts';
 import { parseService } from '#cluster';
-import { objectsOf as translateService } from '../../src/controller/services/service-objects.ts';
+import { translateService } from '../../src/controller/services/service-objects.ts';
 import type { KubeObject } from '#kube';
 import { metricGroups } from '#metrics';
 import { valueAt } from '../apiserver/objects.ts';

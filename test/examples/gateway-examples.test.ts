@@ -47,7 +47,7 @@ it('every Gateway that people copy is served, and every route has its backends',
     const ports = [53, 80, 5432, 6379, 8080].flatMap((port) =>
       protocols.map((protocol) => ({ name: 'x', protocol, port })),
     );
-    const world = {
+    const lookup = {
       service: (namespace: string, name: string) => ({ namespace, name, ports }),
       grantsOf: () => grants,
       readyFamilies: () => new Set(['IPv4'] as const),
@@ -71,7 +71,7 @@ it('every Gateway that people copy is served, and every route has its backends',
         const options = { listeners: validateListeners(gateway, rules), labelsOf };
         assert.equal(attach(route, parent, gateway, options).kind, 'attached', route.name);
       }
-      for (const backend of findBackends(route, world)) assert.equal(backend.kind, 'found', route.name);
+      for (const backend of findBackends(route, lookup)) assert.equal(backend.kind, 'found', route.name);
     }
     for (const gateway of gateways) {
       const listeners = validateListeners(gateway, rules).map((listener) => ({
@@ -79,7 +79,7 @@ it('every Gateway that people copy is served, and every route has its backends',
         routes: [],
         refused: new Map(),
       }));
-      assert.deepEqual(gatewayObjects(gateway, { listeners, world, switches: undefined }).problems, []);
+      assert.deepEqual(gatewayObjects(gateway, { listeners, lookup, switches: undefined }).problems, []);
     }
   }
 });

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { it } from 'node:test';
 import { parseAllDocuments } from 'yaml';
 import { parseService } from '#cluster';
-import { objectsOf } from '../../src/controller/services/service-objects.ts';
+import { translateService } from '../../src/controller/services/service-objects.ts';
 import type { KubeObject } from '#kube';
 
 const root = path.resolve(import.meta.dirname, '../..');
@@ -25,7 +25,7 @@ const services = [
 it('every Service that people copy is served', () => {
   assert.ok(services.length > 4);
   for (const service of services) {
-    const goal = objectsOf({ ...parseService(service), namespace: 'default' });
+    const goal = translateService({ ...parseService(service), namespace: 'default' });
     assert.equal(goal.kind, 'served', `${service.metadata.name}: ${JSON.stringify(goal)}`);
   }
 });

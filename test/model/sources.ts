@@ -224,7 +224,7 @@ export class Cluster {
   }
 
   #decide() {
-    const take = (kind: string) => this.#forms[kind].take([...this.#kinds[kind].values()]);
+    const take = (kind: string) => this.#forms[kind].replaceAll([...this.#kinds[kind].values()]);
     const directors = this.#listReports().map((status) => ({
       metadata: { name: status.nodeName },
       spec: {},

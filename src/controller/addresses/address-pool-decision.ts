@@ -21,6 +21,7 @@ export interface AddressPoolDecision {
   readonly warnings?: readonly Problem[];
 }
 
+/** Adds to each pool's status the problems that directors report about it, and the warnings about its spec. */
 export function addPoolWarnings(
   decisions: ReadonlyMap<string, AddressPoolDecision>,
   { addressPools, possibleHolders }: ClusterView,
@@ -43,50 +44,51 @@ export function describePools(
   records: AddressRecords,
 ): ReadonlyMap<string, AddressPoolDecision> {
   const { addressPools, namespaceLabels } = view;
-  const known = memory.get(addressPools);
-  // Released addresses also depend on what the directors report.
-  if (known?.records === records && known.labels === namespaceLabels && !known.hasReleased)
-    return known.decisions;
+  const cached = lastResults.get(addressPools);
+  // The cached result is not used while there are released addresses, because their status lists the directors that may
+  // still serve them.
+  if (cached?.records === records && cached.labels === namespaceLabels && !cached.hasReleased)
+    return cached.decisions;
   const pools = compilePools(
     addressPools.map(({ specOnly }) => specOnly),
     namespaceLabels,
   );
   const list = Object.entries(records).map(([ip, { pool, holders }]) => {
-    const users = holders.filter(({ releasedAt }) => releasedAt === undefined);
-    const [outside] = users.filter(
+    const activeHolders = holders.filter(({ releasedAt }) => releasedAt === undefined);
+    const [holderOutsidePools] = activeHolders.filter(
       ({ namespace }) => pools.holding(ip as IpAddress, namespace) === undefined,
     );
     return {
       ip: ip as IpAddress,
-      isReleased: users.length === 0,
-      leftPool: outside === undefined ? undefined : pool,
-      owner: objectKey(outside ?? { name: '' }),
+      isReleased: activeHolders.length === 0,
+      leftPool: holderOutsidePools === undefined ? undefined : pool,
+      owner: objectKey(holderOutsidePools ?? { name: '' }),
     };
   });
   const decisions = new Map(
     addressPools.map(({ entry, specOnly }: StoredObject<AddressPoolResource>) => {
       const { name, generation } = specOnly.metadata;
-      const own = list.filter(({ ip }) => pools.get(name)?.addresses.has(ip));
-      const released = own.flatMap(({ ip, isReleased }) => (isReleased ? [ip] : []));
+      const poolAddresses = list.filter(({ ip }) => pools.get(name)?.addresses.has(ip));
+      const released = poolAddresses.flatMap(({ ip, isReleased }) => (isReleased ? [ip] : []));
       const decision = {
         uid: entry.uid,
         generation,
         addresses: countPoolAddresses(specOnly.spec).toString(),
-        allocated: own.filter(({ isReleased }) => !isReleased).length,
+        allocated: poolAddresses.filter(({ isReleased }) => !isReleased).length,
         released: released.length,
         releasedAddresses: listReleased(released, records, view),
         outside: list.filter(({ leftPool }) => leftPool === name).map(({ ip, owner }) => ({ ip, owner })),
       };
-      const last = known?.decisions.get(name);
+      const last = cached?.decisions.get(name);
       return [name, last !== undefined && isEqualJson(last, decision) ? last : decision] as const;
     }),
   );
   const hasReleased = list.some(({ isReleased }) => isReleased);
-  memory.set(addressPools, { records, labels: namespaceLabels, hasReleased, decisions });
+  lastResults.set(addressPools, { records, labels: namespaceLabels, hasReleased, decisions });
   return decisions;
 }
 
-const memory = new WeakMap<
+const lastResults = new WeakMap<
   ClusterView['addressPools'],
   {
     readonly records: AddressRecords;

@@ -3,21 +3,24 @@ import { isEqualJson, memoizeWith, type IpAddress } from '#base';
 import { listForeignAddresses, findUnannouncedPool, type DirectorFacts, type UnannouncedPool } from '#plan';
 import type { LiveDirector } from '../directors/live-directors.ts';
 
-/** An address that another host of the network has, as a director reports it. */
+/**
+ * A VIP that another host on the network uses too, as a director reports it. `UnannouncedPool` names the VIP's pool if
+ * that has no `announce`, in which case the other host is probably a director.
+ */
 export type AddressInUse = DirectorStatus['addressesInUse'][number] &
   UnannouncedPool & { readonly director: string };
 
 type NetworkFacts = Pick<DirectorFacts, 'addressesOfOthers' | 'unservableAddresses'>;
 
 /**
- * Adds the addresses that other hosts of the network have. Only directors can see these; the controller cannot. If one
- * director reports such an address, no new VirtualService gets it. A VirtualService that already has the address loses
- * it only if no director can serve it.
- * Returns the facts of the last call if nothing has changed, because `plan` compares them by `===`.
+ * Adds to the input of `plan` the addresses that other hosts on the network use. Only directors can see these; the
+ * controller cannot. If one director reports such an address, no new VirtualService gets it. A VirtualService that
+ * already has the address loses it only if no director can serve it.
+ * Returns the same object as the last call if nothing has changed, because `plan` compares it by `===`.
  */
 export function addNetworkFacts(facts: DirectorFacts, directors: readonly LiveDirector[]): DirectorFacts {
   const lists = directors
-    .filter(({ isServing, through }) => isServing && through !== undefined)
+    .filter(({ isServing, programmedThrough }) => isServing && programmedThrough !== undefined)
     .map(({ addressesInUse }) => listForeignAddresses(addressesInUse.filter(({ bound }) => !bound)));
   const addressesOfOthers = [...new Set<IpAddress>(lists.flat())].toSorted();
   if (addressesOfOthers.length === 0) return facts;

@@ -31,10 +31,10 @@ import {
 import type { ClusterView, StoredObject } from '../stores/cluster-view.ts';
 import { addNetworkFacts } from './addresses-in-use.ts';
 import { assignNetworks, type Assignment } from './assignment.ts';
-import { findCircles, withoutMembers } from './exchanges.ts';
+import { findWaitCycles, withoutMembers } from './address-swaps.ts';
 import { chooseFirstAddresses, type FirstAddresses, type Origin } from './first-addresses.ts';
-import { handOver } from './handover.ts';
-import { assignedForm, markAdoption, recallAllocations, type LeaderState } from './leader-state.ts';
+import { passToSuccessors } from './handover.ts';
+import { applyAssignment, markAdoption, recallAllocations, type LeaderState } from './leader-state.ts';
 import { OwnerClaims } from './owner-claims.ts';
 import { describeReleases, releaseAddresses } from './released-addresses.ts';
 import { findSharingMembers } from './sharing-members.ts';
@@ -86,8 +86,8 @@ export function assignAddresses(
       acceptanceOf(virtualServices.get(key)?.rejections),
     ]),
   );
-  const wishes = wishesOf(view, desired.allocations);
-  const leaving = findLeaving(view, acceptances, wishes, (members) => {
+  const requestMatcher = lazyRequestMatcher(view, desired.allocations);
+  const firstToRelease = findFirstToRelease(view, acceptances, requestMatcher, (members) => {
     const addresses = withoutMembers(desired.allocations.addresses, members);
     // Previous assignments are left out, because falling back to them would hide a rejection.
     const next = computeDesired(view, {
@@ -99,10 +99,10 @@ export function assignAddresses(
     const summaries = describeDesired(next).virtualServices;
     return ({ metadata }) => acceptanceOf(summaries.get(objectKey(metadata))?.rejections).kind === 'accepted';
   });
-  if (leaving !== undefined) acceptances.set(leaving, leavesFirst);
+  if (firstToRelease !== undefined) acceptances.set(firstToRelease, releasesFirstForSwap);
 
   const specs = new Map(view.virtualServices.map(({ entry, specOnly }) => [entry.key, specOnly]));
-  const { records: unmarked, wakeAtMs } = releaseAddresses(desired.allocations.addresses, {
+  const { records: recordsAfterRelease, wakeAtMs } = releaseAddresses(desired.allocations.addresses, {
     view,
     nowMs,
     known: last?.allocations.addresses ?? {},
@@ -113,30 +113,34 @@ export function assignAddresses(
       const key = objectKey(holder);
       const specOnly = specs.get(key);
       if (specOnly === undefined) return undefined;
-      if (key === leaving && !wishes().keeps(specOnly, ip)) return false;
+      if (key === firstToRelease && !requestMatcher().keeps(specOnly, ip)) return false;
       const summary = virtualServices.get(key);
       if (summary?.resource !== undefined) return summary.vips.some((vip) => vip.ip === ip);
-      // The address of a node goes with its pool, but stays while its Node is missing.
+      // A service loses the address of a node when the pool no longer offers it. It keeps the address while only the
+      // Node object is missing.
       const isNodeMissing =
         summary?.rejections.some(({ reason }) => reason === 'AddressNotOfNode') &&
-        listNodeAddresses(formsOf(view.addressPools)).includes(ip);
+        listNodeAddresses(specsOf(view.addressPools)).includes(ip);
       if (wasOfNode(desired.allocations.addresses[ip]) && !isNodeMissing) return false;
       if (holder.releasedAt === undefined) return true;
-      return wishes().keeps(specOnly, ip) ? undefined : false;
+      return requestMatcher().keeps(specOnly, ip) ? undefined : false;
     },
   });
-  const records = markAdoption(unmarked, view);
+  const records = markAdoption(recordsAfterRelease, view);
   const isSame = records === desired.allocations.addresses;
   const allocations = isSame ? desired.allocations : { ...desired.allocations, addresses: records };
   const recorded = recordedAssignments(allocations.addresses);
   const assign = ({ entry: { key, object } }: ClusterView['virtualServices'][number]): ServiceAssignment => {
     const summary = virtualServices.get(key);
     const kept = recorded.get(key)?.assignment ?? storedNetworks(object);
-    const own = key === leaving ? kept : assignmentFrom(summary, kept);
-    const known = before.get(key)?.assignment;
+    const decided = key === firstToRelease ? kept : assignmentFrom(summary, kept);
+    const previous = before.get(key)?.assignment;
     return {
-      acceptance: explain(acceptances.get(key) ?? accepted, own === undefined ? origins.get(key) : undefined),
-      assignment: isEqualJson(own, known) ? known : own,
+      acceptance: withAddressOrigin(
+        acceptances.get(key) ?? accepted,
+        decided === undefined ? origins.get(key) : undefined,
+      ),
+      assignment: isEqualJson(decided, previous) ? previous : decided,
       warnings: (summary?.rejections ?? []).filter((rejection) => !isError(rejection)),
       endpoints: summary?.counts ?? noEndpoints,
       weightRange: formatWeightRange(summary?.weights ?? []),
@@ -152,7 +156,10 @@ export function assignAddresses(
   };
 }
 
-/** Returns the requests and records that `plan` starts from. What has not changed keeps its identity. */
+/**
+ * Returns the input of `plan`: the VirtualServices with their first addresses filled in, and the address records
+ * (`recalled`), which are the specs of the VirtualAddress objects. What has not changed keeps its identity.
+ */
 function prepare(
   view: ClusterView,
   last: LeaderState | undefined,
@@ -160,11 +167,11 @@ function prepare(
 ): FirstAddresses & Pick<LeaderState, 'claims'> & { readonly recalled: Allocations } {
   const allocations = recallAllocations(view, last, nowMs);
   const { addresses: records } = allocations;
-  const pools = compilePools(formsOf(view.addressPools), view.namespaceLabels);
+  const pools = compilePools(specsOf(view.addressPools), view.namespaceLabels);
   const input = { view, records, pools, owners: new OwnerClaims(view.addressOwners, records, pools), nowMs };
   const first = chooseFirstAddresses(input);
   const members = findSharingMembers(view, last?.claims.members);
-  const addresses = handOver({ ...input, view: first.view });
+  const addresses = passToSuccessors({ ...input, view: first.view });
   return {
     ...first,
     claims: keepIfEqual(last?.claims, { ...first.claims, members }),
@@ -172,14 +179,20 @@ function prepare(
   };
 }
 
-/** Creates the `AddressRequestMatcher` lazily, because they are rarely needed. */
-function wishesOf(
+/**
+ * Returns a getter for the helper that compares requested with recorded addresses. It is created lazily, because it is
+ * rarely needed.
+ */
+function lazyRequestMatcher(
   { addressPools, namespaceLabels }: ClusterView,
   { addresses }: Allocations,
 ): () => AddressRequestMatcher {
-  let wishes: AddressRequestMatcher | undefined;
+  let requestMatcher: AddressRequestMatcher | undefined;
   return () =>
-    (wishes ??= new AddressRequestMatcher(addresses, compilePools(formsOf(addressPools), namespaceLabels)));
+    (requestMatcher ??= new AddressRequestMatcher(
+      addresses,
+      compilePools(specsOf(addressPools), namespaceLabels),
+    ));
 }
 
 type Assignments = ReadonlyMap<ObjectKey, { readonly assignment: Assignment | undefined }>;
@@ -195,12 +208,12 @@ function computeDesired(
 ): DesiredState {
   const inForce = view.virtualServices.flatMap(
     ({ entry, specOnly }) =>
-      assignedForm(specOnly, storedNetworks(entry.object) ?? before.get(entry.key)?.assignment) ?? [],
+      applyAssignment(specOnly, storedNetworks(entry.object) ?? before.get(entry.key)?.assignment) ?? [],
   );
   return computeDesiredState({
-    virtualServices: formsOf(view.virtualServices),
-    realServers: formsOf(view.realServers),
-    addressPools: formsOf(view.addressPools),
+    virtualServices: specsOf(view.virtualServices),
+    realServers: specsOf(view.realServers),
+    addressPools: specsOf(view.addressPools),
     realServerSlices: view.realServerSlices.map(({ object }) => object),
     namespaceLabels: view.namespaceLabels,
     facts: addNetworkFacts(view.facts, view.directors),
@@ -212,7 +225,7 @@ function computeDesired(
   });
 }
 
-const leavesFirst: Acceptance = {
+const releasesFirstForSwap: Acceptance = {
   kind: 'waiting',
   reason: 'AddressNotFree',
   message:
@@ -220,17 +233,17 @@ const leavesFirst: Acceptance = {
     'and gets the other one within seconds.',
 };
 
-/** Each attempt costs as much as a decision. */
-const mostAttempts = 3;
+/** How many address swaps one decision tries. Each attempt costs as much as a decision. */
+const maxSwapAttempts = 3;
 
 /**
  * Finds the VirtualService, if any, that must release its address first so that an address swap can proceed.
  * @param tryWithout tests which VirtualServices would be accepted if all members released their addresses at once
  */
-function findLeaving(
+function findFirstToRelease(
   { virtualServices }: ClusterView,
   acceptances: ReadonlyMap<ObjectKey, Acceptance>,
-  wishes: () => AddressRequestMatcher,
+  requestMatcher: () => AddressRequestMatcher,
   tryWithout: (members: readonly VirtualServiceResource[]) => (resource: VirtualServiceResource) => boolean,
 ): ObjectKey | undefined {
   const waiting = virtualServices.filter(({ entry }) => {
@@ -238,19 +251,19 @@ function findLeaving(
     return acceptance.kind !== 'accepted' && ['AddressNotFree', 'PoolExhausted'].includes(acceptance.reason);
   });
   if (waiting.length < 2) return undefined;
-  const circles = findCircles(formsOf(waiting), wishes());
-  if (circles.length === 0) return undefined;
+  const cycles = findWaitCycles(specsOf(waiting), requestMatcher());
+  if (cycles.length === 0) return undefined;
   // Try all cycles together first, because hundreds of them may be unable to swap.
-  const isAcceptedTogether = tryWithout(circles.flat());
-  const youngest = circles
+  const isAcceptedTogether = tryWithout(cycles.flat());
+  const youngest = cycles
     .filter((members) => members.every(isAcceptedTogether))
-    .slice(0, mostAttempts)
+    .slice(0, maxSwapAttempts)
     .find((members) => members.every(tryWithout(members)))
     ?.at(-1);
   return youngest && objectKey(youngest.metadata);
 }
 
-function formsOf<R>(list: readonly StoredObject<R>[]): readonly R[] {
+function specsOf<R>(list: readonly StoredObject<R>[]): readonly R[] {
   return list.map(({ specOnly }) => specOnly);
 }
 
@@ -270,7 +283,10 @@ const recordedAssignments = memoize((addresses: Allocations['addresses']): Assig
   return assignments;
 });
 
-/** The networks that stay in force if an edit is rejected. Directors check them against the pools again. */
+/**
+ * Returns the networks in the status of a service that balances whole networks instead of a VIP. They stay in force if
+ * an edit is rejected. Directors check them against the pools again.
+ */
 function storedNetworks(resource: VirtualServiceResource): Assignment | undefined {
   const assignment = isIntercepting(resource.spec) ? storedStatus(resource).assignment : undefined;
   return assignment?.intercept && assignment;
@@ -300,7 +316,7 @@ const accepted: Acceptance = { kind: 'accepted' };
 export const addressNotKept = 'AddressNotKept';
 
 /** Adds to a rejection where the address comes from, since the spec of the VirtualService does not show it. */
-function explain(acceptance: Acceptance, origins: readonly Origin[] = []): Acceptance {
+function withAddressOrigin(acceptance: Acceptance, origins: readonly Origin[] = []): Acceptance {
   if (acceptance.kind === 'accepted') return acceptance;
   const known = origins.flatMap(({ kind, ip }) => (kind === 'status' ? ip : []));
   if (known.length > 0) {
@@ -319,8 +335,8 @@ function isError({ severity }: Rejection): boolean {
   return severity === 'error';
 }
 
-function acceptanceOf(refusals: readonly Rejection[] = []): Acceptance {
-  const errors = refusals.filter(isError);
+function acceptanceOf(rejections: readonly Rejection[] = []): Acceptance {
+  const errors = rejections.filter(isError);
   const [first] = errors;
   if (first === undefined) return accepted;
   const { reason } = first;

@@ -29,7 +29,7 @@ export function readAssignment({
  * Whether directors serve two assignments in the same way. The pool is ignored, and so is the order of addresses,
  * because some API servers keep the order of the previous status.
  */
-export function isServedAlike(a: Assignment, b: Assignment): boolean {
+export function isEquivalentAssignment(a: Assignment, b: Assignment): boolean {
   return (
     a === b ||
     (a.addresses.length === b.addresses.length &&
@@ -41,7 +41,10 @@ export function isServedAlike(a: Assignment, b: Assignment): boolean {
   );
 }
 
-/** Networks have no VirtualAddress, so only the status records them. */
+/**
+ * Returns the assignment of a service that balances whole networks instead of a VIP. Networks have no VirtualAddress
+ * object, so only the status records them.
+ */
 export function assignNetworks(spec: VirtualServiceSpec): Assignment {
   const networks = requestedNetworks(spec).map(({ network, pool }) => ({
     network: formatCidr(network),

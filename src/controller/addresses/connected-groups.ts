@@ -3,46 +3,46 @@
  * @param edges the successors of each node; a node that is not a key has none
  * @returns every node once, with the components in reverse topological order
  */
-export function findConnectedGroups<Node>(
+export function findStrongComponents<Node>(
   edges: ReadonlyMap<Node, readonly Node[]>,
 ): readonly (readonly Node[])[] {
   const groups: Node[][] = [];
   /** The discovery index of each node, or Infinity once its component is known. */
-  const found = new Map<Node, number>();
+  const discoveryIndex = new Map<Node, number>();
   /** The low-link of each node: the lowest discovery index that it can reach. */
-  const earliest = new Map<Node, number>();
-  const open: Node[] = [];
+  const lowLink = new Map<Node, number>();
+  const stack: Node[] = [];
   const path: { readonly node: Node; readonly next: Iterator<Node> }[] = [];
   const enter = (node: Node): void => {
-    earliest.set(node, found.size);
-    found.set(node, found.size);
-    open.push(node);
+    lowLink.set(node, discoveryIndex.size);
+    discoveryIndex.set(node, discoveryIndex.size);
+    stack.push(node);
     path.push({ node, next: (edges.get(node) ?? []).values() });
   };
   const reach = (node: Node, order: number): void => {
-    earliest.set(node, Math.min(earliest.get(node) ?? order, order));
+    lowLink.set(node, Math.min(lowLink.get(node) ?? order, order));
   };
   for (const start of edges.keys()) {
-    if (found.has(start)) continue;
+    if (discoveryIndex.has(start)) continue;
     enter(start);
     // The search is iterative, because a chain may have thousands of nodes.
     for (let step = path.at(-1); step !== undefined; step = path.at(-1)) {
       const { node, next } = step;
       const { done, value } = next.next();
       if (done !== true) {
-        const order = found.get(value);
+        const order = discoveryIndex.get(value);
         if (order === undefined) enter(value);
         else reach(node, order);
         continue;
       }
       path.pop();
-      const back = earliest.get(node) ?? 0;
+      const nodeLowLink = lowLink.get(node) ?? 0;
       const caller = path.at(-1);
-      if (back === found.get(node)) {
-        const group = open.splice(open.lastIndexOf(node));
-        for (const member of group) found.set(member, Infinity);
+      if (nodeLowLink === discoveryIndex.get(node)) {
+        const group = stack.splice(stack.lastIndexOf(node));
+        for (const member of group) discoveryIndex.set(member, Infinity);
         groups.push(group);
-      } else if (caller !== undefined) reach(caller.node, back);
+      } else if (caller !== undefined) reach(caller.node, nodeLowLink);
     }
   }
   return groups;

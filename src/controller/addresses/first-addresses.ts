@@ -12,13 +12,19 @@ import type { AddressOwner } from '../stores/address-owner.ts';
 import type { ClusterView } from '../stores/cluster-view.ts';
 import { rankOf, type OwnerClaims } from './owner-claims.ts';
 
-/** Where an address or pool comes from that the spec of a VirtualService leaves open. */
+/**
+ * Where an address or pool comes from that the spec of a VirtualService leaves open. `status`: the status of its
+ * Service or Gateway. `backup`: the address that it had before a backup. `partner`: another service with the same
+ * sharing key. `annotation`: an annotation of another load balancer.
+ */
 export type Origin =
   | { readonly kind: 'status' | 'backup' | 'partner'; readonly ip: IpAddress }
   | { readonly kind: 'annotation'; readonly ip?: IpAddress; readonly key: string };
 
 export interface FirstAddresses {
-  /** The view, in which requests that have no address yet name the one that their owner should get. */
+  /**
+   * The view, in which each request without an address now names the address that its Service or Gateway should get.
+   */
   readonly view: ClusterView;
   readonly origins: ReadonlyMap<ObjectKey, readonly Origin[]>;
   readonly claims: Omit<AddressClaims, 'members'>;
@@ -28,6 +34,7 @@ export interface FirstAddresses {
 
 export interface FirstAddressesInput {
   readonly view: ClusterView;
+  /** The specs of the VirtualAddress objects, which record who holds each address. */
   readonly records: AddressRecords;
   readonly pools: Pools;
   readonly owners: OwnerClaims;
@@ -44,7 +51,7 @@ export interface FirstAddressesInput {
  */
 export function chooseFirstAddresses(input: FirstAddressesInput): FirstAddresses {
   const { view, owners } = input;
-  const chooser = new Chooser(input);
+  const chooser = new FirstAddressChooser(input);
   const virtualServices = view.virtualServices.map((stored) => {
     const specOnly = chooser.complete(stored.specOnly);
     return specOnly === stored.specOnly ? stored : { ...stored, specOnly };
@@ -61,9 +68,9 @@ export function chooseFirstAddresses(input: FirstAddressesInput): FirstAddresses
 }
 
 /** How long a restored object waits for its VirtualAddress, if it does not carry its address itself. */
-const recordsDueMs = 60_000;
+const recordWaitMs = 60_000;
 /** How long after the creation of a pool a restored Service waits for the pool that has its address. */
-const poolsDueMs = 10_000;
+const poolWaitMs = 10_000;
 
 type Entry = NonNullable<VirtualServiceResource['spec']['addresses']>[number];
 type PoolRequest = AddressRequest & { readonly kind: 'pool' };
@@ -72,13 +79,13 @@ type Choice = { readonly entry: Entry; readonly origin?: Origin };
 /** Keeps a completed VirtualService the same object while it is equal, because `plan` compares it by `===`. */
 const completed = new WeakMap<VirtualServiceResource, VirtualServiceResource>();
 
-class Chooser {
+class FirstAddressChooser {
   readonly origins = new Map<ObjectKey, readonly Origin[]>();
   readonly published: Record<ObjectKey, readonly IpAddress[]> = {};
   readonly waiting: Record<ObjectKey, string> = {};
   wakeAtMs: number | undefined;
   readonly #input: FirstAddressesInput;
-  #wishes: AddressRequestMatcher | undefined;
+  #requestMatcher: AddressRequestMatcher | undefined;
   #keys: ReadonlySet<ObjectKey> | undefined;
   #groups: ReadonlyMap<string, readonly AddressOwner[]> | undefined;
 
@@ -86,6 +93,10 @@ class Chooser {
     this.#input = input;
   }
 
+  /**
+   * Returns a copy of the VirtualService whose open address requests are filled in, or the same object if there is
+   * nothing to fill in.
+   */
   complete(resource: VirtualServiceResource): VirtualServiceResource {
     const { owners } = this.#input;
     const key = objectKey(resource.metadata);
@@ -95,14 +106,17 @@ class Chooser {
     const hasExtras = (owner?.hinted?.ips.length ?? 0) > 1;
     if (granted.length >= requests.length && !hasExtras) return resource;
     const next = owner === undefined ? resource : this.#withChoices(resource, owner);
-    if (granted.length === 0) this.#awaitRivals(next);
+    if (granted.length === 0) this.#waitForEarlierClaims(next);
     if (next === resource) return resource;
     const kept = keepIfEqual(completed.get(resource), next);
     completed.set(resource, kept);
     return kept;
   }
 
-  /** A restored Service adopts the VirtualService that a backup program has restored without its owner. */
+  /**
+   * Returns the Service or Gateway of a VirtualService. Backup programs may restore a VirtualService without its owner
+   * reference, so a Service of that name counts too if it has had addresses from us.
+   */
   #ownerOf({ metadata }: VirtualServiceResource): AddressOwner | undefined {
     const owner = this.#input.owners.ownerAt(objectKey(metadata));
     const { controller } = metadata;
@@ -113,26 +127,29 @@ class Chooser {
   #withChoices(resource: VirtualServiceResource, owner: AddressOwner): VirtualServiceResource {
     const { owners, records, pools } = this.#input;
     const granted = owners.grantedTo(owner.key);
-    const recorded = (this.#wishes ??= new AddressRequestMatcher(records, pools)).match(resource);
+    const recorded = (this.#requestMatcher ??= new AddressRequestMatcher(records, pools)).match(resource);
     const requests = requestedAddresses(resource.spec);
-    const used = new Set([...granted, ...requests.flatMap((one) => (one.kind === 'fixed' ? one.ip : []))]);
+    const used = new Set([
+      ...granted,
+      ...requests.flatMap((request) => (request.kind === 'fixed' ? request.ip : [])),
+    ]);
     const choices = requests.map((request, index): Choice => {
-      const own = recorded.get(index);
-      if (request.kind === 'fixed' || (own !== undefined && granted.includes(own)))
+      const recordedIp = recorded.get(index);
+      if (request.kind === 'fixed' || (recordedIp !== undefined && granted.includes(recordedIp)))
         return { entry: entryOf(request) };
-      const choice = this.#choose(owner, request, { used, hasRecord: own !== undefined });
+      const choice = this.#choose(owner, request, { used, hasRecord: recordedIp !== undefined });
       if (choice.entry.ip !== undefined) used.add(choice.entry.ip);
       return choice;
     });
     const taken = choices.flatMap(({ entry }, index) => entry.ip ?? recorded.get(index) ?? []);
-    choices.push(...this.#extras(owner, requests, taken));
+    choices.push(...this.#extraAddresses(owner, requests, taken));
     const origins = choices.flatMap(({ origin }) => origin ?? []);
     this.origins.set(owner.key, origins);
     if (owner.published.length > 0) this.published[owner.key] = owner.published;
     const isOpen = choices.some(({ entry }, index) => entry.ip === undefined && !recorded.has(index));
     if (isOpen && granted.length === 0) this.#awaitRestore(owner);
     const { addressFamilies: _replaced, ...spec } = resource.spec;
-    // The uid is random, and would decide between owners of the same second.
+    // `plan` breaks ties between objects of the same second by uid. That is random, so it is removed.
     const { uid: _random, ...metadata } = resource.metadata;
     const isChanged = choices.some(
       ({ origin, entry }) => origin !== undefined || entry.sharedAs !== undefined,
@@ -155,39 +172,45 @@ class Chooser {
       ipFamily(ip) === request.family &&
       !used.has(ip) &&
       (pool === undefined || this.#input.pools.get(pool)?.addresses.has(ip) !== false);
-    const fix = (origin: Origin & { readonly ip: IpAddress }): Choice => ({
+    const fixedChoice = (origin: Origin & { readonly ip: IpAddress }): Choice => ({
       entry: { ip: origin.ip, ...(request.pool === undefined ? {} : { pool: request.pool }) },
       origin,
     });
-    // With our own key, all members must have one address, so the group decides.
+    // All services with the same `sharedAs` key must have one address, so the first member that has a preferred address
+    // decides for the group.
     if (request.sharedAs !== undefined) {
       if (this.#hasAddress(owner.namespace, request)) return { entry: entryOf(request) };
       const [origin] = this.#groupOf(owner)
         .filter(({ named }) => named.length === 0)
         .flatMap(
           (member) =>
-            this.#wishOf(member, (ip) => fits(ip) && this.#input.owners.isAdmitted(member, ip)) ?? [],
+            this.#preferredAddressOf(member, (ip) => fits(ip) && this.#input.owners.isAdmitted(member, ip)) ??
+            [],
         );
       if (origin !== undefined)
-        return fix(
+        return fixedChoice(
           owner.published.includes(origin.ip)
             ? { kind: 'status', ip: origin.ip }
             : { kind: 'partner', ip: origin.ip },
         );
     }
-    const wish = this.#wishOf(owner, fits);
-    if (wish !== undefined) return fix(wish);
+    const preferred = this.#preferredAddressOf(owner, fits);
+    if (preferred !== undefined) return fixedChoice(preferred);
     const { hintedPool } = owner;
     const pooled = { ...request, pool: hintedPool?.value ?? request.pool };
     const origin = hintedPool && ({ kind: 'annotation', key: hintedPool.key } as const);
     const mayShare = request.sharedAs === undefined && owner.sharingKey !== undefined && !hasRecord;
     const shared = mayShare ? this.#share(owner, (ip) => fits(ip, pooled.pool)) : {};
-    if (shared.ip !== undefined) return fix({ kind: 'partner', ip: shared.ip });
+    if (shared.ip !== undefined) return fixedChoice({ kind: 'partner', ip: shared.ip });
     return { entry: { ...entryOf(pooled), ...shared }, ...(origin && { origin }) };
   }
 
-  /** A Service stays with an address that no pool admits. A Gateway that comes from another class cannot expect that. */
-  #wishOf(
+  /**
+   * Returns the address that an owner should get: from its status, else from before a backup, else from another load
+   * balancer's annotation. A Service keeps the address in its status even if no pool admits it. A Gateway does not,
+   * because its address may come from another class.
+   */
+  #preferredAddressOf(
     owner: AddressOwner,
     fits: (ip: IpAddress) => boolean,
   ): (Origin & { readonly ip: IpAddress }) | undefined {
@@ -197,12 +220,19 @@ class Chooser {
     if (known !== undefined) return { kind: 'status', ip: known };
     const restored = assigned.find((ip) => fits(ip) && owners.canRestore(owner, ip));
     if (restored !== undefined) return { kind: 'backup', ip: restored };
-    const ip = hinted?.ips.find((one) => fits(one));
+    const ip = hinted?.ips.find((candidate) => fits(candidate));
     return hinted && ip && { kind: 'annotation', ip, key: hinted.key };
   }
 
-  /** kube-vip and Cilium allow several addresses of a family. A Service that has other addresses gains none. */
-  #extras(owner: AddressOwner, requests: readonly AddressRequest[], taken: readonly IpAddress[]): Choice[] {
+  /**
+   * Returns the further addresses in a foreign annotation, because kube-vip and Cilium allow several of one family. A
+   * Service that already has addresses gains no new ones.
+   */
+  #extraAddresses(
+    owner: AddressOwner,
+    requests: readonly AddressRequest[],
+    taken: readonly IpAddress[],
+  ): Choice[] {
     const { hinted, published } = owner;
     if (hinted === undefined || !taken.every((ip) => hinted.ips.includes(ip))) return [];
     const granted = this.#input.owners.grantedTo(owner.key);
@@ -214,37 +244,42 @@ class Chooser {
   }
 
   /**
-   * Another load balancer's key permits sharing but does not demand it. The owner joins the first address of its group
-   * on which its ports are free. Members without an address get one together, through a key of ours.
+   * Chooses the address of an owner with another load balancer's sharing key, which permits sharing but does not demand
+   * it. The owner joins the first address of its group on which its ports are free. Members without an address get one
+   * together, through a generated `sharedAs` key.
    */
   #share(owner: AddressOwner, fits: (ip: IpAddress) => boolean): Pick<Entry, 'ip' | 'sharedAs'> {
     const { owners, records } = this.#input;
-    const places = new Map<IpAddress | number, AddressOwner['ports']>();
-    const open: AddressOwner[] = [];
+    // A number stands for an address that a pool has yet to choose.
+    const portsByAddress = new Map<IpAddress | number, AddressOwner['ports']>();
+    const withoutAddress: AddressOwner[] = [];
     for (const member of this.#groupOf(owner)) {
       const isUsable = (ip: IpAddress): boolean => fits(ip) && owners.isAdmitted(member, ip);
       const ip =
         [...owners.grantedTo(member.key), ...member.named].find(isUsable) ??
-        this.#wishOf(member, isUsable)?.ip;
-      if (ip === undefined) open.push(member);
+        this.#preferredAddressOf(member, isUsable)?.ip;
+      if (ip === undefined) withoutAddress.push(member);
       else {
-        const held = places.get(ip) ?? records[ip]?.holders.flatMap(({ ports }) => ports) ?? [];
-        places.set(ip, [...held, ...member.ports]);
+        const held = portsByAddress.get(ip) ?? records[ip]?.holders.flatMap(({ ports }) => ports) ?? [];
+        portsByAddress.set(ip, [...held, ...member.ports]);
       }
     }
-    for (const member of open) {
+    for (const member of withoutAddress) {
       const isFree = (held: AddressOwner['ports']): boolean =>
-        !held.some((one) => member.ports.some((port) => doPortsOverlap(one, port)));
-      const [place, held] = [...places].find(([, ports]) => isFree(ports)) ?? [places.size, []];
+        !held.some((heldPort) => member.ports.some((port) => doPortsOverlap(heldPort, port)));
+      const [place, held] = [...portsByAddress].find(([, ports]) => isFree(ports)) ?? [
+        portsByAddress.size,
+        [],
+      ];
       // The space keeps this key apart from those that users can write.
       if (member === owner)
         return typeof place === 'number' ? { sharedAs: `${owner.sharingKey} ${place}` } : { ip: place };
-      places.set(place, [...held, ...member.ports]);
+      portsByAddress.set(place, [...held, ...member.ports]);
     }
     return {};
   }
 
-  /** The owners with the same namespace and sharing key, the strongest first. */
+  /** The owners with the same namespace and sharing key, in the order in which they get addresses (`rankOf`). */
   #groupOf(owner: AddressOwner): readonly AddressOwner[] {
     const nameOf = ({ namespace, sharingKey }: AddressOwner): string => `${namespace} ${sharingKey}`;
     this.#groups ??= Map.groupBy(
@@ -267,26 +302,30 @@ class Chooser {
     );
   }
 
-  #awaitRivals(resource: VirtualServiceResource): void {
+  #waitForEarlierClaims(resource: VirtualServiceResource): void {
     const { view, owners } = this.#input;
     const exists = (key: ObjectKey): boolean =>
       (this.#keys ??= new Set(view.virtualServices.map(({ entry }) => entry.key))).has(key);
     for (const { ip } of resource.spec.addresses ?? []) {
-      const rival = ip && owners.findAwaited(resource, ip, exists);
-      if (rival === undefined) continue;
+      const competitor = ip && owners.findAwaited(resource, ip, exists);
+      if (competitor === undefined) continue;
       this.waiting[objectKey(resource.metadata)] =
-        `${ip} is reserved for ${rival.kind} ${objectKey(rival)}, which claimed it first; choose another address.`;
+        `${ip} is reserved for ${competitor.kind} ${objectKey(competitor)}, which claimed it first; choose another address.`;
     }
   }
 
+  /**
+   * Makes an owner that was restored from a backup wait for its VirtualAddress or AddressPool, which may be restored
+   * later.
+   */
   #awaitRestore({ key, isRestored, createdAt, assigned, namespace }: AddressOwner): void {
     const { view, pools, nowMs } = this.#input;
     const lacksPool = assigned.some((ip) => pools.holding(ip, namespace) === undefined);
     const starts = [
-      ...(isRestored && assigned.length === 0 ? [[createdAt, recordsDueMs] as const] : []),
+      ...(isRestored && assigned.length === 0 ? [[createdAt, recordWaitMs] as const] : []),
       ...(lacksPool
         ? view.addressPools.map(
-            ({ specOnly }) => [specOnly.metadata.creationTimestamp ?? '', poolsDueMs] as const,
+            ({ specOnly }) => [specOnly.metadata.creationTimestamp ?? '', poolWaitMs] as const,
           )
         : []),
     ];

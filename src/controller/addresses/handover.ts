@@ -7,13 +7,14 @@ import { hasUnknownVersion } from './released-addresses.ts';
 import { storedStatus } from './stored-status.ts';
 
 /**
- * Passes the ports that a VirtualService has left to one of the same namespace that names the address, as after a
- * rename. The successor then gets the address like a VirtualService that is created again under its old name.
+ * Passes an address from a VirtualService that has left it to another of the same namespace that requests it with
+ * overlapping ports, as after a rename. The successor takes the old holder's place in the address record
+ * (VirtualAddress), and so gets the address like a VirtualService that is created again under its old name.
  * Returns the same object if nothing is passed on.
  */
-export function handOver(input: FirstAddressesInput): AddressRecords {
+export function passToSuccessors(input: FirstAddressesInput): AddressRecords {
   const { view, records, pools, nowMs } = input;
-  const hasLeft = departuresIn(input);
+  const hasLeft = createHasLeftTest(input);
   const changed: Record<string, AddressRecords[string]> = {};
   const predecessors = (
     { metadata, spec }: VirtualServiceResource,
@@ -50,7 +51,10 @@ export function handOver(input: FirstAddressesInput): AddressRecords {
   return Object.keys(changed).length === 0 ? records : { ...records, ...changed };
 }
 
-/** The address of a node counts as named for a VirtualService that has no other of its family. */
+/**
+ * Returns the specific addresses that a VirtualService requests. A request for a pool that offers a node's address
+ * counts too, unless the service has another address of that family.
+ */
 function listWanted(
   { metadata, spec }: VirtualServiceResource,
   { pools, owners }: FirstAddressesInput,
@@ -58,24 +62,26 @@ function listWanted(
   return requestedAddresses(spec).flatMap((request) => {
     if (request.kind === 'fixed') return request.ip;
     const ip = pools.chooseNodeAddress(request.family, request.pool, metadata.namespace);
-    const isOther = (own: IpAddress): boolean => own !== ip && ipFamily(own) === request.family;
+    const isOther = (grantedIp: IpAddress): boolean =>
+      grantedIp !== ip && ipFamily(grantedIp) === request.family;
     return ip === undefined || owners.grantedTo(objectKey(metadata)).some(isOther) ? [] : ip;
   });
 }
 
 /**
  * Returns a test for whether a holder has left an address. The successor need not wait for directors, because they see
- * the two changes in this order and the address stays with its tenant. A hand-written one waits for a holder that may be
- * about to be restored from a backup.
+ * the two changes in this order and the address stays in its namespace. A successor that a user wrote, rather than a
+ * Service or Gateway, waits if no controller saw the holder's deletion, because the holder may be about to be restored
+ * from a backup.
  */
-function departuresIn({
+function createHasLeftTest({
   view,
   records,
   pools,
   owners,
 }: FirstAddressesInput): (holder: AddressHolder, ip: IpAddress, successor: ObjectKey) => boolean {
   let services: ReadonlyMap<ObjectKey, StoredObject<VirtualServiceResource>> | undefined;
-  let wishes: AddressRequestMatcher | undefined;
+  let requestMatcher: AddressRequestMatcher | undefined;
   return (holder, ip, successor) => {
     const key = objectKey(holder);
     services ??= new Map(view.virtualServices.map((service) => [service.entry.key, service]));
@@ -84,7 +90,8 @@ function departuresIn({
       // The VirtualService of an existing Service is about to be written again.
       if (view.unreadableServices.has(key) || owners.ownerAt(key) !== undefined) return false;
       if (owners.ownerAt(successor) !== undefined || !hasUnknownVersion(holder, view)) return true;
-      // It has left while no controller ran, because a restore brings neither statuses nor drains.
+      // No controller saw the holder's deletion. If the successor has a conflict in its status, or a director is
+      // draining the address, the holder really was deleted, because a restore from a backup brings neither.
       const stored = services.get(successor)?.entry.object;
       const conditions = stored === undefined ? [] : storedStatus(stored).status.conditions;
       return (
@@ -95,7 +102,7 @@ function departuresIn({
     return (
       holder.releasedAt !== undefined &&
       storedStatus(service.entry.object).status.addresses.every((address) => address.ip !== ip) &&
-      !(wishes ??= new AddressRequestMatcher(records, pools)).keeps(service.specOnly, ip)
+      !(requestMatcher ??= new AddressRequestMatcher(records, pools)).keeps(service.specOnly, ip)
     );
   };
 }

@@ -30,9 +30,12 @@ export interface LeaderState {
   readonly allocations: Allocations;
   /** The addresses for which the stored record differs from the decided one. */
   readonly unstored: ReadonlySet<IpAddress>;
-  /** The value for `DesiredStateInput.releases`. */
+  /** Why each released address cannot be assigned yet, by address. It is the value for `DesiredStateInput.releases`. */
   readonly releases: ReadonlyMap<string, string>;
-  /** The value for `DesiredStateInput.addressClaims`. */
+  /**
+   * What Services and Gateways claim beyond the specs of their VirtualServices. It is the value for
+   * `DesiredStateInput.addressClaims`.
+   */
   readonly claims: AddressClaims;
   readonly virtualServices: ReadonlyMap<ObjectKey, ServiceState>;
 }
@@ -42,20 +45,21 @@ export interface ServiceState {
   readonly uid: string;
   readonly assignment: Assignment | undefined;
   /** The version since which the API server has the current spec with the current assignment, if it does yet. */
-  readonly present: PresentForm | undefined;
+  readonly storedSince: StoredAssignment | undefined;
 }
 
-export interface PresentForm {
+/** A generation of a spec with its assignment, and the resource version since which the API server has both. */
+export interface StoredAssignment {
   readonly generation: number | undefined;
   readonly assignment: Assignment;
   readonly version: string;
 }
 
 /**
- * The records for the next decision. The leader trusts its own record of an address that a VirtualService has, and its
- * own changes that are not stored yet. So no client of the API server can take an address away from a VirtualService.
- * All other records count as they are stored, so a user can free an address by deleting its record, and can restore a
- * record.
+ * Returns the address records (specs of VirtualAddress objects) for the next decision. The leader trusts its own record
+ * of an address that a VirtualService has, and its own changes that are not stored yet. So no client of the API server
+ * can take an address away from a VirtualService. All other records count as they are stored, so a user can free an
+ * address by deleting its record, and can restore a record.
  * Returns the object of the last decision if nothing has changed.
  */
 export function recallAllocations(
@@ -65,40 +69,43 @@ export function recallAllocations(
 ): Allocations {
   if (last === undefined) return { addresses: firstRecords(view, nowMs), marks: {} };
   const decided = last.allocations.addresses;
-  const exists = existenceIn(view);
+  const exists = createExistsTest(view);
   const records: Record<string, VirtualAddressSpec> = {};
-  const foreign: IpAddress[] = [];
+  const changedByOthers: IpAddress[] = [];
   let isSame = true;
   for (const ip of new Set([...(Object.keys(decided) as IpAddress[]), ...view.virtualAddresses.keys()])) {
-    const own = decided[ip];
+    const decidedRecord = decided[ip];
     const stored = view.virtualAddresses.get(ip);
-    const isBelieved =
+    const isDecidedTrusted =
       last.unstored.has(ip) ||
-      (own !== undefined && stored !== undefined && isSameRecord(stored, own)) ||
-      own?.holders.some((holder) => holder.releasedAt === undefined && exists(objectKey(holder))) === true;
-    const record = isBelieved ? own : stored;
+      (decidedRecord !== undefined && stored !== undefined && isSameRecord(stored, decidedRecord)) ||
+      decidedRecord?.holders.some(
+        (holder) => holder.releasedAt === undefined && exists(objectKey(holder)),
+      ) === true;
+    const record = isDecidedTrusted ? decidedRecord : stored;
     if (record !== undefined) records[ip] = record;
-    if (record === own) continue;
+    if (record === decidedRecord) continue;
     isSame = false;
-    foreign.push(ip);
+    changedByOthers.push(ip);
   }
   const assignmentOf = (key: ObjectKey) => last.virtualServices.get(key)?.assignment;
-  const current = isSame ? decided : releaseUnused(records, foreign, assignmentOf, nowMs);
+  const current = isSame ? decided : releaseUnused(records, changedByOthers, assignmentOf, nowMs);
   const addresses = inAssignedOrder(current, assignmentOf);
   return addresses === decided ? last.allocations : { addresses, marks: {} };
 }
 
 /**
- * Puts the records of each VirtualService into the order of its assignment. `plan` matches like requests with records
- * in that order, so in any other, two sharing keys would swap their addresses. Ordered records keep their identity.
+ * Puts the records of each VirtualService into the order of its assignment. `plan` matches requests of the same family
+ * and pool with records in that order, so in any other order, two sharing keys would swap their addresses. Records that
+ * are already in order keep their identity.
  */
 function inAssignedOrder(
   records: AddressRecords,
   assignmentOf: (virtualService: ObjectKey) => Assignment | undefined,
 ): AddressRecords {
   const listEarlier = (holder: AddressHolder, ip: string): readonly string[] => {
-    const own = assignmentOf(objectKey(holder))?.addresses.map((address): string => address.ip) ?? [];
-    return own.slice(0, Math.max(own.indexOf(ip), 0));
+    const assignedIps = assignmentOf(objectKey(holder))?.addresses.map((address): string => address.ip) ?? [];
+    return assignedIps.slice(0, Math.max(assignedIps.indexOf(ip), 0));
   };
   const ordered: Record<string, VirtualAddressSpec> = {};
   const seen = new Set<string>();
@@ -124,7 +131,8 @@ function firstRecords(view: ClusterView, nowMs: number): AddressRecords {
   const statuses = new Map(
     virtualServices.map(({ entry }) => [entry.key, storedStatus(entry.object).assignment]),
   );
-  // This precedes adoption, so that a forged status cannot prove that a VirtualService has another address.
+  // Unused records are released before records are created from statuses, so that a forged status cannot prove that a
+  // VirtualService has another address.
   const records = releaseUnused(
     Object.fromEntries(virtualAddresses),
     [...virtualAddresses.keys()],
@@ -144,7 +152,8 @@ function firstRecords(view: ClusterView, nowMs: number): AddressRecords {
 }
 
 /**
- * Marks all records as `adopting` while any is, since any of them may be stored first, and unmarks them once each one is
+ * A new leader creates records for addresses that only statuses name, and marks them as `adopting`. While any record
+ * has that mark, this gives it to all, since any of them may be stored first. It removes the marks once every record is
  * stored. Returns the same object if nothing changes.
  */
 export function markAdoption(records: AddressRecords, { virtualAddresses }: ClusterView): AddressRecords {
@@ -167,7 +176,7 @@ export function markAdoption(records: AddressRecords, { virtualAddresses }: Clus
  */
 function releaseUnused(
   records: AddressRecords,
-  suspects: readonly IpAddress[],
+  candidates: readonly IpAddress[],
   assignmentOf: (virtualService: ObjectKey) => Assignment | undefined,
   nowMs: number,
 ): AddressRecords {
@@ -178,7 +187,7 @@ function releaseUnused(
     const isOnRecord = (other: IpAddress) => records[other]?.holders.some((each) => objectKey(each) === key);
     return addresses.every((other) => other.ip !== ip) && addresses.some((other) => isOnRecord(other.ip));
   };
-  const released = suspects.flatMap((ip) => {
+  const released = candidates.flatMap((ip) => {
     const record = records[ip];
     const unused =
       record?.holders.filter((each) => each.releasedAt === undefined && hasOther(each, ip)) ?? [];
@@ -190,7 +199,7 @@ function releaseUnused(
 }
 
 /** Returns a test for whether a VirtualService exists, counting those that cannot be parsed. */
-function existenceIn({ virtualServices, unreadableServices }: ClusterView): (key: ObjectKey) => boolean {
+function createExistsTest({ virtualServices, unreadableServices }: ClusterView): (key: ObjectKey) => boolean {
   let keys: ReadonlySet<ObjectKey> | undefined;
   return (key) => {
     keys ??= new Set([...virtualServices.map(({ entry }) => entry.key), ...unreadableServices]);
@@ -212,20 +221,20 @@ export function findUnstored(
   return unstored;
 }
 
-/** Every decision compares thousands of records, usually the same pairs. */
+/** It is memoised, because every decision compares thousands of records, usually the same pairs. */
 const isSameRecord = memoizeWith((stored: VirtualAddressSpec, decided: VirtualAddressSpec): boolean =>
   isEqualJson(decided, stored),
 );
 
 /** The newest spec of a VirtualService, with the addresses and ports that it has now. */
-export function assignedForm(
-  form: VirtualServiceResource,
+export function applyAssignment(
+  resource: VirtualServiceResource,
   assignment: Assignment | undefined,
 ): VirtualServiceResource | undefined {
-  return assignment && withAssignment(form, assignment);
+  return assignment && withAssignment(resource, assignment);
 }
 
-/** Returns the same object as long as neither changes, because `plan` compares it by `===`. */
-const withAssignment = memoizeWith((form: VirtualServiceResource, assignment: Assignment) =>
-  effectiveVirtualService({ ...form, status: { ...assignment } }),
+/** Returns the same object as long as neither argument changes, because `plan` compares the result by `===`. */
+const withAssignment = memoizeWith((resource: VirtualServiceResource, assignment: Assignment) =>
+  effectiveVirtualService({ ...resource, status: { ...assignment } }),
 );

@@ -9,9 +9,12 @@ interface Claim {
   readonly ip: IpAddress;
 }
 
-/** Answers who has which address, and who claims it. Only claims that a pool admits for their namespace count. */
+/**
+ * Tells which Service or Gateway ("owner") has which address, and which ones claim it. Only claims that a pool admits
+ * for the owner's namespace count.
+ */
 export class OwnerClaims {
-  /** The strongest first. */
+  /** All claims, the strongest first. `rankOf` defines that order. */
   readonly list: readonly Claim[];
   readonly #records: AddressRecords;
   readonly #pools: Pools;
@@ -28,7 +31,7 @@ export class OwnerClaims {
         this.#granted.set(key, [...this.grantedTo(key), ip as IpAddress]);
     this.list = owners
       .flatMap((owner) =>
-        claimedBy(owner)
+        addressesClaimedBy(owner)
           .filter((ip) => !this.grantedTo(owner.key).includes(ip) && this.isAdmitted(owner, ip))
           .map((ip) => ({ owner, ip, metadata: rankOf(owner) })),
       )
@@ -50,22 +53,27 @@ export class OwnerClaims {
     return this.#pools.holding(ip, namespace) !== undefined;
   }
 
-  /** Whether a restored Service can have its earlier address again, at most with neighbours that claim it too. */
+  /**
+   * Whether a restored Service can have its earlier address again. Any other holder or stronger claimant must claim the
+   * address too, and be able to share it.
+   */
   canRestore(owner: AddressOwner, ip: IpAddress): boolean {
     const holders = this.#records[ip]?.holders.map(objectKey) ?? [];
     if (!this.isAdmitted(owner, ip)) return false;
     if (holders.includes(owner.key)) return true;
-    const rivals = this.#strongerClaims({ metadata: rankOf(owner) }, ip).map((claim) => claim.owner.key);
-    return [...holders, ...rivals].every((key) => {
+    const competitors = this.#strongerClaims({ metadata: rankOf(owner) }, ip).map((claim) => claim.owner.key);
+    return [...holders, ...competitors].every((key) => {
       const other = this.#owners.get(key);
-      return other !== undefined && claimedBy(other).includes(ip) && !areRivals(owner, other);
+      return (
+        other !== undefined && addressesClaimedBy(other).includes(ip) && !cannotShareAddress(owner, other)
+      );
     });
   }
 
   /**
-   * Finds a stronger claimant that has no VirtualService yet, and could not share the address. If it did
-   * not count, the order in which VirtualServices are written would decide. An invalid one counts only if clients know
-   * it by that address.
+   * Finds a Service or Gateway for which this VirtualService must wait: one with a stronger claim that has no
+   * VirtualService yet, and could not share the address. Without the wait, the order in which VirtualServices are
+   * written would decide. An invalid Service or Gateway counts only if its status has that address.
    */
   findAwaited(
     resource: VirtualServiceResource,
@@ -76,7 +84,7 @@ export class OwnerClaims {
     return this.#strongerClaims(resource, ip)
       .map(({ owner }) => owner)
       .filter(({ state, published }) => state === 'ours' || (state === 'refused' && published.includes(ip)))
-      .find((owner) => !exists(owner.key) && areRivals(user, owner));
+      .find((owner) => !exists(owner.key) && cannotShareAddress(user, owner));
   }
 
   #strongerClaims(than: { readonly metadata: NamespacedMetadata }, ip: IpAddress): readonly Claim[] {
@@ -86,16 +94,26 @@ export class OwnerClaims {
   }
 }
 
-export function claimedBy({ published, named, assigned, hinted }: AddressOwner): readonly IpAddress[] {
+/**
+ * Returns the addresses in an owner's status, in its spec, from before a backup and in other load balancers'
+ * annotations.
+ */
+export function addressesClaimedBy({
+  published,
+  named,
+  assigned,
+  hinted,
+}: AddressOwner): readonly IpAddress[] {
   return [...new Set([...published, ...named, ...assigned, ...(hinted?.ips ?? [])])];
 }
 
-type User = Pick<AddressOwner, 'namespace' | 'ports'>;
+type AddressUser = Pick<AddressOwner, 'namespace' | 'ports'>;
 
-/** Whether two cannot share an address without consent. */
-function areRivals(a: User, b: User): boolean {
+/** Whether two users of an address are in different namespaces or have overlapping ports. */
+function cannotShareAddress(a: AddressUser, b: AddressUser): boolean {
   return (
-    a.namespace !== b.namespace || a.ports.some((own) => b.ports.some((port) => doPortsOverlap(own, port)))
+    a.namespace !== b.namespace ||
+    a.ports.some((portOfA) => b.ports.some((port) => doPortsOverlap(portOfA, port)))
   );
 }
 

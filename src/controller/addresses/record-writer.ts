@@ -51,12 +51,15 @@ export class RecordWriter {
     this.#options = options;
   }
 
-  /** Whether the record of an address is stored as it was decided. The CRD of 0.6.0 drops `lastPool`. */
+  /**
+   * Whether the VirtualAddress is stored as it was decided. `lastPool` is ignored, because the CRD of 0.6.0 drops that
+   * field.
+   */
   isStored(ip: IpAddress): boolean {
     const known = this.#known(virtualAddressName(ip))?.spec;
     const decided = this.#options.decided()[ip];
-    const essence = (spec: typeof known) => spec && { ...spec, lastPool: 0 };
-    return known === decided || isEqualJson(essence(known), essence(decided));
+    const withoutLastPool = (spec: typeof known) => spec && { ...spec, lastPool: 0 };
+    return known === decided || isEqualJson(withoutLastPool(known), withoutLastPool(decided));
   }
 
   /** @throws KubeError */
@@ -70,7 +73,7 @@ export class RecordWriter {
       return { kind: 'done' };
     }
     try {
-      if (spec !== undefined) this.#note(name, await this.#store(name, spec, known, signal), spec);
+      if (spec !== undefined) this.#rememberWrite(name, await this.#store(name, spec, known, signal), spec);
       else if (known !== undefined) {
         await this.#options.client.delete(virtualAddressType, { name }, known.uid);
         this.#written.set(name, { ...known, spec });
@@ -101,7 +104,7 @@ export class RecordWriter {
     return client.update(virtualAddressType, { apiVersion, kind, metadata, spec }, { signal });
   }
 
-  #note(name: string, { metadata }: KubeObject, spec: VirtualAddressSpec): void {
+  #rememberWrite(name: string, { metadata }: KubeObject, spec: VirtualAddressSpec): void {
     const { uid = '', resourceVersion = '' } = metadata;
     this.#written.set(name, { uid, resourceVersion, spec });
   }

@@ -16,14 +16,20 @@ export interface ReleaseInput {
   readonly view: ClusterView;
   /** Wall clock. */
   readonly nowMs: number;
-  /** The records of the last decision. The missing holder of any other record was deleted at an unknown version. */
+  /**
+   * The address records (specs of VirtualAddress objects) of the last decision. If a holder in any other record no
+   * longer exists, the resource version of its deletion is unknown.
+   */
   readonly known: AddressRecords;
   /**
    * Whether a VirtualService has an address. Returns false if it requests other addresses, and undefined if it was
    * deleted or rejected.
    */
   readonly hasAddress: (holder: AddressHolder, ip: IpAddress) => boolean | undefined;
-  /** Whether its Service had the address or asks for it, so that a conflict with another host must not move it. */
+  /**
+   * Whether the holder's Service had the address before or asks for it, so that a conflict with another host must not
+   * move the holder to another address.
+   */
   readonly isPinned: (holder: AddressHolder, ip: IpAddress) => boolean;
 }
 
@@ -41,38 +47,42 @@ export interface ReleasedRecords {
  */
 export function releaseAddresses(records: AddressRecords, input: ReleaseInput): ReleasedRecords {
   const { view, nowMs, known, hasAddress, isPinned } = input;
-  let services: ReadonlyMap<ObjectKey, Claims> | undefined;
+  let services: ReadonlyMap<ObjectKey, ServiceStatusSummary> | undefined;
   const now = formatTime(nowMs);
   const dueMs: number[] = [];
-  const next = (ip: string, record: VirtualAddressSpec, stored: AddressHolder): AddressHolder | undefined => {
+  const updateHolder = (
+    ip: string,
+    record: VirtualAddressSpec,
+    stored: AddressHolder,
+  ): AddressHolder | undefined => {
     // A release time in the future comes from a clock that was ahead, and would reserve the address for too long.
     const isOfFuture = stored.releasedAt !== undefined && releasedMs(stored) > nowMs;
     const holder = isOfFuture ? { ...stored, releasedAt: now } : stored;
-    const has = hasAddress(holder, ip as IpAddress);
-    if (has === true && holder.since !== undefined && holder.served === true) return holder;
+    const isStillHeld = hasAddress(holder, ip as IpAddress);
+    if (isStillHeld === true && holder.since !== undefined && holder.served === true) return holder;
     const key = objectKey(holder);
-    const service = (services ??= claimsOf(view)).get(key);
-    const isNamed = service?.addresses.has(ip) === true;
-    if (has === true || view.unreadableServices.has(key)) {
+    const service = (services ??= summarizeStatuses(view)).get(key);
+    const isInStatus = service?.addresses.has(ip) === true;
+    if (isStillHeld === true || view.unreadableServices.has(key)) {
       const isFirstServed =
-        holder.served !== true && ((isNamed && service.isServed) || isPinned(holder, ip as IpAddress));
+        holder.served !== true && ((isInStatus && service.isServed) || isPinned(holder, ip as IpAddress));
       if (holder.since !== undefined && !isFirstServed) return holder;
       return { ...holder, since: holder.since ?? now, ...(isFirstServed ? { served: true } : {}) };
     }
-    const isVersionDue = holder.releasedVersion === undefined && service !== undefined && !isNamed;
-    if (holder.releasedAt === undefined || isVersionDue) {
+    const needsReleasedVersion = holder.releasedVersion === undefined && service !== undefined && !isInStatus;
+    if (holder.releasedAt === undefined || needsReleasedVersion) {
       dueMs.push(nowMs);
       const { releasedAt = now } = holder;
       const version = service?.resourceVersion ?? (known[ip] === undefined ? undefined : view.version);
       return {
         ...holder,
         releasedAt,
-        ...(isNamed || version === undefined ? {} : { releasedVersion: version }),
+        ...(isInStatus || version === undefined ? {} : { releasedVersion: version }),
       };
     }
-    if (isNamed) return holder;
+    if (isInStatus) return holder;
     const keptUntilMs =
-      has === false && !hasUnknownVersion(holder, view) ? 0 : keptUntil(holder, record, view);
+      isStillHeld === false && !hasUnknownVersion(holder, view) ? 0 : keptUntil(holder, record, view);
     if (nowMs < keptUntilMs) dueMs.push(keptUntilMs);
     else if (servingDirectors(ip, holder, view).length === 0) {
       dueMs.push(nowMs);
@@ -82,7 +92,7 @@ export function releaseAddresses(records: AddressRecords, input: ReleaseInput): 
   };
   const changed = new Map<string, VirtualAddressSpec>();
   for (const [ip, record] of Object.entries(records)) {
-    const holders = record.holders.flatMap((holder) => next(ip, record, holder) ?? []);
+    const holders = record.holders.flatMap((holder) => updateHolder(ip, record, holder) ?? []);
     const isSame =
       holders.length === record.holders.length && holders.every((holder, i) => holder === record.holders[i]);
     if (!isSame) changed.set(ip, { ...record, holders });
@@ -93,7 +103,7 @@ export function releaseAddresses(records: AddressRecords, input: ReleaseInput): 
   return { records: Object.fromEntries(all.filter(([, { holders }]) => holders.length > 0)), wakeAtMs };
 }
 
-interface Claims {
+interface ServiceStatusSummary {
   /** The addresses in the stored status. Directors serve these. */
   readonly addresses: ReadonlySet<string>;
   /** Whether a director serves its present spec. */
@@ -101,7 +111,7 @@ interface Claims {
   readonly resourceVersion: string;
 }
 
-function claimsOf({ virtualServices }: ClusterView): ReadonlyMap<ObjectKey, Claims> {
+function summarizeStatuses({ virtualServices }: ClusterView): ReadonlyMap<ObjectKey, ServiceStatusSummary> {
   return new Map(
     virtualServices.map(({ entry: { key, object, resourceVersion } }) => {
       const { addresses, counts } = storedStatus(object).status;
@@ -122,20 +132,20 @@ export function describeReleases(
   nowMs: number,
 ): ReadonlyMap<string, string> {
   const releases = new Map<string, string>();
-  let services: ReadonlyMap<ObjectKey, Claims> | undefined;
+  let services: ReadonlyMap<ObjectKey, ServiceStatusSummary> | undefined;
   for (const [ip, record] of Object.entries(records)) {
     const [holder] = record.holders;
     if (holder === undefined || record.holders.some(({ releasedAt }) => releasedAt === undefined)) continue;
     const before = `${ip} belonged to VirtualService ${objectKey(holder)}`;
     const keptUntilMs = keptUntil(holder, record, view);
     const directors = servingDirectors(ip, holder, view);
-    const isKept = nowMs < keptUntilMs && !(services ??= claimsOf(view)).has(objectKey(holder));
+    const isKept = nowMs < keptUntilMs && !(services ??= summarizeStatuses(view)).has(objectKey(holder));
     releases.set(
       ip,
       directors.length > 0 && !isKept
         ? `${before}. It is free as soon as ${describeDirectors(directors)} ` +
             `${directors.length === 1 ? 'reports' : 'report'} that it is no longer served. ` +
-            adviceForSilent(directors)
+            adviceForDeadDirector(directors)
         : `${before}, and is kept for that name until ${formatTime(keptUntilMs)} (keepReleasedSeconds). ` +
             'Wait until then, or choose another address.',
     );
@@ -146,7 +156,7 @@ export function describeReleases(
       if (records[ip] === undefined)
         releases.set(
           ip,
-          `${ip} is still bound on director ${name}, and is free as soon as it is not. ${adviceForSilent([name])}`,
+          `${ip} is still bound on director ${name}, and is free as soon as it is not. ${adviceForDeadDirector([name])}`,
         );
   const isSame = last?.size === releases.size && [...releases].every(([ip, why]) => last.get(ip) === why);
   return isSame ? last : releases;
@@ -171,7 +181,7 @@ export function listReleased(
 }
 
 /** Explains how to stop the endless wait for a director that has died or lost its node. */
-function adviceForSilent(directors: readonly string[]): string {
+function adviceForDeadDirector(directors: readonly string[]): string {
   const [name = ''] = directors;
   return (
     'If a director is gone for good, delete its Director once its node has stopped forwarding: ' +
@@ -185,17 +195,20 @@ function releasedMs({ releasedAt = '' }: AddressHolder): number {
 
 /**
  * Returns the time until which a released address stays reserved. If no controller saw the deletion, the default period
- * is the minimum: the VirtualService may be about to be restored from a backup, like its record. The version that
- * directors must reach is also unknown then, and all of them reach it within that period.
+ * is the minimum, for two reasons. The VirtualService may be about to be restored from a backup, like its record. And
+ * the resource version that directors must reach is unknown, but all of them reach it within that period.
  */
 function keptUntil(holder: AddressHolder, { pool }: VirtualAddressSpec, view: ClusterView): number {
   const spec = view.addressPools.find(({ specOnly }) => specOnly.metadata.name === pool)?.specOnly.spec;
   const seconds = spec?.keepReleasedSeconds ?? defaultKeepReleasedSeconds;
-  const atLeast = hasUnknownVersion(holder, view) ? defaultKeepReleasedSeconds : 0;
-  return releasedMs(holder) + Math.max(seconds, atLeast) * 1000;
+  const minSeconds = hasUnknownVersion(holder, view) ? defaultKeepReleasedSeconds : 0;
+  return releasedMs(holder) + Math.max(seconds, minSeconds) * 1000;
 }
 
-/** A record from a backup may contain a version of another cluster. */
+/**
+ * Whether the resource version at which a holder released its address is unknown. A version ahead of the cluster's
+ * counts as unknown, because a record from a backup may come from another cluster.
+ */
 export function hasUnknownVersion({ releasedVersion }: AddressHolder, { version }: ClusterView): boolean {
   return (
     releasedVersion === undefined || version === undefined || compareVersions(releasedVersion, version) > 0
@@ -205,9 +218,9 @@ export function hasUnknownVersion({ releasedVersion }: AddressHolder, { version 
 /** The directors that may still serve a released address, by name. */
 export function servingDirectors(ip: string, holder: AddressHolder, view: ClusterView): readonly string[] {
   const isUnknown = hasUnknownVersion(holder, view);
-  const hasLetGo = (director: ClusterView['directors'][number]) =>
-    !director.isReleasingCut &&
+  const hasStoppedServing = (director: ClusterView['directors'][number]) =>
+    !director.isReleasingTruncated &&
     !director.releasing.has(ip) &&
     (isUnknown || hasProgrammed(director, 'virtualServices', holder.releasedVersion ?? ''));
-  return view.possibleHolders.filter((director) => !hasLetGo(director)).map(({ name }) => name);
+  return view.possibleHolders.filter((director) => !hasStoppedServing(director)).map(({ name }) => name);
 }

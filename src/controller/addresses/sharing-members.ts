@@ -3,8 +3,9 @@ import type { ClusterView } from '../stores/cluster-view.ts';
 import { storedStatus } from './stored-status.ts';
 
 /**
- * Finds the VirtualServices that have been accepted with their present sharing keys. Address records do not hold the
- * key, so the status shows it. A member that edits other fields is remembered from the last decision.
+ * Finds the VirtualServices that have been accepted with their present sharing keys (`sharedAs`), and returns their
+ * address requests as text. VirtualAddress objects do not record the key, so the `Accepted` condition is the proof.
+ * After an edit of other fields that condition is outdated, so `last`, the result of the last decision, counts too.
  */
 export function findSharingMembers(
   { virtualServices }: ClusterView,

@@ -15,10 +15,14 @@ import { hasAddressesInUse } from './pool-use.ts';
 export interface ChartObjects {
   /** NAMESPACE/NAME of the Helm release. */
   readonly release: string;
+  /** The objects that Helm itself creates. */
   readonly byHelm: readonly KubeObject[];
-  /** Those that the revision's manifest lacks, because it also brought their CRD. */
+  /**
+   * The objects that the controller must create, because the revision also brought their CRD and so its manifest lacks
+   * them.
+   */
   readonly byController: readonly KubeObject[];
-  /** The uids of those that a hook of 0.3.0 or earlier has created for the previous revision. */
+  /** The uids of the objects that a Helm hook of 0.3.0 or earlier has created for the previous revision. */
   readonly fromHook: readonly string[];
 }
 
@@ -29,16 +33,17 @@ export interface ChartApply {
   readonly preparation?: object | undefined;
 }
 
-export interface Handover extends ChartApply {
-  /** To apply first, if the pool is a default. */
+/** An apply that makes a pool the user's, so that it stays although the chart's values no longer list it. */
+export interface PoolHandover extends ChartApply {
+  /** If the pool is a default pool, the apply that ends this. It is sent first. */
   readonly demotion: ChartApply | undefined;
 }
 
 export interface ChartChanges {
   readonly applies: readonly ChartApply[];
   readonly deletions: readonly KubeObject[];
-  /** These give the user the pools that have left the values with addresses in use. */
-  readonly handovers: readonly Handover[];
+  /** The pools that have left the values while their addresses are in use. They are kept, and become the user's. */
+  readonly handovers: readonly PoolHandover[];
   /** Whether deletions are held back until a listed object exists, which may be the same under a new name. */
   readonly isWaiting: boolean;
 }
@@ -48,19 +53,24 @@ const fromValues = `${apiGroup}/from-values`;
 const checksum = `${apiGroup}/values-checksum`;
 const markedUid = `${apiGroup}/values-uid`;
 
-/** A second owner keeps these annotations through a rollback to 0.3.0, which may be followed by one to revision 1. */
+/**
+ * The field manager under which the controller marks objects as the chart's. As a second owner beside Helm, it keeps
+ * these annotations through a rollback to 0.3.0, which may be followed by a rollback to revision 1.
+ */
 const markManager = 'lvs-chart';
 const marks = { [resourcePolicy]: 'keep', [fromValues]: 'true' };
 
 /**
- * `kubectl annotate` leaves no trace if the chart has set the same resource policy. So this manager sets it on behalf of
- * the user, on each pool that would be missed.
+ * The field manager that sets `helm.sh/resource-policy: keep` on behalf of the user, on each pool that is still in use.
+ * Users could not do that themselves: `kubectl annotate` leaves no trace if the chart has set the same value.
  */
 const handoverManager = 'lvs-handover';
 
 /**
- * What Helm leaves undone. An edit by hand stays until the values of its object change. Pure.
- * @param records the VirtualAddresses, which matter only if there are deletions without them
+ * Computes the writes and deletions of AddressPools and BGPPeers that Helm leaves undone. An edit by hand stays until
+ * the values of its object change. Pure.
+ * @param records the VirtualAddresses, which show whether a pool is in use. They are needed only if a call without them
+ * returns deletions.
  */
 export function planChartChanges(
   chart: ChartObjects,
@@ -78,14 +88,14 @@ export function planChartChanges(
     );
   const staying = stored.filter((object) => findIn(listed, object) !== undefined);
   const isComplete = staying.length === listed.length;
-  const due = isComplete ? removed : [];
-  const used = due.filter((object) => hasAddressesInUse(object, staying, records));
+  const dueForRemoval = isComplete ? removed : [];
+  const poolsInUse = dueForRemoval.filter((object) => hasAddressesInUse(object, staying, records));
   return {
     applies: listed
       .filter((object) => !awaited.includes(object) && findIn(foreign, object) === undefined)
       .flatMap((object) => appliesFor(object, findIn(stored, object))),
-    deletions: due.filter((object) => !used.includes(object)),
-    handovers: used.map((pool) => ({
+    deletions: dueForRemoval.filter((object) => !poolsInUse.includes(object)),
+    handovers: poolsInUse.map((pool) => ({
       ...asUser(pool, {
         [resourcePolicy]: 'keep',
         [removedFromValuesAnnotation]: describeRemovedChartPool(pool.metadata.name, false),
@@ -97,15 +107,16 @@ export function planChartChanges(
 }
 
 /**
- * Writes in Helm's name, because Helm 4 would fail on the field of another manager when the pool returns to the values.
- * The empty checksum then has the pool applied again.
+ * Returns the apply that sets `default: false` in a pool. It uses Helm's field manager, because Helm 4 would fail on
+ * the field of another manager when the pool returns to the values. It empties the checksum, so that the pool is then
+ * applied again.
  */
 function endDefault({ metadata, spec }: KubeObject): ChartApply {
   const { name, resourceVersion, labels } = metadata;
-  const own = Object.entries(fieldsOf(metadata['annotations'])).filter(
+  const chartAnnotations = Object.entries(fieldsOf(metadata['annotations'])).filter(
     ([key]) => key.startsWith('meta.helm.sh/') || key in marks,
   );
-  const annotations = { ...Object.fromEntries(own), [checksum]: '' };
+  const annotations = { ...Object.fromEntries(chartAnnotations), [checksum]: '' };
   const object = {
     apiVersion,
     kind: 'AddressPool',
@@ -143,7 +154,10 @@ function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonl
   return applies;
 }
 
-/** A copy or a restored backup has the annotations too, but only kubectl has written it. */
+/**
+ * Whether the chart's values created an object. A copy or a restored backup has the same annotations, so the field
+ * managers must also show that Helm or the controller has written it.
+ */
 function isOfChart(object: KubeObject, { fromHook }: ChartObjects): boolean {
   return (
     (annotationOf(object, fromValues) === 'true' || fromHook.includes(String(object.metadata.uid))) &&
@@ -152,19 +166,29 @@ function isOfChart(object: KubeObject, { fromHook }: ChartObjects): boolean {
   );
 }
 
-/** Backup tools restore the field managers too. A new object has no marked uid until the next reconcile. */
+/**
+ * Whether an object is a copy of the chart's object, by the uid in its annotation. Field managers cannot tell, because
+ * backup tools restore them too. A new object lacks that annotation until the next reconcile, so the marks of backup
+ * tools decide then.
+ */
 function isCopy(object: KubeObject): boolean {
   const uid = annotationOf(object, markedUid);
   return uid === undefined ? isRestored(object.metadata) : uid !== object.metadata.uid;
 }
 
-/** The marks stay on an object that a user has moved to another chart. */
+/**
+ * Whether another Helm release owns the object. Our annotations stay on an object that a user has moved to another
+ * chart.
+ */
 function isOfOtherRelease(object: KubeObject, { release }: ChartObjects): boolean {
   const owner = ['namespace', 'name'].map((part) => annotationOf(object, `meta.helm.sh/release-${part}`));
   return !owner.includes(undefined) && owner.map(String).join('/') !== release;
 }
 
-/** The chart sets the same annotation, so only its field manager shows that a user has set it. */
+/**
+ * Whether a user has set `helm.sh/resource-policy`. The chart sets the same annotation, so only the field manager tells
+ * them apart.
+ */
 function isKeptByUser(object: KubeObject): boolean {
   return managedFieldsOf(object).some(
     (entry) => !isOfHelm(entry) && entry['manager'] !== markManager && ownsAnnotation(entry, resourcePolicy),

@@ -22,7 +22,7 @@ import {
   type ChartApply,
   type ChartChanges,
   type ChartObjects,
-  type Handover,
+  type PoolHandover,
 } from './chart-changes.ts';
 
 export interface FollowChartOptions {
@@ -57,11 +57,12 @@ export async function followChart(options: FollowChartOptions): Promise<ChartFol
     longestDelayMs: 10_000,
     work: async () => {
       const { applies, deletions, handovers, isWaiting } = await readChanges(options);
-      await tryEach(applies, (one) => apply(connection.client, one));
-      // A policy may protect an old object, which must not fail every later rollout.
+      await tryEach(applies, (change) => apply(connection.client, change));
+      // Deletions do not count for readiness. An admission policy may forbid deleting an old object, and that must not
+      // fail every later rollout.
       hasApplied = true;
       const steps = [
-        ...handovers.map((one) => () => handOver(options, one)),
+        ...handovers.map((handover) => () => handOver(options, handover)),
         ...deletions.map((object) => () => remove(options, object)),
       ];
       await tryEach(steps, (step) => step());
@@ -102,7 +103,8 @@ export async function followChart(options: FollowChartOptions): Promise<ChartFol
 
 async function readChanges(options: FollowChartOptions): Promise<ChartChanges> {
   const { client } = options.connection;
-  // Helm writes the ConfigMap before the objects. Read in the opposite order, it is never older than they are.
+  // Helm writes the ConfigMap before the objects. They are read in the opposite order, so the ConfigMap is never older
+  // than the objects.
   const stored = [...(await list(client, addressPoolType)), ...(await list(client, bgpPeerType))];
   const [configMap] = await list(client, configMapType, selectConfigMap(options));
   if (configMap === undefined) return { applies: [], deletions: [], handovers: [], isWaiting: false };
@@ -125,7 +127,7 @@ async function remove({ connection, logger }: FollowChartOptions, object: KubeOb
   logger.info('deleted an object that has left the chart values', { kind: object.kind, name });
 }
 
-async function handOver({ connection, logger }: FollowChartOptions, handover: Handover): Promise<void> {
+async function handOver({ connection, logger }: FollowChartOptions, handover: PoolHandover): Promise<void> {
   if (handover.demotion !== undefined) await apply(connection.client, handover.demotion);
   await apply(connection.client, handover);
   const { name } = handover.object.metadata;

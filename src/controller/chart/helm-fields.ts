@@ -1,4 +1,4 @@
-/** The field managers under which Helm writes an object. Pure. */
+/** Reads and merges the `managedFields` entries under which Helm writes an object. Pure. */
 import { fieldsOf, listOf } from '#cluster';
 import type { KubeObject } from '#kube';
 
@@ -16,14 +16,14 @@ export function isOfHelm({ manager }: Fields): boolean {
   return String(manager).includes(helmManager);
 }
 
-function isShared({ manager, operation }: Fields): boolean {
+function isHelmApply({ manager, operation }: Fields): boolean {
   return manager === helmManager && operation === 'Apply';
 }
 
 /** Whether another manager has changed this annotation since `helmManager` applied it. */
 export function hasLostAnnotation(object: KubeObject, name: string): boolean {
-  const shared = managedFieldsOf(object).find(isShared);
-  return shared !== undefined && !ownsAnnotation(shared, name);
+  const helmEntry = managedFieldsOf(object).find(isHelmApply);
+  return helmEntry !== undefined && !ownsAnnotation(helmEntry, name);
 }
 
 export function ownsAnnotation(entry: Fields, name: string): boolean {
@@ -31,16 +31,16 @@ export function ownsAnnotation(entry: Fields, name: string): boolean {
 }
 
 /**
- * Gives `helmManager` the fields of Flux and of a client-side Helm. An apply removes only what no other manager owns,
- * so a pool would otherwise keep its old addresses beside the new ones.
- * @returns undefined if there are none
+ * Returns `managedFields` in which `helmManager` owns the fields that Flux or a client-side Helm has written. An apply
+ * removes only what no other manager owns, so a pool would otherwise keep its old addresses beside the new ones.
+ * @returns undefined if there are no such fields
  */
 export function uniteHelmFields(object: KubeObject): readonly Fields[] | undefined {
   const entries = managedFieldsOf(object);
-  const ofHelm = entries.filter(isOfHelm);
-  if (ofHelm.every(isShared)) return undefined;
-  const fieldsV1 = unite(ofHelm.map((entry) => entry['fieldsV1']));
-  const united = { ...ofHelm[0], manager: helmManager, operation: 'Apply', fieldsV1 };
+  const helmEntries = entries.filter(isOfHelm);
+  if (helmEntries.every(isHelmApply)) return undefined;
+  const fieldsV1 = unite(helmEntries.map((entry) => entry['fieldsV1']));
+  const united = { ...helmEntries[0], manager: helmManager, operation: 'Apply', fieldsV1 };
   return [united, ...entries.filter((entry) => !isOfHelm(entry))];
 }
 

@@ -4,10 +4,10 @@ import { fieldsOf, listOf } from '#cluster';
 import type { KubeObject } from '#kube';
 
 /**
- * Whether a service or a floating IP depends on a pool that has left the values. An address does not count if a newer
- * pool has taken it over, as in a rename, or if it was allocated from another one. Pure.
+ * Whether a service or a floating IP depends on an AddressPool that the Helm values no longer list. An address does not
+ * count if a newer pool has taken it over, as in a rename, or if it was allocated from another pool. Pure.
  *
- * @param staying the pools of the values
+ * @param staying the pools that the values still list
  * @param records all VirtualAddresses
  */
 export function hasAddressesInUse(
@@ -17,7 +17,7 @@ export function hasAddressesInUse(
 ): boolean {
   const floating = staying.flatMap((other) => rangesOf(other, 'floatingAddresses')).map(({ first }) => first);
   if (rangesOf(pool, 'floatingAddresses').some(({ first }) => !floating.includes(first))) return true;
-  const own = rangesOf(pool, 'addresses');
+  const poolRanges = rangesOf(pool, 'addresses');
   const takenOver = staying
     .filter(
       ({ metadata }) => String(metadata['creationTimestamp']) > String(pool.metadata['creationTimestamp']),
@@ -30,7 +30,7 @@ export function hasAddressesInUse(
       ip !== undefined && ranges.some((range) => isInIpRange(ip, range));
     const { holders, pool: origin } = fieldsOf(spec);
     const isHeld = listOf(holders).some((holder) => fieldsOf(holder)['releasedAt'] === undefined);
-    return isHeld && isIn(own) && !isIn(takenOver) && !isIn(rangesByPool.get(String(origin)));
+    return isHeld && isIn(poolRanges) && !isIn(takenOver) && !isIn(rangesByPool.get(String(origin)));
   });
 }
 

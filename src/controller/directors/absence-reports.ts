@@ -11,7 +11,7 @@ import {
 } from '#kube';
 import { mergeConditions } from '../conditions.ts';
 import type { AbsentDirector } from './absent-directors.ts';
-import { absentConditions } from './director-trouble.ts';
+import { absentConditions } from './absence-cause.ts';
 
 export interface AbsenceReportsOptions {
   readonly directors: Pick<ReadableStore<DirectorResource>, 'entry'>;
@@ -86,7 +86,7 @@ export class AbsenceReports {
         recorder.record({ regarding, type: 'Warning', reason, action: 'Watch', note: message });
     }
     for (const { node } of this.#absent)
-      if (!absent.some((still) => still.node === node)) logger.info('the director works again', { node });
+      if (!absent.some((current) => current.node === node)) logger.info('the director works again', { node });
   }
 
   #subject(name: string): ObjectReference | undefined {

@@ -2,21 +2,24 @@ import { findBlocker, listNodeAddresses, type AddressPoolResource, type Director
 import { compareText, isEqualJson, harmlessReasons } from '#base';
 import { isDirectorNode, type DirectorPodRecord, type NodeRecord } from '#cluster';
 import type { ReadableStore, StoreEntry } from '#kube';
-import { describeTrouble, isMarkedAbsent, type DirectorTrouble } from './director-trouble.ts';
+import { describeAbsenceCause, isMarkedAbsent, type AbsenceCause } from './absence-cause.ts';
 import { compareVersions, statusOfDirector, type ProgrammedKind } from './live-directors.ts';
 
 /** A node that should run a director but has no working one. */
 export interface AbsentDirector {
   readonly node: string;
-  readonly reason: DirectorTrouble['kind'];
+  readonly reason: AbsenceCause['kind'];
   /** What is wrong and what to do. The text is stable while the problem lasts. */
   readonly message: string;
-  /** Whether a user has drained it, which it cannot confirm, or it has never run and so has no VIP. */
+  /**
+   * Set if it gets no clients: a user has drained it, although it cannot confirm that, or it has never run and so has
+   * no VIP.
+   */
   readonly isUnused?: true;
 }
 
 /** Whether lvs-operator is being uninstalled, so that the director pods run the cleanup. */
-export function areWithdrawn(absent: readonly AbsentDirector[]): boolean {
+export function isUninstalling(absent: readonly AbsentDirector[]): boolean {
   return absent.some(({ reason }) => reason === 'Withdrawn');
 }
 
@@ -33,7 +36,7 @@ export interface DirectorStores extends Readonly<
 }
 
 /** The grace period before a director counts as absent. An upgrade replaces one within seconds. */
-const patienceMs = 30_000;
+const gracePeriodMs = 30_000;
 /** The grace period for a silent director, which retries a failed write within 30 seconds. */
 const silenceMs = 45_000;
 /** The grace period for a joining node, which must first set up its network and pull images. */
@@ -41,16 +44,20 @@ const joiningMs = harmlessReasons.NoReport.seconds * 1000;
 /** A crash-looping director runs briefly, so it counts as recovered only after running this long. */
 const recoveredMs = 20_000;
 
-interface Watched {
-  readonly trouble: DirectorTrouble;
+interface TrackedFault {
+  readonly fault: AbsenceCause;
   readonly sinceMs: number;
   /** When the director started running again after a crash. */
   readonly runningSinceMs: number | undefined;
   /** The resource version of the Director. A newer one proves that the director works. */
   readonly version: string | undefined;
+  /** Whether the controller has marked the Director object as absent in its conditions. */
   readonly isMarked: boolean;
-  /** The trouble whose mark the director has overwritten. It is not reported again while it lasts. */
-  readonly refuted: DirectorTrouble['kind'] | undefined;
+  /**
+   * The kind of fault that the director has disproved by overwriting the controller's mark in its status. That fault is
+   * not reported again while it lasts.
+   */
+  readonly refuted: AbsenceCause['kind'] | undefined;
 }
 
 const kinds: readonly ProgrammedKind[] = [
@@ -66,7 +73,7 @@ const kinds: readonly ProgrammedKind[] = [
  */
 export class AbsentDirectors {
   readonly #stores: DirectorStores;
-  #watched: ReadonlyMap<string, Watched> = new Map();
+  #faults: ReadonlyMap<string, TrackedFault> = new Map();
   #last: readonly AbsentDirector[] = [];
   #hasChecked = false;
 
@@ -83,78 +90,83 @@ export class AbsentDirectors {
     readonly wakeInMs: number | undefined;
   } {
     const pods = [...(this.#stores.pods?.values() ?? [])];
-    const watched = new Map<string, Watched>();
+    const faults = new Map<string, TrackedFault>();
     const absent: AbsentDirector[] = [];
-    const dues: number[] = [];
+    const deadlinesMs: number[] = [];
     for (const node of this.#stores.nodes.values()) {
       if (!isDirectorNode(node)) continue;
       const { name } = node;
       const entry = this.#stores.directors.entry(name);
-      const own = pods.filter(({ nodeName }) => nodeName === name);
-      const seen = this.#see(node, { entry, pods: own, nowMs });
-      if (seen === undefined) continue;
-      watched.set(name, seen);
-      if (seen.refuted === seen.trouble.kind) continue;
-      const { trouble, sinceMs, runningSinceMs } = seen;
-      const dueMs = sinceMs + patienceFor(trouble, entry !== undefined);
-      if (dueMs > nowMs) dues.push(dueMs);
+      const nodePods = pods.filter(({ nodeName }) => nodeName === name);
+      const tracked = this.#trackFault(node, { entry, pods: nodePods, nowMs });
+      if (tracked === undefined) continue;
+      faults.set(name, tracked);
+      if (tracked.refuted === tracked.fault.kind) continue;
+      const { fault, sinceMs, runningSinceMs } = tracked;
+      const dueMs = sinceMs + gracePeriodFor(fault, entry !== undefined);
+      if (dueMs > nowMs) deadlinesMs.push(dueMs);
       else
         absent.push({
           node: name,
-          reason: trouble.kind,
-          message: describeTrouble(name, trouble),
+          reason: fault.kind,
+          message: describeAbsenceCause(name, fault),
           ...((entry === undefined || entry.object.spec.maintenance?.drain === true) && { isUnused: true }),
         });
-      if (runningSinceMs !== undefined) dues.push(runningSinceMs + recoveredMs);
+      if (runningSinceMs !== undefined) deadlinesMs.push(runningSinceMs + recoveredMs);
     }
-    this.#watched = watched;
+    this.#faults = faults;
     this.#hasChecked = true;
     absent.sort((a, b) => compareText(a.node, b.node));
     if (!isEqualJson(absent, this.#last)) this.#last = absent;
-    return { absent: this.#last, wakeInMs: dues.length === 0 ? undefined : Math.min(...dues) - nowMs };
+    return {
+      absent: this.#last,
+      wakeInMs: deadlinesMs.length === 0 ? undefined : Math.min(...deadlinesMs) - nowMs,
+    };
   }
 
-  #see(node: NodeRecord, seen: Seen): Watched | undefined {
-    const { entry, nowMs } = seen;
-    // A director in maintenance takes no clients, and nothing waits for it, except on the address of its node.
+  #trackFault(node: NodeRecord, observation: Observation): TrackedFault | undefined {
+    const { entry, nowMs } = observation;
+    // A director in maintenance takes no clients, so its absence does not matter, unless a service uses the address of
+    // its node.
     const isNeeded = (): boolean =>
       listNodeAddresses(this.#stores.addressPools.values()).some((ip) => node.addresses.includes(ip));
     if (entry !== undefined && isInMaintenance(entry.object) && !isNeeded()) return undefined;
-    const before = this.#watched.get(node.name);
-    const isRunning = node.isReady && seen.pods.some((pod) => pod.isRunning);
+    const before = this.#faults.get(node.name);
+    const isRunning = node.isReady && observation.pods.some((pod) => pod.isRunning);
     const runningSinceMs =
-      isRunning && before?.trouble.kind === 'Crashing' ? (before.runningSinceMs ?? nowMs) : undefined;
-    const isInLoop = runningSinceMs !== undefined && nowMs - runningSinceMs < recoveredMs;
-    const first = isInLoop ? before?.trouble : this.#findTrouble(node, seen);
-    if (first === undefined) return undefined;
+      isRunning && before?.fault.kind === 'Crashing' ? (before.runningSinceMs ?? nowMs) : undefined;
+    const isCrashLooping = runningSinceMs !== undefined && nowMs - runningSinceMs < recoveredMs;
+    const detected = isCrashLooping ? before?.fault : this.#findFault(node, observation);
+    if (detected === undefined) return undefined;
     const isMarked = entry !== undefined && isMarkedAbsent(entry.object);
-    const hasAnswered = before?.refuted === first.kind || (before?.isMarked === true && !isMarked);
-    // A director may outlive its kubelet, or run as a service of its host. One that is behind must name a fault.
-    const canAnswer =
-      first.kind === 'Silent' ? reportsFault(entry) : ['NodeNotReady', 'NoPod'].includes(first.kind);
-    const refuted = hasAnswered && canAnswer ? first.kind : undefined;
+    const hasOverwrittenMark = before?.refuted === detected.kind || (before?.isMarked === true && !isMarked);
+    // A director can disprove `NodeNotReady` and `NoPod` by writing, because it may outlive its kubelet or run as a
+    // service of its host. It disproves `Silent` (not reporting the newest objects) only if its status names a fault.
+    const isRefutable =
+      detected.kind === 'Silent' ? reportsFault(entry) : ['NodeNotReady', 'NoPod'].includes(detected.kind);
+    const refuted = hasOverwrittenMark && isRefutable ? detected.kind : undefined;
     // A director's response refutes only the problem that was reported. It may still fall silent, or lose its node.
-    const found: DirectorTrouble =
-      refuted !== undefined && this.#isBehind(entry) ? { kind: 'Silent' } : first;
-    const wasExcused = before !== undefined && before.refuted === before.trouble.kind;
-    const last = wasExcused && before.trouble.kind !== found.kind ? undefined : before;
+    const found: AbsenceCause =
+      refuted !== undefined && this.#isBehind(entry) ? { kind: 'Silent' } : detected;
+    const wasRefuted = before !== undefined && before.refuted === before.fault.kind;
+    const last = wasRefuted && before.fault.kind !== found.kind ? undefined : before;
     const hasReported = found.kind === 'Silent' && !isMarked && last?.version !== entry?.resourceVersion;
     // A director that has never run has no object to mark, so only the services show what the previous leader found.
     const isOverdue =
       isMarked || (entry === undefined && !this.#hasChecked && this.#stores.isAbsenceReported());
     return {
       // Keep the first description, because the kubelet's message changes with each attempt.
-      trouble: last?.trouble.kind === found.kind ? last.trouble : found,
+      fault: last?.fault.kind === found.kind ? last.fault : found,
       // If the Director is already marked, the previous leader has waited out the grace period.
       sinceMs: isOverdue ? Number.NEGATIVE_INFINITY : hasReported ? nowMs : (last?.sinceMs ?? nowMs),
-      runningSinceMs: isInLoop ? runningSinceMs : undefined,
+      runningSinceMs: isCrashLooping ? runningSinceMs : undefined,
       version: entry?.resourceVersion,
       isMarked,
       refuted,
     };
   }
 
-  #findTrouble(node: NodeRecord, { entry, pods }: Seen): DirectorTrouble | undefined {
+  #findFault(node: NodeRecord, { entry, pods }: Observation): AbsenceCause | undefined {
     if (!node.isReady) return { kind: 'NodeNotReady' };
     // A node has two director pods during an upgrade.
     const pod = pods.find(({ isRunning }) => isRunning) ?? pods.at(-1);
@@ -176,18 +188,18 @@ export class AbsentDirectors {
   }
 }
 
-interface Seen {
+interface Observation {
   readonly entry: StoreEntry<DirectorResource> | undefined;
   readonly pods: readonly DirectorPodRecord[];
   readonly nowMs: number;
 }
 
 /** @param hasReported whether the node had a director before */
-function patienceFor({ kind, detail }: DirectorTrouble, hasReported: boolean): number {
+function gracePeriodFor({ kind, detail }: AbsenceCause, hasReported: boolean): number {
   if (kind === 'Withdrawn') return 0;
   // A detail always indicates an error, so a node with one is not merely joining.
   if (!hasReported && detail === undefined) return joiningMs;
-  return kind === 'Silent' ? silenceMs : patienceMs;
+  return kind === 'Silent' ? silenceMs : gracePeriodMs;
 }
 
 function reportsFault(entry: StoreEntry<DirectorResource> | undefined): boolean {

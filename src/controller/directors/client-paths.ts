@@ -9,33 +9,41 @@ import type { LiveDirector } from './live-directors.ts';
 
 /** Which directors get the clients of one VirtualService. */
 export interface ClientPaths {
-  /** The directors that get none of them, while others get them all. */
+  /** The directors that get none of the clients, because other directors get them all. */
   readonly standbys: ReadonlySet<string>;
   /** Whether each VIP is on a VRRP master among the given directors, so that no other host gets its clients. */
   readonly isHeld: boolean;
-  /** Whether a VIP is on none of them. */
+  /** Whether one of the VIPs is on none of the given directors. */
   readonly isOrphaned: boolean;
-  /** Whether none of them may take that VIP, so that it depends on a director that is drained or absent. */
+  /**
+   * Whether none of the given directors may take the orphaned VIP, so that it depends on a director that is drained or
+   * absent.
+   */
   readonly isForbidden?: boolean;
 }
 
 export const unknownPaths: ClientPaths = { standbys: new Set(), isHeld: false, isOrphaned: false };
 
-/** @param directors those that work and are not in maintenance */
+/**
+ * Finds out from the directors' roles for each VIP which of them get a service's clients.
+ * @param directors the directors that work and are not in maintenance
+ */
 export function findClientPaths(
   directors: readonly LiveDirector[],
   addresses: readonly VirtualServiceStatusAddress[],
   routedPools: ReadonlySet<string>,
 ): ClientPaths {
   if (addresses.length === 0) return unknownPaths;
-  const byVip = addresses.map((address) => directors.map((one) => roleOf(one, address, routedPools)));
-  if (byVip.some((roles) => roles.every(getsNone)))
+  const byVip = addresses.map((address) =>
+    directors.map((director) => roleOf(director, address, routedPools)),
+  );
+  if (byVip.some((roles) => roles.every(getsNoClients)))
     return {
       ...unknownPaths,
       isOrphaned: true,
       isForbidden: byVip.some((roles) => roles.every((role) => role === 'Excluded')),
     };
-  const standbys = directors.filter((_, at) => byVip.every((roles) => getsNone(roles[at])));
+  const standbys = directors.filter((_, at) => byVip.every((roles) => getsNoClients(roles[at])));
   return {
     standbys: new Set(standbys.map(({ name }) => name)),
     isHeld: byVip.every((roles) => roles.includes('Master')),
@@ -43,7 +51,7 @@ export function findClientPaths(
   };
 }
 
-function getsNone(role: AddressRole | undefined): boolean {
+function getsNoClients(role: AddressRole | undefined): boolean {
   return role === 'Standby' || role === 'Excluded';
 }
 
@@ -53,7 +61,10 @@ function roleOf(
   routedPools: ReadonlySet<string>,
 ): AddressRole {
   if (findUnannouncedVip(unannouncedPools, [address]) !== undefined) return 'Standby';
-  // If the list is cut, the director may get these clients, and so may any other.
-  const isCut = (roles?.size ?? 0) >= maxAddressRoles;
-  return roles?.get(address.ip) ?? defaultAddressRole(owner, isCut || routedPools.has(address.pool ?? ''));
+  // A status lists a limited number of roles. If the list is full, this VIP may be missing from it, so the director is
+  // assumed to get its clients like any other.
+  const isTruncated = (roles?.size ?? 0) >= maxAddressRoles;
+  return (
+    roles?.get(address.ip) ?? defaultAddressRole(owner, isTruncated || routedPools.has(address.pool ?? ''))
+  );
 }

@@ -23,7 +23,7 @@ const emptyMs = 30_000;
  * server is queried twice to confirm it. The deletion has a uid precondition, so a new Director with the same name
  * stays.
  */
-export class DirectorGarbage {
+export class DirectorGarbageCollector {
   readonly #options: DirectorGarbageOptions;
   /** The monotonic time at which the API server first reported the node missing, by Director name. */
   readonly #missingSinceMs = new Map<string, number>();
@@ -32,14 +32,14 @@ export class DirectorGarbage {
     this.#options = options;
   }
 
-  isSuspect(director: DirectorResource): boolean {
+  isNodeMissing(director: DirectorResource): boolean {
     return this.#options.nodes.get(nodeOf(director)) === undefined;
   }
 
   async collect(name: string): Promise<WorkResult> {
     const { directors, nodes, client, clock, onDeleted } = this.#options;
     const entry = directors.entry(name);
-    if (entry === undefined || !this.isSuspect(entry.object)) {
+    if (entry === undefined || !this.isNodeMissing(entry.object)) {
       this.#missingSinceMs.delete(name);
       return { kind: 'done' };
     }

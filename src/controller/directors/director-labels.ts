@@ -56,8 +56,9 @@ export interface DirectorLabelsOptions {
 }
 
 /**
- * Gives the director label to a node that the selector matches, and takes it back. If every process had the selector
- * instead, they would disagree during a rollout, and a director that a new selector excludes would not clean up.
+ * Gives the director label to a node that the selector matches, and removes it from one that no longer matches. Only
+ * the controller evaluates the selector. If every process did, they would disagree during a rollout, and a director
+ * that a new selector excludes would not clean up.
  */
 export async function labelDirector(
   { nodes, selector, client, fieldManager, logger }: DirectorLabelsOptions,

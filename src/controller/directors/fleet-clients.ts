@@ -8,7 +8,10 @@ export interface UnservedClients extends Omit<DirectorUnservedService, 'object'>
   readonly directors: readonly string[];
 }
 
-/** The worst director counts, because its clients are affected whatever the others do. */
+/**
+ * Combines the directors' reports of failing clients for one VirtualService. The worst director counts, because its
+ * clients are affected whatever the others do.
+ */
 export function findUnservedClients(
   directors: readonly LiveDirector[],
   key: ObjectKey,
@@ -17,11 +20,11 @@ export function findUnservedClients(
     const report = unservedServices?.get(key);
     return report === undefined ? [] : { ...report, name };
   });
-  const worst = reports.find((one) => one.outage) ?? reports[0];
+  const worst = reports.find((report) => report.outage) ?? reports[0];
   if (worst === undefined) return undefined;
   const { reason, message, outage } = worst;
-  const alike = reports.filter((one) => one.reason === reason && one.outage === outage);
-  return { reason, message, outage, directors: alike.map(({ name }) => name) };
+  const sameReports = reports.filter((report) => report.reason === reason && report.outage === outage);
+  return { reason, message, outage, directors: sameReports.map(({ name }) => name) };
 }
 
 export function describeUnservedClients({

@@ -4,12 +4,15 @@ import {
   describeDirectors,
   nameOf,
   reportedProblems,
-  worstOf,
+  worseServiceState,
   type FailedCheck,
   type LiveDirector,
 } from './live-directors.ts';
 
-/** The failing real servers of a VirtualService as directors report them. Only exists if a director reports trouble. */
+/**
+ * The failing real servers of a VirtualService as directors report them. It exists only if a director reports a
+ * failure.
+ */
 export interface ServiceHealth {
   /** The highest number of failing servers on one port of one address that a director reports. */
   readonly failing: number;
@@ -20,13 +23,13 @@ export interface ServiceHealth {
   readonly reasons?: readonly string[];
 }
 
-/** The failing addresses of a RealServer as directors report them. Only exists if a director reports trouble. */
+/** The failing addresses of a RealServer as directors report them. It exists only if a director reports a failure. */
 export interface RealServerHealth {
   /** The highest number of failing addresses that a director reports. */
   readonly failing: number;
-  /** Directors that report trouble, by name. */
-  readonly troubled: readonly string[];
-  /** It may be incomplete, because a director lists at most 200. */
+  /** The names of the directors that report a failure. */
+  readonly failingOn: readonly string[];
+  /** The failed checks. The list may be incomplete, because a director reports at most 200. */
   readonly checks: readonly (FailedCheck & { readonly director: string })[];
 }
 
@@ -40,22 +43,23 @@ export class FleetHealth {
 
   constructor(directors: readonly LiveDirector[]) {
     const serving = directors.filter(
-      ({ isServing, isInMaintenance, through }) => isServing && !isInMaintenance && through !== undefined,
+      ({ isServing, isInMaintenance, programmedThrough }) =>
+        isServing && !isInMaintenance && programmedThrough !== undefined,
     );
     this.directors = serving.length;
     for (const object of new Set(serving.flatMap(({ problems }) => [...(problems?.keys() ?? [])])))
       if (object.startsWith('RealServer '))
         this.problems.set(nameOf(object), reportedProblems(serving, object));
-    for (const { name, troubledRealServers, failedChecks } of serving) {
+    for (const { name, failingAddressCounts, failedChecks } of serving) {
       const checks = Map.groupBy(
-        [...(failedChecks?.values() ?? [])].flat().map((one) => ({ ...one, director: name })),
+        [...(failedChecks?.values() ?? [])].flat().map((check) => ({ ...check, director: name })),
         ({ owner }) => owner,
       );
-      for (const [key, failing] of troubledRealServers) {
+      for (const [key, failing] of failingAddressCounts) {
         const known = this.#realServers.get(key);
         this.#realServers.set(key, {
           failing: Math.max(failing, known?.failing ?? 0),
-          troubled: [...(known?.troubled ?? []), name],
+          failingOn: [...(known?.failingOn ?? []), name],
           checks: [...(known?.checks ?? []), ...(checks.get(key) ?? [])],
         });
       }
@@ -70,7 +74,7 @@ export class FleetHealth {
   isDown(key: ObjectKey, server: string): boolean {
     const failed = this.#realServers
       .get(key)
-      ?.checks.filter((one) => one.server === server && !one.isIgnored);
+      ?.checks.filter((check) => check.server === server && !check.isIgnored);
     return failed !== undefined && new Set(failed.map(({ director }) => director)).size === this.directors;
   }
 
@@ -80,19 +84,22 @@ export class FleetHealth {
   }
 }
 
-/** The worst of these directors counts, because its clients are affected whatever the others do. */
+/**
+ * Combines the directors' health reports for one VirtualService. The worst director counts, because its clients are
+ * affected whatever the others do.
+ */
 export function findServiceHealth(
   directors: readonly LiveDirector[],
   key: ObjectKey,
 ): ServiceHealth | undefined {
-  const reports = directors.flatMap(({ troubledServices }) => troubledServices.get(key) ?? []);
+  const reports = directors.flatMap(({ degradedServices }) => degradedServices.get(key) ?? []);
   if (reports.length === 0) return undefined;
-  const worst = reports.reduce(worstOf);
+  const worst = reports.reduce(worseServiceState);
   return {
     failing: Math.max(...reports.map(({ total, up }) => total - up)),
     worst,
     directors: directors
-      .filter((one) => one.troubledServices.get(key)?.reason === worst.reason)
+      .filter((director) => director.degradedServices.get(key)?.reason === worst.reason)
       .map(({ name }) => name),
     reasons: directors
       .flatMap(({ failedChecks }) => failedChecks?.get(key) ?? [])
@@ -104,14 +111,14 @@ export function findServiceHealth(
 export function describeServiceHealth({ worst, directors, reasons = [] }: ServiceHealth): string {
   const { up, total, service, reason, cause } = worst;
   const example = cause === undefined ? '' : ` ${cause}.`;
-  return `${up} of ${total} real servers of ${service} are up on ${describeDirectors(directors)}; ${sequelOf(reason)}.${example}${describeProbes(reasons)}`;
+  return `${up} of ${total} real servers of ${service} are up on ${describeDirectors(directors)}; ${describeConsequence(reason)}.${example}${describeProbes(reasons)}`;
 }
 
 export function describeProbes(reasons: readonly string[]): string {
   return reasons.length === 0 ? '' : ` Probes report ${[...new Set(reasons)].toSorted().join(', ')}.`;
 }
 
-function sequelOf(reason: string): string {
+function describeConsequence(reason: string): string {
   switch (reason) {
     case 'HealthIgnored':
       return 'that is below panicThresholdPercent, so all of them get connections';

@@ -20,7 +20,7 @@ function severityOf({ reason }: DirectorFailingService): number {
 }
 
 /** The worst of several states of one VirtualService on one director. */
-export function worstOf(
+export function worseServiceState(
   a: DirectorFailingService | undefined,
   b: DirectorFailingService,
 ): DirectorFailingService {
@@ -35,7 +35,7 @@ export interface FailedCheck {
   readonly server: string;
   readonly reason: Reason;
   readonly cause: string | undefined;
-  /** It gets clients all the same, because too few servers are up. */
+  /** Whether the server gets clients despite the failure, because too few servers are up. */
   readonly isIgnored: boolean;
 }
 
@@ -46,41 +46,50 @@ export interface LiveDirector {
   readonly isServing: boolean;
   /** It is in maintenance and takes no new clients. It is not waited for, and its health reports are ignored. */
   readonly isInMaintenance: boolean;
-  /** Its release skips VirtualServices with networks, and still reports their versions as programmed. */
+  /**
+   * Set for a director of an old release, which skips VirtualServices for whole networks but still reports their
+   * versions as programmed.
+   */
   readonly ignoresNetworks?: true;
   /** Resource versions up to which its kernel matches the objects; undefined: it has not reported yet. */
-  readonly through: Readonly<Partial<Record<ProgrammedKind, string | undefined>>> | undefined;
+  readonly programmedThrough: Readonly<Partial<Record<ProgrammedKind, string | undefined>>> | undefined;
   /** Virtual addresses that it still holds although no VirtualService claims them. */
   readonly releasing: ReadonlySet<string>;
   /** Whether `releasing` is truncated, because the status cannot list all addresses. */
-  readonly isReleasingCut: boolean;
+  readonly isReleasingTruncated: boolean;
   /** Addresses that other hosts of its network have. */
   readonly addressesInUse: DirectorStatus['addressesInUse'];
   /** The number of VIPs that it holds, claimed or not, or undefined if unknown. */
   readonly boundVips: number | undefined;
-  /** VirtualServices with failing servers there, by `namespace/name`, each with the worst state of its services. */
-  readonly troubledServices: ReadonlyMap<string, DirectorFailingService>;
-  /** VirtualServices with failing clients there, by `namespace/name`. @default none */
+  /**
+   * The VirtualServices with failing servers on this director, by `namespace/name`, each with the worst state of its
+   * IPVS services.
+   */
+  readonly degradedServices: ReadonlyMap<string, DirectorFailingService>;
+  /** The VirtualServices whose clients fail on this director, by `namespace/name`. @default none */
   readonly unservedServices?: ReadonlyMap<string, DirectorUnservedService> | undefined;
-  /** Number of addresses that fail there, by RealServer (`namespace/name`). */
-  readonly troubledRealServers: ReadonlyMap<string, number>;
+  /** The number of addresses that fail their checks on this director, by RealServer (`namespace/name`). */
+  readonly failingAddressCounts: ReadonlyMap<string, number>;
   /** By `namespace/name` of the VirtualService. @default none */
   readonly failedChecks?: ReadonlyMap<string, readonly FailedCheck[]> | undefined;
   /** The routed pools for which it has no BGP session. @default none */
   readonly unannouncedPools?: readonly UnannouncedPool[] | undefined;
-  /** Objects that it does not serve, or only in part, by `formatObjectRef`. */
+  /** The objects that it rejects, wholly or in part, by `formatObjectRef`. */
   readonly refused: ReadonlyMap<string, DirectorRejection>;
-  /** All its errors and warnings about each object, likewise. @default none */
+  /** All its errors and warnings about each object, by `formatObjectRef`. @default none */
   readonly problems?: ReadonlyMap<string, readonly Problem[]> | undefined;
   /** The status of its condition Owner, if it shares VIPs by VRRP. */
   readonly owner?: Condition['status'] | undefined;
-  /** The exceptions to `defaultAddressRole`, by VIP. @default none */
+  /** Its role for each VIP for which that differs from the default role (`defaultAddressRole`). @default none */
   readonly roles?: ReadonlyMap<string, AddressRole> | undefined;
   /** What affects all its services. @default none */
   readonly faults?: readonly DirectorFault[] | undefined;
 }
 
-/** `Stuck` means that it cannot apply changes, so that its versions do not advance. */
+/**
+ * `Stuck`: the director cannot apply changes, so its programmed versions do not advance. `NoElection`: it cannot take
+ * part in the VRRP election.
+ */
 export type DirectorFault = 'Stuck' | 'NoElection' | 'ConntrackFull';
 
 export type ProgrammedKind = 'virtualServices' | 'realServers' | 'realServerSlices' | 'addressPools';
@@ -108,7 +117,7 @@ export function possibleHolders(
   nodes: Nodes,
 ): readonly LiveDirector[] {
   return listDirectors(directors, nodes).filter(
-    ({ isNodeReady, through }) => isNodeReady || through !== undefined,
+    ({ isNodeReady, programmedThrough }) => isNodeReady || programmedThrough !== undefined,
   );
 }
 
@@ -138,7 +147,7 @@ export const statusOfDirector = memoize((director: DirectorResource): DirectorSt
 
 type ReadDirector = Omit<LiveDirector, 'isServing'> & { readonly isRetired: boolean };
 
-/** Unchanged reports keep their identity. */
+/** Converts the status of a Director. It is memoised, so that unchanged reports keep their identity. */
 const readDirector = memoize((director: DirectorResource): ReadDirector => {
   const {
     programmedThrough,
@@ -160,16 +169,16 @@ const readDirector = memoize((director: DirectorResource): ReadDirector => {
     isRetired: conditions.some(({ type, reason }) => type === 'Ready' && reason === 'Retired'),
     // The status counts and not the spec: clients use the director until it reports its maintenance.
     isInMaintenance: maintenance !== undefined,
-    through: programmedThrough?.virtualServices === undefined ? undefined : programmedThrough,
+    programmedThrough: programmedThrough?.virtualServices === undefined ? undefined : programmedThrough,
     ...(/^0\.[1-3]\./.test(version) && { ignoresNetworks: true }),
     releasing: new Set<string>(releasing),
     addressesInUse,
-    isReleasingCut: (counts?.releasing ?? 0) > releasing.length,
+    isReleasingTruncated: (counts?.releasing ?? 0) > releasing.length,
     boundVips: counts && counts.vips + counts.releasing,
     ...readHealth(health),
     ...(health.failing.length > 0 && { failedChecks: readFailedChecks(health) }),
     ...(unservedServices.length > 0 && {
-      unservedServices: new Map(unservedServices.map((one) => [nameOf(one.object), one])),
+      unservedServices: new Map(unservedServices.map((service) => [nameOf(service.object), service])),
     }),
     ...(bgp && { unannouncedPools: bgp.unannouncedPools }),
     refused: new Map(refused.toReversed().map((rejection) => [rejection.object, rejection])),
@@ -180,6 +189,7 @@ const readDirector = memoize((director: DirectorResource): ReadDirector => {
   };
 });
 
+/** `PassFailed` is the reason of a director whose last reconcile has failed. */
 function readFault({ type, status, reason }: Condition): readonly DirectorFault[] {
   if (status !== 'False') return [];
   if (type === 'PacketRulesApplied' || reason === 'PassFailed') return ['Stuck'];
@@ -189,12 +199,12 @@ function readFault({ type, status, reason }: Condition): readonly DirectorFault[
 /** Returns what directors report about an object, and each problem once, with the names of those that report it. */
 export function reportedProblems(directors: readonly LiveDirector[], object: string): readonly Problem[] {
   const all = directors.flatMap(
-    ({ name, problems }) => problems?.get(object)?.map((one) => ({ ...one, name })) ?? [],
+    ({ name, problems }) => problems?.get(object)?.map((problem) => ({ ...problem, name })) ?? [],
   );
-  return [...Map.groupBy(all, ({ message }) => message).values()].flatMap((alike) =>
-    alike.slice(0, 1).map(({ reason, message }) => ({
+  return [...Map.groupBy(all, ({ message }) => message).values()].flatMap((sameProblems) =>
+    sameProblems.slice(0, 1).map(({ reason, message }) => ({
       reason,
-      message: `On ${describeDirectors([...new Set(alike.map(({ name }) => name))])}: ${message}`,
+      message: `On ${describeDirectors([...new Set(sameProblems.map(({ name }) => name))])}: ${message}`,
     })),
   );
 }
@@ -204,16 +214,16 @@ function readHealth({
   failingRealServers,
 }: Pick<DirectorStatus, 'failingServices' | 'failingRealServers'>): Pick<
   LiveDirector,
-  'troubledServices' | 'troubledRealServers'
+  'degradedServices' | 'failingAddressCounts'
 > {
   const services = new Map<string, DirectorFailingService>();
-  for (const troubled of failingServices) {
-    const key = nameOf(troubled.object);
-    services.set(key, worstOf(services.get(key), troubled));
+  for (const service of failingServices) {
+    const key = nameOf(service.object);
+    services.set(key, worseServiceState(services.get(key), service));
   }
   return {
-    troubledServices: services,
-    troubledRealServers: new Map(failingRealServers.map(({ object, failing }) => [nameOf(object), failing])),
+    degradedServices: services,
+    failingAddressCounts: new Map(failingRealServers.map(({ object, failing }) => [nameOf(object), failing])),
   };
 }
 
@@ -227,11 +237,11 @@ function readFailedChecks({
   );
   const checks = new Map<string, readonly FailedCheck[]>();
   for (const { object, service, reason } of failingServices) {
-    const failed = (byService.get(service) ?? []).map((one) => ({
-      owner: nameOf(one.object),
-      server: one.realServer,
-      reason: one.reason,
-      cause: one.reason === 'NotAskedYet' ? 'no probe has completed yet' : one.cause,
+    const failed = (byService.get(service) ?? []).map((failure) => ({
+      owner: nameOf(failure.object),
+      server: failure.realServer,
+      reason: failure.reason,
+      cause: failure.reason === 'NotAskedYet' ? 'no probe has completed yet' : failure.cause,
       isIgnored: reason === 'HealthIgnored',
     }));
     checks.set(nameOf(object), [...(checks.get(nameOf(object)) ?? []), ...failed]);
@@ -245,8 +255,12 @@ export function nameOf(object: string): string {
 }
 
 /** Whether a director's kernel matches all objects of a kind up to that version. */
-export function hasProgrammed({ through }: LiveDirector, kind: ProgrammedKind, version: string): boolean {
-  const reached = through?.[kind];
+export function hasProgrammed(
+  { programmedThrough }: LiveDirector,
+  kind: ProgrammedKind,
+  version: string,
+): boolean {
+  const reached = programmedThrough?.[kind];
   return reached !== undefined && compareVersions(reached, version) >= 0;
 }
 

@@ -12,8 +12,9 @@ export interface Programming {
   readonly programmed: number;
   /** Directors in maintenance that would serve it otherwise, by name. `directors` does not count them. */
   readonly inMaintenance: readonly string[];
+  /** The overall state, from which the condition `Programmed` is derived. */
   readonly verdict: ProgrammingState;
-  /** The directors that do not work, whether they stand in the way or not. @default none */
+  /** The directors that do not work, whether or not they keep the service from counting as programmed. @default none */
   readonly absent?: readonly AbsentDirector[];
   /** The directors that lack its current version because they cannot apply changes. @default none */
   readonly stuck?: readonly string[];
@@ -38,7 +39,7 @@ export type ProgrammingState =
 /** Versions of the objects of a service that the kernels must contain. */
 export type NeededVersions = Readonly<Partial<Record<ProgrammedKind, string>>>;
 
-export interface ProgrammingQuestion {
+export interface ProgrammingQuery {
   /** `formatObjectRef` of the VirtualService. */
   readonly object: string;
   /** Undefined until the assignment is written. */
@@ -68,8 +69,8 @@ export class DirectorFleet {
   readonly #rejecting: ReadonlySet<string>;
   /** The pools that no director announces. One director with a BGP session is enough. */
   readonly #unannounced: NonNullable<LiveDirector['unannouncedPools']>;
-  /** The lowest version among the directors. */
-  readonly #floors: Readonly<Record<ProgrammedKind, string | undefined>>;
+  /** The lowest programmed resource version among the directors, by kind. */
+  readonly #minVersions: Readonly<Record<ProgrammedKind, string | undefined>>;
   readonly #nodes: readonly string[] | undefined;
 
   /** @param nodes the only nodes that can serve, if not all can */
@@ -83,18 +84,18 @@ export class DirectorFleet {
     const serving = workingDirectors(directors, absent).filter(({ isServing }) => isServing);
     this.#directors = serving.filter(({ isInMaintenance }) => !isInMaintenance);
     this.#inMaintenance = serving.flatMap(({ name, isInMaintenance }) => (isInMaintenance ? [name] : []));
-    this.#reported = this.#directors.filter(({ through }) => through !== undefined);
+    this.#reported = this.#directors.filter(({ programmedThrough }) => programmedThrough !== undefined);
     this.#rejecting = new Set(this.#directors.flatMap(({ refused }) => [...refused.keys()]));
     this.#unannounced = (this.#reported[0]?.unannouncedPools ?? []).filter(({ name, family }) =>
       this.#reported.every(({ unannouncedPools = [] }) =>
         unannouncedPools.some((pool) => pool.name === name && pool.family === family),
       ),
     );
-    this.#floors = {
-      virtualServices: floorOf(this.#reported, 'virtualServices'),
-      realServers: floorOf(this.#reported, 'realServers'),
-      realServerSlices: floorOf(this.#reported, 'realServerSlices'),
-      addressPools: floorOf(this.#reported, 'addressPools'),
+    this.#minVersions = {
+      virtualServices: minVersionOf(this.#reported, 'virtualServices'),
+      realServers: minVersionOf(this.#reported, 'realServers'),
+      realServerSlices: minVersionOf(this.#reported, 'realServerSlices'),
+      addressPools: minVersionOf(this.#reported, 'addressPools'),
     };
   }
 
@@ -103,33 +104,31 @@ export class DirectorFleet {
     return this.#reported;
   }
 
-  ask(question: ProgrammingQuestion): Programming {
-    const { paths = unknownPaths, addresses = [] } = question;
-    const answer = { ...this.#askServing(question), inMaintenance: this.#inMaintenance };
-    const unreachable = findUnannouncedVip(this.#unannounced, addresses) ?? this.#findUnelected(paths);
-    const isLeftToOthers = this.#reported.length === 0 || paths.isForbidden === true;
-    const isDrained = isLeftToOthers && this.#reported.length > 0 && this.#inMaintenance.length > 0;
-    const own = isDrained ? this.#describeAbsence() : answer.verdict;
-    const verdict: ProgrammingState =
-      unreachable === undefined || own.kind === 'refused'
-        ? own
+  programmingOf(query: ProgrammingQuery): Programming {
+    const { paths = unknownPaths, addresses = [] } = query;
+    const progress = { ...this.#progressOfServing(query), inMaintenance: this.#inMaintenance };
+    const unreachable = findUnannouncedVip(this.#unannounced, addresses) ?? this.#findElectionFailure(paths);
+    const needsUnavailableDirector = this.#reported.length === 0 || paths.isForbidden === true;
+    const isDrained = needsUnavailableDirector && this.#reported.length > 0 && this.#inMaintenance.length > 0;
+    const servingState = isDrained ? this.#stateWithoutDirectors() : progress.verdict;
+    const state: ProgrammingState =
+      unreachable === undefined || servingState.kind === 'refused'
+        ? servingState
         : { kind: 'refused', director: this.#reported[0]?.name ?? '', ...unreachable };
     const absent = this.#absent;
-    if (absent.length === 0) return { ...answer, verdict };
-    const areNeeded = isLeftToOthers && verdict.kind !== 'inMaintenance';
-    const blocking = absent.filter((one) => areNeeded || mayGetClients(one, paths));
+    if (absent.length === 0) return { ...progress, verdict: state };
+    const areNeeded = needsUnavailableDirector && state.kind !== 'inMaintenance';
+    const blocking = absent.filter((director) => areNeeded || mayGetClients(director, paths));
     return {
-      ...answer,
+      ...progress,
       absent,
-      directors: answer.directors + absent.length,
+      directors: progress.directors + absent.length,
       verdict:
-        blocking.length === 0 || verdict.kind === 'refused'
-          ? verdict
-          : { kind: 'absent', directors: blocking },
+        blocking.length === 0 || state.kind === 'refused' ? state : { kind: 'absent', directors: blocking },
     };
   }
 
-  #findUnelected({ isOrphaned }: ClientPaths): Problem | undefined {
+  #findElectionFailure({ isOrphaned }: ClientPaths): Problem | undefined {
     const isBroken = ({ faults }: LiveDirector): boolean => faults?.includes('NoElection') === true;
     if (!isOrphaned || this.#reported.length === 0 || !this.#reported.every(isBroken)) return undefined;
     return {
@@ -138,61 +137,69 @@ export class DirectorFleet {
     };
   }
 
-  #askServing({
+  #progressOfServing({
     object,
     needed,
     wasProgrammed,
     hasNetworks,
     paths = unknownPaths,
-  }: ProgrammingQuestion): Answer {
+  }: ProgrammingQuery): ProgrammingProgress {
     const hasAllReported = this.#reported.length === this.#directors.length;
-    const asked = wasProgrammed || hasAllReported ? this.#reported : this.#directors;
-    if (asked.length === 0) {
+    const counted = wasProgrammed || hasAllReported ? this.#reported : this.#directors;
+    if (counted.length === 0) {
       return this.#directors.length === 0
-        ? { directors: 0, programmed: 0, verdict: this.#describeAbsence() }
+        ? { directors: 0, programmed: 0, verdict: this.#stateWithoutDirectors() }
         : { directors: 0, programmed: 0, verdict: pending(this.#directors) };
     }
-    if (needed === undefined) return { directors: asked.length, programmed: 0, verdict: pending(asked) };
+    if (needed === undefined) return { directors: counted.length, programmed: 0, verdict: pending(counted) };
     if (hasNetworks === true)
-      return askEach(
-        asked.map((one) => (one.ignoresNetworks ? { ...one, through: undefined } : one)),
+      return checkEachDirector(
+        counted.map((director) =>
+          director.ignoresNetworks ? { ...director, programmedThrough: undefined } : director,
+        ),
         object,
         needed,
         paths,
       );
-    if (asked === this.#reported && !this.#rejecting.has(object) && this.#isBelowFloor(needed))
-      return { directors: asked.length, programmed: asked.length, verdict: programmed };
-    return askEach(asked, object, needed, paths);
+    if (counted === this.#reported && !this.#rejecting.has(object) && this.#isReachedByAll(needed))
+      return { directors: counted.length, programmed: counted.length, verdict: programmed };
+    return checkEachDirector(counted, object, needed, paths);
   }
 
-  #describeAbsence(): ProgrammingState {
+  #stateWithoutDirectors(): ProgrammingState {
     return this.#inMaintenance.length === 0
       ? { kind: 'noDirectors', ...(this.#nodes && { nodes: this.#nodes }) }
       : { kind: 'inMaintenance', directors: this.#inMaintenance };
   }
 
-  #isBelowFloor(needed: NeededVersions): boolean {
+  #isReachedByAll(needed: NeededVersions): boolean {
     return entriesOf(needed).every(([kind, version]) => {
-      const floor = this.#floors[kind];
-      return floor !== undefined && compareVersions(version, floor) <= 0;
+      const minVersion = this.#minVersions[kind];
+      return minVersion !== undefined && compareVersions(version, minVersion) <= 0;
     });
   }
 }
 
-/** Returns the fleet for the addresses of these nodes. Their directors serve those during maintenance too. */
+/**
+ * Returns the directors that serve the addresses of these nodes. A director serves its node's address during
+ * maintenance too.
+ */
 export function fleetOfNodes(
   nodes: readonly string[],
   all: readonly LiveDirector[],
   absent: readonly AbsentDirector[],
 ): DirectorFleet {
-  const directors = all.flatMap((one) =>
-    nodes.includes(one.name) ? { ...one, isInMaintenance: false } : [],
+  const directors = all.flatMap((director) =>
+    nodes.includes(director.name) ? { ...director, isInMaintenance: false } : [],
   );
   const missing = absent.filter(({ node }) => nodes.includes(node));
   return new DirectorFleet(directors, missing, [...new Set(nodes)]);
 }
 
-/** The kernel of an absent director goes stale, and keeps forwarding whatever reaches it. */
+/**
+ * Whether an absent director may still get clients. That matters because its kernel goes stale, and keeps forwarding
+ * whatever reaches it.
+ */
 function mayGetClients({ reason, isUnused }: AbsentDirector, { isHeld }: ClientPaths): boolean {
   return reason === 'Withdrawn' || !(isHeld || isUnused === true || reason === 'NodeNotReady');
 }
@@ -206,40 +213,50 @@ export function workingDirectors(
   return absent.length === 0 ? directors : directors.filter(({ name }) => !nodes.has(name));
 }
 
-type Answer = Omit<Programming, 'inMaintenance'>;
+type ProgrammingProgress = Omit<Programming, 'inMaintenance'>;
 
 const programmed: ProgrammingState = { kind: 'programmed' };
 
 const noLink = 'NoLink';
 
-function askEach(
-  asked: readonly LiveDirector[],
+function checkEachDirector(
+  directors: readonly LiveDirector[],
   object: string,
   needed: NeededVersions,
   { standbys }: ClientPaths,
-): Answer {
-  // Another director takes over from one without a link, by VRRP or BGP. Only a backup can see that a VIP is not held.
+): ProgrammingProgress {
+  // A rejection with `NoLink` does not block, because another director takes over by VRRP or BGP. The rejection of a
+  // standby blocks only with `AddressNotHeld`, because only a backup can see that no master holds a VIP.
   const isBlocking = ({ name, refused }: LiveDirector): boolean => {
     const { reason = noLink } = refused.get(object) ?? {};
     return standbys.has(name) ? reason === 'AddressNotHeld' : reason !== noLink;
   };
   const rejecting =
-    asked.find(isBlocking) ?? (asked.every(({ refused }) => refused.has(object)) ? asked[0] : undefined);
-  const behind = asked.filter(
+    directors.find(isBlocking) ??
+    (directors.every(({ refused }) => refused.has(object)) ? directors[0] : undefined);
+  const behind = directors.filter(
     (director) => !entriesOf(needed).every(([kind, version]) => hasProgrammed(director, kind, version)),
   );
   const stuck = behind.filter(({ faults }) => faults?.includes('Stuck')).map(({ name }) => name);
-  // A working backup follows within a second, and a user who has waited for Ready may rely on a failover.
+  // Standbys are waited for too, unless they are stuck. A working one follows within a second, and a user who has
+  // waited for Ready may rely on a failover.
   const awaited = behind.filter(({ name }) => !standbys.has(name) || !stuck.includes(name));
-  const done = asked.filter((director) => !director.refused.has(object) && !behind.includes(director)).length;
+  const done = directors.filter(
+    (director) => !director.refused.has(object) && !behind.includes(director),
+  ).length;
   const rejection = rejecting?.refused.get(object);
-  const verdict: ProgrammingState =
+  const state: ProgrammingState =
     rejecting !== undefined && rejection !== undefined
       ? { kind: 'refused', director: rejecting.name, reason: rejection.reason, message: rejection.message }
       : awaited.length > 0
         ? pending(awaited)
         : programmed;
-  return { directors: asked.length, programmed: done, verdict, ...(stuck.length > 0 && { stuck }) };
+  return {
+    directors: directors.length,
+    programmed: done,
+    verdict: state,
+    ...(stuck.length > 0 && { stuck }),
+  };
 }
 
 function pending(directors: readonly LiveDirector[]): ProgrammingState {
@@ -250,12 +267,12 @@ function entriesOf(needed: NeededVersions): [ProgrammedKind, string][] {
   return Object.entries(needed) as [ProgrammedKind, string][];
 }
 
-function floorOf(directors: readonly LiveDirector[], kind: ProgrammedKind): string | undefined {
-  let floor: string | undefined;
-  for (const { through } of directors) {
-    const reached = through?.[kind];
+function minVersionOf(directors: readonly LiveDirector[], kind: ProgrammedKind): string | undefined {
+  let minVersion: string | undefined;
+  for (const { programmedThrough } of directors) {
+    const reached = programmedThrough?.[kind];
     if (reached === undefined) return undefined;
-    if (floor === undefined || compareVersions(reached, floor) < 0) floor = reached;
+    if (minVersion === undefined || compareVersions(reached, minVersion) < 0) minVersion = reached;
   }
-  return floor;
+  return minVersion;
 }

@@ -4,7 +4,10 @@ import { findUnservedClients, type UnservedClients } from './fleet-clients.ts';
 import { describeServiceHealth, findServiceHealth, type ServiceHealth } from './fleet-health.ts';
 import { describeDirectors, reportedProblems, type LiveDirector } from './live-directors.ts';
 
-/** What directors report about one VirtualService. Backups can only add to `reported`. */
+/**
+ * What directors report about one VirtualService. Reports of standbys, which get none of its clients, appear only in
+ * `reported`.
+ */
 export interface ServiceReports {
   /** Undefined if no real server fails. */
   readonly health: ServiceHealth | undefined;
@@ -12,11 +15,17 @@ export interface ServiceReports {
   readonly unserved?: UnservedClients | undefined;
   /** The directors that get its clients, and whose kernel has no server for it. @default none */
   readonly withoutServers?: readonly string[] | undefined;
-  /** All other problems. It has `PortDown` only if each director that gets clients has a working port. @default none */
+  /**
+   * All other problems. `PortDown` (some ports of the service fail) is among them only if each director that gets
+   * clients still has a working port. @default none
+   */
   readonly reported?: readonly Problem[] | undefined;
 }
 
-/** @param directors those that work and are not in maintenance */
+/**
+ * Combines the directors' reports about one VirtualService.
+ * @param directors the directors that work and are not in maintenance
+ */
 export function sumUpReports(
   directors: readonly LiveDirector[],
   key: ObjectKey,
@@ -24,38 +33,42 @@ export function sumUpReports(
 ): ServiceReports {
   const object = `VirtualService ${key}`;
   const active = directors.filter(({ name }) => !standbys.has(name));
-  const says = ({ problems }: LiveDirector, reason: Problem['reason']): boolean =>
-    problems?.get(object)?.some((one) => one.reason === reason) === true;
-  const failed = active.filter((one) => hasFailedPort(one, key));
-  const isPartial = failed.length > 0 && failed.every((one) => says(one, 'PortDown'));
+  const reportsReason = ({ problems }: LiveDirector, reason: Problem['reason']): boolean =>
+    problems?.get(object)?.some((problem) => problem.reason === reason) === true;
+  const failed = active.filter((director) => hasFailedPort(director, key));
+  const isPartial = failed.length > 0 && failed.every((director) => reportsReason(director, 'PortDown'));
   const health = findServiceHealth(active, key);
-  const ofStandbys = findServiceHealth(
+  const standbyHealth = findServiceHealth(
     directors.filter(({ name }) => standbys.has(name)),
     key,
   );
-  const full = active.filter(({ faults }) => faults?.includes('ConntrackFull')).map(({ name }) => name);
+  const withFullConntrack = active
+    .filter(({ faults }) => faults?.includes('ConntrackFull'))
+    .map(({ name }) => name);
   const reported = reportedProblems(directors, object).filter(
     ({ reason }) => reason !== 'NoRealServers' && (isPartial || reason !== 'PortDown'),
   );
-  if (ofStandbys !== undefined && ofStandbys.failing > (health?.failing ?? 0))
+  if (standbyHealth !== undefined && standbyHealth.failing > (health?.failing ?? 0))
     reported.push({
-      reason: ofStandbys.worst.reason,
-      message: `${describeServiceHealth(ofStandbys)} Other directors announce the VIP.`,
+      reason: standbyHealth.worst.reason,
+      message: `${describeServiceHealth(standbyHealth)} Other directors announce the VIP.`,
     });
-  if (full.length > 0)
+  if (withFullConntrack.length > 0)
     reported.push({
       reason: 'ConntrackFull',
-      message: `The conntrack table of ${describeDirectors(full)} is full, so new connections are dropped.`,
+      message: `The conntrack table of ${describeDirectors(withFullConntrack)} is full, so new connections are dropped.`,
     });
   return {
     health,
     unserved: findUnservedClients(active, key),
-    withoutServers: active.filter((one) => says(one, 'NoRealServers')).map(({ name }) => name),
+    withoutServers: active
+      .filter((director) => reportsReason(director, 'NoRealServers'))
+      .map(({ name }) => name),
     reported,
   };
 }
 
-function hasFailedPort({ troubledServices, unservedServices }: LiveDirector, key: ObjectKey): boolean {
-  const { reason = 'Degraded' } = troubledServices.get(key) ?? {};
+function hasFailedPort({ degradedServices, unservedServices }: LiveDirector, key: ObjectKey): boolean {
+  const { reason = 'Degraded' } = degradedServices.get(key) ?? {};
   return lookUpReason(reason).severity === 'error' || unservedServices?.get(key)?.outage === true;
 }

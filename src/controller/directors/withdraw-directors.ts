@@ -65,7 +65,7 @@ export async function withdrawDirectors(options: WithdrawOptions): Promise<boole
     );
     return true;
   }
-  const { generation } = (isWithdrawn(found) ? found : await change(options, found)).metadata;
+  const { generation } = (isWithdrawn(found) ? found : await patchForCleanup(options, found)).metadata;
   let last = '';
   const reportNew = (line: string): void => {
     if (line !== last) report(line);
@@ -92,8 +92,8 @@ export async function withdrawDirectors(options: WithdrawOptions): Promise<boole
 }
 
 /**
- * How long to wait for statuses. The controller needs a second for many objects and is deleted next, but may not be
- * running at all.
+ * How long to wait for the controller to update the statuses. It needs only a second even for many objects, and the
+ * uninstall deletes it next. The wait is limited, because the controller may not be running at all.
  */
 const statusesMs = 30_000;
 
@@ -116,7 +116,8 @@ async function awaitStatuses({
       const services = await client.listPage(serviceType, loadBalancerServices, {});
       const published = (services.items as readonly KubeObject[])
         .map(parseService)
-        // The address of MetalLB stays. Without a class, the objects are deleted instead.
+        // A Service that came from MetalLB keeps its address in its status, so it is not waited for. If it has no
+        // class, its generated objects are deleted instead, which is waited for.
         .filter(({ hints, loadBalancerClass }) => !hints.isFromMetalLB || loadBalancerClass === undefined)
         .filter(({ uid, ingress }) => ingress.length > 0 && owners.has(uid));
       const ready = objects.filter(isReady).length + published.length;
@@ -144,7 +145,7 @@ function isReady(object: unknown): boolean {
   });
 }
 
-function change({ connection, namespace, daemonSet: name }: WithdrawOptions, found: KubeObject) {
+function patchForCleanup({ connection, namespace, daemonSet: name }: WithdrawOptions, found: KubeObject) {
   return connection.client.mergePatch(daemonSetType, { namespace, name }, withdrawalPatch(found), {
     fieldManager: 'lvs-operator-withdraw',
   });
@@ -189,8 +190,8 @@ export function withdrawalPatch(daemonSet: KubeObject): Fields {
     .find((container) => argsOf(container)[0] === 'director');
   if (director === undefined) {
     const { namespace = '', name } = daemonSet.metadata;
-    const what = `No container of DaemonSet ${namespace}/${name} runs a director.`;
-    throw new LvsError('LVS_KUBE_REFUSED', what, { subject: objectKey({ namespace, name }) });
+    const message = `No container of DaemonSet ${namespace}/${name} runs a director.`;
+    throw new LvsError('LVS_KUBE_REFUSED', message, { subject: objectKey({ namespace, name }) });
   }
   const { startupProbe: _a, livenessProbe: _b, readinessProbe: _c, ports: _d, ...kept } = director;
   const folders = argsOf(director).filter((arg) => /^--(?:state-dir|config)=/.test(arg));

@@ -4,8 +4,8 @@ import type { JoinablePort, SlicePort } from './join-slice-ports.ts';
 
 export interface FoundPorts {
   readonly ports: readonly SlicePort[];
-  /** A phrase for the ports that the server lacks. */
-  readonly lack: string | undefined;
+  /** A phrase for messages that names the ports that the server lacks. Undefined if it has all. */
+  readonly missingPortsText: string | undefined;
 }
 
 /**
@@ -23,17 +23,20 @@ export function findContainerPorts(
     const isOnlyPair = virtualPort === undefined && wanted.length === 1 && virtualPorts.length <= 1;
     const served = isOnlyPair ? virtualPorts[0]?.name : (virtualPort ?? name);
     // `plan` reports a virtual port that does not exist.
-    const protocol = virtualPorts.find((one) => one.name === served)?.protocol;
+    const protocol = virtualPorts.find((port) => port.name === served)?.protocol;
     const found = pod.namedPorts?.find(
-      (one) => one.name === name && one.protocol === (protocol ?? one.protocol),
+      (port) => port.name === name && port.protocol === (protocol ?? port.protocol),
     );
     if (found === undefined) missing.push(protocol === undefined ? name : `${name}/${protocol}`);
     else ports.push({ ...(served !== undefined && { name: served }), port: found.port });
   }
-  return { ports, lack: describeLack(missing, pod) };
+  return { ports, missingPortsText: describeMissingPorts(missing, pod) };
 }
 
-export function describeLack(missing: readonly string[], pod: PodRecord | undefined): string | undefined {
+export function describeMissingPorts(
+  missing: readonly string[],
+  pod: PodRecord | undefined,
+): string | undefined {
   if (missing.length === 0) return undefined;
   const known = (pod?.namedPorts ?? [])
     .slice(0, 8)

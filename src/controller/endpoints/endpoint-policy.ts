@@ -8,8 +8,14 @@ import {
 } from '#plan';
 import type { JoinablePort, SlicePort } from './join-slice-ports.ts';
 
-/** Wraps a policy so that endpoints already in a slice stay there if the rejection has `exemptsServed`. */
-export function spareServed(policy: ServerPolicy, isInSlice: (address: IpAddress) => boolean): ServerPolicy {
+/**
+ * Wraps a policy so that some rejections apply only to new endpoints. If a rejection has this flag, an endpoint that is
+ * already in a slice stays there, and each director decides whether to keep serving it.
+ */
+export function exemptServedEndpoints(
+  policy: ServerPolicy,
+  isInSlice: (address: IpAddress) => boolean,
+): ServerPolicy {
   return {
     rejectionOf: (endpoint, pods) => {
       const rejection = policy.rejectionOf(endpoint, pods);
@@ -18,7 +24,10 @@ export function spareServed(policy: ServerPolicy, isInSlice: (address: IpAddress
   };
 }
 
-/** The policy of the newest decision. It stays the same object while its rules are the same. */
+/**
+ * Holds the rules for which addresses may be real servers, as of the newest decision. The policy stays the same object
+ * while its rules are the same.
+ */
 export class EndpointPolicies {
   readonly #caches = new Caches();
   #newest: { readonly input: ServerPolicyInput; readonly policy: ServerPolicy } | undefined;
@@ -48,7 +57,8 @@ export class EndpointPolicies {
 }
 
 /**
- * The ports that receive packets. If a port is the start of a virtual range, the range is as long as the virtual one.
+ * Returns the port ranges on which a server receives packets. If its virtual port is a range, the server's port starts
+ * a range of the same length.
  */
 export function portRanges(
   ports: readonly SlicePort[],
@@ -58,7 +68,7 @@ export function portRanges(
     return virtualPorts.map(({ port, endPort }) => ({ port, endPort: endPort ?? port }));
   }
   return ports.map(({ name, port }) => {
-    const virtual = virtualPorts.find((one) => one.name === name) ?? virtualPorts[0];
+    const virtual = virtualPorts.find((virtualPort) => virtualPort.name === name) ?? virtualPorts[0];
     return { port, endPort: port + ((virtual?.endPort ?? virtual?.port ?? 0) - (virtual?.port ?? 0)) };
   });
 }

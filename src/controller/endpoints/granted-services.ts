@@ -2,7 +2,10 @@ import type { RealServerResource } from '#api';
 import { objectKey, type ObjectKey } from '#base';
 import { gatewayType, isOwnerOfType } from '#cluster';
 
-/** Unknown: the routes of the Gateway that owns the RealServer have not been read yet. */
+/**
+ * Whether a RealServer may use a Service of another namespace. `unknown`: the routes of the Gateway that owns the
+ * RealServer have not been read yet.
+ */
 export type GrantState = 'granted' | 'refused' | 'unknown';
 
 /**
@@ -22,7 +25,10 @@ export class GrantedServices {
       if (before?.get(key) !== services.get(key)) for (const listener of this.#listeners) listener(key);
   }
 
-  /** Revokes all grants of a Gateway that is gone. It is remembered only while it owns one of these RealServers. */
+  /**
+   * Revokes all grants of a Gateway that is gone. Its empty entry stays while it still owns one of these RealServers,
+   * so that they count as rejected rather than unknown.
+   */
   remove(gateway: ObjectKey, realServers: Iterable<RealServerResource>): void {
     this.set(gateway, new Map());
     for (const realServer of realServers) if (gatewayOf(realServer) === gateway) return;

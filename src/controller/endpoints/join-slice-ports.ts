@@ -39,10 +39,11 @@ export function joinSlicePorts(
     return [{ ...name, port: found.port ?? virtual.port }];
   });
   if (joined.length > 0) return joined;
-  // `plan` decides which of several virtual ports a port without a name serves.
+  // A port without a name is passed on as it is, and `plan` decides which of several virtual ports it serves.
   const { port } =
     slice.ports.find(
-      ({ name, protocol }) => name === '' && virtualPorts.some((one) => one.protocol === protocol),
+      ({ name, protocol }) =>
+        name === '' && virtualPorts.some((virtualPort) => virtualPort.protocol === protocol),
     ) ?? {};
   return port === undefined || isGenerated(realServer) ? undefined : [{ port }];
 }

@@ -1,21 +1,21 @@
 import type { Endpoint, RealServerResource, VirtualServiceSpec } from '#api';
 import { formatTime, type Clock } from '#base';
 import { isGenerated, maxEditMs, stateOfPod } from '#plan';
-import type { EndpointWorld, Resolution } from './resolve-endpoints.ts';
+import type { EndpointLookup, Resolution } from './resolve-endpoints.ts';
 import { storedEntry, type SliceEntry, type StoredSlice } from './slice-writes.ts';
 import { effectivePorts } from './virtual-service-needs.ts';
 
 export interface LingerInput {
   readonly realServer: RealServerResource;
   readonly resolution: Resolution;
-  readonly world: Pick<EndpointWorld, 'virtualService' | 'podsWithAddress'>;
+  readonly lookup: Pick<EndpointLookup, 'virtualService' | 'podsWithAddress'>;
   readonly stored: readonly StoredSlice[];
 }
 
 /** The endpoints of one RealServer that stay in its slices for a moment, because their absence would mislead directors. */
 export class LingeringEndpoints {
   readonly #clock: Clock;
-  /** By address. Monotonic. */
+  /** Until when each lingering endpoint stays, by address, on the monotonic clock. */
   #untilMs: ReadonlyMap<string, number> = new Map();
 
   constructor(clock: Clock) {
@@ -27,14 +27,17 @@ export class LingeringEndpoints {
     return this.#untilMs.size > 0;
   }
 
+  /** Returns the found endpoints, plus the stored ones that linger. Each lingers for at most `maxEditMs`. */
   add(found: readonly SliceEntry[], input: LingerInput): readonly SliceEntry[] {
     const nowMs = this.#clock.monotonicMs();
     const untilMs = new Map<string, number>();
-    const kept = [...listUnjoined(found, input), ...listEnded(found, input)].filter(({ address }) => {
-      const endMs = this.#untilMs.get(address) ?? nowMs + maxEditMs;
-      untilMs.set(address, endMs);
-      return nowMs < endMs;
-    });
+    const kept = [...listWithUnmatchedPorts(found, input), ...listWithEndedPod(found, input)].filter(
+      ({ address }) => {
+        const endMs = this.#untilMs.get(address) ?? nowMs + maxEditMs;
+        untilMs.set(address, endMs);
+        return nowMs < endMs;
+      },
+    );
     this.#untilMs = untilMs;
     if (kept.length === 0) return found;
     const addresses = new Set(kept.map(({ address }) => address));
@@ -42,18 +45,22 @@ export class LingeringEndpoints {
   }
 }
 
-/** The ports of a Service and a VirtualService cannot change in one write. Until both have, the stored ones stay. */
-function listUnjoined(
+/**
+ * Returns the stored endpoints that have lost ports because of a half-finished edit. The ports of a Service and a
+ * VirtualService cannot change in one write, so the stored ports stay until both have changed.
+ */
+function listWithUnmatchedPorts(
   found: readonly SliceEntry[],
-  { realServer, resolution, world, stored }: LingerInput,
+  { realServer, resolution, lookup, stored }: LingerInput,
 ): readonly SliceEntry[] {
   const { spec } = realServer;
   if (spec.serviceRef === undefined || spec.ports.length > 0) return [];
-  // A route's backend is edited in one write.
+  // The RealServer of a Gateway's route names its Service port itself, so it is edited in one write and nothing needs
+  // to linger.
   if (isGenerated(realServer) && spec.serviceRef.port !== undefined) return [];
-  const wanted = effectivePorts(world.virtualService, spec)?.length ?? 0;
-  const joined = new Map(found.map((one) => [one.address, one]));
-  const refused = new Set(
+  const wanted = effectivePorts(lookup.virtualService, spec)?.length ?? 0;
+  const joined = new Map(found.map((entry) => [entry.address, entry]));
+  const withoutPort = new Set(
     resolution.refused.flatMap(({ address, reason }) => (reason === 'PortNotFound' ? address : [])),
   );
   const lacksPort = ['ServicePortNotFound', 'VirtualPortNotFound', 'VirtualPortNotChosen'].includes(
@@ -69,16 +76,22 @@ function listUnjoined(
         const now = joined.get(endpoint.address);
         if (now !== undefined)
           return now.ports.length < Math.min(ports.length, wanted) ? storedEntry(ports, now.entry) : [];
-        return (lacksPort || refused.has(endpoint.address)) && !hasEnded(endpoint, world)
+        return (lacksPort || withoutPort.has(endpoint.address)) && !hasEnded(endpoint, lookup)
           ? storedEntry(ports, endpoint)
           : [];
       }),
   );
 }
 
-/** An absent endpoint may still work, and keeps its UDP flows while it drains. A past deadline says that its pod is gone. */
-function listEnded(found: readonly SliceEntry[], { world, stored }: LingerInput): readonly SliceEntry[] {
-  if (world.virtualService === undefined || !drainsFlows(world.virtualService.spec)) return [];
+/**
+ * Returns the stored endpoints whose pod is gone, with a drain deadline in the past. If they were simply removed,
+ * directors would assume that they may still work, and would leave their UDP flows with them for the drain.
+ */
+function listWithEndedPod(
+  found: readonly SliceEntry[],
+  { lookup, stored }: LingerInput,
+): readonly SliceEntry[] {
+  if (lookup.virtualService === undefined || !drainsFlows(lookup.virtualService.spec)) return [];
   const present = new Set(found.map(({ address }) => address));
   return stored.flatMap(
     ({
@@ -87,17 +100,17 @@ function listEnded(found: readonly SliceEntry[], { world, stored }: LingerInput)
       },
     }) =>
       endpoints
-        .filter((endpoint) => !present.has(endpoint.address) && hasEnded(endpoint, world))
+        .filter((endpoint) => !present.has(endpoint.address) && hasEnded(endpoint, lookup))
         .map(({ lastResort: _ready, notReady: _unready, backup: _backup, ...endpoint }) =>
           storedEntry(ports, { ...endpoint, phase: 'Draining', deadline: formatTime(0) }),
         ),
   );
 }
 
-function hasEnded({ address, podUID }: Endpoint, world: LingerInput['world']): boolean {
+function hasEnded({ address, podUID }: Endpoint, lookup: LingerInput['lookup']): boolean {
   return (
     podUID !== undefined &&
-    !world.podsWithAddress(address).some((pod) => pod.uid === podUID && stateOfPod(pod) !== undefined)
+    !lookup.podsWithAddress(address).some((pod) => pod.uid === podUID && stateOfPod(pod) !== undefined)
   );
 }
 

@@ -45,7 +45,7 @@ export interface PackingInput<E extends Packable> {
 }
 
 /** A slice during the packing. */
-interface Draft<E extends Packable> {
+interface PartialSlice<E extends Packable> {
   readonly name: string;
   readonly members: E[];
   /** Whether it already differs from the stored slice, so that another change costs no extra write. */
@@ -67,18 +67,18 @@ interface Draft<E extends Packable> {
 export function packSlices<E extends Packable>(input: PackingInput<E>): Packing<E> {
   const { stored, maxEndpoints } = input;
   const groups = groupByPorts(input.endpoints);
-  const homes = assignGroups(stored, groups);
+  const portsKeyBySlice = assignGroups(stored, groups);
   const names = new NameSource(input);
   const slices: PackedSlice<E>[] = [];
-  const emptied = stored.filter(({ name }) => !homes.has(name)).map(({ name }) => name);
-  let spareMerges = 1;
+  const emptied = stored.filter(({ name }) => !portsKeyBySlice.has(name)).map(({ name }) => name);
+  let extraMergesLeft = 1;
   for (const [portsKey, desired] of groups) {
-    const homesHere = stored.filter(({ name }) => homes.get(name) === portsKey);
-    const { drafts, unplaced, hasDuplicates } = keepPlaces(homesHere, desired, maxEndpoints);
-    if (hasDuplicates) spareMerges = 0;
-    const filled = fill(drafts, unplaced, { maxEndpoints, names });
-    spareMerges = merge(drafts, maxEndpoints / 2, spareMerges);
-    const order = [...filled, ...drafts.filter((draft) => !filled.includes(draft))];
+    const storedOfGroup = stored.filter(({ name }) => portsKeyBySlice.get(name) === portsKey);
+    const { partials, unplaced, hasDuplicates } = keepPlaces(storedOfGroup, desired, maxEndpoints);
+    if (hasDuplicates) extraMergesLeft = 0;
+    const filled = fill(partials, unplaced, { maxEndpoints, names });
+    extraMergesLeft = merge(partials, maxEndpoints / 2, extraMergesLeft);
+    const order = [...filled, ...partials.filter((partial) => !filled.includes(partial))];
     const position = new Map([...desired.values()].map((endpoint, index) => [endpoint, index]));
     for (const { name, members } of order) {
       const endpoints = members.toSorted((a, b) => (position.get(a) ?? 0) - (position.get(b) ?? 0));
@@ -107,22 +107,22 @@ function assignGroups<E extends Packable>(
   stored: readonly StoredMembers[],
   groups: ReadonlyMap<string, ReadonlyMap<string, E>>,
 ): Map<string, string> {
-  const homes = new Map<string, string>();
+  const portsKeyBySlice = new Map<string, string>();
   for (const { name, portsKey, addresses } of stored) {
     if (groups.has(portsKey)) {
-      homes.set(name, portsKey);
+      portsKeyBySlice.set(name, portsKey);
       continue;
     }
-    let most = 0;
+    let bestCount = 0;
     for (const [candidate, desired] of groups) {
       const count = addresses.reduce((sum, address) => sum + (desired.has(address) ? 1 : 0), 0);
-      if (count > most) {
-        most = count;
-        homes.set(name, candidate);
+      if (count > bestCount) {
+        bestCount = count;
+        portsKeyBySlice.set(name, candidate);
       }
     }
   }
-  return homes;
+  return portsKeyBySlice;
 }
 
 /** Leaves every endpoint in its slice. An endpoint in two slices stays in the fuller one. */
@@ -130,14 +130,18 @@ function keepPlaces<E extends Packable>(
   stored: readonly StoredMembers[],
   desired: ReadonlyMap<string, E>,
   maxEndpoints: number,
-): { readonly drafts: Draft<E>[]; readonly unplaced: readonly E[]; readonly hasDuplicates: boolean } {
+): {
+  readonly partials: PartialSlice<E>[];
+  readonly unplaced: readonly E[];
+  readonly hasDuplicates: boolean;
+} {
   const unplaced = new Map(desired);
   const counted = stored.map((slice) => ({
     slice,
     count: slice.addresses.reduce((sum, address) => sum + (desired.has(address) ? 1 : 0), 0),
   }));
   let hasDuplicates = false;
-  const drafts = counted
+  const partials = counted
     .toSorted((a, b) => b.count - a.count || compareText(a.slice.name, b.slice.name))
     .map(({ slice, count }) => {
       const members: E[] = [];
@@ -150,7 +154,7 @@ function keepPlaces<E extends Packable>(
       if (members.length < count) hasDuplicates = true;
       return { name: slice.name, members, isTouched: members.length < slice.addresses.length };
     });
-  return { drafts, unplaced: [...unplaced.values()], hasDuplicates };
+  return { partials, unplaced: [...unplaced.values()], hasDuplicates };
 }
 
 /**
@@ -158,30 +162,31 @@ function keepPlaces<E extends Packable>(
  * @returns the slices that got endpoints, in that order.
  */
 function fill<E extends Packable>(
-  drafts: Draft<E>[],
+  partials: PartialSlice<E>[],
   unplaced: readonly E[],
   { maxEndpoints, names }: { readonly maxEndpoints: number; readonly names: NameSource<E> },
-): Draft<E>[] {
-  const filled: Draft<E>[] = [];
+): PartialSlice<E>[] {
+  const filled: PartialSlice<E>[] = [];
   let next = 0;
-  const take = (draft: Draft<E>): void => {
-    const share = unplaced.slice(next, next + maxEndpoints - draft.members.length);
+  const take = (partial: PartialSlice<E>): void => {
+    const share = unplaced.slice(next, next + maxEndpoints - partial.members.length);
     next += share.length;
-    draft.members.push(...share);
-    draft.isTouched = true;
-    filled.push(draft);
+    partial.members.push(...share);
+    partial.isTouched = true;
+    filled.push(partial);
   };
-  const hasRoom = ({ members }: Draft<E>): boolean => members.length > 0 && members.length < maxEndpoints;
-  const candidates = drafts
+  const hasRoom = ({ members }: PartialSlice<E>): boolean =>
+    members.length > 0 && members.length < maxEndpoints;
+  const candidates = partials
     .filter(hasRoom)
     .toSorted((a, b) => Number(b.isTouched) - Number(a.isTouched) || b.members.length - a.members.length);
   // A slice that has just become empty is better than a new object, and worse than a slice that stays anyway.
-  candidates.push(...drafts.filter(({ members }) => members.length === 0));
-  for (const draft of candidates) if (next < unplaced.length) take(draft);
+  candidates.push(...partials.filter(({ members }) => members.length === 0));
+  for (const partial of candidates) if (next < unplaced.length) take(partial);
   while (next < unplaced.length) {
-    const draft: Draft<E> = { name: names.next(), members: [], isTouched: true };
-    drafts.push(draft);
-    take(draft);
+    const partial: PartialSlice<E> = { name: names.next(), members: [], isTouched: true };
+    partials.push(partial);
+    take(partial);
   }
   return filled;
 }
@@ -190,30 +195,34 @@ function fill<E extends Packable>(
  * Merges slices that are together at most half full, so that later endpoints find room. If both slices change anyway,
  * this costs no further write. Otherwise it costs one write and saves an object.
  *
- * @param spare how many merges may change a slice that would stay the same otherwise
- * @returns how many of these are left
+ * @param extraMerges how many merges may change a slice that would stay the same otherwise
+ * @returns how many of these extra merges are left
  */
-function merge<E extends Packable>(drafts: readonly Draft<E>[], most: number, spare: number): number {
-  let left = spare;
-  for (let pair = findPair(drafts, most, left > 0); pair !== undefined;) {
+function merge<E extends Packable>(
+  partials: readonly PartialSlice<E>[],
+  maxSize: number,
+  extraMerges: number,
+): number {
+  let left = extraMerges;
+  for (let pair = findPair(partials, maxSize, left > 0); pair !== undefined;) {
     const { from, onto } = pair;
     if (!from.isTouched || !onto.isTouched) left--;
     onto.members.push(...from.members);
     from.members.length = 0;
     from.isTouched = true;
     onto.isTouched = true;
-    pair = findPair(drafts, most, left > 0);
+    pair = findPair(partials, maxSize, left > 0);
   }
   return left;
 }
 
 /** The smallest slice that can be removed, and the fullest one with room for its endpoints. */
 function findPair<E extends Packable>(
-  drafts: readonly Draft<E>[],
-  most: number,
-  hasSpare: boolean,
-): { readonly from: Draft<E>; readonly onto: Draft<E> } | undefined {
-  const candidates = drafts
+  partials: readonly PartialSlice<E>[],
+  maxSize: number,
+  hasExtraMerge: boolean,
+): { readonly from: PartialSlice<E>; readonly onto: PartialSlice<E> } | undefined {
+  const candidates = partials
     .filter(({ members }) => members.length > 0)
     .toSorted((a, b) => a.members.length - b.members.length || compareText(a.name, b.name));
   for (const [index, from] of candidates.entries()) {
@@ -221,8 +230,8 @@ function findPair<E extends Packable>(
       .slice(index + 1)
       .findLast(
         (other) =>
-          from.members.length + other.members.length <= most &&
-          (hasSpare ? from.isTouched || other.isTouched : from.isTouched && other.isTouched),
+          from.members.length + other.members.length <= maxSize &&
+          (hasExtraMerge ? from.isTouched || other.isTouched : from.isTouched && other.isTouched),
       );
     if (onto !== undefined) return { from, onto };
   }

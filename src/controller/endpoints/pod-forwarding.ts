@@ -7,7 +7,7 @@ import {
 import type { Problem, IpAddress } from '#base';
 import type { PodRecord } from '#cluster';
 
-export interface ForwardingWorld {
+export interface ForwardingLookup {
   readonly virtualService: VirtualServiceResource | undefined;
   /** Whether a Service has this address, so that kube-proxy serves it on the nodes. */
   readonly isAcceptedByNodes: (ip: IpAddress) => boolean;
@@ -21,10 +21,13 @@ const nodesLackVip: Problem = {
     'LoadBalancer with externalTrafficPolicy: Local.',
 };
 
-/** DR and TUN deliver packets that are still addressed to the VIP. An ordinary pod drops them. */
+/**
+ * Warns if a pod cannot receive its service's packets. DR and TUN deliver packets that are still addressed to the VIP,
+ * and an ordinary pod drops them.
+ */
 export function warnOfPodForwarding(
   { spec }: RealServerResource,
-  { virtualService, isAcceptedByNodes }: ForwardingWorld,
+  { virtualService, isAcceptedByNodes }: ForwardingLookup,
   pod: PodRecord,
 ): Problem | undefined {
   const inherited = virtualService?.spec.forwarding;

@@ -3,20 +3,20 @@ import { isEqualJson, objectKey } from '#base';
 import { labelIndexValue, type EndpointSliceRecord, type NodeRecord, type PodRecord } from '#cluster';
 import { beforeAndAfterOf } from '#kube';
 import { anyPodOf, type EndpointStores } from '../stores/indexes.ts';
-import { asksTheSame, hasServers, isDown } from './virtual-service-needs.ts';
+import { needsSameEndpoints, hasServers, areAllServersDown } from './virtual-service-needs.ts';
 
 /**
  * Calls `enqueue` for every RealServer now, and later for each one that a change may affect. The indexes are read for
  * the object both before and after the change, because a pod that loses a label affects the RealServers that selected
  * it. `SliceView` reports changes to our own slices, because it knows our own writes.
  *
- * @param isEcho whether a change of a RealServer needs no reconcile
+ * @param isOwnStatusWrite whether a change of a RealServer needs no reconcile
  * @returns a function that unsubscribes
  */
 export function watchRealServerTriggers(
   stores: EndpointStores,
   enqueue: (key: string) => void,
-  isEcho: (before: RealServerResource, after: RealServerResource) => boolean = () => false,
+  isOwnStatusWrite: (before: RealServerResource, after: RealServerResource) => boolean = () => false,
 ): () => void {
   const { pods, endpointSlices, realServers, virtualServices, nodes, servicePorts } = stores;
   const enqueueAll = (keys: Iterable<string>): void => {
@@ -24,17 +24,17 @@ export function watchRealServerTriggers(
   };
   const subscriptions = [
     realServers.subscribe((change) => {
-      if (change.kind === 'changed' && isEcho(change.before, change.after)) return;
+      if (change.kind === 'changed' && isOwnStatusWrite(change.before, change.after)) return;
       if (change.kind !== 'listed') enqueue(change.key);
     }),
     virtualServices.subscribe((change) => {
       if (change.kind === 'listed') return;
       const isSame =
         change.kind === 'changed' &&
-        asksTheSame(change.before, change.after) &&
+        needsSameEndpoints(change.before, change.after) &&
         hasServers(change.before) === hasServers(change.after) &&
-        isDown(change.before) === isDown(change.after);
-      if (!isSame) enqueueAll(keysBehind(stores, change.key));
+        areAllServersDown(change.before) === areAllServersDown(change.after);
+      if (!isSame) enqueueAll(keysOfVirtualService(stores, change.key));
     }),
     pods.subscribe((change) => {
       if (change.kind === 'changed' && isEqualJson(change.before, change.after)) return;
@@ -52,9 +52,10 @@ export function watchRealServerTriggers(
       const [before, after] =
         change.kind === 'changed' ? [change.before, change.after] : [undefined, ...beforeAndAfterOf(change)];
       if (after === undefined) return;
-      const isAlike =
-        drainsAlike(before, after) && before?.annotationWarning?.message === after.annotationWarning?.message;
-      if (!isAlike) enqueueAll(keysOnNode(stores, after.name));
+      const isUnchanged =
+        hasSameDrainState(before, after) &&
+        before?.annotationWarning?.message === after.annotationWarning?.message;
+      if (!isUnchanged) enqueueAll(keysOnNode(stores, after.name));
     }),
   ];
   enqueueAll([...realServers.keys(), ...realServers.malformed.keys()]);
@@ -67,13 +68,13 @@ export function watchRealServerTriggers(
 export function keysOfPod(stores: EndpointStores, pod: PodRecord): ReadonlySet<string> {
   const { realServers, endpointSlices } = stores;
   const { namespace, name, labels, ips } = pod;
-  const pivots = [
+  const indexKeys = [
     ...Object.entries(labels).map(([key, value]) => labelIndexValue(namespace, key, value)),
     anyPodOf(namespace),
   ];
   const keys = new Set<string>();
-  for (const pivot of pivots) {
-    for (const { metadata, spec } of realServers.byIndex('selector', pivot)) {
+  for (const indexKey of indexKeys) {
+    for (const { metadata, spec } of realServers.byIndex('selector', indexKey)) {
       if (spec.podSelector !== undefined && matchesLabels(spec.podSelector, labels)) {
         keys.add(objectKey(metadata));
       }
@@ -90,8 +91,11 @@ export function keysOfPod(stores: EndpointStores, pod: PodRecord): ReadonlySet<s
   return keys;
 }
 
-/** A node that is new or gone is not drained. */
-function drainsAlike(before: NodeRecord | undefined, after: NodeRecord): boolean {
+/**
+ * Whether a node is drained and cordoned as before. `before` is undefined for a node that is new or gone, which is
+ * compared with an undrained one.
+ */
+function hasSameDrainState(before: NodeRecord | undefined, after: NodeRecord): boolean {
   const { isDraining = false, isUnschedulable = false } = before ?? {};
   return isDraining === after.isDraining && isUnschedulable === after.isUnschedulable;
 }
@@ -119,6 +123,6 @@ function keysOfService(
     .map(({ metadata }) => objectKey(metadata));
 }
 
-function keysBehind({ realServers }: EndpointStores, virtualServiceKey: string): readonly string[] {
+function keysOfVirtualService({ realServers }: EndpointStores, virtualServiceKey: string): readonly string[] {
   return realServers.byIndex('virtualService', virtualServiceKey).map(({ metadata }) => objectKey(metadata));
 }

@@ -27,7 +27,7 @@ import { findContainerPorts, type FoundPorts } from './container-ports.ts';
 import { portRanges } from './endpoint-policy.ts';
 import type { GrantState } from './granted-services.ts';
 import { joinSlicePorts, joinTargetPort, type SlicePort } from './join-slice-ports.ts';
-import { warnOfPodForwarding, type ForwardingWorld } from './pod-forwarding.ts';
+import { warnOfPodForwarding, type ForwardingLookup } from './pod-forwarding.ts';
 import { findServicePort } from './service-port.ts';
 import { effectivePorts, neededFamilies } from './virtual-service-needs.ts';
 import { completePorts, findTargetPorts, withTargetPorts, type TargetedPort } from './target-ports.ts';
@@ -48,6 +48,7 @@ export interface ResolvedEndpoint {
   readonly pod: { readonly name: string; readonly uid: string } | undefined;
   /** It drains and is still ready, so directors send it new connections while no other endpoint serves (KEP-1669). */
   readonly isLastResort: boolean;
+  /** Whether it is not ready, while nobody drains or deletes it. */
   readonly isOnlyUnready?: boolean;
   /** Why it does not serve. */
   readonly reason: string | undefined;
@@ -66,7 +67,7 @@ export interface RejectedEndpoint {
 export interface Resolution {
   /** Sorted, with one entry for each address and set of ports. */
   readonly endpoints: readonly ResolvedEndpoint[];
-  /** Sorted by address. */
+  /** The rejected endpoints, sorted by address. */
   readonly refused: readonly RejectedEndpoint[];
   /** Why there is no endpoint. With `hasNoPods`, the cause may be a workload that is scaled to zero. */
   readonly absence: (Problem & { readonly hasNoPods?: boolean }) | undefined;
@@ -75,7 +76,7 @@ export interface Resolution {
 }
 
 /** The parts of the stores that concern one RealServer. */
-export interface EndpointWorld extends ForwardingWorld {
+export interface EndpointLookup extends ForwardingLookup {
   podsSelectedBy(namespace: string, selector: LabelSelector): readonly PodRecord[];
   pod(namespace: string, name: string): PodRecord | undefined;
   podsWithAddress(ip: IpAddress): readonly PodRecord[];
@@ -91,7 +92,7 @@ export interface EndpointWorld extends ForwardingWorld {
 
 type Candidate = Omit<ResolvedEndpoint, 'portsKey'>;
 
-interface Gathering {
+interface PartialResolution {
   readonly candidates: Candidate[];
   readonly refused: RejectedEndpoint[];
   readonly warnings: (Problem | undefined)[];
@@ -99,22 +100,22 @@ interface Gathering {
 }
 
 /**
- * The endpoints of a RealServer, each with its state (`endpoint-state.ts` of `plan`). Directors decide whether a last
- * resort is needed, since only they know the other RealServers and their health.
+ * Finds the endpoints of a RealServer, each with its state (`endpoint-state.ts` of `plan`). Directors decide whether a
+ * terminating pod is needed as a last resort, since only they know the other RealServers and their health.
  *
- * An endpoint of a Service counts as a pod only if a pod of the same namespace has its address. All others are
- * static addresses. Both must pass the same rules as in the director.
+ * An endpoint of a Service counts as a pod only if a pod of the same namespace has its address. All others are static
+ * addresses. Both must pass the same rules as in the director.
  */
-export function resolveEndpoints(realServer: RealServerResource, world: EndpointWorld): Resolution {
-  const gathering: Gathering = { candidates: [], refused: [], warnings: [], absence: undefined };
+export function resolveEndpoints(realServer: RealServerResource, lookup: EndpointLookup): Resolution {
+  const partial: PartialResolution = { candidates: [], refused: [], warnings: [], absence: undefined };
   const { addresses, podSelector, serviceRef } = realServer.spec;
-  if (addresses !== undefined) gatherStatic(realServer, addresses, world, gathering);
-  else if (podSelector !== undefined) gatherPods(realServer, podSelector, world, gathering);
-  else if (serviceRef !== undefined) gatherService(realServer, serviceRef.name, world, gathering);
+  if (addresses !== undefined) gatherStatic(realServer, addresses, lookup, partial);
+  else if (podSelector !== undefined) gatherPods(realServer, podSelector, lookup, partial);
+  else if (serviceRef !== undefined) gatherService(realServer, serviceRef.name, lookup, partial);
 
   const endpoints = new Map<string, ResolvedEndpoint>();
   const keys = new Map<readonly SlicePort[], string>();
-  for (const candidate of gathering.candidates) {
+  for (const candidate of partial.candidates) {
     const portsKey = keys.get(candidate.ports) ?? formatPortsKey(candidate.ports);
     keys.set(candidate.ports, portsKey);
     const endpoint: ResolvedEndpoint = { ...candidate, portsKey };
@@ -124,22 +125,25 @@ export function resolveEndpoints(realServer: RealServerResource, world: Endpoint
   }
   return {
     endpoints: [...endpoints].toSorted(([a], [b]) => compareText(a, b)).map(([, endpoint]) => endpoint),
-    refused: gathering.refused.toSorted((a, b) => compareText(a.address, b.address)),
-    absence: endpoints.size === 0 ? gathering.absence : undefined,
+    refused: partial.refused.toSorted((a, b) => compareText(a.address, b.address)),
+    absence: endpoints.size === 0 ? partial.absence : undefined,
     warnings: oneForEachReason([
       warnOfEmptySelector(realServer.spec),
       ...warnOfAnnotations('RealServer', realServer.metadata),
-      ...gathering.warnings,
+      ...partial.warnings,
     ]),
   };
 }
 
-/** The choice does not depend on the order of the pods. */
+/**
+ * Keeps one warning for each reason. They are sorted first, so that the choice does not depend on the order of the
+ * pods.
+ */
 function oneForEachReason(warnings: readonly (Problem | undefined)[]): readonly Problem[] {
   const sorted = warnings
-    .filter((one) => one !== undefined)
+    .filter((warning) => warning !== undefined)
     .toSorted((a, b) => compareText(a.message, b.message));
-  return [...new Map(sorted.map((one) => [one.reason, one])).values()];
+  return [...new Map(sorted.map((warning) => [warning.reason, warning])).values()];
 }
 
 export function formatPortsKey(ports: readonly SlicePort[]): string {
@@ -147,12 +151,12 @@ export function formatPortsKey(ports: readonly SlicePort[]): string {
 }
 
 /** The virtual ports whose target ports apply: none if the RealServer names its own. */
-function defaultTargets({ spec }: RealServerResource, world: EndpointWorld): readonly TargetedPort[] {
+function defaultTargets({ spec }: RealServerResource, lookup: EndpointLookup): readonly TargetedPort[] {
   if (spec.ports.length > 0 || spec.serviceRef?.port !== undefined) return [];
   return withTargetPorts(
-    effectivePorts(world.virtualService, spec) ?? [],
-    world.virtualService?.spec.ports ?? [],
-    () => (spec.serviceRef === undefined && world.storedPorts?.()) || [],
+    effectivePorts(lookup.virtualService, spec) ?? [],
+    lookup.virtualService?.spec.ports ?? [],
+    () => (spec.serviceRef === undefined && lookup.storedPorts?.()) || [],
   );
 }
 
@@ -161,7 +165,7 @@ function findPorts(
   targets: readonly TargetedPort[],
   pod?: PodRecord,
 ): FoundPorts {
-  if (spec.ports.length > 0) return { ports: spec.ports, lack: undefined };
+  if (spec.ports.length > 0) return { ports: spec.ports, missingPortsText: undefined };
   return spec.containerPorts !== undefined && pod !== undefined
     ? findContainerPorts(spec.containerPorts, pod, targets)
     : findTargetPorts(targets, pod);
@@ -170,52 +174,52 @@ function findPorts(
 function gatherStatic(
   realServer: RealServerResource,
   addresses: readonly IpAddress[],
-  world: EndpointWorld,
-  gathering: Gathering,
+  lookup: EndpointLookup,
+  partial: PartialResolution,
 ): void {
-  const { ports, lack } = findPorts(realServer, defaultTargets(realServer, world));
-  if (lack !== undefined && ports.length > 0)
-    gathering.warnings.push({
+  const { ports, missingPortsText } = findPorts(realServer, defaultTargets(realServer, lookup));
+  if (missingPortsText !== undefined && ports.length > 0)
+    partial.warnings.push({
       reason: 'PortNotFound',
-      message: `An address ${lack}, so it serves only the other ports.`,
+      message: `An address ${missingPortsText}, so it serves only the other ports.`,
     });
   for (const address of addresses) {
     const rejection =
-      lack !== undefined && ports.length === 0
-        ? ({ reason: 'PortNotFound', why: lack } as const)
-        : rejectionOf(realServer, { address, pod: undefined, ports }, world);
-    if (rejection === undefined) gathering.candidates.push(servingStatic(address, ports, undefined));
-    else gathering.refused.push({ ...rejection, address, podName: undefined, nodeName: undefined });
+      missingPortsText !== undefined && ports.length === 0
+        ? ({ reason: 'PortNotFound', why: missingPortsText } as const)
+        : rejectionOf(realServer, { address, pod: undefined, ports }, lookup);
+    if (rejection === undefined) partial.candidates.push(servingStatic(address, ports, undefined));
+    else partial.refused.push({ ...rejection, address, podName: undefined, nodeName: undefined });
   }
 }
 
 function gatherPods(
   realServer: RealServerResource,
   selector: LabelSelector,
-  world: EndpointWorld,
-  gathering: Gathering,
+  lookup: EndpointLookup,
+  partial: PartialResolution,
 ): void {
   const { namespace } = realServer.metadata;
   const field = realServer.spec.containerPorts === undefined ? 'targetPort' : 'containerPorts';
-  const targets = defaultTargets(realServer, world);
-  const pods = world.podsSelectedBy(namespace, selector);
+  const targets = defaultTargets(realServer, lookup);
+  const pods = lookup.podsSelectedBy(namespace, selector);
   for (const pod of pods) {
     const state = stateOfPod(pod);
     if (state === undefined) continue;
     const { name: podName, nodeName } = pod;
-    const { ports, lack } = findPorts(realServer, targets, pod);
-    if (lack !== undefined && ports.length > 0)
-      gathering.warnings.push({
+    const { ports, missingPortsText } = findPorts(realServer, targets, pod);
+    if (missingPortsText !== undefined && ports.length > 0)
+      partial.warnings.push({
         reason: 'PortNotFound',
-        message: `Pod ${podName} ${lack}, so it serves only the other ports. Correct ${field} or the pod.`,
+        message: `Pod ${podName} ${missingPortsText}, so it serves only the other ports. Correct ${field} or the pod.`,
       });
-    for (const address of addressesOf(pod, realServer, world.virtualService)) {
-      if (lack !== undefined && ports.length === 0)
-        gathering.refused.push({ address, reason: 'PortNotFound', why: lack, podName, nodeName });
-      else add(realServer, { address, ports, nodeName, pod, ...state }, world, gathering);
+    for (const address of addressesOf(pod, realServer, lookup.virtualService)) {
+      if (missingPortsText !== undefined && ports.length === 0)
+        partial.refused.push({ address, reason: 'PortNotFound', why: missingPortsText, podName, nodeName });
+      else addOrReject(realServer, { address, ports, nodeName, pod, ...state }, lookup, partial);
     }
   }
-  gathering.absence = {
+  partial.absence = {
     reason: 'NoMatchingPods',
     hasNoPods: pods.length === 0,
     message:
@@ -228,28 +232,28 @@ function gatherPods(
 function gatherService(
   realServer: RealServerResource,
   serviceName: string,
-  world: EndpointWorld,
-  gathering: Gathering,
+  lookup: EndpointLookup,
+  partial: PartialResolution,
 ): void {
   const { namespace = realServer.metadata.namespace } = realServer.spec.serviceRef ?? {};
-  if (world.grant === 'refused') {
-    gathering.absence = {
+  if (lookup.grant === 'refused') {
+    partial.absence = {
       reason: 'RefNotPermitted',
       message: `Only a route of the Gateway API with a ReferenceGrant can use Service ${serviceName} of namespace ${namespace}.`,
     };
     return;
   }
-  const slices = world.endpointSlicesOf(namespace, serviceName);
-  const virtualPorts = effectivePorts(world.virtualService, realServer.spec);
-  const service = world.service(namespace, serviceName);
+  const slices = lookup.endpointSlicesOf(namespace, serviceName);
+  const virtualPorts = effectivePorts(lookup.virtualService, realServer.spec);
+  const service = lookup.service(namespace, serviceName);
   const target = findServicePort(realServer, virtualPorts, service);
   if (target?.kind === 'absent') {
-    gathering.absence = target.absence;
+    partial.absence = target.absence;
     return;
   }
   const listPresent = (slice: EndpointSliceRecord): readonly EndpointRecord[] =>
-    slice.endpoints.filter((endpoint) => !isOfExitedPod(endpoint, slice, world));
-  gathering.absence =
+    slice.endpoints.filter((endpoint) => !isOfExitedPod(endpoint, slice, lookup));
+  partial.absence =
     slices.length === 0
       ? {
           reason: 'ServiceNotFound',
@@ -261,13 +265,13 @@ function gatherService(
           hasNoPods: slices.every((slice) => listPresent(slice).length === 0),
         };
   if (slices.some(({ addressType }) => addressType === 'FQDN')) {
-    gathering.absence = {
+    partial.absence = {
       reason: 'HostNames',
       message: `The endpoints of Service ${serviceName} are host names; only addresses can be balanced.`,
     };
   }
-  const targets = defaultTargets(realServer, world);
-  const fitting = fittingSlices(slices, realServer, world.virtualService);
+  const targets = defaultTargets(realServer, lookup);
+  const fitting = fittingSlices(slices, realServer, lookup.virtualService);
   for (const slice of fitting.toSorted((a, b) => compareText(a.name, b.name))) {
     const ports =
       target === undefined
@@ -283,8 +287,8 @@ function gatherService(
         namespace,
         serviceName,
         service,
-        world,
-        gathering,
+        lookup,
+        partial,
       });
     }
   }
@@ -297,10 +301,10 @@ function gatherService(
 function isOfExitedPod(
   { target, address, isReady }: EndpointRecord,
   { namespace, followsService }: EndpointSliceRecord,
-  world: EndpointWorld,
+  lookup: EndpointLookup,
 ): boolean {
   if (target?.kind !== 'Pod' || target.namespace !== namespace) return false;
-  const pod = world.pod(namespace, target.name);
+  const pod = lookup.pod(namespace, target.name);
   if (!isReady && pod?.ips.includes(address) !== true) return true;
   return followsService && (pod === undefined || pod.uid !== (target.uid ?? pod.uid) || pod.ips.length === 0);
 }
@@ -316,17 +320,17 @@ function gatherEndpoint(
     readonly namespace: string;
     readonly serviceName: string;
     readonly service: ServicePortsRecord | undefined;
-    readonly world: EndpointWorld;
-    readonly gathering: Gathering;
+    readonly lookup: EndpointLookup;
+    readonly partial: PartialResolution;
   },
 ): void {
-  const { targets, lacksTargetPort, namespace, serviceName, service, world, gathering } = context;
+  const { targets, lacksTargetPort, namespace, serviceName, service, lookup, partial } = context;
   const { address, target, nodeName } = endpoint;
   const podName = target?.kind === 'Pod' ? target.name : undefined;
   const reject = (reason: Reason, why: string): void => {
-    gathering.refused.push({ address, reason, why, podName, nodeName });
+    partial.refused.push({ address, reason, why, podName, nodeName });
   };
-  const pod = confirmPod(endpoint, namespace, world);
+  const pod = confirmPod(endpoint, namespace, lookup);
   if (pod !== undefined && 'why' in pod) return reject(pod.reason, pod.why);
   const ports = completePorts(context.ports, targets, pod);
   if (ports === undefined) {
@@ -344,7 +348,7 @@ function gatherEndpoint(
     pod,
     ...stateOfEndpoint(endpoint, pod),
   };
-  return add(realServer, found, world, gathering);
+  return addOrReject(realServer, found, lookup, partial);
 }
 
 function servingStatic(
@@ -355,25 +359,25 @@ function servingStatic(
   return { address, ports, nodeName, pod: undefined, ...servingState };
 }
 
-function add(
+function addOrReject(
   realServer: RealServerResource,
   found: Omit<Candidate, 'pod'> & { readonly pod: PodRecord | undefined },
-  world: EndpointWorld,
-  { candidates, refused, warnings }: Gathering,
+  lookup: EndpointLookup,
+  { candidates, refused, warnings }: PartialResolution,
 ): void {
   const { address, ports, nodeName, pod } = found;
-  const rejection = rejectionOf(realServer, { address, pod, ports }, world);
+  const rejection = rejectionOf(realServer, { address, pod, ports }, lookup);
   if (rejection !== undefined) refused.push({ ...rejection, address, nodeName, podName: pod?.name });
   else {
-    const node = nodeName === undefined ? undefined : world.node(nodeName);
+    const node = nodeName === undefined ? undefined : lookup.node(nodeName);
     warnings.push(
-      pod && warnOfPodForwarding(realServer, world, pod),
+      pod && warnOfPodForwarding(realServer, lookup, pod),
       pod?.annotationWarning,
       node?.annotationWarning,
     );
     candidates.push({
       ...found,
-      ...stateOnNode(found, node, world.virtualService?.spec.drain.onCordon === true),
+      ...stateOnNode(found, node, lookup.virtualService?.spec.drain.onCordon === true),
       pod: pod === undefined ? undefined : { name: pod.name, uid: pod.uid },
     });
   }
@@ -386,16 +390,19 @@ function rejectionOf(
     readonly pod: PodRecord | undefined;
     readonly ports: readonly SlicePort[];
   },
-  world: EndpointWorld,
+  lookup: EndpointLookup,
 ): ServerRejection | undefined {
   const { namespace } = realServer.metadata;
   const { address, pod, ports } = found;
-  const virtualPorts = effectivePorts(world.virtualService, realServer.spec) ?? [];
+  const virtualPorts = effectivePorts(lookup.virtualService, realServer.spec) ?? [];
   const candidate = { address, namespace, isPod: pod !== undefined, ports: portRanges(ports, virtualPorts) };
-  return world.policy.rejectionOf(candidate, world);
+  return lookup.policy.rejectionOf(candidate, lookup);
 }
 
-/** The pod's addresses of the families that the VirtualService has. If there are none, a tunnel takes the others. */
+/**
+ * Returns the pod's addresses of the IP families that the VirtualService has. If there are none and the forwarding is
+ * TUN, it returns the others, because a tunnel can cross families.
+ */
 function addressesOf(
   pod: PodRecord,
   realServer: RealServerResource,

@@ -25,9 +25,10 @@ export function findServicePort(
     kind: 'absent',
     absence: { reason, message },
   });
-  // A second virtual port must not take the servers from the one that has the Service's number.
-  const alike = virtualPorts?.filter(({ port }) => port === desired) ?? [];
-  const [virtualPort, another] = alike.length === 1 ? alike : (virtualPorts ?? []);
+  // If several virtual ports are possible, the one with the same number as the Service port is chosen. So adding a
+  // second virtual port does not take the servers from the first.
+  const sameNumber = virtualPorts?.filter(({ port }) => port === desired) ?? [];
+  const [virtualPort, another] = sameNumber.length === 1 ? sameNumber : (virtualPorts ?? []);
   if (virtualPort === undefined)
     return absent(
       'VirtualPortNotFound',
@@ -40,9 +41,12 @@ export function findServicePort(
     );
   if (service === undefined)
     return absent('ServiceNotFound', `Namespace ${namespace} has no Service ${name}.`);
-  const port = service.ports.find((one) => one.port === desired && one.protocol === virtualPort.protocol);
+  const port = service.ports.find(
+    (servicePort) => servicePort.port === desired && servicePort.protocol === virtualPort.protocol,
+  );
   if (port !== undefined) return { kind: 'found', port, virtualPort };
-  const known = service.ports.map((one) => `${one.port}/${one.protocol}`).join(', ') || 'none';
+  const known =
+    service.ports.map((servicePort) => `${servicePort.port}/${servicePort.protocol}`).join(', ') || 'none';
   return absent(
     'ServicePortNotFound',
     `Service ${name} has no port ${desired}/${virtualPort.protocol}; it has ${known}.`,

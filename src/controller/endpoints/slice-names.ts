@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
 /** Limits of Kubernetes for the name of an object and the value of a label. */
-const longestName = 253;
-const longestLabel = 63;
+const maxNameLength = 253;
+const maxLabelLength = 63;
 /** The suffix only has to distinguish the slices of one RealServer. The packer skips names that are taken. */
 const suffixLength = 8;
 
@@ -16,13 +16,13 @@ export function sliceName(
   number: number,
 ): string {
   const suffix = shortHash(`${realServer.uid}/${number}`);
-  return `${cut(realServer.name, longestName - suffixLength - 1)}-${suffix}`;
+  return `${cut(realServer.name, maxNameLength - suffixLength - 1)}-${suffix}`;
 }
 
 /** Converts a name to a label value. A name that is too long is truncated and gets a hash suffix. */
 export function labelValueOf(name: string): string {
-  if (name.length <= longestLabel) return name;
-  return `${cut(name, longestLabel - suffixLength - 1)}-${shortHash(name)}`;
+  if (name.length <= maxLabelLength) return name;
+  return `${cut(name, maxLabelLength - suffixLength - 1)}-${shortHash(name)}`;
 }
 
 /** Truncates a name, and strips trailing characters that may not precede the suffix. */
@@ -30,7 +30,7 @@ function cut(name: string, length: number): string {
   return name.slice(0, length).replace(/[-.]+$/, '');
 }
 
-/** Distinguishes names that were cut. */
+/** Returns a short hash, which keeps truncated names distinct. */
 export function shortHash(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, suffixLength);
 }

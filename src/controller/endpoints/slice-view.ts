@@ -40,8 +40,8 @@ export class SliceView {
    */
   watch(onForeignChange: (realServerKey: ObjectKey) => void): () => void {
     return this.#store.subscribe((change) => {
-      const isEcho = this.#dropArrivedWrites(change);
-      if (isEcho || change.kind === 'listed') return;
+      const isOwnWrite = this.#dropArrivedWrites(change);
+      if (isOwnWrite || change.kind === 'listed') return;
       const resource =
         change.kind === 'removed'
           ? change.before
@@ -134,9 +134,9 @@ export class SliceView {
     if (write === undefined) return false;
     if (change.kind === 'removed') {
       const uid = change.before.metadata.uid;
-      const isOurs = write.kind === 'deleted' && write.uid === uid;
-      if (isOurs || (write.kind === 'written' && write.slice.uid === uid)) this.#forget(key);
-      return isOurs;
+      const isOwnDeletion = write.kind === 'deleted' && write.uid === uid;
+      if (isOwnDeletion || (write.kind === 'written' && write.slice.uid === uid)) this.#forget(key);
+      return isOwnDeletion;
     }
     const seen = this.#store.malformed.get(key) ?? this.#store.entry(key);
     if (seen === undefined || write.kind === 'deleted') return false;

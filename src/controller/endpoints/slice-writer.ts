@@ -21,7 +21,7 @@ export interface SliceWriterOptions {
 }
 
 /** The limit on retries after conflicts with other clients. Each retry rereads the slice. */
-const mostConflicts = 5;
+const maxConflicts = 5;
 
 /** Writes the slices of RealServers to the API server, and records the results in the view. */
 export class SliceWriter {
@@ -39,7 +39,7 @@ export class SliceWriter {
    */
   async write(
     owner: SliceOwner,
-    entriesFor: (own: readonly StoredSlice[]) => readonly SliceEntry[],
+    entriesFor: (ownSlices: readonly StoredSlice[]) => readonly SliceEntry[],
     signal: AbortSignal,
   ): Promise<void> {
     for (let conflicts = 0; ; conflicts++) {
@@ -47,7 +47,7 @@ export class SliceWriter {
       const writes = planSliceWrites({ owner, own, orphans, entries: entriesFor(own) });
       const conflicting = await this.#perform(owner, writes, signal);
       if (conflicting === undefined) return;
-      if (conflicts === mostConflicts) throw conflicting.error;
+      if (conflicts === maxConflicts) throw conflicting.error;
       await this.#readAgain(owner.namespace, conflicting.write, signal);
     }
   }
@@ -95,12 +95,12 @@ export class SliceWriter {
     const written = await client.apply(realServerSliceType, object, { fieldManager, signal });
     const stored = this.#record(written);
     if (stored !== undefined && !isSameSliceSpec(stored.resource.spec, spec)) {
-      await this.#takeBack(written, spec, signal);
+      await this.#restoreSpec(written, spec, signal);
     }
   }
 
   /** An apply keeps list entries that another client added, so they are removed by an update. */
-  async #takeBack(written: KubeObject, spec: RealServerSliceSpec, signal: AbortSignal): Promise<void> {
+  async #restoreSpec(written: KubeObject, spec: RealServerSliceSpec, signal: AbortSignal): Promise<void> {
     const { client, logger } = this.#options;
     logger.warn('another client changed a RealServerSlice; the controller restores it', {
       slice: objectKey(written.metadata),

@@ -84,15 +84,19 @@ export function planSliceWrites({ owner, own, orphans, entries }: SliceWritesInp
   });
   const leaving = [...emptied.map((name) => stored.get(name)), ...orphans];
   return [
-    ...writes.filter((write) => doesGain(write)).map(apply),
-    ...writes.filter((write) => !doesGain(write)).map(apply),
+    ...writes.filter((write) => gainsEndpoints(write)).map(apply),
+    ...writes.filter((write) => !gainsEndpoints(write)).map(apply),
     ...leaving.flatMap((slice): SliceWrite[] =>
       slice === undefined ? [] : [{ kind: 'delete', name: slice.resource.metadata.name, uid: slice.uid }],
     ),
   ];
 }
 
-/** @param advice the load-based weight, or undefined if the configured weight applies */
+/**
+ * Converts an endpoint to its entry in a slice.
+ * @param advice the load-based weight, or undefined if the configured weight applies. `unramped` says that this weight
+ * leaves the ramp of a new server to the directors.
+ */
 export function sliceEntryOf(
   endpoint: ResolvedEndpoint,
   advice?: Pick<Endpoint, 'advisedWeight' | 'unramped'>,
@@ -122,7 +126,10 @@ export function sliceEntryOf(
   };
 }
 
-/** A director of 0.5.0 knows no backups, and would send clients to a serving endpoint or a last resort. */
+/**
+ * Returns the entry for an endpoint of a backup RealServer. It is written as draining with the flag `backup`, because a
+ * director of 0.5.0 ignores that flag, and would send clients to a serving endpoint or a last resort.
+ */
 export function backupEntryOf(endpoint: ResolvedEndpoint): SliceEntry {
   const draining = sliceEntryOf({ ...endpoint, phase: 'Draining', isLastResort: false });
   return endpoint.phase === 'Serving'
@@ -136,7 +143,10 @@ export function storedEntry(ports: readonly SlicePort[], entry: Endpoint): Slice
 }
 
 /** The stored endpoints that are still found, in their present state if their ports are the same. */
-export function withoutNew(own: readonly StoredSlice[], found: readonly SliceEntry[]): readonly SliceEntry[] {
+export function withoutNewEndpoints(
+  own: readonly StoredSlice[],
+  found: readonly SliceEntry[],
+): readonly SliceEntry[] {
   const byAddress = new Map(found.map((entry) => [entry.address, entry]));
   const stored = own.flatMap(({ resource: { spec } }) =>
     spec.endpoints.map((endpoint) => storedEntry(spec.ports, endpoint)),
@@ -184,7 +194,7 @@ function isAsDesired(slice: StoredSlice, owner: SliceOwner, spec: RealServerSlic
   return !slice.isUnreadable && isLabelled && isSameSliceSpec(storedSpec, spec);
 }
 
-function doesGain({
+function gainsEndpoints({
   packed,
   replaces,
 }: {

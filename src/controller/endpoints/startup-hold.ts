@@ -68,7 +68,7 @@ export class StartupHold {
     return this.#held?.keys.has(endpointName(realServer, address)) === true;
   }
 
-  #countRemovals(askedMs: number): RemovalCount {
+  #countRemovals(listStartedMs: number): RemovalCount {
     const { clock, countRemovals } = this.#options;
     const count = countRemovals();
     const { existing, removed } = count;
@@ -77,7 +77,7 @@ export class StartupHold {
         removed,
         knownCount: existing,
         listedCount: existing - removed.size,
-        requestedMs: askedMs,
+        requestedMs: listStartedMs,
         nowMs: clock.monotonicMs(),
       },
       this.#held,
@@ -91,7 +91,7 @@ export class StartupHold {
       const held = this.#held;
       await pause(timers, held.confirmableMs - clock.monotonicMs(), signal);
       if (signal.aborted) return;
-      const askedMs = clock.monotonicMs();
+      const listStartedMs = clock.monotonicMs();
       try {
         await relist(signal);
       } catch (error) {
@@ -100,7 +100,7 @@ export class StartupHold {
         await pause(timers, relistRetryMs, signal);
         continue;
       }
-      this.#countRemovals(askedMs);
+      this.#countRemovals(listStartedMs);
       if (this.#held !== undefined) continue;
       logger.info('a second list decided which endpoints are removed');
       for (const name of held.keys) onEnd(name.slice(0, name.indexOf(' ')));

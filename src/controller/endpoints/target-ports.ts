@@ -1,14 +1,15 @@
 /** Resolves `targetPort` of the virtual ports. Slices get only numbers, so directors need not know the field. */
 import type { VirtualPort } from '#api';
 import type { PodRecord } from '#cluster';
-import { describeLack, type FoundPorts } from './container-ports.ts';
+import { describeMissingPorts, type FoundPorts } from './container-ports.ts';
 import type { JoinablePort, SlicePort } from './join-slice-ports.ts';
 
 export type TargetedPort = JoinablePort & Pick<VirtualPort, 'targetPort'>;
 
 /**
- * Gives the accepted ports their target ports. They differ from the requested ones while an edit waits or is refused,
- * and one that the spec no longer has keeps the target port of its slices.
+ * Gives the accepted virtual ports (those in the status) their target ports from the spec. While an edit waits or is
+ * rejected, the spec has other ports. An accepted port that the spec no longer has keeps the target port of the stored
+ * slices.
  */
 export function withTargetPorts(
   accepted: readonly JoinablePort[],
@@ -16,16 +17,17 @@ export function withTargetPorts(
   stored: () => readonly SlicePort[],
 ): readonly TargetedPort[] {
   return accepted.map((virtual) => {
-    const alike = requested.filter(({ protocol }) => protocol === virtual.protocol);
-    const own =
-      alike.find(({ port }) => port === virtual.port) ?? alike.find(({ name }) => name === virtual.name);
+    const sameProtocol = requested.filter(({ protocol }) => protocol === virtual.protocol);
+    const inSpec =
+      sameProtocol.find(({ port }) => port === virtual.port) ??
+      sameProtocol.find(({ name }) => name === virtual.name);
     const targetPort =
-      own === undefined ? stored().find(({ name }) => name === virtual.name)?.port : own.targetPort;
+      inSpec === undefined ? stored().find(({ name }) => name === virtual.name)?.port : inSpec.targetPort;
     return { ...virtual, targetPort };
   });
 }
 
-const unchanged: FoundPorts = { ports: [], lack: undefined };
+const unchanged: FoundPorts = { ports: [], missingPortsText: undefined };
 
 /** @param pod undefined for a static address */
 export function findTargetPorts(
@@ -39,11 +41,13 @@ export function findTargetPorts(
     const port =
       typeof targetPort === 'number'
         ? targetPort
-        : pod?.namedPorts?.find((one) => one.name === targetPort && one.protocol === protocol)?.port;
+        : pod?.namedPorts?.find(
+            (namedPort) => namedPort.name === targetPort && namedPort.protocol === protocol,
+          )?.port;
     if (port === undefined) missing.push(`${targetPort}/${protocol}`);
     else ports.push({ ...(name !== undefined && { name }), port });
   }
-  return { ports, lack: describeLack(missing, pod) };
+  return { ports, missingPortsText: describeMissingPorts(missing, pod) };
 }
 
 /**
@@ -55,16 +59,17 @@ export function completePorts(
   virtualPorts: readonly TargetedPort[],
   pod: PodRecord | undefined,
 ): readonly SlicePort[] | undefined {
-  const open = virtualPorts.filter(({ name }) => matched?.some((one) => one.name === name) !== true);
+  const unmatched = virtualPorts.filter(({ name }) => matched?.some((port) => port.name === name) !== true);
   const added = findTargetPorts(
-    open.filter(({ targetPort }) => targetPort !== undefined),
+    unmatched.filter(({ targetPort }) => targetPort !== undefined),
     pod,
   ).ports;
   if (added.length === 0) return matched;
-  // A port without a name cannot stand beside others, so it takes the names that are left.
-  const left = open.filter(({ targetPort }) => targetPort === undefined);
-  const named = (matched ?? []).flatMap((one) =>
-    one.name === undefined ? left.map(({ name }) => ({ name, ...one })) : one,
+  // A port without a name must be the only port of a slice. So it is repeated under the name of each virtual port that
+  // has no other target.
+  const left = unmatched.filter(({ targetPort }) => targetPort === undefined);
+  const named = (matched ?? []).flatMap((port) =>
+    port.name === undefined ? left.map(({ name }) => ({ name, ...port })) : port,
   );
   return [...named, ...added];
 }

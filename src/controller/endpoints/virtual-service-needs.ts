@@ -15,7 +15,7 @@ interface Needs {
   readonly hasServers: boolean;
 }
 
-/** Resources are never changed in place, and parsing their status takes time. */
+/** It is memoised, because resources are never changed in place, and parsing their status takes time. */
 const needsOf = memoize((virtualService: VirtualServiceResource): Needs => {
   // Directors serve the accepted ports. Before there are any, the requested ones are the best guess.
   const { conditions: _unused, ...status } = virtualService.status ?? {};
@@ -35,7 +35,7 @@ const needsOf = memoize((virtualService: VirtualServiceResource): Needs => {
 });
 
 /** Whether two versions of a VirtualService need the same endpoints. Its status changes with every endpoint. */
-export function asksTheSame(before: VirtualServiceResource, after: VirtualServiceResource): boolean {
+export function needsSameEndpoints(before: VirtualServiceResource, after: VirtualServiceResource): boolean {
   const [last, next] = [needsOf(before), needsOf(after)];
   return (
     isEqualJson(before.spec, after.spec) &&
@@ -52,8 +52,8 @@ export function effectivePorts(
 ): readonly JoinablePort[] | undefined {
   if (virtualService === undefined) return undefined;
   const { ports } = needsOf(virtualService);
-  const only = virtualServiceRef?.port;
-  return only === undefined ? ports : ports.filter(({ name }) => name === only);
+  const portName = virtualServiceRef?.port;
+  return portName === undefined ? ports : ports.filter(({ name }) => name === portName);
 }
 
 /** Address families that the endpoints need. Undefined: not known, since the VirtualService does not exist yet. */
@@ -69,10 +69,10 @@ export function hasServers(virtualService: VirtualServiceResource): boolean {
 }
 
 /** Whether it is not ready because all its servers fail their health checks. This parses no status, to be quick. */
-export function isDown({ status }: VirtualServiceResource): boolean {
+export function areAllServersDown({ status }: VirtualServiceResource): boolean {
   const conditions: unknown = status?.['conditions'];
   return (
     Array.isArray(conditions) &&
-    conditions.some((one) => isJsonSubset({ type: 'Ready', reason: 'NoneUp' }, one))
+    conditions.some((condition) => isJsonSubset({ type: 'Ready', reason: 'NoneUp' }, condition))
   );
 }

@@ -1,4 +1,7 @@
-/** The cluster that `validate` assumes for Ingresses: the objects of the files, and else those of the chart. */
+/**
+ * The cluster that `validate` assumes for Ingresses. It has the objects in the given files, and where those lack an
+ * IngressClass or a Gateway, the one that the Helm chart would create.
+ */
 import { apiGroup, type ChartValues } from '#api';
 import { objectKey, parseObjectKey } from '#base';
 import {
@@ -24,9 +27,9 @@ export class AssumedCluster {
   readonly #resources: GroupedResources;
   readonly #values: NonNullable<ChartValues['ingress']>;
   readonly #classes: readonly IngressClassRecord[];
-  /** The class to which Ingresses move. */
+  /** The IngressClass of ours to which the Ingresses are assumed to migrate. */
   readonly #target: IngressClassRecord;
-  readonly #rights: Omit<BackendLookups, 'service'>;
+  readonly #grantsAndPolicies: Omit<BackendLookups, 'service'>;
 
   constructor(resources: GroupedResources, values: ChartValues) {
     this.#resources = resources;
@@ -37,8 +40,8 @@ export class AssumedCluster {
       return values.switch?.quotas?.[scope]?.[key];
     });
     const { className, gateway, loginServices, allowUnverifiedBackends, allowSharedHosts } = this.#values;
-    const ours = this.#classes.filter(({ controller }) => controller === ingressController);
-    const written = findIngressClass(className ?? '', ours) ?? ours[0];
+    const ourClasses = this.#classes.filter(({ controller }) => controller === ingressController);
+    const written = findIngressClass(className ?? '', ourClasses) ?? ourClasses[0];
     this.#target = {
       name: written?.name ?? 'lvs',
       controller: ingressController,
@@ -54,7 +57,7 @@ export class AssumedCluster {
     };
     const grants = resources.referenceGrants.map(asObject).map(parseReferenceGrant);
     const policies = resources.backendTlsPolicies.map(asObject).map(parseBackendTlsPolicy);
-    this.#rights = {
+    this.#grantsAndPolicies = {
       grantsOf: (namespace) => grants.filter((grant) => grant.namespace === namespace),
       tlsPoliciesOf: () => policies,
     };
@@ -84,10 +87,13 @@ export class AssumedCluster {
     'kubernetes.io/metadata.name': name,
   });
 
-  /** A Service and its port are taken to exist, because they serve already. */
-  worldOf({ namespace, name, port = 80, portName }: BackendRef): BackendLookups {
+  /**
+   * Returns a lookup in which the backend's Service and port exist. That is assumed because the Ingress is already
+   * served by another controller.
+   */
+  backendLookupFor({ namespace, name, port = 80, portName }: BackendRef): BackendLookups {
     const ports = [parseServicePort({ port, name: portName })];
-    return { ...this.#rights, service: () => ({ namespace, name, ports }) };
+    return { ...this.#grantsAndPolicies, service: () => ({ namespace, name, ports }) };
   }
 
   #chartGateway(key: string): Parameters<typeof asObject>[0] {

@@ -1,11 +1,13 @@
 import type { BackendRef } from '#cluster';
 import { backendsReady, type Backend, type ServedRoute } from '#gateway';
-import type { GatewayWorld } from './backend-servers.ts';
-import { fails, type DesiredCondition } from './own-conditions.ts';
+import type { GatewayLookup } from './backend-servers.ts';
+import { falseCondition, type DesiredCondition } from './own-conditions.ts';
 
 /** The backends of a route that should get clients and cannot. */
 export interface BackendReadiness {
-  /** A sentence for each Service without a ready endpoint. Its reference is resolved, so it is no invalid backend. */
+  /**
+   * A sentence for each Service without a ready endpoint. Such a backend is valid, because its reference is resolved.
+   */
   readonly unready: readonly string[];
   /** Whether a rule has backends and none of them serves, so that all its clients fail. */
   readonly hasDeadRule: boolean;
@@ -14,7 +16,7 @@ export interface BackendReadiness {
 export function readinessOf(
   route: ServedRoute,
   backends: readonly Backend[],
-  world: Pick<GatewayWorld, 'readyFamilies'>,
+  lookup: Pick<GatewayLookup, 'readyFamilies'>,
   nameProblemOf: (backend: Backend) => string | undefined,
 ): BackendReadiness {
   const unready = new Set<string>();
@@ -26,7 +28,7 @@ export function readinessOf(
     if (problem !== undefined) unready.add(problem);
     else if (
       backend.externalName !== undefined ||
-      world.readyFamilies(namespace, name, backend.port).size > 0
+      lookup.readyFamilies(namespace, name, backend.port).size > 0
     )
       serving.add(backend.ref);
     else unready.add(`Service ${namespace}/${name} has no ready pod for port ${backend.port.port}.`);
@@ -43,8 +45,8 @@ export function readinessOf(
 }
 
 /**
- * The Gateway API has no condition for a backend without pods, and requires `ResolvedRefs` to stay True. Ours exists
- * only while it is False.
+ * Returns our own route condition for backends that cannot serve, which exists only while it is False. The Gateway API
+ * has no condition for a backend without pods, and requires `ResolvedRefs` to stay True.
  * @param effect what happens to the clients of such a backend
  */
 export function backendsReadyConditions(
@@ -53,6 +55,8 @@ export function backendsReadyConditions(
 ): readonly DesiredCondition[] {
   const { type, reasons } = backendsReady;
   if (unready.length > 0)
-    return [fails(type, hasDeadRule ? reasons.none : reasons.some, [...unready, effect].join(' '))];
-  return hasDeadRule ? [fails(type, reasons.invalid, 'A rule has no valid backend; see ResolvedRefs.')] : [];
+    return [falseCondition(type, hasDeadRule ? reasons.none : reasons.some, [...unready, effect].join(' '))];
+  return hasDeadRule
+    ? [falseCondition(type, reasons.invalid, 'A rule has no valid backend; see ResolvedRefs.')]
+    : [];
 }

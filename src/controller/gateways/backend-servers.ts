@@ -3,7 +3,8 @@ import type { GatewayListener, GatewayRecord, ServicePort } from '#cluster';
 import type { Backend, BackendLookups } from '#gateway';
 import { gatewayServiceKeyOf, realServerNameOf } from './object-names.ts';
 
-export interface GatewayWorld extends BackendLookups {
+/** What the translation of a Gateway reads from the cluster. */
+export interface GatewayLookup extends BackendLookups {
   /** Families of the endpoints that are ready behind this port of a Service. */
   readyFamilies(namespace: string, service: string, port: ServicePort): ReadonlySet<IpFamily>;
   /** Returns the IP families in which the Gateway can have an address. */
@@ -25,24 +26,27 @@ interface ServersOfPort {
   readonly port: ServicePort;
 }
 
-/** Whether any server behind a Service port accepts a listener's clients. If none does, its share is rejected. */
-export function takesClients(servers: ServersOfPort, usage: BackendUsage, world: GatewayWorld): boolean {
+/**
+ * Whether any server behind a Service port accepts a listener's clients. If none does, the connections that the route's
+ * weights give to this backend are refused.
+ */
+export function takesClients(servers: ServersOfPort, usage: BackendUsage, lookup: GatewayLookup): boolean {
   const { namespace, service, port } = servers;
-  const isReady = world.readyFamilies(namespace, service, port).size > 0;
-  return isReady && problemOfServers(servers, usage, world) === undefined;
+  const isReady = lookup.readyFamilies(namespace, service, port).size > 0;
+  return isReady && problemOfServers(servers, usage, lookup) === undefined;
 }
 
 /** Marks backends with unusable servers as invalid, so that the route's status reports them like missing ones. */
 export function checkBackendServers(
   backends: readonly Backend[],
   usages: readonly BackendUsage[],
-  world: GatewayWorld,
+  lookup: GatewayLookup,
 ): readonly Backend[] {
   return backends.map((backend) => {
     if (backend.kind === 'invalid') return backend;
     const { ref, port } = backend;
     const servers = { namespace: ref.namespace, service: ref.name, port };
-    const [problem] = usages.flatMap((usage) => problemOfServers(servers, usage, world) ?? []);
+    const [problem] = usages.flatMap((usage) => problemOfServers(servers, usage, lookup) ?? []);
     return problem === undefined ? backend : { kind: 'invalid', ref, ...problem };
   });
 }
@@ -51,13 +55,13 @@ export function checkBackendServers(
 function problemOfServers(
   { namespace, service, port }: ServersOfPort,
   { gateway, listener }: BackendUsage,
-  world: GatewayWorld,
+  lookup: GatewayLookup,
 ): Pick<Extract<Backend, { kind: 'invalid' }>, 'reason' | 'message'> | undefined {
   const realServer = realServerNameOf(gateway, listener, { namespace, service, port: port.port });
-  const rejection = world.rejectionOfAll(objectKey({ namespace: gateway.namespace, name: realServer }));
+  const rejection = lookup.rejectionOfAll(objectKey({ namespace: gateway.namespace, name: realServer }));
   if (rejection !== undefined) return { reason: 'EndpointsRefused', message: rejection };
-  const needed = world.neededFamilies(gatewayServiceKeyOf(gateway));
-  const ready = [...world.readyFamilies(namespace, service, port)];
+  const needed = lookup.neededFamilies(gatewayServiceKeyOf(gateway));
+  const ready = [...lookup.readyFamilies(namespace, service, port)];
   if (needed === undefined || ready.length === 0 || ready.some((family) => needed.has(family)))
     return undefined;
   return {

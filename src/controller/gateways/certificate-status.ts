@@ -17,42 +17,48 @@ import {
   type AttachedListener,
   type CertificateRights,
 } from '#gateway';
-import { holds, type DesiredCondition } from './own-conditions.ts';
+import { trueCondition, type DesiredCondition } from './own-conditions.ts';
 
-export interface CertificateWorld extends CertificateRights {
-  /** The L7 switches' report on certificates, since only they read Secrets. */
+export interface CertificateLookup extends CertificateRights {
+  /**
+   * The L7 switches' report on certificates, since only they read Secrets. An empty text means that an object is
+   * usable, and a missing entry that it has not been checked yet.
+   */
   readonly report: Pick<CertificateReport, 'get'>;
 }
 
 /** What keeps a listener from presenting all of its certificates. */
-export interface CertificateTrouble extends Pick<DesiredCondition, 'status' | 'reason' | 'message'> {
+export interface CertificateProblem extends Pick<DesiredCondition, 'status' | 'reason' | 'message'> {
   /** Whether the listener has no usable certificate, and therefore accepts no clients. */
-  readonly isWithout: boolean;
+  readonly hasNoCertificate: boolean;
   /** Whether an object is missing that another controller may be about to create, as cert-manager does. */
   readonly isAwaited?: boolean;
 }
 
 /** Returns warnings about certificates that clients may reject, as text to append to another message. */
-export function remarkOnCertificates(
+export function describeCertificateWarnings(
   gateway: GatewayRecord,
   listener: GatewayListener,
-  { report }: Pick<CertificateWorld, 'report'>,
+  { report }: Pick<CertificateLookup, 'report'>,
 ): string {
-  const remark = report.get(listenerReportKey(objectKey(gateway), listener.name));
-  return remark === undefined ? '' : ` ${remark}`;
+  const warning = report.get(listenerReportKey(objectKey(gateway), listener.name));
+  return warning === undefined ? '' : ` ${warning}`;
 }
 
 /** Returns undefined if the listener has all its certificates and CA certificates, or needs none. */
 export function checkListenerCertificates(
   gateway: GatewayRecord,
   attached: Pick<AttachedListener, 'listener' | 'ingresses'>,
-  world: CertificateWorld,
-): CertificateTrouble | undefined {
-  const troubles = [checkClientCas(gateway, attached.listener, world), checkServed(gateway, attached, world)];
+  lookup: CertificateLookup,
+): CertificateProblem | undefined {
+  const problems = [
+    checkClientCas(gateway, attached.listener, lookup),
+    checkServerCertificates(gateway, attached, lookup),
+  ];
   return (
-    troubles.find((one) => one?.isWithout === true && one.status === 'False') ??
-    troubles.find((one) => one?.isWithout) ??
-    troubles.find((one) => one !== undefined)
+    problems.find((problem) => problem?.hasNoCertificate === true && problem.status === 'False') ??
+    problems.find((problem) => problem?.hasNoCertificate) ??
+    problems.find((problem) => problem !== undefined)
   );
 }
 
@@ -60,46 +66,52 @@ export function checkListenerCertificates(
 export function checkClientCas(
   gateway: GatewayRecord,
   listener: GatewayListener,
-  world: CertificateWorld,
-): CertificateTrouble | undefined {
+  lookup: CertificateLookup,
+): CertificateProblem | undefined {
   if (clientValidationOf(gateway, listener) === undefined) return undefined;
-  const refs = findClientCaRefs(gateway, listener, world);
-  const troubles = refs.flatMap<Omit<CertificateTrouble, 'isWithout'>>((ref) =>
+  const refs = findClientCaRefs(gateway, listener, lookup);
+  const problems = refs.flatMap<Omit<CertificateProblem, 'hasNoCertificate'>>((ref) =>
     typeof ref === 'string'
       ? (checkReported(
           caCertificatesKey(ref),
-          world.report.get(caCertificatesKey(ref)),
+          lookup.report.get(caCertificatesKey(ref)),
           'InvalidCACertificateRef',
         ) ?? [])
       : [{ ...ref, status: 'False' as const }],
   );
-  // While one is pending, the listener may still get a valid one.
-  const worst = troubles.find(({ status }) => status === 'Unknown') ?? troubles[0];
-  const message = troubles.map((trouble) => trouble.message).join(' ');
-  return worst && { ...worst, message, isWithout: troubles.length === refs.length };
+  // While the report on one CA certificate is pending, the listener may still get a valid one, so Unknown wins.
+  const worst = problems.find(({ status }) => status === 'Unknown') ?? problems[0];
+  const message = problems.map((problem) => problem.message).join(' ');
+  return worst && { ...worst, message, hasNoCertificate: problems.length === refs.length };
 }
 
 /** Returns the conditions of a Gateway about client certificates. They exist only with their settings. */
 export function clientCertificateConditions(
   gateway: GatewayRecord,
-  world: CertificateWorld,
+  lookup: CertificateLookup,
 ): readonly DesiredCondition[] {
   const { validation, ports } = gateway.tls;
-  const isInsecure = [validation, ...ports.map((one) => one.validation)].some((one) => one?.isOptional);
+  const isInsecure = [validation, ...ports.map((port) => port.validation)].some((port) => port?.isOptional);
   const message = 'Clients without a valid certificate are served, because of AllowInsecureFallback.';
-  const ofMode = isInsecure ? [holds('InsecureFrontendValidationMode', 'ConfigurationChanged', message)] : [];
-  const own = findOwnCertificateRef(gateway, world);
-  if (own === undefined) return ofMode;
-  const trouble =
-    typeof own === 'string'
-      ? checkReported(`Secret ${own}`, world.report.get(own), 'InvalidClientCertificateRef')
-      : { ...own, status: 'False' as const };
+  const modeConditions = isInsecure
+    ? [trueCondition('InsecureFrontendValidationMode', 'ConfigurationChanged', message)]
+    : [];
+  const clientCertificateRef = findOwnCertificateRef(gateway, lookup);
+  if (clientCertificateRef === undefined) return modeConditions;
+  const problem =
+    typeof clientCertificateRef === 'string'
+      ? checkReported(
+          `Secret ${clientCertificateRef}`,
+          lookup.report.get(clientCertificateRef),
+          'InvalidClientCertificateRef',
+        )
+      : { ...clientCertificateRef, status: 'False' as const };
   const type = 'ResolvedRefs';
   return [
-    ...ofMode,
-    trouble
-      ? { type, status: trouble.status, reason: trouble.reason, message: trouble.message }
-      : holds(type, type, 'Its client certificate is found.'),
+    ...modeConditions,
+    problem
+      ? { type, status: problem.status, reason: problem.reason, message: problem.message }
+      : trueCondition(type, type, 'Its client certificate is found.'),
   ];
 }
 
@@ -108,7 +120,7 @@ function checkReported(
   object: string,
   problem: string | undefined,
   reason: Reason,
-): Omit<CertificateTrouble, 'isWithout'> | undefined {
+): Omit<CertificateProblem, 'hasNoCertificate'> | undefined {
   if (problem === '') return undefined;
   return problem === undefined
     ? {
@@ -119,38 +131,50 @@ function checkReported(
     : { status: 'False', reason, message: problem, isAwaited: problem === describeMissing(object) };
 }
 
-/** Whether a listener takes all its certificates from Ingresses, and none asks for TLS. That needs no repair. */
-export function isUnused({ listener, ingresses }: Pick<AttachedListener, 'listener' | 'ingresses'>): boolean {
+/**
+ * Whether a TLS listener takes all its certificates from Ingresses, and no Ingress asks for TLS yet. That is not an
+ * error.
+ */
+export function isUnusedTlsListener({
+  listener,
+  ingresses,
+}: Pick<AttachedListener, 'listener' | 'ingresses'>): boolean {
   const { isForIngresses = false, certificateRefs = [] } = listener.tls ?? {};
   const hosts = (ingresses?.secrets.size ?? 0) + (ingresses?.passthroughRoutes?.size ?? 0);
   return terminatesTls(listener) && isForIngresses && certificateRefs.length === 0 && hosts === 0;
 }
 
-function checkServed(
+function checkServerCertificates(
   gateway: GatewayRecord,
   attached: Pick<AttachedListener, 'listener' | 'ingresses'>,
-  { report, ...rights }: CertificateWorld,
-): CertificateTrouble | undefined {
+  { report, ...rights }: CertificateLookup,
+): CertificateProblem | undefined {
   const { listener, ingresses } = attached;
-  if (!terminatesTls(listener) || isUnused(attached)) return undefined;
+  if (!terminatesTls(listener) || isUnusedTlsListener(attached)) return undefined;
   const refs = findCertificateRefs(gateway, listener, rights);
   const isUsable = (secret: string): boolean =>
     report.get(secret) === '' || report.get(lastGoodKey(secret)) !== undefined;
   // The events of each Ingress report the problems of its own Secrets.
-  const hasOthers =
+  const servesIngressHosts =
     (ingresses?.passthroughRoutes?.size ?? 0) > 0 || [...(ingresses?.secrets.keys() ?? [])].some(isUsable);
-  if (refs.length === 0 && !hasOthers) {
+  if (refs.length === 0 && !servesIngressHosts) {
     const message = 'No Ingress has a usable certificate yet.';
-    return { status: 'False', reason: 'InvalidCertificateRef', message, isWithout: true, isAwaited: true };
+    return {
+      status: 'False',
+      reason: 'InvalidCertificateRef',
+      message,
+      hasNoCertificate: true,
+      isAwaited: true,
+    };
   }
-  const troubles = refs.flatMap((ref): Omit<CertificateTrouble, 'isWithout'>[] => {
+  const problems = refs.flatMap((ref): Omit<CertificateProblem, 'hasNoCertificate'>[] => {
     if (ref.kind === 'invalid') return [{ status: 'False', reason: ref.reason, message: ref.message }];
-    const trouble = checkReported(`Secret ${ref.secret}`, report.get(ref.secret), 'InvalidCertificateRef');
-    return trouble === undefined ? [] : [trouble];
+    const problem = checkReported(`Secret ${ref.secret}`, report.get(ref.secret), 'InvalidCertificateRef');
+    return problem === undefined ? [] : [problem];
   });
-  const worst = troubles.find(({ status }) => status === 'False') ?? troubles[0];
+  const worst = problems.find(({ status }) => status === 'False') ?? problems[0];
   if (worst === undefined) return undefined;
-  const message = [...new Set(troubles.map((trouble) => trouble.message))].join(' ');
-  const hasOwn = refs.some((ref) => ref.kind !== 'invalid' && isUsable(ref.secret));
-  return { ...worst, message, isWithout: !hasOwn && !hasOthers };
+  const message = [...new Set(problems.map((problem) => problem.message))].join(' ');
+  const hasOwnCertificate = refs.some((ref) => ref.kind !== 'invalid' && isUsable(ref.secret));
+  return { ...worst, message, hasNoCertificate: !hasOwnCertificate && !servesIngressHosts };
 }

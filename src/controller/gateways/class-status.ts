@@ -1,7 +1,7 @@
 import type { HttpFilterType, Condition } from '#api';
 import type { Problem } from '#base';
 import type { GatewayClassRecord } from '#cluster';
-import { fails, holds, withConditions } from './own-conditions.ts';
+import { falseCondition, trueCondition, withConditions } from './own-conditions.ts';
 
 export interface GatewayClassStatus {
   readonly conditions: readonly Condition[];
@@ -36,7 +36,10 @@ const filterFeatures: Readonly<Record<HttpFilterType, readonly string[]>> = {
   ExternalAuth: [],
 };
 
-/** The features that need L7 switches. Those about `timeouts` are missing, because ours limit only each pause. */
+/**
+ * The features that need L7 switches. The features for `timeouts` are not listed, because the L7 switch limits only the
+ * idle time within a request, and not its total time.
+ */
 const switchFeatures = [
   ...Object.values(filterFeatures).flat(),
   'BackendTLSPolicy',
@@ -66,8 +69,8 @@ const switchFeatures = [
 ];
 
 /**
- * @param missing kinds that the API server does not have in a version that we read
- * @param now RFC 3339
+ * Computes the status of a GatewayClass. `missing` has the kinds that the API server does not have in a version that we
+ * read, and `now` is in RFC 3339.
  */
 export function classStatus(
   { generation, conditions }: Pick<GatewayClassRecord, 'generation' | 'conditions'>,
@@ -89,11 +92,11 @@ export function classStatus(
 ): GatewayClassStatus {
   const desired = [
     problem === undefined
-      ? holds('Accepted', 'Accepted', 'lvs-operator serves Gateways of this class.')
-      : fails('Accepted', problem.reason, problem.message),
+      ? trueCondition('Accepted', 'Accepted', 'lvs-operator serves Gateways of this class.')
+      : falseCondition('Accepted', problem.reason, problem.message),
     missing.length === 0
-      ? holds('SupportedVersion', 'SupportedVersion', 'The API server has every kind that is needed.')
-      : fails(
+      ? trueCondition('SupportedVersion', 'SupportedVersion', 'The API server has every kind that is needed.')
+      : falseCondition(
           'SupportedVersion',
           'UnsupportedVersion',
           `The API server has no ${missing.join(', ')}. Install the Gateway API 1.6, or the experimental channel of 1.2 to 1.5.`,

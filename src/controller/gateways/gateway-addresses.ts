@@ -24,18 +24,18 @@ export function addressFields(gateway: GatewayRecord, available: readonly IpFami
   const { 'address-pool': pool, 'shared-address': sharedAs } = annotations;
   const named = namedAddresses(gateway);
   const families = namedFamilies(gateway) ?? available;
-  const ofPool = pool === undefined ? {} : { pool };
+  const poolField = pool === undefined ? {} : { pool };
   const shared = sharedAs === undefined ? {} : { sharedAs };
-  const chosen = countChosen(gateway);
-  const isOfEachFamily = chosen === 'OfEachFamily';
+  const poolAddressCount = countChosen(gateway);
+  const isOfEachFamily = poolAddressCount === 'OfEachFamily';
   const missing = families.filter((family) => !named.some((ip) => familyOf(ip) === family));
-  const asked = isOfEachFamily
+  const requestedFamilies = isOfEachFamily
     ? families
-    : Array.from({ length: chosen }, (_, index) => missing[index] ?? families[0]);
+    : Array.from({ length: poolAddressCount }, (_, index) => missing[index] ?? families[0]);
   return {
     addresses: [
-      ...named.map((ip) => ({ ip, ...ofPool })),
-      ...asked.map((family) => ({ family, ...ofPool, ...shared })),
+      ...named.map((ip) => ({ ip, ...poolField })),
+      ...requestedFamilies.map((family) => ({ family, ...poolField, ...shared })),
     ],
     ...(isOfEachFamily && annotations['address-families'] === undefined && families.length > 1
       ? { missingAddresses: 'LeaveOut' }
@@ -43,7 +43,10 @@ export function addressFields(gateway: GatewayRecord, available: readonly IpFami
   };
 }
 
-/** Names the addresses that a Gateway does not get, because we cannot keep other clients from them. */
+/**
+ * Reports the fields that ask for an address that only some clients can reach. The Gateway does not get such an
+ * address, because we cannot keep other clients from it.
+ */
 export function routabilityProblems({ restrictedRoutability = [] }: GatewayRecord): readonly Problem[] {
   return restrictedRoutability.map((field) => ({
     reason: 'UnsupportedAddress',
@@ -57,9 +60,9 @@ export function routabilityProblems({ restrictedRoutability = [] }: GatewayRecor
 
 export function addressProblems(gateway: GatewayRecord): readonly Problem[] {
   if (lacksPublicAddress(gateway)) return routabilityProblems(gateway);
-  const odd = gateway.addresses.find(({ type }) => type !== 'IPAddress');
-  if (odd !== undefined) {
-    const message = `spec.addresses has an address of type ${odd.type}, and only IPAddress is supported.`;
+  const unsupported = gateway.addresses.find(({ type }) => type !== 'IPAddress');
+  if (unsupported !== undefined) {
+    const message = `spec.addresses has an address of type ${unsupported.type}, and only IPAddress is supported.`;
     return [{ reason: 'UnsupportedAddress', message }];
   }
   const named = namedAddresses(gateway);
@@ -93,14 +96,17 @@ export function availableFamilies(
       .filter(({ spec }) => isNamespaceAdmitted(spec, namespace, labels))
       .flatMap(({ spec }) => spec.addresses.map(({ first }) => ipFamily(first))),
   );
-  const ofServices = new Set(
+  const serviceFamilies = new Set(
     [...serviceCidrs.store.values()].flatMap(({ cidrs }) => cidrs.map(({ address }) => ipFamily(address))),
   );
-  const own = virtualServices.store.get(gatewayServiceKeyOf(gateway));
-  const held = new Set(own && readVirtualServiceStatus(own).addresses.map(({ ip }) => ipFamily(ip)));
+  const virtualService = virtualServices.store.get(gatewayServiceKeyOf(gateway));
+  const held = new Set(
+    virtualService && readVirtualServiceStatus(virtualService).addresses.map(({ ip }) => ipFamily(ip)),
+  );
   const usable = ipFamilies.filter(
     (family) =>
-      held.has(family) || (inPools.has(family) && (ofServices.size === 0 || ofServices.has(family))),
+      held.has(family) ||
+      (inPools.has(family) && (serviceFamilies.size === 0 || serviceFamilies.has(family))),
   );
   if (usable.length > 0) return usable;
   return inPools.size > 0 ? [...inPools] : ['IPv4'];
@@ -114,8 +120,8 @@ export function namedAddresses(gateway: GatewayRecord): readonly string[] {
 
 /** How many addresses AddressPools choose: one for each entry without a value, if there are several entries. */
 function countChosen(gateway: GatewayRecord): number | 'OfEachFamily' {
-  const open = gateway.addresses.filter(({ value }) => value === '').length;
-  return open <= 1 && namedAddresses(gateway).length === 0 ? 'OfEachFamily' : open;
+  const emptyEntries = gateway.addresses.filter(({ value }) => value === '').length;
+  return emptyEntries <= 1 && namedAddresses(gateway).length === 0 ? 'OfEachFamily' : emptyEntries;
 }
 
 function namedFamilies(gateway: GatewayRecord): readonly string[] | undefined {

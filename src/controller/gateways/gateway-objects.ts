@@ -18,12 +18,12 @@ import {
   splitList,
   unknownAnnotations,
 } from '../services/annotations.ts';
-import { toOwnPods } from '../services/node-address.ts';
+import { localPodForwarding } from '../services/node-address.ts';
 import type { DesiredObject } from '../services/owned-objects.ts';
 import { fieldOfPolicy, noPolicy, type AppliedPolicy } from '../services/policies.ts';
 import { nodeCheck } from '../services/node-check.ts';
-import { takesClients, type GatewayWorld } from './backend-servers.ts';
-import { isUnused } from './certificate-status.ts';
+import { takesClients, type GatewayLookup } from './backend-servers.ts';
+import { isUnusedTlsListener } from './certificate-status.ts';
 import { addressFields, addressProblems } from './gateway-addresses.ts';
 import { realServerNameOf, switchServerNameOf, virtualServiceNameOf } from './object-names.ts';
 import type { SwitchServiceRef } from './switch-services.ts';
@@ -42,7 +42,7 @@ export interface DesiredGatewayObjects {
 
 export interface GatewayObjectsInput {
   readonly listeners: readonly AttachedListener[];
-  readonly world: GatewayWorld;
+  readonly lookup: GatewayLookup;
   readonly policy?: AppliedPolicy;
   /** The Service that selects the L7 switch pods. */
   readonly switches: SwitchServiceRef | undefined;
@@ -55,7 +55,7 @@ export interface GatewayObjectsInput {
 /** The VirtualService and the RealServers of a Gateway. The same Gateway, routes and Services give the same objects. */
 export function gatewayObjects(
   gateway: GatewayRecord,
-  { listeners, world, policy = noPolicy, switches, nodeHealthPort, isOnNode = false }: GatewayObjectsInput,
+  { listeners, lookup, policy = noPolicy, switches, nodeHealthPort, isOnNode = false }: GatewayObjectsInput,
 ): DesiredGatewayObjects {
   const served = listeners.filter(({ problem }) => problem === undefined);
   const problems: Problem[] = [
@@ -76,14 +76,16 @@ export function gatewayObjects(
       objects.push({ type, name: objectName, written, spec: parsed.resource.spec as DesiredObject['spec'] });
     else problems.push(...parsed.problems.map((problem) => toGatewayProblem(problem, gateway, policy)));
   };
-  const isOfSwitches = served.every(({ listener }) => needsSwitch(listener));
-  const isForSwitches = (field: string) => isOfSwitches && countingFields.some((name) => name === field);
+  const areAllListenersL7 = served.every(({ listener }) => needsSwitch(listener));
+  // The L7 switches apply the fields that count servers (quorum, panic threshold) to the pods. A director would apply
+  // them to the switches.
+  const isForSwitches = (field: string) => areAllListenersL7 && countingFields.some((name) => name === field);
   add(virtualServiceType, name, {
     ...Object.fromEntries(Object.entries(policy.fields).filter(([field]) => !isForSwitches(field))),
-    ...addressFields(gateway, world.addressFamilies(gateway)),
+    ...addressFields(gateway, lookup.addressFamilies(gateway)),
     ports: portsFor(served),
     ...fieldsOfAnnotations(gateway, 'Gateway'),
-    ...(readAnnotations(gateway).forwarding === 'NAT' && toOwnPods),
+    ...(readAnnotations(gateway).forwarding === 'NAT' && localPodForwarding),
     scheduler: schedulerOf(gateway, policy),
   });
   const switched = new Map(
@@ -95,7 +97,7 @@ export function gatewayObjects(
       add(realServerType, objectName, {
         virtualServiceRef: { name, port: portNameOf(listener) },
         serviceRef: { ...switches, port },
-        healthCheck: isToNodes(gateway) ? nodeCheck(nodeHealthPort) : switchCheck(served, port),
+        healthCheck: deliversToNodes(gateway) ? nodeCheck(nodeHealthPort) : switchCheck(served, port),
       });
       granted.set(objectName, objectKey(switches));
     }
@@ -104,9 +106,9 @@ export function gatewayObjects(
     if (route === undefined || needsSwitch(listener)) continue;
     const port = portNameOf(listener);
     const shares = sharesOf(
-      findBackends(route, world),
+      findBackends(route, lookup),
       ({ ref: { namespace, name: service }, port: target }) =>
-        takesClients({ namespace, service, port: target }, { gateway, listener }, world),
+        takesClients({ namespace, service, port: target }, { gateway, listener }, lookup),
     );
     for (const share of shares) {
       // A rejecting server has no connections, so a least-connection scheduler would send it nearly all clients.
@@ -131,8 +133,8 @@ export function gatewayObjects(
  * HTTPS port closed, which must raise no alert.
  */
 function switchCheck(served: readonly AttachedListener[], port: number): object {
-  const own = served.filter(({ listener }) => listener.port === port && needsSwitch(listener));
-  return own.every(isUnused) ? { none: {} } : { tcp: {} };
+  const portListeners = served.filter(({ listener }) => listener.port === port && needsSwitch(listener));
+  return portListeners.every(isUnusedTlsListener) ? { none: {} } : { tcp: {} };
 }
 
 /** Returns the virtual ports of listeners. Listeners that L7 switches serve can share a port. */
@@ -149,7 +151,7 @@ function portsFor(listeners: readonly AttachedListener[]) {
  * Whether packets are delivered to the nodes of the L7 switches, as for a Service with `externalTrafficPolicy: Local`.
  * That preserves client addresses.
  */
-export function isToNodes(gateway: GatewayRecord): boolean {
+export function deliversToNodes(gateway: GatewayRecord): boolean {
   return (readAnnotations(gateway).forwarding ?? 'NAT') !== 'NAT';
 }
 
@@ -162,7 +164,7 @@ function forwardingProblems(
   served: readonly AttachedListener[],
   isOnNode: boolean,
 ): Problem[] {
-  if (isOnNode && isToNodes(gateway)) {
+  if (isOnNode && deliversToNodes(gateway)) {
     const message = `${describeAnnotation('forwarding')} must be NAT on the address of a node. That keeps client addresses too.`;
     return [{ reason: 'NotOnNodeAddress', message }];
   }
@@ -171,7 +173,7 @@ function forwardingProblems(
     return [{ reason: 'DeliveryMismatch', message }];
   }
   const other = served.find(({ listener }) => !needsSwitch(listener));
-  if (!isToNodes(gateway) || other === undefined) return [];
+  if (!deliversToNodes(gateway) || other === undefined) return [];
   const { name, protocol } = other.listener;
   const message =
     `${describeAnnotation('forwarding')} applies to L7 switch listeners, and listener ${name} is for ${protocol}. ` +
@@ -184,26 +186,29 @@ function forwardingProblems(
  * which are pods for L4 but L7 switches for L7, where the L7 switches count the pods.
  */
 function countingProblems(served: readonly AttachedListener[], policy: AppliedPolicy): Problem[] {
-  const ofSwitches = served.find(({ listener }) => needsSwitch(listener));
-  const ofDirectors = served.find(({ listener }) => !needsSwitch(listener));
+  const l7Listener = served.find(({ listener }) => needsSwitch(listener));
+  const l4Listener = served.find(({ listener }) => !needsSwitch(listener));
   const field = countingFields.find((name) => policy.fields[name] !== undefined);
-  if (ofSwitches === undefined || ofDirectors === undefined || field === undefined) return [];
+  if (l7Listener === undefined || l4Listener === undefined || field === undefined) return [];
   const message =
-    `${field} of ${policy.sourceOf(field)} counts real servers, and those of listener ${ofSwitches.listener.name} ` +
-    `are L7 switches. Give listener ${ofDirectors.listener.name} a Gateway of its own.`;
+    `${field} of ${policy.sourceOf(field)} counts real servers, and those of listener ${l7Listener.listener.name} ` +
+    `are L7 switches. Give listener ${l4Listener.listener.name} a Gateway of its own.`;
   return [{ reason: 'InvalidParameters', message }];
 }
 
-/** Rejects the listeners of ListenerSets that would give their Gateway one of the two problems above. */
-export function withoutMixing(
+/**
+ * Rejects a listener of a ListenerSet if it would make the whole Gateway invalid. That is an L4 listener on a Gateway
+ * that delivers to nodes, or a mix of L4 and L7 listeners under a policy that counts servers.
+ */
+export function rejectMixedListeners(
   gateway: GatewayRecord,
   listeners: readonly AttachedListener[],
   policy: AppliedPolicy,
 ): readonly AttachedListener[] {
   const first = listeners.find(({ problem }) => problem === undefined);
   const isCounting = countingFields.some((name) => policy.fields[name] !== undefined);
-  if (first === undefined || (!isToNodes(gateway) && !isCounting)) return listeners;
-  const isForSwitches = isToNodes(gateway) || needsSwitch(first.listener);
+  if (first === undefined || (!deliversToNodes(gateway) && !isCounting)) return listeners;
+  const isForSwitches = deliversToNodes(gateway) || needsSwitch(first.listener);
   return listeners.map((attached) => {
     const { listener, problem } = attached;
     if (listener.origin === undefined || problem !== undefined || needsSwitch(listener) === isForSwitches)
@@ -228,10 +233,10 @@ function serviceRefOf(
 /** Rewrites a VirtualService problem to name the Gateway's field, since the user does not write the VirtualService. */
 function toGatewayProblem(problem: FieldProblem, gateway: GatewayRecord, policy: AppliedPolicy): Problem {
   const { path, reason } = problem;
-  const ofPolicy = fieldOfPolicy(path, policy, fieldsOfAnnotations(gateway, 'Gateway'));
-  const field = ofPolicy ?? fieldOfGateway(path);
+  const policyField = fieldOfPolicy(path, policy, fieldsOfAnnotations(gateway, 'Gateway'));
+  const field = policyField ?? fieldOfGateway(path);
   return {
-    reason: ofPolicy === undefined ? reason : 'InvalidParameters',
+    reason: policyField === undefined ? reason : 'InvalidParameters',
     message: formatProblemAt(field, problem),
   };
 }
@@ -251,10 +256,10 @@ function fieldOfGateway([, field, , part]: FieldPath): string {
 }
 
 /**
- * Returns a status note if the scheduler counts connections and so cannot reject a share. See the RealServer's
- * `refuse`.
+ * Returns a status note if the share of an invalid backend goes to the other backends. Normally a RealServer with
+ * `refuse` takes that share, which does not work with a scheduler that counts connections.
  */
-export function remarkOnShares(scheduler: string): string | undefined {
+export function describeRedistributedShare(scheduler: string): string | undefined {
   return hasFixedShares(scheduler)
     ? undefined
     : `Its share goes to the other backends, because the Gateway has scheduler ${scheduler}.`;

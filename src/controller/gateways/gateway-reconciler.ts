@@ -75,7 +75,7 @@ import {
 import { getsNodeAddress, isNodeAddress, readPools } from '../services/node-address.ts';
 import type { AppliedPolicy } from '../services/policies.ts';
 import { RepeatedWarnings } from '../services/repeated-warnings.ts';
-import { closedByMistake, type EnforcedRanges } from '../services/source-ranges.ts';
+import { invalidRangesProblem, type EnforcedRanges } from '../services/source-ranges.ts';
 import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { readinessOf } from './backend-readiness.ts';
 import { checkBackendServers } from './backend-servers.ts';
@@ -83,11 +83,11 @@ import { classStatus } from './class-status.ts';
 import { availableFamilies, namedAddresses } from './gateway-addresses.ts';
 import {
   gatewayObjects,
-  isToNodes,
-  remarkOnShares,
+  deliversToNodes,
+  describeRedistributedShare,
   schedulerOf,
   sourceRangesOf,
-  withoutMixing,
+  rejectMixedListeners,
   type DesiredGatewayObjects,
 } from './gateway-objects.ts';
 import { gatewayStatus, withoutAddresses, type GatewayStatusInput } from './gateway-status.ts';
@@ -96,15 +96,15 @@ import { listenerSetStatuses, withoutParent } from './listener-set-status.ts';
 import { gatewayServiceKeyOf, virtualServiceNameOf } from './object-names.ts';
 import { policyOf, problemOfParameters, problemOfProxySenders } from './parameters.ts';
 import { quotasKind, RouteQuotas } from './route-quotas.ts';
-import { isRejected, routeParents } from './route-status.ts';
+import { isGatewayRejected, routeParents } from './route-status.ts';
 import { RouteWinners } from './route-winners.ts';
 import {
   areListed,
   attachedListeners,
   certificateReport,
-  gatewayWorld,
+  createGatewayLookup,
   hasNoReadyPod,
-  labelsIn,
+  namespaceLabelLookup,
   listenerRules,
   missingKinds,
   nameProblemOf,
@@ -113,15 +113,15 @@ import {
   gatewayOfParent,
   gatewayOutline,
   listenerSetsBy,
-  wholeGateway,
+  gatewayWithListenerSets,
   mayEncryptBackends,
-} from './store-world.ts';
-import { SnatEnds } from './snat-ends.ts';
+} from './store-lookup.ts';
+import { SnatEndTracker } from './snat-ends.ts';
 import { SupersededServers } from './superseded-servers.ts';
 import { SwitchPorts } from './switch-ports.ts';
 import { SwitchServices } from './switch-services.ts';
 import { policyAncestors } from './tls-policy-status.ts';
-import { strayAnnotations } from '../services/annotations.ts';
+import { warnOfWrongKindAnnotations } from '../services/annotations.ts';
 
 export interface GatewayReconcilerOptions {
   readonly kinds: TrackedKinds;
@@ -140,8 +140,8 @@ export interface GatewayReconcilerOptions {
 }
 
 const done: WorkResult = { kind: 'done' };
-const unlistedMs = 500;
-const notFoundMs = 2000;
+const unlistedRetryMs = 500;
+const notFoundRetryMs = 2000;
 
 /**
  * Serves Gateways of our class. Each gets a VirtualService with a port per listener, and RealServers for the backends
@@ -156,7 +156,7 @@ export class GatewayReconciler {
   readonly #objects: OwnedObjects;
   readonly #superseded: SupersededServers;
   readonly #ports: SwitchPorts;
-  readonly #snatEnds: SnatEnds;
+  readonly #snatEnds: SnatEndTracker;
   readonly #winners = new RouteWinners();
   readonly #quotas: RouteQuotas;
   readonly #ingresses: IngressReconciler;
@@ -172,45 +172,48 @@ export class GatewayReconciler {
     this.#warnings = new RepeatedWarnings(options.recorder, options.clock);
     this.#superseded = new SupersededServers(options.kinds, options.clock);
     this.#ports = new SwitchPorts(options.kinds, options.clock);
-    this.#snatEnds = new SnatEnds(options.clock);
+    this.#snatEnds = new SnatEndTracker(options.clock);
     const { switchServices: services } = options.kinds;
     this.#switches = services && new SwitchServices({ ...options, services });
   }
 
   async reconcile(name: ObjectKey, signal: AbortSignal, kind: string): Promise<WorkResult> {
     const { kinds } = this.#options;
-    // Until it is listed, an empty store does not mean that there are no objects.
-    if (!areListed(kinds)) return { kind: 'again', afterMs: unlistedMs };
+    // Until every kind has been listed, an empty store does not mean that there are no objects.
+    if (!areListed(kinds)) return { kind: 'again', afterMs: unlistedRetryMs };
     try {
       switch (kind) {
         case gatewayType.kind:
-          return await this.#gateway(name, signal);
+          return await this.#reconcileGateway(name, signal);
         case quotasKind:
           this.#quotas.refresh();
           return done;
         case gatewayClassType.kind:
-          return await this.#class(kinds.gatewayClasses.store.entry(name), signal);
+          return await this.#reconcileClass(kinds.gatewayClasses.store.entry(name), signal);
         case listenerSetType.kind:
-          return await this.#orphan(name, signal);
+          return await this.#reconcileOrphanedSet(name, signal);
         case ingressType.kind:
           return await this.#ingresses.reconcile(name, signal);
         case backendTlsPolicyType.kind:
-          return await this.#tlsPolicy(name, signal);
+          return await this.#reconcileTlsPolicy(name, signal);
         default: {
           const routes = routeKinds(kinds).find(({ type }) => type.kind === kind);
           return routes === undefined
             ? done
-            : await this.#route(routes.type, routes.store.entry(name), signal);
+            : await this.#reconcileRoute(routes.type, routes.store.entry(name), signal);
         }
       }
     } catch (error) {
       // The object was deleted, or its CRD is being upgraded, or a starting API server does not know it yet.
-      if (isKubeError(error, 'LVS_KUBE_NOT_FOUND')) return { kind: 'again', afterMs: notFoundMs };
+      if (isKubeError(error, 'LVS_KUBE_NOT_FOUND')) return { kind: 'again', afterMs: notFoundRetryMs };
       throw error;
     }
   }
 
-  async #class(entry: StoreEntry<GatewayClassRecord> | undefined, signal: AbortSignal): Promise<WorkResult> {
+  async #reconcileClass(
+    entry: StoreEntry<GatewayClassRecord> | undefined,
+    signal: AbortSignal,
+  ): Promise<WorkResult> {
     if (entry?.object.controllerName !== gatewayController) return done;
     const { object: gatewayClass } = entry;
     const status = classStatus(gatewayClass, {
@@ -219,7 +222,7 @@ export class GatewayReconciler {
       ...listenerRules(this.#options.kinds),
       hasListenerSets: !this.#options.kinds.listenerSets.isAbsent,
       hasRetries: [...(this.#options.kinds.routeDefinitions?.store.values() ?? [])].some(
-        (one) => one.hasRetries,
+        (definition) => definition.hasRetries,
       ),
       now: this.#now(),
     });
@@ -229,13 +232,16 @@ export class GatewayReconciler {
     return done;
   }
 
-  /** Returns undefined if the class does not exist. Whatever is being served then stays as it is. */
-  #isOurs({ className }: GatewayRecord): boolean | undefined {
+  /**
+   * Whether the Gateway's class names our controller. Returns undefined if the class does not exist; whatever is being
+   * served then stays as it is.
+   */
+  #isOfOurClass({ className }: GatewayRecord): boolean | undefined {
     const found = this.#options.kinds.gatewayClasses.store.get(className);
     return found && found.controllerName === gatewayController;
   }
 
-  async #gateway(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
+  async #reconcileGateway(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
     const { kinds, grants } = this.#options;
     const entry = kinds.gateways.store.entry(key);
     // Its owned objects are garbage-collected with it, and anything written now would be orphaned.
@@ -248,20 +254,21 @@ export class GatewayReconciler {
       this.#superseded.forget(key);
       grants.remove(key, kinds.realServers.store.values());
       await this.#switches?.remove(key);
-      // A finalizer can keep it after they are gone, and its addresses with them.
+      // A finalizer can keep the Gateway after its VirtualService is gone. Its status must then lose the addresses.
       if (
         entry !== undefined &&
-        this.#isOurs(entry.object) &&
+        this.#isOfOurClass(entry.object) &&
         this.#virtualServiceOf(entry.object) === undefined
       )
         await this.#withdraw(entry, signal);
       return done;
     }
     const gateway = entry.object;
-    const isOurs = this.#isOurs(gateway);
-    if (isOurs !== false && kinds.ingresses) this.#ingresses.update(gateway, this.#quotas.excessOf(key));
-    if (isOurs === true) return this.#ownGateway(entry, signal);
-    if (isOurs === undefined) await this.#restrict(gateway, signal);
+    const isOfOurClass = this.#isOfOurClass(gateway);
+    if (isOfOurClass !== false && kinds.ingresses)
+      this.#ingresses.update(gateway, this.#quotas.excessOf(key));
+    if (isOfOurClass === true) return this.#reconcileOurGateway(entry, signal);
+    if (isOfOurClass === undefined) await this.#applySourceRanges(gateway, signal);
     else {
       grants.set(key, new Map());
       if (this.#virtualServiceOf(gateway) !== undefined) await this.#withdraw(entry, signal);
@@ -271,39 +278,44 @@ export class GatewayReconciler {
     return done;
   }
 
-  async #ownGateway(entry: StoreEntry<GatewayRecord>, signal: AbortSignal): Promise<WorkResult> {
+  async #reconcileOurGateway(entry: StoreEntry<GatewayRecord>, signal: AbortSignal): Promise<WorkResult> {
     const { kinds } = this.#options;
     const { key, object: gateway } = entry;
     const listeners = this.#listenersOf(gateway);
-    const isDue = this.#isStatusDue(gateway);
-    const sets = listenerSetsBy(kinds, 'gateway', key).filter((set) => this.#isStatusDue(gateway, set));
+    const canWriteStatus = this.#canWriteStatus(gateway);
+    const sets = listenerSetsBy(kinds, 'gateway', key).filter((set) => this.#canWriteStatus(gateway, set));
     for (const route of this.#winners.update(key, listeners)) this.#options.enqueue(route);
     const policy = this.#policyOf(gateway);
     const switches = this.#switches?.refOf(key);
     const [known, families] = [this.#grantedTo(gateway), availableFamilies(gateway, kinds)];
-    const world = { pools: readPools(gateway.namespace, kinds), kinds };
-    const isOnNode = getsNodeAddress(gateway, { named: namedAddresses(gateway), known, families }, world);
+    const lookup = { pools: readPools(gateway.namespace, kinds), kinds };
+    const isOnNode = getsNodeAddress(gateway, { named: namedAddresses(gateway), known, families }, lookup);
     const switchService = this.#switches?.find(key);
     const desired = gatewayObjects(gateway, {
       isOnNode,
       listeners,
-      world: gatewayWorld(kinds),
+      lookup: createGatewayLookup(kinds),
       policy,
       switches,
       nodeHealthPort: switchService?.healthCheckNodePort,
     });
+    // The forwarding method with which this Gateway could keep client addresses.
     const method = isOnNode ? 'NAT' : 'DR';
-    const ofSenders =
+    const proxySenderProblem =
       desired.switchedPorts.length === 0
         ? undefined
         : problemOfProxySenders(policy, findSnatRemedy(gateway, method), kinds);
-    const problems = [...this.#problemsOf(gateway), ...desired.problems, ...(ofSenders ? [ofSenders] : [])];
+    const problems = [
+      ...this.#problemsOf(gateway),
+      ...desired.problems,
+      ...(proxySenderProblem ? [proxySenderProblem] : []),
+    ];
     if (problems.length === 0)
       problems.push(...(await this.#problemsOfNames(gateway, desired.objects, signal)));
     if (problems.length === 0)
       problems.push(...(this.#switches?.problemsOfPorts(key, desired.switchedPorts.length) ?? []));
     const wanted = desired.objects.find(({ type }) => type === virtualServiceType);
-    const { keepsClients, waitMs: snatMs = Infinity } = this.#snatEnds.evaluate(key, {
+    const { keepsClients, waitMs: snatWaitMs = Infinity } = this.#snatEnds.evaluate(key, {
       isAsked: keepsClientAddresses(gateway, method),
       isPublished: switchService?.keepsClients === true,
       virtualService: this.#virtualServiceOf(gateway),
@@ -311,10 +323,12 @@ export class GatewayReconciler {
     });
     let result = done;
     const rejection = await catchRejection(async () => {
-      // Without a public address nothing is desired, and no other mistake may keep the previous objects serving.
+      // A Gateway that asks only for restricted addresses gets no objects. That is applied despite other problems, so
+      // that the previous objects stop serving.
       if (problems.length === 0 || lacksPublicAddress(gateway))
         result = await this.#serve(gateway, { ...desired, keepsClients }, signal);
-      else if ((await this.#restrict(gateway, signal))?.isClosed === true) problems.push(closedByMistake);
+      else if ((await this.#applySourceRanges(gateway, signal))?.isClosed === true)
+        problems.push(invalidRangesProblem);
     });
     const virtualService = this.#virtualServiceOf(gateway);
     const { closed, waitMs } = this.#ports.evaluate(gateway, listeners, virtualService);
@@ -333,31 +347,34 @@ export class GatewayReconciler {
         closedPorts: closed,
       },
       certificates: {
-        grantsOf: (namespace) => gatewayWorld(kinds).grantsOf(namespace),
+        grantsOf: (namespace) => createGatewayLookup(kinds).grantsOf(namespace),
         gatewaysOf: (namespace) =>
           kinds.gateways.store
             .part(gatewayOutline)
             .byIndex('namespace', namespace)
-            .filter((one) => this.#isOurs(one)),
+            .filter((other) => this.#isOfOurClass(other)),
         listenerSetsOf: (namespace) => listenerSetsBy(kinds, 'namespace', namespace),
         report: { get: (name) => certificateReport(kinds).get(name) },
       },
       now: this.#now(),
     };
     const status = gatewayStatus(input);
-    if (isDue && !isEqualJson(status, gateway.status))
+    if (canWriteStatus && !isEqualJson(status, gateway.status))
       await this.#writeStatus(gatewayType, entry, status, signal);
-    if (sets.length > 0) await this.#listenerSets(sets, listenerSetStatuses(input, status), signal);
+    if (sets.length > 0)
+      await this.#writeListenerSetStatuses(sets, listenerSetStatuses(input, status), signal);
     if (rejection !== undefined) throw rejection;
     const waits = [result, this.#warn(gateway, status), requeueAtDeadline(status.conditions, input.now)].map(
-      (one) => (one.kind === 'again' ? one.afterMs : Infinity),
+      (wait) => (wait.kind === 'again' ? wait.afterMs : Infinity),
     );
-    const afterMs = Math.min(...waits, snatMs, waitMs ?? Infinity);
+    const afterMs = Math.min(...waits, snatWaitMs, waitMs ?? Infinity);
     return afterMs === Infinity ? done : { kind: 'again', afterMs };
   }
 
-  /** The status of a ListenerSet follows from all others of its Gateway, so the Gateway's reconcile writes it. */
-  async #listenerSets(
+  /**
+   * The status of a ListenerSet depends on all other listeners of its Gateway, so the Gateway's reconcile writes it.
+   */
+  async #writeListenerSetStatuses(
     sets: readonly ListenerSetRecord[],
     statusOf: ReturnType<typeof listenerSetStatuses>,
     signal: AbortSignal,
@@ -373,7 +390,7 @@ export class GatewayReconciler {
   }
 
   /** Withdraws our status from a ListenerSet whose Gateway is gone. */
-  async #orphan(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
+  async #reconcileOrphanedSet(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
     const { listenerSets, gateways } = this.#options.kinds;
     const entry = listenerSets.store.entry(key);
     if (entry === undefined || gateways.store.part(gatewayOutline).get(entry.object.gateway ?? ''))
@@ -386,18 +403,19 @@ export class GatewayReconciler {
 
   #listenersOf(gateway: GatewayRecord): readonly AttachedListener[] {
     const attached = attachedListeners(gateway, this.#options.kinds);
-    const listeners = withoutMixing(gateway, attached, this.#policyOf(gateway));
+    const listeners = rejectMixedListeners(gateway, attached, this.#policyOf(gateway));
     return withoutExcess(listeners, this.#quotas.excessOf(objectKey(gateway)));
   }
 
   /**
-   * The routes of an edited Gateway or ListenerSet yield to those of others only until it has a new status. So that
-   * status waits until the routes that no longer fit have theirs.
+   * Whether the status of a Gateway or ListenerSet may be written now. Under the quotas, the routes of an edited one
+   * rank behind those of other Gateways, but only until it has a new status. So that status waits until the routes that
+   * no longer fit have been rejected in their own statuses.
    */
-  #isStatusDue(gateway: GatewayRecord, subject: Parameters<typeof isEdited>[0] = gateway): boolean {
+  #canWriteStatus(gateway: GatewayRecord, subject: Parameters<typeof isEdited>[0] = gateway): boolean {
     const rejected = this.#quotas.excessOf(objectKey(gateway))?.keys() ?? [];
     if (!isEdited(subject)) return true;
-    const whole = wholeGateway(gateway, this.#options.kinds);
+    const whole = gatewayWithListenerSets(gateway, this.#options.kinds);
     return ![...rejected].some((route) => isAlreadyAdmitted(route, whole));
   }
 
@@ -412,7 +430,7 @@ export class GatewayReconciler {
       ...capturedAddresses(known, servicePorts.store),
       ...ignoredHints('Gateway', gateway, granted, addressPools.store),
       ...misplacedAnnotations(gateway),
-      ...strayAnnotations(gateway, 'Gateway'),
+      ...warnOfWrongKindAnnotations(gateway, 'Gateway'),
       ...lostAddresses('Gateway', { known, next }, granted),
     ]);
   }
@@ -422,8 +440,14 @@ export class GatewayReconciler {
     return virtualService ? readVirtualServiceStatus(virtualService).addresses.map(({ ip }) => ip) : [];
   }
 
-  #restrict(gateway: GatewayRecord, signal: AbortSignal): Promise<EnforcedRanges | undefined> {
-    return this.#objects.restrict(gateway, virtualServiceNameOf(gateway), sourceRangesOf(gateway), signal);
+  /** Applies only the Gateway's source ranges to its existing VirtualService, for when the rest cannot be written. */
+  #applySourceRanges(gateway: GatewayRecord, signal: AbortSignal): Promise<EnforcedRanges | undefined> {
+    return this.#objects.applySourceRanges(
+      gateway,
+      virtualServiceNameOf(gateway),
+      sourceRangesOf(gateway),
+      signal,
+    );
   }
 
   /** Removes our addresses from the status of a Gateway that we no longer serve. */
@@ -477,7 +501,7 @@ export class GatewayReconciler {
   ): Promise<WorkResult> {
     const { namespace, uid } = gateway;
     const { removable, kept, waitMs } = this.#superseded.evaluate(gateway, objects, (realServer) =>
-      this.#hasRight(gateway, realServer),
+      this.#mayKeepService(gateway, realServer),
     );
     const services = new Map(
       [...granted].map(([name, service]) => [objectKey({ namespace, name }), service]),
@@ -488,30 +512,30 @@ export class GatewayReconciler {
     this.#options.grants.set(objectKey(gateway), services);
     const gatewayClass = this.#options.kinds.gatewayClasses.store.get(gateway.className);
     if (gatewayClass !== undefined) {
-      const wish = {
+      const desiredService = {
         ports: switchedPorts,
-        isToNodes: isToNodes(gateway),
+        isToNodes: deliversToNodes(gateway),
         keepsClients,
         addresses: this.#grantedTo(gateway).filter((ip) => !isNodeAddress(ip, this.#options.kinds)),
         gatewayClass,
       };
       const rejection = await catchRejection(async () =>
-        this.#switches?.ensure(objectKey(gateway), wish, signal),
+        this.#switches?.ensure(objectKey(gateway), desiredService, signal),
       );
       if (rejection !== undefined) {
-        await this.#restrict(gateway, signal);
+        await this.#applySourceRanges(gateway, signal);
         throw rejection;
       }
     }
     await this.#objects.writeAll(gateway, objects, sourceRangesOf(gateway), signal);
     // Without a valid listener the VirtualService stays, because it holds the addresses. It has no real servers.
-    if (objects.length === 0) await this.#restrict(gateway, signal);
+    if (objects.length === 0) await this.#applySourceRanges(gateway, signal);
     for (const key of removable) await this.#objects.remove(realServerType, key, uid, signal);
     return waitMs === undefined ? done : { kind: 'again', afterMs: waitMs };
   }
 
   /** Whether a RealServer may keep its Service in another namespace: it was granted, and a route is still permitted. */
-  #hasRight(gateway: GatewayRecord, realServer: RealServerResource): boolean {
+  #mayKeepService(gateway: GatewayRecord, realServer: RealServerResource): boolean {
     const { kinds, grants } = this.#options;
     const { namespace, name } = realServer.spec.serviceRef ?? {};
     if (namespace === undefined || name === undefined) return true;
@@ -519,7 +543,7 @@ export class GatewayReconciler {
     return (
       grants.evaluate(realServer) === 'granted' &&
       routesBy(kinds, 'gateway', objectKey(gateway)).some((route) =>
-        mayRefer({ ...route, group: gatewayType.group }, to, gatewayWorld(kinds).grantsOf(namespace)),
+        mayRefer({ ...route, group: gatewayType.group }, to, createGatewayLookup(kinds).grantsOf(namespace)),
       )
     );
   }
@@ -532,7 +556,7 @@ export class GatewayReconciler {
     await this.#objects.remove(virtualServiceType, key, uid, signal);
   }
 
-  async #route(
+  async #reconcileRoute(
     type: ResourceType,
     entry: StoreEntry<ServedRoute> | undefined,
     signal: AbortSignal,
@@ -540,44 +564,47 @@ export class GatewayReconciler {
     if (entry === undefined) return done;
     const { kinds } = this.#options;
     const { object: route } = entry;
-    const world = gatewayWorld(kinds);
-    const backends = findBackends(route, world);
+    const lookup = createGatewayLookup(kinds);
+    const backends = findBackends(route, lookup);
     const undecided: ParentRef[] = [];
     const evaluated = route.parentRefs.flatMap((parentRef) => {
       const gateway = gatewayOfParent(parentRef, kinds);
       if (gateway === undefined) return [];
-      const isOurs = this.#isOurs(gateway);
-      if (isOurs === undefined) undecided.push(parentRef);
-      if (isOurs !== true) return [];
-      // Only a route of a ListenerSet depends on the others.
-      const whole = isListenerSet(parentRef) ? wholeGateway(gateway, kinds) : gateway;
+      const isOfOurClass = this.#isOfOurClass(gateway);
+      if (isOfOurClass === undefined) undecided.push(parentRef);
+      if (isOfOurClass !== true) return [];
+      // The listeners of ListenerSets are read only for a route that names one, so that other routes do not depend on
+      // them.
+      const whole = isListenerSet(parentRef) ? gatewayWithListenerSets(gateway, kinds) : gateway;
       const listeners = validateListeners(whole, listenerRules(kinds));
       const key = objectKey(gateway);
       if (!this.#winners.isKnown(key)) this.#winners.update(key, this.#listenersOf(gateway));
       const attachment = this.#quotas.applyTo(
-        attach(route, parentRef, gateway, { listeners, labelsOf: labelsIn(kinds) }),
+        attach(route, parentRef, gateway, { listeners, labelsOf: namespaceLabelLookup(kinds) }),
         route,
         key,
       );
       const isByPort = route.kind === 'TCPRoute' || route.kind === 'UDPRoute';
-      const remark = isByPort ? remarkOnShares(schedulerOf(gateway, this.#policyOf(gateway))) : undefined;
+      const shareNote = isByPort
+        ? describeRedistributedShare(schedulerOf(gateway, this.#policyOf(gateway)))
+        : undefined;
       const usages = (attachment.kind === 'attached' ? attachment.listeners : [])
         .filter(({ listener }) => !needsSwitch(listener))
         .map(({ listener }) => ({ gateway, listener }));
-      const checked = checkBackendServers(backends, usages, world);
+      const checked = checkBackendServers(backends, usages, lookup);
       const method = clientPreservingMethod(gateway, kinds.addressPools.store.part(poolOutline).values());
       const winners = this.#winners.winnersOver(route, key);
       return [
         {
           parentRef,
           attachment,
-          isGatewayRejected: isRejected(gateway),
+          isGatewayRejected: isGatewayRejected(gateway),
           isBehindNat: !keepsClientAddresses(gateway, method),
           method,
           winners,
           backends: checked,
-          readiness: readinessOf(route, checked, world, (backend) => nameProblemOf(kinds, backend)),
-          remark,
+          readiness: readinessOf(route, checked, lookup, (backend) => nameProblemOf(kinds, backend)),
+          shareNote,
         },
       ];
     });
@@ -586,7 +613,7 @@ export class GatewayReconciler {
     return done;
   }
 
-  async #tlsPolicy(policyKey: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
+  async #reconcileTlsPolicy(policyKey: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
     const { kinds } = this.#options;
     const { backendTlsPolicies: policies } = kinds;
     const entry = policies?.store.entry(policyKey);
@@ -597,7 +624,7 @@ export class GatewayReconciler {
       .flatMap(({ name }) => routesBy(kinds, 'service', objectKey({ namespace, name })))
       .flatMap((route) => route.parentRefs.filter((parent) => mayEncryptBackends(route, parent, kinds)));
     const gateways = [...new Set(parents.flatMap((parent) => gatewayOfParent(parent, kinds) ?? []))]
-      .filter((gateway) => this.#isOurs(gateway) !== false)
+      .filter((gateway) => this.#isOfOurClass(gateway) !== false)
       .toSorted((a, b) => compareText(objectKey(a), objectKey(b)));
     const ancestors = policyAncestors(policy, {
       gateways,

@@ -26,20 +26,20 @@ import { uninstalled } from '../status/uninstalled.ts';
 import {
   checkClientCas,
   checkListenerCertificates,
-  isUnused,
+  isUnusedTlsListener,
   clientCertificateConditions,
-  remarkOnCertificates,
-  type CertificateWorld,
+  describeCertificateWarnings,
+  type CertificateLookup,
 } from './certificate-status.ts';
 import { routabilityProblems } from './gateway-addresses.ts';
-import { obstacleOf, type ClusterParts } from './listener-obstacles.ts';
-import { fails, holds, withConditions, type DesiredCondition } from './own-conditions.ts';
+import { findMissingPrerequisite, type ListenerPrerequisites } from './listener-blockers.ts';
+import { falseCondition, trueCondition, withConditions, type DesiredCondition } from './own-conditions.ts';
 
 export interface GatewayStatusInput {
-  /** The result of `clientPreservingMethod`. @default DR */
+  /** The forwarding method that would keep client addresses, for advice in messages. @default DR */
   readonly method?: string;
   readonly gateway: GatewayRecord;
-  /** They include those of its ListenerSets, whose problems do not show in the Gateway's status. */
+  /** All listeners, including those of its ListenerSets, whose problems do not show in the Gateway's status. */
   readonly listeners: readonly AttachedListener[];
   /** Why the spec as a whole is not accepted. */
   readonly problems: readonly Problem[];
@@ -51,8 +51,8 @@ export interface GatewayStatusInput {
   readonly virtualService: VirtualServiceResource | undefined;
   /** Why the API server does not store the generated objects. */
   readonly rejection: Problem | undefined;
-  readonly cluster: ClusterParts;
-  readonly certificates: CertificateWorld;
+  readonly cluster: ListenerPrerequisites;
+  readonly certificates: CertificateLookup;
   /** RFC 3339 */
   readonly now: string;
 }
@@ -63,70 +63,81 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
   const { generation, status } = gateway;
   const isClosed = lacksPublicAddress(gateway);
   const accepted = acceptedCondition(input);
-  const served = input.virtualService && readVirtualServiceStatus(input.virtualService);
-  const ofDirectors = programmedCondition(input, accepted, served);
-  const programmed = (ofDirectors.status === 'True' ? unlessListening(input) : undefined) ?? ofDirectors;
-  const clients = (served?.conditions ?? [])
+  const serviceStatus = input.virtualService && readVirtualServiceStatus(input.virtualService);
+  const directorsCondition = programmedCondition(input, accepted, serviceStatus);
+  const programmed =
+    (directorsCondition.status === 'True' ? findNotListeningCondition(input) : undefined) ??
+    directorsCondition;
+  const clients = (serviceStatus?.conditions ?? [])
     .filter(({ type }) => type === 'ClientsServed')
-    .map(({ type, reason, message }) => fails(type, reason, message));
+    .map(({ type, reason, message }) => falseCondition(type, reason, message));
   const desired = [
     accepted,
     programmed,
     ...clients,
     ...warningsCondition([
       ...(isClosed ? [] : routabilityProblems(gateway)),
-      ...readWarnings(served?.conditions ?? []).filter(isOfGateway),
+      ...readWarnings(serviceStatus?.conditions ?? []).filter(isOfGateway),
     ]),
     ...clientCertificateConditions(gateway, input.certificates),
   ];
   const serving =
-    accepted.status === 'True' ? listeners.filter((one) => !isOwn(one) && !isSilent(one, input)) : [];
+    accepted.status === 'True'
+      ? listeners.filter((attached) => !isOfGatewaySpec(attached) && !isListenerBroken(attached, input))
+      : [];
   const attachedListenerSets = new Set(serving.map(({ listener }) => listener.origin?.set)).size;
   const conditions = withConditions(status.conditions, desired, { generation, now }).filter(
     ({ type }) =>
-      !passingTypes.includes(type) || desired.some((desiredCondition) => desiredCondition.type === type),
+      !transientTypes.includes(type) || desired.some((desiredCondition) => desiredCondition.type === type),
   );
-  const failed = [accepted, programmed].find((one) => one.status !== 'True');
+  const failed = [accepted, programmed].find((condition) => condition.status !== 'True');
   // The Gateway API asks for the reason Invalid even if the certificate is about to be issued.
-  const isAwaiting = ofDirectors.status === 'True' && awaitsCertificate(input);
-  const obstacle = failed && {
-    ...toObstacle(isAwaiting ? { ...failed, reason: 'Pending' } : failed, served),
+  const isAwaiting = directorsCondition.status === 'True' && awaitsCertificate(input);
+  const blocker = failed && {
+    ...toBlocker(isAwaiting ? { ...failed, reason: 'Pending' } : failed, serviceStatus),
     observedGeneration: generation,
   };
   return {
-    conditions: withProgress(conditions, obstacle, { stored: status.conditions, now }),
-    addresses: isClosed ? [] : addressesOf(status.addresses, served),
+    conditions: withProgress(conditions, blocker, { stored: status.conditions, now }),
+    addresses: isClosed ? [] : addressesOf(status.addresses, serviceStatus),
     listeners: listeners
-      .filter(isOwn)
-      .map((listener) => listenerStatus(listener, ofDirectors, input, gateway)),
+      .filter(isOfGatewaySpec)
+      .map((listener) => listenerStatus(listener, directorsCondition, input, gateway)),
     ...((attachedListenerSets > 0 || 'attachedListenerSets' in status) && { attachedListenerSets }),
   };
 }
 
 /** Returns a function that computes the status of a listener of a ListenerSet. */
 export function listenerStatuses(input: GatewayStatusInput) {
-  const served = input.virtualService && readVirtualServiceStatus(input.virtualService);
-  const ofDirectors = programmedCondition(input, acceptedCondition(input), served);
+  const serviceStatus = input.virtualService && readVirtualServiceStatus(input.virtualService);
+  const directorsCondition = programmedCondition(input, acceptedCondition(input), serviceStatus);
   return (attached: AttachedListener, set: ListenerSetRecord) =>
-    listenerStatus(attached, ofDirectors, input, set);
+    listenerStatus(attached, directorsCondition, input, set);
 }
 
-/** Listeners and routes report the faults of single ports and backends themselves. */
+/**
+ * Whether a warning of the VirtualService belongs in the Gateway's status. Listeners and routes report the faults of
+ * single ports and backends themselves.
+ */
 function isOfGateway(warning: Problem): boolean {
   return !isRealServerWarning(warning) && warning.reason !== 'PortDown';
 }
 
-function isOwn({ listener }: AttachedListener): boolean {
+/** Whether a listener is in the Gateway's own spec, and not in a ListenerSet. */
+function isOfGatewaySpec({ listener }: AttachedListener): boolean {
   return listener.origin === undefined;
 }
 
 /** Whether a listener accepts no clients until a user repairs it. */
-export function isSilent(
+export function isListenerBroken(
   attached: AttachedListener,
   { gateway, certificates }: Pick<GatewayStatusInput, 'gateway' | 'certificates'>,
 ): boolean {
-  const trouble = checkListenerCertificates(gateway, attached, certificates);
-  return attached.problem !== undefined || (trouble?.isWithout === true && trouble.status === 'False');
+  const certificateProblem = checkListenerCertificates(gateway, attached, certificates);
+  return (
+    attached.problem !== undefined ||
+    (certificateProblem?.hasNoCertificate === true && certificateProblem.status === 'False')
+  );
 }
 
 /**
@@ -138,25 +149,35 @@ export function withoutAddresses(
   virtualService: VirtualServiceResource | undefined,
   now: string,
 ): GatewayStatus | undefined {
-  const own = virtualService && readVirtualServiceStatus(virtualService).addresses;
-  if (!status.addresses.some(({ value }) => own?.some(({ ip }) => ip === value) ?? true)) return undefined;
-  const desiredCondition = fails('Programmed', 'Pending', 'lvs-operator no longer serves it.');
+  const ourAddresses = virtualService && readVirtualServiceStatus(virtualService).addresses;
+  if (!status.addresses.some(({ value }) => ourAddresses?.some(({ ip }) => ip === value) ?? true))
+    return undefined;
+  const desiredCondition = falseCondition('Programmed', 'Pending', 'lvs-operator no longer serves it.');
   const conditions = withConditions(status.conditions, [desiredCondition], { generation, now });
   // The next controller would never remove Reconciling or Stalled.
-  return { conditions: conditions.filter((one) => !isProgress(one)), addresses: [], listeners: [] };
+  return {
+    conditions: conditions.filter((condition) => !isProgress(condition)),
+    addresses: [],
+    listeners: [],
+  };
 }
 
 /** The conditions that exist only while something is unfinished or wrong, or with a setting. */
-const passingTypes: readonly string[] = [
+const transientTypes: readonly string[] = [
   'ClientsServed',
   'Warnings',
   'ResolvedRefs',
   'InsecureFrontendValidationMode',
 ];
 
-/** The reasons of the Gateway API are few. Where the message is that of the VirtualService, its verdict is more exact. */
-function toObstacle({ reason, message }: Problem, served: VirtualServiceStatus | undefined): Blocker {
-  const cause = served?.conditions.find((one) => isProgress(one) && one.message === message);
+/**
+ * Decides whether a failed condition may end by itself (Reconciling) or needs a user (Stalled). The Gateway API has few
+ * reasons, so if the message comes from the VirtualService, that object's own Reconciling or Stalled decides.
+ */
+function toBlocker({ reason, message }: Problem, serviceStatus: VirtualServiceStatus | undefined): Blocker {
+  const cause = serviceStatus?.conditions.find(
+    (condition) => isProgress(condition) && condition.message === message,
+  );
   const mayEnd =
     cause === undefined ? reason === 'Pending' || reason === 'NoResources' : cause.type === 'Reconciling';
   return { reason, message, isFinal: !mayEnd };
@@ -164,8 +185,8 @@ function toObstacle({ reason, message }: Problem, served: VirtualServiceStatus |
 
 function awaitsCertificate({ gateway, listeners, certificates }: GatewayStatusInput): boolean {
   return listeners
-    .filter((one) => one.problem === undefined && isOwn(one))
-    .some((one) => checkListenerCertificates(gateway, one, certificates)?.isAwaited === true);
+    .filter((attached) => attached.problem === undefined && isOfGatewaySpec(attached))
+    .some((attached) => checkListenerCertificates(gateway, attached, certificates)?.isAwaited === true);
 }
 
 function acceptedCondition({
@@ -178,87 +199,98 @@ function acceptedCondition({
   const [first] = problems;
   if (first !== undefined) {
     const message = problems.map((problem) => problem.message).join(' ');
-    return fails(type, first.reason, message);
+    return falseCondition(type, first.reason, message);
   }
-  const own = listeners.filter(isOwn);
-  const refused = own.filter(({ problem }) => problem !== undefined);
-  const silent = own.filter((attached) => isSilent(attached, { gateway, certificates }));
-  if (silent.length === 0) return holds(type, 'Accepted', 'All listeners are accepted.');
-  const names = silent.map(({ listener }) => listener.name).join(', ');
-  const causes = new Set(refused.map(({ problem }) => problem?.message));
+  const gatewayListeners = listeners.filter(isOfGatewaySpec);
+  const rejected = gatewayListeners.filter(({ problem }) => problem !== undefined);
+  const broken = gatewayListeners.filter((attached) => isListenerBroken(attached, { gateway, certificates }));
+  if (broken.length === 0) return trueCondition(type, 'Accepted', 'All listeners are accepted.');
+  const names = broken.map(({ listener }) => listener.name).join(', ');
+  const causes = new Set(rejected.map(({ problem }) => problem?.message));
   const why = causes.size === 0 ? '; see its conditions.' : `. ${[...causes].join(' ')}`;
   const message = `Listener ${names} of Gateway ${gateway.name} accepts no clients${why}`;
   return listeners.some(({ problem }) => problem === undefined)
-    ? holds(type, 'ListenersNotValid', message)
-    : fails(type, 'ListenersNotValid', message);
+    ? trueCondition(type, 'ListenersNotValid', message)
+    : falseCondition(type, 'ListenersNotValid', message);
 }
 
 function programmedCondition(
-  { gateway, listeners, wanted, virtualService, rejection: ofWrite, cluster }: GatewayStatusInput,
+  { gateway, listeners, wanted, virtualService, rejection: writeRejection, cluster }: GatewayStatusInput,
   accepted: DesiredCondition,
   status: VirtualServiceStatus | undefined,
 ): DesiredCondition {
   const type = 'Programmed';
-  if (accepted.status === 'False') return fails(type, 'Invalid', accepted.message);
-  if (ofWrite !== undefined) return fails(type, 'NoResources', ofWrite.message);
-  const obstacles = listeners
+  if (accepted.status === 'False') return falseCondition(type, 'Invalid', accepted.message);
+  if (writeRejection !== undefined) return falseCondition(type, 'NoResources', writeRejection.message);
+  const blockers = listeners
     .filter(({ problem }) => problem === undefined)
-    .map((listener) => obstacleOf(listener, cluster));
-  const [obstacle] = obstacles;
-  if (obstacle !== undefined && !obstacles.includes(undefined))
-    return fails(type, obstacle.reason, [...new Set(obstacles.map((one) => one?.message))].join(' '));
+    .map((listener) => findMissingPrerequisite(listener, cluster));
+  const [blocker] = blockers;
+  if (blocker !== undefined && !blockers.includes(undefined))
+    return falseCondition(
+      type,
+      blocker.reason,
+      [...new Set(blockers.map((problem) => problem?.message))].join(' '),
+    );
   if (
     status === undefined ||
     status.observedGeneration !== virtualService?.metadata.generation ||
     !isEqualJson(virtualService?.spec, wanted)
   )
-    return fails(type, 'Pending', 'The directors have not programmed the current listeners yet.');
-  const own = status.conditions.filter(({ status: holding }) => holding === 'False');
-  const rejection = own.find((condition) => condition.type === 'Accepted');
+    return falseCondition(type, 'Pending', 'The directors have not programmed the current listeners yet.');
+  const failed = status.conditions.filter(({ status: conditionStatus }) => conditionStatus === 'False');
+  const rejection = failed.find((condition) => condition.type === 'Accepted');
   if (rejection !== undefined)
-    return fails(type, reasonOfRejection(rejection.reason, gateway), rejection.message);
-  const unassigned = own.find((condition) => condition.type === 'AddressAssigned');
-  if (unassigned?.reason === 'AddressNotStored') return fails(type, 'AddressNotAssigned', unassigned.message);
-  const pending = own.find((condition) => condition.type === 'Programmed');
+    return falseCondition(type, reasonOfRejection(rejection.reason, gateway), rejection.message);
+  const unassigned = failed.find((condition) => condition.type === 'AddressAssigned');
+  if (unassigned?.reason === 'AddressNotStored')
+    return falseCondition(type, 'AddressNotAssigned', unassigned.message);
+  const pending = failed.find((condition) => condition.type === 'Programmed');
   if (pending?.reason === 'DirectorsPending' && isStalled(status.conditions))
-    return fails(type, 'Pending', pending.message);
+    return falseCondition(type, 'Pending', pending.message);
   if ((status.counts?.programmed ?? 0) > 0)
-    return holds(type, 'Programmed', 'Directors have programmed its listeners.');
-  if (pending?.reason === 'NoDirectors') return fails(type, 'NoResources', pending.message);
+    return trueCondition(type, 'Programmed', 'Directors have programmed its listeners.');
+  if (pending?.reason === 'NoDirectors') return falseCondition(type, 'NoResources', pending.message);
   const last = gateway.status.conditions.find((condition) => condition.type === type);
   // Directors keep serving the previous version until they have programmed a new pod or weight.
   const isChanging =
     pending?.reason === 'DirectorsPending' && last?.observedGeneration === gateway.generation;
-  if (isChanging && last?.status === 'True') return holds(type, last.reason, last.message);
-  return fails(type, 'Pending', pending?.message ?? 'No director has reported yet.');
+  if (isChanging && last?.status === 'True') return trueCondition(type, last.reason, last.message);
+  return falseCondition(type, 'Pending', pending?.message ?? 'No director has reported yet.');
 }
 
 /**
  * Returns why a Gateway that directors serve is not Programmed: a new listener does not accept connections yet, or no
- * listener does. One that needs a repair does not hold back the others.
+ * listener does. A listener that a user must repair does not hold back the others.
  */
-function unlessListening(input: GatewayStatusInput): DesiredCondition | undefined {
-  const troubles = input.listeners
-    .filter((attached) => attached.problem === undefined && isOwn(attached))
-    .filter((attached) => !isUnused(attached))
-    .map((listener) => troubleOf(listener, input));
-  const trouble =
-    troubles.find((one) => one?.reason === 'Pending') ??
-    (troubles.includes(undefined) ? undefined : troubles[0]);
-  return trouble && fails('Programmed', trouble.reason, trouble.message);
+function findNotListeningCondition(input: GatewayStatusInput): DesiredCondition | undefined {
+  const problems = input.listeners
+    .filter((attached) => attached.problem === undefined && isOfGatewaySpec(attached))
+    .filter((attached) => !isUnusedTlsListener(attached))
+    .map((listener) => findListenerProblem(listener, input));
+  const firstProblem =
+    problems.find((problem) => problem?.reason === 'Pending') ??
+    (problems.includes(undefined) ? undefined : problems[0]);
+  return firstProblem && falseCondition('Programmed', firstProblem.reason, firstProblem.message);
 }
 
 /** Returns why a valid listener accepts no connections, even if directors have programmed it. */
-function troubleOf(
+function findListenerProblem(
   attached: AttachedListener,
   { gateway, certificates, cluster }: GatewayStatusInput,
 ): Problem | undefined {
   const { listener } = attached;
-  const trouble = checkListenerCertificates(gateway, attached, certificates);
-  if (trouble?.isWithout === true)
-    return { reason: trouble.status === 'Unknown' ? 'Pending' : 'Invalid', message: trouble.message };
-  const shouldBeOpen = needsSwitch(listener) && !isUnused(attached);
-  return obstacleOf(attached, cluster) ?? (shouldBeOpen ? cluster.closedPorts.get(listener.port) : undefined);
+  const certificateProblem = checkListenerCertificates(gateway, attached, certificates);
+  if (certificateProblem?.hasNoCertificate === true)
+    return {
+      reason: certificateProblem.status === 'Unknown' ? 'Pending' : 'Invalid',
+      message: certificateProblem.message,
+    };
+  const shouldBeOpen = needsSwitch(listener) && !isUnusedTlsListener(attached);
+  return (
+    findMissingPrerequisite(attached, cluster) ??
+    (shouldBeOpen ? cluster.closedPorts.get(listener.port) : undefined)
+  );
 }
 
 /** The address-related rejections of the VirtualService that may clear without a change to the Gateway. */
@@ -288,10 +320,10 @@ function addressesOf(
   published: readonly GatewayAddress[],
   status: VirtualServiceStatus | undefined,
 ): readonly GatewayAddress[] {
-  // Its first address is taken from here, so it must still be here when that is decided.
-  const desiredCondition = status?.conditions.find(({ type }) => type === 'Accepted');
-  if (status === undefined || desiredCondition === undefined || desiredCondition.reason === addressNotKept)
-    return published;
+  // The controller prefers the published addresses when it first assigns addresses to the VirtualService, so they stay
+  // until it has decided.
+  const accepted = status?.conditions.find(({ type }) => type === 'Accepted');
+  if (status === undefined || accepted === undefined || accepted.reason === addressNotKept) return published;
   const { addresses, conditions, counts } = status;
   if (conditions.some(({ reason }) => reason === uninstalled.reason)) return [];
   const isServed = (counts?.programmed ?? 0) > 0;
@@ -301,7 +333,7 @@ function addressesOf(
 }
 
 /** Returns notes for the user about an L7 listener, such as that servers see a director's address, not the client's. */
-function remarksOf(
+function listenerNotes(
   listener: GatewayListener,
   { gateway, limits, method = 'DR' }: Pick<GatewayStatusInput, 'gateway' | 'limits' | 'method'>,
 ): readonly string[] {
@@ -316,7 +348,7 @@ function remarksOf(
   return [...(isKept || hasNoHeaders ? [] : [address]), ...unread, ...limits];
 }
 
-function basisOf(
+function withType(
   type: string,
   { status, reason, message }: Omit<DesiredCondition, 'type'>,
 ): DesiredCondition {
@@ -325,46 +357,62 @@ function basisOf(
 
 function listenerStatus(
   attached: AttachedListener,
-  ofDirectors: DesiredCondition,
+  directorsCondition: DesiredCondition,
   input: GatewayStatusInput,
   { generation, status }: GatewayRecord | ListenerSetRecord,
 ): ListenerStatus {
   const { gateway, certificates, cluster, now } = input;
   const { listener, supportedKinds, hasInvalidKinds, problem, routes } = attached;
-  const obstacle = troubleOf(attached, input);
-  // Its port cannot open before directors serve the Gateway, so their reason is the cause.
-  const isEffect = ofDirectors.status !== 'True' && obstacle === cluster.closedPorts.get(listener.port);
-  const unhindered =
-    ofDirectors.status === 'True' && isUnused(attached)
-      ? holds('Programmed', 'NoIngressWithTLS', 'It accepts clients as soon as an Ingress has a certificate.')
-      : ofDirectors;
+  const blocker = findListenerProblem(attached, input);
+  // The listener's port cannot open before directors serve the Gateway, so the directors' reason is reported instead of
+  // the closed port.
+  const isCausedByDirectors =
+    directorsCondition.status !== 'True' && blocker === cluster.closedPorts.get(listener.port);
+  const conditionWithoutBlocker =
+    directorsCondition.status === 'True' && isUnusedTlsListener(attached)
+      ? trueCondition(
+          'Programmed',
+          'NoIngressWithTLS',
+          'It accepts clients as soon as an Ingress has a certificate.',
+        )
+      : directorsCondition;
   const programmed =
-    obstacle === undefined || isEffect ? unhindered : fails('Programmed', obstacle.reason, obstacle.message);
+    blocker === undefined || isCausedByDirectors
+      ? conditionWithoutBlocker
+      : falseCondition('Programmed', blocker.reason, blocker.message);
   const [{ protocol }, { name }] = [listener, listener.origin ?? listener];
-  const ofClients = checkClientCas(gateway, listener, certificates);
-  const isUnchecked = ofClients?.isWithout === true && ofClients.status === 'False';
-  const rejection = problem ?? (isUnchecked ? { ...ofClients, reason: 'NoValidCACertificate' } : undefined);
-  const trouble = checkListenerCertificates(gateway, attached, certificates);
-  const remark = remarkOnCertificates(gateway, listener, certificates);
+  const clientCaProblem = checkClientCas(gateway, listener, certificates);
+  const isUnchecked = clientCaProblem?.hasNoCertificate === true && clientCaProblem.status === 'False';
+  const rejection =
+    problem ?? (isUnchecked ? { ...clientCaProblem, reason: 'NoValidCACertificate' } : undefined);
+  const certificateProblem = checkListenerCertificates(gateway, attached, certificates);
+  const certificateWarnings = describeCertificateWarnings(gateway, listener, certificates);
   const isConflicted = problem?.reason === 'ProtocolConflict' || problem?.reason === 'HostnameConflict';
   const desired = [
     rejection === undefined
-      ? holds('Accepted', 'Accepted', ['The listener is accepted.', ...remarksOf(listener, input)].join(' '))
-      : fails('Accepted', rejection.reason, rejection.message),
+      ? trueCondition(
+          'Accepted',
+          'Accepted',
+          ['The listener is accepted.', ...listenerNotes(listener, input)].join(' '),
+        )
+      : falseCondition('Accepted', rejection.reason, rejection.message),
     isConflicted
-      ? holds('Conflicted', problem.reason, problem.message)
-      : fails('Conflicted', 'NoConflicts', 'No other listener has its port.'),
+      ? trueCondition('Conflicted', problem.reason, problem.message)
+      : falseCondition('Conflicted', 'NoConflicts', 'No other listener has its port.'),
     hasInvalidKinds
-      ? fails(
+      ? falseCondition(
           'ResolvedRefs',
           'InvalidRouteKinds',
           `allowedRoutes.kinds lists route kinds that are incompatible with ${protocol}.`,
         )
-      : trouble === undefined
-        ? holds('ResolvedRefs', 'ResolvedRefs', `All references are resolved.${remark}`)
-        : { ...basisOf('ResolvedRefs', trouble), message: trouble.message + remark },
+      : certificateProblem === undefined
+        ? trueCondition('ResolvedRefs', 'ResolvedRefs', `All references are resolved.${certificateWarnings}`)
+        : {
+            ...withType('ResolvedRefs', certificateProblem),
+            message: certificateProblem.message + certificateWarnings,
+          },
     problem !== undefined
-      ? fails('Programmed', isConflicted ? problem.reason : 'Invalid', problem.message)
+      ? falseCondition('Programmed', isConflicted ? problem.reason : 'Invalid', problem.message)
       : programmed,
   ];
   const stored = status.listeners.find((known) => known.name === name);

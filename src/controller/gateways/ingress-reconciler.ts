@@ -30,10 +30,10 @@ import {
   addressOutline,
   attachedListeners,
   certificateReport,
-  gatewayWorld,
+  createGatewayLookup,
   ingressRoutesOf,
   nameProblemOf,
-} from './store-world.ts';
+} from './store-lookup.ts';
 
 interface IngressReconcilerOptions {
   readonly kinds: TrackedKinds;
@@ -56,7 +56,10 @@ interface Outcome {
 export class IngressReconciler {
   readonly #options: IngressReconcilerOptions;
   readonly #warnings: RepeatedWarnings;
-  /** By Gateway, and then by Ingress. A report takes all routes of a Gateway, so the Gateway's reconcile makes them. */
+  /**
+   * What has become of each Ingress, by Gateway and then by Ingress. That depends on all routes of a Gateway, so the
+   * Gateway's reconcile computes it.
+   */
   readonly #reports = new Map<ObjectKey, ReadonlyMap<ObjectKey, IngressReport>>();
 
   constructor(options: IngressReconcilerOptions) {
@@ -115,44 +118,45 @@ export class IngressReconciler {
     ]);
     if (ingressClass?.controller !== ingressController)
       return {
-        addresses: ingressClass ? ingress.addresses : this.#withoutOurs(ingress.addresses),
+        addresses: ingressClass ? ingress.addresses : this.#withoutOurAddresses(ingress.addresses),
         warnings: [],
       };
     const { gateway: key = '' } = ingressClass;
     const gateway = kinds.gateways.isAbsent ? undefined : kinds.gateways.store.part(addressOutline).get(key);
-    if (gateway === undefined || !this.#isOurs(gateway))
+    if (gateway === undefined || !this.#isServedByUs(gateway))
       return { addresses: [], warnings: [noGateway(ingressClass)] };
     const method = clientPreservingMethod(gateway, kinds.addressPools.store.part(poolOutline).values());
+    // Defined only if SNAT hides the client addresses from the L7 switches. It is then advice on how to change that.
     const snatRemedy = findSnatRemedy(gateway, method);
     const { routes, problems } = translateIngress(ingress, key, { ...ingressClass.permissions, snatRemedy });
     if (routes.length === 0) return { addresses: [], warnings: problems };
     const report = this.#reports.get(key)?.get(objectKey(ingress));
     if (report === undefined) return undefined;
-    const ofSecrets = report.secrets.flatMap((secret) => {
+    const certificateWarnings = report.secrets.flatMap((secret) => {
       const message = certificateReport(kinds).get(secret);
       return message ? [{ reason: 'InvalidCertificateRef' as const, message }] : [];
     });
-    const ofPasswords = listPasswordSecrets(routes)
+    const passwordWarnings = listPasswordSecrets(routes)
       .flatMap((secret) => certificateReport(kinds).get(passwordsReportKey(secret)) || [])
       .map(describeMissingPasswords);
-    const isBlind = snatRemedy !== undefined && routes.some(({ sourceRanges }) => sourceRanges);
+    const areRangesBehindSnat = snatRemedy !== undefined && routes.some(({ sourceRanges }) => sourceRanges);
     return {
       addresses: report.isServed ? gateway.addresses : [],
       warnings: [
         ...problems,
         ...report.problems,
         ...this.#checkBackends(report.canaries ?? routes),
-        ...ofSecrets,
-        ...ofPasswords,
-        ...(isBlind ? [noClientAddresses(method)] : []),
+        ...certificateWarnings,
+        ...passwordWarnings,
+        ...(areRangesBehindSnat ? [noClientAddresses(method)] : []),
       ],
     };
   }
 
   #checkBackends(routes: readonly HttpRoute[]): readonly Warning[] {
     const { kinds } = this.#options;
-    const world = gatewayWorld(kinds);
-    const found = routes.map((route) => ({ route, backends: findBackends(route, world) }));
+    const lookup = createGatewayLookup(kinds);
+    const found = routes.map((route) => ({ route, backends: findBackends(route, lookup) }));
     const invalid = found
       .flatMap(({ backends }) => backends)
       .flatMap((backend): readonly Warning[] => {
@@ -161,22 +165,26 @@ export class IngressReconciler {
         return message === undefined ? [] : [{ reason: 'EndpointsRefused', message }];
       });
     const unready = new Set(
-      found.flatMap(({ route, backends }) => readinessOf(route, backends, world, () => undefined).unready),
+      found.flatMap(({ route, backends }) => readinessOf(route, backends, lookup, () => undefined).unready),
     );
     if (unready.size === 0) return invalid;
     return [...invalid, { reason: 'NoReadyPods', message: [...unready].join(' '), after: podsStartMs }];
   }
 
-  /** Without a class, no other controller would replace the addresses that an Ingress had from us. */
-  #withoutOurs(addresses: readonly string[]): readonly string[] {
+  /**
+   * Removes our Gateways' addresses from an Ingress that has no class, because no other controller would replace them.
+   */
+  #withoutOurAddresses(addresses: readonly string[]): readonly string[] {
     if (addresses.length === 0) return addresses;
     const gateways = [...this.#options.kinds.gateways.store.part(addressOutline).values()];
-    const ours = new Set(gateways.filter((one) => this.#isOurs(one)).flatMap((one) => one.addresses));
-    return addresses.every((address) => ours.has(address)) ? [] : addresses;
+    const ourAddresses = new Set(
+      gateways.filter((gateway) => this.#isServedByUs(gateway)).flatMap((gateway) => gateway.addresses),
+    );
+    return addresses.every((address) => ourAddresses.has(address)) ? [] : addresses;
   }
 
-  /** A Gateway stays served while its class is missing. */
-  #isOurs({ className, addresses, isDeleting }: ReturnType<typeof addressOutline>): boolean {
+  /** Whether we serve a Gateway. One that has addresses stays served while its class is missing. */
+  #isServedByUs({ className, addresses, isDeleting }: ReturnType<typeof addressOutline>): boolean {
     const found = this.#options.kinds.gatewayClasses.store.get(className);
     return !isDeleting && (found ? found.controllerName === gatewayController : addresses.length > 0);
   }

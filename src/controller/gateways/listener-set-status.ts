@@ -1,44 +1,48 @@
 import { objectKey, type Problem } from '#base';
 import type { GatewayStatus, ListenerSetRecord, ListenerSetStatus } from '#cluster';
-import { isSilent, listenerStatuses, type GatewayStatusInput } from './gateway-status.ts';
-import { fails, holds, withConditions } from './own-conditions.ts';
+import { isListenerBroken, listenerStatuses, type GatewayStatusInput } from './gateway-status.ts';
+import { falseCondition, trueCondition, withConditions } from './own-conditions.ts';
 
-/** Begins each message of the condition Accepted. Without the Gateway, nothing else tells that a status is ours. */
+/**
+ * Begins each message of the condition Accepted. Once the Gateway is gone, nothing else shows that we wrote a
+ * ListenerSet's status.
+ */
 const author = 'lvs-operator';
 
 /**
  * Returns a function that computes the status of a ListenerSet that names this Gateway.
- * @param ofGateway the Gateway's new status
+ * @param gatewayStatus the Gateway's new status
  */
 export function listenerSetStatuses(
   input: GatewayStatusInput,
-  ofGateway: GatewayStatus,
+  gatewayStatus: GatewayStatus,
 ): (set: ListenerSetRecord) => ListenerSetStatus {
   const { gateway, now } = input;
   const statusOf = listenerStatuses(input);
   const bySet = Map.groupBy(input.listeners, ({ listener: { origin } }) => origin && objectKey(origin.set));
-  const isRejected = ofGateway.conditions.some(
+  const isRejected = gatewayStatus.conditions.some(
     ({ type, status }) => type === 'Accepted' && status === 'False',
   );
   const parent = `Gateway ${objectKey(gateway)}`;
   return (set) => {
-    const own = bySet.get(objectKey(set));
-    if (own === undefined) {
+    const setListeners = bySet.get(objectKey(set));
+    if (setListeners === undefined) {
       const message = `the allowedListeners of ${parent} do not admit namespace ${set.namespace}.`;
       return rejected(set, { reason: 'NotAllowed', message }, now);
     }
     if (isRejected)
       return rejected(set, { reason: 'ParentNotAccepted', message: `${parent} is not accepted.` }, now);
-    const listeners = own.map((attached) => statusOf(attached, set));
-    const areSilent = own.map((attached) => isSilent(attached, input));
-    const ofValid = listeners
-      .filter((_, index) => areSilent[index] === false)
+    const listeners = setListeners.map((attached) => statusOf(attached, set));
+    const areBroken = setListeners.map((attached) => isListenerBroken(attached, input));
+    const validConditions = listeners
+      .filter((_, index) => areBroken[index] === false)
       .flatMap(({ conditions }) => conditions.filter(({ type }) => type === 'Programmed'));
-    // As in a Gateway, a new listener holds back the condition, and one that needs a repair does not.
+    // As in a Gateway, a new listener keeps `Programmed` false until it accepts connections. A listener that a user
+    // must repair does not.
     const programmed =
-      ofValid.find(({ reason }) => reason === 'Pending') ??
-      ofValid.find(({ status }) => status === 'True') ??
-      ofValid[0];
+      validConditions.find(({ reason }) => reason === 'Pending') ??
+      validConditions.find(({ status }) => status === 'True') ??
+      validConditions[0];
     if (programmed === undefined) {
       const problem: Problem = {
         reason: 'ListenersNotValid',
@@ -47,13 +51,13 @@ export function listenerSetStatuses(
       return { ...rejected(set, problem, now), listeners };
     }
     const { type, status, reason, message } = programmed;
-    const accepted = areSilent.includes(true)
-      ? holds(
+    const accepted = areBroken.includes(true)
+      ? trueCondition(
           'Accepted',
           'ListenersNotValid',
           `${author} serves only some of its listeners; see their conditions.`,
         )
-      : holds('Accepted', 'Accepted', `${author} serves its listeners.`);
+      : trueCondition('Accepted', 'Accepted', `${author} serves its listeners.`);
     const desired = [accepted, { type, status, reason, message }];
     return { conditions: withConditions(set.status.conditions, desired, { ...set, now }), listeners };
   };
@@ -79,6 +83,6 @@ function rejected(
   now: string,
 ): ListenerSetStatus {
   const message = `${author} does not serve it: ${problem.message}`;
-  const desired = ['Accepted', 'Programmed'].map((type) => fails(type, problem.reason, message));
+  const desired = ['Accepted', 'Programmed'].map((type) => falseCondition(type, problem.reason, message));
   return { conditions: withConditions(status.conditions, desired, { generation, now }), listeners: [] };
 }

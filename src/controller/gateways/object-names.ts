@@ -11,11 +11,11 @@ export interface ServiceAddress {
 }
 
 /** Longer Gateway names are truncated, so that RealServer names fit the 253 characters that Kubernetes allows. */
-const longestName = 90;
+const maxGatewayNameLength = 90;
 
 /** A Service name cannot contain a dot, so this name never collides with the VirtualService of a Service. */
 export function virtualServiceNameOf({ name }: Pick<GatewayRecord, 'name'>): string {
-  return `${name.length <= longestName ? name : `${name.slice(0, longestName)}x${shortHash(name)}`}.gateway`;
+  return `${name.length <= maxGatewayNameLength ? name : `${name.slice(0, maxGatewayNameLength)}x${shortHash(name)}`}.gateway`;
 }
 
 export function gatewayServiceKeyOf(gateway: ObjectName): ObjectKey {
@@ -31,16 +31,16 @@ export function switchServerNameOf(
 }
 
 /**
- * Returns the name of the RealServer for one share of a listener. It is stable when other backends change.
- * @param backend undefined for the rejected share
+ * Returns the name of the RealServer for one backend of a listener. It is stable when other backends change.
+ * @param backend undefined for the RealServer that refuses the connections of invalid backends
  */
 export function realServerNameOf(
   gateway: Pick<GatewayRecord, 'namespace' | 'name'>,
   listener: Pick<GatewayListener, 'protocol' | 'port'>,
   backend: ServiceAddress | undefined,
 ): string {
-  const place = `${virtualServiceNameOf(gateway)}.${portNameOf(listener)}`;
-  if (backend === undefined) return `${place}.refused`;
+  const prefix = `${virtualServiceNameOf(gateway)}.${portNameOf(listener)}`;
+  if (backend === undefined) return `${prefix}.refused`;
   const { namespace, service, port } = backend;
-  return `${place}.${namespace === gateway.namespace ? '' : `${namespace}.`}${service}-${port}`;
+  return `${prefix}.${namespace === gateway.namespace ? '' : `${namespace}.`}${service}-${port}`;
 }

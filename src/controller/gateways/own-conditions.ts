@@ -4,7 +4,7 @@ import type { Reason } from '#base';
 /** A condition of the Gateway API, about the present spec. */
 export type DesiredCondition = Pick<UndatedCondition, 'type' | 'status' | 'reason' | 'message'>;
 
-/** Merges our conditions into the stored. Other condition types belong to other controllers and are preserved. */
+/** Merges our conditions into the stored ones. Other condition types belong to other controllers and are preserved. */
 export function withConditions(
   conditions: readonly Condition[],
   desired: readonly DesiredCondition[],
@@ -17,10 +17,10 @@ export function withConditions(
   );
 }
 
-export function holds(type: string, reason: Reason, message: string): DesiredCondition {
+export function trueCondition(type: string, reason: Reason, message: string): DesiredCondition {
   return { type, status: 'True', reason, message };
 }
 
-export function fails(type: string, reason: Reason, message: string): DesiredCondition {
+export function falseCondition(type: string, reason: Reason, message: string): DesiredCondition {
   return { type, status: 'False', reason, message };
 }

@@ -14,19 +14,19 @@ import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 type Policies = Pick<ReadableStore<BalancingPolicyResource>, 'get'>;
 
 /** Returns the `namespace/name` of the BalancingPolicy in `parametersRef`, or undefined if it refers to none. */
-export function policyKeyOf({ parametersRef, namespace }: Referring): ObjectKey | undefined {
+export function policyKeyOf({ parametersRef, namespace }: PolicyReferrer): ObjectKey | undefined {
   if (parametersRef === undefined || !isPolicy(parametersRef)) return undefined;
   return objectKey({ namespace: parametersRef.namespace ?? namespace, name: parametersRef.name });
 }
 
-type Referring = Pick<GatewayRecord | GatewayClassRecord, 'parametersRef' | 'namespace'>;
+type PolicyReferrer = Pick<GatewayRecord | GatewayClassRecord, 'parametersRef' | 'namespace'>;
 
 function isPolicy({ group, kind }: ParametersRef): boolean {
   return group === balancingPolicyType.group && kind === balancingPolicyType.kind;
 }
 
 /** What is wrong with the parameters of a Gateway or of its class. */
-export function problemOfParameters(referring: Referring, policies: Policies): Problem | undefined {
+export function problemOfParameters(referring: PolicyReferrer, policies: Policies): Problem | undefined {
   const { parametersRef, namespace } = referring;
   if (parametersRef === undefined) return undefined;
   const { group, kind, name } = parametersRef;
@@ -41,7 +41,10 @@ export function problemOfParameters(referring: Referring, policies: Policies): P
     : reject(`parametersRef names BalancingPolicy ${key}, which does not exist.`);
 }
 
-/** Returns why a Gateway must not accept the PROXY protocol from the senders in its policy. */
+/**
+ * Returns why a Gateway must not accept the PROXY protocol from the senders in its policy.
+ * @param snatRemedy advice for the user if SNAT hides the senders' addresses, and otherwise undefined
+ */
 export function problemOfProxySenders(
   policy: AppliedPolicy,
   snatRemedy: string | undefined,
@@ -49,11 +52,11 @@ export function problemOfProxySenders(
 ): Problem | undefined {
   const senders = policy.requests?.proxyProtocolFrom ?? [];
   if (senders.length === 0) return undefined;
-  const all = [...nodes.store.values()];
+  const allNodes = [...nodes.store.values()];
   const why = rejectProxySenders(senders, {
     snatRemedy,
-    nodeAddresses: all.flatMap(({ addresses }) => addresses),
-    podCidrs: all.flatMap(({ podCidrs }) => podCidrs),
+    nodeAddresses: allNodes.flatMap(({ addresses }) => addresses),
+    podCidrs: allNodes.flatMap(({ podCidrs }) => podCidrs),
   });
   if (why === undefined) return undefined;
   return {

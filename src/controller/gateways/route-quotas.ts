@@ -12,9 +12,14 @@ import {
 import type { TrackedReads } from '#kube';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 import { routeKey } from './route-winners.ts';
-import { attachedListeners, labelsIn, routesBy, wholeGateway } from './store-world.ts';
+import {
+  attachedListeners,
+  namespaceLabelLookup,
+  routesBy,
+  gatewayWithListenerSets,
+} from './store-lookup.ts';
 
-/** The kind in the queue's key for the quotas. No object has it. */
+/** The kind in the work queue key that triggers a refresh of the quotas. No Kubernetes object has this kind. */
 export const quotasKind = 'RouteQuotas';
 
 interface RouteQuotasOptions {
@@ -26,13 +31,13 @@ interface RouteQuotasOptions {
 }
 
 interface CountedGateway extends GatewayRoutes {
-  /** The objects that it was made from. */
+  /** The objects that it was made from, to detect a change. */
   readonly inputs: readonly unknown[];
   /** Its routes, as `versionOf` writes them. */
   readonly versions: ReadonlySet<string>;
 }
 
-/** By the key of the route. */
+/** Why each route is over a quota, by the key of the route. */
 type Rejections = ReadonlyMap<string, Problem<'LimitExceeded'>>;
 
 /**
@@ -44,9 +49,11 @@ export class RouteQuotas {
   /** Brings the result up to date, and enqueues the Gateways and routes for which it has changed. */
   readonly refresh: () => void;
   #gateways: ReadonlyMap<ObjectKey, CountedGateway> = new Map();
+  /** The routes of each Gateway that are over a quota. */
   #excess: ReadonlyMap<GatewayRoutes, RoutesOverQuota> = new Map();
   #rejections: ReadonlyMap<ObjectKey, Rejections> = new Map();
-  #borrowers: readonly string[] = [];
+  /** The namespaces that exceed their own quota, and are served from the unused part of the total quota. */
+  #namespacesOverQuota: readonly string[] = [];
 
   constructor(options: RouteQuotasOptions) {
     this.#options = options;
@@ -60,8 +67,9 @@ export class RouteQuotas {
   }
 
   /**
-   * An accepted route keeps its place in the quotas, so a new or edited one is checked before it gets a status. For
-   * others the last result will do, which spares a measurement for each status that is written.
+   * Turns a route's attachment into a rejection if the route is over a quota. An accepted route keeps its place in the
+   * quotas, so a new or edited route is checked before it gets a status. For other routes the last result will do,
+   * which saves counting all routes for each status that is written.
    */
   applyTo(attachment: Attachment, route: ServedRoute, gateway: ObjectKey): Attachment {
     if (attachment.kind === 'refused' || !('hostnames' in route)) return attachment;
@@ -74,7 +82,7 @@ export class RouteQuotas {
     const gateways = listCounted(this.#options.kinds);
     this.#gateways = new Map(gateways.map((gateway) => [objectKey(gateway), this.#count(gateway)]));
     this.#excess = findRoutesOverQuota([...this.#gateways.values()], this.#options.quotas);
-    this.#warnOfBorrowers();
+    this.#warnOfNamespacesOverQuota();
     const before = this.#rejections;
     this.#rejections = new Map(
       [...this.#excess].map(([{ gateway }, excess]) => [
@@ -89,24 +97,27 @@ export class RouteQuotas {
     }
   }
 
-  #warnOfBorrowers(): void {
+  #warnOfNamespacesOverQuota(): void {
     const { quotas, logger } = this.#options;
-    const borrowers = findNamespacesOverQuota([...this.#gateways.values()], this.#excess, quotas);
-    for (const namespace of borrowers.filter((one) => !this.#borrowers.includes(one)))
+    const overQuota = findNamespacesOverQuota([...this.#gateways.values()], this.#excess, quotas);
+    for (const namespace of overQuota.filter((name) => !this.#namespacesOverQuota.includes(name)))
       logger.warn('a namespace is over its quota; its newest routes are served only while there is room', {
         namespace,
         hint: 'Raise the chart value switch.quotas.namespace, or delete routes.',
       });
-    this.#borrowers = borrowers;
+    this.#namespacesOverQuota = overQuota;
   }
 
-  /** An unchanged Gateway keeps its object, and with it its measurements. */
+  /**
+   * Collects a Gateway's routes for the quotas. An unchanged Gateway yields the same object, so the sizes that were
+   * cached for it stay valid.
+   */
   #count(gateway: GatewayRecord): CountedGateway {
     const { kinds } = this.#options;
     const routes = routesBy(kinds, 'gateway', objectKey(gateway));
     const namespaces = new Set(routes.map(({ namespace }) => namespace));
-    const whole = wholeGateway(gateway, kinds);
-    const inputs = [whole, ...routes, ...[...namespaces].map(labelsIn(kinds))];
+    const whole = gatewayWithListenerSets(gateway, kinds);
+    const inputs = [whole, ...routes, ...[...namespaces].map(namespaceLabelLookup(kinds))];
     const last = this.#gateways.get(objectKey(gateway));
     if (last !== undefined && isSameList(last.inputs, inputs)) return last;
     const listeners = attachedListeners(gateway, kinds);
@@ -128,7 +139,10 @@ function listCounted({ gateways, gatewayClasses, switchServices }: TrackedKinds)
   });
 }
 
-/** Of the status, the quotas read only which generation it describes. */
+/**
+ * Returns a Gateway without the parts of its status that the quotas ignore. They read only which generation the status
+ * describes.
+ */
 function quotaOutline(gateway: GatewayRecord): GatewayRecord {
   const conditions = gateway.status.conditions.filter(({ type }) => type === 'Accepted');
   return { ...gateway, status: { conditions, addresses: [], listeners: [] } };

@@ -10,7 +10,7 @@ import {
   type ServedRoute,
 } from '#gateway';
 import { backendsReadyConditions, type BackendReadiness } from './backend-readiness.ts';
-import { fails, holds, withConditions, type DesiredCondition } from './own-conditions.ts';
+import { falseCondition, trueCondition, withConditions, type DesiredCondition } from './own-conditions.ts';
 
 /** A parent that is one of our Gateways, with the route's result there. */
 export interface EvaluatedParent {
@@ -19,18 +19,23 @@ export interface EvaluatedParent {
   readonly isGatewayRejected: boolean;
   /** Whether the L7 switches see directors instead of the Gateway's clients. */
   readonly isBehindNat: boolean;
-  /** The result of `clientPreservingMethod`. @default DR */
+  /** The forwarding method that would keep client addresses, for advice in messages. @default DR */
   readonly method?: string;
-  /** The older route that has all its clients, by listener name. */
+  /** By listener name, the older route that takes all clients that this route would get. */
   readonly winners: ReadonlyMap<string, string>;
   readonly backends: readonly Backend[];
   readonly readiness: BackendReadiness;
-  /** A note added to backend errors, which says why a rejected share goes to the other backends here. */
-  readonly remark: string | undefined;
+  /**
+   * A note for backend errors, if the connections of an invalid backend go to the other backends instead of being
+   * refused.
+   */
+  readonly shareNote: string | undefined;
 }
 
-/** Whether the status of a Gateway says that it is not accepted. Its routes then point to it. */
-export function isRejected({ status }: GatewayRecord): boolean {
+/**
+ * Whether the status of a Gateway says that it is not accepted. The statuses of its routes then refer the user to it.
+ */
+export function isGatewayRejected({ status }: GatewayRecord): boolean {
   return status.conditions.some((condition) => condition.type === 'Accepted' && condition.status === 'False');
 }
 
@@ -49,29 +54,31 @@ export function routeParents(
       controllerName !== gatewayController ||
       undecided.some(({ written }) => isEqualJson(written, parentRef)),
   );
-  const own = evaluated.map((parent): RouteParent => {
-    const { parentRef, backends, readiness, remark } = parent;
+  const ourEntries = evaluated.map((parent): RouteParent => {
+    const { parentRef, backends, readiness, shareNote } = parent;
     const { written } = parentRef;
     const stored = parents.find(
       ({ controllerName, parentRef: known }) =>
         controllerName === gatewayController && isEqualJson(known, written),
     );
-    const refused = messagesOfRules(route);
+    const rejectedRules = messagesOfRules(route);
     const desired = [
-      withRanges(acceptedCondition(parent, refused), route, parent),
-      resolvedRefsCondition(backends, remark ?? shares[route.kind], [
+      withRanges(acceptedCondition(parent, rejectedRules), route, parent),
+      resolvedRefsCondition(backends, shareNote ?? invalidBackendEffects[route.kind], [
         ...readiness.unready,
         ...listAppProtocolWarnings(route.kind, backends),
       ]),
-      ...partiallyInvalidConditions(refused),
-      ...(isShadowed(parent) && !refused.isAll
-        ? [holds(shadowedType, shadowedType, 'Older routes have all its clients.')]
+      ...partiallyInvalidConditions(rejectedRules),
+      ...(isShadowed(parent) && !rejectedRules.isAll
+        ? [trueCondition(shadowedType, shadowedType, 'Older routes have all its clients.')]
         : []),
       ...(hasClients(parent)
         ? backendsReadyConditions(
             readiness,
-            (readiness.hasDeadRule ? undefined : remark) ??
-              (route.kind === 'HTTPRoute' ? 'Its requests get status 503.' : shares[route.kind]),
+            (readiness.hasDeadRule ? undefined : shareNote) ??
+              (route.kind === 'HTTPRoute'
+                ? 'Its requests get status 503.'
+                : invalidBackendEffects[route.kind]),
           )
         : []),
     ];
@@ -84,7 +91,7 @@ export function routeParents(
       conditions: withConditions(known ?? [], desired, { generation, now }),
     };
   });
-  return [...others, ...own];
+  return [...others, ...ourEntries];
 }
 
 function isShadowed(parent: EvaluatedParent): boolean {
@@ -99,7 +106,7 @@ function hasClients({ attachment, winners }: EvaluatedParent): boolean {
 }
 
 /** What happens to the traffic share of an invalid backend, by route kind. */
-const shares = {
+const invalidBackendEffects = {
   TCPRoute: 'Its connections are rejected.',
   UDPRoute: 'Its connections are rejected.',
   TLSRoute: 'Its connections are rejected.',
@@ -124,23 +131,23 @@ function messagesOfRules(route: ServedRoute): RejectedRules {
 /** The Gateway API requires that this condition exists only while true, and that its message starts "Dropped Rule". */
 function partiallyInvalidConditions({ messages, isAll }: RejectedRules): readonly DesiredCondition[] {
   if (messages.length === 0 || isAll) return [];
-  return [holds('PartiallyInvalid', 'UnsupportedValue', `Dropped Rule: ${messages.join(' ')}`)];
+  return [trueCondition('PartiallyInvalid', 'UnsupportedValue', `Dropped Rule: ${messages.join(' ')}`)];
 }
 
 function acceptedCondition(parent: EvaluatedParent, { messages, isAll }: RejectedRules): DesiredCondition {
   const { parentRef, attachment, winners, isGatewayRejected } = parent;
   const type = 'Accepted';
-  if (attachment.kind === 'refused') return fails(type, attachment.reason, attachment.message);
+  if (attachment.kind === 'refused') return falseCondition(type, attachment.reason, attachment.message);
   const { listeners } = attachment;
   const names = listeners.map(({ listener }) => listener.name).join(', ');
   // Only the Gateway's author can fix its listeners, so the route still counts as attached.
   if (listeners.every(({ problem }) => problem !== undefined))
-    return holds(
+    return trueCondition(
       type,
       'Accepted',
       `It is attached to listener ${names}, which accepts no clients; see the Gateway's status.`,
     );
-  if (isAll) return fails(type, 'UnsupportedValue', messages.join(' '));
+  if (isAll) return falseCondition(type, 'UnsupportedValue', messages.join(' '));
   // The Gateway API counts a route as accepted even if an older one takes precedence.
   const lost = listeners.flatMap(({ listener: { name } }) =>
     winners.has(name)
@@ -151,7 +158,11 @@ function acceptedCondition(parent: EvaluatedParent, { messages, isAll }: Rejecte
   const note = isGatewayRejected
     ? ` ${parentRef.kind} ${objectKey(parentRef)} is not accepted; see its status.`
     : '';
-  return holds(type, 'Accepted', `It is attached to listener ${names}.${lost.join('')}${advice}${note}`);
+  return trueCondition(
+    type,
+    'Accepted',
+    `It is attached to listener ${names}.${lost.join('')}${advice}${note}`,
+  );
 }
 
 /** Adds what keeps the allow-list of an accepted route from working. */
@@ -161,15 +172,15 @@ function withRanges(
   { isBehindNat, method = 'DR' }: EvaluatedParent,
 ): DesiredCondition {
   if (sourceRanges === undefined || accepted.status !== 'True') return accepted;
-  const remark = (text: string) => ({ ...accepted, message: `${accepted.message} ${text}` });
+  const withNote = (text: string) => ({ ...accepted, message: `${accepted.message} ${text}` });
   if (kind === 'TCPRoute' || kind === 'UDPRoute')
-    return remark(
+    return withNote(
       `The annotation ${routeRangesAnnotation} has no effect on a ${kind}; give it to the Gateway.`,
     );
   if (sourceRanges.problem !== undefined)
-    return fails(accepted.type, 'UnsupportedValue', sourceRanges.problem);
+    return falseCondition(accepted.type, 'UnsupportedValue', sourceRanges.problem);
   return isBehindNat
-    ? remark(
+    ? withNote(
         'Its source ranges refuse every client that no trusted proxy reports, because the Gateway sees only ' +
           `directors. Give the Gateway the annotation ${apiGroup}/forwarding: ${method}.`,
       )
@@ -178,14 +189,14 @@ function withRanges(
 
 function resolvedRefsCondition(
   backends: readonly Backend[],
-  share: string,
-  remarks: readonly string[],
+  effect: string,
+  notes: readonly string[],
 ): DesiredCondition {
   const type = 'ResolvedRefs';
   const invalid = backends.flatMap((backend) => (backend.kind === 'invalid' ? [backend] : []));
   const [first] = invalid;
   if (first === undefined)
-    return holds(type, 'ResolvedRefs', ['All backends are found.', ...remarks].join(' '));
+    return trueCondition(type, 'ResolvedRefs', ['All backends are found.', ...notes].join(' '));
   const messages = new Set(invalid.map(({ message }) => message));
-  return fails(type, first.reason, [...messages, share].join(' '));
+  return falseCondition(type, first.reason, [...messages, effect].join(' '));
 }

@@ -1,7 +1,7 @@
 import { isEqualJson, objectKey } from '#base';
 import { findShadowed, writtenKindOf, type AttachedListener, type ServedRoute } from '#gateway';
 
-/** The route that has all clients of another, by listener name and then by the key of the other. */
+/** By listener name and then by the key of a shadowed route: the route that takes all its clients. */
 type Winners = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
 /**
@@ -16,7 +16,9 @@ export class RouteWinners {
     const before = this.#known.get(gateway);
     const now: Winners = new Map(listeners.map((attached) => [attached.listener.name, winnersAt(attached)]));
     this.#known.set(gateway, now);
-    const routes = new Set([...(before?.values() ?? []), ...now.values()].flatMap((own) => [...own.keys()]));
+    const routes = new Set(
+      [...(before?.values() ?? []), ...now.values()].flatMap((byRoute) => [...byRoute.keys()]),
+    );
     return [...routes].filter((route) => !isEqualJson(listWinners(before, route), listWinners(now, route)));
   }
 
@@ -44,8 +46,8 @@ function winnersAt(attached: AttachedListener): ReadonlyMap<string, string> {
 }
 
 function listWinners(winners: Winners | undefined, route: string): readonly (readonly [string, string])[] {
-  return [...(winners ?? [])].flatMap(([listener, own]) => {
-    const winner = own.get(route);
+  return [...(winners ?? [])].flatMap(([listener, byRoute]) => {
+    const winner = byRoute.get(route);
     return winner === undefined ? [] : [[listener, winner] as const];
   });
 }

@@ -25,24 +25,24 @@ export function sharesOf(
   takesClients: (backend: Extract<Backend, { kind: 'found' }>) => boolean,
 ): readonly Share[] {
   const served = new Map<string, Extract<Share, { kind: 'served' }>>();
-  let refused = 0;
+  let refusedWeight = 0;
   let isAnyServed = false;
   for (const backend of backends) {
     const { namespace, name, weight } = backend.ref;
     if (backend.kind === 'invalid') {
-      refused += weight;
+      refusedWeight += weight;
       continue;
     }
     const { port } = backend.port;
     const key = `${namespace}/${name} ${port}`;
     const known = served.get(key)?.weight ?? 0;
     served.set(key, { kind: 'served', namespace, service: name, port, weight: known + weight });
-    if (!takesClients(backend)) refused += weight;
+    if (!takesClients(backend)) refusedWeight += weight;
     else if (weight > 0) isAnyServed = true;
   }
   const shares: readonly Share[] = [
     ...served.values(),
-    ...(refused > 0 && isAnyServed ? [{ kind: 'refused', weight: refused } as const] : []),
+    ...(refusedWeight > 0 && isAnyServed ? [{ kind: 'refused', weight: refusedWeight } as const] : []),
   ];
   const largest = Math.max(maxWeight, ...shares.map(({ weight }) => weight));
   return shares.map((share) => ({

@@ -2,10 +2,10 @@ import { readVirtualServiceStatus, type VirtualServiceResource } from '#api';
 import { isEqualJson, type Clock, type ObjectKey } from '#base';
 import { maxEditMs } from '#plan';
 
-interface Forwarding {
+interface SnatEndInput {
   /** Whether the Gateway asks to keep client addresses. */
   readonly isAsked: boolean;
-  /** Whether the L7 switches have been told that it does. */
+  /** Whether the Gateway's Service already tells the L7 switches that client addresses are kept. */
   readonly isPublished: boolean;
   readonly virtualService: VirtualServiceResource | undefined;
   /** The spec that this VirtualService should have. */
@@ -13,10 +13,11 @@ interface Forwarding {
 }
 
 /**
- * Tells when no director gives the new clients of a Gateway SNAT any more. Before that, a denylist would see a director
- * and admit everybody. Directors report a new method as programmed while they still bridge the edit with the old servers.
+ * Tells when a Gateway has completed its change from SNAT to a forwarding method that keeps client addresses. Until
+ * then, a denylist in the L7 switches would see a director's address and admit everybody. The change counts as complete
+ * only `maxEditMs` after it is programmed, because directors keep the old servers that long.
  */
-export class SnatEnds {
+export class SnatEndTracker {
   readonly #clock: Clock;
   readonly #programmedAtMs = new Map<ObjectKey, number>();
 
@@ -24,10 +25,13 @@ export class SnatEnds {
     this.#clock = clock;
   }
 
-  /** @returns also the delay until the next evaluation, if only time is missing */
+  /**
+   * @returns whether the L7 switches see client addresses, and the delay until the next evaluation if only time is
+   * missing
+   */
   evaluate(
     gateway: ObjectKey,
-    { isAsked, isPublished, virtualService, wanted }: Forwarding,
+    { isAsked, isPublished, virtualService, wanted }: SnatEndInput,
   ): { readonly keepsClients: boolean; readonly waitMs?: number } {
     if (!isAsked) this.forget(gateway);
     if (!isAsked || isPublished || virtualService === undefined) return { keepsClients: isAsked };

@@ -5,7 +5,7 @@ import type { DesiredObject } from '../services/owned-objects.ts';
 import { takesClients } from './backend-servers.ts';
 import { portNameOf } from '#gateway';
 import { gatewayServiceKeyOf } from './object-names.ts';
-import { gatewayWorld } from './store-world.ts';
+import { createGatewayLookup } from './store-lookup.ts';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 
 /** The time that directors are given to read the endpoints of the new real servers. */
@@ -34,11 +34,11 @@ export class SupersededServers {
     this.#clock = clock;
   }
 
-  /** @param hasRight whether a RealServer may still use its Service */
+  /** @param mayKeepService whether a RealServer may still use its Service */
   evaluate(
     gateway: GatewayRecord,
     desired: readonly DesiredObject[],
-    hasRight: (realServer: RealServerResource) => boolean,
+    mayKeepService: (realServer: RealServerResource) => boolean,
   ): OldServers {
     const names = new Set(desired.map(({ name }) => name));
     const virtualService = gatewayServiceKeyOf(gateway);
@@ -53,7 +53,7 @@ export class SupersededServers {
     let waitMs: number | undefined;
     for (const realServer of old) {
       const { name } = realServer.metadata;
-      const successors = hasRight(realServer) ? this.#successorsOf(gateway, realServer, desired) : [];
+      const successors = mayKeepService(realServer) ? this.#successorsOf(gateway, realServer, desired) : [];
       if (successors.every((successor) => this.#hasSlices(successor)))
         readySinceMs.set(name, before?.get(name) ?? nowMs);
       const left = (readySinceMs.get(name) ?? nowMs) + handOverMs - nowMs;
@@ -90,12 +90,15 @@ export class SupersededServers {
   #takesClients(gateway: GatewayRecord, { serviceRef, virtualServiceRef, weight }: RealServerSpec): boolean {
     if (serviceRef?.port === undefined || weight === 0) return false;
     const { namespace = gateway.namespace, name: service, port } = serviceRef;
-    const world = gatewayWorld(this.#kinds);
-    const ports = world.service(namespace, service)?.ports.filter((one) => one.port === port) ?? [];
-    const listener = gateway.listeners.find((one) => portNameOf(one) === virtualServiceRef?.port);
+    const lookup = createGatewayLookup(this.#kinds);
+    const ports =
+      lookup.service(namespace, service)?.ports.filter((servicePort) => servicePort.port === port) ?? [];
+    const listener = gateway.listeners.find((candidate) => portNameOf(candidate) === virtualServiceRef?.port);
     return (
       listener !== undefined &&
-      ports.some((one) => takesClients({ namespace, service, port: one }, { gateway, listener }, world))
+      ports.some((servicePort) =>
+        takesClients({ namespace, service, port: servicePort }, { gateway, listener }, lookup),
+      )
     );
   }
 

@@ -16,13 +16,16 @@ import {
   statusOfDirector,
   type LiveDirector,
 } from '../directors/live-directors.ts';
-import { isToNodes } from './gateway-objects.ts';
+import { deliversToNodes } from './gateway-objects.ts';
 import { gatewayServiceKeyOf, switchServerNameOf } from './object-names.ts';
 import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 
 /** How long directors that lag or cannot reach the L7 switches may delay a listener that another director serves. */
-const stragglerMs = 15_000;
-/** A node's check passes before the L7 switch there has opened a port, which takes a reload, at most every 3 s. */
+const slowDirectorWaitMs = 15_000;
+/**
+ * The extra wait if packets are delivered to nodes. A node's health check passes before its L7 switch has opened a new
+ * port, because that takes a reload of HAProxy, which happens at most every 3 s.
+ */
 const reloadMs = 4000;
 
 /** What the health checks of the directors say about the L7 switches on one port of a Gateway. */
@@ -31,7 +34,7 @@ interface PortChecks {
   readonly passing: readonly string[];
   /** Directors on which none passes for any VIP. */
   readonly failing: readonly string[];
-  /** Whether one passes on every director for every VIP. */
+  /** Whether an L7 switch passes on every director for every VIP. */
   readonly isEverywhere: boolean;
   readonly directors: number;
 }
@@ -80,7 +83,8 @@ export class SwitchPorts {
     for (const { listener, problem } of listeners) {
       if (problem !== undefined || !needsSwitch(listener)) continue;
       const { port } = listener;
-      // An open port stays so until a director reports trouble, and other reports need not wake its Gateway.
+      // An open port stays open until a director reports a failure. Only the index of failures is read, so that other
+      // reports do not wake the Gateway.
       if (
         known.get(port) === -Infinity &&
         this.#kinds.directors.store.byIndex('trouble', object).length === 0
@@ -91,7 +95,7 @@ export class SwitchPorts {
       const server = objectKey({ namespace: gateway.namespace, name: switchServerNameOf(gateway, listener) });
       const checks = readChecks(this.#kinds, { virtualService, server, port });
       const sinceMs = known.get(port) ?? (checks.passing.length > 0 ? nowMs : undefined);
-      const delayMs = checks.isEverywhere ? (isToNodes(gateway) ? reloadMs : 0) : stragglerMs;
+      const delayMs = checks.isEverywhere ? (deliversToNodes(gateway) ? reloadMs : 0) : slowDirectorWaitMs;
       const leftMs = checks.passing.length > 0 ? (sinceMs ?? nowMs) + delayMs - nowMs : Infinity;
       const isDown = checks.directors > 0 && checks.failing.length === checks.directors;
       if (sinceMs === -Infinity || leftMs <= 0 || (isDown && wereClosed.includes(port))) {
@@ -123,8 +127,10 @@ export class SwitchPorts {
       const owner = origin ? this.#kinds.listenerSets.store.get(objectKey(origin.set)) : gateway;
       const stored = owner?.status.listeners.find((listener) => listener.name === (origin?.name ?? name));
       return (stored?.conditions ?? []).some(
-        (one) =>
-          one.type === 'Programmed' && one.reason === reason && one.observedGeneration === owner?.generation,
+        (condition) =>
+          condition.type === 'Programmed' &&
+          condition.reason === reason &&
+          condition.observedGeneration === owner?.generation,
       );
     };
     return listeners.flatMap(({ listener }) => (hasReason(listener) ? [listener.port] : []));
@@ -135,7 +141,7 @@ function describeFailing(port: number, { failing }: PortChecks): string {
   return `No pod of the L7 switch accepts connections for port ${port} from ${describeDirectors(failing)}.`;
 }
 
-interface PortQuestion {
+interface PortQuery {
   readonly virtualService: VirtualServiceResource | undefined;
   /** The RealServer of the L7 switches. */
   readonly server: ObjectKey;
@@ -146,15 +152,18 @@ interface PortQuestion {
  * Directors report only the checks that fail, and a new server fails until its first probe. So a server passes on a
  * director that has programmed it and reports no failure.
  */
-function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQuestion): PortChecks {
+function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQuery): PortChecks {
   const { realServerSlices, directors, nodes, addressPools } = kinds;
   const { addresses, ports, counts, observedGeneration } = readVirtualServiceStatus(virtualService ?? {});
-  const ofNodes = listNodeAddresses(addressPools.store.part(poolOutline).values());
+  const nodeAddresses = listNodeAddresses(addressPools.store.part(poolOutline).values());
   // Only its own director serves the address of a node, and it does so during maintenance too.
   const serves = ({ name, isInMaintenance }: LiveDirector, ip: IpAddress): boolean =>
-    ofNodes.includes(ip) ? nodes.store.get(name)?.addresses.includes(ip) === true : !isInMaintenance;
+    nodeAddresses.includes(ip) ? nodes.store.get(name)?.addresses.includes(ip) === true : !isInMaintenance;
   const live = liveDirectors(directors.store.values(), nodes.store).filter(
-    (one) => one.isServing && one.through !== undefined && addresses.some(({ ip }) => serves(one, ip)),
+    (director) =>
+      director.isServing &&
+      director.programmedThrough !== undefined &&
+      addresses.some(({ ip }) => serves(director, ip)),
   );
   const unknown = { passing: [], failing: [], isEverywhere: false, directors: live.length };
   if (virtualService === undefined) return unknown;
@@ -168,18 +177,22 @@ function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQ
     ({ metadata }) => realServerSlices.store.entry(objectKey(metadata))?.resourceVersion ?? [],
   );
   const hasPort =
-    observedGeneration === virtualService.metadata.generation && ports.some((one) => one.port === port);
+    observedGeneration === virtualService.metadata.generation &&
+    ports.some((virtualPort) => virtualPort.port === port);
   const programmed = hasPort ? (counts?.programmed ?? 0) : 0;
   const object = formatObjectRef(objectRefOf(virtualService));
   const reports = live.map((director) => {
     const resource = directors.store.get(director.name);
-    const none = (resource === undefined ? [] : statusOfDirector(resource).failingServices).filter(
+    const withoutServers = (resource === undefined ? [] : statusOfDirector(resource).failingServices).filter(
       ({ up }) => up === 0,
     );
-    const down = none.filter((one) => one.object === object && one.service.endsWith(`:${port}`)).length;
+    const down = withoutServers.filter(
+      (failing) => failing.object === object && failing.service.endsWith(`:${port}`),
+    ).length;
     const isCurrent =
       programmed > 0 &&
-      none.length < maxDirectorListLength &&
+      // A status lists a limited number of failing services, so a full list proves nothing about this one.
+      withoutServers.length < maxDirectorListLength &&
       !director.refused.has(object) &&
       versions.every((version) => hasProgrammed(director, 'realServerSlices', version));
     return { name: director.name, down, isCurrent };

@@ -28,14 +28,17 @@ export interface SwitchServicesOptions {
 }
 
 /** The desired state of a Gateway's Service. */
-export interface SwitchServiceWish {
+export interface DesiredSwitchService {
   /** The Gateway's ports that L7 switches serve. If there are none, it needs no Service. */
   readonly ports: readonly number[];
   /** Whether packets are delivered to the nodes of the L7 switches, still addressed to the VIP. */
   readonly isToNodes: boolean;
-  /** The result of `SnatEnds`. */
+  /** Whether no director applies SNAT any more, so that the L7 switches see client addresses. */
   readonly keepsClients: boolean;
-  /** The VIPs of the Gateway. Nodes must not get the address of a node, which it may be leaving. */
+  /**
+   * The VIPs of the Gateway. They exclude the address of a node, which the Gateway may still have, because kube-proxy
+   * would serve it on all nodes.
+   */
   readonly addresses: readonly string[];
   /** The Gateway's class. It owns the Service, so deleting the class deletes the Service too. */
   readonly gatewayClass: Pick<GatewayClassRecord, 'name' | 'uid'>;
@@ -48,7 +51,7 @@ const loadBalancerClass = `${apiGroup}/gateway`;
 const firstPort = 10_000;
 const portCount = 22_000;
 
-const byNodes = {
+const nodeDeliverySpec = {
   type: 'LoadBalancer',
   loadBalancerClass,
   externalTrafficPolicy: 'Local',
@@ -87,9 +90,9 @@ export class SwitchServices {
   problemsOfPorts(gateway: ObjectKey, count: number): readonly Problem<'LimitExceeded'>[] {
     const { store } = this.#options.services;
     if (count === 0) return [];
-    const own = this.#written.get(gateway) ?? store.get(objectKey(this.refOf(gateway)));
+    const existing = this.#written.get(gateway) ?? store.get(objectKey(this.refOf(gateway)));
     // Only a Gateway that asks for more reads the Services of others, and is enqueued when they change.
-    if (count <= (own?.ports.length ?? 0)) return [];
+    if (count <= (existing?.ports.length ?? 0)) return [];
     const counts = new Map([...store.values()].map((service) => [service.gateway, service.ports.length]));
     for (const [key, { ports }] of this.#written) counts.set(key, ports.length);
     counts.set(gateway, count);
@@ -100,7 +103,7 @@ export class SwitchServices {
       if (key.startsWith(`${namespace}/`)) used.namespace += ports;
     }
     const { quotas } = this.#options;
-    const scope = (['namespace', 'total'] as const).find((one) => used[one] > quotas[one].ports);
+    const scope = (['namespace', 'total'] as const).find((name) => used[name] > quotas[name].ports);
     if (scope === undefined) return [];
     const message =
       `The Gateways of ${scope === 'total' ? 'all namespaces' : `namespace ${namespace}`} would have more than ` +
@@ -109,8 +112,8 @@ export class SwitchServices {
     return [{ reason: 'LimitExceeded', message }];
   }
 
-  async ensure(gateway: ObjectKey, wish: SwitchServiceWish, signal: AbortSignal): Promise<void> {
-    const { ports, isToNodes, keepsClients, gatewayClass } = wish;
+  async ensure(gateway: ObjectKey, desired: DesiredSwitchService, signal: AbortSignal): Promise<void> {
+    const { ports, isToNodes, keepsClients, gatewayClass } = desired;
     if (ports.length === 0) return this.remove(gateway);
     const { services, client, fieldManager } = this.#options;
     const { namespace, name } = this.refOf(gateway);
@@ -136,7 +139,7 @@ export class SwitchServices {
       isToNodes === found.isToNodes &&
       keepsClients === found.keepsClients
     )
-      return this.#publishAddresses(found, wish, signal);
+      return this.#publishAddresses(found, desired, signal);
     const service = {
       apiVersion: 'v1',
       kind: serviceType.kind,
@@ -159,7 +162,7 @@ export class SwitchServices {
         ],
       },
       spec: {
-        ...(isToNodes ? byNodes : { type: 'ClusterIP' }),
+        ...(isToNodes ? nodeDeliverySpec : { type: 'ClusterIP' }),
         selector: switchPodLabels,
         // A Gateway may have addresses of both families.
         ipFamilyPolicy: 'PreferDualStack',
@@ -179,7 +182,7 @@ export class SwitchServices {
   /** Publishes the VIPs in the Service's status, from which nodes derive their forwarding rules. */
   async #publishAddresses(
     { namespace, name, ingress }: SwitchServiceRecord,
-    { isToNodes, addresses }: SwitchServiceWish,
+    { isToNodes, addresses }: DesiredSwitchService,
     signal: AbortSignal,
   ): Promise<void> {
     if (!isToNodes || isEqualJson(ingress, addresses)) return;

@@ -28,7 +28,7 @@ export interface TlsPolicyInput {
 }
 
 /** The Gateway API's limit on `status.ancestors`. */
-const mostAncestors = 16;
+const maxAncestors = 16;
 
 /** `status.ancestors` of a BackendTLSPolicy: an entry for each Gateway of ours, and those of other controllers as they are. */
 export function policyAncestors(
@@ -42,7 +42,7 @@ export function policyAncestors(
     { type: 'Accepted', ...(checkTargets(policy, policies, service) ?? accepted) },
     { type: 'ResolvedRefs', ...resolved },
   ];
-  const own = gateways.map(({ namespace, name }): PolicyAncestor => {
+  const ourEntries = gateways.map(({ namespace, name }): PolicyAncestor => {
     const { group, kind } = gatewayType;
     const ancestorRef = { group, kind, namespace, name };
     const stored = ancestors.find(
@@ -55,7 +55,7 @@ export function policyAncestors(
       conditions: withConditions(stored?.conditions ?? [], desired, { generation, now }),
     };
   });
-  return [...others, ...own].slice(0, mostAncestors);
+  return [...others, ...ourEntries].slice(0, maxAncestors);
 }
 
 /** Returns why the policy cannot apply to its targets, or undefined if it can. */

@@ -38,19 +38,22 @@ function isContinuedBy(before: LiveDirector, after: LiveDirector | undefined): b
   return (
     after !== undefined &&
     isEqualJson(generalPartOf(before), generalPartOf(after)) &&
-    (before.through === undefined) === (after.through === undefined) &&
-    Object.entries(before.through ?? {}).every(
+    (before.programmedThrough === undefined) === (after.programmedThrough === undefined) &&
+    Object.entries(before.programmedThrough ?? {}).every(
       ([kind, version]) => version === undefined || hasProgrammed(after, kind as ProgrammedKind, version),
     )
   );
 }
 
-/** Leaves out only what is followed for each object or address, so that a new field cannot be forgotten. */
+/**
+ * Returns the part of a director's report that concerns all services. It removes the fields that are compared per
+ * object or address, rather than listing the others, so that a new field cannot be forgotten.
+ */
 function generalPartOf(director: LiveDirector): object {
   const {
-    through: _a,
+    programmedThrough: _a,
     releasing: _b,
-    isReleasingCut: _c,
+    isReleasingTruncated: _c,
     boundVips: _d,
     addressesInUse: _e,
     ...rest
@@ -68,24 +71,24 @@ export function changedReports(before: readonly LiveDirector[], after: readonly 
   const pairs = before.map((director, index) => [director, after[index] ?? director] as const);
   return {
     services: pairs.flatMap(([a, b]) => [
-      ...changedKeys(a.troubledServices, b.troubledServices),
-      ...changedKeys(a.failedChecks ?? none, b.failedChecks ?? none),
-      ...changedKeys(a.unservedServices ?? none, b.unservedServices ?? none),
+      ...changedKeys(a.degradedServices, b.degradedServices),
+      ...changedKeys(a.failedChecks ?? emptyMap, b.failedChecks ?? emptyMap),
+      ...changedKeys(a.unservedServices ?? emptyMap, b.unservedServices ?? emptyMap),
       ...[
         ...changedKeys(a.refused, b.refused),
-        ...changedKeys(a.problems ?? none, b.problems ?? none),
+        ...changedKeys(a.problems ?? emptyMap, b.problems ?? emptyMap),
       ].flatMap((object) => (object.startsWith(prefix) ? object.slice(prefix.length) : [])),
     ]),
     addresses: pairs.flatMap(([a, b]) => [
       ...(isEqualJson(a.addressesInUse, b.addressesInUse)
         ? []
         : [...a.addressesInUse, ...b.addressesInUse].map(({ ip }) => ip)),
-      ...(changedKeys(a.roles ?? none, b.roles ?? none) as readonly IpAddress[]),
+      ...(changedKeys(a.roles ?? emptyMap, b.roles ?? emptyMap) as readonly IpAddress[]),
     ]),
   };
 }
 
-const none: ReadonlyMap<string, unknown> = new Map();
+const emptyMap: ReadonlyMap<string, unknown> = new Map();
 
 function changedKeys(a: ReadonlyMap<string, unknown>, b: ReadonlyMap<string, unknown>): readonly string[] {
   return a === b ? [] : [...a.keys(), ...b.keys()].filter((key) => !isEqualJson(a.get(key), b.get(key)));

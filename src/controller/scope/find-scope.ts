@@ -10,20 +10,26 @@ import {
   type Footprints,
 } from './footprints.ts';
 
-/** The VirtualServices and addresses of one decision. Both are sorted, so that no result depends on what changed. */
+/**
+ * The VirtualServices and addresses that one decision (a run of `decide`) covers. Both are sorted, so that no result
+ * depends on the order of changes.
+ */
 export interface Scope {
   readonly services: ReadonlyMap<ObjectKey, ServiceObjects>;
   readonly addresses: ReadonlySet<IpAddress>;
 }
 
 interface Decided {
+  /** The specs of the VirtualAddress objects, which record who holds each address. */
   readonly records: AddressRecords;
+  /** What each VirtualService had at its last decision. */
   readonly footprints: Footprints;
 }
 
 /**
- * Extends these parts until nothing outside affects them. A service brings the addresses that it has or names, and an
- * address brings its holders. A sharing key or a limit of a pool brings the whole namespace.
+ * Extends some services and addresses to a scope that nothing outside affects. A service adds the addresses that it has
+ * or names, and an address adds the services that hold it. A sharing key, or a pool's limit per namespace, adds all
+ * services of the namespace.
  */
 export function findScope(
   parts: readonly ClusterPart[],
@@ -64,12 +70,15 @@ export function findScope(
     for (const neighbour of footprints.keysIn(namespace)) keys.add(neighbour);
   }
   return {
-    services: pick([...keys].toSorted(), (key) => services.get(key)),
+    services: pickEntries([...keys].toSorted(), (key) => services.get(key)),
     addresses: new Set([...addresses].toSorted()),
   };
 }
 
-/** @param records the decided records of the whole cluster */
+/**
+ * Returns the input of `decide` for a scope.
+ * @param records the decided records of the whole cluster
+ */
 export function viewOf(
   { services, addresses }: Scope,
   cluster: ClusterLookup,
@@ -82,13 +91,16 @@ export function viewOf(
     realServers: all.flatMap(({ realServers }) => realServers),
     realServerSlices: all.flatMap(({ slices }) => slices),
     addressOwners: all.flatMap(({ owner }) => owner ?? []),
-    virtualAddresses: pick(addresses, (ip) => cluster.recordOf(ip)),
+    virtualAddresses: pickEntries(addresses, (ip) => cluster.recordOf(ip)),
     otherAddresses: { has: (ip) => records[ip] !== undefined && !addresses.has(ip as IpAddress) },
   };
 }
 
 /** The entries for those of the keys that have a value. */
-export function pick<Key, Value>(keys: Iterable<Key>, get: (key: Key) => Value | undefined): Map<Key, Value> {
+export function pickEntries<Key, Value>(
+  keys: Iterable<Key>,
+  get: (key: Key) => Value | undefined,
+): Map<Key, Value> {
   const picked = new Map<Key, Value>();
   for (const key of keys) {
     const value = get(key);

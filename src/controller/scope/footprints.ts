@@ -2,16 +2,19 @@ import { requestedAddresses, requestedNetworks } from '#api';
 import { parseObjectKey, type IpAddress, type ObjectKey } from '#base';
 import { maxServerEntries, maxServices } from '#plan';
 import type { Assignment } from '../addresses/assignment.ts';
-import { claimedBy } from '../addresses/owner-claims.ts';
+import { addressesClaimedBy } from '../addresses/owner-claims.ts';
 import type { ServiceObjects } from '../stores/cluster-view.ts';
 
-/** Upper bounds of what a VirtualService needs in a kernel. */
+/** Upper bounds of the numbers of IPVS services and real server entries that a VirtualService needs. */
 export interface TableSize {
   readonly services: number;
   readonly entries: number;
 }
 
-/** What a VirtualService had at its last decision. It outlasts the objects until the next one. */
+/**
+ * What a VirtualService had at its last decision. It is kept after the objects are deleted, so that the next decision
+ * knows what they affected.
+ */
 export interface Footprint extends TableSize {
   /** The addresses that are recorded for it. */
   readonly addresses: readonly IpAddress[];
@@ -22,7 +25,7 @@ export interface Footprint extends TableSize {
 /** The footprints of all VirtualServices, by key and by namespace. */
 export class Footprints {
   readonly #namespaces = new Map<string, Map<ObjectKey, Footprint>>();
-  #total: TableSize = nothing;
+  #total: TableSize = zeroSize;
 
   get(key: ObjectKey): Footprint | undefined {
     return this.#namespaces.get(namespaceOf(key))?.get(key);
@@ -35,14 +38,17 @@ export class Footprints {
   set(key: ObjectKey, footprint: Footprint | undefined): void {
     this.#total = replace(this.#total, this.get(key), footprint);
     const namespace = namespaceOf(key);
-    const own = this.#namespaces.get(namespace) ?? new Map<ObjectKey, Footprint>();
-    if (footprint === undefined) own.delete(key);
-    else own.set(key, footprint);
-    if (own.size === 0) this.#namespaces.delete(namespace);
-    else this.#namespaces.set(namespace, own);
+    const inNamespace = this.#namespaces.get(namespace) ?? new Map<ObjectKey, Footprint>();
+    if (footprint === undefined) inNamespace.delete(key);
+    else inNamespace.set(key, footprint);
+    if (inNamespace.size === 0) this.#namespaces.delete(namespace);
+    else this.#namespaces.set(namespace, inNamespace);
   }
 
-  /** Whether `plan` may have to share out a director's limits, before or after these services get new sizes. */
+  /**
+   * Whether the cluster may exceed a director's limits on IPVS services or entries, before or after these services get
+   * new sizes. `plan` then divides the limits among all services, so a partial decision is not enough.
+   */
   mayExceedLimits(sizes: Iterable<readonly [ObjectKey, TableSize]>): boolean {
     let next = this.#total;
     for (const [key, size] of sizes) next = replace(next, this.get(key), size);
@@ -52,9 +58,9 @@ export class Footprints {
   }
 }
 
-const nothing: TableSize = { services: 0, entries: 0 };
+const zeroSize: TableSize = { services: 0, entries: 0 };
 
-function replace(total: TableSize, before = nothing, after = nothing): TableSize {
+function replace(total: TableSize, before = zeroSize, after = zeroSize): TableSize {
   return {
     services: total.services - before.services + after.services,
     entries: total.entries - before.entries + after.entries,
@@ -65,12 +71,12 @@ export function namespaceOf(key: ObjectKey): string {
   return parseObjectKey(key).namespace ?? '';
 }
 
-/** @param assignment stays in force if the spec is rejected */
-export function sizeOf(
+/** @param assignment the present addresses and ports, which stay in force if the spec is rejected */
+export function tableSizeOf(
   { virtualService, realServers, slices, owner }: ServiceObjects,
   assignment: Assignment | undefined,
 ): TableSize {
-  if (virtualService === undefined) return nothing;
+  if (virtualService === undefined) return zeroSize;
   const { spec } = virtualService.specOnly;
   const requested =
     requestedAddresses(spec).length + requestedNetworks(spec).length + (owner?.hinted?.ips.length ?? 0);
@@ -92,10 +98,16 @@ export function hasSharingKey({ virtualService, owner }: ServiceObjects): boolea
 /** The addresses that the spec, the Service or the Gateway asks for. */
 export function wantedAddresses({ virtualService, owner }: ServiceObjects): readonly IpAddress[] {
   const { addresses = [] } = virtualService?.specOnly.spec ?? {};
-  return [...addresses.flatMap(({ ip }) => ip ?? []), ...(owner === undefined ? [] : claimedBy(owner))];
+  return [
+    ...addresses.flatMap(({ ip }) => ip ?? []),
+    ...(owner === undefined ? [] : addressesClaimedBy(owner)),
+  ];
 }
 
-/** No server can have a virtual address, and no pool assigns the address of one. */
+/**
+ * Returns the addresses of a service's real servers. They matter for the scope, because a real server must not have a
+ * VIP, and no pool assigns a real server's address.
+ */
 export function serverAddresses({
   virtualService,
   realServers,

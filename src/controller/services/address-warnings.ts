@@ -16,11 +16,11 @@ export function ignoredHints(
 ): readonly Problem[] {
   if (granted.length === 0) return [];
   const { addresses, pool } = owner.hints;
-  const ignored = ({ key, value }: AddressHint, ours: string): Problem => ({
+  const ignored = ({ key, value }: AddressHint, ourAnnotation: string): Problem => ({
     reason: 'AnnotationIgnored',
     message:
       `The annotation ${key} asks for ${value}, but the ${kind} has ${granted.join(', ')}. Annotations of other ` +
-      `load balancers only choose a first address. To move the ${kind}, use ${annotationKey(ours)}; ` +
+      `load balancers only choose a first address. To move the ${kind}, use ${annotationKey(ourAnnotation)}; ` +
       `otherwise correct or remove ${key}.`,
   });
   const isGranted = (text: string): boolean => granted.some((ip) => ip === tryParseIpAddress(text));
@@ -30,10 +30,11 @@ export function ignoredHints(
     const ip = tryParseIpAddress(text);
     return ip !== undefined && families?.includes(ipFamily(ip)) === false;
   };
-  const contains = (one: Pick<AddressPoolResource, 'spec'> | undefined): boolean =>
-    granted.some((ip) => one?.spec.addresses.some((range) => isInIpRange(ip, range)) === true);
+  const contains = (candidate: Pick<AddressPoolResource, 'spec'> | undefined): boolean =>
+    granted.some((ip) => candidate?.spec.addresses.some((range) => isInIpRange(ip, range)) === true);
   const all = pools.part(poolOutline);
-  // An address that has left all pools has its own warning, and may well have come from this one.
+  // An address that is in no pool any more has its own warning. It may well have come from the pool in the annotation,
+  // so it is not reported here.
   const isOfOtherPool =
     pool !== undefined &&
     !contains(all.get(pool.value)) &&
@@ -72,8 +73,8 @@ export function lostAddresses(
 /** Reports settings in `spec.infrastructure.annotations`, where users of other Gateway controllers expect them. */
 export function misplacedAnnotations(gateway: GatewayRecord): readonly Problem[] {
   return gateway.misplacedAnnotations.map((key) => {
-    const ours = key.startsWith(annotationKey('')) ? key : annotationKey('source-ranges');
-    const message = `${key} has no effect in spec.infrastructure.annotations. Write ${ours} in metadata.annotations.`;
+    const ourKey = key.startsWith(annotationKey('')) ? key : annotationKey('source-ranges');
+    const message = `${key} has no effect in spec.infrastructure.annotations. Write ${ourKey} in metadata.annotations.`;
     return { reason: 'AnnotationIgnored', message };
   });
 }

@@ -37,7 +37,7 @@ type AnnotationName = keyof typeof annotationRules;
 const annotationNames = Object.keys(annotationRules) as AnnotationName[];
 
 function namesOf(kind: AnnotatedKind): readonly AnnotationName[] {
-  return annotationNames.filter((name) => annotationRules[name].kinds.some((own) => own === kind));
+  return annotationNames.filter((name) => annotationRules[name].kinds.some((ruleKind) => ruleKind === kind));
 }
 
 export type Annotations = Readonly<Partial<Record<AnnotationName, string>>>;
@@ -76,14 +76,17 @@ export function fieldsOfAnnotations(
 
 /** Names the annotation or field of a Service or Gateway that a VirtualService field comes from. */
 export function describeField(field: string | number, kind: AnnotatedKind): string {
-  const name = namesOf(kind).find((one) => {
-    const rule: AnnotationRule = annotationRules[one];
+  const name = namesOf(kind).find((candidate) => {
+    const rule: AnnotationRule = annotationRules[candidate];
     return 'field' in rule && rule.field === field;
   });
   return name === undefined ? `spec.${field}` : describeAnnotation(name);
 }
 
-/** These only get a warning on the wrong kind. Any other could be meant to keep clients out, or to pin an address. */
+/**
+ * Our annotations that get only a warning on a kind that does not support them. Any other unknown annotation is an
+ * error, because it could be meant to keep clients out, or to pin an address.
+ */
 const harmless = ['address-families', 'ip-mode', 'drain', 'director', 'weight'];
 
 export function unknownAnnotations({ annotations }: Annotated, kind: AnnotatedKind): Problem[] {
@@ -134,7 +137,7 @@ export function addressRequests(
   };
 }
 
-export function strayAnnotations(
+export function warnOfWrongKindAnnotations(
   { name, annotations }: Annotated & { readonly name: string },
   kind: AnnotatedKind,
 ): readonly Problem[] {

@@ -2,7 +2,7 @@ import type { Problem } from '#base';
 import { isDirectorNode, labelIndexValue, type PodRecord, type ServiceRecord } from '#cluster';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 
-const placeOf = ({ nodeName }: PodRecord) => ({ nodeName });
+const nodeNameOf = ({ nodeName }: PodRecord) => ({ nodeName });
 
 /**
  * Reports a Service with `externalTrafficPolicy: Local` whose directors run Cilium without kube-proxy. Cilium takes the
@@ -15,7 +15,7 @@ export function takenByCilium(
   if (externalTrafficPolicy !== 'Local' || hasCiliumNodes === true) return [];
   const listNodes = (key: string, value: string): readonly string[] =>
     pods.store
-      .part(placeOf)
+      .part(nodeNameOf)
       .byIndex('label', labelIndexValue('kube-system', key, value))
       .flatMap(({ nodeName }) => nodeName ?? []);
   const agents = listNodes('k8s-app', 'cilium');

@@ -7,16 +7,16 @@ type Services = Pick<ReadableStore<ServicePortsRecord, 'externalIp'>, 'byIndex'>
 /**
  * Reports Services that list a VIP in `spec.externalIPs`, which makes nodes send its clients to their pods
  * (CVE-2020-8554).
- * @param own `namespace/name` of the Service that has the addresses, if it is one
+ * @param ownServiceKey `namespace/name` of the Service that has the addresses, unless a Gateway has them
  */
 export function capturedAddresses(
   addresses: readonly string[],
   services: Services,
-  own?: string,
+  ownServiceKey?: string,
 ): readonly Problem[] {
   return addresses.flatMap((ip) => {
     const keys = services.byIndex('externalIp', ip).map(objectKey);
-    const [first, ...others] = keys.filter((key) => key !== own).toSorted();
+    const [first, ...others] = keys.filter((key) => key !== ownServiceKey).toSorted();
     if (first === undefined) return [];
     const who = others.length === 0 ? `Service ${first} lists` : `Service ${first} and others list`;
     const message =

@@ -1,4 +1,7 @@
-/** Services and Gateways keep client addresses differently on the address of a node, so they must know beforehand. */
+/**
+ * A pool may offer the address of a node instead of a VIP. Client addresses are kept by another forwarding method
+ * there, so the translation of a Service or Gateway must know beforehand which kind of address it gets.
+ */
 import { virtualAddressName } from '#api';
 import { ipFamily, tryParseIpAddress, type IpFamily } from '#base';
 import type { GatewayRecord, ServiceRecord } from '#cluster';
@@ -6,14 +9,16 @@ import { compilePools, wasOfNode, type Pools } from '#plan';
 import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { readAnnotations, splitList } from './annotations.ts';
 
-/** On the address of a node, this sends clients to the pods of that node, which see their addresses. */
-export const toOwnPods = { forwarding: { method: 'NAT', sourceNAT: false } } as const;
+/** The forwarding that keeps client addresses on the address of a node: NAT without SNAT, to the pods of that node. */
+export const localPodForwarding = { forwarding: { method: 'NAT', sourceNAT: false } } as const;
 
 /** Whether an address was that of a node when a VirtualService got it, or a pool says that it is. */
 export function isNodeAddress(text: string, kinds: TrackedKinds): boolean {
   const ip = tryParseIpAddress(text);
   const record = ip && kinds.virtualAddresses.store.get(virtualAddressName(ip));
-  return wasOfNode(record?.spec) || readPools('', kinds).nodeAddresses.some((own) => own === ip);
+  return (
+    wasOfNode(record?.spec) || readPools('', kinds).nodeAddresses.some((nodeAddress) => nodeAddress === ip)
+  );
 }
 
 export function readPools(namespace: string, { addressPools, namespaces }: TrackedKinds): Pools {
@@ -39,14 +44,15 @@ export function getsNodeAddress(
   { pools, kinds }: { readonly pools: Pools; readonly kinds?: TrackedKinds },
 ): boolean {
   const parse = (texts: readonly string[] = []) => texts.flatMap((text) => tryParseIpAddress(text) ?? []);
-  const isOfNode = (ip: string | undefined): boolean => pools.nodeAddresses.some((own) => own === ip);
+  const isOfNode = (ip: string | undefined): boolean =>
+    pools.nodeAddresses.some((nodeAddress) => nodeAddress === ip);
   if (named.length > 0 || pools.nodeAddresses.length === 0) return parse(named).some(isOfNode);
   const pool = readAnnotations(owner)['address-pool'];
-  const wished = parse([...known, ...(splitList(owner.hints.addresses?.value) ?? [])])
+  const preferred = parse([...known, ...(splitList(owner.hints.addresses?.value) ?? [])])
     .filter((ip) => isOfNode(ip) || !kinds || !isNodeAddress(ip, kinds))
     .filter((ip) => pool === undefined || pools.get(pool)?.addresses.has(ip));
   const choose = (family: IpFamily) =>
-    wished.find((ip) => ipFamily(ip) === family) ??
+    preferred.find((ip) => ipFamily(ip) === family) ??
     pools.chooseNodeAddress(family, pool ?? owner.hints.pool?.value, owner.namespace);
   return families.map(choose).some(isOfNode);
 }

@@ -76,7 +76,7 @@ export class OwnedObjects {
       desired.map(({ type, name }) => this.#find(type, objectKey({ namespace, name }), signal)),
     );
     const isForeign = ({ owner }: FoundObject): boolean =>
-      owner === undefined ? !adoptsOrphans : !this.#isOurs(owner);
+      owner === undefined ? !adoptsOrphans : !this.#isOfOwnerKind(owner);
     return desired.filter((_, index) => found[index] !== undefined && isForeign(found[index]));
   }
 
@@ -90,7 +90,7 @@ export class OwnedObjects {
     const { type, name, written, spec } = desired;
     const { namespace, uid } = owner;
     const found = await this.#find(type, objectKey({ namespace, name }), signal);
-    if (this.#isOnItsWay(owner, desired)) return;
+    if (this.#isWritePending(owner, desired)) return;
     if (found?.owner?.uid === uid && isEqualJson(found.spec, spec)) return;
     const reference = {
       apiVersion: apiVersionOf(ownerType),
@@ -137,7 +137,10 @@ export class OwnedObjects {
     this.#written.set(idOf(owner, desired), { uid, spec, version: whole.metadata.resourceVersion ?? '0' });
   }
 
-  /** Writes the objects of an owner. If the API server rejects its VirtualService, it may still take the ranges. */
+  /**
+   * Writes the objects of an owner. If the API server rejects the VirtualService, a patch of only its source ranges is
+   * tried, so that new restrictions take effect.
+   */
   async writeAll(
     owner: Owner,
     objects: readonly DesiredObject[],
@@ -147,7 +150,8 @@ export class OwnedObjects {
     for (const object of objects) {
       const rejection = await catchRejection(() => this.#write(owner, object, signal));
       if (rejection === undefined) continue;
-      if (object.type === virtualServiceType) await this.restrict(owner, object.name, sourceRanges, signal);
+      if (object.type === virtualServiceType)
+        await this.applySourceRanges(owner, object.name, sourceRanges, signal);
       throw rejection;
     }
   }
@@ -156,7 +160,7 @@ export class OwnedObjects {
    * Applies an owner's source ranges to its VirtualService, for when the rest of the spec cannot be written.
    * @throws KubeError LVS_KUBE_CONFLICT when the store is behind
    */
-  async restrict(
+  async applySourceRanges(
     { namespace, uid }: Owner,
     name: string,
     written: readonly string[],
@@ -175,7 +179,7 @@ export class OwnedObjects {
   }
 
   /** Whether this was written, and the store does not have it yet. A write that has arrived is forgotten. */
-  #isOnItsWay(owner: Owner, desired: DesiredObject): boolean {
+  #isWritePending(owner: Owner, desired: DesiredObject): boolean {
     const { type, spec } = desired;
     const id = idOf(owner, desired);
     const last = this.#written.get(id);
@@ -201,7 +205,7 @@ export class OwnedObjects {
     await this.#options.client.deleteIfExists(type, parseObjectKey(key), found.uid);
   }
 
-  #isOurs(owner: ControllerRef | undefined): boolean {
+  #isOfOwnerKind(owner: ControllerRef | undefined): boolean {
     return isOwnerOfType(this.#options.ownerType, owner);
   }
 
@@ -243,8 +247,11 @@ export async function catchRejection(writes: () => Promise<void>): Promise<KubeE
   }
 }
 
-export function describeRejection({ answer }: KubeError): Problem {
-  return { reason: 'WriteRefused', message: `The API server rejects the objects that serve it: ${answer}` };
+export function describeRejection({ answer: serverMessage }: KubeError): Problem {
+  return {
+    reason: 'WriteRefused',
+    message: `The API server rejects the objects that serve it: ${serverMessage}`,
+  };
 }
 
 function idOf({ namespace }: Owner, { type, name }: DesiredObject): string {

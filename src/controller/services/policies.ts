@@ -12,29 +12,29 @@ export interface AppliedPolicy {
 
 export const noPolicy: AppliedPolicy = { fields: {}, sourceOf: () => undefined };
 
-/** Merges policies field by field. @param nearest the policies, highest precedence first */
-export function joinPolicies(nearest: readonly BalancingPolicyResource[]): AppliedPolicy {
+/** Merges policies field by field. @param policies highest precedence first */
+export function joinPolicies(policies: readonly BalancingPolicyResource[]): AppliedPolicy {
   const { requests, ...fields } = Object.assign(
     {},
-    ...nearest.toReversed().map(({ spec }) => spec),
+    ...policies.toReversed().map(({ spec }) => spec),
   ) as BalancingPolicyResource['spec'];
   return {
     fields,
     ...(requests && { requests }),
     sourceOf: (field) => {
-      const source = nearest.find(({ spec }) => Object.hasOwn(spec, field));
+      const source = policies.find(({ spec }) => Object.hasOwn(spec, field));
       return source && `BalancingPolicy ${source.metadata.name}`;
     },
   };
 }
 
-/** Names a field and its policy for a message. Returns undefined if no policy sets it, or `nearer` overrides it. */
+/** Names a field and its policy for a message. Returns undefined if no policy sets it, or if it is in `overrides`. */
 export function fieldOfPolicy(
   [, field, ...rest]: FieldPath,
   policy: AppliedPolicy,
-  nearer: Readonly<Record<string, unknown>>,
+  overrides: Readonly<Record<string, unknown>>,
 ): string | undefined {
-  if (typeof field !== 'string' || Object.hasOwn(nearer, field)) return undefined;
+  if (typeof field !== 'string' || Object.hasOwn(overrides, field)) return undefined;
   const source = policy.sourceOf(field);
   return source && `${formatFieldPath(['spec', field, ...rest])} of ${source}`;
 }

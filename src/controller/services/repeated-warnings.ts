@@ -1,7 +1,7 @@
 import { objectKey, type Clock, type ObjectKey, type Problem, type Reason } from '#base';
 import type { EventRecorder, ObjectReference, WorkResult } from '#kube';
 
-/** Events expire after an hour. */
+/** How often a Warning is repeated. Events expire after an hour. */
 const repeatMs = 30 * 60_000;
 
 /** The event for the end of a problem. Its message is this prefix and the message of the Warning. */
@@ -78,7 +78,8 @@ interface RecordedEvent extends Problem<string> {
 /** Returns the Warnings among the events of one object that are neither resolved nor overdue for their repetition. */
 export function findLastingWarnings(events: readonly RecordedEvent[], nowMs: number): readonly Problem[] {
   const ends = events.filter(({ reason }) => reason === resolved.reason);
-  // Both messages are cut to the same length, so the end may have less of the problem's.
+  // Event messages are truncated to a limit. A Resolved event has a prefix, so it may contain less of the message than
+  // the Warning does.
   const hasEnded = ({ at, message }: RecordedEvent): boolean =>
     ends.some(
       (end) => Date.parse(end.at) >= Date.parse(at) && (resolved.prefix + message).startsWith(end.message),

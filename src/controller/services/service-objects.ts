@@ -20,7 +20,7 @@ import {
   unknownAnnotations,
   type Annotations,
 } from './annotations.ts';
-import { getsNodeAddress, toOwnPods } from './node-address.ts';
+import { getsNodeAddress, localPodForwarding } from './node-address.ts';
 import { nodeCheck } from './node-check.ts';
 import type { DesiredObject } from './owned-objects.ts';
 import { fieldOfPolicy, noPolicy, type AppliedPolicy } from './policies.ts';
@@ -36,7 +36,10 @@ export function isOurService(
   return name === undefined ? servesWithoutClass : name === loadBalancerClass;
 }
 
-/** For a Service that is not ours, and that no other load balancer has given an address. */
+/**
+ * Warns of a Service that has our annotations but no class, unless another load balancer has given it an address. Call
+ * it for Services that are not ours.
+ */
 export function warnOfMissingClass(service: ServiceRecord): readonly Problem[] {
   const [name] = Object.keys(readAnnotations(service));
   if (name === undefined || service.loadBalancerClass !== undefined || service.ingress.length > 0) return [];
@@ -50,8 +53,11 @@ export type DesiredServiceObjects =
   | { readonly kind: 'served'; readonly objects: readonly DesiredObject[] }
   | { readonly kind: 'refused'; readonly problems: readonly Problem[] };
 
-/** Translates a Service into a VirtualService and a RealServer. The same Service gives the same objects. */
-export function objectsOf(
+/**
+ * Translates a Service into a VirtualService and a RealServer. The same Service gives the same objects.
+ * @param isLocalOnNode whether it has `externalTrafficPolicy: Local` and gets the address of a node
+ */
+export function translateService(
   service: ServiceRecord,
   policy: AppliedPolicy = noPolicy,
   defaultScheduler?: string,
@@ -91,13 +97,19 @@ export function objectsOf(
 }
 
 /** Whether a Service has or will get the address of a node. */
-export function isOnNode(service: ServiceRecord, world: Parameters<typeof getsNodeAddress>[2]): boolean {
+export function usesNodeAddress(
+  service: ServiceRecord,
+  lookup: Parameters<typeof getsNodeAddress>[2],
+): boolean {
   const known = [...service.hints.assigned, ...service.ingress.flatMap(({ ip }) => ip ?? [])];
-  const wishes = { named: desiredAddresses(service), known, families: service.ipFamilies };
-  return getsNodeAddress(service, wishes, world);
+  const requests = { named: desiredAddresses(service), known, families: service.ipFamilies };
+  return getsNodeAddress(service, requests, lookup);
 }
 
-function virtualServiceSpec(service: ServiceRecord, isOwn = false): Readonly<Record<string, unknown>> {
+function virtualServiceSpec(
+  service: ServiceRecord,
+  isLocalOnNode = false,
+): Readonly<Record<string, unknown>> {
   const { ports, affinitySeconds, sourceRanges } = service;
   const annotations = readAnnotations(service);
   return {
@@ -112,15 +124,16 @@ function virtualServiceSpec(service: ServiceRecord, isOwn = false): Readonly<Rec
     ...(sourceRanges.length === 0
       ? {}
       : { sourceRanges: canonicalRanges(sourceRanges, servedFamilies(service)) }),
-    ...(isOwn && (annotations.forwarding ?? 'NAT') === 'NAT'
-      ? toOwnPods
+    ...(isLocalOnNode && (annotations.forwarding ?? 'NAT') === 'NAT'
+      ? localPodForwarding
       : deliveryFields(service, annotations)),
   };
 }
 
 /**
- * Makes `mh` hash the source port too. A node picks a pod per connection, so pinning a client to one node gains
- * nothing. With persistence it does, and every director must pick the same node whichever connection it sees first.
+ * Makes `mh` hash the source port too, with `externalTrafficPolicy: Local`. A node picks a pod per connection, so
+ * pinning a client to one node gains nothing. With persistence the port is not hashed, because every director must pick
+ * the same node whichever connection it sees first.
  */
 function defaultFlags(
   service: ServiceRecord,
@@ -214,12 +227,12 @@ function addressProblems(service: ServiceRecord): Problem[] {
     ];
   const wanted = desiredAddresses(service).flatMap((text) => tryParseIpAddress(text) ?? []);
   if (wanted.length === 0) return [];
-  const stray = wanted.find((ip) => !ipFamilies.includes(ipFamily(ip)));
-  if (stray !== undefined)
+  const wrongFamilyIp = wanted.find((ip) => !ipFamilies.includes(ipFamily(ip)));
+  if (wrongFamilyIp !== undefined)
     return [
       {
         reason: 'AddressFamilyMismatch',
-        message: `${stray} is an ${ipFamily(stray)} address, and spec.ipFamilies of the Service has only ${ipFamilies.join(', ')}.`,
+        message: `${wrongFamilyIp} is an ${ipFamily(wrongFamilyIp)} address, and spec.ipFamilies of the Service has only ${ipFamilies.join(', ')}.`,
       },
     ];
   const missing = ipFamilies.find((family) => !wanted.some((ip) => ipFamily(ip) === family));

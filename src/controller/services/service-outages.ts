@@ -11,14 +11,17 @@ import type { Problem } from '#base';
 import type { ServiceRecord } from '#cluster';
 import { storedStatus } from '../addresses/stored-status.ts';
 import { endpointsRefused } from '../status/real-server-status.ts';
-import { rejectionOfAll } from '../status/rejection-of-all.ts';
+import { whyAllEndpointsRejected } from '../status/rejection-of-all.ts';
 import { uninstalled } from '../status/uninstalled.ts';
 
 /** Why clients of an accepted Service are not served. */
 export interface Outage extends Problem {
-  /** Whether it needs no Warning on the Service, because it is intended, harms only some clients or has its own. */
+  /**
+   * Whether it needs no Warning on the Service, because it is intended, harms only some clients, or is reported by
+   * another event.
+   */
   readonly isQuiet: boolean;
-  /** How long it must last for a Warning, if longer than others. */
+  /** How long it must last before it gets a Warning, in milliseconds, if that is longer than the default. */
   readonly after?: number;
 }
 
@@ -32,7 +35,8 @@ export function outagesOf(
   realServer: RealServerResource | undefined,
 ): readonly Outage[] {
   const { conditions, counts } = storedStatus(virtualService).status;
-  const failed = (type: string) => conditions.find((one) => one.type === type && one.status === 'False');
+  const failed = (type: string) =>
+    conditions.find((condition) => condition.type === type && condition.status === 'False');
   const address = failed('AddressAssigned');
   // Without an address, directors and pods do not matter yet.
   if (address !== undefined) return [{ ...address, isQuiet: address.reason !== 'AddressNotStored' }];
@@ -43,43 +47,46 @@ export function outagesOf(
   return [
     ...(programmed === undefined
       ? []
-      : ofDirectors(programmed, (counts?.programmed ?? 0) > 0, isStalled(conditions))),
+      : directorOutages(programmed, (counts?.programmed ?? 0) > 0, isStalled(conditions))),
     ...(servers === undefined
       ? []
       : [
           (counts?.serving ?? 0) > 0
             ? { reason: servers.reason, message: servers.message, isQuiet: false }
-            : ofEndpoints(servers, service, realServer),
+            : endpointOutage(servers, service, realServer),
         ]),
     ...(isOutage ? [{ reason: clients.reason, message: clients.message, isQuiet: true }] : []),
   ];
 }
 
-function ofDirectors(
+function directorOutages(
   { reason, message }: Condition,
   isServed: boolean,
   isOverdue: boolean,
 ): readonly Outage[] {
-  // Directors report one after the other, and each write of a Service wakes the Service proxy of every node.
+  // Waiting for further directors is not reported unless it is overdue. They report one after the other, and each write
+  // of a Service wakes kube-proxy on every node.
   if (reason === 'DirectorsPending' && isServed)
     return isOverdue ? [{ reason, message, isQuiet: false }] : [];
   return [{ reason, message, isQuiet: isServed || reason === uninstalled.reason }];
 }
 
-function ofEndpoints(
+function endpointOutage(
   { reason, message }: Condition,
   { hasSelector }: ServiceRecord,
   realServer: RealServerResource | undefined,
 ): Outage {
   if (reason !== 'NoRealServers' && reason !== 'NoneServing') return { reason, message, isQuiet: false };
-  const rejection = rejectionOfAll(realServer);
+  const rejection = whyAllEndpointsRejected(realServer);
   if (rejection !== undefined) return { reason: endpointsRefused, message: rejection, isQuiet: true };
   const { endpoints = [] } = realServer === undefined ? {} : readRealServerStatus(realServer);
   const idle = endpoints.filter(({ phase }) => phase !== 'Serving');
-  const shown = idle.slice(0, mostShown).map((one) => `${one.podName ?? one.address} (${one.reason})`);
+  const shown = idle
+    .slice(0, maxShownEndpoints)
+    .map((endpoint) => `${endpoint.podName ?? endpoint.address} (${endpoint.reason})`);
   const why =
     idle.length > 0
-      ? `${shown.join(', ')}${idle.length > mostShown ? ' and others' : ''}`
+      ? `${shown.join(', ')}${idle.length > maxShownEndpoints ? ' and others' : ''}`
       : hasSelector
         ? 'no running pod matches its selector and targetPort'
         : 'it has no selector, and no EndpointSlice lists an endpoint for it';
@@ -91,4 +98,4 @@ function ofEndpoints(
   };
 }
 
-const mostShown = 3;
+const maxShownEndpoints = 3;

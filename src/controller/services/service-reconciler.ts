@@ -33,10 +33,10 @@ import {
 import { storedStatus } from '../addresses/stored-status.ts';
 import { nodeOf, statusOfDirector } from '../directors/live-directors.ts';
 import { endpointsRefused } from '../status/real-server-status.ts';
-import { rejectionOfAll } from '../status/rejection-of-all.ts';
+import { whyAllEndpointsRejected } from '../status/rejection-of-all.ts';
 import { sliceOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { ignoredHints, lostAddresses } from './address-warnings.ts';
-import { readAnnotations, describeAnnotation, strayAnnotations } from './annotations.ts';
+import { readAnnotations, describeAnnotation, warnOfWrongKindAnnotations } from './annotations.ts';
 import { takenByCilium } from './cilium.ts';
 import { capturedAddresses } from './external-ips.ts';
 import { isNodeAddress, readPools } from './node-address.ts';
@@ -47,18 +47,18 @@ import {
   type OwnedObjectsOptions,
 } from './owned-objects.ts';
 import { joinPolicies, noPolicy } from './policies.ts';
-import { addressesOffNodes, hasPortRival, isHeldNoMore } from './port-rivals.ts';
+import { warnOfPortConflicts, hasPortConflict, hasLostAddress } from './port-conflicts.ts';
 import { RepeatedWarnings } from './repeated-warnings.ts';
 import {
-  isOnNode,
+  usesNodeAddress,
   isOurService,
-  objectsOf,
+  translateService,
   warnOfMissingClass,
   type DesiredServiceObjects,
 } from './service-objects.ts';
 import { outagesOf } from './service-outages.ts';
 import { serviceStatus, ingressToHandBack, type ServiceStatus } from './service-status.ts';
-import { closedAddresses, closedByMistake, needsRangesOnNodes } from './source-ranges.ts';
+import { closedAddresses, invalidRangesProblem, needsRangesOnNodes } from './source-ranges.ts';
 
 export interface ServiceReconcilerOptions extends Omit<OwnedObjectsOptions, 'ownerType'> {
   readonly kinds: TrackedKinds;
@@ -78,7 +78,8 @@ const handBackMs = 3000;
 
 const returnsToMetalLB = ({ hints, loadBalancerClass }: ServiceRecord): boolean =>
   hints.isFromMetalLB && loadBalancerClass === undefined;
-const runsCleanup = ({ trouble }: DirectorPodRecord): boolean => trouble?.kind === 'Withdrawn';
+/** Whether a director pod runs `cleanup`, which it does during an uninstall. */
+const runsCleanup = ({ trouble: fault }: DirectorPodRecord): boolean => fault?.kind === 'Withdrawn';
 
 /** A new Service lacks directors for a moment, which needs no Warning. */
 const outageDelayMs = 5000;
@@ -95,7 +96,10 @@ export class ServiceReconciler {
   readonly #options: ServiceReconcilerOptions;
   readonly #objects: OwnedObjects;
   readonly #warnings: RepeatedWarnings;
-  /** The uids of Services that have had a VirtualService. The record of a released address may be gone at once. */
+  /**
+   * The uids of Services that have had a VirtualService. The VirtualAddress cannot tell that, because it may be deleted
+   * as soon as the address is released.
+   */
   readonly #served = new Map<ObjectKey, string>();
   /** When each Service got its address back for MetalLB, until its objects are deleted. Monotonic. */
   readonly #handedBackMs = new Map<ObjectKey, number>();
@@ -111,14 +115,15 @@ export class ServiceReconciler {
     const entry = this.#options.kinds.services.store.entry(key);
     // Its owned objects are garbage-collected with it, and anything written now would be orphaned.
     if (entry?.object.isDeleting === true) {
-      // A finalizer can keep it after they are gone, and its address with them.
+      // A finalizer can keep the Service after its VirtualService is gone. Its status must then lose the address.
       const hasAddress =
         ownedBy(entry.object, this.#options.kinds.virtualServices.store.get(key)) !== undefined;
       if (conditionsOf(entry.object).length > 0 && !hasAddress) await this.#write(entry, {}, [], signal);
       return { kind: 'done' };
     }
-    if (entry !== undefined && this.#isOurs(entry.object)) return this.#serve(entry, signal);
-    if (!(await this.#letGo(key, entry?.object, signal))) return { kind: 'again', afterMs: handBackMs / 4 };
+    if (entry !== undefined && this.#isServedByUs(entry.object)) return this.#serve(entry, signal);
+    if (!(await this.#stopServing(key, entry?.object, signal)))
+      return { kind: 'again', afterMs: handBackMs / 4 };
     this.#handedBackMs.delete(key);
     if (entry !== undefined)
       return this.#warnings.update(referTo(entry.object), warnOfMissingClass(entry.object));
@@ -134,13 +139,14 @@ export class ServiceReconciler {
     );
   }
 
-  #isOurs(service: ServiceRecord): boolean {
+  #isServedByUs(service: ServiceRecord): boolean {
     if (!isOurService(service, this.#options.servesWithoutClass)) return false;
-    // Its objects must not outlive an uninstall, or the next installation would take the address from MetalLB.
-    return !(returnsToMetalLB(service) && this.#isWithdrawn());
+    // During an uninstall, a Service that came from MetalLB stops being ours. If its objects stayed, the next
+    // installation would take the address from MetalLB again.
+    return !(returnsToMetalLB(service) && this.#isUninstalling());
   }
 
-  #isWithdrawn(): boolean {
+  #isUninstalling(): boolean {
     return [...(this.#options.kinds.directorPods?.store.part(runsCleanup).values() ?? [])].includes(true);
   }
 
@@ -153,9 +159,10 @@ export class ServiceReconciler {
     const realServer = ownedBy(service, kinds.realServers.store.get(key));
     const outages = virtualService === undefined ? [] : outagesOf(service, virtualService, realServer);
     const records = kinds.virtualAddresses.store;
-    // A VirtualService that is being created takes the published addresses.
-    const isStranded = virtualService === undefined && (problems.length > 0 || rejection !== undefined);
-    const isDecided = isStranded || virtualService?.status !== undefined;
+    // A VirtualService that is being created will take over the published addresses, so they are given up only if it
+    // cannot be created.
+    const cannotBeCreated = virtualService === undefined && (problems.length > 0 || rejection !== undefined);
+    const isDecided = cannotBeCreated || virtualService?.status !== undefined;
     if (virtualService !== undefined) this.#served.set(key, service.uid);
     const granted = virtualService ? storedStatus(virtualService).status.addresses.map(({ ip }) => ip) : [];
     const assigned = granted.length > 0 ? granted : service.hints.assigned;
@@ -164,12 +171,12 @@ export class ServiceReconciler {
       outages: [...(rejection === undefined ? [] : [describeRejection(rejection)]), ...outages],
       virtualService,
       hasRangesOnNodes: needsRangesOnNodes(service) && !this.#hasOldDirector(),
-      hasRival: (ip) => hasPortRival(service, ip, records),
+      hasPortConflict: (ip) => hasPortConflict(service, ip, records),
       isOfNode: (ip) => isNodeAddress(ip, kinds),
       isReleased: (ip) =>
-        (isStranded && this.#served.get(key) === service.uid) ||
+        (cannotBeCreated && this.#served.get(key) === service.uid) ||
         // An address that another program has published is not ours to release.
-        (isDecided && granted.length === 0 && assigned.includes(ip) && isHeldNoMore(service, ip, records)),
+        (isDecided && granted.length === 0 && assigned.includes(ip) && hasLostAddress(service, ip, records)),
       now: formatTime(clock.wallMs()),
     });
     const stored = { loadBalancer: { ingress: service.ingress }, conditions: conditionsOf(service) };
@@ -185,7 +192,7 @@ export class ServiceReconciler {
       ...(isRejected ? [{ ...accepted, after: 'Repeat' as const }] : []),
       ...outages.flatMap((outage) => (outage.isQuiet ? [] : [{ after: outageDelayMs, ...outage }])),
       ...this.#hazardsOf(service),
-      ...strayAnnotations(service, 'Service'),
+      ...warnOfWrongKindAnnotations(service, 'Service'),
       ...ignoredHints('Service', service, granted, kinds.addressPools.store),
       ...lostAddresses('Service', { known, next }, granted),
     ]);
@@ -208,13 +215,18 @@ export class ServiceReconciler {
   ): Promise<{ readonly problems: readonly Problem[]; readonly rejection: KubeError | undefined }> {
     const desired = await this.#desiredObjectsOf(service, signal);
     const stored = ownedBy(service, this.#options.kinds.virtualServices.store.get(objectKey(service)));
-    const isEarly = stored !== undefined && this.#areSlicesBehind(service);
+    const mustWaitForSlices = stored !== undefined && this.#areSlicesBehind(service);
     const problems = desired.kind === 'refused' ? [...desired.problems] : [];
     const rejection = await catchRejection(async () => {
-      if (desired.kind === 'served' && !isEarly)
+      if (desired.kind === 'served' && !mustWaitForSlices)
         return this.#objects.writeAll(service, desired.objects, service.sourceRanges, signal);
-      const enforced = await this.#objects.restrict(service, service.name, service.sourceRanges, signal);
-      if (enforced?.isClosed === true) problems.push(closedByMistake);
+      const enforced = await this.#objects.applySourceRanges(
+        service,
+        service.name,
+        service.sourceRanges,
+        signal,
+      );
+      if (enforced?.isClosed === true) problems.push(invalidRangesProblem);
       return undefined;
     });
     return { problems, rejection };
@@ -229,7 +241,7 @@ export class ServiceReconciler {
       ...this.#rejectedEndpoints(key),
       ...closedAddresses(service),
       ...(this.#isLocalOnNode(service) ? [] : takenByCilium(service, this.#options.kinds)),
-      ...addressesOffNodes(service, virtualAddresses.store),
+      ...warnOfPortConflicts(service, virtualAddresses.store),
       ...capturedAddresses(addresses, servicePorts.store, key),
     ];
   }
@@ -258,13 +270,15 @@ export class ServiceReconciler {
     const { directors, realServers } = this.#options.kinds;
     const realServer = realServers.store.get(key);
     const isOwned = isOwnerOfType(serviceType, realServer?.metadata.controller);
-    const rejection = isOwned ? rejectionOfAll(realServer) : undefined;
+    const rejection = isOwned ? whyAllEndpointsRejected(realServer) : undefined;
     if (rejection !== undefined) return [{ reason: endpointsRefused, message: rejection }];
     const object = `RealServer ${key}`;
     const [message] = directors.store
       .byIndex('trouble', object)
-      .flatMap((director) => statusOfDirector(director).refused.filter((one) => one.object === object))
-      .map((one) => one.message)
+      .flatMap((director) =>
+        statusOfDirector(director).refused.filter((rejected) => rejected.object === object),
+      )
+      .map((rejected) => rejected.message)
       .toSorted();
     return message === undefined ? [] : [{ reason: 'PodsNotServed', message }];
   }
@@ -273,7 +287,7 @@ export class ServiceReconciler {
     const { kinds } = this.#options;
     return (
       service.externalTrafficPolicy === 'Local' &&
-      isOnNode(service, { pools: readPools(service.namespace, kinds), kinds })
+      usesNodeAddress(service, { pools: readPools(service.namespace, kinds), kinds })
     );
   }
 
@@ -281,9 +295,10 @@ export class ServiceReconciler {
     const key = policyKeyOf(service);
     const { defaultScheduler, kinds } = this.#options;
     const isLocal = this.#isLocalOnNode(service);
-    if (key === undefined) return objectsOf(service, noPolicy, defaultScheduler, isLocal);
+    if (key === undefined) return translateService(service, noPolicy, defaultScheduler, isLocal);
     const policy = kinds.balancingPolicies.store.get(key);
-    if (policy !== undefined) return objectsOf(service, joinPolicies([policy]), defaultScheduler, isLocal);
+    if (policy !== undefined)
+      return translateService(service, joinPolicies([policy]), defaultScheduler, isLocal);
     const message = `${describeAnnotation('policy')} names BalancingPolicy ${key}, which does not exist.`;
     return { kind: 'refused', problems: [{ reason: 'PolicyNotFound', message }] };
   }
@@ -306,21 +321,25 @@ export class ServiceReconciler {
    * some after startup.
    * @returns false if it must be called again
    */
-  async #letGo(key: ObjectKey, stored: ServiceRecord | undefined, signal: AbortSignal): Promise<boolean> {
+  async #stopServing(
+    key: ObjectKey,
+    stored: ServiceRecord | undefined,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     this.#served.delete(key);
     // The Service was never ours.
     if (stored !== undefined && conditionsOf(stored).length === 0 && !this.#isOwned(key)) return true;
     const service = await this.#read(key, signal);
     if (service === undefined || service.object.isDeleting) return true;
-    if (service.type === 'LoadBalancer' && this.#isOurs(service.object)) return true;
+    if (service.type === 'LoadBalancer' && this.#isServedByUs(service.object)) return true;
     if (conditionsOf(service.object).length > 0) {
-      const handed = service.type === 'LoadBalancer' ? ingressToHandBack(service.object) : [];
-      const ingress = handed.filter(({ ip = '' }) => !isNodeAddress(ip, this.#options.kinds));
-      if (service.type === 'LoadBalancer' && !this.#isWithdrawn())
+      const ingressForMetalLB = service.type === 'LoadBalancer' ? ingressToHandBack(service.object) : [];
+      const ingress = ingressForMetalLB.filter(({ ip = '' }) => !isNodeAddress(ip, this.#options.kinds));
+      if (service.type === 'LoadBalancer' && !this.#isUninstalling())
         this.#recordNotServed(service.object, ingress.length > 0);
       await this.#write(service, ingress.length > 0 ? { loadBalancer: { ingress } } : {}, [], signal);
     }
-    if (service.type === 'LoadBalancer' && returnsToMetalLB(service.object) && !this.#isWithdrawn()) {
+    if (service.type === 'LoadBalancer' && returnsToMetalLB(service.object) && !this.#isUninstalling()) {
       // A director that drains keeps the address, and refuses MetalLB's clients.
       await this.#objects.skipDrain(service.object, signal);
       const nowMs = this.#options.clock.monotonicMs();

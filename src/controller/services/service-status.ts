@@ -19,13 +19,16 @@ interface ServiceFacts {
   /** Why clients are not served, whether the spec is accepted or not. */
   readonly outages: readonly Problem[];
   readonly virtualService: VirtualServiceResource | undefined;
-  /** Whether nodes are to serve their own clients, so that source ranges see the address of a pod. */
+  /**
+   * Whether each node should serve the VIP for its own pods, so that the source ranges are checked against a pod's
+   * address instead of its node's.
+   */
   readonly hasRangesOnNodes: boolean;
   /**
-   * Whether another VirtualService has a port of the Service at this address. With `ipMode: VIP`, nodes would send that
-   * one's clients to this Service's pods, whatever directors reject.
+   * Whether another VirtualService has a port of the Service at this address. With `ipMode: VIP`, nodes would send the
+   * clients of that VirtualService to this Service's pods, even if directors reject this Service.
    */
-  readonly hasRival: (ip: string) => boolean;
+  readonly hasPortConflict: (ip: string) => boolean;
   /** Whether it is the address of a node. With `ipMode: VIP`, kube-proxy in `ipvs` mode would give it to all nodes. */
   readonly isOfNode: (ip: string) => boolean;
   /** Whether the Service has lost this address, whatever its VirtualService says. */
@@ -39,7 +42,16 @@ type ConditionState = Pick<Condition, 'status' | 'reason' | 'message'>;
 /** Computes our part of a Service's status. A VirtualService that has no status yet changes nothing in it. */
 export function serviceStatus(
   service: Pick<ServiceRecord, 'ingress' | 'accepted' | 'ready' | 'ipFamilies' | 'hints'>,
-  { problems, outages, virtualService, hasRangesOnNodes, hasRival, isOfNode, isReleased, now }: ServiceFacts,
+  {
+    problems,
+    outages,
+    virtualService,
+    hasRangesOnNodes,
+    hasPortConflict,
+    isOfNode,
+    isReleased,
+    now,
+  }: ServiceFacts,
 ): ServiceStatus {
   const status = virtualService && storedStatus(virtualService).status;
   const accepted = status?.conditions.find(({ type }) => type === 'Accepted');
@@ -65,7 +77,9 @@ export function serviceStatus(
       ingress: addresses
         .filter(({ ip }) => ip === undefined || !isReleased(ip))
         .map((entry) =>
-          entry.ip !== undefined && entry.ipMode !== 'Proxy' && (hasRival(entry.ip) || isOfNode(entry.ip))
+          entry.ip !== undefined &&
+          entry.ipMode !== 'Proxy' &&
+          (hasPortConflict(entry.ip) || isOfNode(entry.ip))
             ? { ...entry, ipMode: 'Proxy' }
             : entry,
         ),
@@ -88,7 +102,10 @@ export function ingressToHandBack({
   return hints.isFromMetalLB ? ingress.map((entry) => ({ ...entry, ipMode: 'VIP' })) : [];
 }
 
-/** A Service that gets no address keeps the one that it came with, because clients know it. Ours are withdrawn. */
+/**
+ * Returns the addresses for a Service whose VirtualService has none. It keeps an address that it came with, because
+ * clients know it. Addresses that we assigned are removed.
+ */
 function unservedIngress(
   { ingress, hints }: Pick<ServiceRecord, 'ingress' | 'hints'>,
   { reason }: Condition,
@@ -97,13 +114,16 @@ function unservedIngress(
   return ingress.filter(({ ip = '' }) => !hints.assigned.includes(ip));
 }
 
-/** The remedies of a VirtualService are about objects that the user of a Service does not write. */
+/**
+ * Returns the Ready condition of a served Service. The advice in the VirtualService's message is removed, because it is
+ * about objects that the user of a Service does not write.
+ */
 function describeServed(conditions: readonly Condition[] = []): ConditionState {
   const fault = conditions.find(
     ({ type, reason }) => (type === 'Ready' && reason === 'Degraded') || type === 'ClientsServed',
   );
   const first = withoutRemedy(fault?.message ?? 'The directors have it, and ready pods for it.');
-  // A Service has no condition Warnings.
+  // A Service has no condition `Warnings`, so they are appended to this message.
   const warnings = conditions.flatMap(({ type, message }) => (type === 'Warnings' ? message : []));
   return { status: 'True', reason: fault ? 'Degraded' : 'Ready', message: [first, ...warnings].join('\n') };
 }
@@ -131,7 +151,7 @@ function merge(
  * Returns the VirtualService's addresses that a director serves, in the order of the Service's IP families. A published
  * address stays while the VirtualService has it, because directors come and go, and is removed by an uninstall.
  * `ipMode: Proxy` tells kube-proxy that packets pass through the director, so it leaves them alone (KEP-1860). Source
- * ranges need `ipMode: VIP`, with which each node judges and serves its own pods.
+ * ranges need `ipMode: VIP`, with which each node checks the ranges for its own pods and serves them itself.
  *
  * With delivery to nodes, the address is published before it is served, because nodes derive their rules from it.
  * `ipMode: VIP` tells them that packets arrive with this address. While the spec is not in force, directors serve an

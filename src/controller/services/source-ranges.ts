@@ -3,7 +3,7 @@ import { formatCidr, ipFamily, tryParseIpAddress, type IpFamily, type Problem } 
 import { readNetworks, type ServiceRecord } from '#cluster';
 import { readAnnotations } from './annotations.ts';
 
-/** No client has the unspecified address. */
+/** Ranges that match no client, because none has the unspecified address. */
 const noClient = { IPv4: '0.0.0.0/32', IPv6: '::/128' } as const;
 const allClients = { IPv4: '0.0.0.0/0', IPv6: '::/0' } as const;
 
@@ -27,8 +27,8 @@ export function canonicalRanges(
 }
 
 /**
- * Whether the nodes must apply a Service's source ranges to their own pods. The pod network masquerades a pod that calls
- * a VIP, so a director would judge it by the address of its node.
+ * Whether the nodes must apply a Service's source ranges to their own pods. The pod network masquerades a pod that
+ * connects to a VIP, so a director would check the address of its node instead.
  */
 export function needsRangesOnNodes(service: ServiceRecord): boolean {
   return (
@@ -45,8 +45,9 @@ export interface EnforcedRanges {
 }
 
 /**
- * Returns the ranges for the stored VirtualService while the owner's other edits are not applied. Returns undefined if
- * the owner has none: the stored ones then stay, because their removal may be part of the mistake.
+ * Returns the ranges for the stored VirtualService while other edits of its Service or Gateway are invalid and not
+ * applied. Returns undefined if the Service or Gateway has no ranges: the stored ones then stay, because their removal
+ * may be part of the mistake.
  */
 export function enforcedRanges(
   written: readonly string[],
@@ -60,8 +61,8 @@ export function enforcedRanges(
     : { ranges: families.map((family) => noClient[family]), isClosed: true };
 }
 
-/** Follows the problems of an owner if its ranges cannot be served. */
-export const closedByMistake: Problem = {
+/** The problem that is added to those of a Service or Gateway whose source ranges are invalid. */
+export const invalidRangesProblem: Problem = {
   reason: 'AddressClosed',
   message: 'All new clients are refused until the source ranges are valid.',
 };

@@ -23,7 +23,7 @@ export function recordAddressChanges(
     const after = next.virtualServices.get(key);
     const before = last === undefined ? storedDecision(object, uid) : last.virtualServices.get(key);
     if (before?.uid !== after?.uid || before?.assignment === after?.assignment) continue;
-    // A status that a user has written may list any address, so it is checked against the records.
+    // A status that a user has written may list any address, so it is checked against the VirtualAddress objects.
     const had = listAddresses(before?.assignment).filter(
       (ip) =>
         last !== undefined ||

@@ -10,7 +10,7 @@ import type { AddressPoolDecision } from '../addresses/address-pool-decision.ts'
 import { mergeConditions } from '../conditions.ts';
 import { uninstalled } from './uninstalled.ts';
 
-const mostOutside = 20;
+const maxListedOutsidePool = 20;
 
 /**
  * @param now RFC 3339, for conditions that change
@@ -35,6 +35,7 @@ export function addressPoolStatus(
   return {
     ...observed,
     conditions: withProgress(conditions, findBlocker(conditions), { stored: stored.conditions, now }),
+    // `quarantined` is the older name for released addresses that are not free yet.
     counts: { addresses, allocated, released, quarantined: released },
     quarantined: releasedAddresses,
   };
@@ -51,7 +52,7 @@ function addressPoolConditions(
     ...(isWithdrawn ? uninstalled : { status: 'True', reason: 'Ready', message: 'The pool is active.' }),
   };
   if (outside.length === 0) return [ready];
-  const shown = outside.slice(0, mostOutside).map(({ ip, owner }) => `${ip} (${owner})`);
+  const shown = outside.slice(0, maxListedOutsidePool).map(({ ip, owner }) => `${ip} (${owner})`);
   const more = outside.length > shown.length ? ` and ${outside.length - shown.length} more` : '';
   return [
     ready,

@@ -11,7 +11,7 @@ import { compareText, formatCount, formatTime, isEqualJson, type Clock, type Pro
 import { bgpPeerType, isDirectorNode, type NodeRecord } from '#cluster';
 import { isKubeError, type KubeClient, type WorkResult } from '#kube';
 import { mergeConditions } from '../conditions.ts';
-import { isMarkedAbsent } from '../directors/director-trouble.ts';
+import { isMarkedAbsent } from '../directors/absence-cause.ts';
 import { liveDirectors, reportedProblems, statusOfDirector } from '../directors/live-directors.ts';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 
@@ -22,7 +22,7 @@ export interface BgpPeerStatusOptions {
   readonly clock: Clock;
 }
 
-const namedDirectors = 8;
+const maxNamedDirectors = 8;
 
 /** Sums up in a BGPPeer what the directors report about their sessions with it. */
 export async function writeBgpPeerStatus(
@@ -41,9 +41,9 @@ export async function writeBgpPeerStatus(
   });
   const reporting = directors
     .flatMap((node) => kinds.directors.store.get(node.name) ?? [])
-    .filter((one) => !isMarkedAbsent(one));
+    .filter((director) => !isMarkedAbsent(director));
   const warnings = reportedProblems(liveDirectors(reporting, kinds.nodes.store), `BGPPeer ${name}`);
-  const status = describe(peer, { all: directors.length, faults, warnings }, formatTime(clock.wallMs()));
+  const status = describe(peer, { total: directors.length, faults, warnings }, formatTime(clock.wallMs()));
   if (isEqualJson(status, readBgpPeerStatus(peer))) return { kind: 'done' };
   try {
     await client.mergePatch(
@@ -66,27 +66,28 @@ function findFault(
 ): string | undefined {
   if (!node.isReady) return 'the node is not ready';
   const { bgp, conditions = [] } = director === undefined ? {} : statusOfDirector(director);
-  const session = bgp?.sessions.find((one) => one.peer === peer);
+  const session = bgp?.sessions.find((candidate) => candidate.peer === peer);
   const isAbsent = conditions.some(({ type, status }) => type === 'BGPEstablished' && status === 'Unknown');
   if (session === undefined || isAbsent) return 'the director does not report';
   return session.state === 'Established' ? undefined : (session.error ?? 'no reply yet');
 }
 
 interface Sessions {
-  readonly all: number;
+  readonly total: number;
   readonly faults: readonly string[];
   readonly warnings: readonly Problem[];
 }
 
-function describe(peer: BgpPeerResource, { all, faults, warnings }: Sessions, now: string): BgpPeerStatus {
-  const up = all - faults.length;
-  const message = [`${up} of ${formatCount(all, 'session')} up.`, ...faults.slice(0, namedDirectors)].join(
-    ' ',
-  );
+function describe(peer: BgpPeerResource, { total, faults, warnings }: Sessions, now: string): BgpPeerStatus {
+  const up = total - faults.length;
+  const message = [
+    `${up} of ${formatCount(total, 'session')} up.`,
+    ...faults.slice(0, maxNamedDirectors),
+  ].join(' ');
   const state: Omit<UndatedCondition, 'type'> =
-    all === 0
+    total === 0
       ? { status: 'False', reason: 'NoDirector', message: 'This peer selects no director.' }
-      : up === all
+      : up === total
         ? { status: 'True', reason: 'Established', message }
         : { status: 'False', reason: 'SessionDown', message };
   return {
@@ -95,6 +96,6 @@ function describe(peer: BgpPeerResource, { all, faults, warnings }: Sessions, no
       [{ type: 'Established', ...state }, ...warningsCondition(warnings)],
       now,
     ),
-    established: `${up}/${all}`,
+    established: `${up}/${total}`,
   };
 }

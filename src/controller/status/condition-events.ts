@@ -3,7 +3,10 @@ import type { Timers } from '#base';
 import type { EventRecorder, ObjectReference } from '#kube';
 import { transitionNotes } from './transition-events.ts';
 
-/** Servers that fail together are detected within one interval of their checks, and directors report once a second. */
+/**
+ * How long warnings about real servers wait. That is enough, because servers that fail together are detected within one
+ * interval of their checks, and directors report once a second.
+ */
 const healthDelayMs = 5000;
 
 interface Pending {
@@ -45,10 +48,10 @@ export class ConditionEvents {
     }
     const cancel = this.#timers.after(healthDelayMs, () => {
       this.#pending.delete(regarding.uid);
-      this.#record(regarding, begun.before, begun.after);
+      this.#record(regarding, newPending.before, newPending.after);
     });
-    const begun: Pending = { before, after: health, cancel };
-    this.#pending.set(regarding.uid, begun);
+    const newPending: Pending = { before, after: health, cancel };
+    this.#pending.set(regarding.uid, newPending);
   }
 
   /** Drops the events that still wait. */

@@ -19,7 +19,7 @@ type Subjects = Pick<ControllerKinds, 'virtualServices' | 'realServers' | 'addre
  * @param key `RealServer default/web`
  * @returns undefined if the object was deleted
  */
-export function findSubject(
+export function findEventSubject(
   kinds: Subjects,
   records: AddressRecords,
   key: string,

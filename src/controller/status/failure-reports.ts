@@ -47,11 +47,11 @@ export class FailureReports {
     this.#options.logger.info('writes succeed again', { kind });
   }
 
-  #recordEvent(key: string, { answer }: KubeError): void {
+  #recordEvent(key: string, { answer: serverMessage }: KubeError): void {
     const { recorder, find } = this.#options;
     const regarding = find(key);
     if (regarding === undefined) return;
-    const note = `The API server rejects the controller's writes for it: ${answer}`;
+    const note = `The API server rejects the controller's writes for it: ${serverMessage}`;
     recorder.record({ regarding, type: 'Warning', reason: 'WriteRefused', action: 'Write', note });
   }
 }

@@ -1,4 +1,4 @@
-/** What `Ready` of a VirtualService means; docs/reference/concepts.md says it for users. */
+/** Computes the condition `Ready` of a VirtualService; docs/reference/concepts.md explains it for users. */
 import type { UndatedCondition, VirtualServiceConditionType } from '#api';
 import { lookUpReason, type Problem } from '#base';
 import type { VirtualServiceDecision } from '../decide.ts';
@@ -15,16 +15,17 @@ export function describeReady(
   warnings: readonly ServerFault[],
 ): Condition {
   const type = 'Ready';
-  const obstacle = conditions.find((one) => one.status === 'False' && blocks(one, decision));
-  if (obstacle !== undefined) {
+  const blocker = conditions.find(
+    (condition) => condition.status === 'False' && preventsReady(condition, decision),
+  );
+  if (blocker !== undefined) {
     // The message may quote the fault of a RealServer, whose remedy is more exact.
     const cause =
-      warnings.find(({ message, isIdle }) => isIdle !== true && obstacle.message.includes(message)) ??
-      obstacle;
-    return { type, status: 'False', reason: obstacle.reason, message: obstacle.message + remedyOf(cause) };
+      warnings.find(({ message, isIdle }) => isIdle !== true && blocker.message.includes(message)) ?? blocker;
+    return { type, status: 'False', reason: blocker.reason, message: blocker.message + remedyOf(cause) };
   }
   const faults = [
-    ...conditions.filter((one) => lookUpReason(one.reason).condition !== undefined),
+    ...conditions.filter((condition) => lookUpReason(condition.reason).condition !== undefined),
     ...warnings.filter(({ isIdle }) => isIdle !== true),
   ].filter(({ reason }) => lookUpReason(reason).severity !== 'advice');
   // Failing clients matter most. Missing metrics harm clients least, so they must not hide another fault.
@@ -32,23 +33,25 @@ export function describeReady(
     conditions.find((condition) => condition.type === 'ClientsServed') ??
     faults.find(({ reason }) => lookUpReason(reason).condition !== 'LoadSourcesAvailable') ??
     faults[0];
-  if (first === undefined) return { type, status: 'True', reason: 'Ready', message: describeWell(decision) };
+  if (first === undefined)
+    return { type, status: 'True', reason: 'Ready', message: describeHealthy(decision) };
   const more = faults.length > 1 ? ' The other conditions name more problems.' : '';
   return { type, status: 'True', reason: 'Degraded', message: first.message + more + remedyOf(first) };
 }
 
-function blocks(
+function preventsReady(
   { type, reason }: Condition,
   { health, unserved, reported = [] }: VirtualServiceDecision,
 ): boolean {
   if (type === 'LoadSourcesAvailable') return false;
-  const hasWorkingPort = reported.some((one) => one.reason === 'PortDown');
+  // Directors report `PortDown` only if another port of the service still works.
+  const hasWorkingPort = reported.some((problem) => problem.reason === 'PortDown');
   // Any host can send SYNs, so only evidence that a stranger cannot fake counts.
   if (type === 'ClientsServed') return unserved?.outage === true && !hasWorkingPort;
   return !(hasWorkingPort && reason === health?.worst.reason);
 }
 
-function describeWell({ programming: { inMaintenance } }: VirtualServiceDecision): string {
+function describeHealthy({ programming: { inMaintenance } }: VirtualServiceDecision): string {
   const drained = inMaintenance.length === 0 ? '' : ` In maintenance: ${describeDirectors(inMaintenance)}.`;
   return `The directors have its current version, and real servers for it.${drained}`;
 }
@@ -69,18 +72,20 @@ export function listWarnings(
   if (assignment === undefined) return [];
   const { absent = [], stuck = [] } = programming;
   const named = new Set<string>(conditions.flatMap(({ type, reason }) => [type, reason]));
-  const own: Problem[] = [
+  const controllerWarnings: Problem[] = [
     ...absent
       .filter(({ reason }) => reason !== 'Withdrawn')
       .map(({ message }) => ({ reason: 'DirectorAbsent' as const, message })),
     ...warnings,
   ];
   if (stuck.length > 0)
-    own.push({
+    controllerWarnings.push({
       reason: 'Refused',
       message: `The kernel or iptables refuses the changes of ${describeDirectors(stuck)}.`,
     });
   // Directors run the same plan, and so repeat its warnings.
-  const others = reported.filter(({ reason }) => !own.some((one) => one.reason === reason));
-  return [...own, ...others].filter(({ reason }) => !named.has(reason));
+  const others = reported.filter(
+    ({ reason }) => !controllerWarnings.some((warning) => warning.reason === reason),
+  );
+  return [...controllerWarnings, ...others].filter(({ reason }) => !named.has(reason));
 }

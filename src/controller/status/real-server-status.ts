@@ -25,7 +25,7 @@ import { uninstalled } from './uninstalled.ts';
 import type { RejectedEndpoint, Resolution, ResolvedEndpoint } from '../endpoints/resolve-endpoints.ts';
 import type { EndpointWeight } from '#weight-pools';
 import { mergeConditions } from '../conditions.ts';
-import { hasServers, isDown } from '../endpoints/virtual-service-needs.ts';
+import { hasServers, areAllServersDown } from '../endpoints/virtual-service-needs.ts';
 
 export interface RealServerStatusInput {
   readonly realServer: RealServerResource;
@@ -33,12 +33,13 @@ export interface RealServerStatusInput {
   readonly resolution: Resolution;
   /** The load-based weights by address, if there are any. */
   readonly weights?: ReadonlyMap<string, EndpointWeight> | undefined;
+  /** The weights that `plan` has changed from the configured one, by address. */
   readonly changedWeights?: RealServerSummary['changedWeights'] | undefined;
   /** Why the API server does not store the endpoints for the directors. */
   readonly writeRejection?: string | undefined;
   /** The rejections from `plan`, which considers all other objects too. */
-  readonly refusals: readonly Rejection[];
-  /** The health reports of the directors; undefined: none reports trouble. */
+  readonly rejections: readonly Rejection[];
+  /** The health reports of the directors, or undefined if none reports a failure. */
   readonly health: RealServerHealth | undefined;
   /** The other problems that directors report. @default none */
   readonly reported?: readonly Problem[] | undefined;
@@ -53,20 +54,20 @@ export interface RealServerStatusInput {
 }
 
 /** The limit on `status.endpoints`, which is only informational. `counts` includes all endpoints. */
-const mostEndpoints = 50;
+const maxListedEndpoints = 50;
 
 /** The status of a RealServer. Every message says what to do, or what the controller waits for. */
 export function computeRealServerStatus(input: RealServerStatusInput): RealServerStatus {
   const { realServer, lastConditions, now, health, directors } = input;
   const { generation } = realServer.metadata;
-  const found = sortOut(input);
+  const found = groupEndpoints(input);
   const accepted = acceptedCondition(input);
   const resolved = resolvedEndpointsCondition(input, found);
   const desired = [
     desiredCondition(
       'Ready',
       input.isWithdrawn === true
-        ? { holds: false, ...uninstalled }
+        ? { isTrue: false, ...uninstalled }
         : readyCondition(input, { accepted, resolved, found }),
       generation,
     ),
@@ -74,8 +75,8 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     desiredCondition('ResolvedEndpoints', resolved, generation),
     ...healthConditions(input, found).map((healthy) => desiredCondition('Healthy', healthy, generation)),
     ...warningConditions(input).map((warning) => desiredCondition('Misconfigured', warning, generation)),
-    ...warningsCondition(listWarnings(input)).map((one) =>
-      desiredCondition('Warnings', { ...one, holds: true }, generation),
+    ...warningsCondition(listWarnings(input)).map((warning) =>
+      desiredCondition('Warnings', { ...warning, isTrue: true }, generation),
     ),
   ];
   const stored = lastConditions ?? storedConditions(realServer);
@@ -99,19 +100,19 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     },
     ...(health === undefined
       ? {}
-      : { directorsHealthy: `${directors - health.troubled.length}/${directors}` }),
+      : { directorsHealthy: `${directors - health.failingOn.length}/${directors}` }),
     check: checkOf(input),
     weightRange: describeWeights(
       input,
-      accepted.holds || accepted.reason === 'TooManyEntries' ? serving : [],
+      accepted.isTrue || accepted.reason === 'TooManyEntries' ? serving : [],
     ),
     ...(failures.size > 0 && { failingList: joinFirstEntries([...failingNames].toSorted(), 3) }),
     endpoints: [
-      ...refused.slice(0, mostEndpoints).map(describeRejected),
-      ...draining.slice(0, mostEndpoints).map((one) => describeEndpoint(one, input.weights)),
-      ...failing.map((one) => describeFailing(one, failures.get(one.address), input)),
-      ...passing.slice(0, mostEndpoints).map((one) => describeEndpoint(one, input.weights)),
-    ].slice(0, mostEndpoints),
+      ...refused.slice(0, maxListedEndpoints).map(describeRejected),
+      ...draining.slice(0, maxListedEndpoints).map((endpoint) => describeEndpoint(endpoint, input.weights)),
+      ...failing.map((endpoint) => describeFailing(endpoint, failures.get(endpoint.address), input)),
+      ...passing.slice(0, maxListedEndpoints).map((endpoint) => describeEndpoint(endpoint, input.weights)),
+    ].slice(0, maxListedEndpoints),
   });
 }
 
@@ -120,7 +121,7 @@ export function storedConditions({ status }: RealServerResource): readonly Condi
   return readRealServerStatus({ status: { conditions: status?.['conditions'] } }).conditions;
 }
 
-interface Found {
+interface EndpointGroups {
   /** `message` is a complete sentence. */
   readonly refused: readonly (Omit<RejectedEndpoint, 'why'> & { readonly message: string })[];
   readonly draining: readonly ResolvedEndpoint[];
@@ -128,10 +129,10 @@ interface Found {
 }
 
 /** Groups the endpoints by state. Rejections come from both endpoint resolution and `plan`. */
-function sortOut({ realServer, resolution, refusals }: RealServerStatusInput): Found {
+function groupEndpoints({ realServer, resolution, rejections }: RealServerStatusInput): EndpointGroups {
   const { name } = realServer.metadata;
   const rejectionByAddress = new Map(
-    refusals.flatMap((rejection) =>
+    rejections.flatMap((rejection) =>
       rejection.endpoint === undefined || rejection.severity === 'warning'
         ? []
         : [[rejection.endpoint, rejection] as const],
@@ -140,9 +141,9 @@ function sortOut({ realServer, resolution, refusals }: RealServerStatusInput): F
   const isAccepted = ({ address }: ResolvedEndpoint): boolean => !rejectionByAddress.has(address);
   return {
     refused: [
-      ...resolution.refused.map((one) => ({
-        ...one,
-        message: `${one.address} ${one.why}, so RealServer ${name} cannot use it.`,
+      ...resolution.refused.map((endpoint) => ({
+        ...endpoint,
+        message: `${endpoint.address} ${endpoint.why}, so RealServer ${name} cannot use it.`,
       })),
       ...resolution.endpoints.flatMap(({ address, nodeName, pod }) => {
         const rejection = rejectionByAddress.get(address);
@@ -151,8 +152,10 @@ function sortOut({ realServer, resolution, refusals }: RealServerStatusInput): F
         return [{ address, reason, message, nodeName, podName: pod?.name }];
       }),
     ],
-    draining: resolution.endpoints.filter((one) => one.phase === 'Draining' && isAccepted(one)),
-    serving: resolution.endpoints.filter((one) => one.phase === 'Serving' && isAccepted(one)),
+    draining: resolution.endpoints.filter(
+      (endpoint) => endpoint.phase === 'Draining' && isAccepted(endpoint),
+    ),
+    serving: resolution.endpoints.filter((endpoint) => endpoint.phase === 'Serving' && isAccepted(endpoint)),
   };
 }
 
@@ -161,78 +164,86 @@ export const endpointsNotStored = 'EndpointsNotStored';
 /** The reason for endpoints that exist but are not allowed. */
 export const endpointsRefused = 'EndpointsRefused';
 
-interface ConditionDraft {
-  readonly holds: boolean;
+interface PartialCondition {
+  readonly isTrue: boolean;
   readonly reason: Reason;
   readonly message: string;
 }
 
-function acceptedCondition({ realServer, virtualService, refusals }: RealServerStatusInput): ConditionDraft {
+function acceptedCondition({
+  realServer,
+  virtualService,
+  rejections,
+}: RealServerStatusInput): PartialCondition {
   const { virtualServiceRef } = realServer.spec;
   if (virtualServiceRef === undefined) {
     const message =
       'It has no virtualServiceRef. Only a standalone L7 switch can use it; name a VirtualService.';
-    return { holds: false, reason: 'VirtualServiceMissing', message };
+    return { isTrue: false, reason: 'VirtualServiceMissing', message };
   }
   const { name } = virtualServiceRef;
   if (virtualService === undefined) {
     const message = `Namespace ${realServer.metadata.namespace} has no VirtualService ${name}.`;
-    return { holds: false, reason: 'VirtualServiceNotFound', message };
+    return { isTrue: false, reason: 'VirtualServiceNotFound', message };
   }
-  const rejection = refusals.find(
-    // The limit of entries names only the first of the endpoints that it leaves out.
+  const rejection = rejections.find(
+    // `TooManyEntries` concerns the whole RealServer, although it names the first endpoint that it leaves out.
     ({ severity, endpoint, reason }) =>
       severity === 'error' && (endpoint === undefined || reason === 'TooManyEntries'),
   );
-  if (rejection !== undefined) return { holds: false, reason: rejection.reason, message: rejection.message };
-  return { holds: true, reason: 'Accepted', message: `It belongs to VirtualService ${name}.` };
+  if (rejection !== undefined) return { isTrue: false, reason: rejection.reason, message: rejection.message };
+  return { isTrue: true, reason: 'Accepted', message: `It belongs to VirtualService ${name}.` };
 }
 
 function resolvedEndpointsCondition(
   { realServer, resolution, writeRejection }: RealServerStatusInput,
-  { refused, serving }: Found,
-): ConditionDraft {
+  { refused, serving }: EndpointGroups,
+): PartialCondition {
   if (writeRejection !== undefined) {
     const message = `The API server does not store the endpoints, so directors do not know the new ones: ${writeRejection}`;
-    return { holds: false, reason: endpointsNotStored, message };
+    return { isTrue: false, reason: endpointsNotStored, message };
   }
   if (realServer.spec.refuse !== undefined)
     return {
-      holds: true,
+      isTrue: true,
       reason: 'Refusing',
       message: 'There are none: the directors refuse these clients.',
     };
   const { endpoints, absence } = resolution;
-  // Pods on other nodes are a fault only if there is no other.
+  // On the address of a node, only that node's pods are used. Pods on other nodes are a fault only if no endpoint
+  // serves.
   const first = refused.find(({ reason }) => reason !== 'PodOnOtherNode' || serving.length === 0);
   if (first !== undefined) {
     const others = refused.length === 1 ? '' : ` ${refused.length - 1} more are refused, too.`;
-    return { holds: false, reason: endpointsRefused, message: `${first.message}${others}` };
+    return { isTrue: false, reason: endpointsRefused, message: `${first.message}${others}` };
   }
   if (endpoints.length === 0) {
-    return { holds: false, ...(absence ?? { reason: 'NoEndpoints', message: 'There are no endpoints.' }) };
+    return { isTrue: false, ...(absence ?? { reason: 'NoEndpoints', message: 'There are no endpoints.' }) };
   }
-  return { holds: true, reason: 'Resolved', message: 'All endpoints are known.' };
+  return { isTrue: true, reason: 'Resolved', message: 'All endpoints are known.' };
 }
 
 function warningConditions({
   resolution: { warnings = [] },
-}: RealServerStatusInput): readonly ConditionDraft[] {
+}: RealServerStatusInput): readonly PartialCondition[] {
   const message = warnings.map((warning) => warning.message).join(' ');
-  return warnings.slice(0, 1).map(({ reason }) => ({ holds: true, reason, message }));
+  return warnings.slice(0, 1).map(({ reason }) => ({ isTrue: true, reason, message }));
 }
 
-/** Directors repeat what the controller has rejected, and learn of a new VirtualService after it. */
-function listWarnings({ refusals, reported = [] }: RealServerStatusInput): readonly Problem[] {
-  const known = new Set([...refusals.map(({ reason }) => reason), ...followFromService]);
+/**
+ * Returns the warnings of `plan` and of the directors. Directors' reports are left out if they repeat a rejection of
+ * the controller, or only say that the director has not seen a new VirtualService yet.
+ */
+function listWarnings({ rejections, reported = [] }: RealServerStatusInput): readonly Problem[] {
+  const known = new Set([...rejections.map(({ reason }) => reason), ...inheritedReasons]);
   return [
-    ...refusals.filter(({ severity }) => severity === 'warning'),
+    ...rejections.filter(({ severity }) => severity === 'warning'),
     ...reported.filter(({ reason }) => !known.has(reason)),
   ];
 }
 
 /** The reasons of a RealServer that only repeat the state of its VirtualService. */
-export const followFromService: readonly Reason[] = [
+export const inheritedReasons: readonly Reason[] = [
   'VirtualServiceNotFound',
   'VirtualServiceNotAccepted',
   'Uninstalled',
@@ -246,7 +257,10 @@ function checkOf({ realServer: { spec }, virtualService }: RealServerStatusInput
 }
 
 /** Returns no condition if there is no health check, or no director has reported yet. */
-function healthConditions(input: RealServerStatusInput, { serving }: Found): readonly ConditionDraft[] {
+function healthConditions(
+  input: RealServerStatusInput,
+  { serving }: EndpointGroups,
+): readonly PartialCondition[] {
   const { health, directors } = input;
   if (checkOf(input) === 'none' || directors === 0) return [];
   if (health === undefined) {
@@ -254,12 +268,12 @@ function healthConditions(input: RealServerStatusInput, { serving }: Found): rea
       serving.length === 0
         ? 'No endpoint is in use, so no check fails.'
         : 'All endpoints pass their checks on every director.';
-    return [{ holds: true, reason: 'Passing', message }];
+    return [{ isTrue: true, reason: 'Passing', message }];
   }
   const message =
-    `The check fails for up to ${formatCount(health.failing, 'endpoint')} on ${describeDirectors(health.troubled)}; ` +
+    `The check fails for up to ${formatCount(health.failing, 'endpoint')} on ${describeDirectors(health.failingOn)}; ` +
     `see status.endpoints.${describeProbes(health.checks.map(({ reason }) => reason))}`;
-  return [{ holds: false, reason: 'Failing', message }];
+  return [{ isTrue: false, reason: 'Failing', message }];
 }
 
 function readyCondition(
@@ -269,15 +283,15 @@ function readyCondition(
     resolved,
     found,
   }: {
-    readonly accepted: ConditionDraft;
-    readonly resolved: ConditionDraft;
-    readonly found: Found;
+    readonly accepted: PartialCondition;
+    readonly resolved: PartialCondition;
+    readonly found: EndpointGroups;
   },
-): ConditionDraft {
-  if (!accepted.holds) return accepted;
+): PartialCondition {
+  if (!accepted.isTrue) return accepted;
   if (realServer.spec.state === 'Drained') {
     return {
-      holds: true,
+      isTrue: true,
       reason: 'Drained',
       message: 'It takes no new connections, because of its spec.state.',
     };
@@ -285,39 +299,40 @@ function readyCondition(
   if (resolved.reason === endpointsNotStored) return resolved;
   if (realServer.spec.refuse !== undefined)
     return {
-      holds: true,
+      isTrue: true,
       reason: 'Refusing',
       message: 'The directors refuse the clients that are sent here.',
     };
   if (found.serving.length > 0) {
-    const what =
+    const stateText =
       realServer.spec.weight === 0
         ? 'are ready, but get no new connections with weight 0'
         : 'take new connections';
     if (health === undefined && realServer.spec.backup === true && realServer.spec.weight > 0)
       return {
-        holds: true,
+        isTrue: true,
         reason: 'Standby',
         message: 'Endpoints take new connections while too few other servers are up.',
       };
-    if (health === undefined) return { holds: true, reason: 'Serving', message: `Endpoints ${what}.` };
+    if (health === undefined) return { isTrue: true, reason: 'Serving', message: `Endpoints ${stateText}.` };
     const message = 'The directors have its endpoints, but health checks fail; see the condition Healthy.';
     // While other RealServers serve, this one's failure is a partial fault.
-    return virtualService !== undefined && isDown(virtualService)
-      ? { holds: false, reason: 'NoneUp', message }
-      : { holds: true, reason: 'Degraded', message };
+    return virtualService !== undefined && areAllServersDown(virtualService)
+      ? { isTrue: false, reason: 'NoneUp', message }
+      : { isTrue: true, reason: 'Degraded', message };
   }
-  // Nothing waits for a canary without replicas. A user who waits for the first servers of a service still can.
+  // A RealServer without pods, such as a canary that is scaled to zero, is Ready while others serve. Without other
+  // servers it is not, so that a user can wait for the first pods of a service.
   const isIdle = resolution.absence?.hasNoPods === true && found.refused.length === 0;
   if (isIdle && virtualService !== undefined && hasServers(virtualService))
     return {
-      holds: true,
+      isTrue: true,
       reason: 'Idle',
       message: `${resolved.message} Other RealServers take the clients.`,
     };
-  if (!resolved.holds) return resolved;
+  if (!resolved.isTrue) return resolved;
   return {
-    holds: false,
+    isTrue: false,
     reason: 'NoEndpointServes',
     message: 'All endpoints are terminating or not ready; see status.endpoints.',
   };
@@ -325,12 +340,12 @@ function readyCondition(
 
 function desiredCondition(
   type: RealServerConditionType,
-  { holds, reason, message }: ConditionDraft,
+  { isTrue, reason, message }: PartialCondition,
   observedGeneration: number | undefined,
 ): UndatedCondition<RealServerConditionType> {
   return {
     type,
-    status: holds ? 'True' : 'False',
+    status: isTrue ? 'True' : 'False',
     reason,
     message,
     ...(observedGeneration === undefined ? {} : { observedGeneration }),
@@ -358,7 +373,8 @@ function describeWeights(
   return formatWeightRange(
     serving.map(({ address }) => {
       const planned = drainsAddress(spec, address) ? 0 : (changedWeights?.[address] ?? spec.weight);
-      // The plan learns of a new load-based weight only from the slice, which would cost a second write.
+      // `plan` learns of a new load-based weight only from the slice. It is taken from `weights` instead, which saves a
+      // second status write.
       return planned === 0 ? 0 : (weights?.get(address)?.effectiveWeight ?? planned);
     }),
   );
@@ -408,7 +424,7 @@ function describeRejected({
   reason,
   nodeName,
   podName,
-}: Found['refused'][number]): RealServerStatusEndpoint {
+}: EndpointGroups['refused'][number]): RealServerStatusEndpoint {
   return {
     address,
     phase: 'Excluded',

@@ -6,7 +6,7 @@ import { endpointsRefused, storedConditions } from './real-server-status.ts';
  * Returns why all endpoints of a RealServer are rejected, for example because no AddressPool allows their addresses.
  * @returns undefined if one is usable, or if they have not been validated yet
  */
-export function rejectionOfAll(realServer: RealServerResource | undefined): string | undefined {
+export function whyAllEndpointsRejected(realServer: RealServerResource | undefined): string | undefined {
   if (realServer === undefined) return undefined;
   const resolved = storedConditions(realServer).find(({ type }) => type === 'ResolvedEndpoints');
   if (resolved?.reason !== endpointsRefused || resolved.observedGeneration !== realServer.metadata.generation)

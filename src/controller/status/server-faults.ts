@@ -1,12 +1,12 @@
 import { explainEndpoints, readRealServerStatus, readWarnings, type RealServerResource } from '#api';
 import { memoize, type Problem } from '#base';
-import { followFromService, storedConditions } from './real-server-status.ts';
+import { inheritedReasons, storedConditions } from './real-server-status.ts';
 
 /** A problem of a RealServer, as its VirtualService repeats it. */
 export interface ServerFault extends Problem {
   /** Whether the RealServer only has no pods, like a canary between two releases. */
   readonly isIdle?: boolean;
-  /** @default that of the reason */
+  /** What the user should do. @default the remedy of the reason */
   readonly remedy?: string | undefined;
 }
 
@@ -14,21 +14,21 @@ export interface ServerFault extends Problem {
 export const faultsOfRealServer = memoize((realServer: RealServerResource): readonly ServerFault[] => {
   const conditions = storedConditions(realServer);
   const find = (type: string, status: string) =>
-    conditions.filter((one) => one.type === type && one.status === status);
+    conditions.filter((condition) => condition.type === type && condition.status === status);
   const [failed] = [...find('Ready', 'False'), ...find('ResolvedEndpoints', 'False')];
   if (failed?.reason === 'VirtualServiceNotFound') return [];
   const isIdle = find('Ready', 'True').some(({ reason }) => reason === 'Idle' || reason === 'Drained');
   const faults: readonly ServerFault[] = [
-    ...(failed === undefined || followFromService.includes(failed.reason)
+    ...(failed === undefined || inheritedReasons.includes(failed.reason)
       ? []
       : [{ ...explainEndpoints(failed, readRealServerStatus(realServer).endpoints), isIdle }]),
     ...find('Misconfigured', 'True'),
     ...readWarnings(conditions),
   ];
-  return faults.map((one) => ({
-    reason: one.reason,
-    message: `RealServer ${realServer.metadata.name}: ${one.message}`,
-    isIdle: one.isIdle === true,
-    remedy: one.remedy,
+  return faults.map((fault) => ({
+    reason: fault.reason,
+    message: `RealServer ${realServer.metadata.name}: ${fault.message}`,
+    isIdle: fault.isIdle === true,
+    remedy: fault.remedy,
   }));
 });

@@ -8,30 +8,37 @@ import { endpointsNotStored } from './real-server-status.ts';
 const type = 'RealServersAvailable';
 type Available = UndatedCondition<typeof type>;
 
-/** @param faults those of its RealServers, or undefined if it has no RealServer */
+/**
+ * Computes the condition RealServersAvailable of a VirtualService.
+ * @param faults the problems of its RealServers, or undefined if it has no RealServer
+ */
 export function realServersAvailable(
   decision: VirtualServiceDecision,
   faults: readonly Problem[] | undefined,
 ): Available {
   const { assignment, endpoints, warnings, health, withoutServers = [] } = decision;
   const sorry = health?.worst.reason === 'SorryServer' ? ' The sorry server takes the clients.' : '';
-  const fails = (reason: Problem['reason'], effect: string): Available => {
+  const unavailable = (reason: Problem['reason'], effect: string): Available => {
     const causes = faults?.slice(0, 3).map(({ message }) => message) ?? [];
     return { type, status: 'False', reason, message: [effect, ...causes].join(' ') + sorry };
   };
   if (endpoints.realServers === 0) {
     if (assignment === undefined)
-      return fails('NoRealServers', 'Its real servers are not used until it has an address.');
-    const stray = ' No RealServer of this namespace names it in virtualServiceRef; see "kubectl get lvsrs".';
-    return fails('NoRealServers', `It has no endpoints.${faults === undefined ? stray : ''}`);
+      return unavailable('NoRealServers', 'Its real servers are not used until it has an address.');
+    const noRealServerHint =
+      ' No RealServer of this namespace names it in virtualServiceRef; see "kubectl get lvsrs".';
+    return unavailable(
+      'NoRealServers',
+      `It has no endpoints.${faults === undefined ? noRealServerHint : ''}`,
+    );
   }
   if (endpoints.serving === 0)
-    return fails(
+    return unavailable(
       'NoneServing',
       'No endpoint gets new connections: all are not ready, draining or have weight 0.',
     );
   if (withoutServers.length > 0)
-    return fails('NoRealServers', `No endpoint is usable on ${describeDirectors(withoutServers)}.`);
+    return unavailable('NoRealServers', `No endpoint is usable on ${describeDirectors(withoutServers)}.`);
   if (health !== undefined) {
     const { reason } = health.worst;
     const status = lookUpReason(reason).severity === 'error' ? 'False' : 'True';
@@ -46,7 +53,7 @@ export function realServersAvailable(
   };
 }
 
-export function notStored(why: string): Available {
+export function endpointsNotStoredCondition(why: string): Available {
   return {
     type,
     status: 'False',

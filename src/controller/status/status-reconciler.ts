@@ -15,7 +15,7 @@ import {
 import { formatTime, type Clock, type IpAddress, type ObjectKey } from '#base';
 import { addressPoolType, gatewayType, isOwnerOfType, serviceType, virtualServiceType } from '#cluster';
 import type { KubeObject, ResourceType, StatusWriter, StoreEntry, WorkResult } from '#kube';
-import type { WeightVerdict } from '../weights/weight-loop.ts';
+import type { WeightStatus } from '../weights/weight-loop.ts';
 import { addressPoolStatus } from './address-pool-status.ts';
 import { mergeConditions } from '../conditions.ts';
 import type { ControllerKinds, UnreadableKinds } from '../stores/controller-stores.ts';
@@ -44,7 +44,7 @@ export interface StatusReconcilerOptions {
   /** Whether a VirtualService has endpoints, or may still get some from RealServers that were not reconciled yet. */
   readonly expectsEndpoints: (key: ObjectKey) => boolean;
   /** The condition WeightsFromLoad; undefined: the stored one stays. */
-  readonly weightBasis: (key: ObjectKey) => WeightVerdict | undefined;
+  readonly weightBasis: (key: ObjectKey) => WeightStatus | undefined;
 }
 
 type DesiredCondition<Type extends string> = Omit<UndatedCondition<Type>, 'observedGeneration'>;
@@ -83,7 +83,7 @@ interface Written {
   readonly atMs: number;
   readonly uid: string;
   /** The version in the store at the time of our write. */
-  readonly basis: string;
+  readonly baseVersion: string;
   readonly conditions: readonly Condition[];
 }
 
@@ -137,11 +137,11 @@ export class StatusReconciler {
     if (entry === undefined || decision?.uid !== entry.uid) return done;
     const { addressRecords, recordRejection, sliceRejection } = this.#options;
     const unstored = (decision.assignment?.addresses ?? []).filter(({ ip }) => !addressRecords.isStored(ip));
-    const refused = unstored.map(({ ip }) => recordRejection(ip)).find((answer) => answer !== undefined);
-    if (refused !== undefined) {
+    const rejection = unstored.map(({ ip }) => recordRejection(ip)).find((message) => message !== undefined);
+    if (rejection !== undefined) {
       const { uid, resourceVersion, object } = entry;
       const stored = { metadata: { ...object.metadata, uid, resourceVersion }, status: object.status };
-      return this.#writeConditions(virtualServiceType, stored, notStoredConditions(refused), signal);
+      return this.#writeConditions(virtualServiceType, stored, notStoredConditions(rejection), signal);
     }
     // Address records are written first. After the last one, this status is enqueued again.
     if (unstored.length > 0) return done;
@@ -206,7 +206,9 @@ export class StatusReconciler {
     const { conditions: stored } = readStatus(object);
     const observed = typeof generation === 'number' ? { observedGeneration: generation } : {};
     const desired = given.map((desiredCondition) => ({ ...desiredCondition, ...observed }));
-    const others = stored.filter((condition) => !desired.some(({ type: own }) => own === condition.type));
+    const others = stored.filter(
+      (condition) => !desired.some(({ type: desiredType }) => desiredType === condition.type),
+    );
     const now = this.#now;
     const merged = mergeConditions(stored, [...desired, ...others], now);
     const conditions = withProgress(merged, findBlocker(merged), { stored, now });
@@ -227,7 +229,7 @@ export class StatusReconciler {
     stored: readonly Condition[],
   ): readonly Condition[] {
     const last = this.#written.get(`${type.plural}/${entry.key}`);
-    return last?.uid === entry.uid && last.basis === entry.resourceVersion ? last.conditions : stored;
+    return last?.uid === entry.uid && last.baseVersion === entry.resourceVersion ? last.conditions : stored;
   }
 
   async #write(
@@ -253,7 +255,7 @@ export class StatusReconciler {
     this.#written.set(`${type.plural}/${key}`, {
       atMs: this.#options.clock.monotonicMs(),
       uid,
-      basis: resourceVersion,
+      baseVersion: resourceVersion,
       conditions: status.conditions,
     });
     const regarding = { apiVersion, kind: type.kind, name, ...namespace, uid };

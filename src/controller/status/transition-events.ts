@@ -26,7 +26,7 @@ export function transitionNotes(
     const last = before.find(({ type }) => type === condition.type);
     if (condition.type === 'Warnings') return describeNewWarnings(before, after);
     const isSame = last?.status === condition.status && last.reason === condition.reason;
-    return isSame ? [] : describeTurn(condition, last);
+    return isSame ? [] : describeTransition(condition, last);
   });
 }
 
@@ -42,23 +42,29 @@ export function recordTransitions(
   for (const note of transitionNotes(before, conditions)) recorder.record({ regarding, ...note });
 }
 
-/** These affect all VirtualServices at once, or come with the event of another condition. */
+/**
+ * The warnings that get no event, because they affect all VirtualServices at once, or come with the event of another
+ * condition.
+ */
 const withoutEvent: readonly Reason[] = ['DirectorAbsent', 'ConntrackFull', 'PortDown'];
 
-/** `kubectl describe service` shows events, but no conditions. A RealServer has its own events. */
+/**
+ * Returns an event for each new warning, because `kubectl describe service` shows events but no conditions. Warnings
+ * about a RealServer are left out, because it has its own events.
+ */
 function describeNewWarnings(
   before: readonly Condition[],
   after: readonly Condition[],
 ): readonly TransitionNote[] {
   const known = new Set([...withoutEvent, ...readWarnings(before).map(({ reason }) => reason)]);
   return readWarnings(after)
-    .filter((one) => !known.has(one.reason) && !isRealServerWarning(one))
+    .filter((warning) => !known.has(warning.reason) && !isRealServerWarning(warning))
     .map(({ reason, message }) => ({ type: 'Warning', reason, action: 'Check', note: message }));
 }
 
 type ConditionType = AddressPoolConditionType | RealServerConditionType | VirtualServiceConditionType;
 
-function describeTurn(condition: Condition, last: Condition | undefined): readonly TransitionNote[] {
+function describeTransition(condition: Condition, last: Condition | undefined): readonly TransitionNote[] {
   const { status, reason, message: note } = condition;
   const isTrue = status === 'True';
   const subject = condition.type as ConditionType;
@@ -74,9 +80,9 @@ function describeTurn(condition: Condition, last: Condition | undefined): readon
         : [{ type: 'Normal', reason: 'AddressAssigned', action: 'Allocate', note }];
     case 'Programmed':
       if (isTrue) return [{ type: 'Normal', reason, action: 'Program', note }];
-      return isWaiting(reason) ? [] : [{ type: 'Warning', reason, action: 'Program', note }];
+      return needsNoEvent(reason) ? [] : [{ type: 'Warning', reason, action: 'Program', note }];
     case 'RealServersAvailable':
-      if (isTrue && isTroubled(reason))
+      if (isTrue && isPartialFailure(reason))
         return [{ type: 'Warning', reason: 'RealServersFailing', action: 'Check', note }];
       if (isTrue) return [{ type: 'Normal', reason: 'RealServersAvailable', action: 'Resolve', note }];
       // A VirtualService that never had real servers is just new, which needs no warning.
@@ -110,7 +116,7 @@ function describeTurn(condition: Condition, last: Condition | undefined): readon
 }
 
 /** Clients are served, but not by all real servers. */
-function isTroubled(reason: string): boolean {
+function isPartialFailure(reason: string): boolean {
   return reason === 'Degraded' || reason === 'HealthIgnored';
 }
 
@@ -118,11 +124,11 @@ function isTroubled(reason: string): boolean {
  * Whether a reason needs no event. DirectorAbsent and Uninstalled affect all VirtualServices at once, so the event is
  * recorded on the Directors instead.
  */
-function isWaiting(reason: string): boolean {
-  return waiting.has(reason);
+function needsNoEvent(reason: string): boolean {
+  return reasonsWithoutEvent.has(reason);
 }
 
-const waiting: ReadonlySet<string> = new Set([
+const reasonsWithoutEvent: ReadonlySet<string> = new Set([
   'DirectorsPending',
   'NoAddress',
   'NoDirectors',

@@ -15,28 +15,30 @@ import {
 import { compareText, type Reason } from '#base';
 import { directorLabel } from '#cluster';
 import { describeContestedVip } from '#plan';
-import type { WeightVerdict } from '../weights/weight-loop.ts';
+import type { WeightStatus } from '../weights/weight-loop.ts';
 import { mergeConditions } from '../conditions.ts';
 import { describeReady, listWarnings, withoutRemedy } from './readiness.ts';
 import { faultsOfRealServer } from './server-faults.ts';
-import { notStored, realServersAvailable } from './servers-available.ts';
+import { endpointsNotStoredCondition, realServersAvailable } from './servers-available.ts';
 import { uninstalled } from './uninstalled.ts';
 import type { VirtualServiceDecision } from '../decide.ts';
-import { areWithdrawn, type AbsentDirector } from '../directors/absent-directors.ts';
+import { isUninstalling, type AbsentDirector } from '../directors/absent-directors.ts';
 import { describeUnservedClients } from '../directors/fleet-clients.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
 import type { ProgrammingState } from '../directors/programming.ts';
 
 type DesiredCondition = Omit<UndatedCondition<VirtualServiceConditionType>, 'observedGeneration'>;
 
-export interface KnownBeside {
+/** The inputs of a VirtualService's status that are not part of the decision. */
+export interface StatusContext {
   /** The state of load-based weights, or undefined if the VirtualService has none. */
-  readonly weights?: WeightVerdict | 'unknown' | undefined;
+  readonly weights?: WeightStatus | 'unknown' | undefined;
   /** Why the API server does not store endpoints of a RealServer. */
   readonly sliceRejection?: string | undefined;
-  /** The RealServers that name it, with their statuses. */
+  /** The metadata of the VirtualService, because a change of its annotations causes no new decision. */
   /** Decisions do not follow its annotations. */
   readonly metadata?: VirtualServiceResource['metadata'] | undefined;
+  /** The RealServers that name it, with their statuses. */
   readonly realServers?: readonly RealServerResource[];
 }
 
@@ -45,22 +47,26 @@ export function virtualServiceStatus(
   decision: VirtualServiceDecision,
   stored: Pick<VirtualServiceStatus, 'conditions'>,
   now: string,
-  { weights, ...ofServers }: KnownBeside = {},
+  { weights, ...context }: StatusContext = {},
 ): VirtualServiceStatus {
   const { generation, assignment, endpoints, programming, health, check, weightPolicy, weightRange } =
     decision;
   const observed = generation === undefined ? {} : { observedGeneration: generation };
-  const current = stored.conditions.filter((one) => one.observedGeneration === generation);
+  const current = stored.conditions.filter((condition) => condition.observedGeneration === generation);
   const desired = [
-    ...virtualServiceConditions(decision, ofServers, sourceConditions(weights, current)),
+    ...virtualServiceConditions(decision, context, sourceConditions(weights, current)),
     ...weightConditions(weights, stored.conditions),
-  ].map((verdict) => ({ ...verdict, ...observed }));
+  ].map((condition) => ({ ...condition, ...observed }));
   const conditions = mergeConditions(stored.conditions, desired, now);
   const found = findBlocker(conditions);
-  const obstacle = found && { ...found, message: withoutRemedy(found.message), isFinal: isRefused(decision) };
+  const blocker = found && {
+    ...found,
+    message: withoutRemedy(found.message),
+    isFinal: needsUserAction(decision),
+  };
   return describeVirtualServiceStatus({
     ...observed,
-    conditions: withProgress(conditions, obstacle, { stored: stored.conditions, now }),
+    conditions: withProgress(conditions, blocker, { stored: stored.conditions, now }),
     addresses: assignment?.addresses ?? [],
     ...(assignment?.intercept && { intercept: assignment.intercept }),
     ports: assignment?.ports ?? [],
@@ -80,8 +86,8 @@ export function virtualServiceStatus(
 /** The conditions that follow from the decision, with `Ready` first. */
 export function virtualServiceConditions(
   decision: VirtualServiceDecision,
-  { sliceRejection, realServers = [], metadata }: KnownBeside = {},
-  ofLoad: readonly DesiredCondition[] = [],
+  { sliceRejection, realServers = [], metadata }: StatusContext = {},
+  loadConditions: readonly DesiredCondition[] = [],
 ): readonly DesiredCondition[] {
   const faults = realServers
     .toSorted((a, b) => compareText(a.metadata.name, b.metadata.name))
@@ -92,10 +98,10 @@ export function virtualServiceConditions(
     programmed(decision),
     sliceRejection === undefined
       ? realServersAvailable(decision, realServers.length === 0 ? undefined : faults)
-      : notStored(sliceRejection),
+      : endpointsNotStoredCondition(sliceRejection),
     ...(decision.unserved === undefined ? [] : [describeUnservedClients(decision.unserved)]),
     ...addressInUse(decision),
-    ...ofLoad,
+    ...loadConditions,
   ];
   const warnings = [
     ...listWarnings(decision, conditions),
@@ -105,21 +111,29 @@ export function virtualServiceConditions(
   return [describeReady(decision, conditions, warnings), ...conditions, ...warningsCondition(warnings)];
 }
 
-/** The pool may come later in the same apply, or from the controller that completes the chart. */
+/**
+ * The rejections that may end without a user, because the pool may come later in the same apply, or be created by the
+ * controller from the Helm values.
+ */
 const lacksPool: readonly Reason[] = ['PoolNotFound', 'NoDefaultPool', 'AddressNotInPool'];
 
 /** Whether only a user can solve the problem. */
-function isRefused({ acceptance, assignment, programming: { verdict } }: VirtualServiceDecision): boolean {
+function needsUserAction({
+  acceptance,
+  assignment,
+  programming: { verdict: state },
+}: VirtualServiceDecision): boolean {
   if (acceptance.kind !== 'accepted')
     return acceptance.kind === 'refused' && !lacksPool.includes(acceptance.reason);
-  // A new session or election takes some seconds, and another program may hold the lock of iptables for as long.
+  // Some rejections by directors end by themselves. A new BGP session or VRRP election takes some seconds, and another
+  // program may hold the iptables lock for as long.
   return (
     assignment !== undefined &&
-    verdict.kind === 'refused' &&
-    verdict.reason !== noBgpSession &&
-    verdict.reason !== 'NoElection' &&
-    verdict.reason !== 'CheckReferenceNotFound' &&
-    verdict.reason !== 'LVS_NETFILTER_UNAVAILABLE'
+    state.kind === 'refused' &&
+    state.reason !== noBgpSession &&
+    state.reason !== 'NoElection' &&
+    state.reason !== 'CheckReferenceNotFound' &&
+    state.reason !== 'LVS_NETFILTER_UNAVAILABLE'
   );
 }
 
@@ -170,8 +184,8 @@ function programmed({ acceptance, assignment, programming }: VirtualServiceDecis
   return { type, ...describeProgramming(programming.verdict) };
 }
 
-function describeProgramming(verdict: ProgrammingState): Omit<DesiredCondition, 'type'> {
-  switch (verdict.kind) {
+function describeProgramming(state: ProgrammingState): Omit<DesiredCondition, 'type'> {
+  switch (state.kind) {
     case 'programmed':
       return { status: 'True', reason: 'Programmed', message: 'The active directors have applied it.' };
     case 'noDirectors':
@@ -179,32 +193,32 @@ function describeProgramming(verdict: ProgrammingState): Omit<DesiredCondition, 
         status: 'False',
         reason: 'NoDirectors',
         message:
-          (verdict.nodes ? `Only node ${verdict.nodes.join(' and ')} has its address. ` : '') +
+          (state.nodes ? `Only node ${state.nodes.join(' and ')} has its address. ` : '') +
           `No director serves it. Directors run on nodes that have the label ${directorLabel} and are ready. If there is ` +
           'such a node, look at its pod in the namespace of the directors.',
       };
     case 'absent':
-      if (areWithdrawn(verdict.directors)) return uninstalled;
-      return { status: 'False', reason: 'DirectorAbsent', message: describeAbsent(verdict.directors) };
+      if (isUninstalling(state.directors)) return uninstalled;
+      return { status: 'False', reason: 'DirectorAbsent', message: describeAbsent(state.directors) };
     case 'inMaintenance':
       return {
         status: 'False',
         reason: 'DirectorsInMaintenance',
         message:
-          `Every working director that may take its clients is in maintenance: ${describeDirectors(verdict.directors)}. ` +
+          `Every working director that may take its clients is in maintenance: ${describeDirectors(state.directors)}. ` +
           'Open connections continue. "lvs-operator undrain director NAME" ends the maintenance of one.',
       };
     case 'pending':
       return {
         status: 'False',
         reason: 'DirectorsPending',
-        message: `Waiting for ${describeDirectors(verdict.directors)} to report that it is programmed.`,
+        message: `Waiting for ${describeDirectors(state.directors)} to report that it is programmed.`,
       };
     case 'refused':
       return {
         status: 'False',
-        reason: verdict.reason,
-        message: `Director ${verdict.director}: ${verdict.message}`,
+        reason: state.reason,
+        message: `Director ${state.director}: ${state.message}`,
       };
   }
 }
@@ -220,7 +234,7 @@ function describeAbsent([first, ...others]: readonly AbsentDirector[]): string {
 
 /** A new leader keeps the stored condition until it knows the load. */
 function weightConditions(
-  weights: WeightVerdict | 'unknown' | undefined,
+  weights: WeightStatus | 'unknown' | undefined,
   conditions: VirtualServiceStatus['conditions'],
 ): readonly DesiredCondition[] {
   const type = 'WeightsFromLoad';
@@ -238,14 +252,18 @@ function weightConditions(
   return [{ type, status: 'Unknown', reason: 'StartWeight', message }];
 }
 
-/** A new leader keeps a stored fault until it has heard from the sources itself. */
+/**
+ * Returns the condition LoadSourcesAvailable. A new leader keeps a stored fault until it has queried the load sources
+ * itself.
+ */
 function sourceConditions(
-  weights: KnownBeside['weights'],
+  weights: StatusContext['weights'],
   stored: VirtualServiceStatus['conditions'],
 ): readonly DesiredCondition[] {
   const type = 'LoadSourcesAvailable';
-  const { fault, awaitsSources }: Partial<WeightVerdict> =
+  const { fault, awaitsSources }: Partial<WeightStatus> =
     weights === 'unknown' ? { awaitsSources: true } : (weights ?? {});
-  const shown = fault ?? (awaitsSources === true ? stored.find((one) => one.type === type) : undefined);
+  const shown =
+    fault ?? (awaitsSources === true ? stored.find((condition) => condition.type === type) : undefined);
   return shown === undefined ? [] : [{ type, status: 'False', reason: shown.reason, message: shown.message }];
 }

@@ -21,7 +21,7 @@ export interface StoredObject<R> {
   readonly specVersion: string;
 }
 
-/** What concerns all VirtualServices. A list stays the same object while nothing in it changes. */
+/** The state that concerns all VirtualServices. A list stays the same object while nothing in it changes. */
 export interface ClusterContext {
   readonly addressPools: readonly StoredObject<AddressPoolResource>[];
   /** The directors on ready nodes. */
@@ -29,6 +29,7 @@ export interface ClusterContext {
   /** All directors that may have virtual addresses in their kernels. */
   readonly possibleHolders: readonly LiveDirector[];
   readonly namespaceLabels: NamespaceLabels;
+  /** The input of `plan` about the cluster's nodes and networks. */
   readonly facts: DirectorFacts;
   /** The view contains every change of VirtualServices up to this version; undefined: not known. */
   readonly version: string | undefined;
@@ -75,19 +76,19 @@ export interface ClusterLookup {
   recordOf(ip: IpAddress): VirtualAddressSpec | undefined;
 }
 
-/** The stored objects of one kind. Keeps `specOnly` of each from view to view. */
+/** Caches the stored objects of one kind, so that `specOnly` of each keeps its identity while its spec is unchanged. */
 export class StoredObjects<
   R extends { readonly metadata: { readonly generation?: number }; readonly status?: unknown },
 > {
   #last = new Map<ObjectKey, StoredObject<R>>();
 
-  /** Sees these objects, and forgets all others. */
-  take(entries: readonly StoreEntry<R>[]): readonly StoredObject<R>[] {
-    this.#last = new Map(entries.map((entry) => [entry.key, this.see(entry)]));
+  /** Updates these objects, and forgets all others. */
+  replaceAll(entries: readonly StoreEntry<R>[]): readonly StoredObject<R>[] {
+    this.#last = new Map(entries.map((entry) => [entry.key, this.update(entry)]));
     return [...this.#last.values()];
   }
 
-  see(entry: StoreEntry<R>): StoredObject<R> {
+  update(entry: StoreEntry<R>): StoredObject<R> {
     const last = this.#last.get(entry.key);
     if (last?.entry === entry) return last;
     const { generation } = entry.object.metadata;

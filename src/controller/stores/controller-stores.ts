@@ -101,12 +101,15 @@ function noUnreadableObjects(): UnreadableKinds {
 
 type IngressIndexes = Readonly<Record<'class' | 'service', (ingress: Ingress) => readonly string[]>>;
 
-export interface PodNamespaces {
+export interface ControllerKindsOptions {
   /** The namespace of the director pods, if there are any. */
   readonly directorNamespace?: string | undefined;
   /** The namespace of the L7 switch pods, if there are any. */
   readonly switchNamespace?: string | undefined;
-  /** Set if the L7 switches serve Ingresses. Only `gateways` knows which Services their annotations name. */
+  /**
+   * Set if the L7 switches serve Ingresses. The caller supplies the indexes, because only the folder `gateways` knows
+   * which Services the annotations of an Ingress name.
+   */
   readonly ingressIndexes?: IngressIndexes | undefined;
   /** @default defaultQuotas */
   readonly quotas?: Quotas | undefined;
@@ -115,68 +118,72 @@ export interface PodNamespaces {
 export function watchControllerKinds(
   connection: ClusterConnection,
   logger: Logger,
-  { directorNamespace, switchNamespace, ingressIndexes, quotas }: PodNamespaces = {},
+  { directorNamespace, switchNamespace, ingressIndexes, quotas }: ControllerKindsOptions = {},
 ) {
   const unreadable = noUnreadableObjects();
-  const basics = basicsOf(connection, logger);
+  const baseOptions = commonWatchOptions(connection, logger);
   /** Returns the watch options for a kind that the cluster may lack. */
-  const optional = (type: ResourceType) => ({ ...basics(type), isOptional: true });
+  const optional = (type: ResourceType) => ({ ...baseOptions(type), isOptional: true });
   const kinds = {
     virtualServices: watchKind({
-      ...basics(virtualServiceType),
+      ...baseOptions(virtualServiceType),
       parse: unreadable.virtualServices.remember(parserOf('VirtualService')),
       substitute: substituteVirtualService,
     }),
     realServers: watchKind({
-      ...basics(realServerType),
+      ...baseOptions(realServerType),
       parse: unreadable.realServers.remember(parserOf('RealServer')),
       indexes: realServerIndexes,
     }),
     realServerSlices: watchKind({
-      ...basics(realServerSliceType),
+      ...baseOptions(realServerSliceType),
       parse: parserOf('RealServerSlice'),
       indexes: realServerSliceIndexes,
     }),
     addressPools: watchKind({
-      ...basics(addressPoolType),
+      ...baseOptions(addressPoolType),
       parse: unreadable.addressPools.remember(parserOf('AddressPool')),
     }),
-    virtualAddresses: watchKind({ ...basics(virtualAddressType), parse: parserOf('VirtualAddress') }),
-    directors: watchKind({ ...basics(directorType), parse: parserOf('Director'), indexes: directorIndexes }),
+    virtualAddresses: watchKind({ ...baseOptions(virtualAddressType), parse: parserOf('VirtualAddress') }),
+    directors: watchKind({
+      ...baseOptions(directorType),
+      parse: parserOf('Director'),
+      indexes: directorIndexes,
+    }),
     ...(directorNamespace !== undefined && {
       directorPods: watchKind({
-        ...basics(podType),
+        ...baseOptions(podType),
         ...directorPods(directorNamespace),
         parse: parseDirectorPod,
       }),
     }),
-    pods: watchKind({ ...basics(podType), ...livePods, parse: podParser(), indexes: podIndexes }),
+    pods: watchKind({ ...baseOptions(podType), ...livePods, parse: podParser(), indexes: podIndexes }),
     endpointSlices: watchKind({
-      ...basics(endpointSliceType),
+      ...baseOptions(endpointSliceType),
       parse: parseEndpointSlice,
       indexes: endpointSliceIndexes,
     }),
-    nodes: watchKind({ ...basics(nodeType), parse: parseNode }),
-    namespaces: watchKind({ ...basics(namespaceType), parse: parseNamespace }),
+    nodes: watchKind({ ...baseOptions(nodeType), parse: parseNode }),
+    namespaces: watchKind({ ...baseOptions(namespaceType), parse: parseNamespace }),
     serviceCidrs: watchKind({ ...optional(serviceCidrType), parse: parseServiceCidr }),
     /** The Services of type LoadBalancer. */
     services: watchKind({
-      ...basics(serviceType),
+      ...baseOptions(serviceType),
       ...loadBalancerServices,
       parse: parseService,
     }),
     /** The ports of Services of all types. */
     servicePorts: watchKind({
-      ...basics(serviceType),
+      ...baseOptions(serviceType),
       parse: parseServicePorts,
       indexes: servicePortsIndexes,
     }),
     apiServerSlices: watchKind({
-      ...basics(endpointSliceType),
+      ...baseOptions(endpointSliceType),
       ...apiServerSlices,
       parse: parseApiServerSlice,
     }),
-    balancingPolicies: watchKind({ ...basics(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
+    balancingPolicies: watchKind({ ...baseOptions(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
     bgpPeers: watchKind({ ...optional(bgpPeerType), mayBeDenied: true, parse: parserOf('BGPPeer') }),
     gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
     gateways: watchKind({
@@ -203,8 +210,8 @@ export function watchControllerKinds(
     httpRoutes: watchKind({ ...optional(httpRouteType), parse: parseHttpRoute, indexes: routeIndexes }),
     grpcRoutes: watchKind({ ...optional(grpcRouteType), parse: parseGrpcRoute, indexes: routeIndexes }),
     tlsRoutes: watchKind({ ...optional(tlsRouteType), parse: parseTlsRoute, indexes: routeIndexes }),
-    ...(switchNamespace !== undefined && watchKindsOfSwitches(basics, switchNamespace)),
-    ...(switchNamespace !== undefined && ingressIndexes && watchIngressKinds(basics, ingressIndexes)),
+    ...(switchNamespace !== undefined && watchKindsOfSwitches(baseOptions, switchNamespace)),
+    ...(switchNamespace !== undefined && ingressIndexes && watchIngressKinds(baseOptions, ingressIndexes)),
     referenceGrants: watchKind({
       ...optional(referenceGrantType),
       parse: parseReferenceGrant,
@@ -214,7 +221,7 @@ export function watchControllerKinds(
   return { kinds, unreadable };
 }
 
-function basicsOf(connection: ClusterConnection, logger: Logger) {
+function commonWatchOptions(connection: ClusterConnection, logger: Logger) {
   return (type: ResourceType) => ({
     connection,
     type,
@@ -224,16 +231,16 @@ function basicsOf(connection: ClusterConnection, logger: Logger) {
 }
 
 /** Watches the kinds that are needed only with L7 switches. @param namespace of the L7 switches */
-function watchKindsOfSwitches(basics: ReturnType<typeof basicsOf>, namespace: string) {
+function watchKindsOfSwitches(baseOptions: ReturnType<typeof commonWatchOptions>, namespace: string) {
   return {
     backendTlsPolicies: watchKind({
-      ...basics(backendTlsPolicyType),
+      ...baseOptions(backendTlsPolicyType),
       isOptional: true,
       parse: parseBackendTlsPolicy,
       indexes: { namespace: ({ namespace }: BackendTlsPolicyRecord) => [namespace] },
     }),
     routeDefinitions: watchKind({
-      ...basics(definitionType),
+      ...baseOptions(definitionType),
       ...httpRouteDefinition,
       isOptional: true,
       mayBeDenied: true,
@@ -241,7 +248,7 @@ function watchKindsOfSwitches(basics: ReturnType<typeof basicsOf>, namespace: st
     }),
     /** The Services through which directors find the L7 switches of each Gateway. */
     switchServices: watchKind({
-      ...basics(serviceType),
+      ...baseOptions(serviceType),
       ...switchServices(namespace),
       parse: parseSwitchService,
       indexes: {
@@ -250,17 +257,17 @@ function watchKindsOfSwitches(basics: ReturnType<typeof basicsOf>, namespace: st
     }),
     /** The L7 switches' reports on certificates. */
     certificateReports: watchKind({
-      ...basics(configMapType),
+      ...baseOptions(configMapType),
       ...certificateReports(namespace),
-      parse: (object) => parseCertificateReport(object, basics(configMapType).logger),
+      parse: (object) => parseCertificateReport(object, baseOptions(configMapType).logger),
     }),
   };
 }
 
-function watchIngressKinds(basics: ReturnType<typeof basicsOf>, indexes: IngressIndexes) {
+function watchIngressKinds(baseOptions: ReturnType<typeof commonWatchOptions>, indexes: IngressIndexes) {
   return {
-    ingressClasses: watchKind({ ...basics(ingressClassType), parse: parseIngressClass }),
-    ingresses: watchKind({ ...basics(ingressType), parse: parseIngress, indexes }),
+    ingressClasses: watchKind({ ...baseOptions(ingressClassType), parse: parseIngressClass }),
+    ingresses: watchKind({ ...baseOptions(ingressType), parse: parseIngress, indexes }),
   };
 }
 

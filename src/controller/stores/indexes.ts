@@ -46,7 +46,7 @@ export const realServerIndexes: Readonly<
     return key === undefined ? [] : [key];
   },
   selector: ({ metadata, spec }) =>
-    spec.podSelector === undefined ? [] : selectorPivots(metadata.namespace, spec.podSelector),
+    spec.podSelector === undefined ? [] : selectorIndexKeys(metadata.namespace, spec.podSelector),
   service: ({ metadata, spec }) =>
     spec.serviceRef === undefined
       ? []
@@ -105,7 +105,7 @@ export const routeIndexes: Readonly<
  * Returns the index keys of a selector. Every pod that it matches has one of these labels. A selector that requires no
  * specific value is indexed by its namespace.
  */
-export function selectorPivots(namespace: string, selector: LabelSelector): readonly string[] {
+export function selectorIndexKeys(namespace: string, selector: LabelSelector): readonly string[] {
   const [label] = Object.entries(selector.matchLabels ?? {}).toSorted(([a], [b]) => compareText(a, b));
   if (label !== undefined) return [labelIndexValue(namespace, ...label)];
   const choice = (selector.matchExpressions ?? []).find(({ operator }) => operator === 'In');

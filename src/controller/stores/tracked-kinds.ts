@@ -7,7 +7,10 @@ export interface TrackedKind<T, I extends string = never> {
   readonly type: ResourceType;
   readonly store: TrackedStore<T, I>;
   readonly isAbsent: boolean;
-  /** Whether an empty store means that there are no objects. It is not tracked, so retry until it is true. */
+  /**
+   * Whether the kind has been listed, so that an empty store means that there are no objects. A change of this value
+   * enqueues nothing, so retry until it is true.
+   */
   readonly isListed: boolean;
 }
 
@@ -36,12 +39,18 @@ export function trackKinds(kinds: ControllerKinds, reads: TrackedReads): Tracked
   return Object.fromEntries(all.map(([name, kind]) => [name, track(kind)])) as unknown as TrackedKinds;
 }
 
-/** An AddressPool without its status, which changes with every Service. */
+/**
+ * Returns an AddressPool without its status, which changes with every Service. A reconcile that reads only this part is
+ * not woken by those changes.
+ */
 export function poolOutline({ metadata: { name }, spec }: AddressPoolResource) {
   return { name, spec };
 }
 
-/** The part of an EndpointSlice for Services and Gateways. Pods change constantly, but only the first and last matter. */
+/**
+ * Returns the part of an EndpointSlice that Services and Gateways depend on. Pods change constantly, but it matters
+ * only whether any of them serves.
+ */
 export function sliceOutline({ addressType, ports, followsService, endpoints }: EndpointSliceRecord) {
   return { addressType, ports, followsService, isServing: endpoints.some(canRespond) };
 }

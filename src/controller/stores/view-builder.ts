@@ -36,14 +36,17 @@ export interface ViewBuilderOptions {
  */
 export type Urgency = 'soon' | 'later';
 
-/** Follows the stores for decisions: it notes what has changed, and finds the objects of each VirtualService. */
+/**
+ * Supplies the input of the controller's decisions (`decide`). It follows the stores, notes what has changed, and finds
+ * the objects of each VirtualService.
+ */
 export class ViewBuilder {
   readonly #kinds: ControllerKinds;
   readonly #apiServerAddresses: readonly IpAddress[];
-  readonly #virtualServiceForms = new StoredObjects<VirtualServiceResource>();
-  readonly #realServerForms = new StoredObjects<RealServerResource>();
-  readonly #addressPoolForms = new StoredObjects<AddressPoolResource>();
-  /** By the key of their VirtualService. */
+  readonly #storedVirtualServices = new StoredObjects<VirtualServiceResource>();
+  readonly #storedRealServers = new StoredObjects<RealServerResource>();
+  readonly #storedAddressPools = new StoredObjects<AddressPoolResource>();
+  /** The Services and Gateways, by the key of their VirtualService. */
   readonly #owners: Map<ObjectKey, AddressOwner>;
   readonly #unsubscribe: readonly (() => void)[];
   #changed = noChanges();
@@ -65,7 +68,7 @@ export class ViewBuilder {
         this.#changed.services.add(key);
         onChange('later');
       }),
-      ...viewed.map((name) => {
+      ...viewedKinds.map((name) => {
         const { store } = kinds[name] as WatchedKind<unknown>;
         return store.subscribe((change) => {
           if (change.kind === 'listed' && !this.#isFirstList(name)) return;
@@ -104,12 +107,12 @@ export class ViewBuilder {
     if (name === 'virtualAddresses') for (const ip of addressesNamed([change.key])) addresses.add(ip);
     if (name === 'virtualServices') {
       services.add(change.key);
-      if (change.kind === 'removed') this.#virtualServiceForms.forget(change.key);
+      if (change.kind === 'removed') this.#storedVirtualServices.forget(change.key);
     }
     if (name === 'realServers') {
       const sides = beforeAndAfterOf(change) as readonly RealServerResource[];
       for (const key of sides.flatMap(realServerIndexes.virtualService)) services.add(key);
-      if (change.kind === 'removed') this.#realServerForms.forget(change.key);
+      if (change.kind === 'removed') this.#storedRealServers.forget(change.key);
     }
     if (name === 'realServerSlices') {
       const sides = beforeAndAfterOf(change) as readonly RealServerSliceResource[];
@@ -134,8 +137,10 @@ export class ViewBuilder {
     const { virtualServices, realServers, realServerSlices } = this.#kinds;
     const entry = virtualServices.store.entry(key);
     return {
-      virtualService: entry && this.#virtualServiceForms.see(entry),
-      realServers: entriesNaming(key, realServers.store).map((one) => this.#realServerForms.see(one)),
+      virtualService: entry && this.#storedVirtualServices.update(entry),
+      realServers: entriesNaming(key, realServers.store).map((serverEntry) =>
+        this.#storedRealServers.update(serverEntry),
+      ),
       slices: entriesNaming(key, realServerSlices.store),
       owner: this.#owners.get(key),
     };
@@ -152,7 +157,7 @@ export class ViewBuilder {
       last === undefined || names.some((name) => changed.has(name)) ? make() : last[key];
     return {
       addressPools: keep('addressPools', ['addressPools'], () =>
-        this.#addressPoolForms.take(entriesOf(kinds.addressPools)),
+        this.#storedAddressPools.replaceAll(entriesOf(kinds.addressPools)),
       ),
       directors: keep('directors', ['directors', 'nodes'], () =>
         liveDirectors(kinds.directors.store.values(), kinds.nodes.store),
@@ -192,7 +197,7 @@ export class ViewBuilder {
 }
 
 /** The kinds in a view. */
-const viewed = [
+const viewedKinds = [
   'virtualServices',
   'realServers',
   'realServerSlices',
@@ -205,7 +210,7 @@ const viewed = [
   'apiServerSlices',
 ] as const satisfies readonly (keyof ControllerKinds)[];
 
-type ViewedKind = (typeof viewed)[number];
+type ViewedKind = (typeof viewedKinds)[number];
 
 function noChanges() {
   return { kinds: new Set<ViewedKind>(), services: new Set<ObjectKey>(), addresses: new Set<IpAddress>() };
@@ -239,12 +244,12 @@ function urgencyOf(name: ViewedKind, change: StoreChange<unknown>): Urgency | un
 /** The API server increases the generation when a spec changes. */
 function isStatusOnly(change: StoreChange<unknown>): boolean {
   if (change.kind !== 'changed') return false;
-  const { before, after } = change as { readonly before: Counted; readonly after: Counted };
+  const { before, after } = change as { readonly before: WithGeneration; readonly after: WithGeneration };
   const { generation } = after.metadata;
   return generation !== undefined && generation === before.metadata.generation;
 }
 
-interface Counted {
+interface WithGeneration {
   readonly metadata: { readonly generation?: number };
 }
 

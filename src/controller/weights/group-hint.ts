@@ -8,8 +8,12 @@ import {
 import { objectKey } from '#base';
 import type { Rejection } from '#plan';
 
-/** Users of other load balancers read the weights of groups of pods as shares. It is valid, so only `validate` says it. */
-export function hintAtGroups({
+/**
+ * Adds a note where several RealServers of pods have weights that look like shares of the traffic, although each weight
+ * applies to every pod. Users of other load balancers expect shares. The configuration is valid, so only `validate`
+ * reports it.
+ */
+export function suggestGroupWeights({
   virtualServices,
   realServers,
 }: {
@@ -23,20 +27,22 @@ export function hintAtGroups({
     ({ spec }) =>
       (spec.podSelector ?? spec.serviceRef) !== undefined && spec.weight > 0 && spec.backup !== true,
   );
-  const rivals = Map.groupBy(
+  const byVirtualPort = Map.groupBy(
     groups,
-    (one) => `${virtualServiceKeyOf(one)} ${one.spec.virtualServiceRef?.port}`,
+    (realServer) => `${virtualServiceKeyOf(realServer)} ${realServer.spec.virtualServiceRef?.port}`,
   );
-  return [...rivals.values()].flatMap((some) => {
-    const weights = some.map(({ spec }) => spec.weight);
-    const first = some.find(({ spec }) => spec.weightOf === 'Server');
-    const looksLikeShares = new Set(weights).size > 1 || weights.reduce((sum, one) => sum + one) === 100;
-    if (first === undefined || some.length < 2 || !looksLikeShares) return [];
-    const reading = schedulerTraits(schedulers.get(virtualServiceKeyOf(first) ?? '') ?? 'wlc')?.weight;
-    if (reading !== 'Share' && reading !== 'Turns' && reading !== 'Buckets') return [];
+  return [...byVirtualPort.values()].flatMap((samePort) => {
+    const weights = samePort.map(({ spec }) => spec.weight);
+    const first = samePort.find(({ spec }) => spec.weightOf === 'Server');
+    const looksLikeShares =
+      new Set(weights).size > 1 || weights.reduce((sum, weight) => sum + weight) === 100;
+    if (first === undefined || samePort.length < 2 || !looksLikeShares) return [];
+    const weightMeaning = schedulerTraits(schedulers.get(virtualServiceKeyOf(first) ?? '') ?? 'wlc')?.weight;
+    // The note applies only to schedulers for which a weight is a share of the connections.
+    if (weightMeaning !== 'Share' && weightMeaning !== 'Turns' && weightMeaning !== 'Buckets') return [];
     const message =
       `The weight ${first.spec.weight} applies to each pod, so the share depends on the number of pods. To split the ` +
-      `clients ${weights.join(' to ')}, write weightOf: Group in ${some.map(({ metadata }) => metadata.name).join(' and ')}.`;
+      `clients ${weights.join(' to ')}, write weightOf: Group in ${samePort.map(({ metadata }) => metadata.name).join(' and ')}.`;
     return {
       object: objectRefOf(first),
       path: ['spec', 'weight'],

@@ -76,22 +76,25 @@ export interface WeightsOfRealServer {
 
 /** The polling interval for directors. The kernel updates its counters every two seconds. */
 const intervalMs = 1000;
-/** A new pool reports no change of its condition for this time, because a new leader has to collect data first. */
-const firstBasisMs = 60_000;
+/**
+ * For this time, a new pool does not report that its weights are not from load, because a new leader has to collect
+ * data first.
+ */
+const firstReportDelayMs = 60_000;
 /** Reasons change often, so the status gets them at most this often. */
 const reasonIntervalMs = 10_000;
 /** A new message with the same reason is written at most this often, because it counts servers. */
 const messageIntervalMs = 30_000;
 
 /** The content of the conditions WeightsFromLoad and LoadSourcesAvailable. */
-export interface WeightVerdict extends WeightBasis {
+export interface WeightStatus extends WeightBasis {
   readonly fault?: Problem | undefined;
   /** Whether it is too early to say that there is no fault. */
   readonly awaitsSources?: boolean;
 }
 
 interface Published {
-  readonly verdict: WeightVerdict;
+  readonly status: WeightStatus;
   readonly atMs: number;
 }
 
@@ -112,7 +115,7 @@ export class WeightLoop {
   readonly #metrics: WeightMetrics;
   readonly #pools = new Map<ObjectKey, WeightPool>();
   /** The pool of each RealServer. */
-  readonly #homes = new Map<ObjectKey, WeightPool>();
+  readonly #poolByRealServer = new Map<ObjectKey, WeightPool>();
   readonly #published = new Map<ObjectKey, Published>();
   /** The weight reasons last written to each RealServer's status, and when. The first write is not rate-limited. */
   readonly #lastReasons = new Map<
@@ -121,7 +124,7 @@ export class WeightLoop {
   >();
   #index: PoolsByAddress | undefined;
   #cancel: () => void = () => {};
-  #isOver = false;
+  #isStopped = false;
 
   constructor(options: WeightLoopOptions) {
     this.#options = options;
@@ -132,7 +135,7 @@ export class WeightLoop {
       clock,
       logger,
       authorization,
-      onReport: (report) => this.#hear(report),
+      onReport: (report) => this.#observeCounters(report),
       onFailure: () => onFailure('Directors'),
     });
     this.#metrics = new WeightMetrics({ transport, prometheus, clock, logger, onFailure });
@@ -143,7 +146,7 @@ export class WeightLoop {
   }
 
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#cancel();
     this.#poller.close();
     this.#metrics.close();
@@ -165,9 +168,9 @@ export class WeightLoop {
     );
   }
 
-  /** Returns undefined to keep the stored conditions. */
-  basisOf(key: ObjectKey): WeightVerdict | undefined {
-    return this.#published.get(key)?.verdict;
+  /** Returns the state of a VirtualService's load-based weights, or undefined to keep the stored conditions. */
+  statusOf(key: ObjectKey): WeightStatus | undefined {
+    return this.#published.get(key)?.status;
   }
 
   /**
@@ -186,7 +189,7 @@ export class WeightLoop {
         ? undefined
         : this.#poolOf(virtualService);
     const key = objectKey(realServer.metadata);
-    const last = this.#homes.get(key);
+    const last = this.#poolByRealServer.get(key);
     if (last !== undefined && last !== pool) this.#setServers(last, key, []);
     if (pool === undefined) return undefined;
     const servers = endpoints.map((endpoint) =>
@@ -200,31 +203,31 @@ export class WeightLoop {
   }
 
   isWeighed(realServerKey: ObjectKey): boolean {
-    return this.#homes.has(realServerKey);
+    return this.#poolByRealServer.has(realServerKey);
   }
 
   /** Drops a RealServer that is gone. */
   forget(realServerKey: ObjectKey): void {
     this.#lastReasons.delete(realServerKey);
-    const pool = this.#homes.get(realServerKey);
+    const pool = this.#poolByRealServer.get(realServerKey);
     if (pool !== undefined) this.#setServers(pool, realServerKey, []);
   }
 
   #setServers(pool: WeightPool, key: ObjectKey, servers: readonly PoolServer[]): void {
-    if (servers.length === 0) this.#homes.delete(key);
-    else this.#homes.set(key, pool);
+    if (servers.length === 0) this.#poolByRealServer.delete(key);
+    else this.#poolByRealServer.set(key, pool);
     if (pool.setServers(key, servers)) this.#index = undefined;
   }
 
   #schedule(): void {
-    if (this.#isOver) return;
+    if (this.#isStopped) return;
     this.#cancel = this.#options.timers.after(intervalMs, () => {
-      this.#turn();
+      this.#runRound();
       this.#schedule();
     });
   }
 
-  #turn(): void {
+  #runRound(): void {
     const { kinds, clock, onRealServer, onVirtualService } = this.#options;
     const nowMs = clock.wallMs();
     for (const key of this.#pools.keys()) this.#poolOf(key);
@@ -262,25 +265,28 @@ export class WeightLoop {
   #publish(pool: WeightPool, nowMs: number): boolean {
     const basis = this.#basisWithDirectors(pool);
     if (basis === undefined) return false;
-    const verdict = { ...basis, fault: pool.fault, awaitsSources: pool.awaitsSources(nowMs) };
+    const status = { ...basis, fault: pool.fault, awaitsSources: pool.awaitsSources(nowMs) };
     const last = this.#published.get(pool.key);
-    const isSameReason = last !== undefined && withoutMessages(last.verdict) === withoutMessages(verdict);
-    if (isSameReason && (isEqualJson(last.verdict, verdict) || nowMs - last.atMs < messageIntervalMs))
+    const isSameReason = last !== undefined && withoutMessages(last.status) === withoutMessages(status);
+    if (isSameReason && (isEqualJson(last.status, status) || nowMs - last.atMs < messageIntervalMs))
       return false;
-    if (last === undefined && !verdict.isFromLoad && nowMs - pool.createdMs < firstBasisMs) return false;
-    this.#published.set(pool.key, { verdict, atMs: nowMs });
+    if (last === undefined && !status.isFromLoad && nowMs - pool.createdMs < firstReportDelayMs) return false;
+    this.#published.set(pool.key, { status, atMs: nowMs });
     return true;
   }
 
-  /** The verdict of a pool, and why no director reports connections if that is so. */
-  #basisWithDirectors({ basis: verdict, spec }: WeightPool): WeightBasis | undefined {
-    if (verdict === undefined || verdict.isFromLoad || !countsConnections(spec.weightPolicy)) return verdict;
+  /**
+   * Returns whether and why a pool's weights follow the load. If no director reports connections, the message gets the
+   * cause.
+   */
+  #basisWithDirectors({ basis, spec }: WeightPool): WeightBasis | undefined {
+    if (basis === undefined || basis.isFromLoad || !countsConnections(spec.weightPolicy)) return basis;
     const { directors, failures } = this.#poller;
-    if (failures.size < directors.length) return verdict;
-    return { ...verdict, message: `${verdict.message} ${describeCountersFailure(this.#poller)}` };
+    if (failures.size < directors.length) return basis;
+    return { ...basis, message: `${basis.message} ${describeCountersFailure(this.#poller)}` };
   }
 
-  #hear(report: CountersReport): void {
+  #observeCounters(report: CountersReport): void {
     this.#index ??= indexPools(this.#pools.values());
     for (const [pool, readings] of readingsOf(report, this.#index)) pool.observeConnections(readings);
     if (report.document.reports.length === 0) return;
@@ -328,8 +334,8 @@ export class WeightLoop {
           ),
         );
       lists.set(key, divideGroupWeight(realServer, servers));
-      if (servers.length === 0) this.#homes.delete(key);
-      else this.#homes.set(key, pool);
+      if (servers.length === 0) this.#poolByRealServer.delete(key);
+      else this.#poolByRealServer.set(key, pool);
     }
     pool.setServersOfMany(lists);
   }
@@ -392,7 +398,7 @@ function describeCountersFailure({ directors, failures }: DirectorPoller): strin
   return first && `The controller must reach the directors: ${failures.get(first)}`;
 }
 
-function withoutMessages({ isFromLoad, reason, fault, awaitsSources }: WeightVerdict): string {
+function withoutMessages({ isFromLoad, reason, fault, awaitsSources }: WeightStatus): string {
   return [isFromLoad, reason, fault?.reason, awaitsSources].join();
 }
 

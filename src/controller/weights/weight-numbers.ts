@@ -3,7 +3,10 @@ import type { WeightReason, WeightBasis } from '#weight';
 import type { ControllerMetrics } from '../all-metrics.ts';
 import type { ServerState, WeightPool } from '#weight-pools';
 
-/** The states of a pool, as the metric reports them. */
+/**
+ * The values of the metric's label `state`. `following`: the weights follow the load. `held`: they stay because data is
+ * missing. `fading`: they return to the start weights. `base`: they do not come from load.
+ */
 const poolStates = ['following', 'held', 'fading', 'base'] as const;
 type PoolState = (typeof poolStates)[number];
 
@@ -15,15 +18,15 @@ type PoolState = (typeof poolStates)[number];
 export function provideWeightMetrics(metrics: ControllerMetrics, pools: () => readonly WeightPool[]): void {
   metrics.provide('lvs_controller_weight_pools', () => {
     const counts = new Map<PoolState, number>(poolStates.map((state) => [state, 0]));
-    for (const { basis: verdict } of pools()) {
-      const state = stateOf(verdict);
+    for (const { basis } of pools()) {
+      const state = stateOf(basis);
       counts.set(state, (counts.get(state) ?? 0) + 1);
     }
     return [...counts].map(([state, count]) => [{ state }, count] as const);
   });
   metrics.provideSeries('lvs_controller_virtual_service_weights', () =>
-    pools().map(({ key, basis: verdict }) => [
-      labels({ virtual_service: key, reason: verdict?.reason ?? 'StartWeight' }),
+    pools().map(({ key, basis }) => [
+      labels({ virtual_service: key, reason: basis?.reason ?? 'StartWeight' }),
       1,
     ]),
   );
@@ -31,36 +34,38 @@ export function provideWeightMetrics(metrics: ControllerMetrics, pools: () => re
     for (const { key, fault } of pools())
       if (fault !== undefined) yield [labels({ virtual_service: key, reason: fault.reason }), 1];
   });
-  const ofServers = function* (
+  const seriesOfServers = function* (
     value: (state: ServerState) => number | undefined,
   ): Series<'virtual_service' | 'address'> {
     for (const pool of pools()) {
       for (const state of pool.states()) {
-        const now = value(state);
+        const current = value(state);
         const { address } = state.server;
-        if (now !== undefined) yield [labels({ virtual_service: pool.key, address }), now];
+        if (current !== undefined) yield [labels({ virtual_service: pool.key, address }), current];
       }
     }
   };
   metrics.provideSeries('lvs_controller_real_server_weight', () =>
-    ofServers(({ weight }) => weight.effectiveWeight),
+    seriesOfServers(({ weight }) => weight.effectiveWeight),
   );
   metrics.provideSeries('lvs_controller_real_server_capacity_estimate', () =>
-    ofServers(({ advised }) => advised?.capacityEstimate),
+    seriesOfServers(({ advised }) => advised?.capacityEstimate),
   );
   metrics.provideSeries('lvs_controller_real_server_in_flight_factor', () =>
-    ofServers(({ advised }) => advised?.inFlightFactor),
+    seriesOfServers(({ advised }) => advised?.inFlightFactor),
   );
   metrics.provideSeries('lvs_controller_real_server_metric_age_seconds', () =>
-    ofServers(({ advised }) => (advised?.metricAgeMs === undefined ? undefined : advised.metricAgeMs / 1000)),
+    seriesOfServers(({ advised }) =>
+      advised?.metricAgeMs === undefined ? undefined : advised.metricAgeMs / 1000,
+    ),
   );
 }
 
-function stateOf(verdict: WeightBasis | undefined): PoolState {
-  if (verdict === undefined) return 'base';
-  if (verdict.isFromLoad) return 'following';
-  if (verdict.reason === 'ReturningToStartWeight') return 'fading';
-  return heldBecause.has(verdict.reason) ? 'held' : 'base';
+function stateOf(basis: WeightBasis | undefined): PoolState {
+  if (basis === undefined) return 'base';
+  if (basis.isFromLoad) return 'following';
+  if (basis.reason === 'ReturningToStartWeight') return 'fading';
+  return heldBecause.has(basis.reason) ? 'held' : 'base';
 }
 
 const heldBecause: ReadonlySet<WeightReason> = new Set(['FewFreshMetrics', 'NoConnectionReadings']);

@@ -107,7 +107,7 @@ export const slowOnHost = [
   'test/unit/controller/weights/hanging-metrics.test.ts',
   'test/unit/balancing/weight/gates.test.ts',
   'test/unit/controller/weights/weights-real-pods.test.ts',
-  'test/unit/controller/addresses/exchanges.test.ts',
+  'test/unit/controller/addresses/address-swaps.test.ts',
 ];
 
 /** The other files of `test:long` that run in a lab. */

@@ -412,9 +412,9 @@ export class History {
   #view(): ClusterView {
     const directors = this.#of('Director').map(({ object }) => object);
     return {
-      virtualServices: this.#forms.virtualServices.take(this.#of('VirtualService')),
-      realServers: this.#forms.realServers.take(this.#of('RealServer')),
-      addressPools: this.#forms.addressPools.take(this.#of('AddressPool')),
+      virtualServices: this.#forms.virtualServices.replaceAll(this.#of('VirtualService')),
+      realServers: this.#forms.realServers.replaceAll(this.#of('RealServer')),
+      addressPools: this.#forms.addressPools.replaceAll(this.#of('AddressPool')),
       realServerSlices: this.#of('RealServerSlice'),
       directors: liveDirectors(directors, this.#nodes),
       possibleHolders: possibleHolders(directors, this.#nodes),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import fc from 'fast-check';
-import { findConnectedGroups } from '../../../../src/controller/addresses/connected-groups.ts';
+import { findStrongComponents } from '../../../../src/controller/addresses/connected-groups.ts';
 
 type Graph = ReadonlyMap<number, readonly number[]>;
 
@@ -18,7 +18,7 @@ const graphs = fc
 it('nodes are in one group if each leads to the other, and behind the groups that they lead to', () => {
   fc.assert(
     fc.property(graphs, (edges) => {
-      const groups = findConnectedGroups(edges);
+      const groups = findStrongComponents(edges);
       const placeOf = new Map(groups.flatMap((group, place) => group.map((node) => [node, place] as const)));
       assert.equal(placeOf.size, groups.flat().length, 'each node once');
       for (const node of edges.keys()) {
@@ -35,5 +35,5 @@ it('nodes are in one group if each leads to the other, and behind the groups tha
 it('a chain of many thousand nodes is no trouble', () => {
   const count = 50_000;
   const edges = new Map(Array.from({ length: count }, (_, node) => [node, [(node + 1) % count]]));
-  assert.equal(findConnectedGroups(edges).length, 1);
+  assert.equal(findStrongComponents(edges).length, 1);
 });

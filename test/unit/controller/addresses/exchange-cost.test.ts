@@ -66,7 +66,7 @@ for (const [what, request, more] of [
   it(`the work of a decision grows linearly with ${what}`, async () => {
     // Maps of up to 32 entries are native, and their work is not counted. Both sizes are above that.
     const [few, many] = [await countWork(17, request, more), await countWork(68, request, more)];
-    assert.ok(many.get('controller/addresses/exchanges.ts') >= 64, 'the search has run');
+    assert.ok(many.get('controller/addresses/address-swaps.ts') >= 64, 'the search has run');
     // Four times the services take 4 times the work, and about 6 times to sort. A quadratic search takes 16 times.
     const steep = [...many].filter(([file, count]) => count > 9 * (few.get(file) ?? 1));
     assert.deepEqual(

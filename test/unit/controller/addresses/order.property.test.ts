@@ -4,7 +4,7 @@ import { it } from 'node:test';
 import fc from 'fast-check';
 import { parseService } from '#cluster';
 import { addressOwnersOf } from '../../../../src/controller/address-owners.ts';
-import { objectsOf } from '../../../../src/controller/services/service-objects.ts';
+import { translateService } from '../../../../src/controller/services/service-objects.ts';
 import { History } from '../history.ts';
 
 const address = fc.integer({ min: 10, max: 15 }).map((last) => `192.0.2.${last}`);
@@ -42,7 +42,7 @@ function outcome(all: readonly Wish[], steps: readonly { index: number; decides:
   for (const owner of addressOwnersOf(kinds as never, true).list()) history.owners.set(owner.key, owner);
   for (const { index, decides } of steps) {
     const service = services[index] ?? assert.fail();
-    const desired = objectsOf(service);
+    const desired = translateService(service);
     assert.equal(desired.kind, 'served');
     history.nowMs += 1000;
     history.service(service.name, desired.objects[0]?.written, service.namespace);

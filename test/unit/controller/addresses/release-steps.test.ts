@@ -17,7 +17,9 @@ const pool = (poolName: string, keepReleasedSeconds: number) => ({
   specOnly: { metadata: { name: poolName }, spec: { keepReleasedSeconds } },
 });
 const director = (more = {}) => ({
-  possibleHolders: [{ name: 'a', releasing: new Set(), through: { virtualServices: '7' }, ...more }],
+  possibleHolders: [
+    { name: 'a', releasing: new Set(), programmedThrough: { virtualServices: '7' }, ...more },
+  ],
 });
 const service = (addresses: readonly string[], programmed = 0) => {
   const counts = { realServers: 0, serving: 0, draining: 0, directors: 1, programmed };
@@ -73,9 +75,9 @@ describe('a released VIP', () => {
     assert.equal(release(released, 0, { has: false, ...service([]) }).holder, undefined));
 
   for (const [what, facts] of [
-    ['a director has not seen the release', director({ through: { virtualServices: '6' } })],
+    ['a director has not seen the release', director({ programmedThrough: { virtualServices: '6' } })],
     ['a director still has it', director({ releasing: new Set([vip]) })],
-    ['a director has too many to list', director({ isReleasingCut: true })],
+    ['a director has too many to list', director({ isReleasingTruncated: true })],
     ['the status of its service names it', service([vip])],
   ] as const)
     it(`stays reserved while ${what}`, () =>

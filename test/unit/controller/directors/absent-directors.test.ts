@@ -10,7 +10,7 @@ import {
   type NodeRecord,
 } from '#cluster';
 import { AbsentDirectors } from '../../../../src/controller/directors/absent-directors.ts';
-import { absentConditions } from '../../../../src/controller/directors/director-trouble.ts';
+import { absentConditions } from '../../../../src/controller/directors/absence-cause.ts';
 import { DirectorFleet } from '../../../../src/controller/directors/programming.ts';
 import { Store } from '#kube';
 
@@ -273,7 +273,7 @@ describe('with a dead director', () => {
   };
 
   it('no VirtualService is programmed on every director', () => {
-    const { verdict, directors, programmed } = new DirectorFleet([], absent).ask(question);
+    const { verdict, directors, programmed } = new DirectorFleet([], absent).programmingOf(question);
     assert.deepEqual([verdict.kind, directors, programmed], ['absent', 1, 0]);
   });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parserOf, type NodeRecord, type ResourceOf } from '#cluster';
-import { DirectorGarbage } from '../../../../src/controller/directors/director-garbage.ts';
+import { DirectorGarbageCollector } from '../../../../src/controller/directors/director-garbage.ts';
 import { KubeClient, Store } from '#kube';
 import { FakeTime } from '../../lib/kube/fake-time.ts';
 import { MemoryTransport, refusal } from '../../lib/kube/memory-transport.ts';
@@ -41,7 +41,7 @@ function open(nodes: readonly string[], answers: readonly boolean[]) {
   });
   const time = new FakeTime();
   const deleted: string[] = [];
-  const garbage = new DirectorGarbage({
+  const garbage = new DirectorGarbageCollector({
     directors,
     nodes: nodeStore,
     client: new KubeClient(transport),

@@ -74,13 +74,13 @@ describe('health, as the directors of a cluster see it', () => {
   });
 
   it('counts the directors that see a RealServer whole', () => {
-    assert.deepEqual(fleet.realServerOf('shop/pods'), { failing: 3, troubled: ['a', 'b'], checks: [] });
+    assert.deepEqual(fleet.realServerOf('shop/pods'), { failing: 3, failingOn: ['a', 'b'], checks: [] });
     const status = (health: ReturnType<FleetHealth['realServerOf']>, spec: object, directors = 3) =>
       computeRealServerStatus({
         realServer: realServer({ addresses: ['10.0.0.1'] }),
         virtualService: virtualService(spec),
         resolution: { endpoints: [], refused: [], absence: undefined },
-        refusals: [],
+        rejections: [],
         health,
         directors,
         now,

@@ -79,18 +79,18 @@ describe('directors', () => {
     const fleet = new DirectorFleet(live);
     const question = { object: 'VirtualService shop/web', wasProgrammed: false };
     const needed = { virtualServices: '99' };
-    assert.deepEqual(fleet.ask({ ...question, needed }), {
+    assert.deepEqual(fleet.programmingOf({ ...question, needed }), {
       directors: 1,
       programmed: 1,
       inMaintenance: [],
       verdict: { kind: 'programmed' },
     });
-    assert.deepEqual(fleet.ask({ ...question, needed: { virtualServices: '100' } }).verdict, {
+    assert.deepEqual(fleet.programmingOf({ ...question, needed: { virtualServices: '100' } }).verdict, {
       kind: 'pending',
       directors: ['serves'],
     });
     const other = liveDirectors([director('left', { nodeName: 'left', ...through })], nodes);
-    assert.equal(new DirectorFleet(other).ask({ ...question, needed }).verdict.kind, 'noDirectors');
+    assert.equal(new DirectorFleet(other).programmingOf({ ...question, needed }).verdict.kind, 'noDirectors');
   });
 
   it('are waited for only where they take clients', () => {
@@ -103,13 +103,13 @@ describe('directors', () => {
     const there = director('b', { nodeName: 'b', programmedThrough: { virtualServices: '100' } });
     const question = { object: 'VirtualService shop/web', wasProgrammed: false };
     const needed = { virtualServices: '100' };
-    assert.deepEqual(fleetOf(away, there).ask({ ...question, needed }), {
+    assert.deepEqual(fleetOf(away, there).programmingOf({ ...question, needed }), {
       directors: 1,
       programmed: 1,
       inMaintenance: ['a'],
       verdict: { kind: 'programmed' },
     });
-    assert.deepEqual(fleetOf(away).ask({ ...question, needed }), {
+    assert.deepEqual(fleetOf(away).programmingOf({ ...question, needed }), {
       directors: 0,
       programmed: 0,
       inMaintenance: ['a'],
@@ -128,7 +128,7 @@ describe('directors', () => {
       const fleet = new DirectorFleet(
         liveDirectors(both, new Map([node('a', labelled), node('b', labelled)])),
       );
-      const { programmed, verdict } = fleet.ask({
+      const { programmed, verdict } = fleet.programmingOf({
         object,
         wasProgrammed: true,
         needed: { virtualServices: '99' },
@@ -150,7 +150,7 @@ describe('directors', () => {
         director('b', { nodeName: 'b', ...through, ...ofSecond }),
       ];
       const nodes = new Map([node('a', labelled), node('b', labelled)]);
-      const { verdict } = new DirectorFleet(liveDirectors(both, nodes)).ask({
+      const { verdict } = new DirectorFleet(liveDirectors(both, nodes)).programmingOf({
         object: 'VirtualService shop/web',
         wasProgrammed: true,
         needed: { virtualServices: '99' },

@@ -13,7 +13,7 @@ it('a service is held by a master only if each of its VIPs is', () => {
 it("one director's working port does not hide another's outage", () => {
   const director = (name: string, ...reasons: string[]) => ({
     name,
-    troubledServices: new Map([['shop/web', { reason: 'NoneUp', up: 0, total: 2 }]]),
+    degradedServices: new Map([['shop/web', { reason: 'NoneUp', up: 0, total: 2 }]]),
     problems: new Map([
       ['VirtualService shop/web', reasons.map((reason) => ({ reason, message: 'Port 443.' }))],
     ]),

@@ -7,7 +7,7 @@ import { keysOfPod } from '../../../../src/controller/endpoints/real-server-trig
 import { resolveEndpoints } from '../../../../src/controller/endpoints/resolve-endpoints.ts';
 import { SliceView } from '../../../../src/controller/endpoints/slice-view.ts';
 import { planSliceWrites, sliceEntryOf } from '../../../../src/controller/endpoints/slice-writes.ts';
-import { worldOf } from '../../../../src/controller/endpoints/store-world.ts';
+import { createEndpointLookup } from '../../../../src/controller/endpoints/store-lookup.ts';
 import { MemoryStores } from '../stores/memory-stores.ts';
 import { pod, realServer, virtualService } from '../objects.ts';
 
@@ -76,7 +76,7 @@ it('reads the objects of one RealServer among 10,000 pods and 1,000 RealServers'
       assert.ok(entry);
       const { endpoints } = resolveEndpoints(
         entry.object,
-        worldOf(entry.object, counted, { policy, grant: 'granted' }),
+        createEndpointLookup(entry.object, counted, { policy, grant: 'granted' }),
       );
       const owner = {
         namespace: 'shop',

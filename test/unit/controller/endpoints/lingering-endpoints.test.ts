@@ -20,7 +20,7 @@ const inputOf = ({
 }) => ({
   realServer: { metadata: { name }, spec: { serviceRef: { name: 'web' }, ports: [], ...server } },
   resolution: { refused: [], ...resolution },
-  world: { virtualService: virtualService('web', { ports, ...spec }), podsWithAddress: () => pods },
+  lookup: { virtualService: virtualService('web', { ports, ...spec }), podsWithAddress: () => pods },
   stored: [{ resource: { spec: { ports, endpoints: [stored] } } }],
 });
 const add = (facts, found = []) =>

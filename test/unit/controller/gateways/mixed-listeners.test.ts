@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { withoutMixing } from '../../../../src/controller/gateways/gateway-objects.ts';
+import { rejectMixedListeners } from '../../../../src/controller/gateways/gateway-objects.ts';
 
 const toNodes = { 'networking.lvs-operator.io/forwarding': 'DR' };
 const listeners = [{ listener: { protocol: 'HTTP' } }, { listener: { protocol: 'TCP', origin: {} } }];
@@ -11,7 +11,9 @@ for (const [setting, annotations, fields, reason] of [
   ['a quorum', {}, { quorum: {} }, 'UnsupportedProtocol'],
 ] as const)
   it(`an HTTP Gateway with ${setting} ${reason ? 'rejects' : 'accepts'} the TCP listener of a ListenerSet`, () => {
-    const checked = withoutMixing({ namespace: 'shop', name: 'web', annotations }, listeners, { fields });
+    const checked = rejectMixedListeners({ namespace: 'shop', name: 'web', annotations }, listeners, {
+      fields,
+    });
     assert.deepEqual(
       checked.map(({ problem }) => problem?.reason),
       [undefined, reason],

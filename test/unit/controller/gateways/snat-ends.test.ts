@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { SnatEnds } from '../../../../src/controller/gateways/snat-ends.ts';
+import { SnatEndTracker } from '../../../../src/controller/gateways/snat-ends.ts';
 
 it('SNAT has ended when the directors have programmed the new method, and no longer bridge the edit', () => {
   let nowMs = 0;
-  const ends = new SnatEnds({ monotonicMs: () => nowMs });
+  const ends = new SnatEndTracker({ monotonicMs: () => nowMs });
   const wanted = { forwarding: { method: 'DR' } };
   const status = {
     observedGeneration: 2,

@@ -26,7 +26,7 @@ function listModes(
       virtualService: { ...virtualService('web', spec), metadata: { generation }, status },
       problems: [],
       outages: [],
-      hasRival: () => false,
+      hasPortConflict: () => false,
       isOfNode: () => false,
       isReleased: () => false,
       now,
@@ -55,7 +55,12 @@ describe('the ipMode of a Service', () => {
     ['is VIP if nodes apply its source ranges', 'Proxy', { ...ranges, hasRangesOnNodes: true }, 'VIP'],
     ['is Proxy if they do not', 'Proxy', ranges, 'Proxy'],
     ['is Proxy on the address of a node', 'VIP', { ...local, isOfNode: () => true }, 'Proxy'],
-    ['is Proxy while another service has its port', 'VIP', { ...local, hasRival: () => true }, 'Proxy'],
+    [
+      'is Proxy while another service has its port',
+      'VIP',
+      { ...local, hasPortConflict: () => true },
+      'Proxy',
+    ],
   ])
     it(what, () => assert.equal(listModes(published, facts), expected));
 });

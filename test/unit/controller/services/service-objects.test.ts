@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseService } from '#cluster';
 import { noPolicy, type AppliedPolicy } from '../../../../src/controller/services/policies.ts';
-import { objectsOf } from '../../../../src/controller/services/service-objects.ts';
+import { translateService } from '../../../../src/controller/services/service-objects.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -11,10 +11,13 @@ const key = (name: string) => `networking.lvs-operator.io/${name}`;
 
 function goalOf(spec: Fields, annotations: Fields = {}, fields: AppliedPolicy['fields'] = {}) {
   const metadata = { namespace: 'shop', name: 'web', uid: 'u', annotations };
-  return objectsOf(parseService({ metadata, spec: { type: 'LoadBalancer', ports: [http], ...spec } }), {
-    ...noPolicy,
-    fields,
-  });
+  return translateService(
+    parseService({ metadata, spec: { type: 'LoadBalancer', ports: [http], ...spec } }),
+    {
+      ...noPolicy,
+      fields,
+    },
+  );
 }
 
 describe('the VirtualService of a Service', () => {

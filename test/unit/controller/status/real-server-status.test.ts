@@ -47,7 +47,7 @@ function statusOf({ endpoints = [], resolution, ...given }: Given) {
   return computeRealServerStatus({
     realServer: subject,
     virtualService: virtualService(),
-    refusals: [],
+    rejections: [],
     health: undefined,
     directors: 0,
     now,
@@ -63,7 +63,7 @@ describe('the status of a RealServer', () => {
   it('does not say that a refused endpoint passes its check', () => {
     const { conditions } = statusOf({
       endpoints: [resolved('10.0.0.1')],
-      refusals: [refusal({ endpoint: '10.0.0.1' })],
+      rejections: [refusal({ endpoint: '10.0.0.1' })],
       virtualService: virtualService({ healthCheck: { tcp: {} } }),
       directors: 1,
     });
@@ -84,7 +84,7 @@ describe('the status of a RealServer', () => {
     const { conditions } = statusOf({
       endpoints: [resolved('10.0.0.1')],
       virtualService: virtualService({ healthCheck: { tcp: {} } }),
-      health: { failing: 1, troubled: ['a'], checks: [] },
+      health: { failing: 1, failingOn: ['a'], checks: [] },
       directors: 1,
     });
     assert.partialDeepStrictEqual(conditions, [
@@ -134,19 +134,19 @@ describe('the status of a RealServer', () => {
     },
     {
       name: 'refused as a whole by the plan',
-      refusals: [refusal({})],
+      rejections: [refusal({})],
       endpoints: [resolved('10.0.0.1')],
       told: ['False PortMismatch', 'False PortMismatch', 'True Resolved', '1/1'],
     },
     {
       name: 'warned by the plan',
-      refusals: [refusal({ severity: 'warning' })],
+      rejections: [refusal({ severity: 'warning' })],
       endpoints: [resolved('10.0.0.1')],
       told: ['True Serving', 'True Accepted', 'True Resolved', '1/1'],
     },
     {
       name: 'one endpoint refused by the plan',
-      refusals: [refusal({ endpoint: parseIpAddress('10.0.0.1'), reason: 'AddressIsVirtual' })],
+      rejections: [refusal({ endpoint: parseIpAddress('10.0.0.1'), reason: 'AddressIsVirtual' })],
       endpoints: [resolved('10.0.0.1'), resolved('10.0.0.3')],
       told: ['True Serving', 'True Accepted', 'False EndpointsRefused', '1/2'],
     },

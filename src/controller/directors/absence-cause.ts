@@ -8,8 +8,11 @@ import {
 import { objectKey, type Reason } from '#base';
 import { directorLabel, type DirectorPodRecord, type DirectorPodFault } from '#cluster';
 
-/** Why a node has no working director. */
-export interface DirectorTrouble {
+/**
+ * Why a node has no working director. `Silent`: it no longer reports object changes. `Withdrawn`: it has cleaned up for
+ * an uninstall.
+ */
+export interface AbsenceCause {
   readonly kind: DirectorPodFault['kind'] | 'NodeNotReady' | 'NoPod' | 'Silent';
   readonly pod?: Pick<DirectorPodRecord, 'namespace' | 'name'> | undefined;
   readonly detail?: string | undefined;
@@ -25,7 +28,7 @@ const reasons: readonly string[] = [
   'NoPod',
   'Silent',
   'Withdrawn',
-] satisfies readonly DirectorTrouble['kind'][];
+] satisfies readonly AbsenceCause['kind'][];
 
 /** Whether the controller wrote that this director does not work, and the director has not written since. */
 export function isMarkedAbsent(director: DirectorResource): boolean {
@@ -34,7 +37,7 @@ export function isMarkedAbsent(director: DirectorResource): boolean {
 }
 
 /** Returns a message that says what is wrong and what to do. */
-export function describeTrouble(node: string, { kind, pod, detail = '' }: DirectorTrouble): string {
+export function describeAbsenceCause(node: string, { kind, pod, detail = '' }: AbsenceCause): string {
   const name = pod === undefined ? 'of the director' : objectKey(pod);
   const log = pod === undefined ? 'its log' : `"kubectl logs -n ${pod.namespace} ${pod.name}"`;
   switch (kind) {
@@ -73,8 +76,11 @@ export function absentConditions(
   { reason, message }: { readonly reason: Reason; readonly message: string },
 ): readonly UndatedCondition[] {
   const isKnown = reason !== 'NodeNotReady' && reason !== 'Silent';
-  // A director of 0.3.0 could not remove a condition of which the controller owns a part, so those that come and go are dropped.
-  const others = stored.filter((one) => one.type !== 'Ready' && one.type !== 'Warnings' && !isProgress(one));
+  // Conditions that exist only at times (Warnings, Reconciling, Stalled) are dropped, because a director of 0.3.0
+  // cannot remove a condition in which the controller owns a field.
+  const others = stored.filter(
+    (condition) => condition.type !== 'Ready' && condition.type !== 'Warnings' && !isProgress(condition),
+  );
   return [
     { type: 'Ready', status: isKnown ? 'False' : 'Unknown', reason, message },
     ...others.map((condition) => ({

@@ -4,13 +4,17 @@ import type { ServiceRecord } from '#cluster';
 import type { ReadableStore } from '#kube';
 import { doPortsOverlap } from '#plan';
 
-type Records = Pick<ReadableStore<VirtualAddressResource>, 'get'>;
+type VirtualAddressStore = Pick<ReadableStore<VirtualAddressResource>, 'get'>;
 
 /**
  * Whether another VirtualService has a port of the Service at this address. kube-proxy reads the ports from the Service, so it
  * does not matter what the Service's own VirtualService says.
  */
-export function hasPortRival(service: ServiceRecord, address: string, records: Records): boolean {
+export function hasPortConflict(
+  service: ServiceRecord,
+  address: string,
+  records: VirtualAddressStore,
+): boolean {
   const ip = tryParseIpAddress(address);
   const holders = (ip && records.get(virtualAddressName(ip))?.spec.holders) ?? [];
   return holders
@@ -19,21 +23,28 @@ export function hasPortRival(service: ServiceRecord, address: string, records: R
     .some((held) => service.ports.some((port) => doPortsOverlap(held, port)));
 }
 
-/** Whether the record of an address says that the Service does not hold it. */
-export function isHeldNoMore(service: ServiceRecord, address: string, records: Records): boolean {
+/** Whether the VirtualAddress of an address exists, and says that the Service does not hold it. */
+export function hasLostAddress(
+  service: ServiceRecord,
+  address: string,
+  records: VirtualAddressStore,
+): boolean {
   const ip = tryParseIpAddress(address);
   const holders = ip && records.get(virtualAddressName(ip))?.spec.holders;
-  const own = holders?.find(
+  const holder = holders?.find(
     ({ namespace, name }) => namespace === service.namespace && name === service.name,
   );
-  return holders !== undefined && (own === undefined || own.releasedAt !== undefined);
+  return holders !== undefined && (holder === undefined || holder.releasedAt !== undefined);
 }
 
 /** Reports the addresses at which a port conflict keeps a Service with `externalTrafficPolicy: Local` unserved. */
-export function addressesOffNodes(service: ServiceRecord, records: Records): readonly Problem[] {
+export function warnOfPortConflicts(
+  service: ServiceRecord,
+  records: VirtualAddressStore,
+): readonly Problem[] {
   if (service.externalTrafficPolicy !== 'Local') return [];
   return service.ingress
-    .filter(({ ip = '' }) => hasPortRival(service, ip, records))
+    .filter(({ ip = '' }) => hasPortConflict(service, ip, records))
     .map(({ ip }) => ({
       reason: 'PortTaken',
       message:

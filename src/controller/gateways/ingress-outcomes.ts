@@ -1,4 +1,7 @@
-/** Tells before a move which events each Ingress would get, by the functions that the controller uses. */
+/**
+ * Predicts, before Ingresses migrate to this controller, which events each would get. It uses the same functions as the
+ * controller.
+ */
 import { validateIngress, type ChartValues, type IngressResource } from '#api';
 import { objectKey, type Problem } from '#base';
 import { parseIngress } from '#cluster';
@@ -22,73 +25,83 @@ import { noClientAddresses, noGateway } from './ingress-reconciler.ts';
 
 interface Finding extends Problem {
   /**
-   * With `Closed`, some or all requests fail. With `Unprotected`, another namespace gets those that it should protect.
-   * `Served` marks what only the cluster can tell.
+   * `Closed`: some or all requests fail. `Unprotected`: another namespace gets requests that this Ingress should
+   * protect. `Differs`: it is served, but not quite as written. `Served`: a note about what only the cluster can tell.
    */
-  readonly verdict: 'Served' | 'Differs' | 'Closed' | 'Unprotected';
+  readonly outcome: 'Served' | 'Differs' | 'Closed' | 'Unprotected';
 }
 
-export interface IngressVerdict extends Pick<Finding, 'verdict'> {
+export interface IngressOutcome extends Pick<Finding, 'outcome'> {
   readonly resource: IngressResource;
   readonly findings: readonly Finding[];
 }
 
-export function judgeIngresses(resources: GroupedResources, values: ChartValues): readonly IngressVerdict[] {
+export function predictIngressOutcomes(
+  resources: GroupedResources,
+  values: ChartValues,
+): readonly IngressOutcome[] {
   const cluster = new AssumedCluster(resources, values);
   const pools = [
     ...resources.addressPools.map(({ spec }) => spec),
     ...Object.values(values.addressPools ?? {}),
   ];
-  const known = pools.flatMap((pool) => (pool ? (pool.announce?.node ? 'NAT' : 'DR') : []));
-  const methods = known.includes('NAT') ? known : ['DR'];
+  // The forwarding method that keeps client addresses is NAT on the address of a node, and DR on a VIP.
+  const poolMethods = pools.flatMap((pool) => (pool ? (pool.announce?.node ? 'NAT' : 'DR') : []));
+  const methods = poolMethods.includes('NAT') ? poolMethods : ['DR'];
   const advised = methods.includes('DR') ? 'DR' : 'NAT';
   const snatRemedyOf = (key: string): string | undefined => {
     const gateway = cluster.gateway(key);
-    return findSnatRemedy(gateway, methods.find((one) => keepsClientAddresses(gateway, one)) ?? advised);
+    return findSnatRemedy(
+      gateway,
+      methods.find((method) => keepsClientAddresses(gateway, method)) ?? advised,
+    );
   };
   const translated = resources.ingresses.flatMap(
     (resource) => translate(resource, cluster, snatRemedyOf) ?? [],
   );
-  const gateways = [...Map.groupBy(translated, ({ key }) => key)].map(([key, own]) => {
+  const gateways = [...Map.groupBy(translated, ({ key }) => key)].map(([key, ingresses]) => {
     const gateway = cluster.gateway(key);
     const routes = joinIngresses(
-      own.flatMap((one) => one.routes),
+      ingresses.flatMap((ingress) => ingress.routes),
       cluster,
     );
     const options = {
       listeners: validateListeners(gateway, { hasSwitches: true }),
       labelsOf: cluster.labelsOf,
     };
-    return { gateway, own, routes, listeners: attachRoutes(gateway, routes, options) };
+    return { gateway, own: ingresses, routes, listeners: attachRoutes(gateway, routes, options) };
   });
   const excess = findRoutesOverQuota(gateways, cluster.quotas);
-  return gateways.flatMap((at) => {
-    const reports = reportIngresses(at.routes, at.listeners, excess.get(at));
-    return at.own.map(({ resource, key, routes, problems }): IngressVerdict => {
+  return gateways.flatMap((entry) => {
+    const reports = reportIngresses(entry.routes, entry.listeners, excess.get(entry));
+    return entry.own.map(({ resource, key, routes, problems }): IngressOutcome => {
       const report = reports.get(objectKey(resource.metadata));
-      const isBlind = snatRemedyOf(key) !== undefined && routes.some(({ sourceRanges }) => sourceRanges);
+      const areRangesBehindSnat =
+        snatRemedyOf(key) !== undefined && routes.some(({ sourceRanges }) => sourceRanges);
       const events = [
         ...problems,
         ...(report?.problems ?? []),
-        ...(isBlind ? [noClientAddresses(advised)] : []),
+        ...(areRangesBehindSnat ? [noClientAddresses(advised)] : []),
       ];
       const all = [
-        ...events.map((problem) => judge(problem, report?.canaries && !report.isServed ? [] : routes)),
+        ...events.map((problem) =>
+          classifyProblem(problem, report?.canaries && !report.isServed ? [] : routes),
+        ),
         ...(report?.canaries ?? routes).flatMap((route) => checkBackends(route, cluster)),
         ...checkSecrets(resource, [...(report?.secrets ?? []), ...listPasswordSecrets(routes)], values),
       ];
-      const worst = (['Unprotected', 'Closed', 'Differs'] as const).find((one) =>
-        all.some(({ verdict }) => verdict === one),
+      const worst = (['Unprotected', 'Closed', 'Differs'] as const).find((candidate) =>
+        all.some(({ outcome }) => outcome === candidate),
       );
-      const findings = [...new Map(all.map((one) => [one.message, one])).values()];
-      return { resource, findings, verdict: worst ?? 'Served' };
+      const findings = [...new Map(all.map((finding) => [finding.message, finding])).values()];
+      return { resource, findings, outcome: worst ?? 'Served' };
     });
   });
 }
 
 interface Translated extends ReturnType<typeof translateIngress> {
   readonly resource: IngressResource;
-  /** That of its Gateway. */
+  /** `namespace/name` of its Gateway. */
   readonly key: string;
 }
 
@@ -98,7 +111,7 @@ function translate(
   snatRemedyOf: (gateway: string) => string | undefined,
 ): Translated | undefined {
   const { uid, creationTimestamp = 'never' } = resource.metadata;
-  // An API server has accepted an object with a uid.
+  // An object with a uid was exported from a cluster, whose API server has validated it already.
   const mistakes = uid === undefined ? validateIngress(resource).map(({ message }) => `${message}.`) : [];
   const ingress = { ...parseIngress(asObject(resource)), createdAt: creationTimestamp, mistakes };
   const ingressClass = cluster.classOf(ingress);
@@ -112,22 +125,25 @@ function translate(
   };
 }
 
-/** A host without a certificate is served, but its clients fail in the handshake. */
-function judge(problem: Problem, routes: readonly IngressRoute[]): Finding {
+/**
+ * Decides what a problem means for clients. A host without a certificate counts as `Closed`: it is served, but its
+ * clients fail in the TLS handshake.
+ */
+function classifyProblem(problem: Problem, routes: readonly IngressRoute[]): Finding {
   const isProtected = routes.some(({ rules }) => rules.some((rule) => rule.isProtected));
-  if (problem.reason === 'HostTaken' && isProtected) return { ...problem, verdict: 'Unprotected' };
+  if (problem.reason === 'HostTaken' && isProtected) return { ...problem, outcome: 'Unprotected' };
   const isServed = routes.length > 0 && isServedDespite(problem) && problem.reason !== 'NoDefaultCertificate';
-  return { ...problem, verdict: isServed ? 'Differs' : 'Closed' };
+  return { ...problem, outcome: isServed ? 'Differs' : 'Closed' };
 }
 
 function checkBackends(route: IngressRoute, cluster: AssumedCluster): readonly Finding[] {
   return route.backendRefs
-    .flatMap((ref) => findBackends({ ...route, backendRefs: [ref] }, cluster.worldOf(ref)))
+    .flatMap((ref) => findBackends({ ...route, backendRefs: [ref] }, cluster.backendLookupFor(ref)))
     .flatMap((backend): readonly Finding[] => {
-      if (backend.kind === 'invalid') return [{ ...backend, verdict: 'Closed' }];
+      if (backend.kind === 'invalid') return [{ ...backend, outcome: 'Closed' }];
       if (backend.externalName === undefined) return [];
       const message = `Its requests fail unless the addresses of ${backend.externalName} lie in the realServerCIDRs of an AddressPool, and are no VIPs.`;
-      return [{ reason: 'EndpointsRefused', message, verdict: 'Differs' }];
+      return [{ reason: 'EndpointsRefused', message, outcome: 'Differs' }];
     });
 }
 
@@ -138,5 +154,5 @@ function checkSecrets(
 ): readonly Finding[] {
   if (secrets.length === 0 || values.switch?.certificateNamespaces?.includes(namespace) === true) return [];
   const message = `The L7 switch must read Secret ${secrets.join(', ')}. List ${namespace} in the chart value switch.certificateNamespaces, unless a RoleBinding allows it.`;
-  return [{ reason: 'SecretNeeded', message, verdict: 'Served' }];
+  return [{ reason: 'SecretNeeded', message, outcome: 'Served' }];
 }

@@ -1,7 +1,7 @@
 import type { AddressRequest, VirtualServiceResource } from '#api';
 import { objectKey } from '#base';
 import { compareByAge, type AddressRecords, type AddressRequestMatcher } from '#plan';
-import { findConnectedGroups } from './connected-groups.ts';
+import { findStrongComponents } from './connected-groups.ts';
 
 /**
  * Finds cycles of VirtualServices that wait for each other's addresses. Each keeps its address until it gets the new
@@ -9,15 +9,15 @@ import { findConnectedGroups } from './connected-groups.ts';
  * @param waiting the VirtualServices with their latest, not yet accepted specs
  * @returns each cycle with its newest member last. A cycle comes after the cycles that it waits for.
  */
-export function findCircles(
+export function findWaitCycles(
   waiting: readonly VirtualServiceResource[],
-  wishes: AddressRequestMatcher,
+  requestMatcher: AddressRequestMatcher,
 ): readonly (readonly VirtualServiceResource[])[] {
   const byKey = new Map(waiting.map((resource) => [objectKey(resource.metadata), resource]));
   const requests = new Map<string, AddressRequest>();
   const waitsFor = new Map<string, readonly string[]>();
   for (const [key, resource] of byKey) {
-    const missing = wishes
+    const missing = requestMatcher
       .listUnsatisfied(resource)
       .map((request) => [JSON.stringify(request), request] as const);
     for (const [text, request] of missing) requests.set(text, request);
@@ -28,24 +28,24 @@ export function findCircles(
   }
   // Thousands may request the same pool, so each request is a graph node between its requesters and the holders.
   const leaving = [...byKey].flatMap(([key, resource]) =>
-    wishes.listAbandoned(resource).map((address) => ({ key, address })),
+    requestMatcher.listAbandoned(resource).map((address) => ({ key, address })),
   );
   const byIp = Map.groupBy(leaving, ({ address }) => address.ip);
   for (const [text, request] of requests) {
     const candidates = request.kind === 'fixed' ? (byIp.get(request.ip) ?? []) : leaving;
-    const found = candidates.filter(({ address }) => wishes.canSatisfy(request, address));
+    const found = candidates.filter(({ address }) => requestMatcher.canSatisfy(request, address));
     waitsFor.set(
       text,
       found.map(({ key }) => key),
     );
   }
-  return findConnectedGroups(waitsFor)
+  return findStrongComponents(waitsFor)
     .map((group) => group.flatMap((key) => byKey.get(key) ?? []))
     .filter(({ length }) => length > 1)
     .map((members) => members.toSorted(compareByAge));
 }
 
-/** Returns the records as they would be if all members released their addresses at once. */
+/** Returns the address records as they would be if all members of a cycle released their addresses at once. */
 export function withoutMembers(
   records: AddressRecords,
   members: readonly VirtualServiceResource[],

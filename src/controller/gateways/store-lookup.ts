@@ -10,7 +10,7 @@ import {
 } from '#cluster';
 import { findTargetPort } from '../endpoints/join-slice-ports.ts';
 import { neededFamilies } from '../endpoints/virtual-service-needs.ts';
-import { rejectionOfAll } from '../status/rejection-of-all.ts';
+import { whyAllEndpointsRejected } from '../status/rejection-of-all.ts';
 import { poolOutline, sliceOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import {
   attachRoutes,
@@ -32,12 +32,13 @@ import {
   type ListenerRules,
   type ServedRoute,
 } from '#gateway';
-import type { GatewayWorld } from './backend-servers.ts';
+import type { GatewayLookup } from './backend-servers.ts';
 import { availableFamilies } from './gateway-addresses.ts';
 
 export { ingressIndexes } from '#gateway';
 
-export function gatewayWorld(kinds: TrackedKinds): GatewayWorld {
+/** Returns the view of the stores that the translation of a Gateway reads. */
+export function createGatewayLookup(kinds: TrackedKinds): GatewayLookup {
   const { servicePorts, referenceGrants, endpointSlices, realServers, virtualServices } = kinds;
   return {
     service: (namespace, name) => servicePorts.store.get(objectKey({ namespace, name })),
@@ -45,18 +46,18 @@ export function gatewayWorld(kinds: TrackedKinds): GatewayWorld {
       referenceGrants.isAbsent ? [] : referenceGrants.store.byIndex('namespace', namespace),
     tlsPoliciesOf: (service) =>
       kinds.backendTlsPolicies?.store.byIndex('namespace', parseObjectKey(service).namespace ?? '') ?? [],
-    // Terminating pods serve until they are gone, so their share is not rejected.
+    // Terminating pods count as ready, because they serve until they are gone. Their connections must not be refused.
     readyFamilies: (namespace, name, port) => {
       const key = objectKey({ namespace, name });
-      const ofService = servicePorts.store.get(key)?.ports ?? [];
+      const portsOfService = servicePorts.store.get(key)?.ports ?? [];
       const slices = endpointSlices.store.part(sliceOutline).byIndex('service', key);
       const ready = slices.filter(
-        (one) => one.isServing && findTargetPort(one, port, ofService) !== undefined,
+        (slice) => slice.isServing && findTargetPort(slice, port, portsOfService) !== undefined,
       );
       return new Set(ready.map(({ addressType }) => addressType).filter((type) => type !== 'FQDN'));
     },
     addressFamilies: (gateway) => availableFamilies(gateway, kinds),
-    rejectionOfAll: (key) => realServers.store.part(rejectionOfAll).get(key),
+    rejectionOfAll: (key) => realServers.store.part(whyAllEndpointsRejected).get(key),
     neededFamilies: (key) => virtualServices.store.part(neededFamilies).get(key),
   };
 }
@@ -81,7 +82,7 @@ export function routesBy(
 ): readonly ServedRoute[] {
   const values = [value, ...(index === 'gateway' ? listenerSetsBy(kinds, index, value).map(objectKey) : [])];
   const routes = routeKinds(kinds).flatMap((kind) =>
-    kind.isAbsent ? [] : values.flatMap((one): readonly ServedRoute[] => kind.store.byIndex(index, one)),
+    kind.isAbsent ? [] : values.flatMap((key): readonly ServedRoute[] => kind.store.byIndex(index, key)),
   );
   return [
     ...new Set(routes),
@@ -93,14 +94,14 @@ export function ingressRoutesOf(kinds: TrackedKinds, gateway: ObjectKey): readon
   const { ingressClasses, ingresses, gateways } = kinds;
   return listIngressRoutes(gateway, {
     gateway: (key) => gateways.store.part(gatewayOutline).get(key),
-    labelsOf: labelsIn(kinds),
+    labelsOf: namespaceLabelLookup(kinds),
     snatRemedyOf: (key) => snatRemedyOf(kinds, key),
     classes: [...(ingressClasses?.store.values() ?? [])],
     ingressesOf: (className) => ingresses?.store.part(ingressOutline).byIndex('class', className) ?? [],
   });
 }
 
-/** Returns undefined if the L7 switches see the clients of a Gateway. */
+/** Returns advice for the user if SNAT hides a Gateway's clients from the L7 switches, and otherwise undefined. */
 export function snatRemedyOf({ gateways, addressPools }: TrackedKinds, key: ObjectKey): string | undefined {
   const gateway = gateways.store.part(addressOutline).get(key);
   return (
@@ -109,6 +110,10 @@ export function snatRemedyOf({ gateways, addressPools }: TrackedKinds, key: Obje
   );
 }
 
+/**
+ * The part of a Gateway that Ingresses depend on. An outline is a part of an object; a reconcile that reads only the
+ * outline is not woken when the rest changes.
+ */
 export function addressOutline({ className, isDeleting, annotations, status }: GatewayRecord) {
   const addresses = status.addresses.map(({ value }) => value);
   return { className, isDeleting, annotations, addresses, status: { addresses: status.addresses } };
@@ -134,7 +139,10 @@ export function routeKinds({ tcpRoutes, udpRoutes, httpRoutes, grpcRoutes, tlsRo
   return [tcpRoutes, udpRoutes, httpRoutes, grpcRoutes, tlsRoutes];
 }
 
-/** Without L7 switches, the other kinds are watched only to report that in their statuses. Nothing waits for them. */
+/**
+ * Returns the route kinds that can be served. Without L7 switches, the L7 kinds are watched only to report that in
+ * their statuses, and nothing waits for their lists.
+ */
 function servedRouteKinds(kinds: TrackedKinds) {
   return kinds.switchServices === undefined ? [kinds.tcpRoutes, kinds.udpRoutes] : routeKinds(kinds);
 }
@@ -146,9 +154,9 @@ export function listenerRules({ switchServices }: TrackedKinds): ListenerRules {
 /** The listeners of a Gateway with their routes, before the quotas. */
 export function attachedListeners(gateway: GatewayRecord, kinds: TrackedKinds): readonly AttachedListener[] {
   const routes = routesBy(kinds, 'gateway', objectKey(gateway));
-  const whole = wholeGateway(gateway, kinds);
+  const whole = gatewayWithListenerSets(gateway, kinds);
   const listeners = validateListeners(whole, listenerRules(kinds));
-  return attachRoutes(whole, routes, { listeners, labelsOf: labelsIn(kinds) });
+  return attachRoutes(whole, routes, { listeners, labelsOf: namespaceLabelLookup(kinds) });
 }
 
 export function listenerSetsBy(
@@ -160,8 +168,12 @@ export function listenerSetsBy(
 }
 
 /** Adds the listeners of its ListenerSets to a Gateway of the store. */
-export function wholeGateway(gateway: GatewayRecord, kinds: TrackedKinds): GatewayRecord {
-  return withListenerSets(gateway, listenerSetsBy(kinds, 'gateway', objectKey(gateway)), labelsIn(kinds));
+export function gatewayWithListenerSets(gateway: GatewayRecord, kinds: TrackedKinds): GatewayRecord {
+  return withListenerSets(
+    gateway,
+    listenerSetsBy(kinds, 'gateway', objectKey(gateway)),
+    namespaceLabelLookup(kinds),
+  );
 }
 
 /** Returns the outline of the Gateway that a route names, also by way of a ListenerSet. */
@@ -175,19 +187,22 @@ export function gatewayOfParent(parent: ParentRef, kinds: TrackedKinds): Gateway
   return gateway && refersTo(parent, gateway) ? gateway : undefined;
 }
 
-/** Whether a BackendTLSPolicy applies behind this parent. A connection that is passed through has the client's TLS. */
+/**
+ * Whether a BackendTLSPolicy can apply to a route under this parent. It cannot with TLS passthrough, where the backend
+ * gets the client's own TLS.
+ */
 export function mayEncryptBackends(route: ServedRoute, parent: ParentRef, kinds: TrackedKinds): boolean {
   if (route.kind !== 'TLSRoute') return 'rules' in route;
   const gateway = gatewayOfParent(parent, kinds);
   if (gateway === undefined) return false;
-  const listeners = validateListeners(wholeGateway(gateway, kinds), listenerRules(kinds));
-  const attachment = attach(route, parent, gateway, { listeners, labelsOf: labelsIn(kinds) });
+  const listeners = validateListeners(gatewayWithListenerSets(gateway, kinds), listenerRules(kinds));
+  const attachment = attach(route, parent, gateway, { listeners, labelsOf: namespaceLabelLookup(kinds) });
   return (
     attachment.kind === 'attached' && attachment.listeners.some(({ listener }) => terminatesTls(listener))
   );
 }
 
-export function labelsIn({ namespaces }: TrackedKinds) {
+export function namespaceLabelLookup({ namespaces }: TrackedKinds) {
   return (namespace: string) => namespaces.store.get(namespace)?.labels;
 }
 
@@ -195,14 +210,14 @@ export function labelsIn({ namespaces }: TrackedKinds) {
 export function areListed(kinds: TrackedKinds): boolean {
   const { gatewayClasses, gateways, referenceGrants, switchServices, certificateReports } = kinds;
   const { backendTlsPolicies, routeDefinitions } = kinds;
-  const ofSwitches = [switchServices, certificateReports, backendTlsPolicies, routeDefinitions];
+  const switchKinds = [switchServices, certificateReports, backendTlsPolicies, routeDefinitions];
   const all = [
     gatewayClasses,
     gateways,
     kinds.listenerSets,
     referenceGrants,
     ...servedRouteKinds(kinds),
-    ...ofSwitches,
+    ...switchKinds,
   ];
   return all.every((kind) => kind?.isListed !== false);
 }

@@ -2,7 +2,7 @@ import type { Problem } from '#base';
 import { needsSwitch, type ValidatedListener } from '#gateway';
 
 /** What a cluster must have for a valid listener to serve clients. */
-export interface ClusterParts {
+export interface ListenerPrerequisites {
   /** The kinds that the API server does not have. */
   readonly missingKinds: readonly string[];
   /** Whether the Gateway's L7 switches are known to have no ready pod. */
@@ -15,18 +15,18 @@ export interface ClusterParts {
 const standardSince: Readonly<Record<string, string>> = { TCPRoute: '1.6', UDPRoute: '1.6', TLSRoute: '1.5' };
 
 /** Returns what to install or enable for a listener that is valid and still cannot serve. */
-export function obstacleOf(
+export function findMissingPrerequisite(
   { listener, supportedKinds }: ValidatedListener,
-  { missingKinds, areSwitchesDown }: ClusterParts,
+  { missingKinds, areSwitchesDown }: ListenerPrerequisites,
 ): Problem | undefined {
   const [first] = supportedKinds;
   if (first !== undefined && supportedKinds.every(({ kind }) => missingKinds.includes(kind))) {
     const since = standardSince[first.kind];
-    const what =
+    const requirement =
       since === undefined
         ? 'its CRD from the Gateway API'
         : `the Gateway API ${since} or later, or the experimental channel of an earlier release`;
-    return { reason: 'Invalid', message: `The cluster has no kind ${first.kind}. Install ${what}.` };
+    return { reason: 'Invalid', message: `The cluster has no kind ${first.kind}. Install ${requirement}.` };
   }
   if (!needsSwitch(listener) || !areSwitchesDown) return undefined;
   const message =

@@ -1,15 +1,15 @@
 import { matchesLabels, virtualServiceKeyOf, type LabelSelector, type RealServerResource } from '#api';
 import { objectKey } from '#base';
 import type { PodRecord } from '#cluster';
-import { anyPodOf, selectorPivots, type EndpointStores } from '../stores/indexes.ts';
-import type { EndpointWorld } from './resolve-endpoints.ts';
+import { anyPodOf, selectorIndexKeys, type EndpointStores } from '../stores/indexes.ts';
+import type { EndpointLookup } from './resolve-endpoints.ts';
 
-/** Reads the stores for one RealServer. */
-export function worldOf(
+/** Returns the view of the stores in which the endpoints of one RealServer are looked up. */
+export function createEndpointLookup(
   realServer: RealServerResource,
   stores: EndpointStores,
-  { policy, grant }: Pick<EndpointWorld, 'policy' | 'grant'>,
-): EndpointWorld {
+  { policy, grant }: Pick<EndpointLookup, 'policy' | 'grant'>,
+): EndpointLookup {
   return {
     virtualService: stores.virtualServices.get(virtualServiceKeyOf(realServer) ?? ''),
     podsSelectedBy: (inNamespace, selector) => findPods(stores.pods, inNamespace, selector),
@@ -35,9 +35,11 @@ function findPods(
   namespace: string,
   selector: LabelSelector,
 ): readonly PodRecord[] {
-  return selectorPivots(namespace, selector)
-    .flatMap((pivot) =>
-      pivot === anyPodOf(namespace) ? pods.byIndex('namespace', namespace) : pods.byIndex('label', pivot),
+  return selectorIndexKeys(namespace, selector)
+    .flatMap((indexKey) =>
+      indexKey === anyPodOf(namespace)
+        ? pods.byIndex('namespace', namespace)
+        : pods.byIndex('label', indexKey),
     )
     .filter(({ labels }) => matchesLabels(selector, labels));
 }
