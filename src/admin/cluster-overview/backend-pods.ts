@@ -6,7 +6,9 @@ import type { RouteRecord } from './records.ts';
 import { gapsOf, type Watches } from './watches.ts';
 
 export interface BackendPods {
+  /** Returns the route with the pods of each of its backends. */
   readonly addTo: (route: RouteOverview) => RouteOverview;
+  /** What could not be read, for example because the user lacks a permission. */
   readonly gaps: readonly Gap[];
 }
 
@@ -16,12 +18,12 @@ export async function readBackendPods(
   routes: readonly RouteRecord[],
 ): Promise<BackendPods> {
   const namespaces = new Set(
-    routes.flatMap(({ services }) => [...services.values()].map((one) => one.namespace)),
+    routes.flatMap(({ services }) => [...services.values()].map((service) => service.namespace)),
   );
   const listings = await Promise.all(
     [...namespaces].map((namespace) => watches.read(endpointSliceType, parseEndpointSlice, { namespace })),
   );
-  const known = new Set(listings.filter(({ isKnown }) => isKnown).map(({ namespace }) => namespace));
+  const readNamespaces = new Set(listings.filter(({ isKnown }) => isKnown).map(({ namespace }) => namespace));
   const slices = Map.groupBy(
     listings.flatMap(({ items }) => items),
     ({ namespace, serviceName }) => objectKey({ namespace, name: serviceName ?? '' }),
@@ -30,7 +32,7 @@ export async function readBackendPods(
   const addTo = (route: RouteOverview): RouteOverview => {
     const backendDetails = route.backends.map((name): BackendOverview => {
       const service = records.get(formatObjectRef(route.object))?.services.get(name);
-      if (service === undefined || !known.has(service.namespace)) return { name };
+      if (service === undefined || !readNamespaces.has(service.namespace)) return { name };
       return { name, pods: podsOf(slices.get(objectKey(service)) ?? []) };
     });
     return { ...route, backendDetails };
@@ -48,8 +50,8 @@ function podsOf(slices: readonly EndpointSliceRecord[]): readonly BackendPod[] {
     }
   return [...pods]
     .toSorted(
-      ([a, one], [b, other]) =>
-        Number(one.state === 'Ready') - Number(other.state === 'Ready') || compareText(a, b),
+      ([a, podA], [b, podB]) =>
+        Number(podA.state === 'Ready') - Number(podB.state === 'Ready') || compareText(a, b),
     )
     .map(([, pod]) => pod);
 }

@@ -11,45 +11,61 @@ import {
 import { describeCluster } from './describe-cluster.ts';
 import { GatewayDetails } from './gateway-details.ts';
 import { LiveFigures, type LiveFiguresOptions } from './live-figures.ts';
-import { discoverKinds, isForbidden, readCluster, type ControllerPlace } from './read-cluster.ts';
+import { discoverKinds, isForbidden, readCluster, type ControllerLocation } from './read-cluster.ts';
 import { readVirtualService } from './records.ts';
 import { errorOf, gapsOf, Watches } from './watches.ts';
-import { doubtLeases, findControllerNamespace } from './controller-namespace.ts';
+import { gapsOfUnverifiedLeases, findControllerNamespace } from './controller-namespace.ts';
 
-export interface ClusterSourceOptions extends Omit<LiveFiguresOptions, 'intervalMs'>, ControllerPlace {
+export interface ClusterSourceOptions extends Omit<LiveFiguresOptions, 'intervalMs'>, ControllerLocation {
   /** The name of the kubeconfig's context. */
   readonly context: string | undefined;
-  /** Shown to a user who may not read all namespaces. If undefined, that is an error. */
+  /**
+   * The namespace that is shown to a user who may not read all namespaces. If it is undefined, that lack of rights is
+   * an error.
+   */
   readonly fallbackNamespace: string | undefined;
 }
 
-/** Nothing is sent before the first reading. The watches then stay open until `close`, which closes the connection too. */
+/**
+ * Opens a cluster as a source of overviews. No request is sent before the first read. The watches then stay open until
+ * `close`, which closes the connection too.
+ */
 export function openClusterSource(options: ClusterSourceOptions): OverviewSource {
   const { connection, context, fallbackNamespace } = options;
   const watches = new Watches(connection);
   const closed = new AbortController();
   let kinds: Awaited<ReturnType<typeof discoverKinds>> | undefined;
-  let installedIn: ReturnType<typeof findControllerNamespace> | undefined;
+  let namespaceLookup: ReturnType<typeof findControllerNamespace> | undefined;
 
-  function openLive(pace: Partial<LiveFiguresOptions>, signal: AbortSignal) {
-    const figures = new LiveFigures({ ...options, ...pace }, watches, signal);
-    const details = new GatewayDetails({ ...options, ...pace }, watches, signal);
+  /** Creates the readers of live figures, which ask the directors and the L7 switches through exec. */
+  function openLiveReaders(timing: Partial<LiveFiguresOptions>, signal: AbortSignal) {
+    const figures = new LiveFigures({ ...options, ...timing }, watches, signal);
+    const details = new GatewayDetails({ ...options, ...timing }, watches, signal);
     return { figures, details, close: () => Promise.all([figures.close(), details.close()]) };
   }
 
-  async function read(asked: OverviewQuery, live: ReturnType<typeof openLive>): Promise<Overview> {
+  async function read(
+    requestedQuery: OverviewQuery,
+    live: ReturnType<typeof openLiveReaders>,
+  ): Promise<Overview> {
     kinds ??= await discoverKinds(connection, context === undefined ? 'this cluster' : `context ${context}`);
-    const all = await watches.read(virtualServiceType, readVirtualService, { namespace: asked.namespace });
-    const isNarrowed = isForbidden(all) && asked.namespace === undefined && fallbackNamespace !== undefined;
-    const query = isNarrowed ? { ...asked, namespace: fallbackNamespace } : asked;
-    const installed =
+    const virtualServiceListing = await watches.read(virtualServiceType, readVirtualService, {
+      namespace: requestedQuery.namespace,
+    });
+    const isNarrowed =
+      isForbidden(virtualServiceListing) &&
+      requestedQuery.namespace === undefined &&
+      fallbackNamespace !== undefined;
+    const query = isNarrowed ? { ...requestedQuery, namespace: fallbackNamespace } : requestedQuery;
+    const installation =
       options.controllerNamespace === undefined
-        ? await (installedIn ??= findControllerNamespace(connection.client))
+        ? await (namespaceLookup ??= findControllerNamespace(connection.client))
         : undefined;
-    const controllerNamespace = options.controllerNamespace ?? installed?.namespace;
+    const controllerNamespace = options.controllerNamespace ?? installation?.namespace;
     const objects = await readCluster(watches, query, { ...options, ...kinds, controllerNamespace });
     const { virtualServices, services } = objects;
-    // Services have conditions of ours, so the right to list them is enough for a first look.
+    // The controller writes its conditions into Services too. So a user who may list Services, but not VirtualServices,
+    // still gets an overview.
     if (!virtualServices.isKnown && !(isForbidden(virtualServices) && services.isKnown))
       throw errorOf(virtualServices);
     const overview = describeCluster(objects, query, {
@@ -57,26 +73,26 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
       nowMs: connection.serverClock.wallMs(),
     });
     const gaps = [
-      ...(isNarrowed ? gapsOf(all, 'other namespaces') : []),
+      ...(isNarrowed ? gapsOf(virtualServiceListing, 'other namespaces') : []),
       ...overview.gaps,
-      ...(installed?.isForbidden === true ? doubtLeases(objects.leases.items) : []),
+      ...(installation?.isForbidden === true ? gapsOfUnverifiedLeases(objects.leases.items) : []),
     ];
     const detailed = await live.details.addTo(
       await live.figures.addTo({ ...overview, gaps }, query),
       objects,
       query,
     );
-    // One missing permission may hide several things.
-    const distinct = new Map(detailed.gaps.toReversed().map((gap) => [gap.message, gap]));
+    // One missing permission can cause several gaps with the same message. Only the first is kept.
+    const firstGapByMessage = new Map(detailed.gaps.toReversed().map((gap) => [gap.message, gap]));
     return finishOverview({
       ...detailed,
-      gaps: detailed.gaps.filter((gap) => distinct.get(gap.message) === gap),
+      gaps: detailed.gaps.filter((gap) => firstGapByMessage.get(gap.message) === gap),
     });
   }
 
   return {
     async read(query) {
-      const live = openLive({}, closed.signal);
+      const live = openLiveReaders({}, closed.signal);
       try {
         return await read(query, live);
       } finally {
@@ -85,7 +101,7 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
     },
     async *follow(query, { intervalMs, signal }) {
       const ended = AbortSignal.any([signal, closed.signal]);
-      const live = openLive({ intervalMs }, ended);
+      const live = openLiveReaders({ intervalMs }, ended);
       try {
         yield* pollOverview(() => read(query, live), connection.timers, { intervalMs, signal: ended });
       } finally {
@@ -93,10 +109,11 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
       }
     },
     async findConnections(filter) {
-      // The statuses have the names of services and pods.
+      // The overview supplies the names of services and pods. Those come from the statuses, so live figures are
+      // skipped.
       const overview = await read(
         { namespace: filter.namespace, detail: 'RealServers' },
-        openLive({ liveTimeoutMs: 0 }, closed.signal),
+        openLiveReaders({ liveTimeoutMs: 0 }, closed.signal),
       );
       const directors = new LiveFigures(options, watches, closed.signal);
       return joinConnections(await directors.search(overview, resolveFilter(filter, overview)), overview);

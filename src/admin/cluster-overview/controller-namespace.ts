@@ -13,8 +13,9 @@ const bindingType: ResourceType = {
 };
 
 /**
- * Reads the controller's namespace from the binding of its role. Any tenant can create a Lease, but not that.
- * There is no namespace if the binding is missing or cannot be read.
+ * Reads the controller's namespace from its ClusterRoleBinding. The Lease is no proof, because any tenant can create a
+ * Lease of the same name, but not a ClusterRoleBinding. The namespace is undefined if the binding is missing or cannot
+ * be read.
  */
 export async function findControllerNamespace(
   client: KubeClient,
@@ -28,8 +29,11 @@ export async function findControllerNamespace(
   }
 }
 
-/** For a user who may not read the binding. If the controller has no Lease, those that a search finds are tenants'. */
-export function doubtLeases(leases: readonly LeaseRecord[]): readonly Gap[] {
+/**
+ * Returns a gap if no Lease is in the controller's usual namespace, for a user who may not read the ClusterRoleBinding.
+ * If the controller has no Lease, a search of all namespaces finds only Leases that tenants have created.
+ */
+export function gapsOfUnverifiedLeases(leases: readonly LeaseRecord[]): readonly Gap[] {
   const [lease] = leases;
   if (lease === undefined || leases.some(({ namespace }) => namespace === usualNamespace)) return [];
   return [

@@ -14,14 +14,14 @@ import {
 } from '#overview';
 import { isGenerated } from '#plan';
 import { describeDirector, isRetired, problemsOfDirector } from './describe-directors.ts';
-import { describeListenerSet, describeListenerSetAlone } from './describe-listener-sets.ts';
+import { describeListenerSet, describeListenerSetWithRoutes } from './describe-listener-sets.ts';
 import { describeGateway, describeService } from './describe-owners.ts';
 import { describeRoute, parentRefTo } from './describe-routes.ts';
 import { collectFailedChecks, describeEndpoints } from './describe-servers.ts';
 import {
   describeVirtualService,
   type DescribedService,
-  type ServiceSurroundings,
+  type ServiceContext,
 } from './describe-virtual-service.ts';
 import { conditionOf, stateOf, notReconciled, problemOf } from './findings.ts';
 import { listRoutes } from './list-routes.ts';
@@ -29,7 +29,10 @@ import type { ClusterObjects } from './read-cluster.ts';
 import type { PoolRecord, RealServerRecord, RouteRecord, VirtualServiceRecord } from './records.ts';
 import { gapsOf, withNamespaceHint, type Listing } from './watches.ts';
 
-/** A new leader needs a moment after the Lease has expired, and the times are whole seconds. */
+/**
+ * The time past a Lease's expiry before the controller counts as down. A new leader needs a moment to take over, and
+ * the times are whole seconds.
+ */
 const takeoverMs = 5000;
 
 /** Describes a cluster by the statuses and events of its objects. Problems are ordered from causes to effects. */
@@ -39,7 +42,7 @@ export function describeCluster(
   { name, nowMs }: { readonly name: string; readonly nowMs: number },
 ): Overview {
   const directors = objects.directors.items
-    .filter((one) => !isRetired(one))
+    .filter((director) => !isRetired(director))
     .toSorted((a, b) => compareText(a.name, b.name));
   const pools = objects.pools.items.toSorted((a, b) => compareText(a.metadata.name, b.metadata.name));
   const realServers = Map.groupBy(objects.realServers.items, ({ metadata: { namespace }, spec }) =>
@@ -54,46 +57,58 @@ export function describeCluster(
     directors,
     checks,
   }));
-  const all = described.map(({ service }) => service);
-  const focus = query.focus && findService({ services: all }, query.focus);
-  const owners = new Map<string, ObjectRef>();
-  const truncated: RealServerRecord[] = [];
-  const services = all.map((service) => {
+  const allServices = described.map(({ service }) => service);
+  const focus = query.focus && findService({ services: allServices }, query.focus);
+  // Maps each object to the service (Service, Gateway or VirtualService) under which it is shown.
+  const serviceByObject = new Map<string, ObjectRef>();
+  const truncatedServers: RealServerRecord[] = [];
+  const services = allServices.map((service) => {
     const { object, virtualServices } = service;
-    const servers = virtualServices.flatMap((one) => serversOf(object, one));
-    const parts = virtualServices.map((one) => ({ ...object, kind: 'VirtualService', name: one }));
+    const servers = virtualServices.flatMap((virtualService) => serversOf(object, virtualService));
+    const parts = virtualServices.map((virtualService) => ({
+      ...object,
+      kind: 'VirtualService',
+      name: virtualService,
+    }));
     for (const part of [
       object,
       ...parts,
       ...servers.map(objectRefOf),
       ...(service.routes ?? []).map((route) => route.object),
     ])
-      owners.set(formatObjectRef(part), object);
+      serviceByObject.set(formatObjectRef(part), object);
     if (query.detail !== 'RealServers' && service !== focus) return service;
-    truncated.push(
+    truncatedServers.push(
       ...servers.filter(({ status }) => (status.counts?.endpoints ?? 0) > status.endpoints.length),
     );
-    return { ...service, realServers: servers.flatMap((one) => describeEndpoints(one, checks, directors)) };
+    return {
+      ...service,
+      realServers: servers.flatMap((server) => describeEndpoints(server, checks, directors)),
+    };
   });
   for (const { service, problems } of described)
     for (const { object } of problems)
-      if (object?.kind === 'ListenerSet') owners.set(formatObjectRef(object), service.object);
-  const controller = problemsOfController(objects, nowMs);
-  const isCutOff = objects.virtualServices.failure?.kind === 'Unreadable';
-  const doubt = <Item extends ExplainedState>(item: Item): Item =>
-    (isCutOff || controller.length > 0) && item.state !== 'NotReady' && item.state !== 'Unknown'
-      ? { ...item, ...(isCutOff ? cutOff : stale) }
+      if (object?.kind === 'ListenerSet') serviceByObject.set(formatObjectRef(object), service.object);
+  const controllerProblems = problemsOfController(objects, nowMs);
+  const isApiUnreadable = objects.virtualServices.failure?.kind === 'Unreadable';
+  // Without a working controller or API server, a status may be out of date, so a Ready or Degraded state becomes
+  // Unknown.
+  const markIfStale = <Item extends ExplainedState>(item: Item): Item =>
+    (isApiUnreadable || controllerProblems.length > 0) &&
+    item.state !== 'NotReady' &&
+    item.state !== 'Unknown'
+      ? { ...item, ...(isApiUnreadable ? apiServerSilentState : controllerSilentState) }
       : item;
   const isOwnerless = ({ object }: ReportedProblem): boolean =>
     object !== undefined &&
-    !owners.has(formatObjectRef(object)) &&
+    !serviceByObject.has(formatObjectRef(object)) &&
     (query.namespace ?? object.namespace) === object.namespace;
   return {
     schemaVersion: 1,
     source: { kind: 'Cluster', name, namespace: query.namespace },
     readAt: formatTime(nowMs),
     problems: [
-      ...controller,
+      ...controllerProblems,
       ...(isEmpty(objects.directors, directors) ? [noDirectors] : directors.flatMap(problemsOfDirector)),
       ...(isEmpty(objects.pools, pools) ? [noPools] : pools.flatMap(problemsOfPool)),
       ...[objects.pools, objects.directors, objects.virtualServices, objects.realServers].flatMap(
@@ -102,21 +117,25 @@ export function describeCluster(
       ...described.flatMap(({ service, problems }) =>
         problems.map((problem) => ({ ...problem, service: service.object })),
       ),
-      ...problemsOfStrays(objects, routes).filter(isOwnerless),
+      ...problemsOfAttachments(objects, routes).filter(isOwnerless),
       ...problemsOfMissingGateways(objects.gatewayApi, query),
     ],
-    gaps: [...gapsOfCluster(objects, query), ...truncated.map(truncatedGap)],
-    directors: directors.map(describeDirector).map(doubt),
-    pools: pools.map(describePool).map(doubt),
-    services: services.map((service) => doubt({ ...service, directors: service.directors.map(doubt) })),
-    ...(query.focus?.kind === 'ListenerSet' && { listenerSets: describeListenerSets(objects).map(doubt) }),
-    events: describeEvents(objects.events.items, owners),
+    gaps: [...gapsOfCluster(objects, query), ...truncatedServers.map(truncatedGap)],
+    directors: directors.map(describeDirector).map(markIfStale),
+    pools: pools.map(describePool).map(markIfStale),
+    services: services.map((service) =>
+      markIfStale({ ...service, directors: service.directors.map(markIfStale) }),
+    ),
+    ...(query.focus?.kind === 'ListenerSet' && {
+      listenerSets: describeListenerSets(objects).map(markIfStale),
+    }),
+    events: describeEvents(objects.events.items, serviceByObject),
   };
 }
 
 function describeListenerSets({ gatewayApi }: ClusterObjects): NonNullable<Overview['listenerSets']> {
   const routes = gatewayApi?.routes.flatMap(({ items }) => items) ?? [];
-  return gatewayApi?.listenerSets.items.map((set) => describeListenerSetAlone(set, routes)) ?? [];
+  return gatewayApi?.listenerSets.items.map((set) => describeListenerSetWithRoutes(set, routes)) ?? [];
 }
 
 /** A Service or Gateway repeats events of its generated objects. Only its own copy is kept. */
@@ -139,36 +158,42 @@ function describeEvents(
 function describeServices(
   { virtualServices, services, gatewayApi }: ClusterObjects,
   routes: readonly RouteRecord[],
-  around: (virtualService: VirtualServiceRecord) => ServiceSurroundings,
+  contextOf: (virtualService: VirtualServiceRecord) => ServiceContext,
 ): readonly DescribedService[] {
   const byOwner = new Map(
-    virtualServices.items.map((one) => [
-      formatObjectRef(ownerOf(one)),
-      describeVirtualService(one, around(one)),
+    virtualServices.items.map((virtualService) => [
+      formatObjectRef(ownerOf(virtualService)),
+      describeVirtualService(virtualService, contextOf(virtualService)),
     ]),
   );
-  const take = (kind: string, { namespace, name }: { readonly namespace: string; readonly name: string }) => {
+  const takeGenerated = (
+    kind: string,
+    { namespace, name }: { readonly namespace: string; readonly name: string },
+  ) => {
     const key = formatObjectRef({ kind, namespace, name });
     const generated = byOwner.get(key);
     byOwner.delete(key);
     return generated;
   };
-  const surroundings = {
+  const gatewayContext = {
     classes: gatewayApi?.classes.isKnown === true ? gatewayApi.classes.items : undefined,
     routes,
     listenerSets: gatewayApi?.listenerSets.items ?? [],
   };
-  const owned = [
-    ...services.items.map((one) => describeService(one, take('Service', one))),
-    ...(gatewayApi?.gateways.items ?? []).map((one) =>
-      describeGateway(one, take('Gateway', one), surroundings),
+  const servicesAndGateways = [
+    ...services.items.map((service) => describeService(service, takeGenerated('Service', service))),
+    ...(gatewayApi?.gateways.items ?? []).map((gateway) =>
+      describeGateway(gateway, takeGenerated('Gateway', gateway), gatewayContext),
     ),
   ];
   const orderOf = ({ service: { object } }: DescribedService): string =>
     `${object.namespace} ${object.name} ${object.kind}`;
-  return [...owned, ...byOwner.values()].toSorted((a, b) => compareText(orderOf(a), orderOf(b)));
+  return [...servicesAndGateways, ...byOwner.values()].toSorted((a, b) =>
+    compareText(orderOf(a), orderOf(b)),
+  );
 }
 
+/** Returns the Service or Gateway from which a VirtualService is generated, or else the VirtualService itself. */
 export function ownerOf(virtualService: VirtualServiceRecord): ObjectRef {
   const { namespace, controller } = virtualService.metadata;
   const isGenerated =
@@ -178,13 +203,13 @@ export function ownerOf(virtualService: VirtualServiceRecord): ObjectRef {
     : objectRefOf(virtualService);
 }
 
-const stale: ExplainedState = {
+const controllerSilentState: ExplainedState = {
   state: 'Unknown',
   reason: 'ControllerSilent',
   message: 'No controller works, so its last status may be out of date.',
 };
 
-const cutOff: ExplainedState = {
+const apiServerSilentState: ExplainedState = {
   state: 'Unknown',
   reason: 'ApiServerSilent',
   message: 'The API server cannot be read, so its last status may be out of date.',
@@ -195,7 +220,7 @@ function problemsOfController({ leases }: ClusterObjects, nowMs: number): readon
   if (!leases.isKnown || leases.failure !== undefined) return [];
   const effect =
     'Directors keep serving, but changes of pods and objects are not applied, and statuses are stale.';
-  const { reason } = stale;
+  const { reason } = controllerSilentState;
   if (leases.items.length === 0) {
     const where =
       leases.namespace === undefined ? '' : ` in namespace ${leases.namespace} (see --controller-namespace)`;
@@ -207,18 +232,19 @@ function problemsOfController({ leases }: ClusterObjects, nowMs: number): readon
       },
     ];
   }
-  // Any tenant can create a Lease of this name, so a fresh one excuses no other.
+  // Any tenant can create a Lease of this name, so an expired Lease is reported even if another namespace has a fresh
+  // one.
   const lease = leases.items.find(
-    (one) => !one.isHeld || nowMs - one.renewedMs > one.durationMs + takeoverMs,
+    (candidate) => !candidate.isHeld || nowMs - candidate.renewedMs > candidate.durationMs + takeoverMs,
   );
   if (lease === undefined) return [];
   const { namespace, name } = lease;
   const since = formatTime(lease.renewedMs);
-  const doubt =
+  const ambiguityHint =
     leases.items.length > 1
       ? ' Several namespaces have such a Lease. If this is not that of the controller, delete it or pass --controller-namespace.'
       : '';
-  const message = `No controller in namespace ${namespace} has held the Lease since ${since}. ${effect}${doubt}`;
+  const message = `No controller in namespace ${namespace} has held the Lease since ${since}. ${effect}${ambiguityHint}`;
   return [{ severity: 'error', object: { kind: 'Lease', namespace, name }, reason, message, since }];
 }
 
@@ -256,10 +282,14 @@ function problemsOfPool(pool: PoolRecord): readonly ReportedProblem[] {
   const isOutdated = (ready?.observedGeneration ?? Infinity) < (pool.metadata.generation ?? 0);
   if (ready === undefined || ready.status === 'Unknown' || isOutdated) return [notReconciled(object)];
   if (ready.status !== 'True') return [problemOf('error', object, ready)];
-  const outside = conditionOf(pool.status.conditions, 'OutsidePool', 'True');
-  const empty = warnOfEmptySelector(pool.spec);
-  const stated = readWarnings(pool.status.conditions).filter(({ reason }) => reason !== empty?.reason);
-  return [outside, empty, ...stated].flatMap((one) => (one ? problemOf('warning', object, one) : []));
+  const outsidePool = conditionOf(pool.status.conditions, 'OutsidePool', 'True');
+  const emptySelector = warnOfEmptySelector(pool.spec);
+  const statusWarnings = readWarnings(pool.status.conditions).filter(
+    ({ reason }) => reason !== emptySelector?.reason,
+  );
+  return [outsidePool, emptySelector, ...statusWarnings].flatMap((warning) =>
+    warning ? problemOf('warning', object, warning) : [],
+  );
 }
 
 function problemsOfMalformed({ type: { kind }, malformed }: Listing<unknown>): readonly ReportedProblem[] {
@@ -270,22 +300,25 @@ function problemsOfMalformed({ type: { kind }, malformed }: Listing<unknown>): r
   });
 }
 
-/** Returns the problems of RealServers, routes and ListenerSets, for those that belong to no service of the overview. */
-function problemsOfStrays(
+/**
+ * Returns the problems of all RealServers, routes and ListenerSets. The caller keeps those of objects that belong to no
+ * service of the overview.
+ */
+function problemsOfAttachments(
   { realServers, gatewayApi }: ClusterObjects,
   routes: readonly RouteRecord[],
 ): readonly ReportedProblem[] {
   return [
-    ...realServers.items.flatMap((one) => {
-      const rejection = conditionOf(one.status.conditions, 'Accepted', 'False');
-      return rejection === undefined || isGenerated(one)
+    ...realServers.items.flatMap((realServer) => {
+      const rejection = conditionOf(realServer.status.conditions, 'Accepted', 'False');
+      return rejection === undefined || isGenerated(realServer)
         ? []
-        : [problemOf('warning', objectRefOf(one), rejection)];
+        : [problemOf('warning', objectRefOf(realServer), rejection)];
     }),
-    ...routes.flatMap((one) => describeRoute(one).problems),
+    ...routes.flatMap((route) => describeRoute(route).problems),
     ...(gatewayApi?.listenerSets.items ?? [])
       .filter(isOurListenerSet)
-      .flatMap((one) => describeListenerSet(one).problems),
+      .flatMap((listenerSet) => describeListenerSet(listenerSet).problems),
   ];
 }
 
@@ -320,11 +353,11 @@ function problemsOfMissingGateways(
 }
 
 function gapsOfCluster(
-  { leases, gatewayApi, ...own }: ClusterObjects,
+  { leases, gatewayApi, ...coreListings }: ClusterObjects,
   { focus }: OverviewQuery,
 ): readonly Gap[] {
   const gaps = [
-    ...Object.values(own).flatMap((listing) => gapsOf(listing)),
+    ...Object.values(coreListings).flatMap((listing) => gapsOf(listing)),
     ...gapsOf(leases, 'whether the controller works').map((gap) => withNamespaceHint(gap, 'controller')),
   ];
   if (gatewayApi === undefined) {
@@ -334,13 +367,15 @@ function gapsOfCluster(
       : gaps;
   }
   const { gateways, classes, routes, listenerSets, ingressClasses, ingresses } = gatewayApi;
-  // Most clusters use neither kind, and their users need no right to read them.
+  // Most clusters use neither ListenerSets nor Ingresses, so a missing right to read them is a gap only if there is a
+  // sign of their use.
   const hasSets =
     focus?.kind === 'ListenerSet' ||
     gateways.items.some(({ allowedListeners }) => allowedListeners.from !== 'None');
   const hasIngresses =
-    [focus, ...own.events.items.map(({ object }) => object)].some((one) => one?.kind === 'Ingress') ||
-    gateways.items.some(({ listeners }) => listeners.some(({ tls }) => tls?.isForIngresses));
+    [focus, ...coreListings.events.items.map(({ object }) => object)].some(
+      (ref) => ref?.kind === 'Ingress',
+    ) || gateways.items.some(({ listeners }) => listeners.some(({ tls }) => tls?.isForIngresses));
   const listings: readonly Listing<unknown>[] = [
     gateways,
     ...routes,

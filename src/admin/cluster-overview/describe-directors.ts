@@ -11,7 +11,9 @@ import type { DirectorOverview, ExplainedState, ReportedProblem, ServiceOnDirect
 import { conditionOf, stateOf, problemOf, warningsOf } from './findings.ts';
 import type { DirectorRecord, VirtualServiceRecord } from './records.ts';
 
-/** Whether its node is no longer a director. The object stays for a while. */
+/**
+ * Whether the director's node is no longer selected as a director. Its Director object stays for a while after that.
+ */
 export function isRetired({ status }: DirectorRecord): boolean {
   return conditionOf(status.conditions, 'Ready')?.reason === 'Retired';
 }
@@ -21,6 +23,7 @@ export function describeDirector(director: DirectorRecord): DirectorOverview {
   const { conditions, counts } = status;
   const ready = conditionOf(conditions, 'Ready');
   const owner = conditionOf(conditions, 'Owner');
+  // Why VRRP has lowered the director's priority, if it has.
   const rankReason = isAbsent ? undefined : readRankReason(owner);
   return {
     name,
@@ -54,17 +57,20 @@ export function problemsOfDirector({
   status: { conditions },
 }: DirectorRecord): readonly ReportedProblem[] {
   const ready = conditionOf(conditions, 'Ready');
-  const troubles = isAbsent
+  const faults = isAbsent
     ? []
-    : conditions.filter((one) => one !== ready && isFaultCondition(one) && one.reason !== clientsFailing);
-  // Incomplete only refers to the other conditions.
-  const isReported = ready?.reason === 'Incomplete' && troubles.length > 0;
-  const own = ready === undefined || ready.status === 'True' || isReported ? [] : [ready];
-  const warnings = warningsOf({ kind: 'Director', name }, conditions).map((one) => ({
-    ...one,
+    : conditions.filter(
+        (condition) =>
+          condition !== ready && isFaultCondition(condition) && condition.reason !== clientsFailing,
+      );
+  // The reason Incomplete only points to the other conditions, so it is left out if one of them is reported.
+  const isReported = ready?.reason === 'Incomplete' && faults.length > 0;
+  const notReady = ready === undefined || ready.status === 'True' || isReported ? [] : [ready];
+  const warnings = warningsOf({ kind: 'Director', name }, conditions).map((warning) => ({
+    ...warning,
     directors: [name],
   }));
-  const found = [...own, ...troubles].map((condition) => {
+  const problems = [...notReady, ...faults].map((condition) => {
     const isError =
       (ready?.status !== 'True' && condition.reason !== 'Maintenance') || isSplitBrain(condition);
     return {
@@ -72,7 +78,7 @@ export function problemsOfDirector({
       directors: [name],
     };
   });
-  return [...found, ...warnings];
+  return [...problems, ...warnings];
 }
 
 /** Says whether one director serves a VirtualService, by the statuses of both. */
@@ -81,7 +87,7 @@ export function serviceOnDirector(
   { metadata, status }: VirtualServiceRecord,
 ): ServiceOnDirector {
   const { name, isAbsent, status: report } = director;
-  const as = (
+  const withState = (
     state: ExplainedState['state'],
     { reason, message }: Pick<ExplainedState, 'reason' | 'message'>,
   ) => ({
@@ -92,23 +98,24 @@ export function serviceOnDirector(
   });
   const key = formatObjectRef({ kind: 'VirtualService', namespace: metadata.namespace, name: metadata.name });
   const ready = conditionOf(report.conditions, 'Ready');
-  if (ready !== undefined && (isAbsent || report.maintenance !== undefined)) return as('NotReady', ready);
+  if (ready !== undefined && (isAbsent || report.maintenance !== undefined))
+    return withState('NotReady', ready);
   const rejection =
     report.refused.find(({ object }) => object === key) ??
     findUnannouncedVip(report.bgp?.unannouncedPools ?? [], status.addresses);
-  if (rejection !== undefined) return as('NotReady', rejection);
+  if (rejection !== undefined) return withState('NotReady', rejection);
   const programmed = conditionOf(status.conditions, 'Programmed');
-  if (programmed === undefined) return as('Unknown', noReport);
-  if (listDestinations(status).length === 0) return as('NotReady', programmed);
+  if (programmed === undefined) return withState('Unknown', noReport);
+  if (listDestinations(status).length === 0) return withState('NotReady', programmed);
   if (programmed.reason === 'DirectorsPending' || status.counts?.programmed === 0)
-    return as('Unknown', programmed);
-  const down = report.warnings.find(({ object, reason }) => object === key && reason === 'PortDown');
-  if (down !== undefined) return as('Degraded', down);
+    return withState('Unknown', programmed);
+  const portDown = report.warnings.find(({ object, reason }) => object === key && reason === 'PortDown');
+  if (portDown !== undefined) return withState('Degraded', portDown);
   const failing = report.failingServices.find(({ object }) => object === key);
   const unserved = report.unservedServices.find(({ object }) => object === key);
   if (unserved !== undefined && (unserved.outage || failing === undefined))
-    return as(unserved.outage ? 'NotReady' : 'Degraded', unserved);
-  if (failing === undefined) return as('Ready', { reason: 'Programmed', message: '' });
+    return withState(unserved.outage ? 'NotReady' : 'Degraded', unserved);
+  if (failing === undefined) return withState('Ready', { reason: 'Programmed', message: '' });
   const message = `${failing.up} of ${failing.total} real servers of ${failing.service} are up.`;
-  return as(failing.up > 0 ? 'Degraded' : 'NotReady', { reason: failing.reason, message });
+  return withState(failing.up > 0 ? 'Degraded' : 'NotReady', { reason: failing.reason, message });
 }

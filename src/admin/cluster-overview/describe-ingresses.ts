@@ -9,8 +9,8 @@ import { parentRefTo } from './describe-routes.ts';
 import { problemOf, stateOf } from './findings.ts';
 import { listBackends, type RouteRecord } from './records.ts';
 
-export interface IngressSurroundings {
-  /** Undefined if they cannot be read. */
+export interface IngressContext {
+  /** Undefined if the IngressClasses cannot be read. */
   readonly classes: readonly IngressClassRecord[] | undefined;
   readonly events: readonly (OverviewEvent & { readonly object: ObjectRef })[];
   readonly nowMs: number;
@@ -18,11 +18,14 @@ export interface IngressSurroundings {
 
 type StateAndProblems = NonNullable<RouteRecord['derived']>;
 
-/** The reasons that the spec alone gives, and that need no event unless they depend on SNAT or a main Ingress. */
-const ofSpec: ReadonlySet<string> = new Set(['IngressClosed', 'PathClosed', 'AnnotationIgnored']);
+/**
+ * The problems that follow from the spec alone. They are computed here, and their events are ignored, unless they also
+ * depend on SNAT or on the main Ingress of a canary.
+ */
+const specReasons: ReadonlySet<string> = new Set(['IngressClosed', 'PathClosed', 'AnnotationIgnored']);
 
 /** The reasons for which an Ingress may have no address. */
-const ofAdmission: ReadonlySet<string> = new Set([
+const admissionReasons: ReadonlySet<string> = new Set([
   'HostTaken',
   'LimitExceeded',
   'NoMatchingParent',
@@ -43,32 +46,35 @@ const remedies: Readonly<Record<string, string>> = {
 /** Returns each Ingress in the shape of a route. Only those of our classes have a parent. */
 export function routesOfIngresses(
   ingresses: readonly Ingress[],
-  { classes, events, nowMs }: IngressSurroundings,
+  { classes, events, nowMs }: IngressContext,
 ): readonly RouteRecord[] {
   const eventsOf = Map.groupBy(events, ({ object }) => formatObjectRef(object));
   return ingresses.map((ingress) => {
     const { namespace, name, className, createdAt, rules } = ingress;
     const object = { kind: 'Ingress', namespace, name };
     // The events of a deleted Ingress of the same name outlive it.
-    const own = (eventsOf.get(formatObjectRef(object)) ?? []).filter(
+    const ingressEvents = (eventsOf.get(formatObjectRef(object)) ?? []).filter(
       ({ at }) => Date.parse(at) >= Date.parse(createdAt),
     );
-    const warnings = findLastingWarnings(own, nowMs).toSorted((a, b) => compareText(a.message, b.message));
-    const found = classes && findIngressClass(className, classes);
-    const isOurs = found?.controller === ingressController;
-    const parentRefs = isOurs && found.gateway !== undefined ? [parentRefTo(found.gateway)] : [];
-    const derived = isOurs
-      ? examine(object, ingress, found, warnings)
+    const warnings = findLastingWarnings(ingressEvents, nowMs).toSorted((a, b) =>
+      compareText(a.message, b.message),
+    );
+    const ingressClass = classes && findIngressClass(className, classes);
+    const isOurClass = ingressClass?.controller === ingressController;
+    const parentRefs =
+      isOurClass && ingressClass.gateway !== undefined ? [parentRefTo(ingressClass.gateway)] : [];
+    const derived = isOurClass
+      ? deriveStateOfIngress(object, ingress, ingressClass, warnings)
       : classes === undefined
-        ? byEventsAlone(object, warnings)
-        : ofOtherClass(object, ingress, found);
+        ? deriveStateFromEvents(object, warnings)
+        : deriveStateOfForeignIngress(object, ingress, ingressClass);
     const hostnames = [...new Set(rules.map(({ host = '*' }) => host))];
     const backends = listBackends(backendRefsOf(ingress));
     return { ...ingress, kind: 'Ingress', parentRefs, parents: [], hostnames, ...backends, derived };
   });
 }
 
-/** An Ingress that only differs from ingress-nginx is served as it is written. */
+/** DiffersFromNginx is only a notice, because the Ingress is served as it is written. */
 function isFault({ reason }: Problem): boolean {
   return reason !== 'DiffersFromNginx';
 }
@@ -88,40 +94,49 @@ function needsClientAddresses({ ingress, rules }: IngressRoute): boolean {
   return ingress.deniedRanges !== undefined || rules.some((rule) => ruleOf(rule)?.actions?.rateLimit);
 }
 
-function examine(
+/** Derives the state of an Ingress of our class from its spec, its address and its warning events. */
+function deriveStateOfIngress(
   object: ObjectRef,
   ingress: Ingress,
   { gateway = '', permissions }: IngressClassRecord,
   warnings: readonly Problem[],
 ): StateAndProblems {
-  const { routes, problems: own } = translateIngress(ingress, gateway, permissions);
+  const { routes, problems: specProblems } = translateIngress(ingress, gateway, permissions);
   const isCanary = routes.some((route) => route.ingress.canary);
-  const isKnown = !isCanary && !routes.some(needsClientAddresses);
-  const recorded = warnings.filter(
-    ({ reason, message }) => !(isKnown && ofSpec.has(reason)) && !own.some((one) => one.message === message),
+  const isSpecSufficient = !isCanary && !routes.some(needsClientAddresses);
+  const eventProblems = warnings.filter(
+    ({ reason, message }) =>
+      !(isSpecSufficient && specReasons.has(reason)) &&
+      !specProblems.some((problem) => problem.message === message),
   );
-  const isOut = ingress.addresses.length === 0;
-  const problems = [...recorded, ...own]
+  const hasNoAddress = ingress.addresses.length === 0;
+  const problems = [...eventProblems, ...specProblems]
     .filter(isFault)
-    .map((one) =>
-      report(
+    .map((problem) =>
+      ingressProblemOf(
         object,
-        one,
-        one.reason === 'IngressClosed' || (isOut && (isCanary || ofAdmission.has(one.reason))),
+        problem,
+        problem.reason === 'IngressClosed' ||
+          (hasNoAddress && (isCanary || admissionReasons.has(problem.reason))),
       ),
     );
   const explained = stateOf(problems, { reason: 'Accepted', message: '' });
-  if (!isOut || explained.state === 'NotReady') return { explained, problems };
+  if (!hasNoAddress || explained.state === 'NotReady') return { explained, problems };
   const cause: Problem =
     routes.length === 0
       ? { reason: 'NoRules', message: 'None of its rules gets requests.' }
       : { reason: 'Pending', message: `It has no address from Gateway ${gateway}.` };
-  return { explained: { state: 'NotReady', ...cause }, problems: [...problems, report(object, cause)] };
+  return {
+    explained: { state: 'NotReady', ...cause },
+    problems: [...problems, ingressProblemOf(object, cause)],
+  };
 }
 
 /** A tenant usually may not read the classes. Only an event of our controller then shows that an Ingress is ours. */
-function byEventsAlone(object: ObjectRef, warnings: readonly Problem[]): StateAndProblems {
-  const problems = warnings.filter(isFault).map((one) => report(object, one, one.reason === 'IngressClosed'));
+function deriveStateFromEvents(object: ObjectRef, warnings: readonly Problem[]): StateAndProblems {
+  const problems = warnings
+    .filter(isFault)
+    .map((warning) => ingressProblemOf(object, warning, warning.reason === 'IngressClosed'));
   const unknown: ExplainedState = {
     state: 'Unknown',
     reason: 'ClassUnknown',
@@ -131,23 +146,24 @@ function byEventsAlone(object: ObjectRef, warnings: readonly Problem[]): StateAn
 }
 
 /** An Ingress without a class is a problem only if nothing serves it. */
-function ofOtherClass(
+function deriveStateOfForeignIngress(
   object: ObjectRef,
   { className, addresses }: Ingress,
-  found: IngressClassRecord | undefined,
+  ingressClass: IngressClassRecord | undefined,
 ): StateAndProblems {
   const missing = className === '' ? 'default IngressClass' : `IngressClass ${className}`;
-  const cause: Problem = found
+  const cause: Problem = ingressClass
     ? {
         reason: 'OtherClass',
-        message: `Its IngressClass ${found.name} belongs to ${found.controller}.`,
+        message: `Its IngressClass ${ingressClass.name} belongs to ${ingressClass.controller}.`,
       }
     : { reason: 'ClassNotFound', message: `There is no ${missing}.` };
-  const problems = found === undefined && addresses.length === 0 ? [report(object, cause)] : [];
+  const problems =
+    ingressClass === undefined && addresses.length === 0 ? [ingressProblemOf(object, cause)] : [];
   return { explained: { state: 'Unknown', ...cause }, problems };
 }
 
-function report(object: ObjectRef, { reason, message }: Problem, isError = false): ReportedProblem {
+function ingressProblemOf(object: ObjectRef, { reason, message }: Problem, isError = false): ReportedProblem {
   return {
     ...problemOf(isError ? 'error' : 'warning', object, { reason, message }),
     remedy: remedies[reason],

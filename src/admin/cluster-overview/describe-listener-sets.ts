@@ -3,7 +3,13 @@ import { objectKey, parseObjectKey } from '#base';
 import { gatewayType, textOf, type ListenerSetRecord } from '#cluster';
 import { isListenerSet } from '#gateway';
 import type { ListenerSetOverview, ReportedProblem } from '#overview';
-import { describeListeners, describeRoute, isFailed, parentRefTo, stateOfPart } from './describe-routes.ts';
+import {
+  describeListeners,
+  describeRoute,
+  isFailed,
+  parentRefTo,
+  stateOfConditions,
+} from './describe-routes.ts';
 import { problemOf, stateOf } from './findings.ts';
 import type { RouteRecord } from './records.ts';
 
@@ -17,17 +23,25 @@ export function describeListenerSet(record: ListenerSetRecord): DescribedListene
   const { namespace, name, gateway, status } = record;
   const object = { kind: 'ListenerSet', namespace, name };
   const parent = gateway === undefined ? undefined : parentRefTo(gateway);
-  // A listener that is only not programmed repeats a problem of the Gateway.
-  const ofListeners = status.listeners.flatMap(({ name: listener, conditions }) => {
-    const own = stateOfPart(conditions.filter(({ type }) => type !== 'Programmed'));
-    const message = `Listener ${listener}: ${own.message}`;
-    return isFailed(own) ? [problemOf('warning', object, { reason: own.reason, message })] : [];
+  // The condition Programmed is left out, because a listener that fails only that one repeats a problem of the Gateway.
+  const listenerProblems = status.listeners.flatMap(({ name: listener, conditions }) => {
+    const listenerState = stateOfConditions(conditions.filter(({ type }) => type !== 'Programmed'));
+    const message = `Listener ${listener}: ${listenerState.message}`;
+    return isFailed(listenerState)
+      ? [problemOf('warning', object, { reason: listenerState.reason, message })]
+      : [];
   });
-  const rejections = status.conditions.filter((one) => one.type === 'Accepted' && one.status === 'False');
+  const rejections = status.conditions.filter(
+    (condition) => condition.type === 'Accepted' && condition.status === 'False',
+  );
   const problems =
-    ofListeners.length > 0 ? ofListeners : rejections.map((one) => problemOf('warning', object, one));
+    listenerProblems.length > 0
+      ? listenerProblems
+      : rejections.map((rejection) => problemOf('warning', object, rejection));
   // The CRD's default status has only unknown conditions.
-  const explained = stateOfPart(status.conditions.filter((one) => one.status !== 'Unknown'));
+  const explained = stateOfConditions(
+    status.conditions.filter((condition) => condition.status !== 'Unknown'),
+  );
   return {
     set: {
       object,
@@ -39,18 +53,21 @@ export function describeListenerSet(record: ListenerSetRecord): DescribedListene
   };
 }
 
-/** @param routes as they were read, with their references to ListenerSets */
-export function describeListenerSetAlone(
+/**
+ * Describes a ListenerSet for a view of its own.
+ * @param routes before `withGatewaysOfSets` has replaced their references to ListenerSets
+ */
+export function describeListenerSetWithRoutes(
   record: ListenerSetRecord,
   routes: readonly RouteRecord[],
 ): ListenerSetOverview {
-  const attached = routes.filter(({ parentRefs }) =>
+  const attachedRoutes = routes.filter(({ parentRefs }) =>
     parentRefs.some((parent) => isListenerSet(parent) && objectKey(parent) === objectKey(record)),
   );
   const parent = { kind: 'ListenerSet', namespace: record.namespace, name: record.name };
   return {
     ...describeListenerSet(record).set,
-    routes: attached.map((route) => describeRoute(route, parent).route),
+    routes: attachedRoutes.map((route) => describeRoute(route, parent).route),
   };
 }
 

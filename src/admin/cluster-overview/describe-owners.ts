@@ -1,4 +1,7 @@
-/** Services and Gateways. Each is shown with what its generated VirtualService says, if it has one. */
+/**
+ * Describes Services and Gateways. Each is shown with the state of the VirtualService that is generated from it, if it
+ * has one.
+ */
 import type { ObjectRef } from '#api';
 import { objectKey, type Reason } from '#base';
 import {
@@ -18,7 +21,7 @@ import { conditionOf, stateOf, notReconciled, problemOf } from './findings.ts';
 import { noPodReasons, problemsOfGateway } from './gateway-problems.ts';
 import type { RouteRecord } from './records.ts';
 
-const served = { reason: 'Ready', message: 'No problem is known.' } as const;
+const noProblem = { reason: 'Ready', message: 'No problem is known.' } as const;
 
 export function describeService(
   record: ServiceRecord,
@@ -28,17 +31,17 @@ export function describeService(
   const object = { kind: 'Service', namespace, name };
   const base =
     generated?.service ??
-    unserved(object, loadBalancerIP === undefined ? [] : [loadBalancerIP], record.ports);
+    unservedOverview(object, loadBalancerIP === undefined ? [] : [loadBalancerIP], record.ports);
   if (generated === undefined && accepted === undefined && className !== loadBalancerClass) {
     const hasAddress = record.ingress.length > 0;
     return className === undefined
-      ? ofAnother(
+      ? describeForeignService(
           base,
           hasAddress,
           'NoClass',
           `It has no loadBalancerClass, and the controller has not taken it. Ours is ${loadBalancerClass}.`,
         )
-      : ofAnother(
+      : describeForeignService(
           base,
           hasAddress,
           'OtherClass',
@@ -46,12 +49,15 @@ export function describeService(
         );
   }
   const problems = problemsOfService(object, record, generated);
-  const conditions = [...[accepted, ready].filter((one) => one !== undefined), ...base.conditions];
+  const conditions = [
+    ...[accepted, ready].filter((condition) => condition !== undefined),
+    ...base.conditions,
+  ];
   const addresses =
     generated === undefined
       ? record.ingress.flatMap(({ ip }) => (ip === undefined ? [] : { ip }))
       : base.addresses;
-  return { service: { ...base, object, addresses, conditions, ...stateOf(problems, served) }, problems };
+  return { service: { ...base, object, addresses, conditions, ...stateOf(problems, noProblem) }, problems };
 }
 
 function problemsOfService(
@@ -64,20 +70,20 @@ function problemsOfService(
     if (condition === undefined) return [notReconciled(object)];
     return condition.status === 'True' ? [] : [problemOf('error', object, condition)];
   }
-  const refusals = accepted?.status === 'False' ? [problemOf('error', object, accepted)] : [];
+  const rejections = accepted?.status === 'False' ? [problemOf('error', object, accepted)] : [];
   // The user corrects the Service, not the objects that are generated from it.
   const inherited = generated.problems
-    .filter(({ reason }) => refusals[0]?.reason !== reason)
+    .filter(({ reason }) => rejections[0]?.reason !== reason)
     .map((problem) =>
       ready?.reason === 'NoReadyPods' && noPodReasons.has(problem.reason)
         ? problemOf('error', object, ready)
         : { ...problem, object },
     );
-  return [...refusals, ...inherited];
+  return [...rejections, ...inherited];
 }
 
-export interface GatewaySurroundings {
-  /** Undefined if they cannot be read. */
+export interface GatewayContext {
+  /** Undefined if the GatewayClasses cannot be read. */
   readonly classes: readonly GatewayClassRecord[] | undefined;
   readonly routes: readonly RouteRecord[];
   readonly listenerSets: readonly ListenerSetRecord[];
@@ -86,22 +92,27 @@ export interface GatewaySurroundings {
 export function describeGateway(
   gateway: GatewayRecord,
   generated: DescribedService | undefined,
-  { classes, routes, listenerSets }: GatewaySurroundings,
+  { classes, routes, listenerSets }: GatewayContext,
 ): DescribedService {
   const { namespace, name, className, status } = gateway;
   const object = { kind: 'Gateway', namespace, name };
   const base =
     generated?.service ??
-    unserved(
+    unservedOverview(
       object,
       gateway.addresses.map(({ value }) => value),
       gateway.listeners,
     );
-  const controller = classes?.find((one) => one.name === className)?.controllerName;
+  const controller = classes?.find((gatewayClass) => gatewayClass.name === className)?.controllerName;
   if (generated === undefined && classes !== undefined && controller !== gatewayController) {
     return controller === undefined
-      ? withoutClass(base, gateway, classes)
-      : ofAnother(base, true, 'OtherClass', `Its GatewayClass ${className} belongs to ${controller}.`);
+      ? describeClasslessGateway(base, gateway, classes)
+      : describeForeignService(
+          base,
+          true,
+          'OtherClass',
+          `Its GatewayClass ${className} belongs to ${controller}.`,
+        );
   }
   // Without the classes, a Gateway that works and has no VirtualService is known to be another controller's.
   if (
@@ -109,42 +120,57 @@ export function describeGateway(
     classes === undefined &&
     conditionOf(status.conditions, 'Programmed', 'True')
   )
-    return ofAnother(base, true, 'OtherClass', `Another controller serves its GatewayClass ${className}.`);
-  const own = describeListeners(gateway);
+    return describeForeignService(
+      base,
+      true,
+      'OtherClass',
+      `Another controller serves its GatewayClass ${className}.`,
+    );
+  const ownListeners = describeListeners(gateway);
   const sets = listenerSets.filter((set) => set.gateway === objectKey(gateway)).map(describeListenerSet);
   // The listeners of a rejected ListenerSet have no status, and are not the Gateway's.
-  const added = sets.flatMap(({ set }) =>
+  const setListeners = sets.flatMap(({ set }) =>
     set.listeners
       .filter(({ state }) => state !== 'Unknown')
-      .map((one) => ({ ...one, name: `${objectKey(set.object)}/${one.name}`, listenerSet: set.object })),
+      .map((listener) => ({
+        ...listener,
+        name: `${objectKey(set.object)}/${listener.name}`,
+        listenerSet: set.object,
+      })),
   );
-  const listeners = [...own, ...added];
+  const listeners = [...ownListeners, ...setListeners];
   const described = routes
-    .filter((route) => gatewaysOf(route).some((one) => one.namespace === namespace && one.name === name))
+    .filter((route) =>
+      gatewaysOf(route).some((parent) => parent.namespace === namespace && parent.name === name),
+    )
     .map((route) => describeRoute(route, object));
-  const attached = described.map(({ route }) => route);
+  const routeOverviews = described.map(({ route }) => route);
   const problems = problemsOfGateway(object, gateway, {
-    listeners: own,
-    ofRoutes: [...sets, ...described].flatMap((one) => one.problems),
+    listeners: ownListeners,
+    ofRoutes: [...sets, ...described].flatMap((part) => part.problems),
     generated: generated?.problems ?? [],
   });
-  // A route that fails leaves the Gateway Degraded as long as it has others, which may be in namespaces not read.
-  const hasOthers =
-    attached.some(({ state }) => state === 'Ready' || state === 'Degraded') ||
-    listeners.some(({ attachedRoutes = 0 }) => attachedRoutes > attached.length);
-  const explained = stateOf(problems, served);
-  const isServing = hasOthers && !problems.some((one) => one.severity === 'error' && one.object === object);
+  // A failed route makes the Gateway only Degraded, not NotReady, as long as it has other routes. Those may be in
+  // namespaces that were not read.
+  const hasOtherRoutes =
+    routeOverviews.some(({ state }) => state === 'Ready' || state === 'Degraded') ||
+    listeners.some(({ attachedRoutes = 0 }) => attachedRoutes > routeOverviews.length);
+  const explained = stateOf(problems, noProblem);
+  const isServing =
+    hasOtherRoutes && !problems.some((problem) => problem.severity === 'error' && problem.object === object);
   const state = explained.state === 'NotReady' && isServing ? 'Degraded' : explained.state;
   const { conditions } = status;
-  const switched = gateway.listeners.filter(needsSwitch).length;
-  const countsSwitches = switched === 0 ? undefined : switched === own.length ? 'Only' : 'Some';
+  const l7ListenerCount = gateway.listeners.filter(needsSwitch).length;
+  // Whether all or only some of the Gateway's connections go to L7 switches (HAProxy) instead of pods.
+  const countsSwitches =
+    l7ListenerCount === 0 ? undefined : l7ListenerCount === ownListeners.length ? 'Only' : 'Some';
   return {
     service: {
       ...base,
       object,
       conditions,
       listeners,
-      routes: attached,
+      routes: routeOverviews,
       countsSwitches,
       ...explained,
       state,
@@ -153,30 +179,34 @@ export function describeGateway(
   };
 }
 
-/** The chart leaves its GatewayClass out if the CRDs of the Gateway API come after it. */
-function withoutClass(
+/**
+ * Describes a Gateway whose GatewayClass does not exist. A usual cause is that the Gateway API's CRDs were installed
+ * after the chart, which then has not created its class.
+ */
+function describeClasslessGateway(
   base: ServiceOverview,
   gateway: GatewayRecord,
   classes: readonly GatewayClassRecord[],
 ): DescribedService {
   const message = `There is no GatewayClass ${gateway.className}.`;
-  const { service, problems } = ofAnother(
+  const { service, problems } = describeForeignService(
     base,
     gateway.status.addresses.length > 0,
     'ClassNotFound',
     message,
   );
-  const ours = classes
+  const ourClassNames = classes
     .filter(({ controllerName }) => controllerName === gatewayController)
     .map(({ name }) => name);
   const remedy =
-    ours.length === 0
+    ourClassNames.length === 0
       ? 'Run "helm upgrade --reset-then-reuse-values": the chart creates its GatewayClass only if the CRDs of the Gateway API are installed. Without Helm, create the class.'
-      : `Set gatewayClassName to ${ours.join(' or ')}, or create the GatewayClass.`;
+      : `Set gatewayClassName to ${ourClassNames.join(' or ')}, or create the GatewayClass.`;
   return { service, problems: problems.map((problem) => ({ ...problem, remedy })) };
 }
 
-function unserved(
+/** Returns the overview of a Service or Gateway that has no VirtualService. */
+function unservedOverview(
   object: ObjectRef,
   addresses: readonly string[],
   ports: readonly Parameters<typeof formatPort>[0][],
@@ -196,7 +226,7 @@ function unserved(
 }
 
 /** An object that is not ours is a problem only if nothing else serves it. */
-function ofAnother(
+function describeForeignService(
   base: ServiceOverview,
   isServed: boolean,
   reason: Reason,

@@ -28,7 +28,7 @@ export interface DescribedRoute {
   readonly problems: readonly ReportedProblem[];
 }
 
-const findPods =
+const noPodsRemedy =
   "Check that the Service's selector matches pods, and why they are not ready: kubectl describe pod NAME";
 
 /** @param gateway `namespace/name` */
@@ -63,16 +63,21 @@ export function describeRoute(record: RouteRecord, parent?: ObjectRef): Describe
           parentRef['name'] === parent.name &&
           (parentRef['namespace'] ?? namespace) === parent.namespace),
     )
-    .flatMap((one) => one.conditions);
+    .flatMap((parentStatus) => parentStatus.conditions);
   const { type, reasons } = backendsReady;
-  const pods = conditionOf(conditions, type, 'False');
-  const severity = pods === undefined || pods.reason === reasons.some ? 'warning' : 'error';
-  const explained = stateOfPart(conditions.filter((condition) => condition.type !== type));
-  const isInvalid = pods?.reason === reasons.invalid;
+  const podsCondition = conditionOf(conditions, type, 'False');
+  const severity = podsCondition === undefined || podsCondition.reason === reasons.some ? 'warning' : 'error';
+  const explained = stateOfConditions(conditions.filter((condition) => condition.type !== type));
+  const isInvalid = podsCondition?.reason === reasons.invalid;
   const problems = [
-    ...(pods === undefined || isInvalid
+    ...(podsCondition === undefined || isInvalid
       ? []
-      : [{ ...problemOf(severity, object, { ...pods, reason: reasons.none }), remedy: findPods }]),
+      : [
+          {
+            ...problemOf(severity, object, { ...podsCondition, reason: reasons.none }),
+            remedy: noPodsRemedy,
+          },
+        ]),
     ...(isFailed(explained) ? [problemOf(isInvalid ? 'error' : 'warning', object, explained)] : []),
     ...findShadowing(object, conditions),
   ];
@@ -87,13 +92,17 @@ export function describeRoute(record: RouteRecord, parent?: ObjectRef): Describe
   return { route: { object, hostnames, backends, ...worst }, problems };
 }
 
-/** A route may lose some listeners on purpose, as to a redirect. Only one that gets no clients at all is reported. */
+/**
+ * Reports a route that gets no clients at all, because other routes take precedence. Losing only some listeners may be
+ * intended, for example to a route that redirects.
+ */
 function findShadowing(object: ObjectRef, conditions: readonly Condition[]): readonly ReportedProblem[] {
   const accepted = conditions.filter(({ type }) => type === 'Accepted');
   const [first] = accepted;
   const isShadowed =
     conditions.filter(({ type }) => type === shadowedType).length === accepted.length ||
-    // A controller of release 0.3.0 does not write that condition.
+    // A controller of release 0.3.0 does not write the condition `shadowedType`, and says so only in the message of
+    // Accepted.
     accepted.every(({ message }) => message.includes(shadowedAdvice));
   return first !== undefined && isShadowed
     ? [problemOf('warning', object, { reason: 'Shadowed', message: first.message })]
@@ -101,19 +110,23 @@ function findShadowing(object: ObjectRef, conditions: readonly Condition[]): rea
 }
 
 /** What is known of the Gateways of a route. */
-export interface RouteSurroundings {
+export interface RouteContext {
   readonly overview: Pick<Overview, 'services' | 'problems'>;
   /** The Gateways of the namespaces that the route names, which the overview may lack. */
   readonly gateways: readonly Listing<GatewayRecord>[];
 }
 
-/** Describes a route with its state at each Gateway. It serves no clients at a Gateway that does not. */
-export function describeRouteAlone(record: RouteRecord, around: RouteSurroundings): RouteOverview {
+/**
+ * Describes a route with its state at each of its Gateways. A problem of the Gateway itself overrides the route's state
+ * there.
+ */
+export function describeRouteWithParents(record: RouteRecord, context: RouteContext): RouteOverview {
   const { route } = describeRoute(record);
   const parents = gatewaysOf(record).map((object) => {
-    const own = describeRoute(record, object).route;
+    const routeAtGateway = describeRoute(record, object).route;
     const { state, reason, message } =
-      (own.state === 'NotReady' ? undefined : findObstacle(object, around)) ?? own;
+      (routeAtGateway.state === 'NotReady' ? undefined : findGatewayProblem(object, context)) ??
+      routeAtGateway;
     return { object, state, reason, message };
   });
   // The Gateways of other controllers do not count.
@@ -123,13 +136,15 @@ export function describeRouteAlone(record: RouteRecord, around: RouteSurrounding
 }
 
 /** Returns why a Gateway serves none of its routes, or is not ours. */
-function findObstacle(
+function findGatewayProblem(
   object: ObjectRef,
-  { overview, gateways }: RouteSurroundings,
+  { overview, gateways }: RouteContext,
 ): ExplainedState | undefined {
   const service = findService(overview, object);
   if (service !== undefined) {
-    const cause = overview.problems.find((one) => one.severity === 'error' && one.object === service.object);
+    const cause = overview.problems.find(
+      (problem) => problem.severity === 'error' && problem.object === service.object,
+    );
     if (cause !== undefined) return { ...cause, state: 'NotReady' };
     return service.state === 'Unknown' ? service : undefined;
   }
@@ -151,15 +166,20 @@ export function describeListeners({
   status,
 }: GatewayRecord | ListenerSetRecord): readonly ListenerOverview[] {
   return listeners.map(({ name, hostname, ...port }) => {
-    const { conditions = [], attachedRoutes } = status.listeners.find((one) => one.name === name) ?? {};
-    return { name, port: formatPort(port), hostname, attachedRoutes, ...stateOfPart(conditions) };
+    const { conditions = [], attachedRoutes } =
+      status.listeners.find((listener) => listener.name === name) ?? {};
+    return { name, port: formatPort(port), hostname, attachedRoutes, ...stateOfConditions(conditions) };
   });
 }
 
-/** The conditions of listeners and routes that mean trouble if they are true. */
+/** The conditions of listeners and routes that report a fault if they are true. */
 const badIfTrue: ReadonlySet<string> = new Set(['Conflicted', 'PartiallyInvalid', 'OverlappingTLSConfig']);
 
-export function stateOfPart(conditions: readonly Condition[]): ExplainedState {
+/**
+ * Derives the state of a listener, route or ListenerSet from its conditions. Programmed is named as the cause only if
+ * no other condition fails.
+ */
+export function stateOfConditions(conditions: readonly Condition[]): ExplainedState {
   if (conditions.length === 0)
     return { state: 'Unknown', reason: 'NotReconciled', message: 'It has no status yet.' };
   const failed = conditions.filter(({ type, status }) => status === (badIfTrue.has(type) ? 'True' : 'False'));
@@ -168,11 +188,11 @@ export function stateOfPart(conditions: readonly Condition[]): ExplainedState {
   );
   if (first === undefined) {
     const { reason = 'Accepted', message = '' } =
-      conditions.find((one) => one.reason === 'NoIngressWithTLS') ?? {};
+      conditions.find((condition) => condition.reason === 'NoIngressWithTLS') ?? {};
     return { state: 'Ready', reason, message };
   }
-  const isOut = failed.some(({ type }) => type === 'Accepted' || type === 'Programmed');
-  return { state: isOut ? 'NotReady' : 'Degraded', reason: first.reason, message: first.message };
+  const isNotServing = failed.some(({ type }) => type === 'Accepted' || type === 'Programmed');
+  return { state: isNotServing ? 'NotReady' : 'Degraded', reason: first.reason, message: first.message };
 }
 
 export function isFailed({ state }: ExplainedState): boolean {

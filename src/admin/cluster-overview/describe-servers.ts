@@ -44,7 +44,9 @@ export function describeEndpoints(
       nodeName,
       configuredWeight: realServer.spec.weight,
     };
-    const failed = failures.filter((one) => one.realServer.replace(/^\[?(.*?)\]?:\d+$/, '$1') === address);
+    const failed = failures.filter(
+      (failure) => failure.realServer.replace(/^\[?(.*?)\]?:\d+$/, '$1') === address,
+    );
     const [first] = failed;
     if (first !== undefined && (phase === 'Serving' || endpoint.checkFailure !== undefined)) {
       const names = [...new Set(failed.map(({ director }) => director))].join(', ');
@@ -58,6 +60,7 @@ export function describeEndpoints(
         health: { isUp: false, since: first.since },
       };
     }
+    // SorryServer is keepalived's term for a backup server that is in use.
     if (realServer.spec.backup === true && phase === 'Serving')
       return usesBackup(realServer, directors)
         ? { ...row, state: 'Serving', reason: 'SorryServer' }
@@ -88,7 +91,7 @@ export function problemsOfChecks(
   );
   return [...byReason.values()].map((failed) => {
     const { reason = 'Failing', cause = reason } = failed[0] ?? {};
-    const servers = [...new Set(failed.map((one) => one.realServer))];
+    const servers = [...new Set(failed.map((failure) => failure.realServer))];
     const directors = [...new Set(failed.map(({ director }) => director))];
     const message = `The health check of ${listSome(servers)} fails on ${listSome(directors)}: ${cause}.`;
     return { severity, object, directors, reason, message, since: failed[0]?.since };
@@ -103,7 +106,7 @@ export function problemsOfRealServer(
   const { conditions, endpoints } = realServer.status;
   const failed =
     conditionOf(conditions, 'Ready', 'False') ?? conditionOf(conditions, 'ResolvedEndpoints', 'False');
-  // The failed checks are the cause of NoneUp.
+  // NoneUp means that all health checks fail, which `problemsOfChecks` reports in more detail.
   if (failed === undefined || failed.reason === 'NoneUp') return [];
   return [
     { ...problemOf(severity, objectRefOf(realServer), failed), ...explainEndpoints(failed, endpoints) },
@@ -111,10 +114,10 @@ export function problemsOfRealServer(
 }
 
 export function warningsOfRealServer(realServer: RealServerRecord): readonly ReportedProblem[] {
-  const found = conditionOf(realServer.status.conditions, 'Misconfigured', 'True');
+  const misconfigured = conditionOf(realServer.status.conditions, 'Misconfigured', 'True');
   const object = objectRefOf(realServer);
   return [
-    ...(found === undefined ? [] : [problemOf('warning', object, found)]),
+    ...(misconfigured === undefined ? [] : [problemOf('warning', object, misconfigured)]),
     ...warningsOf(object, realServer.status.conditions),
   ];
 }

@@ -24,7 +24,7 @@ export interface DescribedService {
   readonly problems: readonly ReportedProblem[];
 }
 
-export interface ServiceSurroundings {
+export interface ServiceContext {
   readonly realServers: readonly RealServerRecord[];
   readonly directors: readonly DirectorRecord[];
   readonly checks: FailedChecks;
@@ -32,11 +32,11 @@ export interface ServiceSurroundings {
 
 export function describeVirtualService(
   virtualService: VirtualServiceRecord,
-  around: ServiceSurroundings,
+  context: ServiceContext,
 ): DescribedService {
   const { metadata, spec, status } = virtualService;
   const { conditions, counts } = status;
-  const problems = problemsOf(virtualService, around);
+  const problems = problemsOf(virtualService, context);
   const failing = counts?.failing ?? 0;
   const service: ServiceOverview = {
     object: objectRefOf(virtualService),
@@ -53,7 +53,7 @@ export function describeVirtualService(
       failing,
       draining: counts.draining,
     },
-    directors: around.directors.map((director) => serviceOnDirector(director, virtualService)),
+    directors: context.directors.map((director) => serviceOnDirector(director, virtualService)),
   };
   return { service, problems };
 }
@@ -72,7 +72,7 @@ export function formatPort({
 
 function problemsOf(
   virtualService: VirtualServiceRecord,
-  around: ServiceSurroundings,
+  context: ServiceContext,
 ): readonly ReportedProblem[] {
   const { metadata, status } = virtualService;
   const { conditions, counts } = status;
@@ -86,38 +86,49 @@ function problemsOf(
     return [problemOf('error', object, rejection)];
   const inUse = conditionOf(conditions, 'AddressInUse', 'True');
   const programmed = conditionOf(conditions, 'Programmed', 'False');
-  // Directors report one after the other, and the first already serves.
-  const isSpreading =
+  // Directors report one after the other. Once the first has programmed the service, the wait for the others is only a
+  // warning.
+  const isRollingOut =
     programmed?.reason === 'DirectorsPending' && (counts?.programmed ?? 0) > 0 && !isStalled(conditions);
-  const outside = conditions.filter(({ reason }) => reason === 'OutsidePool');
-  const blind =
+  const outsidePool = conditions.filter(({ reason }) => reason === 'OutsidePool');
+  const loadUnavailable =
     conditionOf(conditions, 'LoadSourcesAvailable', 'False') ??
-    conditions.find(({ type, reason }) => type === 'WeightsFromLoad' && withoutLoad.has(reason));
-  const clients = conditionOf(conditions, 'ClientsServed', 'False');
-  const isOutage = clients !== undefined && blocksReady(clients, conditions);
+    conditions.find(({ type, reason }) => type === 'WeightsFromLoad' && noLoadReasons.has(reason));
+  const clientsFailing = conditionOf(conditions, 'ClientsServed', 'False');
+  const isOutage = clientsFailing !== undefined && blocksReady(clientsFailing, conditions);
   return [
-    ...[rejection, inUse].flatMap((one) => (one === undefined ? [] : problemOf('error', object, one))),
-    // A director refuses an address in use, which is the same problem again.
+    ...[rejection, inUse].flatMap((condition) =>
+      condition === undefined ? [] : problemOf('error', object, condition),
+    ),
+    // Directors do not program a VIP that is in use, so that condition would repeat AddressInUse.
     ...(programmed === undefined || (inUse !== undefined && programmed.reason === 'AddressInUse')
       ? []
-      : [problemOf(isSpreading ? 'warning' : 'error', object, programmed)]),
-    ...(clients === undefined ? [] : [problemOf(isOutage ? 'error' : 'warning', object, clients)]),
-    ...around.realServers.flatMap(warningsOfRealServer),
-    ...problemsOfServers(virtualService, around),
-    ...[...outside, ...(blind ? [blind] : [])].map((one) => problemOf('warning', object, one)),
-    ...warningsOf(object, conditions).filter((one) => !isRealServerWarning(one)),
+      : [problemOf(isRollingOut ? 'warning' : 'error', object, programmed)]),
+    ...(clientsFailing === undefined
+      ? []
+      : [problemOf(isOutage ? 'error' : 'warning', object, clientsFailing)]),
+    ...context.realServers.flatMap(warningsOfRealServer),
+    ...problemsOfServers(virtualService, context),
+    ...[...outsidePool, ...(loadUnavailable ? [loadUnavailable] : [])].map((condition) =>
+      problemOf('warning', object, condition),
+    ),
+    ...warningsOf(object, conditions).filter((warning) => !isRealServerWarning(warning)),
   ];
 }
 
 /** A controller before 0.4.0 has no LoadSourcesAvailable, and shows a failed source only by these reasons. */
-const withoutLoad: ReadonlySet<string> = new Set(['StaleMetrics', 'FewFreshMetrics', 'NoConnectionReadings']);
+const noLoadReasons: ReadonlySet<string> = new Set([
+  'StaleMetrics',
+  'FewFreshMetrics',
+  'NoConnectionReadings',
+]);
 
 /** The reasons that only say that RealServers give no endpoints. The RealServers say why. */
-const withoutEndpoints: ReadonlySet<string> = new Set(['NoRealServers', 'NoneServing']);
+const noEndpointReasons: ReadonlySet<string> = new Set(['NoRealServers', 'NoneServing']);
 
 function problemsOfServers(
   virtualService: VirtualServiceRecord,
-  { realServers, checks }: ServiceSurroundings,
+  { realServers, checks }: ServiceContext,
 ): readonly ReportedProblem[] {
   const { conditions } = virtualService.status;
   const available = conditionOf(conditions, 'RealServersAvailable');
@@ -130,6 +141,6 @@ function problemsOfServers(
   const isReported =
     available.reason === 'Serving' ||
     (available.reason === 'ServingWithWarnings' && conditionOf(conditions, 'Warnings') !== undefined) ||
-    (causes.length > 0 && withoutEndpoints.has(available.reason));
+    (causes.length > 0 && noEndpointReasons.has(available.reason));
   return isReported ? causes : [...causes, problemOf(severity, objectRefOf(virtualService), available)];
 }

@@ -1,4 +1,4 @@
-/** What a drain leaves, and how far it is, by the statuses of RealServers and directors. */
+/** Works out what a drain affects and how far it has got, from the statuses of RealServers and directors. */
 import { drainsAddress, formatObjectRef, matchesLabels, virtualServiceKeyOf, type VirtualPort } from '#api';
 import { formatCount, objectKey } from '#base';
 import type { EndpointSliceRecord, PodRecord } from '#cluster';
@@ -8,7 +8,7 @@ import { collectFailedChecks, describeEndpoints, type FailedChecks } from './des
 import type { DirectorRecord, RealServerRecord, VirtualServiceRecord } from './records.ts';
 
 /** An object that a command has just drained. */
-export interface Drained {
+export interface DrainTarget {
   readonly kind: string;
   readonly namespace?: string | undefined;
   readonly name: string;
@@ -16,7 +16,8 @@ export interface Drained {
   readonly ip?: string | undefined;
 }
 
-export interface DrainWorld {
+/** The objects of the cluster that bear on a drain, as they were last read. */
+export interface DrainSnapshot {
   readonly virtualServices: ReadonlyMap<string, VirtualServiceRecord>;
   readonly realServers: readonly RealServerRecord[];
   readonly directors: readonly DirectorRecord[];
@@ -27,17 +28,20 @@ export interface DrainWorld {
 type Server = Pick<RealServerOverview, 'address' | 'state' | 'podName' | 'nodeName'>;
 
 /** Returns the RealServers that lose servers. A status lists only some endpoints, so pods are also found by the spec. */
-export function findAffected(drained: Drained, world: DrainWorld): readonly RealServerRecord[] {
+export function findAffectedRealServers(
+  drained: DrainTarget,
+  snapshot: DrainSnapshot,
+): readonly RealServerRecord[] {
   if (drained.kind === 'RealServer')
-    return world.realServers.filter(({ metadata }) => objectKey(metadata) === objectKey(drained));
-  const { labels } = world.pods.get(objectKey(drained)) ?? {};
-  const services = servicesOf(drained, world);
-  return world.realServers.filter((realServer) => {
+    return snapshot.realServers.filter(({ metadata }) => objectKey(metadata) === objectKey(drained));
+  const { labels } = snapshot.pods.get(objectKey(drained)) ?? {};
+  const services = servicesOf(drained, snapshot);
+  return snapshot.realServers.filter((realServer) => {
     const { podSelector, serviceRef } = realServer.spec;
     const namespace = podNamespaceOf(realServer);
     if (drained.kind === 'Pod' && namespace !== drained.namespace) return false;
     return (
-      realServer.status.endpoints.some((one) => isMeant(drained, one)) ||
+      realServer.status.endpoints.some((endpoint) => isDrainedServer(drained, endpoint)) ||
       (serviceRef !== undefined && services.has(objectKey({ namespace, name: serviceRef.name }))) ||
       (podSelector !== undefined && labels !== undefined && matchesLabels(podSelector, labels))
     );
@@ -45,11 +49,14 @@ export function findAffected(drained: Drained, world: DrainWorld): readonly Real
 }
 
 /** Returns the Services of a drained pod. */
-export function servicesOf({ kind, name }: Drained, { endpointSlices }: DrainWorld): ReadonlySet<string> {
-  const own = endpointSlices.filter(
+export function servicesOf(
+  { kind, name }: DrainTarget,
+  { endpointSlices }: DrainSnapshot,
+): ReadonlySet<string> {
+  const podSlices = endpointSlices.filter(
     ({ endpoints }) => kind === 'Pod' && endpoints.some(({ target }) => target?.name === name),
   );
-  return new Set(own.map(serviceOf));
+  return new Set(podSlices.map(serviceOf));
 }
 
 function serviceOf({ namespace, serviceName = '' }: EndpointSliceRecord): string {
@@ -60,48 +67,58 @@ function podNamespaceOf({ metadata, spec }: RealServerRecord): string {
   return spec.serviceRef?.namespace ?? metadata.namespace;
 }
 
-/** @param server of an affected RealServer */
-export function isMeant({ kind, name, ip }: Drained, server: Omit<Server, 'state'>): boolean {
+/**
+ * Whether the drain applies to a server.
+ * @param server an endpoint of a RealServer that `findAffectedRealServers` has returned
+ */
+export function isDrainedServer({ kind, name, ip }: DrainTarget, server: Omit<Server, 'state'>): boolean {
   if (kind === 'RealServer') return (ip ?? server.address) === server.address;
   return (kind === 'Pod' ? server.podName : server.nodeName) === name;
 }
 
+/** Whether the RealServer has more endpoints than its status lists. */
 export function isTruncated({ status }: RealServerRecord): boolean {
   return (status.counts?.endpoints ?? 0) > status.endpoints.length;
 }
 
 export function virtualServiceOf(
   realServer: RealServerRecord,
-  world: DrainWorld,
+  snapshot: DrainSnapshot,
 ): VirtualServiceRecord | undefined {
-  return world.virtualServices.get(virtualServiceKeyOf(realServer) ?? '');
+  return snapshot.virtualServices.get(virtualServiceKeyOf(realServer) ?? '');
 }
 
-/** Statuses lag behind this command and the one before it, so specs and annotations count too. */
+/**
+ * Lists the servers of a RealServer that still serve after the drain. Statuses may not yet show this drain or the one
+ * before it, so specs and the pods' drain annotations count too.
+ */
 function listRemaining(
   realServer: RealServerRecord,
-  drained: Drained,
-  world: DrainWorld,
+  drained: DrainTarget,
+  snapshot: DrainSnapshot,
   port?: VirtualPort,
 ): readonly Server[] {
   const { spec, status } = realServer;
   const servers: readonly Server[] =
     status.counts === undefined
       ? (spec.addresses ?? []).map((address) => ({ address, state: 'Serving' }))
-      : describeEndpoints(realServer, listFailures(world, port), []);
+      : describeEndpoints(realServer, listFailures(snapshot, port), []);
   const namespace = podNamespaceOf(realServer);
   return servers.filter(
     (server) =>
       server.state === 'Serving' &&
       !drainsAddress(spec, server.address) &&
-      world.pods.get(objectKey({ namespace, name: server.podName ?? '' }))?.isDraining !== true &&
-      !(drained.kind !== 'RealServer' && isMeant(drained, server)),
+      snapshot.pods.get(objectKey({ namespace, name: server.podName ?? '' }))?.isDraining !== true &&
+      !(drained.kind !== 'RealServer' && isDrainedServer(drained, server)),
   );
 }
 
-/** A check of a service by firewall mark decides for all its ports. */
-function listFailures({ directors }: DrainWorld, port: VirtualPort | undefined): FailedChecks {
-  const concerns = ({ service }: { readonly service: string }): boolean => {
+/**
+ * Returns the failed health checks that concern a port. A check of an IPVS service by firewall mark names no port, and
+ * counts for all ports.
+ */
+function listFailures({ directors }: DrainSnapshot, port: VirtualPort | undefined): FailedChecks {
+  const concernsPort = ({ service }: { readonly service: string }): boolean => {
     const [, protocol, number] = /^(TCP|UDP|SCTP) .*:(\d+)$/.exec(service) ?? [];
     return (
       port === undefined ||
@@ -110,85 +127,96 @@ function listFailures({ directors }: DrainWorld, port: VirtualPort | undefined):
     );
   };
   return new Map(
-    Array.from(collectFailedChecks(directors), ([object, failed]) => [object, failed.filter(concerns)]),
+    Array.from(collectFailedChecks(directors), ([object, failed]) => [object, failed.filter(concernsPort)]),
   );
 }
 
 /** Names the services, or their ports, for which the drain leaves no server. */
-export function findUnserved(drained: Drained, world: DrainWorld): readonly string[] {
-  const siblings = Map.groupBy(world.realServers, virtualServiceKeyOf);
+export function findUnserved(drained: DrainTarget, snapshot: DrainSnapshot): readonly string[] {
+  const siblings = Map.groupBy(snapshot.realServers, virtualServiceKeyOf);
   const hasPort = ({ spec }: RealServerRecord, { name }: VirtualPort): boolean =>
     (spec.virtualServiceRef?.port ?? name) === name;
-  const serves = (one: RealServerRecord, port: VirtualPort): boolean =>
-    hasPort(one, port) &&
-    one.spec.weight > 0 &&
-    one.spec.state !== 'Drained' &&
-    (isTruncated(one) || listRemaining(one, drained, world, port).length > 0);
-  return findAffected(drained, world).flatMap((realServer) => {
-    const virtualService = virtualServiceOf(realServer, world);
+  const serves = (realServer: RealServerRecord, port: VirtualPort): boolean =>
+    hasPort(realServer, port) &&
+    realServer.spec.weight > 0 &&
+    realServer.spec.state !== 'Drained' &&
+    (isTruncated(realServer) || listRemaining(realServer, drained, snapshot, port).length > 0);
+  return findAffectedRealServers(drained, snapshot).flatMap((realServer) => {
+    const virtualService = virtualServiceOf(realServer, snapshot);
     if (virtualService === undefined) return [];
     const { ports } = virtualService.spec;
     const service = formatObjectRef(ownerOf(virtualService));
-    const all = siblings.get(virtualServiceKeyOf(realServer)) ?? [];
-    const unserved = ports.filter((port) => !all.some((one) => serves(one, port)));
+    const serviceServers = siblings.get(virtualServiceKeyOf(realServer)) ?? [];
+    const unserved = ports.filter((port) => !serviceServers.some((sibling) => serves(sibling, port)));
     if (unserved.length === ports.length && ports.length > 0) return service;
-    return unserved.flatMap((one) => (hasPort(realServer, one) ? `Port ${one.port} of ${service}` : []));
+    return unserved.flatMap((port) => (hasPort(realServer, port) ? `Port ${port.port} of ${service}` : []));
   });
 }
 
 /**
  * Says why a drained pod still gets new clients.
- * @param switched its Services that are backends of an L7 switch
+ * @param l7Services the pod's Services that are backends of an L7 switch
  */
-export function findBypasses(
-  drained: Drained,
-  world: DrainWorld,
-  switched: readonly string[],
+export function findDrainBypasses(
+  drained: DrainTarget,
+  snapshot: DrainSnapshot,
+  l7Services: readonly string[],
 ): readonly string[] {
-  const pod = world.pods.get(objectKey(drained));
+  const pod = snapshot.pods.get(objectKey(drained));
   if (drained.kind !== 'Pod' || pod?.isReady !== true) return [];
-  const ofNodes = findAffected(drained, world).flatMap((realServer) => {
-    const virtualService = virtualServiceOf(realServer, world);
+  const viaNodes = findAffectedRealServers(drained, snapshot).flatMap((realServer) => {
+    const virtualService = virtualServiceOf(realServer, snapshot);
     if (virtualService?.spec.forwarding.deliverTo !== 'Node') return [];
-    if (!listRemaining(realServer, drained, world).some(({ nodeName }) => nodeName === pod.nodeName))
+    if (!listRemaining(realServer, drained, snapshot).some(({ nodeName }) => nodeName === pod.nodeName))
       return [];
     return `The pod still gets clients of ${formatObjectRef(ownerOf(virtualService))}, because its node chooses among its pods. Drain node/${pod.nodeName} instead.`;
   });
   const hasServer = ({ namespace, endpoints }: EndpointSliceRecord): boolean =>
     endpoints.some(
       ({ isReady, target }) =>
-        isReady && world.pods.get(objectKey({ namespace, name: target?.name ?? '' }))?.isDraining !== true,
+        isReady && snapshot.pods.get(objectKey({ namespace, name: target?.name ?? '' }))?.isDraining !== true,
     );
-  const ofSwitches = switched
+  const viaSwitches = l7Services
     .filter(
-      (service) => !world.endpointSlices.some((slice) => serviceOf(slice) === service && hasServer(slice)),
+      (service) => !snapshot.endpointSlices.some((slice) => serviceOf(slice) === service && hasServer(slice)),
     )
     .map(
       (service) =>
         `Service ${service} has no other ready pod, so the L7 switch still sends requests to this one.`,
     );
-  return [...ofNodes, ...ofSwitches];
+  return [...viaNodes, ...viaSwitches];
 }
 
-export function isUndrained(drained: Drained, world: DrainWorld): boolean {
+/** Whether the drain has been removed from the object again, for example by another user. */
+export function isDrainLifted(drained: DrainTarget, snapshot: DrainSnapshot): boolean {
   if (drained.kind === 'RealServer')
-    return findAffected(drained, world).some(({ spec }) => !drainsAddress(spec, drained.ip ?? ''));
-  const pod = world.pods.get(objectKey(drained));
+    return findAffectedRealServers(drained, snapshot).some(
+      ({ spec }) => !drainsAddress(spec, drained.ip ?? ''),
+    );
+  const pod = snapshot.pods.get(objectKey(drained));
   return pod !== undefined && pod.isDraining !== true;
 }
 
-/** Whether the controller has passed the drain on. Directors read that of a RealServer themselves. */
-export function isResolved(drained: Drained, realServer: RealServerRecord): boolean {
+/**
+ * Whether the controller has passed the drain of a pod or node on to the RealServer's endpoints. The drain of a
+ * RealServer needs no controller, because directors read it from the spec.
+ */
+export function isDrainPropagated(drained: DrainTarget, realServer: RealServerRecord): boolean {
   if (drained.kind === 'RealServer') return true;
   const { endpoints } = realServer.status;
-  const own = endpoints.filter((one) => isMeant(drained, one));
-  // Draining endpoints are listed first.
-  const shown = own.length === 0 && isTruncated(realServer) ? endpoints.slice(-1) : own;
+  const drainedEndpoints = endpoints.filter((endpoint) => isDrainedServer(drained, endpoint));
+  // A truncated status lists draining endpoints first. If it lacks the drained one, that may still serve unless even
+  // the last listed endpoint does not.
+  const shown =
+    drainedEndpoints.length === 0 && isTruncated(realServer) ? endpoints.slice(-1) : drainedEndpoints;
   return shown.every(({ phase, checkFailure }) => phase !== 'Serving' && checkFailure === undefined);
 }
 
 /** @returns undefined if no director reports a drain of these addresses */
-export function describeConnections(ips: ReadonlySet<string>, { directors }: DrainWorld): string | undefined {
+export function describeConnections(
+  ips: ReadonlySet<string>,
+  { directors }: DrainSnapshot,
+): string | undefined {
   const drains = directors
     .flatMap(({ status }) => status.drains)
     .filter(({ realServer: address }) => ips.has(ipOf({ address })));
@@ -197,6 +225,7 @@ export function describeConnections(ips: ReadonlySet<string>, { directors }: Dra
     .toSorted()
     .at(-1);
   const open = drains.reduce((sum, { active }) => sum + active, 0);
-  const what = open > 0 ? formatCount(open, 'open connection') : 'closing connections and sticky clients';
-  return latest && `Waiting for ${what}, until ${latest} at the latest.`;
+  const pendingText =
+    open > 0 ? formatCount(open, 'open connection') : 'closing connections and sticky clients';
+  return latest && `Waiting for ${pendingText}, until ${latest} at the latest.`;
 }

@@ -19,17 +19,17 @@ import { defaultDrainSettings } from '#plan';
 import { gatewaysOf } from './describe-routes.ts';
 import {
   describeConnections,
-  findAffected,
-  findBypasses,
+  findAffectedRealServers,
+  findDrainBypasses,
   findUnserved,
-  isMeant,
-  isResolved,
+  isDrainedServer,
+  isDrainPropagated,
   isTruncated,
-  isUndrained,
+  isDrainLifted,
   servicesOf,
   virtualServiceOf,
-  type Drained,
-  type DrainWorld,
+  type DrainTarget,
+  type DrainSnapshot,
 } from './drain-effects.ts';
 import { conditionOf } from './findings.ts';
 import { listRoutes } from './list-routes.ts';
@@ -57,7 +57,7 @@ const graceMs = 3000;
 /** Follows the drain of a RealServer, pod or node with a user's rights. Create it after the object was changed. */
 export class DrainWatch {
   readonly #connection: ClusterConnection;
-  readonly #drained: Drained;
+  readonly #drained: DrainTarget;
   readonly #watches: Watches;
   readonly #parsePod = podParser();
   /** An address stays here when its pod goes, because directors may still have its connections. */
@@ -65,7 +65,7 @@ export class DrainWatch {
   #versions: Versions | undefined;
   #beganMs: number | undefined;
 
-  constructor(connection: ClusterConnection, drained: Drained) {
+  constructor(connection: ClusterConnection, drained: DrainTarget) {
     this.#connection = connection;
     this.#drained = drained;
     this.#watches = new Watches(connection);
@@ -75,37 +75,41 @@ export class DrainWatch {
     return this.#watches.close();
   }
 
-  /** Whatever the user may not read gives no finding. */
+  /**
+   * Returns the services that the drain leaves without a server, and the ways in which a drained pod still gets
+   * clients. Objects that the user may not read are left out.
+   */
   async readEffects(): Promise<Record<'unserved' | 'bypasses', readonly string[]>> {
-    const { world, switched } = await this.#read();
+    const { snapshot, l7Backends } = await this.#read();
     return {
-      unserved: findUnserved(this.#drained, world),
-      bypasses: findBypasses(this.#drained, world, switched.services),
+      unserved: findUnserved(this.#drained, snapshot),
+      bypasses: findDrainBypasses(this.#drained, snapshot, l7Backends.services),
     };
   }
 
   /**
-   * Directors report the connections of a drain. Where they cannot, or may not be read, the drain timeout is the only
-   * proof that none is left.
+   * Returns how far the drain has got. Directors report the connections of a drain. If they cannot count all of them,
+   * or the user may not read Directors, only the end of the drain timeout proves that none is left.
    * @throws LvsError if the user may not read the objects of the namespace
    */
   async readProgress(): Promise<DrainProgress> {
     const drained = this.#drained;
-    const { world, switched, needed, areDirectorsKnown } = await this.#read();
+    const { snapshot, l7Backends, needed, areDirectorsKnown } = await this.#read();
     const forbidden = needed.find(isForbidden);
     if (forbidden !== undefined) throw errorOf(forbidden);
     const waiting = (message: string): DrainProgress => ({ kind: 'draining', message });
     if (needed.some(({ failure }) => failure !== undefined))
       return waiting('The API server does not respond. Retrying.');
-    if (isUndrained(drained, world)) return { kind: 'failed', message: 'Another user ended the drain.' };
-    if (findBypasses(drained, world, switched.services).length > 0)
+    if (isDrainLifted(drained, snapshot)) return { kind: 'failed', message: 'Another user ended the drain.' };
+    if (findDrainBypasses(drained, snapshot, l7Backends.services).length > 0)
       return { kind: 'failed', message: 'The drain cannot end while the pod gets new clients.' };
-    const affected = findAffected(drained, world);
-    this.#noteAddresses(affected, world);
-    if (!affected.every((one) => isResolved(drained, one))) return waiting('Waiting for the controller.');
-    const services = affected.flatMap((one) => virtualServiceOf(one, world) ?? []);
+    const affected = findAffectedRealServers(drained, snapshot);
+    this.#rememberAddresses(affected, snapshot);
+    if (!affected.every((realServer) => isDrainPropagated(drained, realServer)))
+      return waiting('Waiting for the controller.');
+    const services = affected.flatMap((realServer) => virtualServiceOf(realServer, snapshot) ?? []);
     const isBehind = areDirectorsKnown
-      ? await this.#isBehind(affected, world)
+      ? await this.#isBehind(affected, snapshot)
       : services.some(({ status }) =>
           ['DirectorsPending', 'DirectorAbsent'].includes(
             conditionOf(status.conditions, 'Programmed')?.reason ?? '',
@@ -115,15 +119,15 @@ export class DrainWatch {
       return waiting('Waiting for all directors to begin. If this lasts, see "lvs-operator status".');
     const nowMs = this.#connection.clock.wallMs();
     this.#beganMs ??= nowMs;
-    const connections = describeConnections(this.#ips, world);
+    const connections = describeConnections(this.#ips, snapshot);
     if (connections !== undefined) return waiting(connections);
     const isCounted =
       areDirectorsKnown &&
-      world.directors.every(({ status }) => (status.counts?.drains ?? 0) <= status.drains.length) &&
+      snapshot.directors.every(({ status }) => (status.counts?.drains ?? 0) <= status.drains.length) &&
       (drained.kind === 'Pod' || !affected.some(isTruncated));
     const uncounted = services.filter(({ spec }) => !isCounted || spec.forwarding.deliverTo === 'Node');
     const timeoutsMs = [
-      ...switched.timeoutsMs,
+      ...l7Backends.timeoutsMs,
       ...uncounted.map(({ spec }) => spec.drain.timeoutSeconds * 1000),
     ];
     const endMs = this.#beganMs + Math.max(...timeoutsMs) + graceMs;
@@ -134,25 +138,31 @@ export class DrainWatch {
     return waiting(`${why}. Waiting for the drain timeout, until ${formatTime(endMs)}.`);
   }
 
-  #noteAddresses(affected: readonly RealServerRecord[], { pods }: DrainWorld): void {
+  #rememberAddresses(affected: readonly RealServerRecord[], { pods }: DrainSnapshot): void {
     const drained = this.#drained;
     const servers = affected.flatMap(({ spec, status }) => [
       ...status.endpoints,
       ...(spec.addresses ?? []).map((address) => ({ address })),
     ]);
-    for (const server of servers) if (isMeant(drained, server)) this.#ips.add(server.address);
+    for (const server of servers) if (isDrainedServer(drained, server)) this.#ips.add(server.address);
     if (drained.kind === 'Pod') for (const ip of pods.get(objectKey(drained))?.ips ?? []) this.#ips.add(ip);
   }
 
-  /** Until a director has the drain, it reports no connections of it. */
-  async #isBehind(affected: readonly RealServerRecord[], { directors }: DrainWorld): Promise<boolean> {
+  /**
+   * Whether a director has not yet programmed the drain. Such a director reports no draining connections, which must
+   * not be taken for the end of the drain.
+   */
+  async #isBehind(affected: readonly RealServerRecord[], { directors }: DrainSnapshot): Promise<boolean> {
     this.#versions ??= await this.#readVersions(affected);
     return this.#versions.some(([kind, version]) =>
       directors.some(({ status }) => compareVersions(status.programmedThrough?.[kind] ?? '0', version) < 0),
     );
   }
 
-  /** The slices are first listed here, after the status that the controller writes behind them. */
+  /**
+   * Returns the resource versions that contain the drain. The controller writes the RealServerSlices before the status,
+   * so slices that are first listed here, after the status shows the drain, contain it too.
+   */
   async #readVersions(affected: readonly RealServerRecord[]): Promise<Versions> {
     const versions = affected.map(async ({ metadata: { namespace, name }, version }): Promise<Versions> => {
       const slices = await this.#watches.read(realServerSliceType, (slice) => slice, { namespace });
@@ -169,8 +179,10 @@ export class DrainWatch {
     const { kind, namespace } = this.#drained;
     // A Gateway of any namespace may send clients to a pod.
     const read = async <T>(type: ResourceType, parse: (object: KubeObject) => T) => {
-      const all = kind === 'Pod' ? await watches.read(type, parse) : undefined;
-      return all === undefined || isForbidden(all) ? watches.read(type, parse, { namespace }) : all;
+      const clusterWide = kind === 'Pod' ? await watches.read(type, parse) : undefined;
+      return clusterWide === undefined || isForbidden(clusterWide)
+        ? watches.read(type, parse, { namespace })
+        : clusterWide;
     };
     const [virtualServices, realServers, directors, pods, endpointSlices] = await Promise.all([
       read(virtualServiceType, readVirtualService),
@@ -179,10 +191,12 @@ export class DrainWatch {
       kind === 'Pod' ? watches.read(podType, this.#parsePod, { ...livePods, namespace }) : undefined,
       kind === 'Pod' ? watches.read(endpointSliceType, parseEndpointSlice, { namespace }) : undefined,
     ]);
-    const world: DrainWorld = {
-      virtualServices: new Map(virtualServices.items.map((one) => [objectKey(one.metadata), one])),
+    const snapshot: DrainSnapshot = {
+      virtualServices: new Map(
+        virtualServices.items.map((service) => [objectKey(service.metadata), service]),
+      ),
       realServers: realServers.items,
-      // These forward nothing, and would never report.
+      // A retired director, or one whose node is not ready, forwards nothing and would never report.
       directors: directors.items.filter(
         ({ status }) =>
           !['Retired', 'NodeNotReady'].includes(conditionOf(status.conditions, 'Ready')?.reason ?? ''),
@@ -191,54 +205,61 @@ export class DrainWatch {
       endpointSlices: endpointSlices?.items ?? [],
     };
     const areDirectorsKnown = !isForbidden(directors);
-    const needed = [
+    const requiredListings = [
       virtualServices,
       realServers,
       pods,
       endpointSlices,
       areDirectorsKnown ? directors : undefined,
-    ].filter((one) => one !== undefined);
-    return { world, needed, areDirectorsKnown, switched: await this.#readSwitched(world) };
+    ].filter((listing) => listing !== undefined);
+    return {
+      snapshot,
+      needed: requiredListings,
+      areDirectorsKnown,
+      l7Backends: await this.#readL7Backends(snapshot),
+    };
   }
 
   /** Finds the Services of a pod that are behind L7 switches, and the drain timeouts of their Gateways. */
-  async #readSwitched(world: DrainWorld) {
-    const own = servicesOf(this.#drained, world);
-    if (own.size === 0) return { services: [], timeoutsMs: [] };
+  async #readL7Backends(snapshot: DrainSnapshot) {
+    const podServices = servicesOf(this.#drained, snapshot);
+    if (podServices.size === 0) return { services: [], timeoutsMs: [] };
     const { namespace } = this.#drained;
     const [gatewayApi, events] = await Promise.all([
       readGatewayApi(this.#watches, namespace, 'Gateway'),
       readEvents(this.#watches, namespace, false),
     ]);
-    const uses = listRoutes({ gatewayApi, events }, this.#connection.serverClock.wallMs())
-      .filter((route) => route.kind !== 'TCPRoute' && route.kind !== 'UDPRoute' && isServed(route))
+    const routeBackends = listRoutes({ gatewayApi, events }, this.#connection.serverClock.wallMs())
+      .filter((route) => route.kind !== 'TCPRoute' && route.kind !== 'UDPRoute' && isOurRoute(route))
       .flatMap((route) =>
         [...route.services.values()].map((service) => ({ route, service: objectKey(service) })),
       )
-      .filter(({ service }) => own.has(service));
-    const timeoutsMs = uses.flatMap(({ route }) => {
-      const known = gatewaysOf(route).map((gateway) =>
-        world.virtualServices.get(objectKey({ ...gateway, name: virtualServiceNameOf(gateway) })),
+      .filter(({ service }) => podServices.has(service));
+    const timeoutsMs = routeBackends.flatMap(({ route }) => {
+      const gatewayServices = gatewaysOf(route).map((gateway) =>
+        snapshot.virtualServices.get(objectKey({ ...gateway, name: virtualServiceNameOf(gateway) })),
       );
-      return (known.length === 0 ? [undefined] : known).map((one) =>
-        one ? one.spec.drain.timeoutSeconds * 1000 : defaultDrainSettings.timeoutMs,
+      return (gatewayServices.length === 0 ? [undefined] : gatewayServices).map((virtualService) =>
+        virtualService ? virtualService.spec.drain.timeoutSeconds * 1000 : defaultDrainSettings.timeoutMs,
       );
     });
-    // If routes cannot be read, any Service that directors do not serve may be behind one.
-    const isBlind = gatewayApi.routes.some(({ isKnown, failure }) => !isKnown && failure?.kind !== 'Absent');
-    const direct = new Set(
-      world.realServers.map(({ metadata, spec }) =>
+    // If the routes cannot be read, any Service that no RealServer names may be behind an L7 switch.
+    const hasUnreadRoutes = gatewayApi.routes.some(
+      ({ isKnown, failure }) => !isKnown && failure?.kind !== 'Absent',
+    );
+    const directServices = new Set(
+      snapshot.realServers.map(({ metadata, spec }) =>
         objectKey({ namespace: metadata.namespace, name: '', ...spec.serviceRef }),
       ),
     );
-    if (isBlind && [...own].some((service) => !direct.has(service)))
+    if (hasUnreadRoutes && [...podServices].some((service) => !directServices.has(service)))
       timeoutsMs.push(defaultDrainSettings.timeoutMs);
-    return { services: [...new Set(uses.map(({ service }) => service))], timeoutsMs };
+    return { services: [...new Set(routeBackends.map(({ service }) => service))], timeoutsMs };
   }
 }
 
 /** An Ingress counts unless it is known to be another controller's. */
-function isServed({ derived, parents }: RouteRecord): boolean {
+function isOurRoute({ derived, parents }: RouteRecord): boolean {
   if (derived !== undefined) return !['OtherClass', 'ClassNotFound'].includes(derived.explained.reason);
   return parents.some(({ controllerName }) => controllerName === gatewayController);
 }

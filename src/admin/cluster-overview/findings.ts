@@ -6,7 +6,9 @@ export function conditionOf(
   type: string,
   status?: Condition['status'],
 ): Condition | undefined {
-  return conditions.find((one) => one.type === type && (status === undefined || one.status === status));
+  return conditions.find(
+    (condition) => condition.type === type && (status === undefined || condition.status === status),
+  );
 }
 
 export function problemOf(
@@ -18,14 +20,17 @@ export function problemOf(
   return { severity, object, reason, message, since: Date.parse(since ?? '') > 0 ? since : undefined };
 }
 
-/** The first error gives the state, or else the first warning. */
+/**
+ * Derives a state from problems. The first outage gives the reason, or else the first error, or else the first warning.
+ * @param healthy the reason and message if there is no problem
+ */
 export function stateOf(
   problems: readonly ReportedProblem[],
-  well: Pick<ExplainedState, 'reason' | 'message'>,
+  healthy: Pick<ExplainedState, 'reason' | 'message'>,
 ): ExplainedState {
   const worst =
     problems.find(isOutage) ?? problems.find(({ severity }) => severity === 'error') ?? problems[0];
-  const { reason, message } = worst ?? well;
+  const { reason, message } = worst ?? healthy;
   if (worst === undefined) return { state: 'Ready', reason, message };
   return {
     state: isOutage(worst) ? 'NotReady' : 'Degraded',
@@ -34,7 +39,10 @@ export function stateOf(
   };
 }
 
-/** These two errors leave other clients served, and the condition Ready true. */
+/**
+ * The errors PortDown and ClaimedByAnotherHost are no outage: other clients are still served, and the condition Ready
+ * stays true.
+ */
 function isOutage({ severity, reason }: ReportedProblem): boolean {
   return severity === 'error' && reason !== 'PortDown' && reason !== 'ClaimedByAnotherHost';
 }
@@ -47,7 +55,7 @@ export function notReconciled(object: ObjectRef): ReportedProblem {
 }
 
 export function warningsOf(object: ObjectRef, conditions: readonly Condition[]): readonly ReportedProblem[] {
-  return readWarnings(conditions).map((one) =>
-    problemOf(one.reason === 'PortDown' ? 'error' : 'warning', object, one),
+  return readWarnings(conditions).map((warning) =>
+    problemOf(warning.reason === 'PortDown' ? 'error' : 'warning', object, warning),
   );
 }

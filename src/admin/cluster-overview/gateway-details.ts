@@ -12,7 +12,7 @@ import {
   type OverviewQuery,
 } from '#overview';
 import { readBackendPods } from './backend-pods.ts';
-import { describeRouteAlone, gatewaysOf } from './describe-routes.ts';
+import { describeRouteWithParents, gatewaysOf } from './describe-routes.ts';
 import { listRoutes } from './list-routes.ts';
 import { resolveNamedPorts } from './named-ports.ts';
 import type { LiveFiguresOptions } from './live-figures.ts';
@@ -47,15 +47,19 @@ export class GatewayDetails {
     const service = findService(overview, focus);
     if (service?.routes === undefined) return overview;
     const routes = service.routes.flatMap(({ object }) => records.get(formatObjectRef(object)) ?? []);
-    const [pods, aliases, { switches, gaps }] = await Promise.all([
+    const [pods, numberedBackends, { switches, gaps }] = await Promise.all([
       readBackendPods(this.#watches, routes),
       resolveNamedPorts(this.#watches, routes),
       this.#askSwitches([service.object]),
     ]);
-    const detailed = withResponses({ ...service, routes: service.routes.map(pods.addTo) }, switches, aliases);
+    const detailed = withResponses(
+      { ...service, routes: service.routes.map(pods.addTo) },
+      switches,
+      numberedBackends,
+    );
     return {
       ...overview,
-      services: overview.services.map((one) => (one === service ? detailed : one)),
+      services: overview.services.map((candidate) => (candidate === service ? detailed : candidate)),
       gaps: [...overview.gaps, ...pods.gaps, ...gaps],
     };
   }
@@ -66,7 +70,7 @@ export class GatewayDetails {
 
   async #addRoute(overview: Overview, record: RouteRecord): Promise<Overview> {
     const hasResponses = ['HTTPRoute', 'GRPCRoute', 'Ingress'].includes(record.kind);
-    const [pods, aliases, { switches, gaps }] = await Promise.all([
+    const [pods, numberedBackends, { switches, gaps }] = await Promise.all([
       readBackendPods(this.#watches, [record]),
       resolveNamedPorts(this.#watches, [record]),
       this.#askSwitches(hasResponses ? gatewaysOf(record) : []),
@@ -75,15 +79,18 @@ export class GatewayDetails {
     const gateways = await Promise.all(
       namespaces.map((namespace) => this.#watches.read(gatewayType, parseGateway, { namespace })),
     );
-    const route = describeRouteAlone(record, { overview, gateways });
+    const route = describeRouteWithParents(record, { overview, gateways });
     return {
       ...overview,
-      routes: [withBackendResponses(pods.addTo(route), switches, aliases)],
+      routes: [withBackendResponses(pods.addTo(route), switches, numberedBackends)],
       gaps: [...overview.gaps, ...gateways.flatMap((listing) => gapsOf(listing)), ...pods.gaps, ...gaps],
     };
   }
 
-  /** The generated RealServers name the pods, so that no tenant can pass its own off as L7 switches. */
+  /**
+   * Reads the response counts of some Gateways from the pods of the L7 switch. The pods are found through the generated
+   * RealServers, so that a tenant cannot pass its own pods off as L7 switches.
+   */
   async #askSwitches(
     gateways: readonly ObjectRef[],
   ): Promise<{ readonly switches: readonly Listeners[]; readonly gaps: readonly Gap[] }> {
@@ -95,7 +102,7 @@ export class GatewayDetails {
         this.#watches.read(realServerType, readRealServer, { namespace }),
       ),
     );
-    const [last, next] = [this.#feeds, new Map<string, StatsFeed<Listeners>>()];
+    const [oldFeeds, newFeeds] = [this.#feeds, new Map<string, StatsFeed<Listeners>>()];
     for (const realServer of listings.flatMap(({ items }) => items)) {
       const { metadata, spec, status } = realServer;
       const namespace = spec.serviceRef?.namespace ?? metadata.namespace;
@@ -105,32 +112,36 @@ export class GatewayDetails {
       if (!isOfGateway || !isSwitchServer(objectRefOf(realServer))) continue;
       for (const { podName: name, phase, checkFailure } of status.endpoints) {
         const key = JSON.stringify([name, focus]);
-        if (name === undefined || (phase === 'Excluded' && checkFailure === undefined) || next.has(key))
+        if (name === undefined || (phase === 'Excluded' && checkFailure === undefined) || newFeeds.has(key))
           continue;
-        const sender = switchSender({ namespace, name }, focus);
-        next.set(
+        const sender = switchStatsSender({ namespace, name }, focus);
+        newFeeds.set(
           key,
-          last.get(key) ?? new StatsFeed({ connection, sender, timeoutMs, intervalMs, signal: this.#signal }),
+          oldFeeds.get(key) ??
+            new StatsFeed({ connection, sender, timeoutMs, intervalMs, signal: this.#signal }),
         );
       }
     }
-    this.#feeds = next;
-    await Promise.all([...last].filter(([key]) => !next.has(key)).map(([, feed]) => feed.close()));
-    const results = await Promise.all([...next.values()].map((feed) => feed.read()));
+    this.#feeds = newFeeds;
+    await Promise.all([...oldFeeds].filter(([key]) => !newFeeds.has(key)).map(([, feed]) => feed.close()));
+    const results = await Promise.all([...newFeeds.values()].map((feed) => feed.read()));
     const gaps = [
-      ...listings.flatMap((listing) => gapsOf(listing, subject)),
+      ...listings.flatMap((listing) => gapsOf(listing, gapSubject)),
       ...results.flatMap((result) => ('gap' in result ? result.gap : [])),
     ];
     return { switches: results.flatMap((result) => ('stats' in result ? [result.stats] : [])), gaps };
   }
 }
 
-const subject = 'responses of the L7 switch';
+const gapSubject = 'responses of the L7 switch';
 
-function switchSender(pod: StatsSender<Listeners>['pod'], focus: readonly string[]): StatsSender<Listeners> {
+function switchStatsSender(
+  pod: StatsSender<Listeners>['pod'],
+  focus: readonly string[],
+): StatsSender<Listeners> {
   return {
     title: `L7 switch ${pod.name}`,
-    about: { subject },
+    about: { subject: gapSubject },
     pod,
     container: 'switch',
     // The control socket of an L7 switch is in a folder of the chart's state directory.

@@ -1,4 +1,4 @@
-/** Tells each cause of a Gateway's trouble once, in terms of the objects that the user wrote. */
+/** Collects the problems of a Gateway. Each cause is reported once, in terms of the objects that the user wrote. */
 import type { ObjectRef } from '#api';
 import { isSwitchServer, type GatewayRecord } from '#cluster';
 import { needsSwitch } from '#gateway';
@@ -28,9 +28,9 @@ export function problemsOfGateway(
   gateway: GatewayRecord,
   parts: GatewayParts,
 ): readonly ReportedProblem[] {
-  const own = ownProblems(object, gateway, parts);
+  const gatewayProblems = ownProblems(object, gateway, parts);
   // A listener repeats the Gateway's error, unless it has a fault of its own.
-  const errors = own.filter(({ severity }) => severity === 'error');
+  const errors = gatewayProblems.filter(({ severity }) => severity === 'error');
   const failed = parts.listeners
     .filter(isFailed)
     .filter(
@@ -38,15 +38,17 @@ export function problemsOfGateway(
         errors.length === 0 ||
         (reason !== 'Pending' &&
           reason !== 'Invalid' &&
-          !errors.some((one) => one.message.includes(message))),
+          !errors.some((error) => error.message.includes(message))),
     );
-  const ofListeners = [...Map.groupBy(failed, ({ message }) => message).values()].flatMap((alike) =>
-    alike.slice(0, 1).map(({ reason, message }) => {
-      const names = alike.map(({ name }) => name).join(', ');
-      return problemOf('warning', object, { reason, message: `Listener ${names}: ${message}` });
-    }),
+  const listenerProblems = [...Map.groupBy(failed, ({ message }) => message).values()].flatMap(
+    (sameMessage) =>
+      sameMessage.slice(0, 1).map(({ reason, message }) => {
+        const names = sameMessage.map(({ name }) => name).join(', ');
+        return problemOf('warning', object, { reason, message: `Listener ${names}: ${message}` });
+      }),
   );
-  // The listeners have said that the L7 switch is not enabled.
+  // If a listener already reports that the L7 switch is not enabled (UnsupportedProtocol), the L7 routes need not
+  // repeat it.
   const lacksSwitch = hasFailedSwitchListener(parts.listeners, ['UnsupportedProtocol']);
   const ofRoutes = parts.ofRoutes.filter(
     ({ object: route, reason }) =>
@@ -55,7 +57,7 @@ export function problemsOfGateway(
       route?.kind === 'TCPRoute' ||
       route?.kind === 'UDPRoute',
   );
-  return [...own, ...ofListeners, ...ofRoutes];
+  return [...gatewayProblems, ...listenerProblems, ...ofRoutes];
 }
 
 function hasFailedSwitchListener(
@@ -63,10 +65,10 @@ function hasFailedSwitchListener(
   reasons: readonly string[],
 ): boolean {
   return listeners.some(
-    (one) =>
-      isFailed(one) &&
-      reasons.includes(one.reason) &&
-      needsSwitch({ protocol: one.port.split('/')[1] ?? '' }),
+    (listener) =>
+      isFailed(listener) &&
+      reasons.includes(listener.reason) &&
+      needsSwitch({ protocol: listener.port.split('/')[1] ?? '' }),
   );
 }
 
@@ -81,7 +83,8 @@ function ownProblems(
   const inherited = parts.generated
     .filter(
       (problem) =>
-        !isEffect(problem, parts) && !isDueToMissingCertificate(problem, parts.generated, parts.listeners),
+        !isReportedElsewhere(problem, parts) &&
+        !isDueToMissingCertificate(problem, parts.generated, parts.listeners),
     )
     .map((problem) => ({ ...problem, ...reword(problem), object }));
   const rejection = conditionOf(status.conditions, 'Accepted', 'False');
@@ -90,12 +93,14 @@ function ownProblems(
   if (programmed.status === 'True' || inherited.some(({ message }) => message === programmed.message))
     return inherited;
   const { reason, message } =
-    parts.listeners.find((one) => isFailed(one) && one.message.startsWith(programmed.message)) ?? programmed;
+    parts.listeners.find(
+      (listener) => isFailed(listener) && listener.message.startsWith(programmed.message),
+    ) ?? programmed;
   return [problemOf('error', object, { ...programmed, reason, message }), ...inherited];
 }
 
 /** Whether a listener or a route already names the cause of a generated object's problem. */
-function isEffect(
+function isReportedElsewhere(
   { object, reason, severity }: ReportedProblem,
   { listeners, ofRoutes }: GatewayParts,
 ): boolean {
@@ -104,13 +109,16 @@ function isEffect(
   if (isClosed && (isOfSwitches || reason === 'NoneUp' || reason === 'PortDown' || noPodReasons.has(reason)))
     return true;
   if (isOfSwitches) return false;
-  // The route says whether clients need a backend that has no pods.
+  // A backend without pods is left to its route, which knows whether clients need that backend.
   if (noPodReasons.has(reason))
-    return severity === 'warning' || ofRoutes.some((one) => one.severity === 'error');
-  return ofRoutes.some((one) => one.reason === reason);
+    return severity === 'warning' || ofRoutes.some((problem) => problem.severity === 'error');
+  return ofRoutes.some((problem) => problem.reason === reason);
 }
 
-/** The user of a Gateway writes no RealServer, and does not run the pods behind those of the L7 switch. */
+/**
+ * Rewords a problem of a generated object for the user of a Gateway, who writes no RealServer and does not run the pods
+ * of the L7 switch.
+ */
 function reword({ object, reason, message }: ReportedProblem): Partial<ReportedProblem> {
   if (object !== undefined && isSwitchServer(object))
     return {

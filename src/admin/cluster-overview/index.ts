@@ -7,5 +7,5 @@
  */
 export { openClusterSource } from './cluster-source.ts';
 export { findControllerNamespace } from './controller-namespace.ts';
-export type { Drained } from './drain-effects.ts';
+export type { DrainTarget } from './drain-effects.ts';
 export { DrainWatch, type DrainProgress } from './drain-watch.ts';

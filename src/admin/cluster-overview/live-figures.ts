@@ -23,18 +23,21 @@ export interface LiveFiguresOptions {
   readonly connection: ClusterConnection;
   /** If undefined, the pods of the directors are searched for. */
   readonly directorNamespace: string | undefined;
-  /** How long a director may take. 0 asks none. */
+  /** How long a director may take to respond. With 0, no director is asked. */
   readonly liveTimeoutMs: number;
   /** Set for a series of readings, for which each director sends a stream. */
   readonly intervalMs?: number;
 }
 
-const liveFigures = 'live figures';
+const gapSubject = 'live figures';
 
-/** The chart's default. It is tried for a user who may not search. */
+/** The chart's default namespace of the directors. It is tried if the user may not list pods in all namespaces. */
 const usualNamespace = 'lvs-directors';
 
-/** Asks all directors at once, for one reading or for a series of them. */
+/**
+ * Reads the live figures of all directors at once, by running `lvs-operator stats` in their pods. It serves one reading
+ * or a series of them.
+ */
 export class LiveFigures {
   readonly #options: LiveFiguresOptions;
   readonly #watches: Watches;
@@ -51,20 +54,23 @@ export class LiveFigures {
   async addTo(overview: Overview, { detail, focus }: OverviewQuery): Promise<Overview> {
     const { connection, liveTimeoutMs: timeoutMs, intervalMs } = this.#options;
     const service = focus && findService(overview, focus);
-    // A VirtualService that is deleted may still drain.
-    const unknown = focus?.kind === 'VirtualService' ? [objectKey(focus)] : [];
-    const isAsked =
-      detail !== 'Statuses' || service !== undefined || unknown.length > 0 || focus?.kind === 'Director';
-    if (!isAsked || timeoutMs === 0) return overview;
+    // A VirtualService that is not in the overview is asked for anyway, because a deleted one may still drain.
+    const fallbackFocus = focus?.kind === 'VirtualService' ? [objectKey(focus)] : [];
+    const needsFigures =
+      detail !== 'Statuses' ||
+      service !== undefined ||
+      fallbackFocus.length > 0 ||
+      focus?.kind === 'Director';
+    if (!needsFigures || timeoutMs === 0) return overview;
     const { running, gaps } = await this.#findRunning();
     if (running === undefined) return { ...overview, gaps: [...overview.gaps, ...gaps] };
     const query = {
       detail,
       focus:
         service?.virtualServices.map((name) => objectKey({ namespace: service.object.namespace, name })) ??
-        unknown,
+        fallbackFocus,
     };
-    const [last, next] = [this.#feeds, new Map<string, StatsFeed<DirectorStats>>()];
+    const [oldFeeds, newFeeds] = [this.#feeds, new Map<string, StatsFeed<DirectorStats>>()];
     const readings = overview.directors.map(
       async ({ name: director, reason }): Promise<FeedResult<DirectorStats>> => {
         const pod = running.find(({ nodeName }) => nodeName === director);
@@ -72,7 +78,7 @@ export class LiveFigures {
         if (pod === undefined || reason === 'NodeNotReady') return { gap: notRunningGap(director) };
         const key = JSON.stringify([pod.name, query]);
         const feed =
-          last.get(key) ??
+          oldFeeds.get(key) ??
           new StatsFeed({
             connection,
             sender: directorSender(director, pod, query),
@@ -80,16 +86,16 @@ export class LiveFigures {
             intervalMs,
             signal: this.#signal,
           });
-        next.set(key, feed);
+        newFeeds.set(key, feed);
         return feed.read();
       },
     );
-    this.#feeds = next;
-    await Promise.all([...last].filter(([key]) => !next.has(key)).map(([, feed]) => feed.close()));
+    this.#feeds = newFeeds;
+    await Promise.all([...oldFeeds].filter(([key]) => !newFeeds.has(key)).map(([, feed]) => feed.close()));
     return withResults(overview, await Promise.all(readings));
   }
 
-  /** Returns the answer of each director, or why there is none. Never rejects. */
+  /** Searches the connections of all directors. Returns the response of each, or why there is none. Never rejects. */
   async search({ directors }: Overview, query: ConnectionQuery): Promise<readonly (ConnectionList | Gap)[]> {
     const { connection, liveTimeoutMs } = this.#options;
     const subject = 'connections';
@@ -99,7 +105,7 @@ export class LiveFigures {
     if (running === undefined) return gaps;
     if (directors.length === 0)
       return [{ subject, reason: 'NotRunning', message: 'There is no Director that you may list.' }];
-    const answers = directors.map(async ({ name: director, reason }) => {
+    const responses = directors.map(async ({ name: director, reason }) => {
       const pod = running.find(({ nodeName }) => nodeName === director);
       if (pod === undefined || reason === 'NodeNotReady') return notRunningGap(director);
       const args = ['stats', `--connections=${JSON.stringify(query)}`];
@@ -121,7 +127,7 @@ export class LiveFigures {
       await feed.close();
       return 'stats' in result ? result.stats : result.gap;
     });
-    return Promise.all(answers);
+    return Promise.all(responses);
   }
 
   async close(): Promise<void> {
@@ -131,7 +137,7 @@ export class LiveFigures {
   async #findRunning() {
     const pods = await this.#readPods();
     if (!pods.isKnown)
-      return { gaps: gapsOf(pods, liveFigures).map((gap) => withNamespaceHint(gap, 'director')) };
+      return { gaps: gapsOf(pods, gapSubject).map((gap) => withNamespaceHint(gap, 'director')) };
     // A tenant can give its own pods the labels of a director, but not the host's network.
     const running = pods.items.filter(({ isRunning, hasHostNetwork }) => isRunning && hasHostNetwork);
     const namespaces = [...new Set(running.map(({ namespace }) => namespace))];
@@ -139,13 +145,13 @@ export class LiveFigures {
   }
 
   async #readPods() {
-    const { directorNamespace: named } = this.#options;
+    const { directorNamespace: configuredNamespace } = this.#options;
     const read = (namespace: string | undefined) =>
       this.#watches.read(podType, readDirectorPod, { ...directorPods(''), namespace });
-    const found = await read(named);
-    if (!isForbidden(found) || named !== undefined) return found;
-    const usual = await read(usualNamespace);
-    return usual.items.length > 0 ? usual : found;
+    const pods = await read(configuredNamespace);
+    if (!isForbidden(pods) || configuredNamespace !== undefined) return pods;
+    const usualPods = await read(usualNamespace);
+    return usualPods.items.length > 0 ? usualPods : pods;
   }
 }
 
@@ -156,7 +162,7 @@ function directorSender(
 ): StatsSender<DirectorStats> {
   return {
     title: `Director ${director}`,
-    about: { subject: liveFigures, director },
+    about: { subject: gapSubject, director },
     pod,
     container: 'director',
     args: formatStatsArguments(query),
@@ -173,23 +179,23 @@ function withResults(overview: Overview, results: readonly FeedResult<DirectorSt
   const gaps = new Map(
     results.flatMap((result) => ('gap' in result ? [[result.gap.message, result.gap] as const] : [])),
   );
-  const silent = new Map(
+  const notResponding = new Map(
     [...gaps.values()].filter(({ reason }) => reason === 'NotResponding').map((gap) => [gap.director, gap]),
   );
   const directors = overview.directors.map((director) => {
-    const gap = director.state === 'NotReady' ? undefined : silent.get(director.name);
+    const gap = director.state === 'NotReady' ? undefined : notResponding.get(director.name);
     return gap === undefined
       ? director
       : { ...director, state: 'Unknown' as const, reason: gap.reason, message: gap.message };
   });
-  // Live rows are complete.
-  const known = overview.gaps.filter(({ reason }) => reason !== 'Truncated' || stats.length === 0);
-  return withStats({ ...overview, directors, gaps: [...known, ...gaps.values()] }, stats);
+  // Live figures list all real servers, so the gaps about truncated statuses no longer apply.
+  const remainingGaps = overview.gaps.filter(({ reason }) => reason !== 'Truncated' || stats.length === 0);
+  return withStats({ ...overview, directors, gaps: [...remainingGaps, ...gaps.values()] }, stats);
 }
 
 function notRunningGap(director: string): Gap {
   return {
-    subject: liveFigures,
+    subject: gapSubject,
     director,
     reason: 'NotRunning',
     message: `Director ${director} has no running pod.`,
@@ -198,5 +204,5 @@ function notRunningGap(director: string): Gap {
 
 function ambiguousGap(namespaces: readonly string[]): Gap {
   const message = `The namespaces ${namespaces.join(' and ')} have pods of directors. Choose one with --director-namespace.`;
-  return { subject: liveFigures, reason: 'Unreadable', message };
+  return { subject: gapSubject, reason: 'Unreadable', message };
 }

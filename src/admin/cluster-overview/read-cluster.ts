@@ -49,12 +49,15 @@ const eventType: ResourceType = {
 const routeTypes = [httpRouteType, grpcRouteType, tlsRouteType, tcpRouteType, udpRouteType];
 
 /** Where the controller is. Without a namespace, it is searched for. */
-export interface ControllerPlace {
+export interface ControllerLocation {
   readonly controllerNamespace: string | undefined;
   readonly leaseName: string;
 }
 
-/** The namespace of the documented installation. It is tried for a user who may not search. */
+/**
+ * The controller's namespace in the documented installation. It is tried if the user may not list Leases in all
+ * namespaces.
+ */
 export const usualNamespace = 'lvs-system';
 
 export type ClusterObjects = Awaited<ReturnType<typeof readCluster>>;
@@ -63,7 +66,7 @@ export type ClusterObjects = Awaited<ReturnType<typeof readCluster>>;
 export async function readCluster(
   watches: Watches,
   { namespace, focus }: OverviewQuery,
-  place: ControllerPlace & { readonly hasGatewayApi: boolean },
+  location: ControllerLocation & { readonly hasGatewayApi: boolean },
 ) {
   const [virtualServices, realServers, services, directors, pools, events, leases, gatewayApi] =
     await Promise.all([
@@ -73,26 +76,30 @@ export async function readCluster(
       watches.read(directorType, readDirector),
       watches.read(addressPoolType, readPool),
       readEvents(watches, namespace, focus?.kind === gatewayType.kind),
-      readLeases(watches, place),
-      place.hasGatewayApi ? readGatewayApi(watches, namespace, focus?.kind) : undefined,
+      readLeases(watches, location),
+      location.hasGatewayApi ? readGatewayApi(watches, namespace, focus?.kind) : undefined,
     ]);
   return { virtualServices, realServers, services, directors, pools, events, leases, gatewayApi };
 }
 
-/** @param needsAll whether to try all namespaces, whose Ingresses report their problems as events */
+/**
+ * Reads the controller's events.
+ * @param needsAll whether to try all namespaces first. Ingresses of any namespace may use a Gateway, and report their
+ * problems only as events.
+ */
 export async function readEvents(watches: Watches, namespace: string | undefined, needsAll: boolean) {
   const fieldSelector = `reportingComponent=${apiGroup}/controller`;
   const all = needsAll ? await watches.read(eventType, readEvent, { fieldSelector }) : undefined;
   return all?.isKnown === true ? all : watches.read(eventType, readEvent, { namespace, fieldSelector });
 }
 
-async function readLeases(watches: Watches, { controllerNamespace, leaseName }: ControllerPlace) {
+async function readLeases(watches: Watches, { controllerNamespace, leaseName }: ControllerLocation) {
   const read = (namespace: string | undefined) =>
     watches.read(leaseType, readLease, { namespace, fieldSelector: `metadata.name=${leaseName}` });
-  const found = await read(controllerNamespace);
-  if (!isForbidden(found) || controllerNamespace !== undefined) return found;
-  const usual = await read(usualNamespace);
-  return usual.items.length > 0 ? usual : found;
+  const leases = await read(controllerNamespace);
+  if (!isForbidden(leases) || controllerNamespace !== undefined) return leases;
+  const usualLeases = await read(usualNamespace);
+  return usualLeases.items.length > 0 ? usualLeases : leases;
 }
 
 /** @param focus the kind of the inspected object */
@@ -114,11 +121,11 @@ export async function readGatewayApi(
     read(listenerSetType, parseListenerSet, isOfParent || focus?.endsWith('Route') === true),
     watches.read(ingressClassType, parseIngressClass),
   ]);
-  const mayHaveOurs =
+  const mayHaveOurClass =
     !ingressClasses.isKnown ||
     ingressClasses.items.some(({ controller }) => controller === ingressController);
   const ingresses =
-    mayHaveOurs || focus === ingressType.kind ? await read(ingressType, parseIngress) : undefined;
+    mayHaveOurClass || focus === ingressType.kind ? await read(ingressType, parseIngress) : undefined;
   return { gateways, classes, routes, listenerSets, ingressClasses, ingresses };
 }
 
@@ -127,7 +134,8 @@ export function isForbidden({ failure }: Listing<unknown>): boolean {
 }
 
 /**
- * Asks discovery, which every user may read. A list would not do, because it is forbidden before it is not found.
+ * Finds out by API discovery, which every user may read, whether our CRDs and the Gateway API are installed. A list
+ * request would not do, because the API server responds with Forbidden before it would respond with NotFound.
  * @throws LvsError if the API server cannot be used, or lacks our kinds
  */
 export async function discoverKinds(
@@ -156,10 +164,13 @@ async function hasGroup({ client }: ClusterConnection, group: string, cluster: s
   } catch (cause) {
     if (!isKubeError(cause)) throw cause;
     if (cause.code === 'LVS_KUBE_NOT_FOUND') return false;
-    const [what, hint] =
+    const [problem, hint] =
       cause.code === 'LVS_KUBE_DENIED'
         ? ['rejects your credentials', 'Log in again.']
         : ['cannot be reached', 'Check the context, and try "kubectl version".'];
-    throw new LvsError(cause.code, `The API server of ${cluster} ${what}: ${cause.answer}.`, { cause, hint });
+    throw new LvsError(cause.code, `The API server of ${cluster} ${problem}: ${cause.answer}.`, {
+      cause,
+      hint,
+    });
   }
 }

@@ -112,7 +112,7 @@ export type RealServerRecord = ReturnType<typeof readRealServer>;
 export type PoolRecord = ReturnType<typeof readPool>;
 export type DirectorRecord = ReturnType<typeof readDirector>;
 export type RouteRecord = ReturnType<typeof readRoute> & {
-  /** An Ingress has these instead of conditions. */
+  /** An Ingress has no conditions, so its state and problems are derived from its spec and events. */
   readonly derived?: { readonly explained: ExplainedState; readonly problems: readonly ReportedProblem[] };
 };
 export type LeaseRecord = ReturnType<typeof readLease>;

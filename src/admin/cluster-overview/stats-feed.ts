@@ -4,6 +4,7 @@ import { isKubeError, LineSplitter } from '#kube';
 import type { Gap } from '#overview';
 import { forbiddenGap } from './watches.ts';
 
+/** Live figures, or a gap that says why they are missing from the overview. */
 export type FeedResult<Stats> = { readonly stats: Stats } | { readonly gap: Gap };
 
 /** A director or an L7 switch. */
@@ -32,15 +33,15 @@ export interface StatsFeedOptions<Stats> {
 
 /** A container runtime may let a program run on after its client has gone, so each stream ends by itself. */
 const streamMs = 60_000;
-/** Each attempt starts a process in the director's pod. */
+/** The wait after a failure. It is long because each attempt starts a process in the sender's pod. */
 const retryMs = 10_000;
-const longestLineBytes = 256 * 1024 * 1024;
+const maxLineBytes = 256 * 1024 * 1024;
 
 /** The newest live figures of one sender, from `lvs-operator stats` in its pod. */
 export class StatsFeed<Stats> {
   readonly #options: StatsFeedOptions<Stats>;
   readonly #closed = new AbortController();
-  readonly #first = Promise.withResolvers<void>();
+  readonly #firstResult = Promise.withResolvers<void>();
   #newest: FeedResult<Stats>;
   #running: Promise<void> | undefined;
   #retryAtMs = Number.NEGATIVE_INFINITY;
@@ -50,11 +51,14 @@ export class StatsFeed<Stats> {
     this.#newest = this.#gap('NotResponding', 'has not responded yet.');
   }
 
-  /** Starts the program unless it runs. Waits only for the first result, so that a dead director delays nothing later. */
+  /**
+   * Starts `lvs-operator stats` in the pod unless it runs already. Only the first result is awaited, so that a dead
+   * director does not delay later reads.
+   */
   async read(): Promise<FeedResult<Stats>> {
     if (this.#options.connection.clock.monotonicMs() >= this.#retryAtMs)
       this.#running ??= this.#run().finally(() => (this.#running = undefined));
-    await this.#first.promise;
+    await this.#firstResult.promise;
     return this.#newest;
   }
 
@@ -69,26 +73,26 @@ export class StatsFeed<Stats> {
       this.#newest = gap;
       this.#retryAtMs = this.#options.connection.clock.monotonicMs() + retryMs;
     }
-    this.#first.resolve();
+    this.#firstResult.resolve();
   }
 
   /** @returns why the program failed. Never rejects. */
   async #exec(): Promise<{ readonly gap: Gap } | undefined> {
     const { connection, sender, timeoutMs, intervalMs = 0, signal } = this.#options;
     const { pod, container } = sender;
-    const silent = new AbortController();
-    let cancel = connection.timers.after(timeoutMs, () => silent.abort());
-    let isUnderstood = false;
-    const splitter = new LineSplitter(longestLineBytes);
+    const timeout = new AbortController();
+    let cancel = connection.timers.after(timeoutMs, () => timeout.abort());
+    let hasParsedLine = false;
+    const splitter = new LineSplitter(maxLineBytes);
     const onOutput = (chunk: Buffer): void => {
       for (const line of splitter.push(chunk)) {
         const stats = line.kind === 'line' ? sender.parse(line.text) : undefined;
         if (stats === undefined) continue;
-        isUnderstood = true;
+        hasParsedLine = true;
         this.#newest = { stats };
-        this.#first.resolve();
+        this.#firstResult.resolve();
         cancel();
-        cancel = connection.timers.after(intervalMs + timeoutMs, () => silent.abort());
+        cancel = connection.timers.after(intervalMs + timeoutMs, () => timeout.abort());
       }
     };
     try {
@@ -99,7 +103,7 @@ export class StatsFeed<Stats> {
         command: this.#command(),
         timeoutMs: 10 * streamMs + intervalMs + timeoutMs,
         onOutput,
-        signal: AbortSignal.any([silent.signal, this.#closed.signal, signal]),
+        signal: AbortSignal.any([timeout.signal, this.#closed.signal, signal]),
       });
       if (/there is no command "stats"|Unknown option '--connections/.test(failure ?? ''))
         return this.#gap(
@@ -108,7 +112,7 @@ export class StatsFeed<Stats> {
         );
       if (failure !== undefined)
         return this.#gap('NotResponding', `does not respond: ${failure.slice(0, 500)}`);
-      return isUnderstood
+      return hasParsedLine
         ? undefined
         : this.#gap(
             'Unsupported',
@@ -116,7 +120,7 @@ export class StatsFeed<Stats> {
           );
     } catch (error) {
       if (this.#closed.signal.aborted || signal.aborted) return undefined;
-      if (silent.signal.aborted)
+      if (timeout.signal.aborted)
         return this.#gap('NotResponding', `did not respond within ${timeoutMs / 1000} s.`);
       const denial = await findDenial(connection, sender);
       if (denial !== undefined) return { gap: denial };
@@ -139,13 +143,16 @@ export class StatsFeed<Stats> {
     return ['lvs-operator', ...sender.args.toSpliced(1, 0, ...stream)];
   }
 
-  #gap(reason: Gap['reason'], what: string): { readonly gap: Gap } {
+  #gap(reason: Gap['reason'], detail: string): { readonly gap: Gap } {
     const { about, title } = this.#options.sender;
-    return { gap: { ...about, reason, message: `${title} ${what}` } };
+    return { gap: { ...about, reason, message: `${title} ${detail}` } };
   }
 }
 
-/** A WebSocket does not say why it was rejected. It is opened by GET, and since Kubernetes 1.35 needs `create` too. */
+/**
+ * Asks the API server whether the user may exec in the pod, because a rejected WebSocket does not say why. The
+ * WebSocket is opened by GET, so exec needs the verb `get`, and since Kubernetes 1.35 `create` too.
+ */
 async function findDenial(
   { client }: ClusterConnection,
   { pod: { namespace, name }, about }: StatsSender<unknown>,

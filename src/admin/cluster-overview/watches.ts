@@ -24,10 +24,10 @@ interface Failure {
 }
 
 const ignore = (): void => {};
-/** Failures become gaps instead. */
+/** The watches log nothing, because their failures are shown as gaps in the overview. */
 const noLog: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => noLog };
 
-/** Starts a watch when a kind is first read, and answers later readings from its store. */
+/** Starts a watch when a kind is first read, and serves later reads from the store of that watch. */
 export class Watches {
   readonly #connection: ClusterConnection;
   readonly #closed = Promise.withResolvers<void>();
@@ -84,7 +84,10 @@ function failureOf(code: ErrorCode | undefined, message: string): Failure {
   return { kind: code === 'LVS_KUBE_NOT_FOUND' ? 'Absent' : 'Unreadable', code, message };
 }
 
-/** Returns the gap that a failure leaves. The kinds of other projects are optional, and ours are not. */
+/**
+ * Returns the gap (a note on what the overview lacks) for a listing that has failed. A missing CRD is a gap only if it
+ * is one of ours, because the kinds of other projects are optional.
+ */
 export function gapsOf(
   { type, namespace, isKnown, failure }: Listing<unknown>,
   subject = pluralOf(type),
@@ -102,7 +105,10 @@ export function gapsOf(
   return [forbiddenGap(subject, { verb: 'list', resource, namespace }, type.isNamespaced)];
 }
 
-/** Adds to the gap of a search in all namespaces that the permission is needed in only one. */
+/**
+ * If a gap asks for a permission in all namespaces, adds the hint that the namespace of the controller or the directors
+ * is enough.
+ */
 export function withNamespaceHint(gap: Gap, owner: 'controller' | 'director'): Gap {
   if (gap.permission === undefined || gap.permission.namespace !== undefined) return gap;
   return { ...gap, message: `${gap.message} That of the ${owner}s is enough: see --${owner}-namespace.` };

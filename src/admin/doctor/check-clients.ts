@@ -1,24 +1,24 @@
 import { formatCount, lookUpReason, objectKey } from '#base';
 import { conntrackFull, isEvidenceReason, notObserved, type DirectorStatus } from '#director';
-import { error, ok, skipped, warning, type Outcome } from './finding.ts';
+import { error, ok, skipped, warning, type CheckOutcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
-import { canAdminister, type Subject } from './subject.ts';
+import { hasNetAdmin, type CheckContext } from './subject.ts';
 
 /** Repeats what the running director knows of its clients, and the warnings of its plan. */
-export function checkClients(subject: Subject): readonly Outcome[] {
-  const { value: status, problem } = readRunningStatus(subject.stateDirectory);
+export function checkClients(context: CheckContext): readonly CheckOutcome[] {
+  const { value: status, problem } = readRunningStatus(context.stateDirectory);
   if (problem !== undefined) return [skipped(`Whether clients are served is unknown: ${problem}`)];
   if (status === undefined)
     return [ok('No director runs yet. After its start, this check says whether clients are served.')];
-  // With the rights to read iptables, that check has named the problems of the firewall.
+  // With CAP_NET_ADMIN, `checkIptables` has already reported the problems of the firewall.
   const problems = status.problems.filter(
     ({ reason }) =>
-      !(canAdminister(subject) && (reason.startsWith('Firewall') || reason === 'TableUnreadable')),
+      !(hasNetAdmin(context) && (reason.startsWith('Firewall') || reason === 'TableUnreadable')),
   );
   return describeClients({ ...status, problems });
 }
 
-function describeClients({ virtualServices, problems, conditions }: DirectorStatus): readonly Outcome[] {
+function describeClients({ virtualServices, problems, conditions }: DirectorStatus): readonly CheckOutcome[] {
   const faults = [
     ...conditions
       .filter(({ reason }) => reason === conntrackFull || reason === notObserved)
@@ -36,12 +36,13 @@ function describeClients({ virtualServices, problems, conditions }: DirectorStat
         ),
       ),
   ];
-  const well = Map.groupBy(
+  // `provenBy` says what has shown that a service works: client traffic, or a probe through its VIP.
+  const servingByProof = Map.groupBy(
     virtualServices.filter(({ reason }) => reason === 'Serving'),
     ({ provenBy = 'None' }) => provenBy,
   );
   const sentence = (proof: 'Traffic' | 'Probe' | 'None', start: string): readonly string[] => {
-    const names = (well.get(proof) ?? []).map(({ object }) => objectKey(object));
+    const names = (servingByProof.get(proof) ?? []).map(({ object }) => objectKey(object));
     const more = names.length > 5 ? ` and ${formatCount(names.length - 5, 'other')}` : '';
     return names.length === 0 ? [] : [`${start}: ${names.slice(0, 5).join(', ')}${more}.`];
   };

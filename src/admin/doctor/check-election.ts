@@ -1,10 +1,12 @@
 import { isFaultCondition } from '#api';
-import { error, ok, skipped, type Outcome } from './finding.ts';
+import { error, ok, skipped, type CheckOutcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
-import type { Subject } from './subject.ts';
+import type { CheckContext } from './subject.ts';
 
 /** Repeats what a running director has observed of the VRRP election, such as a split brain. */
-export function checkElection({ stateDirectory }: Pick<Subject, 'stateDirectory'>): readonly Outcome[] {
+export function checkElection({
+  stateDirectory,
+}: Pick<CheckContext, 'stateDirectory'>): readonly CheckOutcome[] {
   const { value: status, problem } = readRunningStatus(stateDirectory);
   if (problem !== undefined) return [skipped(`The state of the election is unknown: ${problem}`)];
   const owner = status?.conditions.find(({ type }) => type === 'Owner');

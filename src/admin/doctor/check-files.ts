@@ -6,13 +6,13 @@ import { validateManifests } from '#director';
 import { groupResources, NetworkMounts, readDirectorConfiguration } from '#manifests';
 import { findDirectorOf } from '#restart';
 import { errnoOf } from '#runtime';
-import { error, ok, skipped, outcomeOf, warning, type Outcome } from './finding.ts';
-import type { Subject } from './subject.ts';
+import { error, ok, skipped, outcomeOf, warning, type CheckOutcome } from './finding.ts';
+import type { CheckContext } from './subject.ts';
 
 /** After an error, the other checks go on with the defaults. */
 export function checkConfiguration(file: string | undefined): {
   readonly configuration: DirectorConfiguration;
-  readonly outcome: Outcome;
+  readonly outcome: CheckOutcome;
 } {
   const configuration = defaultDirectorConfiguration();
   if (file === undefined) return { configuration, outcome: ok('No file was given, so the defaults apply.') };
@@ -30,13 +30,17 @@ export function checkConfiguration(file: string | undefined): {
 export function checkManifests(
   folder: string | undefined,
   configuration: DirectorConfiguration,
-): Pick<Subject, 'resources'> & { readonly outcome: Outcome } {
-  const only = (outcome: Outcome) => ({ resources: undefined, outcome });
+): Pick<CheckContext, 'resources'> & { readonly outcome: CheckOutcome } {
+  const withoutResources = (outcome: CheckOutcome) => ({ resources: undefined, outcome });
   if (folder === undefined)
-    return only(skipped('No folder was given.', 'Pass --manifests to check what the services need.'));
-  if (isForbidden(folder)) return only(skipped(`This user cannot read ${folder}.`));
+    return withoutResources(
+      skipped('No folder was given.', 'Pass --manifests to check what the services need.'),
+    );
+  if (isForbidden(folder)) return withoutResources(skipped(`This user cannot read ${folder}.`));
   if (!existsSync(folder))
-    return only(error(`${folder} does not exist.`, 'Create the folder, or name another with --manifests.'));
+    return withoutResources(
+      error(`${folder} does not exist.`, 'Create the folder, or name another with --manifests.'),
+    );
   try {
     const { problems, summary, reading } = validateManifests([folder], configuration);
     const resources = groupResources(reading.objects.values());
@@ -50,12 +54,14 @@ export function checkManifests(
   } catch (thrown) {
     // A director starts with an empty folder, and waits for files.
     if (!isLvsError(thrown, 'LVS_MANIFEST_FOLDER') || thrown.cause !== undefined)
-      return only(outcomeOf(thrown));
-    return only(warning(thrown.message, 'Add an AddressPool, a VirtualService and a RealServer.'));
+      return withoutResources(outcomeOf(thrown));
+    return withoutResources(
+      warning(thrown.message, 'Add an AddressPool, a VirtualService and a RealServer.'),
+    );
   }
 }
 
-export function checkStateDirectory({ stateDirectory, configuration, isRoot }: Subject): Outcome {
+export function checkStateDirectory({ stateDirectory, configuration, isRoot }: CheckContext): CheckOutcome {
   const elsewhere = 'Name another directory with --state-dir.';
   const mount = NetworkMounts.ofThisHost().find(stateDirectory);
   if (mount !== undefined)
@@ -65,15 +71,20 @@ export function checkStateDirectory({ stateDirectory, configuration, isRoot }: S
     );
   const pid = findDirectorOf(stateDirectory);
   if (pid !== undefined) return ok(`A director (pid ${pid}) is running with ${stateDirectory}.`);
-  let existing = resolve(stateDirectory);
-  while (!existsSync(existing)) existing = dirname(existing);
-  if (!statSync(existing).isDirectory()) return error(`${existing} is not a directory.`, elsewhere);
+  let existingAncestor = resolve(stateDirectory);
+  while (!existsSync(existingAncestor)) existingAncestor = dirname(existingAncestor);
+  if (!statSync(existingAncestor).isDirectory())
+    return error(`${existingAncestor} is not a directory.`, elsewhere);
   try {
-    accessSync(existing, constants.W_OK);
+    accessSync(existingAncestor, constants.W_OK);
     return ok(`${stateDirectory} ${existsSync(stateDirectory) ? 'is writable' : 'can be created'}.`);
   } catch (cause) {
-    if (!isRoot && errnoOf(cause) === 'EACCES') return skipped(`This user cannot write to ${existing}.`);
-    return error(`${existing} cannot be written (${errnoOf(cause)}).`, `Make it writable. ${elsewhere}`);
+    if (!isRoot && errnoOf(cause) === 'EACCES')
+      return skipped(`This user cannot write to ${existingAncestor}.`);
+    return error(
+      `${existingAncestor} cannot be written (${errnoOf(cause)}).`,
+      `Make it writable. ${elsewhere}`,
+    );
   }
 }
 

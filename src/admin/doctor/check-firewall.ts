@@ -2,33 +2,34 @@ import { formatObjectRef } from '#api';
 import { extendHistory, noHistory, planWithoutHost, readLedgerOnly } from '#director';
 import { inspectFirewalls, warnOfFirewall, type inspectIptables } from '#host-network';
 import { observeNetwork } from './check-network.ts';
-import { warning, type Outcome } from './finding.ts';
-import type { Subject } from './subject.ts';
+import { warning, type CheckOutcome } from './finding.ts';
+import type { CheckContext } from './subject.ts';
 
-const mostWarnings = 20;
+const maxWarnings = 20;
 
 /**
- * Predicts the director's warnings about the iptables firewall, also while an earlier release runs. On a node of a
- * cluster, the ports in the kernel stand in for the manifests.
+ * Predicts the director's warnings about the iptables firewall, also while a director of an earlier release runs. A
+ * node of a cluster has no manifests, so there the ports come from the kernel (`claims`).
  */
 export function checkFirewall(
-  { configuration, resources, stateDirectory }: Subject,
+  { configuration, resources, stateDirectory }: CheckContext,
   { inputFirewalls: firewalls, otherFirewalls: other, claims }: ReturnType<typeof inspectIptables>,
-): readonly Outcome[] {
+): readonly CheckOutcome[] {
   if (![firewalls, other?.firewalls ?? {}].flatMap(Object.values).some(Boolean)) return [];
   const planned =
     resources && planWithoutHost(resources, configuration, readLedgerOnly(stateDirectory).ledger.allocations);
-  const drafts = [...(planned?.acceptedServices.plans.values() ?? [])];
+  const servicePlans = [...(planned?.acceptedServices.plans.values() ?? [])];
   const interfaces = extendHistory(noHistory, observeNetwork(), configuration);
-  const survey = inspectFirewalls(firewalls, {
+  const firewallAnalysis = inspectFirewalls(firewalls, {
     ...interfaces,
     other,
     isOpening: configuration.firewall === 'Manage',
   });
-  if (drafts.length + claims.length === 0) {
-    const restricting = Object.values(survey.findings)
+  if (servicePlans.length + claims.length === 0) {
+    const restricting = Object.values(firewallAnalysis.findings)
       .flat()
       .filter(({ reason }) => reason === 'FirewallRestricts');
+    // `choice` is the firewall rule that selects which clients may pass.
     return [...new Set(restricting.map(({ choice }) => choice))].map((choice) =>
       warning(
         `The firewall can limit services to the clients that "${choice}" spares.`,
@@ -36,25 +37,25 @@ export function checkFirewall(
       ),
     );
   }
-  const found =
-    drafts.length === 0
-      ? claims.flatMap((claim) => warnOfFirewall(survey, [claim], claim.sourceRanges.length > 0))
-      : drafts.flatMap(({ owner, services, resource }) =>
+  const warnings =
+    servicePlans.length === 0
+      ? claims.flatMap((claim) => warnOfFirewall(firewallAnalysis, [claim], claim.sourceRanges.length > 0))
+      : servicePlans.flatMap(({ owner, services, resource }) =>
           warnOfFirewall(
-            survey,
-            services.flatMap((one) => one.claims),
+            firewallAnalysis,
+            services.flatMap((service) => service.claims),
             resource.spec.sourceRanges.length > 0,
-          ).map((one) => ({
-            ...one,
-            message: `${formatObjectRef(owner)}: ${one.message}`,
+          ).map((finding) => ({
+            ...finding,
+            message: `${formatObjectRef(owner)}: ${finding.message}`,
           })),
         );
-  const listed = found.slice(0, mostWarnings).map(({ message, remedy }) => warning(message, remedy));
-  if (found.length === listed.length) return listed;
+  const listed = warnings.slice(0, maxWarnings).map(({ message, remedy }) => warning(message, remedy));
+  if (warnings.length === listed.length) return listed;
   return [
     ...listed,
     warning(
-      `These are the first ${mostWarnings} of ${found.length} warnings about the firewall.`,
+      `These are the first ${maxWarnings} of ${warnings.length} warnings about the firewall.`,
       'Correct them, and run this command again.',
     ),
   ];

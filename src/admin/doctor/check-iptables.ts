@@ -1,11 +1,11 @@
 import { backendOf, otherFirewall } from '#director';
 import { inspectIptables, warnOfUnreadableTable, type NetfilterBackend } from '#host-network';
 import { checkFirewall } from './check-firewall.ts';
-import { unseenModules } from './check-kernel.ts';
-import { error, ok, skipped, warning, type Outcome } from './finding.ts';
+import { modulesNotFound } from './check-kernel.ts';
+import { error, ok, skipped, warning, type CheckOutcome } from './finding.ts';
 import { findAbsentModules, findModule } from './kernel-modules.ts';
 import { readRunningStatus } from './running-status.ts';
-import { canAdminister, type Subject } from './subject.ts';
+import { hasNetAdmin, type CheckContext } from './subject.ts';
 
 /** The matches and targets of `host-network/rules`. */
 const extensions =
@@ -18,8 +18,8 @@ export const modulesOfBackend: Readonly<Record<NetfilterBackend, readonly string
   nft: ['nf_tables', 'nft_compat', 'nft_chain_nat', 'ipt_REJECT', ...extensions],
 };
 
-export function checkIptables(subject: Subject): readonly Outcome[] {
-  const { configuration } = subject;
+export function checkIptables(context: CheckContext): readonly CheckOutcome[] {
+  const { configuration } = context;
   if (configuration.netfilter === 'Off') return [ok('The configuration turns iptables rules off.')];
   const inspection = inspectIptables(
     backendOf(configuration),
@@ -35,50 +35,54 @@ export function checkIptables(subject: Subject): readonly Outcome[] {
       ),
     ];
   const outcomes = [checkModules(backend, configuration.netfilter === 'Auto')];
-  if (!canAdminister(subject))
+  if (!hasNetAdmin(context))
     outcomes.push(
       skipped('The rules of this host were not read. They can change the choice of the backend.'),
     );
-  const other = otherFirewalls?.backend;
-  if (other !== undefined)
+  const otherBackend = otherFirewalls?.backend;
+  if (otherBackend !== undefined)
     outcomes.push(
       warning(
-        `iptables-${other} has rules too. A packet must pass both backends, and the director admits it in only one.`,
-        `Look at "iptables-${other}-save". Move those rules to iptables-${backend}, or let them admit the VIPs.`,
+        `iptables-${otherBackend} has rules too. A packet must pass both backends, and the director admits it in only one.`,
+        `Look at "iptables-${otherBackend}-save". Move those rules to iptables-${backend}, or let them admit the VIPs.`,
       ),
     );
-  if (firewalls.length > 0 && !seesNoBlockedClients(subject))
+  if (firewalls.length > 0 && !directorSeesNoBlocking(context))
     outcomes.push(
       warning(
         `nftables "${firewalls.join('", "')}" drop by default, which the director's rules cannot override.`,
         'Open the ports of the services there, for example with "firewall-cmd --add-port=80/tcp". For failover, also admit the other directors.',
       ),
     );
-  const ofTables = unreadableTables
+  const tableWarnings = unreadableTables
     .map(warnOfUnreadableTable)
     .map(({ message, remedy }) => warning(message, remedy));
-  return [...outcomes, ...ofTables, ...checkFirewall(subject, inspection)];
+  return [...outcomes, ...tableWarnings, ...checkFirewall(context, inspection)];
 }
 
-function seesNoBlockedClients({ stateDirectory }: Subject): boolean {
+/** Whether a director runs, and none of its conditions says that another firewall blocks clients. */
+function directorSeesNoBlocking({ stateDirectory }: CheckContext): boolean {
   return (
     readRunningStatus(stateDirectory).value?.conditions.every(({ reason }) => reason !== otherFirewall) ===
     true
   );
 }
 
-/** @param mayFallBack whether the director tries the other backend when the kernel refuses a rule */
-function checkModules(backend: NetfilterBackend, mayFallBack: boolean): Outcome {
+/**
+ * Checks that the kernel can load the modules of an iptables backend.
+ * @param mayFallBack whether the director tries the other backend when the kernel rejects a rule
+ */
+function checkModules(backend: NetfilterBackend, mayFallBack: boolean): CheckOutcome {
   const { absent, isKnown, remedy } = findAbsentModules(modulesOfBackend[backend]);
   const choice = `The director uses iptables-${backend}.`;
-  if (!isKnown) return { ...unseenModules, message: `${choice} ${unseenModules.message}` };
+  if (!isKnown) return { ...modulesNotFound, message: `${choice} ${modulesNotFound.message}` };
   if (absent.length === 0) return ok(choice);
   const lack = `The kernel cannot load ${absent.join(', ')}`;
   const other = backend === 'nft' ? 'legacy' : 'nft';
-  const isOtherWhole = findAbsentModules(modulesOfBackend[other]).absent.length === 0;
-  if (isOtherWhole && mayFallBack) return ok(`${lack}, so the director falls back to iptables-${other}.`);
+  const isOtherComplete = findAbsentModules(modulesOfBackend[other]).absent.length === 0;
+  if (isOtherComplete && mayFallBack) return ok(`${lack}, so the director falls back to iptables-${other}.`);
   return warning(
     `${choice} ${lack}, so some rules would be refused.`,
-    isOtherWhole ? `${remedy} Or set "netfilter: Auto" in the director configuration.` : remedy,
+    isOtherComplete ? `${remedy} Or set "netfilter: Auto" in the director configuration.` : remedy,
   );
 }

@@ -5,20 +5,20 @@ import { formatCount } from '#base';
 import { hasOwnerFlag, IpvsClient } from '#ipvs';
 import { loadLibc } from '#netlink';
 import { errnoOf, readText } from '#runtime';
-import { error, ok, skipped, warning, type Outcome } from './finding.ts';
+import { error, ok, skipped, warning, type CheckOutcome } from './finding.ts';
 import { findAbsentModules } from './kernel-modules.ts';
-import { canAdminister, type Subject } from './subject.ts';
+import { hasNetAdmin, type CheckContext } from './subject.ts';
 
 /** include/uapi/linux/capability.h */
 const capabilityBits = { CAP_NET_ADMIN: 12, CAP_NET_RAW: 13, CAP_SETGID: 6 };
 
-export const unseenModules = skipped(
+export const modulesNotFound = skipped(
   'The modules of the running kernel were not found.',
   'In a container, run this command on the host. Otherwise install kmod, or reboot if the kernel was upgraded.',
 );
 
 /** @param release such as `6.1.0-18-amd64` */
-export function checkRelease(release: string): Outcome {
+export function checkRelease(release: string): CheckOutcome {
   const [major = 0, minor = 0] = release.split('.').map((part) => Number.parseInt(part, 10));
   if (major > 5 || (major === 5 && minor >= 9)) return ok(`Linux ${release}.`);
   return warning(
@@ -36,7 +36,7 @@ export function findMissingCapabilities(hasFailover: boolean): readonly string[]
     .map(([name]) => name);
 }
 
-export function checkCapabilities({ missingCapabilities, isRoot }: Subject): Outcome {
+export function checkCapabilities({ missingCapabilities, isRoot }: CheckContext): CheckOutcome {
   if (missingCapabilities.length === 0) return ok('This process has those that a director needs.');
   const message = `This process lacks ${missingCapabilities.join(' and ')}, which a director needs.`;
   return isRoot
@@ -44,7 +44,7 @@ export function checkCapabilities({ missingCapabilities, isRoot }: Subject): Out
     : warning(message, 'Run the director by its systemd unit or as root. The L7 switch needs no privileges.');
 }
 
-export function checkIpvs(subject: Subject): Outcome {
+export function checkIpvs(context: CheckContext): CheckOutcome {
   if (!existsSync('/proc/net/ip_vs')) {
     const { absent, isKnown, remedy } = findAbsentModules(['ip_vs']);
     if (absent.length > 0) return error('The kernel cannot load the module ip_vs.', remedy);
@@ -55,8 +55,8 @@ export function checkIpvs(subject: Subject): Outcome {
           'Run "modprobe ip_vs" on the host. If the kernel was upgraded, reboot first.',
         );
   }
-  if (!canAdminister(subject)) return ok('IPVS is loaded.');
-  // This fails where the capability counts only in a user namespace.
+  if (!hasNetAdmin(context)) return ok('IPVS is loaded.');
+  // Opening IPVS fails if the process has CAP_NET_ADMIN only in a user namespace.
   const client = IpvsClient.open({ libc: loadLibc() });
   try {
     const foreign = [...client.observeServices().values()].filter(({ config }) => !hasOwnerFlag(config));
@@ -70,11 +70,11 @@ export function checkIpvs(subject: Subject): Outcome {
   }
 }
 
-export function checkSchedulers({ resources }: Subject): Outcome {
+export function checkSchedulers({ resources }: CheckContext): CheckOutcome {
   const { absent, isKnown } = findAbsentModules(schedulerNames.map(schedulerModule));
   const remedyFor = (names: readonly string[]): string =>
     findAbsentModules(names.map(schedulerModule)).remedy;
-  if (!isKnown) return unseenModules;
+  if (!isKnown) return modulesNotFound;
   const missing: readonly string[] = schedulerNames.filter((name) => absent.includes(schedulerModule(name)));
   const available = `Available: ${schedulerNames.filter((name) => !missing.includes(name)).join(', ') || 'none'}.`;
   const used = missing.filter((name) =>
@@ -93,10 +93,10 @@ export function checkSchedulers({ resources }: Subject): Outcome {
   return ok(missing.length === 0 ? available : `${available} Missing: ${missing.join(', ')}.`);
 }
 
-export function checkSysctls(subject: Subject): Outcome {
-  const { sysctls, sysctlRoot } = subject.configuration;
+export function checkSysctls(context: CheckContext): CheckOutcome {
+  const { sysctls, sysctlRoot } = context.configuration;
   if (sysctls === 'Report') return ok('The configuration leaves them to you.');
-  if (!canAdminister(subject))
+  if (!hasNetAdmin(context))
     return skipped(`Only a privileged process can tell whether ${sysctlRoot} is writable.`);
   try {
     accessSync(join(sysctlRoot, 'net/ipv4/ip_forward'), constants.W_OK);

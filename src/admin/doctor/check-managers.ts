@@ -2,7 +2,7 @@ import { globSync } from 'node:fs';
 import { basename } from 'node:path';
 import { nodePathDevices, ringTunnel, routedVipDevice, type ObservedLink } from '#host-network';
 import { readText } from '#runtime';
-import { ok, warning, type Outcome } from './finding.ts';
+import { ok, warning, type CheckOutcome } from './finding.ts';
 
 export interface ManagedHost {
   readonly links: readonly Pick<ObservedLink, 'index' | 'name'>[];
@@ -10,7 +10,7 @@ export interface ManagedHost {
   readonly uplinks: readonly string[];
   /** The names of running programs, which the kernel cuts to 15 characters. */
   readonly processes: readonly string[];
-  /** What precedes the paths of the host's files. */
+  /** The prefix of the paths of the host's files. It is empty except in tests. */
   readonly root: string;
 }
 
@@ -20,7 +20,7 @@ const systemdFolders = ['/usr/lib', '/usr/local/lib', '/run', '/etc'].map((folde
 const foreignSettings = ['ManageForeignRoutes', 'ManageForeignRoutingPolicyRules'];
 
 /** Names the network managers, and the settings that keep them off our addresses, routes and devices. */
-export function checkManagers(host: ManagedHost): readonly Outcome[] {
+export function checkManagers(host: ManagedHost): readonly CheckOutcome[] {
   const outcomes = [
     ...(host.processes.includes('systemd-network') ? checkNetworkd(host) : []),
     ...(host.processes.includes('NetworkManager') ? [checkNetworkManager(host)] : []),
@@ -29,7 +29,7 @@ export function checkManagers(host: ManagedHost): readonly Outcome[] {
   return outcomes.length > 0 ? outcomes : [ok('No network manager was found.')];
 }
 
-function checkNetworkd({ links, uplinks, root }: ManagedHost): readonly Outcome[] {
+function checkNetworkd({ links, uplinks, root }: ManagedHost): readonly CheckOutcome[] {
   const managed = links.flatMap(({ index, name }) => {
     const file = readSetting(readText(`${root}/run/systemd/netif/links/${index}`), 'NETWORK_FILE');
     return file === '' ? [] : { name, file };
@@ -41,7 +41,8 @@ function checkNetworkd({ links, uplinks, root }: ManagedHost): readonly Outcome[
         'Put "[Match]", "Name=lvs0 lvs-*", "[Link]" and "Unmanaged=yes" into /etc/systemd/network/00-lvs-operator.network.',
       );
     const unit = `network/${basename(file)}`;
-    // With "static", it would still remove shared VIPs, because they have a lifetime.
+    // KeepConfiguration=static is not enough: networkd would still remove the VIPs that VRRP shares, because they have
+    // a lifetime.
     const isKept = /^(yes|true|on|1)$/i.test(readSetting(readUnit(root, unit), 'KeepConfiguration'));
     if (isKept || !uplinks.includes(name)) return [];
     return warning(
@@ -63,17 +64,17 @@ function checkNetworkd({ links, uplinks, root }: ManagedHost): readonly Outcome[
     : [ok("systemd-networkd leaves the director's addresses, routes and interfaces alone.")];
 }
 
-function checkNetworkManager({ links, uplinks, root }: ManagedHost): Outcome {
+function checkNetworkManager({ links, uplinks, root }: ManagedHost): CheckOutcome {
   const managed = links
     .filter(
       ({ index }) =>
         readSetting(readText(`${root}/run/NetworkManager/devices/${index}`), 'managed') === 'true',
     )
     .map(({ name }) => name);
-  const own = managed.filter((name) => ownDevices.includes(name));
-  if (own.length > 0)
+  const managedOwnDevices = managed.filter((name) => ownDevices.includes(name));
+  if (managedOwnDevices.length > 0)
     return warning(
-      `NetworkManager may apply a profile to the director's ${own.join(', ')}.`,
+      `NetworkManager may apply a profile to the director's ${managedOwnDevices.join(', ')}.`,
       'Put "[keyfile]" and "unmanaged-devices+=interface-name:lvs0;interface-name:lvs-*" into /etc/NetworkManager/conf.d/lvs-operator.conf.',
     );
   const names = managed.filter((name) => uplinks.includes(name)).join(', ');
@@ -83,7 +84,7 @@ function checkNetworkManager({ links, uplinks, root }: ManagedHost): Outcome {
   );
 }
 
-function checkIfupdown({ uplinks, root }: ManagedHost): readonly Outcome[] {
+function checkIfupdown({ uplinks, root }: ManagedHost): readonly CheckOutcome[] {
   const state = readText(`${root}/run/network/ifstate`);
   const names = uplinks.filter((name) => readSetting(state, name) !== '').join(', ');
   return names === '' ? [] : [ok(`ifupdown manages ${names}, and needs no setting.`)];

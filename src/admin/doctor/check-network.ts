@@ -10,8 +10,8 @@ import {
 } from '#host-network';
 import { checkManagers } from './check-managers.ts';
 import { listForeignProcesses } from './check-programs.ts';
-import { ok, outcomeOf, warning, type Outcome } from './finding.ts';
-import type { Subject } from './subject.ts';
+import { ok, outcomeOf, warning, type CheckOutcome } from './finding.ts';
+import type { CheckContext } from './subject.ts';
 
 export interface Network {
   readonly links: readonly ObservedLink[];
@@ -32,7 +32,7 @@ export function observeNetwork(): Network {
 }
 
 /** @throws LvsError LVS_LINK_MISSING */
-export function checkUplinks({ configuration }: Subject, { links, addresses }: Network): Outcome {
+export function checkUplinks({ configuration }: CheckContext, { links, addresses }: Network): CheckOutcome {
   const uplinks = computeUplinks(links, addresses, configuration);
   if (uplinks.length === 0)
     return warning(
@@ -45,9 +45,9 @@ export function checkUplinks({ configuration }: Subject, { links, addresses }: N
 }
 
 export function checkNetworkManagers(
-  { configuration }: Subject,
+  { configuration }: CheckContext,
   { links, addresses }: Network,
-): readonly Outcome[] {
+): readonly CheckOutcome[] {
   // Gateway addresses can be on an interface that is no configured uplink.
   const uplinks = computeUplinks(links, addresses, { ...configuration, uplinks: undefined }).map(
     ({ name }) => name,
@@ -63,9 +63,9 @@ export function checkNetworkManagers(
 
 /** @throws LvsError LVS_CONFIG_INVALID */
 export function checkFailover(
-  { configuration, resources }: Subject,
+  { configuration, resources }: CheckContext,
   { addresses }: Network,
-): readonly Outcome[] {
+): readonly CheckOutcome[] {
   const directors = requireDirectors(configuration);
   if (directors === undefined) return [ok('Not configured. This director serves alone.')];
   const vrrpInterface = findVrrpInterface(directors, addresses);

@@ -3,13 +3,13 @@ import { findKeepalived, keepalivedVersion } from '#failover';
 import { likelyWriter } from '#plan';
 import { findDaemonProgram, readText } from '#runtime';
 import { oldHaproxyWarning, readHaproxyVersion } from '#switch';
-import { error, ok, warning, type Outcome } from './finding.ts';
-import type { Subject } from './subject.ts';
+import { error, ok, warning, type CheckOutcome } from './finding.ts';
+import type { CheckContext } from './subject.ts';
 
 /** Units that would program IPVS at the next boot. The one of ipvsadm first empties the table. */
-const rivalUnits = ['keepalived', 'ldirectord', 'ipvsadm'];
+const competingUnits = ['keepalived', 'ldirectord', 'ipvsadm'];
 
-export function checkKeepalived({ configuration }: Subject): Outcome {
+export function checkKeepalived({ configuration }: CheckContext): CheckOutcome {
   if (configuration.failover === undefined && findDaemonProgram('keepalived') === undefined)
     return ok('Not installed. Only failover needs it.');
   const program = findKeepalived();
@@ -20,7 +20,7 @@ export function checkKeepalived({ configuration }: Subject): Outcome {
   return report(`${program} reports: ${version}.`, 'Install keepalived 2.2 or 2.3, which are tested.');
 }
 
-export function checkHaproxy({ resources }: Subject): Outcome {
+export function checkHaproxy({ resources }: CheckContext): CheckOutcome {
   const hasRoutes =
     resources !== undefined &&
     resources.httpRoutes.length + resources.tlsRoutes.length + resources.ingressClasses.length > 0;
@@ -38,13 +38,15 @@ export function checkHaproxy({ resources }: Subject): Outcome {
   return warning(`HAProxy ${version}: ${oldHaproxyWarning.message}.`, oldHaproxyWarning.hint);
 }
 
-export function checkRivals(interfaces: readonly string[]): readonly Outcome[] {
+/** Warns of other programs that change IPVS, whether they run now or start at boot. */
+export function checkCompetingPrograms(interfaces: readonly string[]): readonly CheckOutcome[] {
   const processes = listForeignProcesses();
   const writers = [
     ...interfaces.map((name) => likelyWriter({ interfaces: [name], processes: [] })),
     ...processes.map((name) => likelyWriter({ interfaces: [], processes: [name] })),
   ];
   const running = writers.flatMap((writer) => {
+    // `likelyWriter` returns "PROGRAM; REMEDY".
     const [program, remedy] = writer?.split('; ') ?? [];
     if (remedy === undefined) return [];
     return warning(
@@ -52,7 +54,7 @@ export function checkRivals(interfaces: readonly string[]): readonly Outcome[] {
       `${capitalize(remedy)}.`,
     );
   });
-  const enabled = rivalUnits
+  const enabled = competingUnits
     .filter(isEnabledUnit)
     .map((unit) =>
       warning(
@@ -60,8 +62,8 @@ export function checkRivals(interfaces: readonly string[]): readonly Outcome[] {
         `Run "systemctl disable ${unit}". ${unit === 'keepalived' ? 'The director starts a keepalived of its own.' : ''}`.trimEnd(),
       ),
     );
-  const all = [...running, ...enabled];
-  return all.length > 0 ? all : [ok('No other program that changes IPVS was found.')];
+  const warnings = [...running, ...enabled];
+  return warnings.length > 0 ? warnings : [ok('No other program that changes IPVS was found.')];
 }
 
 export function isEnabledUnit(name: string): boolean {

@@ -1,20 +1,21 @@
 import type { ScriptSpec } from '#api';
 import { formatCount } from '#base';
 import { dropInFile, findScriptProblem, listDropInLines, readText } from '#runtime';
-import { error, ok, warning, type Outcome } from './finding.ts';
+import { error, ok, warning, type CheckOutcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
-import type { Subject } from './subject.ts';
+import type { CheckContext } from './subject.ts';
 
 export function checkScripts({
   configuration: { scripts = [] },
   stateDirectory,
-}: Subject): readonly Outcome[] {
+}: CheckContext): readonly CheckOutcome[] {
   if (scripts.length === 0) return [ok('None is declared.')];
   const outcomes = scripts.flatMap(checkScript);
   const lines = listDropInLines(scripts);
   const written = readText(dropInFile);
   const remedy = `Write this to ${dropInFile}, run "systemctl daemon-reload" and restart the director:\n${lines.join('\n')}`;
-  // An administrator may have opened the sandbox less than we advise. Only the capabilities are always needed.
+  // An administrator may have written a systemd drop-in that opens the sandbox less than we advise. So only its
+  // capabilities are required, which scripts always need.
   if (written?.includes('CapabilityBoundingSet=') !== true)
     outcomes.push(
       warning(
@@ -34,7 +35,7 @@ export function checkScripts({
   return outcomes.length > 0 ? outcomes : [ok(`${formatCount(scripts.length, 'script')} can run.`)];
 }
 
-export function checkScript(script: ScriptSpec): Outcome[] {
+export function checkScript(script: ScriptSpec): CheckOutcome[] {
   const why = findScriptProblem(script);
   const remedy = 'It must be an executable that only root and its own user can replace.';
   return why === undefined ? [] : [error(`The script ${script.name} ${why}.`, remedy)];

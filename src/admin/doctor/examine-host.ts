@@ -14,10 +14,10 @@ import {
   findMissingCapabilities,
 } from './check-kernel.ts';
 import { checkFailover, checkNetworkManagers, checkUplinks, observeNetwork } from './check-network.ts';
-import { checkHaproxy, checkKeepalived, checkRivals } from './check-programs.ts';
+import { checkHaproxy, checkKeepalived, checkCompetingPrograms } from './check-programs.ts';
 import { checkScripts } from './check-scripts.ts';
-import { error, runCheck, type CheckResult, type Outcome } from './finding.ts';
-import type { Subject } from './subject.ts';
+import { error, runCheck, type CheckResult, type CheckOutcome } from './finding.ts';
+import type { CheckContext } from './subject.ts';
 
 export interface ExamineOptions {
   readonly configurationFile: string | undefined;
@@ -31,35 +31,35 @@ export function examineHost(options: ExamineOptions): readonly CheckResult[] {
     return [
       { check: 'kernel', ...error(`This is ${type()}.`, 'Run the director and the L7 switch on Linux.') },
     ];
-  const { configuration, outcome: ofConfiguration } = checkConfiguration(options.configurationFile);
-  const { resources, outcome: ofManifests } = checkManifests(options.manifestFolder, configuration);
-  const subject: Subject = {
+  const { configuration, outcome: configurationOutcome } = checkConfiguration(options.configurationFile);
+  const { resources, outcome: manifestsOutcome } = checkManifests(options.manifestFolder, configuration);
+  const context: CheckContext = {
     configuration,
     resources,
     stateDirectory: options.stateDirectory,
     isRoot: process.geteuid?.() === 0,
     missingCapabilities: findMissingCapabilities(configuration.failover !== undefined),
   };
-  const checks: Readonly<Record<string, () => Outcome | readonly Outcome[]>> = {
-    configuration: () => ofConfiguration,
-    manifests: () => ofManifests,
-    state: () => checkStateDirectory(subject),
+  const checks: Readonly<Record<string, () => CheckOutcome | readonly CheckOutcome[]>> = {
+    configuration: () => configurationOutcome,
+    manifests: () => manifestsOutcome,
+    state: () => checkStateDirectory(context),
     kernel: () => checkRelease(release()),
-    capabilities: () => checkCapabilities(subject),
-    ipvs: () => checkIpvs(subject),
-    schedulers: () => checkSchedulers(subject),
-    sysctls: () => checkSysctls(subject),
-    capacity: () => checkCapacity(subject),
-    iptables: () => checkIptables(subject),
-    uplinks: () => checkUplinks(subject, observeNetwork()),
-    network: () => checkNetworkManagers(subject, observeNetwork()),
-    failover: () => [...checkFailover(subject, observeNetwork()), ...checkElection(subject)],
-    keepalived: () => checkKeepalived(subject),
-    bgp: () => checkBgp(subject),
-    haproxy: () => checkHaproxy(subject),
-    scripts: () => checkScripts(subject),
-    clients: () => checkClients(subject),
-    conflicts: () => checkRivals(observeNetwork().links.map(({ name }) => name)),
+    capabilities: () => checkCapabilities(context),
+    ipvs: () => checkIpvs(context),
+    schedulers: () => checkSchedulers(context),
+    sysctls: () => checkSysctls(context),
+    capacity: () => checkCapacity(context),
+    iptables: () => checkIptables(context),
+    uplinks: () => checkUplinks(context, observeNetwork()),
+    network: () => checkNetworkManagers(context, observeNetwork()),
+    failover: () => [...checkFailover(context, observeNetwork()), ...checkElection(context)],
+    keepalived: () => checkKeepalived(context),
+    bgp: () => checkBgp(context),
+    haproxy: () => checkHaproxy(context),
+    scripts: () => checkScripts(context),
+    clients: () => checkClients(context),
+    conflicts: () => checkCompetingPrograms(observeNetwork().links.map(({ name }) => name)),
   };
   return Object.entries(checks).flatMap(([check, run]) =>
     runCheck(run).map((outcome) => ({ check, ...outcome })),

@@ -1,7 +1,7 @@
 /**
  * doctor: checks whether a host can run a director and an L7 switch.
  *
- * It asks the questions that those processes would meet at their start, with their own code, and gives a remedy for each
+ * It makes the checks that those processes would make at their start, with their own code, and gives a remedy for each
  * fault. It changes nothing, and loads no kernel module. A check that needs privileges is skipped without them, and one
  * that fails does not stop the others. `import` and `init` try their results with the same checks and with a plan,
  * which may load the module of a scheduler.
@@ -9,5 +9,5 @@
 export { examineHost } from './examine-host.ts';
 export type { CheckResult } from './finding.ts';
 export { tryStart, type TrialOptions } from './try-start.ts';
-export { findHolder, tryHealthCheck } from './try-service.ts';
+export { findVipHolder, tryHealthCheck } from './try-service.ts';
 export { findModule } from './kernel-modules.ts';

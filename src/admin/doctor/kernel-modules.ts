@@ -9,8 +9,8 @@ export type ModuleState = 'loaded' | 'loadable' | 'missing' | 'disabled' | 'unkn
 export function findModule(name: string): ModuleState {
   if (existsSync(`/sys/module/${name}`)) return 'loaded';
   // This is the program that the kernel runs to load a module on demand.
-  const ofKernel = readText('/proc/sys/kernel/modprobe')?.trim() ?? '';
-  const modprobe = existsSync(ofKernel) ? ofKernel : '/sbin/modprobe';
+  const kernelModprobe = readText('/proc/sys/kernel/modprobe')?.trim() ?? '';
+  const modprobe = existsSync(kernelModprobe) ? kernelModprobe : '/sbin/modprobe';
   const { status, stdout, stderr, error } = spawnSync(modprobe, ['--show-depends', name], {
     encoding: 'utf8',
     timeout: 10_000,
@@ -21,6 +21,7 @@ export function findModule(name: string): ModuleState {
     return folder !== undefined && existsSync(folder) ? 'missing' : 'unknown';
   }
   if (stdout.includes(`builtin ${name}`)) return 'loaded';
+  // An "install NAME /bin/false" line in /etc/modprobe.d disables the module.
   const isReplaced = /^install \S*\b(?:true|false)\s*$/m.test(stdout);
   return isReplaced || readText('/proc/sys/kernel/modules_disabled')?.trim() === '1'
     ? 'disabled'

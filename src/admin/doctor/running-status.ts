@@ -3,7 +3,10 @@ import { statusFormat, type DirectorStatus } from '#director';
 import { findDirectorOf } from '#restart';
 import { readStoredFile } from '#runtime';
 
-/** Returns neither a status nor a problem if no director runs, because the file would then be stale. */
+/**
+ * Reads the status file of the running director. Returns neither a status nor a problem if no director runs, because
+ * the file would then be stale.
+ */
 export function readRunningStatus(stateDirectory: string): {
   readonly value?: DirectorStatus | undefined;
   readonly problem?: string | undefined;

@@ -2,7 +2,7 @@ import type { DirectorConfiguration } from '#api';
 import type { GroupedResources } from '#manifests';
 
 /** What the checks know about the planned director, and about this process. */
-export interface Subject {
+export interface CheckContext {
   readonly configuration: DirectorConfiguration;
   /** Undefined without readable manifests. */
   readonly resources: GroupedResources | undefined;
@@ -12,6 +12,6 @@ export interface Subject {
   readonly missingCapabilities: readonly string[];
 }
 
-export function canAdminister({ missingCapabilities }: Subject): boolean {
+export function hasNetAdmin({ missingCapabilities }: CheckContext): boolean {
   return !missingCapabilities.includes('CAP_NET_ADMIN');
 }

@@ -7,7 +7,7 @@ import { failureReasons, probeSpecOf, voidReasons, type Target } from '#health/p
 import { openHostNetwork } from '#host-network';
 import type { TrialOptions } from './try-start.ts';
 
-const answerMs = 500;
+const replyTimeoutMs = 500;
 
 /** @returns why the server fails the check, or undefined if it passes */
 export async function tryHealthCheck(
@@ -19,12 +19,16 @@ export async function tryHealthCheck(
   if (spec === undefined) return ok ? undefined : voidReasons.Misconfigured;
   const outcome = await probeOnce(spec, target, check.timeoutSeconds * 1000, timers);
   if (outcome.kind === 'passed') return undefined;
+  // A void probe says nothing about the server, for example because the check is misconfigured.
   if (outcome.kind === 'void') return voidReasons[outcome.reason];
   return `${failureReasons[outcome.reason]}${outcome.status === undefined ? '' : ` (${outcome.status})`}`;
 }
 
-/** Returns the MAC address of a neighbour that has the VIP. Without privileges, only a known one is found. */
-export async function findHolder(
+/**
+ * Returns the MAC address of a neighbour that has the VIP. Without privileges, only a neighbour that the kernel already
+ * knows is found.
+ */
+export async function findVipHolder(
   vip: IpAddress,
   { configuration, timers }: TrialOptions,
 ): Promise<string | undefined> {
@@ -35,7 +39,7 @@ export async function findHolder(
       .filter(({ subnets }) => subnets.some((subnet) => isInCidr(vip, subnet)))
       .map(({ name }) => ({ vip, device: name, announce: true }));
     link.probeForVips(bindings);
-    await new Promise<void>((resolve) => void timers.after(answerMs, resolve));
+    await new Promise<void>((resolve) => void timers.after(replyTimeoutMs, resolve));
     return [...link.listProbeReplies(bindings).values()][0];
   } finally {
     link.close();

@@ -10,65 +10,72 @@ import { checkIpvs, checkSchedulers, findMissingCapabilities } from './check-ker
 import { checkFailover, checkUplinks, observeNetwork, type Network } from './check-network.ts';
 import { checkKeepalived } from './check-programs.ts';
 import { checkScript } from './check-scripts.ts';
-import { error, outcomeOf, runCheck, type Outcome } from './finding.ts';
-import { canAdminister, type Subject } from './subject.ts';
+import { error, outcomeOf, runCheck, type CheckOutcome } from './finding.ts';
+import { hasNetAdmin, type CheckContext } from './subject.ts';
 
 export type TrialOptions = Omit<PreviewOptions, 'stateDirectory'>;
 
 /** Something that would keep clients from being served. */
-export interface Obstacle {
+export interface StartBlocker {
   /** Such as `VirtualService default/web`. Undefined for the host and its settings. */
   readonly object?: string | undefined;
   readonly message: string;
 }
 
-/** Runs no script. @param manifests YAML documents */
-export async function tryStart(manifests: string, options: TrialOptions): Promise<readonly Obstacle[]> {
+/**
+ * Returns what would keep a director on this host from serving the manifests. It runs no script.
+ * @param manifests YAML documents
+ */
+export async function tryStart(manifests: string, options: TrialOptions): Promise<readonly StartBlocker[]> {
   const { configuration } = options;
   const stateDirectory = mkdtempSync(join(tmpdir(), 'lvs-trial-'));
   try {
     const folder = join(stateDirectory, 'manifests');
     mkdirSync(folder);
     writeFileSync(join(folder, 'new.yaml'), manifests);
-    const subject: Subject = {
+    const context: CheckContext = {
       configuration,
       resources: checkManifests(folder, configuration).resources,
       stateDirectory,
       isRoot: process.geteuid?.() === 0,
       missingCapabilities: findMissingCapabilities(configuration.failover !== undefined),
     };
-    const obstacles = examine(subject).flatMap(toObstacles);
-    // The plan would repeat these, and would load IPVS.
-    if (obstacles.length > 0 || !canAdminister(subject) || !existsSync('/proc/net/ip_vs')) return obstacles;
+    const blockers = runStartChecks(context).flatMap(toBlockers);
+    // The preview below would repeat these blockers. It also needs CAP_NET_ADMIN, and would load the IPVS module if
+    // that is not loaded yet.
+    if (blockers.length > 0 || !hasNetAdmin(context) || !existsSync('/proc/net/ip_vs')) return blockers;
     const { problems } = await previewManifests(folder, { ...options, stateDirectory });
     return problems.filter(
       ({ severity, reason }) => severity === 'error' && reason !== 'VirtualServiceNotAccepted',
     );
   } catch (thrown) {
-    return toObstacles(outcomeOf(thrown));
+    return toBlockers(outcomeOf(thrown));
   } finally {
     rmSync(stateDirectory, { recursive: true });
   }
 }
 
-function examine(subject: Subject): readonly Outcome[] {
+function runStartChecks(context: CheckContext): readonly CheckOutcome[] {
   const network = observeNetwork();
   return [
     ...[checkIpvs, checkSchedulers, checkIptables, checkKeepalived]
-      .flatMap((check) => runCheck(() => check(subject)))
+      .flatMap((check) => runCheck(() => check(context)))
       .filter(({ status }) => status === 'error'),
     ...[checkUplinks, checkFailover, checkTakeover].flatMap((check) =>
-      runCheck(() => check(subject, network)),
+      runCheck(() => check(context, network)),
     ),
-    ...(subject.configuration.scripts ?? []).flatMap(checkScript),
+    ...(context.configuration.scripts ?? []).flatMap(checkScript),
   ];
 }
 
+/**
+ * Checks that the interfaces in the configuration exist, and that failover can move the addresses of `adoptAddresses`.
+ */
 function checkTakeover(
-  { configuration: { failover, virtualRouting = [] } }: Subject,
+  { configuration: { failover, virtualRouting = [] } }: CheckContext,
   { links, addresses }: Network,
-): readonly Outcome[] {
-  const named = new Set([
+): readonly CheckOutcome[] {
+  const interfaceNames = new Set([
     ...(failover?.interfaces ?? []).map(({ name }) => name),
     ...virtualRouting
       .flatMap(({ routes = [] }) => routes)
@@ -76,15 +83,15 @@ function checkTakeover(
   ]);
   const adoptable = findAdoptable(addresses, failover);
   return [
-    ...[...named]
+    ...[...interfaceNames]
       .filter((name) => !links.some((link) => link.name === name))
       .map((name) => error(`This host has no interface ${name}.`, 'Create it, or correct the name.')),
     ...addresses
       .filter(
-        (one) =>
-          failover?.adoptAddresses?.includes(one.ip) === true &&
-          isAnnouncedOn(one.device) &&
-          !adoptable.has(one),
+        (address) =>
+          failover?.adoptAddresses?.includes(address.ip) === true &&
+          isAnnouncedOn(address.device) &&
+          !adoptable.has(address),
       )
       .map(({ ip, device }) =>
         error(
@@ -95,6 +102,6 @@ function checkTakeover(
   ];
 }
 
-function toObstacles(outcome: Outcome): readonly Obstacle[] {
+function toBlockers(outcome: CheckOutcome): readonly StartBlocker[] {
   return outcome.status === 'ok' ? [] : [{ message: `${outcome.message} ${outcome.remedy}` }];
 }

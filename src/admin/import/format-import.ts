@@ -1,30 +1,35 @@
 import { compareText } from '#base';
 import { formatYaml } from '#manifests';
 import type { ImportInput, ImportResult, ImportedObject } from './importer.ts';
-import { escapeControls, formatPlace, type Note } from './notes.ts';
+import { escapeControls, formatLocation, type Note } from './notes.ts';
 
 const labels = { dropped: 'not imported', changed: 'changed', remark: 'note' } as const;
 const commentWidth = 118;
 
 /** Returns the manifests as YAML documents, with the notes as comments. */
 export function formatImport({ objects, notes }: ImportResult, target: ImportInput['target']): string {
-  const isValues = ({ manifest }: ImportedObject): boolean =>
+  const isChartValues = ({ manifest }: ImportedObject): boolean =>
     target === 'cluster' && manifest.kind === 'DirectorConfiguration';
   const documents = objects
-    .filter((object) => !isValues(object))
+    .filter((object) => !isChartValues(object))
     .map((object) => formatComments(object.notes) + formatYaml(object.manifest));
-  return [formatComments(notes), ...objects.filter(isValues).map(formatValues), documents.join('---\n')]
+  return [formatComments(notes), ...objects.filter(isChartValues).map(formatValues), documents.join('---\n')]
     .filter((part) => part !== '')
     .join('\n');
 }
 
-/** Returns one line for each distinct note, in the order of the source. A remark appears only at its first place. */
+/**
+ * Returns one line for each distinct note, in the order of the source. A note of the kind `remark`, which only informs,
+ * appears only at its first place.
+ */
 export function formatNotes(notes: readonly Note[]): readonly string[] {
-  const remarks = new Set<string>();
+  const seenMessages = new Set<string>();
   const lines = notes
     .toSorted((a, b) => compareText(a.at.file, b.at.file) || a.at.line - b.at.line)
-    .filter(({ kind, message }) => kind !== 'remark' || (!remarks.has(message) && remarks.add(message)))
-    .map(({ at, kind, message }) => escapeControls(`${formatPlace(at)}: ${labels[kind]}: ${message}`));
+    .filter(
+      ({ kind, message }) => kind !== 'remark' || (!seenMessages.has(message) && seenMessages.add(message)),
+    )
+    .map(({ at, kind, message }) => escapeControls(`${formatLocation(at)}: ${labels[kind]}: ${message}`));
   return [...new Set(lines)];
 }
 
@@ -36,8 +41,8 @@ function formatValues({ manifest, notes }: ImportedObject): string {
 }
 
 function formatComments(notes: readonly Note[]): string {
-  const row = new RegExp(`\\S.{0,${commentWidth - 3}}(?= |$)|\\S+`, 'gu');
+  const wrapPattern = new RegExp(`\\S.{0,${commentWidth - 3}}(?= |$)|\\S+`, 'gu');
   return formatNotes(notes)
-    .map((line) => `# ${(line.match(row) ?? []).join('\n#   ')}\n`)
+    .map((line) => `# ${(line.match(wrapPattern) ?? []).join('\n#   ')}\n`)
     .join('');
 }

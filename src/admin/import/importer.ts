@@ -1,4 +1,4 @@
-import type { Note, Place } from './notes.ts';
+import type { Note, SourceLocation } from './notes.ts';
 
 export interface SourceFile {
   /** The path as the user wrote it, or `<stdin>`. */
@@ -38,7 +38,7 @@ export interface Manifest {
 
 export interface ImportedObject {
   readonly manifest: Manifest;
-  readonly at: Place;
+  readonly at: SourceLocation;
   /** Printed as comments above the object. */
   readonly notes: readonly Note[];
 }
@@ -47,13 +47,13 @@ export interface ImportResult {
   readonly objects: readonly ImportedObject[];
   /** The notes that belong to no object. */
   readonly notes: readonly Note[];
-  /** Whether this host serves the source now. @default false */
+  /** Whether the imported configuration is what this host serves now. @default false */
   readonly isServedHere?: boolean;
 }
 
 export interface Importer {
   readonly name: string;
-  /** What FILE is, for the help. */
+  /** What the argument FILE must contain, for the help text. */
   readonly reads: string;
   /** Flags of this source only. Each takes a value. */
   readonly flags: readonly {
@@ -66,6 +66,6 @@ export interface Importer {
 }
 
 /** The fields of a parsed spec as a user writes them: each may be omitted. */
-export type Written<Value> = Value extends string | number | boolean | readonly unknown[] | undefined
+export type DeepPartial<Value> = Value extends string | number | boolean | readonly unknown[] | undefined
   ? Value
-  : { readonly [Key in keyof Value]?: Written<Value[Key]> | undefined };
+  : { readonly [Key in keyof Value]?: DeepPartial<Value[Key]> | undefined };

@@ -8,5 +8,5 @@
 export { formatImport, formatNotes } from './format-import.ts';
 export type { ImportInput, ImportResult, Importer, SourceFiles } from './importer.ts';
 export { importers } from './importers.ts';
-export { changed, isLoss, type Note } from './notes.ts';
+export { changedNote, changesBehaviour, type Note } from './notes.ts';
 export { withoutUndefined } from './valid-objects.ts';

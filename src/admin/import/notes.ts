@@ -1,7 +1,7 @@
 import { LvsError } from '#base';
 
 /** A line of a source file, counted from 1. */
-export interface Place {
+export interface SourceLocation {
   readonly file: string;
   readonly line: number;
 }
@@ -11,32 +11,32 @@ export interface Place {
  * the arguments of a script. A note that changes the IPVS table names the address of the service or server.
  */
 export interface Note {
-  readonly at: Place;
+  readonly at: SourceLocation;
   /**
-   * - dropped: the manifests lack it.
+   * - dropped: the manifests lack this part of the source.
    * - changed: the manifests have something similar that behaves differently.
-   * - remark: clients notice nothing, so `--strict` accepts it.
+   * - remark: only information. Clients notice no difference, so `--strict` accepts it.
    */
   readonly kind: 'dropped' | 'changed' | 'remark';
   /** Whole sentences: what differs, and the nearest thing that we have. */
   readonly message: string;
 }
 
-export const dropped = (at: Place, message: string): Note => ({ at, kind: 'dropped', message });
-export const changed = (at: Place, message: string): Note => ({ at, kind: 'changed', message });
-export const remark = (at: Place, message: string): Note => ({ at, kind: 'remark', message });
+export const droppedNote = (at: SourceLocation, message: string): Note => ({ at, kind: 'dropped', message });
+export const changedNote = (at: SourceLocation, message: string): Note => ({ at, kind: 'changed', message });
+export const infoNote = (at: SourceLocation, message: string): Note => ({ at, kind: 'remark', message });
 
-export function isLoss({ kind }: Note): boolean {
+export function changesBehaviour({ kind }: Note): boolean {
   return kind !== 'remark';
 }
 
-export function formatPlace({ file, line }: Place): string {
+export function formatLocation({ file, line }: SourceLocation): string {
   return `${file}:${line}`;
 }
 
 /** Returns the error for a broken source, in the form `file:line: message`. */
-export function sourceError(at: Place, message: string): LvsError {
-  return new LvsError('LVS_IMPORT_INVALID', escapeControls(`${formatPlace(at)}: ${message}`));
+export function sourceError(at: SourceLocation, message: string): LvsError {
+  return new LvsError('LVS_IMPORT_INVALID', escapeControls(`${formatLocation(at)}: ${message}`));
 }
 
 /** Quotes a word of the source for a message. */

@@ -3,13 +3,13 @@ import { formatErrorForUser } from '#base';
 import { Redactor } from './redactor.ts';
 import { encodeTar } from './tar.ts';
 
-/** What describes the network of a director. The image has these programs. */
+/** The commands that describe the network of a director. Our container image has these programs. */
 export const networkCommands: Readonly<Record<string, readonly [string, ...string[]]>> = {
   addresses: ['ip', '-s', 'address'],
   routes: ['ip', 'route', 'show', 'table', 'all'],
   rules: ['ip', 'rule'],
   neighbours: ['ip', 'neighbour'],
-  // Without the elements of sets, which can be millions of connections.
+  // --terse leaves out the elements of sets, which can be millions of connections.
   nftables: ['nft', '--terse', 'list', 'ruleset'],
   ...Object.fromEntries(
     ['iptables-nft', 'iptables-legacy', 'ip6tables-nft', 'ip6tables-legacy'].map((name) => [

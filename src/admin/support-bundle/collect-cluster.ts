@@ -48,17 +48,20 @@ const types = [
   virtualAddressType,
   virtualServiceType,
 ];
-/** Leaves out the tunnel's pods, which run on every node. */
-const ourPods =
+/**
+ * Selects the pods of the controller, the directors and the L7 switches. The chart's tunnel pods are left out, because
+ * they run on every node.
+ */
+const ownPodSelector =
   'app.kubernetes.io/name=lvs-operator,app.kubernetes.io/component in (controller,director,switch)';
-const mostObjects = 5000;
-const mostPods = 30;
+const maxObjects = 5000;
+const maxPods = 30;
 const timeoutMs = 10_000;
 
 interface Scope {
-  /** Of the objects; undefined for all. */
+  /** The namespace whose objects are collected. Undefined means all. */
   readonly namespace: string | undefined;
-  /** Of our own pods; empty for all. */
+  /** The namespaces in which the operator's pods are searched for. Empty means all. */
   readonly ownNamespaces: readonly string[];
 }
 
@@ -85,13 +88,15 @@ export async function collectCluster(
   await bundle.add('kubernetes.json', () => client.transport.request({ method: 'GET', path: '/version' }));
   for (const type of types)
     await bundle.add(`objects/${type.plural}.json`, async () => {
-      const items = await list(type, type.isNamespaced ? { namespace } : {}, mostObjects);
+      const items = await list(type, type.isNamespaced ? { namespace } : {}, maxObjects);
       return items.length === 0 ? undefined : bundle.redactor.redact(items);
     });
   const pods: KubeObject[] = [];
   await bundle.add('objects/pods.json', async () => {
-    for (const own of ownNamespaces.length === 0 ? [undefined] : new Set(ownNamespaces))
-      pods.push(...(await list(podType, { namespace: own, labelSelector: ourPods }, mostPods)));
+    for (const podNamespace of ownNamespaces.length === 0 ? [undefined] : new Set(ownNamespaces))
+      pods.push(
+        ...(await list(podType, { namespace: podNamespace, labelSelector: ownPodSelector }, maxPods)),
+      );
     return bundle.redactor.redact(pods);
   });
   await Promise.all(pods.map((pod) => collectPod(bundle, connection, pod)));
@@ -104,10 +109,12 @@ async function collectPod(
 ): Promise<void> {
   const { namespace = '', name: pod } = metadata;
   const folder = `pods/${namespace}/${pod}`;
-  const containers = listOf(fieldsOf(spec)['containers']).map((one) => String(fieldsOf(one)['name']));
+  const containers = listOf(fieldsOf(spec)['containers']).map((container) =>
+    String(fieldsOf(container)['name']),
+  );
   const restarted = listOf(fieldsOf(status)['containerStatuses'])
-    .map((one) => fieldsOf(one))
-    .filter((one) => Number(one['restartCount']) > 0);
+    .map((entry) => fieldsOf(entry))
+    .filter((containerStatus) => Number(containerStatus['restartCount']) > 0);
   const readLog = async (container: string, previous: boolean): Promise<string> =>
     text(
       await connection.client.transport.stream({

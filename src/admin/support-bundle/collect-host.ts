@@ -12,7 +12,10 @@ type Paths = Readonly<Partial<Record<'config' | 'manifests', string | undefined>
 
 const sysctlFolder = '/proc/sys/net/ipv4/vs';
 
-/** The paths of the running director come after the `named` ones, and before the `packaged` ones. */
+/**
+ * Adds the status, configuration, manifests, network state and journal of this host to the bundle. Paths that the user
+ * has `named` take precedence, then those of the running director, then the defaults of the package (`packaged`).
+ */
 export async function collectHost(
   bundle: Bundle,
   stateDirectory: string,
@@ -21,9 +24,9 @@ export async function collectHost(
   const status = readStoredFile(join(stateDirectory, 'status.json'), statusFormat, {
     keepAside: false,
   }).value;
-  const running = readPathsOf(status?.pid);
-  const configurationFile = named.config ?? running.config ?? packaged.config;
-  const manifestFolder = named.manifests ?? running.manifests ?? packaged.manifests;
+  const runningPaths = readPathsOf(status?.pid);
+  const configurationFile = named.config ?? runningPaths.config ?? packaged.config;
+  const manifestFolder = named.manifests ?? runningPaths.manifests ?? packaged.manifests;
   await bundle.add('status.json', () => status);
   await bundle.add('configuration.json', () => configurationFile && readDocuments(bundle, configurationFile));
   if (manifestFolder === undefined) bundle.missing.push('manifests.json: name their folder with --manifests');

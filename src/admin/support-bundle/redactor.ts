@@ -14,25 +14,30 @@ const harmlessField = new RegExp(
     String.raw`networking\.lvs-operator\.io/.*`,
   ].join('|')})$`,
 );
-/** Our own reports, and labels. They are only scrubbed. */
+/**
+ * The fields that are kept with all that is below them: statuses, labels and selectors. They only pass through `scrub`.
+ */
 const harmlessTree = /^(?:status|labels|matchLabels|selector|nodeSelector|resources)$/;
 /** Nothing below these is kept, whatever its name or type. */
 const secretTree =
   /^(?:data|stringData|binaryData|command|env|send|payload|expect|body|value)$|(?:pass\w*|token|secret|key)$/i;
 const addresses =
   /^(?:(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f]{0,4}(?::[\da-f]{0,4}){2,7})(?:\/\d{1,3}$|-|$)){1,2}$/i;
-/** Such as /api/v1. A token has long parts. */
+/** A URL path with short parts, such as /api/v1, is kept. A path with a token in it has long parts. */
 const plainPath = /^(?:\/[a-z._-]{0,12}\d?){1,6}$/;
 /** The flags that the chart gives our pods. Of any other flag, only the name is kept. */
 const harmlessFlag =
   /^--(?:log-\w+|lease-[\w-]+|max-[\w-]+|[\w-]*(?:namespace|name|file|dir|pid|scheduler)|identity|listen|config|on-stop|access-log|haproxy|quotas|chart-objects|director-nodes)=/;
-/** An annotation for people. Logs use the same words, and never quote it. */
+/**
+ * An annotation that is a sentence in plain language. Its ordinary words (`plainWords`) are not hidden from logs, which
+ * use the same words and never quote the annotation.
+ */
 const sentence = /^[\p{L}\p{N}.,:()'-]+(?: [\p{L}\p{N}.,:()'-]+){2,}$/u;
 const plainWords = /(?<!\S)\p{L}\p{Ll}{1,11}(?=[.,:]?(?: |$))/gu;
 /** The strings and comments of PromQL, also if they are not closed. */
 const queryTexts = /"(?:\\.|[^"])*"?|'(?:\\.|[^'])*'?|`[^`]*`?|#.*/g;
 
-/** The first group stays. */
+/** Secrets that are recognised by their form. The first group of each pattern is kept, and the rest is masked. */
 const secretPatterns = [
   /(-----BEGIN [A-Z ]*PRIVATE KEY-----)[\w\s\\+/=]*/g,
   /(:\/\/)[^\s/"]+(?=@)/g,
@@ -42,12 +47,12 @@ const secretPatterns = [
   /\b()eyJ[\w-]+\.[\w-]+\.[\w-]*/g,
 ];
 /** Shorter text would be found everywhere by chance. */
-const shortestSecret = 6;
-const word = new RegExp(`[\\p{L}\\p{N}_+-]{${shortestSecret},}`, 'gu');
+const minSecretLength = 6;
+const word = new RegExp(`[\\p{L}\\p{N}_+-]{${minSecretLength},}`, 'gu');
 /** Messages cut long values off, so words are compared by their beginnings. */
 const comparedLength = 12;
 
-/** Returns each value of an enum behind the name of its field. */
+/** Lists every enum value of a schema as "FIELD VALUE". */
 function listEnums(schema: OpenApiSchema, field = ''): readonly string[] {
   return [
     ...(schema.enum ?? []).map((value) => `${field} ${value}`),
@@ -58,9 +63,11 @@ function listEnums(schema: OpenApiSchema, field = ''): readonly string[] {
 
 /** Removes possible secrets from objects, and afterwards from any text that quotes them. */
 export class Redactor {
+  /** The beginnings of the words that were masked in objects, and that `scrub` removes from other text. */
   readonly #hidden = new Set<string>();
+  /** The words that objects show anyway, and that `scrub` therefore keeps. */
   readonly #shown = new Set<string>();
-  readonly #fixedWords = new Set(kindReferences().flatMap(({ schema }) => listEnums(schema)));
+  readonly #enumValues = new Set(kindReferences().flatMap(({ schema }) => listEnums(schema)));
 
   redact(value: unknown, field = '', isSecret = false, parent = ''): unknown {
     if (Array.isArray(value)) return value.map((item) => this.redact(item, field, isSecret, parent));
@@ -71,7 +78,7 @@ export class Redactor {
       return Object.fromEntries(
         fields.map(([name, item]) => {
           if (!isSecret && harmlessTree.test(name)) return [name, item];
-          this.#note(name, this.#shown);
+          this.#addWords(name, this.#shown);
           const isPathMatch = field === 'path' && name === 'value';
           return [name, this.redact(item, name, isSecret || (secretTree.test(name) && !isPathMatch), field)];
         }),
@@ -81,13 +88,13 @@ export class Redactor {
     const text = String(value);
     if (isSecret) return this.#mask(text);
     const rest = this.#redactText(text, field, parent);
-    this.#note(rest, this.#shown);
+    this.#addWords(rest, this.#shown);
     return rest;
   }
 
   #redactText(text: string, field: string, parent: string): string {
     if (harmlessField.test(field) || addresses.test(text) || plainPath.test(text)) return text;
-    if (this.#fixedWords.has(`${field} ${text}`)) return text;
+    if (this.#enumValues.has(`${field} ${text}`)) return text;
     if (parent === 'containers' && field === 'args' && /^--[a-z_-]+(?:=|$)/.test(text))
       return harmlessFlag.test(text) ? text : text.replace(/(?<==).+/s, (value) => this.#mask(value));
     if (parent === 'prometheus' && field === 'query')
@@ -105,7 +112,7 @@ export class Redactor {
 
   /** Makes `scrub` remove the words of this text, except those that objects show anyway. */
   hide(text: string): void {
-    this.#note(text, this.#hidden);
+    this.#addWords(text, this.#hidden);
   }
 
   scrub(text: string): string {
@@ -120,7 +127,7 @@ export class Redactor {
     return this.#hidden.has(found.slice(0, comparedLength)) && !this.#shown.has(found);
   }
 
-  #note(text: string, words: Set<string>): void {
+  #addWords(text: string, words: Set<string>): void {
     for (const [found] of text.matchAll(word))
       words.add(words === this.#hidden ? found.slice(0, comparedLength) : found);
   }

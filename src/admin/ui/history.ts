@@ -1,13 +1,14 @@
 import type { Series } from './view.ts';
 
-/** The four figures of a service, director or real server at one time. */
+/** The four figures of a service, director or real server at one time. `takeSamples` defines what they are. */
 export type Sample = readonly [Figure, Figure, Figure, Figure];
 type Figure = number | undefined;
-const figures = 4;
+const figuresPerSample = 4;
 
 /** Samples by group and name. The real servers of a service are one group. */
 export type Samples = ReadonlyMap<string, ReadonlyMap<string, Sample>>;
 
+/** The history of one service, director or real server. */
 interface Track {
   /** A ring of `capacity` samples. NaN is unknown. */
   readonly values: Float32Array;
@@ -15,8 +16,8 @@ interface Track {
 }
 
 export const windowMs = 300_000;
-const mostBytes = 64 * 2 ** 20;
-/** The name, the entry of the map and the objects of a track. */
+const maxBytes = 64 * 2 ** 20;
+/** An estimate of the memory for a track's name, map entry and objects. */
 const trackOverheadBytes = 400;
 
 /** The samples of the last five minutes, in bounded memory. Beyond the bound, new names get no history. */
@@ -26,13 +27,13 @@ export class History {
   readonly #times: number[] = [];
   readonly #groups = new Map<string, Map<string, Track>>();
   #freeTracks: number;
-  /** How many times were ever added. */
+  /** The number of sample times that were ever added. */
   #count = 0;
 
-  constructor(intervalMs: number, limitBytes = mostBytes) {
+  constructor(intervalMs: number, limitBytes = maxBytes) {
     this.#intervalMs = intervalMs;
     this.#capacity = Math.ceil(windowMs / intervalMs) + 1;
-    this.#freeTracks = Math.floor(limitBytes / (this.#capacity * figures * 4 + trackOverheadBytes));
+    this.#freeTracks = Math.floor(limitBytes / (this.#capacity * figuresPerSample * 4 + trackOverheadBytes));
   }
 
   /** Ascending. */
@@ -61,20 +62,20 @@ export class History {
     const first = this.#count - this.#times.length;
     const readFigure = (figure: number): Series =>
       this.#times.map((_, index) => {
-        const value = values?.[((first + index) % this.#capacity) * figures + figure] ?? NaN;
+        const value = values?.[((first + index) % this.#capacity) * figuresPerSample + figure] ?? NaN;
         return Number.isNaN(value) ? null : value;
       });
     return [readFigure(0), readFigure(1), readFigure(2), readFigure(3)];
   }
 
   #append(atMs: number, samples: Samples): void {
-    const offset = (this.#count++ % this.#capacity) * figures;
+    const offset = (this.#count++ % this.#capacity) * figuresPerSample;
     this.#times.push(atMs);
     while (this.#times.length > this.#capacity || (this.#times[0] ?? atMs) < atMs - windowMs)
       this.#times.shift();
     for (const [group, tracks] of this.#groups) {
       for (const [name, track] of tracks) {
-        track.values.fill(NaN, offset, offset + figures);
+        track.values.fill(NaN, offset, offset + figuresPerSample);
         if (track.lastSeen > this.#count - this.#times.length) continue;
         tracks.delete(name);
         this.#freeTracks++;
@@ -83,20 +84,20 @@ export class History {
     }
     for (const [group, named] of samples) {
       for (const [name, sample] of named) {
-        const track = this.#provideTrack(group, name);
+        const track = this.#getOrCreateTrack(group, name);
         if (track === undefined) continue;
         track.lastSeen = this.#count;
-        for (let i = 0; i < figures; i++) track.values[offset + i] = sample[i] ?? NaN;
+        for (let i = 0; i < figuresPerSample; i++) track.values[offset + i] = sample[i] ?? NaN;
       }
     }
   }
 
-  #provideTrack(group: string, name: string): Track | undefined {
+  #getOrCreateTrack(group: string, name: string): Track | undefined {
     const tracks = this.#groups.get(group) ?? new Map<string, Track>();
     const known = tracks.get(name);
     if (known !== undefined || this.#freeTracks === 0) return known;
     this.#freeTracks--;
-    const track = { values: new Float32Array(this.#capacity * figures).fill(NaN), lastSeen: 0 };
+    const track = { values: new Float32Array(this.#capacity * figuresPerSample).fill(NaN), lastSeen: 0 };
     this.#groups.set(group, tracks.set(name, track));
     return track;
   }

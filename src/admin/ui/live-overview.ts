@@ -6,7 +6,7 @@ import { prepareReading, takeSamples, type Reading } from './reading.ts';
 export interface LiveOverviewOptions {
   readonly source: Pick<OverviewSource, 'read' | 'follow'>;
   readonly namespace: string | undefined;
-  /** @default by the number of real servers */
+  /** @default chosen by the number of real servers */
   readonly intervalMs?: number | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -16,7 +16,7 @@ export interface LiveState {
   readonly reading: Reading;
   readonly history: History;
   readonly intervalMs: number;
-  /** By the clock of the source. That of a cluster may differ from ours. */
+  /** The current time by the clock of the source. A cluster's clock may differ from ours. */
   readonly nowMs: number;
   /** Why the reading is out of date, if it is. */
   readonly staleness: string | undefined;
@@ -65,8 +65,8 @@ export class LiveOverview {
     const { source, namespace, timers } = this.#options;
     while (!signal.aborted) {
       try {
-        const pace = { intervalMs: this.#intervalMs, signal };
-        for await (const overview of source.follow({ namespace, detail: 'RealServers' }, pace)) {
+        const followOptions = { intervalMs: this.#intervalMs, signal };
+        for await (const overview of source.follow({ namespace, detail: 'RealServers' }, followOptions)) {
           const isSlowed = this.#slowDown(overview);
           this.#reading = this.#record(overview);
           this.#failure = undefined;
@@ -79,7 +79,10 @@ export class LiveOverview {
     }
   }
 
-  /** The interval never shrinks, because each change empties the history. */
+  /**
+   * Lengthens the interval if the overview has grown, and returns whether it has done so. The interval never shrinks,
+   * because each change empties the history.
+   */
   #slowDown(overview: Overview): boolean {
     const intervalMs = this.#options.intervalMs ?? chooseIntervalMs(overview);
     if (intervalMs <= this.#intervalMs) return false;
@@ -99,7 +102,10 @@ export class LiveOverview {
   }
 }
 
-/** A source may still deliver readings, made of what it last heard. */
+/**
+ * Says why the overview is out of date. A source that has lost contact may still deliver overviews, made of its last
+ * data.
+ */
 function findOutage({ gaps, directors }: Overview): string | undefined {
   if (gaps.some(({ subject, reason }) => subject === 'VirtualServices' && reason === 'Unreadable'))
     return 'The API server cannot be read.';
@@ -107,7 +113,10 @@ function findOutage({ gaps, directors }: Overview): string | undefined {
   return isSilent ? 'No director responds.' : undefined;
 }
 
-/** The kernel updates its rates every 2 seconds. A large table costs a director about as much as a scrape. */
+/**
+ * The kernel updates its rates every 2 seconds. A large table is read less often, because each reading costs a director
+ * about as much as a Prometheus scrape.
+ */
 function chooseIntervalMs({ services }: Overview): number {
   const rows = services.reduce((sum, { realServers = [] }) => sum + realServers.length, 0);
   return rows > 5000 ? 10_000 : rows > 1000 ? 5000 : 2000;

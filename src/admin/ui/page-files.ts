@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { LvsError, formatErrorForUser } from '#base';
 import type { PageResponse } from '#http-server';
 
-/** By their path below the token. */
+/** The static files of the page, by their path after the secret token in the URL. */
 export type PageFiles = ReadonlyMap<string, PageResponse>;
 
 const html = `<!doctype html>
@@ -30,7 +30,7 @@ const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32">
 
 /**
  * Reads the script and the styles once, so that an upgrade of the package does not change a running page.
- * @param folder that of the bundle
+ * @param folder the folder with the built program and its page files
  * @throws LvsError LVS_CONFIG_INVALID
  */
 export function readPageFiles(folder: string): PageFiles {

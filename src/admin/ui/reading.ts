@@ -1,4 +1,7 @@
-/** One overview, prepared for many requests, and its way into the history and back. */
+/**
+ * An overview that is indexed once to serve many requests of the page. This file also converts it to samples of the
+ * `History`, and back.
+ */
 import type { ObjectRef } from '#api';
 import {
   isMeantToServe,
@@ -29,10 +32,14 @@ export interface ServiceEntry {
 
 const serverStates: readonly ServerState[] = ['Serving', 'Failing', 'Draining', 'Idle'];
 
-/** Names in the history. Ids of services have slashes, and keys of real servers a line break. */
+/**
+ * The names of two groups in the history. They cannot clash with the other groups, which are ids of services and
+ * contain slashes.
+ */
 export const directorGroup = 'directors';
 export const totalGroup = 'total';
-export const whole = '';
+/** The name in the history of a group's total. The keys of real servers contain a line break, so none is empty. */
+export const totalKey = '';
 
 export const compareNames = new Intl.Collator('en', { numeric: true }).compare;
 
@@ -56,7 +63,9 @@ export function prepareReading(overview: Overview): Reading {
     .map(({ realServers = [], ...service }) => ({
       id: idOf(service.object),
       service,
-      servers: new Map(sumRealServers(realServers).map((server) => [serverKey(server), dropRows(server)])),
+      servers: new Map(
+        sumRealServers(realServers).map((server) => [serverKey(server), mergeDirectorRows(server)]),
+      ),
     }))
     .toSorted(
       ({ service: a }, { service: b }) =>
@@ -71,28 +80,37 @@ export function prepareReading(overview: Overview): Reading {
   };
 }
 
-/** The state is the worst of all directors, so the message says where, if they disagree. */
-function dropRows({ rows, ...server }: SummedRealServer): RealServerOverview {
-  const alike = rows.filter(({ state }) => state === server.state).map(({ director }) => director);
-  if (alike.length === rows.length) return server;
-  return { ...server, message: `${server.message ?? server.reason} (only on ${alike.join(', ')})` };
+/**
+ * Drops the rows of the single directors. The state is the worst of them, so if they disagree, the message names the
+ * directors that have it.
+ */
+function mergeDirectorRows({ rows, ...server }: SummedRealServer): RealServerOverview {
+  const directorsInState = rows.filter(({ state }) => state === server.state).map(({ director }) => director);
+  if (directorsInState.length === rows.length) return server;
+  return {
+    ...server,
+    message: `${server.message ?? server.reason} (only on ${directorsInState.join(', ')})`,
+  };
 }
 
 export function takeSamples({ overview, services, traffic }: Reading): Samples {
   const samples = new Map([
-    [totalGroup, new Map([[whole, sampleTraffic(traffic)]])],
-    [directorGroup, new Map(overview.directors.map((each) => [each.name, sampleTraffic(each.traffic)]))],
+    [totalGroup, new Map([[totalKey, sampleTraffic(traffic)]])],
+    [
+      directorGroup,
+      new Map(overview.directors.map((director) => [director.name, sampleTraffic(director.traffic)])),
+    ],
   ]);
   for (const { id, service, servers } of services.values()) {
-    const named = new Map([[whole, sampleTraffic(service.traffic)]]);
-    for (const [key, { traffic: own, weight, state }] of servers)
-      named.set(key, [
-        own?.connectionsPerSecond,
-        own?.activeConnections,
+    const samplesByName = new Map([[totalKey, sampleTraffic(service.traffic)]]);
+    for (const [key, { traffic: serverTraffic, weight, state }] of servers)
+      samplesByName.set(key, [
+        serverTraffic?.connectionsPerSecond,
+        serverTraffic?.activeConnections,
         weight,
         serverStates.indexOf(state),
       ]);
-    samples.set(id, named);
+    samples.set(id, samplesByName);
   }
   return samples;
 }
@@ -106,7 +124,7 @@ function sampleTraffic(traffic: Traffic | undefined): Sample {
   ];
 }
 
-export function readTrafficHistory(history: History, group: string, name = whole): TrafficHistory {
+export function readTrafficHistory(history: History, group: string, name = totalKey): TrafficHistory {
   const [rate, active, bytesIn, bytesOut] = history.read(group, name);
   return { rate, active, bytesIn, bytesOut };
 }

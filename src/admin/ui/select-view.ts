@@ -18,7 +18,7 @@ import {
   readServerHistory,
   readTrafficHistory,
   totalGroup,
-  whole,
+  totalKey,
   type ServiceEntry,
 } from './reading.ts';
 import type { Paged, ServerView, ServiceView, View } from './view.ts';
@@ -31,9 +31,9 @@ const pageSizes = {
   problems: 25,
   problemsOnTop: 3,
 };
-const mostEvents = 30;
-/** More services are a table, unless the user chooses. */
-const mostCards = 6;
+const maxEvents = 30;
+/** More services than this are shown as a table, unless the user chooses a layout. */
+const maxCards = 6;
 
 /** @param query the page's fragment: `service` (an id) or `tab`, `search`, `layout` and `page` */
 export function selectView(state: LiveState, query: URLSearchParams): View {
@@ -42,20 +42,21 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
   const openId = query.get('service');
   const words = (query.get('search') ?? '').toLowerCase().split(/\s+/).filter(Boolean);
   const page = Number(query.get('page'));
-  const all = [...reading.services.values()];
-  const entries = all.filter((entry) =>
-    openId === null ? hasWords(words, () => describeService(entry)) : entry.id === openId,
+  const allEntries = [...reading.services.values()];
+  const entries = allEntries.filter((entry) =>
+    openId === null ? hasWords(words, () => searchTextOfService(entry)) : entry.id === openId,
   );
   const ids = new Set(entries.map(({ id }) => id));
   const isOfEntries = ({ service, object }: Pick<ReportedProblem, 'service' | 'object'>): boolean =>
     [service, object].some((ref) => ref !== undefined && ids.has(idOf(ref)));
   const problems = overview.problems.filter(
-    (problem) => isOfEntries(problem) || (openId === null && hasWords(words, () => describeProblem(problem))),
+    (problem) =>
+      isOfEntries(problem) || (openId === null && hasWords(words, () => searchTextOfProblem(problem))),
   );
   const tab = openId === null ? (query.get('tab') ?? 'services') : 'service';
-  const isOnTop = tab !== 'problems' && tab !== 'service';
-  const asked = query.get('layout') ?? (entries.length > mostCards ? 'table' : 'cards');
-  const layout = asked === 'table' && tab !== 'service' ? 'table' : 'cards';
+  const showsTopProblems = tab !== 'problems' && tab !== 'service';
+  const requestedLayout = query.get('layout') ?? (entries.length > maxCards ? 'table' : 'cards');
+  const layout = requestedLayout === 'table' && tab !== 'service' ? 'table' : 'cards';
   const peers = overview.source.kind === 'Host' ? overview.directors.slice(1) : [];
   return {
     ...rest,
@@ -67,8 +68,11 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
     times: history.times,
     gaps: overview.gaps,
     problems: paginate(
-      isOnTop ? varyReasons(problems) : problems,
-      { page: tab === 'problems' ? page : 1, size: isOnTop ? pageSizes.problemsOnTop : pageSizes.problems },
+      showsTopProblems ? varyReasons(problems) : problems,
+      {
+        page: tab === 'problems' ? page : 1,
+        size: showsTopProblems ? pageSizes.problemsOnTop : pageSizes.problems,
+      },
       (problem) => ({
         ...problem,
         serviceId: problem.service && reading.services.get(idOf(problem.service))?.id,
@@ -76,9 +80,9 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
     ),
     totals: {
       problems: overview.problems.length,
-      services: all.length,
-      servicesByState: countStates(all.filter(({ service }) => isMeantToServe(service))),
-      servers: sumCounts(all),
+      services: allEntries.length,
+      servicesByState: countStates(allEntries.filter(({ service }) => isMeantToServe(service))),
+      servers: sumCounts(allEntries),
       traffic: reading.traffic,
       history: readTrafficHistory(history, totalGroup),
     },
@@ -99,12 +103,15 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
     ),
     events: overview.events
       .filter((event) => openId === null || isOfEntries(event))
-      .slice(-mostEvents)
+      .slice(-maxEvents)
       .toReversed(),
   };
 }
 
-/** Of the other directors, a host knows only their own state and their VIPs. */
+/**
+ * Adds the other directors to a service of a standalone host. Of these peers, a host knows only the overall state and
+ * the VIPs.
+ */
 function withPeers(
   service: ServiceEntry['service'],
   peers: readonly DirectorOverview[],
@@ -120,26 +127,29 @@ function withPeers(
   return { ...service, directors: [...service.directors, ...others] };
 }
 
-/** In the list, few real servers fit: those that match the search come first, then the troubled ones. */
+/**
+ * Builds the view of one service. Only a few real servers fit in the list of services: those that match the search come
+ * first, then the failing and draining ones.
+ */
 function viewService(
   { id, service, servers }: ServiceEntry,
   history: History,
-  place: { readonly page: number } | { readonly words: readonly string[] },
+  selection: { readonly page: number } | { readonly words: readonly string[] },
 ): ServiceView {
-  const isDetail = 'page' in place;
-  const gone = isDetail ? history.listNames(id).filter((key) => key !== whole && !servers.has(key)) : [];
+  const isDetail = 'page' in selection;
+  const gone = isDetail ? history.listNames(id).filter((key) => key !== totalKey && !servers.has(key)) : [];
   const rankOf = (key: string): number => {
     const server = servers.get(key);
     if (server === undefined) return 4;
     const text = [server.address, server.podName, server.nodeName].join(' ').toLowerCase();
-    if (!isDetail && place.words.some((word) => text.includes(word))) return 0;
+    if (!isDetail && selection.words.some((word) => text.includes(word))) return 0;
     return { Failing: 1, Draining: 2, Serving: 3, Idle: 3 }[server.state];
   };
   const keys = [...servers.keys(), ...gone]
     .map((key) => ({ key, rank: rankOf(key) }))
     .toSorted((a, b) => a.rank - b.rank || compareNames(a.key, b.key));
   const paging = isDetail
-    ? { page: place.page, size: pageSizes.serversInDetail }
+    ? { page: selection.page, size: pageSizes.serversInDetail }
     : { page: 1, size: pageSizes.serversInList };
   const { items, ...position } = paginate(keys, paging, ({ key }) => key);
   const viewServer = (key: string): ServerView => ({
@@ -159,10 +169,10 @@ function viewService(
 /** A page that does not exist becomes the nearest one. */
 function paginate<Item, Shown>(
   all: readonly Item[],
-  { page: asked, size }: { readonly page: number; readonly size: number },
+  { page: requestedPage, size }: { readonly page: number; readonly size: number },
   show: (item: Item) => Shown,
 ): Paged<Shown> {
-  const page = Math.max(1, Math.min(Math.trunc(asked) || 1, Math.ceil(all.length / size)));
+  const page = Math.max(1, Math.min(Math.trunc(requestedPage) || 1, Math.ceil(all.length / size)));
   const items = all.slice((page - 1) * size, page * size).map(show);
   return { items, total: all.length, page, pageSize: size };
 }
@@ -173,7 +183,7 @@ function hasWords(words: readonly string[], describe: () => readonly (string | u
   return words.every((word) => text.includes(word));
 }
 
-function describeService({ id, service, servers }: ServiceEntry): (string | undefined)[] {
+function searchTextOfService({ id, service, servers }: ServiceEntry): (string | undefined)[] {
   return [
     id,
     service.state,
@@ -193,7 +203,7 @@ function describeService({ id, service, servers }: ServiceEntry): (string | unde
   ];
 }
 
-function describeProblem(problem: ReportedProblem): (string | undefined)[] {
+function searchTextOfProblem(problem: ReportedProblem): (string | undefined)[] {
   const name = (ref: ObjectRef | undefined): string | undefined => ref && idOf(ref);
   const { object, service, reason, message, location, directors = [] } = problem;
   return [name(object), name(service), reason, message, location, ...directors];
@@ -210,7 +220,10 @@ function countStates(entries: readonly ServiceEntry[]): View['totals']['services
   return Object.fromEntries([...groups].map(([state, { length }]) => [state, length]));
 }
 
-/** The top has different reasons, in the old order, so that one fault with many victims does not hide another. */
+/**
+ * Reorders problems so that the first few have different reasons, and keep their relative order. One fault that affects
+ * many objects then does not hide another.
+ */
 function varyReasons(problems: readonly ReportedProblem[]): readonly ReportedProblem[] {
   const groups = [...Map.groupBy(problems, ({ reason }) => reason).values()];
   const varied = [

@@ -11,7 +11,7 @@ export interface PageServerOptions {
   readonly ports: readonly number[];
   readonly files: PageFiles;
   /** The JSON that the page polls. */
-  readonly answer: (query: URLSearchParams) => unknown;
+  readonly getView: (query: URLSearchParams) => unknown;
   /** The JSON of a search for a client. */
   readonly findClient: (query: URLSearchParams) => Promise<unknown>;
 }
@@ -33,7 +33,10 @@ const securityHeaders = new Map([
   ['Referrer-Policy', 'no-referrer'],
 ]);
 
-/** Other names could belong to a web site that resolves to loopback. The port is free, because of `ssh -L`. */
+/**
+ * The accepted Host headers. Any other name could belong to a web site that resolves to loopback (DNS rebinding). Any
+ * port is allowed, because `ssh -L` may change it.
+ */
 const loopbackHost = /^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d{1,5})?$/i;
 
 /**
@@ -45,9 +48,9 @@ export async function servePage(options: PageServerOptions): Promise<PageServer>
   const token = randomBytes(16).toString('hex');
   const server = createServer((request, response) => {
     response.setHeaders(securityHeaders).setHeader('Allow', 'GET, HEAD');
-    void route(request, token, options).then((answer) => {
-      if (answer.status === 308) response.setHeader('Location', `/${token}/`);
-      return sendResponse(request, response, answer);
+    void route(request, token, options).then((result) => {
+      if (result.status === 308) response.setHeader('Location', `/${token}/`);
+      return sendResponse(request, response, result);
     });
   });
   for (const [index, port] of options.ports.entries()) {
@@ -81,8 +84,9 @@ async function route(
 ): Promise<PageResponse> {
   if (!loopbackHost.test(request.headers.host ?? ''))
     return textResponse(421, 'Open this page as localhost or 127.0.0.1. From another host, use "ssh -L".');
-  const [, given = '', name, query] = /^\/([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/.exec(request.url ?? '') ?? [];
-  if (!isSameSecret(given, token))
+  const [, givenToken = '', name, query] =
+    /^\/([^/?]*)(?:\/([^?]*))?(?:\?(.*))?$/.exec(request.url ?? '') ?? [];
+  if (!isSameSecret(givenToken, token))
     return textResponse(403, 'Open the whole link that "lvs-operator ui" printed. Each start has a new one.');
   if (request.method !== 'GET' && request.method !== 'HEAD')
     return textResponse(405, 'The page is read-only. Use GET or HEAD.');
@@ -90,8 +94,8 @@ async function route(
   if (name !== 'view.json' && name !== 'connections.json')
     return options.files.get(name) ?? textResponse(404, 'Page not found.');
   try {
-    const answer = name === 'view.json' ? options.answer : options.findClient;
-    const body = JSON.stringify(await answer(new URLSearchParams(query)));
+    const handler = name === 'view.json' ? options.getView : options.findClient;
+    const body = JSON.stringify(await handler(new URLSearchParams(query)));
     return { status: 200, contentType: 'application/json', body };
   } catch (error) {
     return textResponse(500, `This screen cannot be shown: ${formatErrorForUser(error)}`);

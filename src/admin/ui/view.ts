@@ -33,7 +33,7 @@ export interface ServerHistory {
 }
 
 export interface ServerView extends Omit<RealServerOverview, 'state'> {
-  /** `Gone` is only in the history. */
+  /** `Gone` means that the server is no longer listed, and only its history remains. */
   readonly state: ServerState | 'Gone';
   readonly history: ServerHistory;
 }
@@ -41,14 +41,14 @@ export interface ServerView extends Omit<RealServerOverview, 'state'> {
 export interface ServiceView extends Omit<ServiceOverview, 'realServers'> {
   /** `KIND/NAMESPACE/NAME` */
   readonly id: string;
-  /** What has shown that it serves clients. */
+  /** What has shown that the service works, such as client traffic or a probe through its VIP. */
   readonly proof: string | undefined;
   readonly history: TrafficHistory;
   readonly servers: Paged<ServerView>;
 }
 
 export interface ProblemView extends ReportedProblem {
-  /** Set if that service exists. */
+  /** The id of the problem's service, if the overview has that service. */
   readonly serviceId: string | undefined;
 }
 

@@ -7,7 +7,7 @@ import {
   formatImport,
   formatNotes,
   importers,
-  isLoss,
+  changesBehaviour,
   type ImportInput,
   type ImportResult,
   type Importer,
@@ -129,7 +129,7 @@ async function runImport(input: CommandInput, io: CommandIo): Promise<number> {
   const obstacles = settings.target === 'files' ? await tryImport(converted, input.strings['output']) : [];
   const result = { ...converted, notes: [...converted.notes, ...obstacles] };
   const notes = [...result.notes, ...result.objects.flatMap((object) => object.notes)];
-  const losses = formatNotes(notes.filter(isLoss)).length;
+  const losses = formatNotes(notes.filter(changesBehaviour)).length;
   const differences = losses === 0 ? 'no differences' : formatCount(losses, 'difference');
   for (const line of formatNotes(notes)) io.err(`${line}\n`);
   if (result.objects.length === 0)

@@ -51,7 +51,7 @@ open the page from another host, forward any local port and use that one in the 
       const server = await servePage({
         ports: port === undefined ? [usualPort, 0] : [port],
         files: readPageFiles(import.meta.dirname),
-        answer: (query) => selectView(live.state, query),
+        getView: (query) => selectView(live.state, query),
         findClient: (query) => findClient(source, namespace, query),
       });
       const stopped = new AbortController();

@@ -1,7 +1,7 @@
 /** `drain` and `undrain` in a cluster, where each is a patch. */
 import { formatObjectRef } from '#api';
 import { LvsError, objectKey, tryParseIpAddress, type IpAddress } from '#base';
-import { DrainWatch, type Drained } from '#cluster-overview';
+import { DrainWatch, type DrainTarget } from '#cluster-overview';
 import {
   directorType,
   drainAnnotation,
@@ -81,7 +81,7 @@ function annotate({ isDrain, reason }: ClusterDrain): object {
 }
 
 /** @returns the objects that were patched, at least one */
-async function patchSubject(subject: Subject, drain: ClusterDrain): Promise<readonly Drained[]> {
+async function patchSubject(subject: Subject, drain: ClusterDrain): Promise<readonly DrainTarget[]> {
   const { target, isDrain, io } = drain;
   const { client } = target.connection;
   const { kind, name = '' } = subject;
@@ -117,13 +117,13 @@ async function patchAddress(
   ip: IpAddress,
   namespace: string,
   drain: ClusterDrain,
-): Promise<readonly Drained[] | undefined> {
+): Promise<readonly DrainTarget[] | undefined> {
   const { target, isDrain, io } = drain;
   const { client } = target.connection;
   const list = async (type: ResourceType, options = {}): Promise<readonly KubeObject[]> =>
     (await client.listPage(type, { ...options, namespace }, {})).items as readonly KubeObject[];
   const isIt = (text: string): boolean => tryParseIpAddress(text) === ip;
-  const changed: Drained[] = [];
+  const changed: DrainTarget[] = [];
   const patch = async (type: ResourceType, name: string, change: object): Promise<void> => {
     const object = { kind: type.kind, namespace, name };
     await client.mergePatch(type, object, change, { fieldManager });

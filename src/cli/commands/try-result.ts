@@ -4,8 +4,8 @@ import { type } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import { defaultDirectorConfiguration, parseDirectorConfiguration, type DirectorConfiguration } from '#api';
 import { isLvsError } from '#base';
-import { findHolder, findModule, tryHealthCheck, tryStart, type TrialOptions } from '#doctor';
-import { changed, formatImport, withoutUndefined, type ImportResult, type Note } from '#import';
+import { findVipHolder, findModule, tryHealthCheck, tryStart, type TrialOptions } from '#doctor';
+import { changedNote, formatImport, withoutUndefined, type ImportResult, type Note } from '#import';
 import { systemTimers } from '#kube';
 import { groupResources, readManifestPaths } from '#manifests';
 import { findUntrustedWriteAccess, readText } from '#runtime';
@@ -46,7 +46,7 @@ export async function tryImport(
     const [kind, name] = object.split(/ (?:.*\/)?/);
     const { at } =
       objects.find(({ manifest }) => manifest.kind === kind && manifest.metadata?.name === name) ?? first;
-    return changed(at, `On this host: ${message}`);
+    return changedNote(at, `On this host: ${message}`);
   });
   const exposure =
     configuration.scripts && folder !== undefined
@@ -55,7 +55,7 @@ export async function tryImport(
   if (exposure === undefined) return notes;
   return [
     ...notes,
-    changed(first.at, `A director refuses a configuration with scripts, because ${exposure}.`),
+    changedNote(first.at, `A director refuses a configuration with scripts, because ${exposure}.`),
   ];
 }
 
@@ -93,7 +93,7 @@ export async function tryFirstService({
     }),
   );
   // `tryStart` has reported a network that cannot be read.
-  const holder = isVipKnown ? undefined : await findHolder(vip.ip, options).catch(ignoreLvsError);
+  const holder = isVipKnown ? undefined : await findVipHolder(vip.ip, options).catch(ignoreLvsError);
   return [
     ...obstacles.map(({ message }) => message),
     ...(holder === undefined

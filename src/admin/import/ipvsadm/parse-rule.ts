@@ -1,4 +1,4 @@
-import { quote, sourceError, type Place } from '../notes.ts';
+import { quote, sourceError, type SourceLocation } from '../notes.ts';
 import { splitWords } from '../table/source-words.ts';
 
 /** The options of ipvsadm(8) that change something: the short name, and the number of values (-1: one or none). */
@@ -51,28 +51,28 @@ export type Option = keyof typeof options;
 export type Rule = ReadonlyMap<Option, string>;
 
 const names = Object.keys(options) as Option[];
-const advice = 'import the output of "ipvsadm -Sn"';
+const importHint = 'import the output of "ipvsadm -Sn"';
 
 /** Parses a line of `ipvsadm -S`, or the command that makes the same entry. @throws LvsError LVS_IMPORT_INVALID */
-export function parseRule(line: string, at: Place): Rule {
+export function parseRule(line: string, at: SourceLocation): Rule {
   if (line.startsWith('IP Virtual Server version'))
-    throw sourceError(at, `this is a listing of ipvsadm -L; ${advice}`);
+    throw sourceError(at, `this is a listing of ipvsadm -L; ${importHint}`);
   const words = [...splitWords(line, at)];
   if (words[0] === 'sudo') words.shift();
   if (/(?:^|\/)ipvsadm$/.test(words[0] ?? '')) words.shift();
   else if (words[0]?.startsWith('-') === false)
-    throw sourceError(at, `this is not a rule of ipvsadm; ${advice}`);
+    throw sourceError(at, `this is not a rule of ipvsadm; ${importHint}`);
   const rule = new Map<Option, string>();
   for (let word = words.shift(); word !== undefined; word = words.shift()) {
-    const [, long, joined, letter, rest] = /^(?:--([^=]+)(?:=(.*))?|-(.)(.+)?)$/.exec(word) ?? [];
-    const name = names.find((one) => one === long || options[one][0] === letter);
+    const [, long, inlineValue, letter, rest] = /^(?:--([^=]+)(?:=(.*))?|-(.)(.+)?)$/.exec(word) ?? [];
+    const name = names.find((option) => option === long || options[option][0] === letter);
     if (name === undefined)
-      throw sourceError(at, `${quote(word)} is not an option that changes the table; ${advice}`);
+      throw sourceError(at, `${quote(word)} is not an option that changes the table; ${importHint}`);
     if (rule.has(name)) throw sourceError(at, `--${name} is given twice`);
     const [, count] = options[name];
     // Short options can be written together, as in -At, and so can one and its value.
     if (rest !== undefined) words.unshift(count === 0 ? `-${rest}` : rest);
-    if (joined !== undefined) words.unshift(joined);
+    if (inlineValue !== undefined) words.unshift(inlineValue);
     const values = words.splice(0, count === -1 ? Number(words[0]?.startsWith('-') === false) : count);
     if (values.length < count) throw sourceError(at, `--${name} lacks its value`);
     rule.set(name, values.join(' '));
@@ -84,7 +84,7 @@ export function parseRule(line: string, at: Place): Rule {
 export function findOption<Name extends Option>(
   rule: Rule,
   choices: readonly Name[],
-  at: Place,
+  at: SourceLocation,
 ): Name | undefined {
   const [first, second] = choices.filter((name) => rule.has(name));
   if (second !== undefined) throw sourceError(at, `--${first} and --${second} exclude each other`);

@@ -1,7 +1,15 @@
 import { schedulerTraits } from '#api';
 import { append, greatestCommonDivisor, ipFamily, type IpAddress, type IpFamily } from '#base';
 import type { ImportInput } from '../importer.ts';
-import { dropped, isLoss, quote, remark, sourceError, type Note, type Place } from '../notes.ts';
+import {
+  droppedNote,
+  changesBehaviour,
+  quote,
+  infoNote,
+  sourceError,
+  type Note,
+  type SourceLocation,
+} from '../notes.ts';
 import { readFirewallMarks, type FirewallMarks } from '../table/firewall-marks.ts';
 import {
   NameResolver,
@@ -12,7 +20,7 @@ import {
   splitEndpoint,
 } from '../table/source-words.ts';
 import type {
-  Table,
+  LvsTable,
   TableDirector,
   TableForwarding,
   TablePort,
@@ -36,15 +44,15 @@ type ServiceKey = { readonly family: IpFamily } & (
 
 interface Service {
   readonly key: ServiceKey;
-  readonly at: Place;
+  readonly at: SourceLocation;
   readonly rule: Rule;
   readonly servers: Map<string, TableServer>;
-  /** About the servers whose names are unknown. */
-  readonly lost: Note[];
+  /** The notes about servers that are left out because their host names cannot be resolved. */
+  readonly unresolvedNotes: Note[];
 }
 
 /** Applies the rules in their order, as `ipvsadm -R` does. @throws LvsError LVS_IMPORT_INVALID */
-export function readIpvsadmTable(input: ImportInput): Table {
+export function readIpvsadmTable(input: ImportInput): LvsTable {
   const marks = readFirewallMarks(input);
   const reader = new RuleReader(new NameResolver(input.files));
   let number = 1;
@@ -62,7 +70,7 @@ export function readIpvsadmTable(input: ImportInput): Table {
   );
   const hint =
     'The table has no health checks, and ipvsadm -S omits thresholds. Add healthCheck and upperThreshold.';
-  notes.push(...services.slice(0, 1).map(({ at }) => remark(at, hint)));
+  notes.push(...services.slice(0, 1).map(({ at }) => infoNote(at, hint)));
   return { services, director: reader.director, notes };
 }
 
@@ -76,17 +84,17 @@ class RuleReader {
     this.#names = names;
   }
 
-  apply(rule: Rule, at: Place): void {
+  apply(rule: Rule, at: SourceLocation): void {
     const command = findOption(rule, [...serviceCommands, ...serverCommands, ...otherCommands], at);
     if (command === undefined) throw sourceError(at, 'the rule has no command, such as -A or -a');
     if (command === 'clear') this.services.clear();
     else if (command === 'set') this.director = readTimeouts(rule.get('set') ?? '', at);
     else if (command === 'start-daemon' || command === 'stop-daemon')
-      this.notes.push(dropped(at, 'The sync daemon. Directors with failover run it themselves.'));
+      this.notes.push(droppedNote(at, 'The sync daemon. Directors with failover run it themselves.'));
     else this.#change(command, rule, at);
   }
 
-  #change(command: Option, rule: Rule, at: Place): void {
+  #change(command: Option, rule: Rule, at: SourceLocation): void {
     const key = this.#readKey(rule, at);
     if (key === undefined) return;
     const id = JSON.stringify(key);
@@ -94,30 +102,36 @@ class RuleReader {
     if (command === 'add-service') {
       if (service !== undefined)
         throw sourceError(at, `line ${service.at.line} has added this service already`);
-      this.services.set(id, { key, at, rule, servers: new Map(), lost: [] });
+      this.services.set(id, { key, at, rule, servers: new Map(), unresolvedNotes: [] });
     } else if (service === undefined) throw sourceError(at, 'no earlier line adds this service');
     else if (command === 'edit-service') this.services.set(id, { ...service, at, rule });
     else if (command === 'delete-service') this.services.delete(id);
     else this.#changeServer(command, service, rule, at);
   }
 
-  #changeServer(command: Option, { key, servers, lost }: Service, rule: Rule, at: Place): void {
+  #changeServer(
+    command: Option,
+    { key, servers, unresolvedNotes }: Service,
+    rule: Rule,
+    at: SourceLocation,
+  ): void {
     const written = rule.get('real-server');
     if (written === undefined) throw sourceError(at, 'the rule lacks its real server (-r)');
     const { host, port } = splitEndpoint(written);
-    const address = this.#names.address(host, key.family, at, lost);
+    const address = this.#names.address(host, key.family, at, unresolvedNotes);
     if (address === undefined) return;
     const forwarding = readForwarding(rule, at);
     const virtualPort = 'port' in key ? key.port.port : 0;
-    // ipvsadm replaces the port of a new DR or TUN server, which cannot differ.
-    const keepsPort =
+    // A DR or TUN server cannot have another port than its service, so ipvsadm replaces the port when it adds or edits
+    // one.
+    const usesVirtualPort =
       port === undefined || (command !== 'delete-server' && forwarding.method !== 'NAT' && 'port' in key);
-    const number = (name: Option, usual: string): number =>
-      readNumber(rule.get(name) ?? usual, `--${name}`, at);
+    const number = (name: Option, fallback: string): number =>
+      readNumber(rule.get(name) ?? fallback, `--${name}`, at);
     const server = {
       at,
       address,
-      port: keepsPort ? virtualPort : this.#names.port(port, at),
+      port: usesVirtualPort ? virtualPort : this.#names.port(port, at),
       forwarding,
       weight: number('weight', '1'),
       upperThreshold: number('u-threshold', '0'),
@@ -134,7 +148,7 @@ class RuleReader {
   }
 
   /** @returns undefined if the VIP is an unknown name */
-  #readKey(rule: Rule, at: Place): ServiceKey | undefined {
+  #readKey(rule: Rule, at: SourceLocation): ServiceKey | undefined {
     const kind = findOption(rule, ['tcp-service', 'udp-service', 'sctp-service', 'fwmark-service'], at);
     if (kind === undefined)
       throw sourceError(at, 'the rule lacks its service (-t, -u, --sctp-service or -f)');
@@ -153,17 +167,20 @@ class RuleReader {
   }
 }
 
-/** @param others gets the notes if the service is left out */
+/**
+ * Converts a service, or returns undefined if the traffic of its firewall mark is unknown.
+ * @param tableNotes gets the notes if the service is left out
+ */
 function readService(
-  { key, at, rule, servers, lost }: Service,
+  { key, at, rule, servers, unresolvedNotes }: Service,
   marks: FirewallMarks,
-  others: Note[],
+  tableNotes: Note[],
 ): TableService | undefined {
-  const notes = [...lost];
+  const notes = [...unresolvedNotes];
   const traffic =
     'mark' in key ? marks.find(key.mark, key.family, at, notes) : { addresses: [key.ip], ports: [key.port] };
   if (traffic === undefined) {
-    append(others, notes);
+    append(tableNotes, notes);
     return undefined;
   }
   const scheduler = readScheduler(rule.get('scheduler') ?? 'wlc', at, notes);
@@ -172,7 +189,7 @@ function readService(
   );
   if (engine !== undefined)
     notes.push(
-      dropped(at, `The persistence engine ${quote(engine)}. Persistence goes by the client's address.`),
+      droppedNote(at, `The persistence engine ${quote(engine)}. Persistence goes by the client's address.`),
     );
   const persistence =
     seconds === undefined
@@ -191,14 +208,15 @@ function readService(
     persistence,
     onePacket: rule.has('ops'),
     servers: keepBuckets([...servers.values()], scheduler),
-    hasLostServers: lost.some(isLoss),
+    hasLostServers: unresolvedNotes.some(changesBehaviour),
     notes,
   };
 }
 
 /**
- * A director scales the weights of sh to its 256 buckets, but would reduce a result such as 192:64 to 3:1, which hashes
- * clients differently. 577:192 has no common divisor, and is scaled to 192:64 again.
+ * Adjusts weights so that the sh scheduler hashes clients as before. A director scales the weights to the 256 buckets
+ * of sh, but first reduces 192:64 to 3:1, which fills the buckets differently. So 192:64 is imported as 577:192, which
+ * has no common divisor and is scaled to 192:64 again.
  */
 function keepBuckets(servers: readonly TableServer[], scheduler: string): readonly TableServer[] {
   const weights = servers.map(({ weight }) => weight);
@@ -212,10 +230,10 @@ function keepBuckets(servers: readonly TableServer[], scheduler: string): readon
   }));
 }
 
-function readForwarding(rule: Rule, at: Place): TableForwarding {
+function readForwarding(rule: Rule, at: SourceLocation): TableForwarding {
   const method = methods[findOption(rule, ['gatewaying', 'ipip', 'masquerading'], at) ?? 'gatewaying'];
   const written = rule.get('tun-type') ?? 'ipip';
-  const type = (['IPIP', 'GUE', 'GRE'] as const).find((one) => one.toLowerCase() === written);
+  const type = (['IPIP', 'GUE', 'GRE'] as const).find((tunnelType) => tunnelType.toLowerCase() === written);
   if (type === undefined) throw sourceError(at, `--tun-type must be ipip, gue or gre, not ${quote(written)}`);
   const port =
     type === 'GUE' ? readNumber(rule.get('tun-port') ?? '', '--tun-port', at, 1, 65535) : undefined;
@@ -224,7 +242,7 @@ function readForwarding(rule: Rule, at: Place): TableForwarding {
 }
 
 /** 0 leaves a timeout unchanged. */
-function readTimeouts(values: string, at: Place): TableDirector {
+function readTimeouts(values: string, at: SourceLocation): TableDirector {
   const [tcpSeconds, tcpFinSeconds, udpSeconds] = values
     .split(' ')
     .map((word) => readNumber(word, 'a timeout', at) || undefined);

@@ -1,20 +1,28 @@
 import type { HealthCheckSpec } from '#api';
 import type { IpAddress } from '#base';
-import type { Written } from '../importer.ts';
-import { changed, remark } from '../notes.ts';
+import type { DeepPartial } from '../importer.ts';
+import { changedNote, infoNote } from '../notes.ts';
 import { encodePath } from '../table/source-words.ts';
 import type { TableCheck } from '../table/table.ts';
 import type { ScriptReader } from './scripts.ts';
 import { splitValues } from './shell-words.ts';
-import { boolean, integer, leadingInteger, seconds, text, type Reader, type Statement } from './statement.ts';
+import {
+  boolean,
+  integer,
+  leadingInteger,
+  seconds,
+  text,
+  type ValueReader,
+  type Statement,
+} from './statement.ts';
 
-type Check = Written<HealthCheckSpec>;
+type Check = DeepPartial<HealthCheckSpec>;
 
 type Request = NonNullable<NonNullable<HealthCheckSpec['http']>['additionalRequests']>[number];
 
 const maxRequests = 8;
 
-/** What a checker inherits from its real server, and that from its virtual server. */
+/** The settings that a checker inherits from its real server, which inherits them from its virtual server. */
 export interface CheckerSettings {
   readonly scripts: ScriptReader;
   readonly alpha?: boolean | undefined;
@@ -41,9 +49,10 @@ export function readCheckerSettings(block: Statement, inherited: CheckerSettings
   };
 }
 
-const readRetryDelay: Reader<number> = (words, line) => (Number(words[0]) === 0 ? 0 : seconds(words, line));
+const readRetryDelay: ValueReader<number> = (words, line) =>
+  Number(words[0]) === 0 ? 0 : seconds(words, line);
 
-/** A server has one check. The order is by how much each checker proves. */
+/** The readers of keepalived's checkers. A server gets only one check, so the checkers that prove most come first. */
 const checkers: Readonly<
   Record<
     string,
@@ -65,31 +74,36 @@ const withoutEquivalent: Readonly<Record<string, string>> = {
   BFD_CHECK: 'The nearest check is icmp.',
 };
 
-/** @param server.port as it is written. Checkers use it even where DR and TUN do not. */
+/**
+ * Converts the checkers of a real_server into one health check, and notes the others as dropped.
+ * @param server.port as it is written. Checkers use it even where DR and TUN do not.
+ */
 export function readCheck(
   block: Statement,
   server: { readonly address: IpAddress; readonly port: number },
   settings: CheckerSettings,
 ): TableCheck | undefined {
   let check: TableCheck | undefined;
-  const lost: [Statement, string][] = Object.entries(withoutEquivalent).flatMap(([keyword, advice]) =>
-    block.all(keyword).map((checker): [Statement, string] => [checker, advice]),
+  const droppedCheckers: [Statement, string][] = Object.entries(withoutEquivalent).flatMap(
+    ([keyword, advice]) => block.readAll(keyword).map((checker): [Statement, string] => [checker, advice]),
   );
   for (const checker of Object.keys(checkers).flatMap((keyword) => block.blocks(keyword))) {
     if (check !== undefined && isImplied(checker, check.spec, server)) {
-      checker.skip('The other check of this server connects to the same port.', remark);
+      checker.skip('The other check of this server connects to the same port.', infoNote);
       continue;
     }
-    const read = check === undefined ? readChecker(checker, server, settings) : 'A server has one check.';
-    if (typeof read === 'string') lost.push([checker, read]);
-    else if (read !== undefined) check = { at: checker.at, spec: read };
+    const checkOrReason =
+      check === undefined ? readChecker(checker, server, settings) : 'A server has one check.';
+    if (typeof checkOrReason === 'string') droppedCheckers.push([checker, checkOrReason]);
+    else if (checkOrReason !== undefined) check = { at: checker.at, spec: checkOrReason };
   }
   const effect = check === undefined ? ', which now always counts as up' : '';
-  for (const [checker, advice] of lost)
+  for (const [checker, advice] of droppedCheckers)
     checker.skip(`${checker.keyword} of ${server.address}${effect}. ${advice}`);
   return check;
 }
 
+/** Whether a TCP_CHECK adds nothing, because the chosen check connects to the same port. */
 function isImplied(
   checker: Statement,
   { http, https, smtp, port }: Check,
@@ -98,7 +112,7 @@ function isImplied(
   return (
     checker.keyword === 'TCP_CHECK' &&
     (http ?? https ?? smtp) !== undefined &&
-    checker.all('connect_ip').length === 0 &&
+    checker.readAll('connect_ip').length === 0 &&
     (checker.value('connect_port', leadingInteger(1, 65535)) ?? server.port) === port
   );
 }
@@ -109,21 +123,21 @@ function readChecker(
   server: { readonly address: IpAddress; readonly port: number },
   inherited: CheckerSettings,
 ): Check | string | undefined {
-  // SMTP_CHECK once had a block for each address.
+  // In the older syntax, SMTP_CHECK has a `host` block for each address.
   const [host, ...otherHosts] = checker.keyword === 'SMTP_CHECK' ? checker.blocks('host') : [];
   for (const other of otherHosts) other.skip('A further host. A server has one check.');
-  const connection = <Value>(keyword: string, read: Reader<Value>): Value | undefined =>
+  const readConnectionValue = <Value>(keyword: string, read: ValueReader<Value>): Value | undefined =>
     checker.value(keyword, read) ?? host?.value(keyword, read);
-  const address = connection('connect_ip', ([word], line) => line.address(word)) ?? server.address;
+  const address = readConnectionValue('connect_ip', ([word], line) => line.address(word)) ?? server.address;
   if (address !== server.address) return `It probes ${address}, and our checks probe only the server itself.`;
   const settings = readCheckerSettings(checker, inherited);
   const probe = checkers[checker.keyword]?.(checker, settings, address);
   if (typeof probe !== 'object') return probe;
-  const port = connection('connect_port', leadingInteger(1, 65535)) ?? server.port;
+  const port = readConnectionValue('connect_port', leadingInteger(1, 65535)) ?? server.port;
   const interval = settings.delayLoop ?? 60;
   const retries = settings.retry ?? (probe.script === undefined ? (probe.dns === undefined ? 1 : 3) : 0);
-  const usualDelay = probe.dns === undefined ? (checker.keyword.endsWith('_GET') ? 3 : 1) : interval;
-  const retryDelay = settings.retryDelay ?? usualDelay;
+  const defaultDelay = probe.dns === undefined ? (checker.keyword.endsWith('_GET') ? 3 : 1) : interval;
+  const retryDelay = settings.retryDelay ?? defaultDelay;
   return {
     ...probe,
     port: (probe.icmp ?? probe.script) === undefined && port > 0 ? port : undefined,
@@ -140,7 +154,10 @@ function readChecker(
   };
 }
 
-/** keepalived requests the url that failed, and then each url. Without `fast_recovery`, each takes an interval. */
+/**
+ * Returns how many intervals keepalived needs to bring a server back. It requests the url that failed, and then each
+ * url. Without `fast_recovery`, each request takes an interval.
+ */
 function countRecoveryIntervals(checker: Statement, { http, https }: Check): number {
   const request = http ?? https;
   if (request === undefined || checker.value('fast_recovery', boolean) === true) return 1;
@@ -155,7 +172,7 @@ function readHttp(checker: Statement, settings: CheckerSettings): Check | undefi
   for (const { url } of urls.splice(maxRequests))
     url.skip(`A further url. A check has at most ${maxRequests}.`);
   const requests = urls.map(({ url, path }) => {
-    const statuses = url.all('status_code').flatMap(readStatuses);
+    const statuses = url.readAll('status_code').flatMap(readStatuses);
     return {
       path: encodePath(path),
       host: url.value('virtualhost', text) ?? settings.virtualhost,
@@ -163,13 +180,13 @@ function readHttp(checker: Statement, settings: CheckerSettings): Check | undefi
       body: readBody(url, checker),
     };
   });
-  // A request without a host would get that of the first.
+  // An additional request without a host inherits the host of the first request, so requests without a host come first.
   const [first, ...others] = requests.toSorted((a, b) => Number(Boolean(a.host)) - Number(Boolean(b.host)));
   if (first === undefined) return checker.ignore(`This ${checker.keyword} has no url with a path`);
   const { host } = first;
-  const additionalRequests = others.map((one) => ({
-    ...one,
-    host: one.host === host ? undefined : one.host,
+  const additionalRequests = others.map((request) => ({
+    ...request,
+    host: request.host === host ? undefined : request.host,
   }));
   const http = { ...first, additionalRequests: others.length > 0 ? additionalRequests : undefined };
   const sendsName = checker.value('enable_sni', boolean) === true;
@@ -186,13 +203,13 @@ function readBody(url: Statement, checker: Statement): Request['body'] {
     const matches = readPattern(url);
     return matches === undefined ? undefined : { matches };
   }
-  for (const line of url.all('regex', 'regex_options', 'regex_no_match'))
-    line.skip(`${line.keyword}. The digest already fixes the whole content.`, remark);
+  for (const line of url.readAll('regex', 'regex_options', 'regex_no_match'))
+    line.skip(`${line.keyword}. The digest already fixes the whole content.`, infoNote);
   // With HTTP/1.0, which keepalived uses by default, no server sends chunks.
-  for (const line of checker.all('http_protocol').filter(({ words }) => words[0] === '1.1'))
+  for (const line of checker.readAll('http_protocol').filter(({ words }) => words[0] === '1.1'))
     line.skip(
       'If the server sends chunks, the digest includes their sizes. Compare it with md5sum of the body.',
-      changed,
+      changedNote,
     );
   return { md5 };
 }
@@ -217,23 +234,26 @@ function readPattern(url: Statement): string | undefined {
     const [word, ...others] = splitValues(line) ?? [];
     return word === '' || others.length > 0 ? undefined : word;
   });
-  const flags = url.all('regex_options').flatMap(({ words }) => words.map((word) => patternFlags.get(word)));
-  const isInverse = url.all('regex_no_match').length > 0;
+  const flags = url
+    .readAll('regex_options')
+    .flatMap(({ words }) => words.map((word) => patternFlags.get(word)));
+  const isInverse = url.readAll('regex_no_match').length > 0;
   if (pattern === undefined) return undefined;
   if (!isInverse && !flags.includes(undefined))
     return flags.length === 0 ? pattern : `(?${flags.join('')})${pattern}`;
   const why = isInverse
     ? 'can only require a match'
     : `has only the options ${[...patternFlags.keys()].join(', ')}`;
-  return url.all('regex').at(-1)?.skip(`regex. The content is not checked, because body.matches ${why}.`);
+  return url.readAll('regex').at(-1)?.skip(`regex. The content is not checked, because body.matches ${why}.`);
 }
 
 const recordTypes = ['A', 'NS', 'CNAME', 'SOA', 'MX', 'TXT', 'AAAA'] as const;
 
 function readDns(checker: Statement): Check {
   const type = checker.value('type', ([word = ''], line) => {
-    if (!/^(?:RRSIG|DNSKEY)$/i.test(word)) return recordTypes.find((one) => one === word.toUpperCase());
-    return line.skip(`The dns check asks for SOA instead of ${word}.`, changed);
+    if (!/^(?:RRSIG|DNSKEY)$/i.test(word))
+      return recordTypes.find((recordType) => recordType === word.toUpperCase());
+    return line.skip(`The dns check asks for SOA instead of ${word}.`, changedNote);
   });
   return { dns: { name: checker.value('name', text) ?? '.', type: type ?? 'SOA' } };
 }
@@ -252,7 +272,7 @@ function readUdp(checker: Statement): Check {
     if (longest === '')
       return line.skip('require_reply without fixed bytes. A silent server passes until you set udp.expect.');
     if (parts !== undefined && parts.length > 1)
-      line.notes.push(changed(line.at, 'udp.expect has only the longest part without an x.'));
+      line.notes.push(changedNote(line.at, 'udp.expect has only the longest part without an x.'));
     return longest;
   });
   return {

@@ -1,80 +1,80 @@
 import type { DirectorConfiguration } from '#api';
 import { LvsError, compareIpAddresses, tryParseIpAddress, type IpAddress } from '#base';
-import type { ImportInput, Written } from '../importer.ts';
-import { changed, dropped, quote, remark, type Note } from '../notes.ts';
-import type { Table, TableService } from '../table/table.ts';
+import type { ImportInput, DeepPartial } from '../importer.ts';
+import { changedNote, droppedNote, quote, infoNote, type Note } from '../notes.ts';
+import type { LvsTable, TableService } from '../table/table.ts';
 import { readLoneInstances } from './lone-host.ts';
 import { integer, seconds, type Statement } from './statement.ts';
 import { takeNotes } from './unread.ts';
 import { readVirtualRouting } from './virtual-routing.ts';
 import { readInstances } from './vrrp-instances.ts';
 
-type Settings = Written<DirectorConfiguration>;
+type Settings = DeepPartial<DirectorConfiguration>;
 type Options = Pick<ImportInput, 'target' | 'flags'>;
 
-const withoutFailover =
+const noFailoverMessage =
   '--directors names one host, so it gets no failover and always holds these addresses. Do not use this for one ' +
   'host of a pair. Stop keepalived before you start the director.';
 
 /**
  * Reads the settings of the host: IPVS timeouts, and the VRRP instances as failover.
- * @param given the addresses of `--directors`
+ * @param flagDirectors the addresses of `--directors`
  */
 export function readDirector(
   root: Statement,
   services: readonly TableService[],
   options: Pick<Options, 'target'>,
-  given: readonly IpAddress[] | undefined,
-): Pick<Table, 'director' | 'ownAddresses' | 'floatingAddresses' | 'loneDirector'> {
+  flagDirectors: readonly IpAddress[] | undefined,
+): Pick<LvsTable, 'director' | 'ownAddresses' | 'floatingAddresses' | 'loneDirector'> {
   const globals = root.blocks('global_defs');
   const instances = root.blocks('vrrp_instance');
-  const timeoutLines = globals.flatMap((block) => block.all('lvs_timeouts'));
+  const timeoutLines = globals.flatMap((block) => block.readAll('lvs_timeouts'));
   const syncLines = [
-    ...globals.flatMap((block) => block.all('lvs_sync_daemon')),
-    ...instances.flatMap((block) => block.all('lvs_sync_daemon_interface')),
+    ...globals.flatMap((block) => block.readAll('lvs_sync_daemon')),
+    ...instances.flatMap((block) => block.readAll('lvs_sync_daemon_interface')),
   ];
   const timeouts = timeoutLines.length === 0 ? undefined : readTimeouts(timeoutLines);
   const [first] = instances;
   if (first === undefined) {
     for (const line of syncLines)
       line.skip('lvs_sync_daemon. Directors synchronize connections only with failover.');
-    if (given !== undefined)
-      root.notes.push(remark(root.at, '--directors has no effect without a vrrp_instance.'));
+    if (flagDirectors !== undefined)
+      root.notes.push(infoNote(root.at, '--directors has no effect without a vrrp_instance.'));
     const at = timeoutLines[0]?.at;
     return { director: at && { at, configuration: { timeouts }, notes: [] } };
   }
-  if (given?.length === 1 && given[0] !== undefined) {
-    const { vips, floating } = readLoneInstances(root, services, given[0]);
+  if (flagDirectors?.length === 1 && flagDirectors[0] !== undefined) {
+    const { vips, floating } = readLoneInstances(root, services, flagDirectors[0]);
     const virtualRouting = readVirtualRouting(root, {
       adoptAddresses: [...vips, ...floating],
-      directors: given,
+      directors: flagDirectors,
     });
     return {
       ownAddresses: vips,
       floatingAddresses: floating,
-      loneDirector: given[0],
+      loneDirector: flagDirectors[0],
       director: {
         at: first.at,
         configuration: { timeouts, virtualRouting },
-        notes: [remark(first.at, withoutFailover), ...instances.flatMap(takeNotes)],
+        notes: [infoNote(first.at, noFailoverMessage), ...instances.flatMap(takeNotes)],
       },
     };
   }
   for (const line of syncLines)
     line.skip(
       `${line.keyword} becomes synchronizeConnections, which chooses its own interface and ID.`,
-      remark,
+      infoNote,
     );
 
   const notes: Note[] = [];
   const { failover: elections, vips, floating } = readInstances(root, services, options.target);
-  const named = findDirectors(instances);
-  const directors = options.target === 'files' ? (given ?? named) : undefined;
+  const fileDirectors = findDirectors(instances);
+  const directors = options.target === 'files' ? (flagDirectors ?? fileDirectors) : undefined;
   if (directors === undefined && options.target === 'files') {
     const message =
       'The file does not name all directors. Set failover.directors, or import with --directors. If this host has ' +
       'no partner, give --directors only its own address.';
-    notes.push(dropped(first.at, message));
+    notes.push(droppedNote(first.at, message));
   }
   const failover = {
     directors,
@@ -82,7 +82,8 @@ export function readDirector(
     advertMilliseconds: readAdvertMs(instances),
     synchronizeConnections: syncLines.length > 0,
   };
-  // The nodes of a cluster have their own network configuration, as the note on unread keywords says.
+  // Routes and rules are not imported for a cluster, whose nodes have their own network configuration. They stay
+  // unread, so `takeNotes` reports them.
   const virtualRouting = options.target === 'files' ? readVirtualRouting(root, failover) : undefined;
   return {
     ownAddresses: vips,
@@ -101,15 +102,16 @@ function readTimeouts(lines: readonly Statement[]): Settings['timeouts'] {
     ['tcpfin', 'tcpFinSeconds'],
     ['udp', 'udpSeconds'],
   ]);
-  const most = 7 * 24 * 3600;
+  const maxSeconds = 7 * 24 * 3600;
   const timeouts: Record<string, number> = {};
   for (const line of lines) {
     for (let index = 0; index < line.words.length; index += 2) {
       const field = fields.get(line.words[index] ?? '');
       const value = integer(0)(line.words.slice(index + 1), line);
       if (field === undefined || value === undefined) line.ignore('A part of lvs_timeouts is not valid');
-      else if (value > most) line.notes.push(changed(line.at, `timeouts.${field} is ${most}, its maximum.`));
-      if (field !== undefined && value) timeouts[field] = Math.min(value, most);
+      else if (value > maxSeconds)
+        line.notes.push(changedNote(line.at, `timeouts.${field} is ${maxSeconds}, its maximum.`));
+      if (field !== undefined && value) timeouts[field] = Math.min(value, maxSeconds);
     }
   }
   return timeouts;
@@ -119,38 +121,43 @@ function readSourceAddress(instance: Statement): IpAddress | undefined {
   return instance.value(['unicast_src_ip', 'mcast_src_ip'], ([word], line) => line.address(word));
 }
 
-/** With multicast, or without a source address, the file lacks some. */
+/**
+ * Returns the addresses of all directors. It is undefined with multicast or without a source address, because the file
+ * then lacks some of them.
+ */
 function findDirectors(instances: readonly Statement[]): readonly IpAddress[] | undefined {
   const lists = instances.map((instance) => {
-    const own = readSourceAddress(instance);
+    const sourceAddress = readSourceAddress(instance);
     const peers = instance.entries('unicast_peer').map((line) => line.address(line.keyword));
-    return own === undefined ? [] : [...new Set([own, ...peers])].toSorted(compareIpAddresses);
+    return sourceAddress === undefined
+      ? []
+      : [...new Set([sourceAddress, ...peers])].toSorted(compareIpAddresses);
   });
   return lists.find(({ length }) => length > 1);
 }
 
 /** @throws LvsError LVS_CONFIG_INVALID */
 export function readDirectorsFlag({ target, flags }: Options): readonly IpAddress[] | undefined {
-  const given = flags['directors'];
-  if (given === undefined) return undefined;
+  const flagValue = flags['directors'];
+  if (flagValue === undefined) return undefined;
   const reject = (why: string): LvsError => new LvsError('LVS_CONFIG_INVALID', `--directors ${why}.`);
   if (target === 'cluster')
     throw reject('is for files. In a cluster, the directors are the nodes with their label');
-  const words = given.split(',');
+  const words = flagValue.split(',');
   const directors = [...new Set(words.flatMap((word) => tryParseIpAddress(word.trim()) ?? []))];
   if (directors.length < words.length || directors.length > 16)
-    throw reject(`must list 1 to 16 different IP addresses, not ${quote(given)}`);
+    throw reject(`must list 1 to 16 different IP addresses, not ${quote(flagValue)}`);
   return directors;
 }
 
 function readAdvertMs(instances: readonly Statement[]): number {
   const shortest = instances.reduce(
-    (least, instance) => Math.min(least, instance.value('advert_int', seconds) ?? 1),
+    (min, instance) => Math.min(min, instance.value('advert_int', seconds) ?? 1),
     Infinity,
   );
   const ms = Math.min(Math.max(Math.round(shortest * 100) * 10, 10), 40_950);
   const [first] = instances;
   if (first !== undefined && Math.abs(ms - shortest * 1000) >= 10)
-    first.notes.push(changed(first.at, `advertMilliseconds is ${ms}, its maximum.`));
+    first.notes.push(changedNote(first.at, `advertMilliseconds is ${ms}, its maximum.`));
   return ms;
 }

@@ -1,7 +1,7 @@
 import type { ImportInput, Importer } from '../importer.ts';
 import { convertTable } from '../table/convert-table.ts';
 import { iptablesFlag, readFirewallMarks } from '../table/firewall-marks.ts';
-import type { Table } from '../table/table.ts';
+import type { LvsTable } from '../table/table.ts';
 import { readDirector, readDirectorsFlag } from './director.ts';
 import { Preprocessor } from './preprocessor.ts';
 import { ScriptReader } from './scripts.ts';
@@ -29,7 +29,7 @@ export const keepalivedImporter: Importer = {
   convert: (input) => convertTable(readKeepalivedTable(input), input),
 };
 
-function readKeepalivedTable(input: ImportInput): Table {
+function readKeepalivedTable(input: ImportInput): LvsTable {
   const preprocessor = new Preprocessor(input.files, input.flags['config-id'] ?? readHostName(input));
   const root = parseStatements(preprocessor.run(input.file), input.file.name);
   const marks = readFirewallMarks(input);

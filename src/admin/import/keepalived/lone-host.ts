@@ -1,14 +1,20 @@
-/** A keepalived without a partner uses VRRP only to bring up its addresses, which a director does without failover. */
+/**
+ * Imports a keepalived that has no partner. It uses VRRP only to bring up its addresses, which a director does without
+ * failover.
+ */
 import { ipFamily, isInCidr, maskAddress, type IpAddress } from '#base';
-import { changed, quote, remark } from '../notes.ts';
+import { changedNote, quote, infoNote } from '../notes.ts';
 import type { TableService } from '../table/table.ts';
 import type { Statement } from './statement.ts';
 import { linkLocal, readInstance, type ImportedInstances } from './vrrp-instances.ts';
 
-/** The usual notes for these keywords speak of a second director. */
-const ofElection =
+/**
+ * The keywords of the VRRP election. They get their own note here, because their usual notes speak of a second
+ * director.
+ */
+const electionKeywords =
   /^(?:advert_int|(?:uni|m)cast_src_ip|authentication|lvs_sync_daemon\w*|\w*down_timer_adverts|dont_track_primary|interface_up_down_delays)$/;
-const ofStates = /^(?:notify(?:_master|_backup|_fault|_stop)?|(?:vrrp_)?track_\w+|vrrp_script)$/;
+const stateKeywords = /^(?:notify(?:_master|_backup|_fault|_stop)?|(?:vrrp_)?track_\w+|vrrp_script)$/;
 
 /**
  * Reads the addresses of the VRRP instances. The gateway of NAT servers becomes a floating address like any other.
@@ -33,7 +39,7 @@ export function readLoneInstances(
       'Otherwise the director puts the address on the interface of the default route.';
     // The file does not say which subnets the host has, except that of its own address.
     if (!isInCidr(host, { address: maskAddress(ip, prefixLength), prefixLength }))
-      line.notes.push(changed(line.at, message));
+      line.notes.push(changedNote(line.at, message));
     return ip;
   });
   const served = new Set(services.flatMap((service) => service.addresses));
@@ -41,16 +47,18 @@ export function readLoneInstances(
 }
 
 function skipFailover(root: Statement): void {
-  const ofVrrp = [root, ...root.blocks('vrrp_instance', 'vrrp_sync_group')];
-  for (const line of ofVrrp.flatMap(({ children = [] }) => children)) {
-    if (ofStates.test(line.keyword))
+  const vrrpBlocks = [root, ...root.blocks('vrrp_instance', 'vrrp_sync_group')];
+  for (const line of vrrpBlocks.flatMap(({ children = [] }) => children)) {
+    if (stateKeywords.test(line.keyword))
       line.skip(`${line.keyword}. A director without failover has no VRRP state, and keeps its addresses.`);
     else if (line.keyword.startsWith('use_vmac'))
       line.skip('use_vmac. VIPs use the MAC address of their interface.');
     else if (line.keyword === 'unicast_peer')
       line.skip('unicast_peer. If a peer still runs, both hold the addresses.');
   }
+  // Reading the members marks them as read, so that they get no note as unknown keywords.
   for (const group of root.blocks('vrrp_sync_group')) group.entries('group');
-  for (const line of [...ofVrrp, ...root.blocks('global_defs')].flatMap(({ children = [] }) => children))
-    if (ofElection.test(line.keyword)) line.skip(`${line.keyword} is not needed without failover.`, remark);
+  for (const line of [...vrrpBlocks, ...root.blocks('global_defs')].flatMap(({ children = [] }) => children))
+    if (electionKeywords.test(line.keyword))
+      line.skip(`${line.keyword} is not needed without failover.`, infoNote);
 }

@@ -1,22 +1,33 @@
 /** The part of keepalived's lib/parser.c that works on lines: comments, includes, `@id`, `$NAME`, `~SEQ` and `~LST`. */
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import type { SourceFile, SourceFiles } from '../importer.ts';
-import { changed, dropped, quote, remark, sourceError, type Note, type Place } from '../notes.ts';
+import {
+  changedNote,
+  droppedNote,
+  quote,
+  infoNote,
+  sourceError,
+  type Note,
+  type SourceLocation,
+} from '../notes.ts';
 import { readRepetition } from './repetition.ts';
 
 export interface Line {
-  readonly at: Place;
+  readonly at: SourceLocation;
   readonly text: string;
 }
 
 /** keepalived's own limit. It also ends a parameter that grows with each substitution. */
 const maxLineLength = 1024;
-/** For includes and parameters within each other. */
+/** How deeply includes and parameters may nest. */
 const maxDepth = 32;
-/** Any space after these numbers is harmless; see `leadingInteger`. */
+/**
+ * keepalived reads only the leading digits of these values, so a non-ASCII space after them is harmless. See
+ * `leadingInteger`.
+ */
 const endsWithLeadingInteger =
   /^[ \t]*(?:weight|[ul]threshold|quorum|hysteresis|connect_port|nb_get_retry|rise|fall)[ \t]+\d+\s*$/;
-/** These count everything that includes and repetitions produce. 100,000 real servers with checkers fit. */
+/** These limits count everything that includes and repetitions produce. 100,000 real servers with checkers fit. */
 const maxLines = 2_000_000;
 const maxCharacters = 128 * 1024 * 1024;
 const maxFiles = 50_000;
@@ -28,9 +39,10 @@ export class Preprocessor {
   readonly #lines: Line[] = [];
   readonly #files: SourceFiles;
   readonly #configId: string;
-  /** A definition of several lines is a list. */
+  /** The values of `$NAME=…`. A definition of several lines is stored as a list. */
   readonly #definitions = new Map<string, string | readonly Line[]>();
-  readonly #conditions = new Map<string, Place>();
+  /** The first place of each host ID that a line tests with `@ID`. */
+  readonly #conditions = new Map<string, SourceLocation>();
   readonly #openFiles: string[] = [];
   readonly #counts = { lines: 0, characters: 0, files: 0 };
 
@@ -48,8 +60,11 @@ export class Preprocessor {
     if (at !== undefined) {
       this.notes.push(
         this.#conditions.has(this.#configId)
-          ? remark(at, `Lines that begin with @ are read for the host ${id}.`)
-          : dropped(at, `The lines for ${others}, because this host is ${id}. Choose one with --config-id.`),
+          ? infoNote(at, `Lines that begin with @ are read for the host ${id}.`)
+          : droppedNote(
+              at,
+              `The lines for ${others}, because this host is ${id}. Choose one with --config-id.`,
+            ),
       );
     }
     return this.#lines;
@@ -81,14 +96,14 @@ export class Preprocessor {
     if (/[^\S \t\v\f]/.test(words) && !endsWithLeadingInteger.test(words)) {
       const message =
         'keepalived misreads this line, which has a space that is not ASCII. It may serve less than the manifests do.';
-      this.notes.push(changed(at, message));
+      this.notes.push(changedNote(at, message));
     }
-    const again = (rest: string): void => this.#readLine({ at, text: rest }, following, depth + 1);
+    const readAgain = (rest: string): void => this.#readLine({ at, text: rest }, following, depth + 1);
 
     const [, not, id, rest = ''] = /^@(\^?)(\S*)\s*(.*)$/s.exec(text) ?? [];
     if (id !== undefined) {
       if (!this.#conditions.has(id)) this.#conditions.set(id, at);
-      if ((id === this.#configId) !== (not === '^')) again(rest);
+      if ((id === this.#configId) !== (not === '^')) readAgain(rest);
       return;
     }
     const [, name, value = ''] = /^\$([A-Za-z_]\w*)=\s*(.*)$/s.exec(text) ?? [];
@@ -103,15 +118,15 @@ export class Preprocessor {
         text: text.replace(/^[^)]*\)/, (head) => this.#substitute({ at, text: head })),
       });
       for (const values of repetition.rounds) {
-        for (const [variable, one] of values) this.#definitions.set(variable, one);
-        again(repetition.rest);
+        for (const [variable, variableValue] of values) this.#definitions.set(variable, variableValue);
+        readAgain(repetition.rest);
       }
-    } else this.#expand({ at, text }, again, depth);
+    } else this.#expand({ at, text }, readAgain, depth);
   }
 
-  #expand({ at, text }: Line, again: (text: string) => void, depth: number): void {
+  #expand({ at, text }: Line, readAgain: (text: string) => void, depth: number): void {
     const substituted = this.#substitute({ at, text });
-    if (substituted !== text) return again(substituted);
+    if (substituted !== text) return readAgain(substituted);
     const [, before = '', name = ''] = /^(.*)\$\{?(\w+)\}?$/s.exec(text) ?? [];
     const block = this.#definitions.get(name);
     if (typeof block === 'object') {
@@ -149,23 +164,24 @@ export class Preprocessor {
       if (name === '_INSTANCE') return this.#configId;
       if (name === '_ENV')
         this.notes.push(
-          dropped(at, "${_ENV} stays as it is, because keepalived's environment is not known."),
+          droppedNote(at, "${_ENV} stays as it is, because keepalived's environment is not known."),
         );
       if (name !== '_RANDOM') return whole;
-      this.notes.push(changed(at, '${_RANDOM} is replaced by its lowest value.'));
+      this.notes.push(changedNote(at, '${_RANDOM} is replaced by its lowest value.'));
       return /\d+/.exec(String(words))?.[0] ?? '0';
     });
   }
 
-  #include(pattern: string, mustMatch: boolean, at: Place, depth: number): void {
-    // glob(3) has neither ranges in braces nor recursion, and both would have no bounds.
+  #include(pattern: string, mustMatch: boolean, at: SourceLocation, depth: number): void {
+    // glob(3), which keepalived uses, has neither ranges in braces nor `**`. They are rejected because they could
+    // expand without bounds.
     if (/\{[^}]*\w\.\.[\w-]|\*\*/.test(pattern) || pattern.split(',').length > 12)
       throw sourceError(at, `the pattern ${quote(pattern)} is not supported; list the files`);
     const folder = isAbsolute(pattern) ? '' : dirname(at.file);
     const paths = /[*?[{]/.test(pattern) ? this.#files.glob(pattern, folder || '.') : [pattern];
     if (paths.length === 0 && mustMatch) throw sourceError(at, `no file matches ${quote(pattern)}`);
     if (paths.length === 0)
-      this.notes.push(dropped(at, `include ${quote(pattern)} matches no file on this host.`));
+      this.notes.push(droppedNote(at, `include ${quote(pattern)} matches no file on this host.`));
     for (const name of paths.map((path) => join(folder, path))) {
       if (++this.#counts.files > maxFiles) throw sourceError(at, `more than ${maxFiles} files are included`);
       if (this.#openFiles.includes(resolve(name)))

@@ -1,4 +1,4 @@
-import { sourceError, type Place } from '../notes.ts';
+import { sourceError, type SourceLocation } from '../notes.ts';
 
 /** The values of the parameters for one reading of the line. */
 type Round = readonly (readonly [name: string, value: string])[];
@@ -10,7 +10,13 @@ interface Repetition {
 }
 
 /** Reads the `~SEQ(…)`, `~SEQx(…)` or `~LST(…)` that a line begins with. @throws LvsError LVS_IMPORT_INVALID */
-export function readRepetition({ at, text }: { readonly at: Place; readonly text: string }): Repetition {
+export function readRepetition({
+  at,
+  text,
+}: {
+  readonly at: SourceLocation;
+  readonly text: string;
+}): Repetition {
   const [, kind, list = '', rest = ''] = /^~(SEQx?|LST)\s*\(([^)]*)\)(.*)$/s.exec(text) ?? [];
   const rounds = kind === 'LST' ? readList(list) : readSequence(list, kind === 'SEQx' ? 16 : 10);
   if (rounds === undefined)

@@ -1,16 +1,16 @@
 import type { HealthCheckSpec, HookEvent, HookSpec } from '#api';
 import { tryParseIpAddress, type IpAddress } from '#base';
-import type { ImportInput, Written } from '../importer.ts';
-import { changed, quote, remark } from '../notes.ts';
-import { generalize, ScriptList, type Declared } from '../table/script-list.ts';
+import type { ImportInput, DeepPartial } from '../importer.ts';
+import { changedNote, quote, infoNote } from '../notes.ts';
+import { replaceServerAddress, ScriptList, type ScriptDeclaration } from '../table/script-list.ts';
 import type { TableService } from '../table/table.ts';
 import { splitValues, splitWords } from './shell-words.ts';
 import type { Statement } from './statement.ts';
-import { createStopFinder } from './stopping-scripts.ts';
+import { createStopAdviser } from './stopping-scripts.ts';
 import { TrackingReader } from './tracking.ts';
 import { readPriority } from './vrrp-instances.ts';
 
-type Filter = Omit<Written<HookSpec>, 'script' | 'events'>;
+type Filter = Omit<DeepPartial<HookSpec>, 'script' | 'events'>;
 
 interface CommandOptions {
   /** User and group. @default those after the command, else those of `script_user` */
@@ -25,35 +25,41 @@ const vrrpHooks = {
   notify_fault: ['Fault'],
   notify_stop: ['Stop'],
 } as const;
-/** keepalived never ends a notify script. This is our longest timeout. */
+/** keepalived never kills a notify script, so hooks get the longest timeout that a director allows. */
 const timeoutSeconds = 3600;
 
 /** Reads the keywords that run programs into a `ScriptList`. */
 export class ScriptReader {
   readonly list: ScriptList;
   readonly #account: readonly string[];
-  readonly #findStop: ReturnType<typeof createStopFinder>;
+  readonly #findStopAdvice: ReturnType<typeof createStopAdviser>;
 
   constructor(root: Statement, { target, files }: Pick<ImportInput, 'target' | 'files'>) {
     this.list = new ScriptList(target);
-    this.#findStop = createStopFinder(files);
-    const written = root.blocks('global_defs').flatMap((block) => block.all('script_user'));
+    this.#findStopAdvice = createStopAdviser(files);
+    const userLines = root.blocks('global_defs').flatMap((block) => block.readAll('script_user'));
     const users = files.read('/etc/passwd');
-    const usual = users.ok && /^keepalived_script:/m.test(users.text) ? 'keepalived_script' : 'root';
-    this.#account = written.at(-1)?.words ?? [usual];
+    const defaultUser = users.ok && /^keepalived_script:/m.test(users.text) ? 'keepalived_script' : 'root';
+    this.#account = userLines.at(-1)?.words ?? [defaultUser];
   }
 
   /** @returns the check, why there is none, or undefined if keepalived has none either */
-  readCheck(checker: Statement, server: IpAddress): Written<HealthCheckSpec> | string | undefined {
-    const [line] = checker.all('misc_path');
+  readCheck(checker: Statement, server: IpAddress): DeepPartial<HealthCheckSpec> | string | undefined {
+    const [line] = checker.readAll('misc_path');
     if (line === undefined) return checker.ignore('This MISC_CHECK has no misc_path');
-    const account = checker.all('user').at(-1)?.words ?? [];
-    const declared = this.#declare(line, { account, edit: (command) => generalize(command, server) });
-    const dynamicWeight = checker.all('misc_dynamic').length > 0 || undefined;
+    const account = checker.readAll('user').at(-1)?.words ?? [];
+    const declared = this.#declare(line, {
+      account,
+      edit: (command) => replaceServerAddress(command, server),
+    });
+    const dynamicWeight = checker.readAll('misc_dynamic').length > 0 || undefined;
     return declared.name === undefined ? declared.why : { script: { name: declared.name, dynamicWeight } };
   }
 
-  /** @param service the first that the block describes, because keepalived runs a script once for a whole group */
+  /**
+   * Reads the quorum and server hooks of a virtual_server.
+   * @param service the first service that the block describes, because keepalived runs a script once for a whole group
+   */
   readServiceHooks(block: Statement, service: Pick<TableService, 'addresses' | 'ports' | 'isGrouped'>): void {
     const [first] = service.isGrouped === true ? [] : service.ports;
     const filter = {
@@ -79,7 +85,7 @@ export class ScriptReader {
     const instances = root.blocks('vrrp_instance');
     const groups = instances.length === 0 ? [] : root.blocks('vrrp_sync_group');
     const tracking = new TrackingReader(root, this.list, (line, block) =>
-      this.#declare(line, { account: block.all('user').at(-1)?.words ?? [], name: block.words[0] }),
+      this.#declare(line, { account: block.readAll('user').at(-1)?.words ?? [], name: block.words[0] }),
     );
     const membersOf = (group: Statement): readonly Statement[] => {
       const names = group.entries('group').flatMap(({ keyword, words }) => [keyword, ...words]);
@@ -87,26 +93,27 @@ export class ScriptReader {
     };
     for (const block of [...instances, ...groups]) {
       const isInstance = instances.includes(block);
-      const group = groups.find((one) => membersOf(one).includes(block));
+      const group = groups.find((candidate) => membersOf(candidate).includes(block));
       const members = isInstance
         ? [block, ...(group === undefined ? [] : membersOf(group))]
         : membersOf(block);
       const addresses = members
-        .flatMap((one) => one.entries('virtual_ipaddress', 'virtual_ipaddress_excluded'))
+        .flatMap((member) => member.entries('virtual_ipaddress', 'virtual_ipaddress_excluded'))
         .flatMap(({ keyword }) => tryParseIpAddress(keyword.replace(/\/.*/, '')) ?? []);
       if (addresses.length === 0) {
         // Directors elect no master without an address.
         const why = `The scripts of ${quote(block.words[0] ?? '')}, which has no address.`;
-        for (const line of block.all('notify', 'track_script', ...Object.keys(vrrpHooks))) line.skip(why);
+        for (const line of block.readAll('notify', 'track_script', ...Object.keys(vrrpHooks))) line.skip(why);
         continue;
       }
-      // A gateway address does not select an instance, so the address of a virtual server comes first.
+      // A hook selects its VRRP instance by a VIP. A gateway address of NAT servers cannot select one, so the address
+      // of a virtual server is preferred.
       const vip = instances.length > 1 ? (addresses.find((ip) => served.has(ip)) ?? addresses[0]) : undefined;
       this.#readHooks(block, vrrpHooks, { vip });
       const [kind, priority] = isInstance ? ['INSTANCE', readPriority(block)] : ['GROUP', 0];
-      const more = [kind, block.words[0] ?? '', '$(LVS_STATE)', String(priority)];
+      const notifyArguments = [kind, block.words[0] ?? '', '$(LVS_STATE)', String(priority)];
       const events = isInstance ? Object.values(vrrpHooks).flat() : (['Master', 'Backup', 'Fault'] as const);
-      this.#readHooks(block, { notify: events }, { vip }, more);
+      this.#readHooks(block, { notify: events }, { vip }, notifyArguments);
       tracking.read({ block, members, group, vip });
     }
     tracking.noteUnused();
@@ -116,14 +123,17 @@ export class ScriptReader {
     block: Statement,
     keywords: Readonly<Record<string, readonly HookEvent[]>>,
     filter: Filter,
-    more: readonly string[] = [],
+    extraArguments: readonly string[] = [],
   ): void {
     for (const [keyword, events] of Object.entries(keywords)) {
-      const [line, ...others] = block.all(keyword);
+      const [line, ...others] = block.readAll(keyword);
       if (line === undefined) continue;
-      for (const other of others) other.skip(`keepalived too runs only the first ${keyword}.`, remark);
+      for (const other of others) other.skip(`keepalived too runs only the first ${keyword}.`, infoNote);
       const { rip } = filter;
-      const edit = (command: readonly string[]) => [...(rip ? generalize(command, rip) : command), ...more];
+      const edit = (command: readonly string[]) => [
+        ...(rip ? replaceServerAddress(command, rip) : command),
+        ...extraArguments,
+      ];
       const declared = this.#declare(line, { edit });
       if (declared.name === undefined) line.skip(`${keyword}. ${declared.why}`);
       else this.list.hooks.push({ script: declared.name, events, ...filter, timeoutSeconds });
@@ -131,20 +141,23 @@ export class ScriptReader {
   }
 
   /** The first word of the line is the whole command. Words after it are a user and a group, never arguments. */
-  #declare(line: Statement, { account, name, edit = (command) => command }: CommandOptions): Declared {
+  #declare(
+    line: Statement,
+    { account, name, edit = (command) => command }: CommandOptions,
+  ): ScriptDeclaration {
     const [text = '', ...after] = splitValues(line) ?? [];
-    // keepalived leaves this well-known port test to the shell.
+    // A command such as `</dev/tcp/127.0.0.1/80` is a well-known port test, which keepalived leaves to the shell.
     const words = text.startsWith('</dev/') ? ['/bin/bash', '-c', text] : splitWords(text);
     if (words === undefined || words.length === 0)
       return { why: 'Its command is empty, or a quote is not closed.' };
-    const own = account ?? after;
-    const [user = 'root', group] = own.length > 0 ? own : this.#account;
+    const explicitAccount = account ?? after;
+    const [user = 'root', group] = explicitAccount.length > 0 ? explicitAccount : this.#account;
     if (![user, group ?? user].every((word) => /^\w[-\w.]{0,30}\$?$/.test(word)))
       return {
         why: 'keepalived reads the words after the program as a user and a group. Quote the whole command.',
       };
-    const rewrite = this.#findStop(words, line.keyword === 'script' ? 'tracked' : 'other');
-    if (rewrite !== undefined) line.notes.push(changed(line.at, rewrite));
+    const rewriteAdvice = this.#findStopAdvice(words, line.keyword === 'script' ? 'tracked' : 'other');
+    if (rewriteAdvice !== undefined) line.notes.push(changedNote(line.at, rewriteAdvice));
     return this.list.declare({ at: line.at, command: edit(words), user, group }, name);
   }
 }

@@ -18,11 +18,11 @@ const escapes: Readonly<Record<string, string>> = {
 export function splitWords(text: string): readonly string[] | undefined {
   const words: string[] = [];
   let word: string | undefined;
-  let open: string | undefined;
+  let openQuote: string | undefined;
   for (const [part, hex, octal, escaped] of `${text} `.matchAll(
     /\\(?:x([\da-fA-F]{1,2})|([0-7]{1,3})|(.))|./gsu,
   )) {
-    if (open === undefined && /^\s$/.test(part)) {
+    if (openQuote === undefined && /^\s$/.test(part)) {
       if (word !== undefined) words.push(word);
       word = undefined;
       continue;
@@ -31,11 +31,11 @@ export function splitWords(text: string): readonly string[] | undefined {
     if (escaped !== undefined) word += escapes[escaped] ?? escaped;
     else if (part.length > 1 && part.startsWith('\\'))
       word += String.fromCharCode(Number.parseInt(hex ?? octal ?? '', hex === undefined ? 8 : 16));
-    else if (part === open) open = undefined;
-    else if (open === undefined && /["']/.test(part)) open = part;
+    else if (part === openQuote) openQuote = undefined;
+    else if (openQuote === undefined && /["']/.test(part)) openQuote = part;
     else word += part;
   }
-  return open === undefined && word === undefined ? words : undefined;
+  return openQuote === undefined && word === undefined ? words : undefined;
 }
 
 /** Returns the words after the keyword of a line. */

@@ -1,16 +1,24 @@
 import { tryParseIpAddress, type IpAddress } from '#base';
-import { changed, dropped, quote, remark, sourceError, type Note, type Place } from '../notes.ts';
+import {
+  changedNote,
+  droppedNote,
+  quote,
+  infoNote,
+  sourceError,
+  type Note,
+  type SourceLocation,
+} from '../notes.ts';
 import type { Line } from './preprocessor.ts';
 
 /** Converts the words after a keyword, or returns undefined if keepalived would ignore them. */
-export type Reader<Value> = (words: readonly string[], statement: Statement) => Value | undefined;
+export type ValueReader<Value> = (words: readonly string[], statement: Statement) => Value | undefined;
 
 /**
- * A keyword with its values and its block. Statements remember whether they were read, so that `noteUnread` can report
+ * A keyword with its values and its block. Statements remember whether they were read, so that `takeNotes` can report
  * all others.
  */
 export class Statement {
-  readonly at: Place;
+  readonly at: SourceLocation;
   /** The line without its braces. */
   readonly text: string;
   readonly keyword: string;
@@ -34,17 +42,18 @@ export class Statement {
   }
 
   /** Returns the statements of the block that have one of the keywords, and marks them as read. */
-  all(...keywords: readonly string[]): readonly Statement[] {
+  readAll(...keywords: readonly string[]): readonly Statement[] {
     const found = (this.children ?? []).filter(({ keyword }) => keywords.includes(keyword));
     for (const child of found) if (child.state === 'unread') child.state = 'read';
     return found;
   }
 
-  /** Like `all`, for keywords that need a block. @throws LvsError LVS_IMPORT_INVALID */
+  /** Like `readAll`, for keywords that need a block. @throws LvsError LVS_IMPORT_INVALID */
   blocks(...keywords: readonly string[]): readonly Statement[] {
-    const found = this.all(...keywords);
-    const open = found.find(({ children }) => children === undefined);
-    if (open !== undefined) throw sourceError(open.at, `${open.keyword} must be followed by "{"`);
+    const found = this.readAll(...keywords);
+    const withoutBlock = found.find(({ children }) => children === undefined);
+    if (withoutBlock !== undefined)
+      throw sourceError(withoutBlock.at, `${withoutBlock.keyword} must be followed by "{"`);
     return found;
   }
 
@@ -56,9 +65,9 @@ export class Statement {
   }
 
   /** Returns the last valid value of a keyword or its aliases. keepalived logs an invalid one, and goes on. */
-  value<Value>(keywords: string | readonly string[], read: Reader<Value>): Value | undefined {
+  value<Value>(keywords: string | readonly string[], read: ValueReader<Value>): Value | undefined {
     let last: Value | undefined;
-    for (const child of this.all(...[keywords].flat())) {
+    for (const child of this.readAll(...[keywords].flat())) {
       const value = read(child.words, child);
       if (value !== undefined) last = value;
       else child.ignore(`${child.keyword} ${quote(child.words.join(' '))} is not valid`);
@@ -66,16 +75,19 @@ export class Statement {
     return last;
   }
 
-  /** Leaves the statement out, with all of its block. */
-  skip(message: string, makeNote: (at: Place, message: string) => Note = dropped): undefined {
+  /** Leaves the statement out, with all of its block, and records a note about that. */
+  skip(message: string, makeNote: (at: SourceLocation, message: string) => Note = droppedNote): undefined {
     if (this.state !== 'skipped') this.notes.push(makeNote(this.at, message));
     this.state = 'skipped';
     return undefined;
   }
 
-  /** Leaves out what keepalived leaves out too, which is no difference. @param why the first half of a sentence */
+  /**
+   * Leaves out a statement that keepalived ignores too, so its note only informs. @param why the first half of a
+   * sentence
+   */
   ignore(why: string): undefined {
-    return this.skip(`${why}, so keepalived ignores it too.`, remark);
+    return this.skip(`${why}, so keepalived ignores it too.`, infoNote);
   }
 
   /** keepalived ignores a prefix length or range after an address. @throws LvsError LVS_IMPORT_INVALID */
@@ -93,27 +105,27 @@ export class Statement {
   }
 }
 
-export const text: Reader<string> = ([word]) => word;
+export const text: ValueReader<string> = ([word]) => word;
 
-export const boolean: Reader<boolean> = ([word = 'on']) =>
+export const boolean: ValueReader<boolean> = ([word = 'on']) =>
   /^(?:on|true|yes)$/.test(word) || (/^(?:off|false|no)$/.test(word) ? false : undefined);
 
-export function integer(least: number, most = 2 ** 32 - 1): Reader<number> {
+export function integer(min: number, max = 2 ** 32 - 1): ValueReader<number> {
   return ([word = '']) =>
-    /^\+?\d+$/.test(word) && Number(word) >= least && Number(word) <= most ? Number(word) : undefined;
+    /^\+?\d+$/.test(word) && Number(word) >= min && Number(word) <= max ? Number(word) : undefined;
 }
 
 /** For some keywords, keepalived only warns of what follows the digits, as in `weight 5;`. */
-export function leadingInteger(least: number, most?: number): Reader<number> {
-  return ([word = ''], line) => integer(least, most)([/^\+?\d+/.exec(word)?.[0] ?? ''], line);
+export function leadingInteger(min: number, max?: number): ValueReader<number> {
+  return ([word = ''], line) => integer(min, max)([/^\+?\d+/.exec(word)?.[0] ?? ''], line);
 }
 
-export const seconds: Reader<number> = ([word = ''], { at, keyword, notes }) => {
+export const seconds: ValueReader<number> = ([word = ''], { at, keyword, notes }) => {
   const [, number, unit] = /^(\d*\.?\d+)(s|;|)$/.exec(word) ?? [];
   if (!(Number(number) > 0)) return undefined;
   // keepalived logs an error, but then uses the digits at the wrong scale.
   if (unit !== '')
-    notes.push(changed(at, `${keyword} ${quote(word)} is read as ${number} s. keepalived misreads it.`));
+    notes.push(changedNote(at, `${keyword} ${quote(word)} is read as ${number} s. keepalived misreads it.`));
   return Number(number);
 };
 
@@ -123,26 +135,27 @@ const maxNesting = 16;
 export function parseStatements(lines: readonly Line[], file: string): Statement {
   const root = new Statement({ at: { file, line: 1 }, text: '' });
   root.children = [];
-  const open = [root];
+  const openBlocks = [root];
   for (const { at, text: line } of lines) {
     if (/\{[{%]|<%/.test(line.replaceAll(/"(?:[^"\\]|\\.)*"/g, '')))
       throw sourceError(at, 'this line is a template; render it first, or import the file from a director');
     for (const [part] of line.matchAll(/[{}]|(?:"(?:[^"\\]|\\.)*"|\\"|\$\{[^{}]*\}|[^{}"])+|"/g)) {
-      const siblings = open.at(-1)?.children ?? [];
+      const siblings = openBlocks.at(-1)?.children ?? [];
       if (part === '"') throw sourceError(at, 'a quote is not closed');
       if (part === '{') {
         const owner = siblings.at(-1);
         if (owner === undefined || owner.children !== undefined)
           throw sourceError(at, '"{" does not follow a keyword');
-        if (open.length > maxNesting) throw sourceError(at, `blocks are more than ${maxNesting} deep`);
+        if (openBlocks.length > maxNesting) throw sourceError(at, `blocks are more than ${maxNesting} deep`);
         owner.children = [];
-        open.push(owner);
+        openBlocks.push(owner);
       } else if (part === '}') {
-        if (open.pop() === root) throw sourceError(at, '"}" closes no block');
-      } else if (part.trim() !== '') siblings.push(new Statement({ at, text: part.trim() }, open.at(-1)));
+        if (openBlocks.pop() === root) throw sourceError(at, '"}" closes no block');
+      } else if (part.trim() !== '')
+        siblings.push(new Statement({ at, text: part.trim() }, openBlocks.at(-1)));
     }
   }
-  const unclosed = open.at(-1) ?? root;
+  const unclosed = openBlocks.at(-1) ?? root;
   if (unclosed !== root)
     throw sourceError(unclosed.at, `the block of ${quote(unclosed.keyword)} lacks its "}"`);
   return root;

@@ -1,11 +1,17 @@
-/** Many tutorials give up the VIPs with a script that stops keepalived. A director would start its own again. */
+/**
+ * Many tutorials give up the VIPs with a script that stops keepalived. That does not work here, because a director
+ * starts its keepalived again.
+ */
 import type { SourceFiles } from '../importer.ts';
 
 const stopsKeepalived =
   /^[^#]*(?:kill(?:all)?\b(?! +-0 )[^;&]*keepalived|\bstop +keepalived|keepalived(?:\.service)? +stop|keepalived.*\| *xargs +kill\b)/;
 
 const marker = '/run/lvs-resigned';
-/** Both work under keepalived too, so they can be tried before the takeover. */
+/**
+ * What to write instead of the stop command, in a tracked script and in any other. Both work under keepalived too, so
+ * the user can try them before switching to a director.
+ */
 const replacements = {
   tracked:
     '"exit 1", and let the script end with "exit 0" otherwise. Remove its weight, so that a failure gives up the VIPs.',
@@ -15,21 +21,21 @@ const replacements = {
 };
 
 /** Returns a function that describes how to rewrite a command, or returns undefined if it does not stop keepalived. */
-export function createStopFinder(
+export function createStopAdviser(
   files: SourceFiles,
 ): (command: readonly string[], use: keyof typeof replacements) => string | undefined {
-  const known = new Map<string, readonly string[]>();
+  const placesByPath = new Map<string, readonly string[]>();
   const search = (path: string): readonly string[] => {
     const file = /^\/(?!proc\/|sys\/|dev\/)/.test(path) ? files.read(path) : undefined;
     const lines = file?.ok === true && !file.text.includes('\0') ? file.text.split('\n') : [];
     const places = lines.flatMap((line, index) => (stopsKeepalived.test(line) ? `${path}:${index + 1}` : []));
-    known.set(path, places);
+    placesByPath.set(path, places);
     return places;
   };
   return (command, use) => {
     const places = stopsKeepalived.test(command.join(' '))
       ? ['this line']
-      : command.flatMap((word) => known.get(word) ?? search(word));
+      : command.flatMap((word) => placesByPath.get(word) ?? search(word));
     if (places.length === 0) return undefined;
     return (
       'This script stops keepalived to give up the VIPs, which a director does not follow. ' +

@@ -1,17 +1,17 @@
 import type { TrackedScriptSpec } from '#api';
 import type { IpAddress } from '#base';
-import type { Written } from '../importer.ts';
-import { changed, remark } from '../notes.ts';
-import type { Declared, ScriptList } from '../table/script-list.ts';
-import { leadingInteger, seconds, text, type Reader, type Statement } from './statement.ts';
+import type { DeepPartial } from '../importer.ts';
+import { changedNote, infoNote } from '../notes.ts';
+import type { ScriptDeclaration, ScriptList } from '../table/script-list.ts';
+import { leadingInteger, seconds, text, type ValueReader, type Statement } from './statement.ts';
 import { readPriority } from './vrrp-instances.ts';
 
-type Tracked = Written<TrackedScriptSpec>;
+type Tracked = DeepPartial<TrackedScriptSpec>;
 
 /** An instance or sync group that tracks something. */
 export interface Tracker {
   readonly block: Statement;
-  /** The instances that have one master with it, itself included. */
+  /** The instances that share their master with this block. An instance is one of its own members. */
   readonly members: readonly Statement[];
   /** The sync group of an instance. */
   readonly group: Statement | undefined;
@@ -21,22 +21,28 @@ export interface Tracker {
 const maxThreshold = 100;
 const maxWeight = 253;
 
-const threshold: Reader<number> = (words, line) => {
+const threshold: ValueReader<number> = (words, line) => {
   const count = leadingInteger(1)(words, line);
   if (count === undefined || count <= maxThreshold) return count;
-  line.notes.push(changed(line.at, `${line.keyword} is ${maxThreshold} instead of ${count}, its maximum.`));
+  line.notes.push(
+    changedNote(line.at, `${line.keyword} is ${maxThreshold} instead of ${count}, its maximum.`),
+  );
   return maxThreshold;
 };
 
 /** Reads what VRRP instances track. Processes and interfaces are tested by small commands. */
 export class TrackingReader {
   readonly #list: ScriptList;
-  readonly #declare: (line: Statement, block: Statement) => Declared;
+  readonly #declare: (line: Statement, block: Statement) => ScriptDeclaration;
   readonly #definitions: readonly Statement[];
   readonly #used = new Set<Statement>();
 
   /** @param declare declares the command of a `vrrp_script` */
-  constructor(root: Statement, list: ScriptList, declare: (line: Statement, block: Statement) => Declared) {
+  constructor(
+    root: Statement,
+    list: ScriptList,
+    declare: (line: Statement, block: Statement) => ScriptDeclaration,
+  ) {
     this.#list = list;
     this.#declare = declare;
     this.#definitions = root.blocks('vrrp_script', 'vrrp_track_process');
@@ -48,7 +54,9 @@ export class TrackingReader {
       ['track_process', 'vrrp_track_process'],
     ] as const)
       for (const entry of tracker.block.entries(keyword)) {
-        const block = this.#definitions.find((one) => one.keyword === kind && one.words[0] === entry.keyword);
+        const block = this.#definitions.find(
+          (definition) => definition.keyword === kind && definition.words[0] === entry.keyword,
+        );
         if (block === undefined) entry.ignore(`No ${kind} has this name`);
         else this.#readDefined(entry, block, tracker);
       }
@@ -61,8 +69,8 @@ export class TrackingReader {
   }
 
   #readDefined(entry: Statement, block: Statement, tracker: Tracker): void {
-    const weighting = readWeight([...(block.all('weight').at(-1)?.words ?? [])], entry.words);
-    if (weighting.weight !== 0 && (isOwner(tracker) || isRigid(tracker)))
+    const weighting = readWeight([...(block.readAll('weight').at(-1)?.words ?? [])], entry.words);
+    if (weighting.weight !== 0 && (isAddressOwner(tracker) || ignoresWeights(tracker)))
       return entry.ignore('This has a weight, in a sync group or with priority 255');
     this.#used.add(block);
     const test = block.keyword === 'vrrp_script' ? this.#readScript(block) : this.#readProcess(block);
@@ -70,60 +78,60 @@ export class TrackingReader {
   }
 
   #readScript(block: Statement): Tracked | undefined {
-    const [line] = block.all('script');
+    const [line] = block.readAll('script');
     if (line === undefined) return block.ignore('This vrrp_script has no script');
     const declared = this.#declare(line, block);
     if (declared.name === undefined) return block.skip(`vrrp_script. ${declared.why}`);
-    const interval = toWhole(block.value('interval', seconds));
+    const interval = toWholeSeconds(block.value('interval', seconds));
     return {
       script: declared.name,
-      initiallyFailed: block.all('init_fail').length > 0 || undefined,
+      initiallyFailed: block.readAll('init_fail').length > 0 || undefined,
       intervalSeconds: interval,
-      timeoutSeconds: toWhole(block.value('timeout', seconds)) ?? interval ?? 1,
+      timeoutSeconds: toWholeSeconds(block.value('timeout', seconds)) ?? interval ?? 1,
       successThreshold: block.value('rise', threshold),
       failureThreshold: block.value('fall', threshold),
     };
   }
 
   #readProcess(block: Statement): Tracked | undefined {
-    const [name = '', ...more] = block.all('process').at(-1)?.words ?? block.words;
-    const conditions = block.all('quorum', 'quorum_max', 'full_command', 'param_match');
+    const [name = '', ...extraWords] = block.readAll('process').at(-1)?.words ?? block.words;
+    const conditions = block.readAll('quorum', 'quorum_max', 'full_command', 'param_match');
     const isPlain = conditions.every(({ keyword, words }) => keyword === 'quorum' && words[0] === '1');
-    const declared: Declared =
-      isPlain && more.length === 0 && /^\w[-\w]{0,14}$/.test(name)
+    const declared: ScriptDeclaration =
+      isPlain && extraWords.length === 0 && /^\w[-\w]{0,14}$/.test(name)
         ? this.#list.declare({ at: block.at, command: ['pgrep', '-x', name], user: 'nobody' }, name)
         : { why: 'Only a plain name is imported. Write a script, and list it in trackedScripts.' };
     if (declared.name === undefined) return block.skip(`vrrp_track_process. ${declared.why}`);
-    const runs = (keyword: string): number | undefined => {
-      const delay = toWhole(block.value(['delay', keyword], seconds));
+    const thresholdOf = (keyword: string): number | undefined => {
+      const delay = toWholeSeconds(block.value(['delay', keyword], seconds));
       return delay && Math.min(delay + 1, maxThreshold);
     };
     return {
       script: declared.name,
-      successThreshold: runs('fork_delay'),
-      failureThreshold: runs('terminate_delay'),
+      successThreshold: thresholdOf('fork_delay'),
+      failureThreshold: thresholdOf('terminate_delay'),
     };
   }
 
   #readInterface(entry: Statement, tracker: Tracker): void {
     const { at, keyword: device, words } = entry;
     const { weight, reverse } = readWeight([], words);
-    if (weight !== 0 && isOwner(tracker)) return entry.ignore('This has a weight, with priority 255');
-    if (!reverse && tracker.members.some((one) => listDevices(one).includes(device)))
-      return entry.skip('Directors watch the links that have VIPs or gateway addresses.', remark);
+    if (weight !== 0 && isAddressOwner(tracker)) return entry.ignore('This has a weight, with priority 255');
+    if (!reverse && tracker.members.some((member) => listDevices(member).includes(device)))
+      return entry.skip('Directors watch the links that have VIPs or gateway addresses.', infoNote);
     const command = ['grep', '-qx', '1', `/sys/class/net/${device}/carrier`];
     const declared = this.#list.declare({ at, command, user: 'nobody' }, `link-${device}`);
     if (declared.name === undefined) return entry.skip(`track_interface. ${declared.why}`);
     this.#list.tracked.push({
       script: declared.name,
       vip: tracker.vip,
-      weight: isRigid(tracker) ? 0 : weight,
+      weight: ignoresWeights(tracker) ? 0 : weight,
       reverse,
     });
   }
 }
 
-function toWhole(value: number | undefined): number | undefined {
+function toWholeSeconds(value: number | undefined): number | undefined {
   return value && Math.min(Math.ceil(value), 3600);
 }
 
@@ -147,13 +155,17 @@ function readWeight(
   return isReverse ? { weight: -weight || 0, reverse: true } : { weight, reverse: undefined };
 }
 
-function isOwner({ members }: Tracker): boolean {
+/** Priority 255 marks the address owner of VRRP, whose priority no weight changes. */
+function isAddressOwner({ members }: Tracker): boolean {
   return members.some((instance) => readPriority(instance) === 255);
 }
 
-/** The members of a sync group ignore their own weights, which could give them different masters. */
-function isRigid({ group }: Tracker): boolean {
-  return group?.all('sync_group_tracking_weight', 'global_tracking').length === 0;
+/**
+ * Whether the instance is in a sync group without `sync_group_tracking_weight`. Its members ignore their own weights,
+ * which could give them different masters.
+ */
+function ignoresWeights({ group }: Tracker): boolean {
+  return group?.readAll('sync_group_tracking_weight', 'global_tracking').length === 0;
 }
 
 function listDevices(instance: Statement): readonly (string | undefined)[] {

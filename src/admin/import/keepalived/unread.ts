@@ -1,17 +1,19 @@
-import { changed, dropped, quote, remark, type Note } from '../notes.ts';
+import { changedNote, droppedNote, quote, infoNote, type Note } from '../notes.ts';
 import type { Statement } from './statement.ts';
 
-interface Advice {
+/** The note for keywords that the importer does not read. */
+interface KeywordAdvice {
   readonly keywords: RegExp;
   /** Whether it applies, where that depends on a value or on the rest of the file. */
   readonly applies?: (line: Statement) => boolean;
-  readonly note: typeof dropped;
+  readonly note: typeof droppedNote;
   readonly text: string;
   /** Whether each statement gets its own note, because each needs its own replacement. */
-  readonly isSingle?: true;
+  readonly isPerStatement?: true;
 }
 
-const words = (pattern: string): RegExp => new RegExp(`^(?:${pattern.trim().replaceAll(/\s+/g, '|')})$`);
+const anyKeywordOf = (pattern: string): RegExp =>
+  new RegExp(`^(?:${pattern.trim().replaceAll(/\s+/g, '|')})$`);
 
 function contains({ keyword, children = [] }: Statement, keywords: RegExp): boolean {
   return keywords.test(keyword) || children.some((child) => contains(child, keywords));
@@ -21,153 +23,159 @@ function rootOf(line: Statement): Statement {
   return line.parent === undefined ? line : rootOf(line.parent);
 }
 
-function hasAddressElsewhere({ children = [] }: Statement): boolean {
-  const own = children.find(({ keyword }) => keyword === 'interface')?.words[0];
+function hasAddressOnOtherLink({ children = [] }: Statement): boolean {
+  const vrrpInterface = children.find(({ keyword }) => keyword === 'interface')?.words[0];
   return children
-    .flatMap((one) => (one.keyword.startsWith('virtual_ipaddress') ? (one.children ?? []) : []))
-    .some((line) => line.words.some((word, index) => line.words[index - 1] === 'dev' && word !== own));
+    .flatMap((child) => (child.keyword.startsWith('virtual_ipaddress') ? (child.children ?? []) : []))
+    .some((line) =>
+      line.words.some((word, index) => line.words[index - 1] === 'dev' && word !== vrrpInterface),
+    );
 }
 
-/** What to tell the user about each keyword that has no field. The first match counts. */
-export const advice: readonly Advice[] = [
+/** What to tell the user about each keyword that has no equivalent field in our objects. The first match counts. */
+export const advice: readonly KeywordAdvice[] = [
   {
-    keywords: words('vrrp_(?:startup_delay|delay_after_boot)'),
+    keywords: anyKeywordOf('vrrp_(?:startup_delay|delay_after_boot)'),
     applies: (line) => Number(line.words[0]) > 0,
-    note: changed,
+    note: changedNote,
     text: 'A director joins the election as it starts. To wait, add ExecStartPre=/bin/sleep SECONDS to its unit.',
   },
   {
-    keywords: words('(?:vrrp_)?down_timer_adverts'),
+    keywords: anyKeywordOf('(?:vrrp_)?down_timer_adverts'),
     applies: (line) => line.words[0] !== '3',
-    note: changed,
+    note: changedNote,
     text: 'A backup takes over after three missed adverts. Scale failover.advertMilliseconds instead.',
   },
   {
-    keywords: words('interface_up_down_delays'),
-    note: changed,
+    keywords: anyKeywordOf('interface_up_down_delays'),
+    note: changedNote,
     text: 'A director acts at once when a link fails or returns. failover.preemptDelaySeconds delays the way back.',
   },
   {
-    keywords: words('dont_track_primary'),
-    applies: ({ parent }) => parent !== undefined && hasAddressElsewhere(parent),
-    note: changed,
+    keywords: anyKeywordOf('dont_track_primary'),
+    applies: ({ parent }) => parent !== undefined && hasAddressOnOtherLink(parent),
+    note: changedNote,
     text: 'A director gives up all VIPs when its VRRP link fails. List addresses of the link of the VIPs in --directors.',
   },
   {
-    keywords: words('omega'),
+    keywords: anyKeywordOf('omega'),
     applies: ({ parent }) => parent !== undefined && contains(parent, /^(?:quorum|notify)_down$/),
-    note: changed,
+    note: changedNote,
     text: 'A director that stops runs no ServerDown or QuorumDown hook, because the kernel keeps forwarding.',
   },
   {
-    keywords: words('rs_init_notifies'),
+    keywords: anyKeywordOf('rs_init_notifies'),
     applies: (line) => contains(rootOf(line), /^notify_(?:up|down)$/),
-    note: changed,
+    note: changedNote,
     text: 'ServerUp and ServerDown hooks run only for changes. Those of the quorum run at the start too.',
   },
   {
-    keywords: words('set_supplementary_groups umask'),
+    keywords: anyKeywordOf('set_supplementary_groups umask'),
     applies: (line) => contains(rootOf(line), /^(?:script|misc_path|notify\w*|quorum_(?:up|down))$/),
-    note: changed,
+    note: changedNote,
     text: 'A script has one group, and the umask of the director. Set its group, or UMask= in the unit.',
   },
   {
-    keywords: words(
+    keywords: anyKeywordOf(
       String.raw`notify notify_(?:up|down|master\w*|backup|fault|stop|deleted) quorum_(?:up|down) \w*notify_fifo\w* (?:startup|shutdown)_script`,
     ),
-    note: dropped,
-    isSingle: true,
+    note: droppedNote,
+    isPerStatement: true,
     text: 'Directors have no such event here. The hooks of the DirectorConfiguration come nearest.',
   },
   {
-    keywords: words(String.raw`(?:vrrp_)?track_(?:script|file|process|bfd|group) bfd_instance`),
-    note: dropped,
-    isSingle: true,
+    keywords: anyKeywordOf(String.raw`(?:vrrp_)?track_(?:script|file|process|bfd|group) bfd_instance`),
+    note: droppedNote,
+    isPerStatement: true,
     text: 'Write a script that tests this, and list it in trackedScripts.',
   },
   {
-    keywords: words(
+    keywords: anyKeywordOf(
       String.raw`notification_email\w* smtp_(?:server|helo_name|connect_timeout|alert\w*) no_\w*email\w*`,
     ),
-    note: remark,
+    note: infoNote,
     text: 'Directors send no mail. Use the Prometheus alerts.',
   },
   {
-    keywords: words(String.raw`enable_(?:snmp\w*|traps|dbus) snmp_\w+ dbus_\w+`),
-    note: remark,
+    keywords: anyKeywordOf(String.raw`enable_(?:snmp\w*|traps|dbus) snmp_\w+ dbus_\w+`),
+    note: infoNote,
     text: 'Use the Prometheus metrics, or lvs-operator status.',
   },
   {
-    keywords: words('static_(?:ipaddress|routes|rules) virtual_(?:routes|rules) vrf'),
-    note: dropped,
-    isSingle: true,
+    keywords: anyKeywordOf('static_(?:ipaddress|routes|rules) virtual_(?:routes|rules) vrf'),
+    note: droppedNote,
+    isPerStatement: true,
     text: 'Put this into the network configuration of each host, because keepalived removes it when it stops.',
   },
   {
-    keywords: words('net_namespace(?:_ipvs)?'),
-    note: dropped,
+    keywords: anyKeywordOf('net_namespace(?:_ipvs)?'),
+    note: droppedNote,
     text: 'Start the director in that network namespace.',
   },
   {
-    keywords: words('authentication auth_(?:hmac|type|pass)'),
-    note: remark,
+    keywords: anyKeywordOf('authentication auth_(?:hmac|type|pass)'),
+    note: infoNote,
     text: 'VRRP version 3 has no password. Directors accept adverts only from the addresses of other directors.',
   },
   {
-    keywords: words('SSL'),
-    note: dropped,
+    keywords: anyKeywordOf('SSL'),
+    note: droppedNote,
     text: 'For a client certificate, set tls.clientCertificateRef in each https check.',
   },
   {
-    keywords: words(String.raw`use_(?:vmac\w*|ipvlan) vmac_\w+`),
-    note: dropped,
+    keywords: anyKeywordOf(String.raw`use_(?:vmac\w*|ipvlan) vmac_\w+`),
+    note: droppedNote,
     text: 'VIPs use the MAC address of their interface, and a new master announces it.',
   },
   {
-    keywords: words('bindto bind_port bind_if fwmark'),
-    note: dropped,
+    keywords: anyKeywordOf('bindto bind_port bind_if fwmark'),
+    note: droppedNote,
     text: 'Probes follow the routing table. To probe a DR or TUN server at the VIP, set through: virtualService.',
   },
   {
-    keywords: words('nftables_ipvs'),
-    note: dropped,
+    keywords: anyKeywordOf('nftables_ipvs'),
+    note: droppedNote,
     text: 'Each address and port of a group is its own service. portGrouping: Together gives them one firewall mark.',
   },
-  { keywords: words('persistence_engine'), note: dropped, text: 'Persistence is by client address only.' },
   {
-    keywords: words('regex_(?:min|max)_offset'),
-    note: dropped,
+    keywords: anyKeywordOf('persistence_engine'),
+    note: droppedNote,
+    text: 'Persistence is by client address only.',
+  },
+  {
+    keywords: anyKeywordOf('regex_(?:min|max)_offset'),
+    note: droppedNote,
     text: 'body.matches searches the first 64 KiB.',
   },
   {
-    keywords: words('(?:min|max)_reply_length'),
-    note: dropped,
+    keywords: anyKeywordOf('(?:min|max)_reply_length'),
+    note: droppedNote,
     text: 'udp.expect checks the content of a response.',
   },
   {
-    keywords: words('ha_suspend'),
-    note: remark,
+    keywords: anyKeywordOf('ha_suspend'),
+    note: infoNote,
     text: 'A director probes whether or not it holds the VIP.',
   },
-  { keywords: words('http_protocol'), note: remark, text: 'Probes use HTTP/1.1.' },
+  { keywords: anyKeywordOf('http_protocol'), note: infoNote, text: 'Probes use HTTP/1.1.' },
   {
-    keywords: words(String.raw`lvs_flush\w*`),
-    note: remark,
+    keywords: anyKeywordOf(String.raw`lvs_flush\w*`),
+    note: infoNote,
     text: 'Directors remove only their own entries.',
   },
   {
-    keywords: words(String.raw`track_interface dont_track_primary track_src_ip linkbeat_\w+`),
-    note: remark,
+    keywords: anyKeywordOf(String.raw`track_interface dont_track_primary track_src_ip linkbeat_\w+`),
+    note: infoNote,
     text: 'Directors watch the links that have VIPs or gateway addresses.',
   },
   {
-    keywords: words('nat_mask net_mask hashed lvs_id nb_get_retry'),
-    note: remark,
+    keywords: anyKeywordOf('nat_mask net_mask hashed lvs_id nb_get_retry'),
+    note: infoNote,
     text: 'keepalived ignores this here.',
   },
   {
     // These tune keepalived's processes, its logging, and details of VRRP.
-    keywords: words(String.raw`
+    keywords: anyKeywordOf(String.raw`
       router_id instance use_pid_dir child_wait_time \w*process_names? script_user enable_script_security umask
       (?:vrrp|checker|bfd)_(?:priority|rt_priority|no_swap|cpu_affinity|rlimit_\w+) m(?:ax|in)_auto_priority\w*
       \w*_r(?:cv|x)_bufs?\w* reload_\w+ random_seed include_check config_save_dir tmp_config_directory \w+_dump_file
@@ -179,7 +187,7 @@ export const advice: readonly Advice[] = [
       \w*owner_ignore_adverts old_unicast_checksum unicast_(?:ttl|fault_no_peer) strict_mode (?:no_)?accept debug
       promote_secondaries no_virtual_ipaddress global_tracking sync_group_tracking_weight
       warmup omega tls_compliant regex_stack`),
-    note: remark,
+    note: infoNote,
     text: 'Directors do not need this.',
   },
 ];
@@ -192,31 +200,31 @@ export function takeNotes(block: Statement): readonly Note[] {
   const { children = [] } = block;
   const unread = Map.groupBy(
     children.filter(({ state }) => state === 'unread'),
-    (line) => advice.find((one) => one.keywords.test(line.keyword) && one.applies?.(line) !== false),
+    (line) => advice.find((entry) => entry.keywords.test(line.keyword) && entry.applies?.(line) !== false),
   );
-  const own = [...unread].flatMap(([found, statements]) => {
-    if (found === undefined) return statements.map((statement) => describeUnknown(statement, block));
-    const groups = found.isSingle === true ? statements.map((one) => [one]) : [statements];
+  const unreadNotes = [...unread].flatMap(([entry, statements]) => {
+    if (entry === undefined) return statements.map((statement) => describeUnknown(statement, block));
+    const groups = entry.isPerStatement === true ? statements.map((statement) => [statement]) : [statements];
     return groups.map((group) => {
       const keywords = new Set(group.map(({ keyword }) => keyword.slice(0, 60)));
-      return found.note(group[0]?.at ?? block.at, `${[...keywords].join(', ')}. ${found.text}`);
+      return entry.note(group[0]?.at ?? block.at, `${[...keywords].join(', ')}. ${entry.text}`);
     });
   });
-  return [...notes, ...own, ...children.filter(({ state }) => state !== 'unread').flatMap(takeNotes)];
+  return [...notes, ...unreadNotes, ...children.filter(({ state }) => state !== 'unread').flatMap(takeNotes)];
 }
 
 /** keepalived logs an unknown keyword and goes on, but it does not skip its block. */
 function describeUnknown({ at, keyword, children }: Statement, parent: Statement): Note {
-  // Other text may be the rest of a broken line with a password.
+  // Only a plain word is quoted in the note, because other text may be the rest of a broken line with a password.
   const name = /^[A-Za-z][A-Za-z_-]*$/.test(keyword) ? quote(keyword) : 'This';
   const isOutside = parent.keyword === '';
   const fact = `${name} is not a keyword ${isOutside ? 'outside a block' : `in ${quote(parent.keyword)}`}`;
   if (children === undefined || (isOutside && !children.some(hasSection)))
-    return remark(at, `${fact}, so keepalived ignores it too.`);
+    return infoNote(at, `${fact}, so keepalived ignores it too.`);
   const effect = isOutside
     ? 'reads the blocks in it, so it may serve more'
     : 'ends the enclosing block at its "}", so it may serve less';
-  return dropped(at, `${fact}. keepalived ${effect} than the manifests do.`);
+  return droppedNote(at, `${fact}. keepalived ${effect} than the manifests do.`);
 }
 
 function hasSection({ keyword, children }: Statement): boolean {

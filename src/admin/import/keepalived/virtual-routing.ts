@@ -14,27 +14,27 @@ export function readVirtualRouting(
   root: Statement,
   { adoptAddresses, gatewayAddresses = [], directors = [] }: Addresses,
 ): readonly VirtualRoutingSpec[] | undefined {
-  const isKept = new Set(adoptAddresses);
+  const adopted = new Set(adoptAddresses);
   const nextPriority = { IPv4: firstRulePriority, IPv6: firstRulePriority };
   const withPriority = (rule: string): string => {
     if (/\b(?:preference|order|priority) /.test(rule)) return rule;
     return `${rule} priority ${nextPriority[/\binet6\b|\b(?:from|to) \S*:/.test(rule) ? 'IPv6' : 'IPv4']--}`;
   };
-  const listKept = (instance: Statement) =>
-    listAddresses(instance, [...directors, ...gatewayAddresses]).filter(({ vip }) => isKept.has(vip));
+  const listAdopted = (instance: Statement) =>
+    listAddresses(instance, [...directors, ...gatewayAddresses]).filter(({ vip }) => adopted.has(vip));
   const specs = root.blocks('vrrp_instance').flatMap((instance): VirtualRoutingSpec[] => {
-    const own = listKept(instance);
-    const vip = (own[0] ?? listPartners(root, instance).flatMap(listKept)[0])?.vip;
+    const instanceAddresses = listAdopted(instance);
+    const vip = (instanceAddresses[0] ?? listPartners(root, instance).flatMap(listAdopted)[0])?.vip;
     if (vip === undefined) return [];
     const routes = readLines(instance, 'route').map((route) => route.replaceAll(/(?<=^| )gw /g, 'via '));
     const rules = readLines(instance, 'rule').map(withPriority);
     const first = {
-      ...own[0],
+      ...instanceAddresses[0],
       vip,
       ...(routes.length > 0 && { routes }),
       ...(rules.length > 0 && { rules }),
     };
-    return [first, ...own.slice(1)].filter((spec) => Object.keys(spec).length > 1);
+    return [first, ...instanceAddresses.slice(1)].filter((spec) => Object.keys(spec).length > 1);
   });
   return specs.length > 0 ? specs : undefined;
 }

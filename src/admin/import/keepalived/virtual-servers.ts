@@ -1,11 +1,11 @@
 import { schedulerNames, type Persistence, type SchedulerFlag, type SchedulerName } from '#api';
 import { ipFamily, ipToBigInt, tryParseIpAddress, type IpFamily } from '#base';
-import type { Written } from '../importer.ts';
-import { changed, dropped, quote, remark, sourceError, type Note } from '../notes.ts';
+import type { DeepPartial } from '../importer.ts';
+import { changedNote, droppedNote, quote, infoNote, sourceError, type Note } from '../notes.ts';
 import type { FirewallMarks } from '../table/firewall-marks.ts';
 import { describeService } from '../table/fit-service.ts';
 import { settingsKey } from '../table/merge-services.ts';
-import { failedServers } from '../table/running-host.ts';
+import { failedServersMessage } from '../table/running-host.ts';
 import type {
   TableDestination,
   TableForwarding,
@@ -16,7 +16,7 @@ import type {
 import { readCheck, readCheckerSettings } from './checkers.ts';
 import { ipFamilies, readSelector, type Selector } from './groups.ts';
 import type { ScriptReader } from './scripts.ts';
-import { boolean, integer, leadingInteger, text, type Reader, type Statement } from './statement.ts';
+import { boolean, integer, leadingInteger, text, type ValueReader, type Statement } from './statement.ts';
 import { takeNotes } from './unread.ts';
 
 const defaultPersistenceSeconds = 360;
@@ -59,7 +59,7 @@ export function readVirtualServers(
     });
     return readVirtualServer(block, selectors, marks, scripts);
   });
-  for (const group of unused) group.skip('No virtual_server uses this virtual_server_group.', remark);
+  for (const group of unused) group.skip('No virtual_server uses this virtual_server_group.', infoNote);
   return joinDuplicates(services);
 }
 
@@ -72,7 +72,7 @@ function readVirtualServer(
   const sourceNat = readFullNat(block);
   const forwarding = block.value(['lb_kind', 'lvs_method'], readForwarding) ?? { method: 'NAT' };
   const scheduler =
-    block.value(['lb_algo', 'lvs_sched'], ([word]) => schedulerNames.find((one) => one === word)) ?? 'wlc';
+    block.value(['lb_algo', 'lvs_sched'], ([word]) => schedulerNames.find((name) => name === word)) ?? 'wlc';
   const servers = readRealServers(block, forwarding, scripts);
   const sorryServer = readSorryServer(block, forwarding);
   const [family = 'IPv4', otherFamily] = new Set(servers.map(({ address }) => ipFamily(address)));
@@ -87,7 +87,7 @@ function readVirtualServer(
     schedulerFlags: readSchedulerFlags(block, scheduler),
     persistence:
       readPersistence(block) ?? (hasAllPorts ? { timeoutSeconds: defaultPersistenceSeconds } : undefined),
-    onePacket: block.all('ops').length > 0,
+    onePacket: block.readAll('ops').length > 0,
     sourceNat,
     deletesFailedServers: servers.some(({ check }) => check !== undefined) && !isInhibited(block),
     quorum: readQuorum(block, servers, sorryServer !== undefined),
@@ -95,30 +95,38 @@ function readVirtualServer(
     sorryServer,
   };
   const names = describeService({ addresses: traffic.flatMap(({ addresses }) => addresses) });
-  for (const { at } of block.words[0] === 'group' ? block.all('persistence_granularity') : [])
+  for (const { at } of block.words[0] === 'group' ? block.readAll('persistence_granularity') : [])
     block.notes.push(
-      changed(at, `persistence_granularity now applies to ${names}. keepalived 2.2 ignores it for a group.`),
+      changedNote(
+        at,
+        `persistence_granularity now applies to ${names}. keepalived 2.2 ignores it for a group.`,
+      ),
     );
-  if (servers.some(({ check }) => check !== undefined)) block.notes.push(remark(block.at, failedServers));
+  if (servers.some(({ check }) => check !== undefined))
+    block.notes.push(infoNote(block.at, failedServersMessage));
   if (traffic[0] !== undefined) scripts.readServiceHooks(block, traffic[0]);
-  // Without a service to stand above, the notes are taken with those of the whole file.
+  // Notes are printed above their service. If the block gives no service, they are printed with the notes of the whole
+  // file.
   if (traffic.length === 0) block.state = 'skipped';
-  return traffic.map((one) => ({ ...settings, ...one, notes: takeNotes(block) }));
+  return traffic.map((part) => ({ ...settings, ...part, notes: takeNotes(block) }));
 }
 
-/** Forks of keepalived have FULLNAT. Our nearest method works wherever that or plain NAT does. */
+/**
+ * Some forks of keepalived have the method FULLNAT. It becomes NAT with `sourceNAT`, which works wherever FULLNAT or
+ * plain NAT does.
+ */
 function readFullNat(block: Statement): true | undefined {
-  const line = block.all('lb_kind', 'lvs_method').at(-1);
+  const line = block.readAll('lb_kind', 'lvs_method').at(-1);
   if (line === undefined || !/^F(?:ULL)?NAT$/.test(line.words[0] ?? '')) return undefined;
   line.skip(
     'FULLNAT becomes sourceNAT. Servers see an address of the director, and get no TOA option.',
-    remark,
+    infoNote,
   );
   return true;
 }
 
 function isInhibited(block: Statement): boolean {
-  const read = (one: Statement): boolean | undefined => one.value('inhibit_on_failure', boolean);
+  const read = (statement: Statement): boolean | undefined => statement.value('inhibit_on_failure', boolean);
   const inherited = read(block);
   return block.blocks('real_server').some((server) => (read(server) ?? inherited) === true);
 }
@@ -129,17 +137,17 @@ function readTraffic(
   family: IpFamily,
   marks: FirewallMarks,
 ): readonly Traffic[] {
-  const written = block.value('protocol', ([word]) =>
-    (['TCP', 'UDP', 'SCTP'] as const).find((one) => one === word?.toUpperCase()),
+  const writtenProtocol = block.value('protocol', ([word]) =>
+    (['TCP', 'UDP', 'SCTP'] as const).find((name) => name === word?.toUpperCase()),
   );
-  const plain = selectors.filter((selector) => 'port' in selector);
-  if (written === undefined && plain.length > 0)
+  const addressSelectors = selectors.filter((selector) => 'port' in selector);
+  if (writtenProtocol === undefined && addressSelectors.length > 0)
     block.notes.push(
-      remark(block.at, 'Without a protocol, keepalived balances UDP, and so do these manifests.'),
+      infoNote(block.at, 'Without a protocol, keepalived balances UDP, and so do these manifests.'),
     );
-  const protocol: TablePort['protocol'] = written ?? 'UDP';
+  const protocol: TablePort['protocol'] = writtenProtocol ?? 'UDP';
   const byPort = Map.groupBy(
-    plain.flatMap(({ addresses, port }) => addresses.map((ip) => ({ ip, port }))),
+    addressSelectors.flatMap(({ addresses, port }) => addresses.map((ip) => ({ ip, port }))),
     ({ ip, port }) => `${ipFamily(ip)} ${port}`,
   );
   return [
@@ -163,21 +171,22 @@ function readRealServers(
 ): readonly TableServer[] {
   const settings = readCheckerSettings(block, { scripts });
   const weight = block.value('weight', leadingInteger(1, maxWeight)) ?? 1;
-  block.all('inhibit_on_failure');
+  // `isInhibited` evaluates this keyword only in some cases. Reading it here keeps it from being reported as unknown.
+  block.readAll('inhibit_on_failure');
   const servers = new Map<string, TableServer>();
   for (const line of block.blocks('real_server')) {
-    const place = { address: line.address(line.words[0]), port: line.port(line.words[1]) };
+    const endpoint = { address: line.address(line.words[0]), port: line.port(line.words[1]) };
     const server = {
       at: line.at,
-      ...place,
+      ...endpoint,
       forwarding: line.value('lvs_method', readForwarding) ?? forwarding,
       weight: line.value('weight', leadingInteger(0, maxWeight)) ?? weight,
       upperThreshold: line.value('uthreshold', leadingInteger(0)),
       lowerThreshold: line.value('lthreshold', leadingInteger(0)),
-      check: readCheck(line, place, readCheckerSettings(line, settings)),
+      check: readCheck(line, endpoint, readCheckerSettings(line, settings)),
     };
-    const key = `${place.address} ${place.port}`;
-    line.all('inhibit_on_failure');
+    const key = `${endpoint.address} ${endpoint.port}`;
+    line.readAll('inhibit_on_failure');
     if (servers.has(key)) line.ignore(`real_server ${key} is listed again`);
     else servers.set(key, server);
   }
@@ -185,17 +194,17 @@ function readRealServers(
 }
 
 function readSorryServer(block: Statement, forwarding: TableForwarding): TableDestination | undefined {
-  const own = block.value('sorry_server_lvs_method', readForwarding);
+  const sorryForwarding = block.value('sorry_server_lvs_method', readForwarding);
   const server = block.value('sorry_server', ([address, port], line) => ({
     at: line.at,
     address: line.address(address),
     port: line.port(port),
-    forwarding: own ?? forwarding,
+    forwarding: sorryForwarding ?? forwarding,
   }));
-  for (const line of block.all('sorry_server_inhibit'))
+  for (const line of block.readAll('sorry_server_inhibit'))
     line.skip(
       `Directors list ${server?.address ?? 'a sorry server'} only while it is needed or has connections.`,
-      remark,
+      infoNote,
     );
   return server;
 }
@@ -203,23 +212,24 @@ function readSorryServer(block: Statement, forwarding: TableForwarding): TableDe
 const tunnelTypes = { ipip: 'IPIP', gue: 'GUE', gre: 'GRE' } as const;
 const checksums = { nocsum: 'None', csum: 'Checksum', remcsum: 'RemoteChecksum' } as const;
 
-const readForwarding: Reader<TableForwarding> = ([word, ...options], line) => {
-  const method = (['NAT', 'DR', 'TUN'] as const).find((one) => one === word);
+const readForwarding: ValueReader<TableForwarding> = ([word, ...options], line) => {
+  const method = (['NAT', 'DR', 'TUN'] as const).find((name) => name === word);
   if (method !== 'TUN') return method && { method };
   const after = (name: string): string | undefined =>
     options.find((_word, index) => options[index - 1] === name);
   const type = Object.entries(tunnelTypes).find(([name]) => name === (after('type') ?? 'ipip'))?.[1];
   const checksum = Object.entries(checksums).find(([name]) => options.includes(name))?.[1] ?? 'None';
   const port = integer(1, 65535)([after('port') ?? ''], line);
-  const fits = type === 'GUE' || checksum === 'None' || (type === 'GRE' && checksum === 'Checksum');
-  if (type !== undefined && fits && (type === 'GUE') === (port !== undefined))
+  const isChecksumValid =
+    type === 'GUE' || checksum === 'None' || (type === 'GRE' && checksum === 'Checksum');
+  if (type !== undefined && isChecksumValid && (type === 'GUE') === (port !== undefined))
     return { method, tunnel: { type, port, checksum } };
-  line.skip('The tunnel options are not valid, so keepalived uses IPIP too.', remark);
+  line.skip('The tunnel options are not valid, so keepalived uses IPIP too.', infoNote);
   return { method };
 };
 
 function readSchedulerFlags(block: Statement, scheduler: SchedulerName): readonly SchedulerFlag[] {
-  const lines = block.all(
+  const lines = block.readAll(
     'lb_algo',
     'lvs_sched',
     'flag-1',
@@ -240,8 +250,10 @@ function readSchedulerFlags(block: Statement, scheduler: SchedulerName): readonl
       !(isNumber || keyword.startsWith(scheduler))
     )
       return (
-        line.skip(`${keyword} of ${quote(block.words.join(' '))} has no effect with ${scheduler}.`, remark) ??
-        []
+        line.skip(
+          `${keyword} of ${quote(block.words.join(' '))} has no effect with ${scheduler}.`,
+          infoNote,
+        ) ?? []
       );
     if (!isNumber && !lines.slice(0, index).some(({ words }) => words[0] === scheduler))
       return line.ignore(`${keyword} stands before the scheduler`) ?? [];
@@ -250,8 +262,9 @@ function readSchedulerFlags(block: Statement, scheduler: SchedulerName): readonl
   return [...new Set(flags)];
 }
 
-function readPersistence(block: Statement): Written<Persistence> | undefined {
-  // keepalived rejects 0, which many files have, and the effect is what their authors meant.
+function readPersistence(block: Statement): DeepPartial<Persistence> | undefined {
+  // Many files have `persistence_timeout 0`. keepalived rejects that value, which leaves persistence off, as the
+  // authors meant.
   const timeout = block.value('persistence_timeout', (words, line) =>
     words.length === 0 ? defaultPersistenceSeconds : integer(0, 31 * 24 * 3600)(words, line),
   );
@@ -260,10 +273,10 @@ function readPersistence(block: Statement): Written<Persistence> | undefined {
   return { timeoutSeconds: timeout || defaultPersistenceSeconds, ...prefix };
 }
 
-const readGranularity: Reader<Written<Persistence>> = ([word = ''], line) => {
+const readGranularity: ValueReader<DeepPartial<Persistence>> = ([word = ''], line) => {
   const mask = word.includes('.') ? tryParseIpAddress(word) : undefined;
-  const ones = mask && /^(1+)0*$/.exec(ipToBigInt(mask).toString(2).padStart(32, '0'))?.[1];
-  if (ones !== undefined) return { ipv4PrefixLength: ones.length };
+  const prefixBits = mask && /^(1+)0*$/.exec(ipToBigInt(mask).toString(2).padStart(32, '0'))?.[1];
+  if (prefixBits !== undefined) return { ipv4PrefixLength: prefixBits.length };
   const length = integer(1, 128)([word], line);
   return length === undefined ? undefined : { ipv6PrefixLength: length };
 };
@@ -280,7 +293,7 @@ function readQuorum(
   if (!hasSorryServer) {
     const message =
       'Below the quorum, keepalived refuses all clients. Without a sorryServer, the remaining servers go on serving.';
-    block.notes.push(changed(block.all('quorum').at(-1)?.at ?? block.at, message));
+    block.notes.push(changedNote(block.readAll('quorum').at(-1)?.at ?? block.at, message));
   }
   return { minimum, hysteresis, countIn: 'Weight' };
 }
@@ -290,16 +303,16 @@ function joinDuplicates(services: readonly TableService[]): readonly TableServic
   const groups = Map.groupBy(services, ({ addresses, ports }) => JSON.stringify([addresses, ports]));
   return [...groups.values()].flatMap(([first, ...others]) => {
     if (first === undefined || others.length === 0) return first ?? [];
-    const settingsOf = (one: TableService): string => settingsKey({ ...one, servers: undefined });
+    const settingsOf = (service: TableService): string => settingsKey({ ...service, servers: undefined });
     const notes = others.flatMap((other): Note[] => [
       ...other.notes,
-      (settingsOf(other) === settingsOf(first) ? remark : dropped)(
+      (settingsOf(other) === settingsOf(first) ? infoNote : droppedNote)(
         other.at,
         `The settings of this virtual_server: ${describeService(other)} already has one for this port, which gets its real servers.`,
       ),
     ]);
     const servers = Map.groupBy(
-      [first, ...others].flatMap((one) => one.servers),
+      [first, ...others].flatMap((service) => service.servers),
       settingsKey,
     );
     return [

@@ -1,11 +1,11 @@
 import { defaultFailover, preferenceId, routedMasterId, type DirectorConfiguration } from '#api';
 import { ipBits, ipFamily, isInCidr, maskAddress, parseCidr, tryParseIpAddress, type IpAddress } from '#base';
-import type { ImportInput, Written } from '../importer.ts';
-import { changed, quote, remark } from '../notes.ts';
+import type { ImportInput, DeepPartial } from '../importer.ts';
+import { changedNote, quote, infoNote } from '../notes.ts';
 import type { TableService } from '../table/table.ts';
-import { boolean, integer, text, type Reader, type Statement } from './statement.ts';
+import { boolean, integer, text, type ValueReader, type Statement } from './statement.ts';
 
-type Failover = Written<NonNullable<DirectorConfiguration['failover']>>;
+type Failover = DeepPartial<NonNullable<DirectorConfiguration['failover']>>;
 
 interface VrrpAddress {
   readonly line: Statement;
@@ -29,6 +29,7 @@ export interface ImportedInstances {
   readonly failover: Failover;
   /** The addresses of virtual servers. */
   readonly vips: readonly IpAddress[];
+  /** The addresses that no virtual server uses, and that are no gateway of NAT servers. */
   readonly floating: readonly IpAddress[];
 }
 
@@ -36,7 +37,10 @@ const maxGateways = 16;
 const maxInstances = 64;
 export const linkLocal = parseCidr('fe80::/10');
 
-/** Reads the addresses and priorities of the VRRP instances. The files of all hosts must give the same groups and IDs. */
+/**
+ * Reads the addresses and priorities of the VRRP instances. Each host imports its own file, so the groups and router
+ * IDs must not depend on which host's file it is.
+ */
 export function readInstances(
   root: Statement,
   services: readonly TableService[],
@@ -56,7 +60,7 @@ export function readInstances(
   const natVips = natServices.flatMap((service) => service.addresses);
   const groups = groupInstances(root, instances, gateways, natVips);
   const [firstId, ...otherIds] = chooseRouterIds(instances, groups.length);
-  const kept = [...vips.map(({ ip }) => ip), ...gateways];
+  const adopted = [...vips.map(({ ip }) => ip), ...gateways];
   if (target === 'cluster') noteCluster(groups);
   return {
     vips: vips.flatMap(({ ip }) => (served.has(ip) ? ip : [])),
@@ -65,16 +69,16 @@ export function readInstances(
       gatewayAddresses: gateways.length > 0 ? gateways : undefined,
       virtualRouterId: firstId === defaultFailover().virtualRouterId ? undefined : firstId,
       ...(target === 'files' &&
-        kept.length > 0 && {
+        adopted.length > 0 && {
           ...describeElections(groups, otherIds),
-          adoptAddresses: kept,
+          adoptAddresses: adopted,
           interfaces: listInterfaces(vips),
         }),
     },
   };
 }
 
-const delay: Reader<number> = ([word = '']) =>
+const readPreemptDelay: ValueReader<number> = ([word = '']) =>
   /^\d*\.?\d+$/.test(word) && Number(word) <= 1000 ? Math.ceil(Number(word)) : undefined;
 
 export function readPriority(instance: Statement): number {
@@ -86,21 +90,24 @@ export function readPriority(instance: Statement): number {
 /** Notes an instance whose VIPs keepalived closes with its firewall. @returns whether the instance is strict */
 function readStrictMode(block: Statement, globals: readonly Statement[]): boolean {
   const findGlobal = (keyword: string): Statement | undefined =>
-    globals.flatMap((one) => one.all(keyword)).at(-1);
+    globals.flatMap((globalDefs) => globalDefs.readAll(keyword)).at(-1);
   const isStrict = block.value('strict_mode', boolean) ?? findGlobal('vrrp_strict') !== undefined;
-  const isVersion3 = (block.all('version').at(-1) ?? findGlobal('vrrp_version'))?.words[0] === '3';
-  const written = block.all('accept', 'no_accept').at(-1)?.keyword;
-  const accepts = readPriority(block) === 255 || !isStrict || (written === 'accept' && isVersion3);
+  const isVersion3 = (block.readAll('version').at(-1) ?? findGlobal('vrrp_version'))?.words[0] === '3';
+  const acceptKeyword = block.readAll('accept', 'no_accept').at(-1)?.keyword;
+  const accepts = readPriority(block) === 255 || !isStrict || (acceptKeyword === 'accept' && isVersion3);
   // Up to keepalived 2.0, vrrp_iptables without a chain turned the firewall off.
-  if ((!accepts || written === 'no_accept') && findGlobal('vrrp_iptables')?.words.length !== 0) {
-    const cause = written === 'no_accept' ? 'no_accept' : 'strict mode';
+  if ((!accepts || acceptKeyword === 'no_accept') && findGlobal('vrrp_iptables')?.words.length !== 0) {
+    const cause = acceptKeyword === 'no_accept' ? 'no_accept' : 'strict mode';
     const message = `With ${cause}, keepalived drops all packets to these addresses, and directors accept them. If they must answer, remove that setting.`;
-    block.notes.push(changed(block.at, message));
+    block.notes.push(changedNote(block.at, message));
   }
   return isStrict;
 }
 
-/** @param seen the addresses of earlier instances, which keep them */
+/**
+ * Reads one vrrp_instance.
+ * @param seen the addresses of earlier instances. An address that is listed again stays with the earlier instance.
+ */
 export function readInstance(
   block: Statement,
   seen: Set<IpAddress>,
@@ -108,8 +115,8 @@ export function readInstance(
 ): Instance {
   // keepalived clears nopreempt and preempt_delay in an instance that starts as master.
   const isMaster = block.value('state', text) === 'MASTER';
-  const mayPreempt = block.all('preempt', 'nopreempt').at(-1)?.keyword !== 'nopreempt';
-  const delaySeconds = block.value('preempt_delay', delay) ?? 0;
+  const mayPreempt = block.readAll('preempt', 'nopreempt').at(-1)?.keyword !== 'nopreempt';
+  const delaySeconds = block.value('preempt_delay', readPreemptDelay) ?? 0;
   const priority = readPriority(block);
   const isStrict = readStrictMode(block, globals);
   const ownDevice = block.value('interface', text);
@@ -134,25 +141,26 @@ export function readInstance(
 function noteOptions({ at, words, notes }: Statement, ip: IpAddress, device: string | undefined): void {
   if (tryParseIpAddress(words[0]?.replace(/\/.*/, '') ?? '') !== undefined)
     notes.push(
-      remark(at, `The addresses after ${ip} are left out. keepalived too reads one from each line.`),
+      infoNote(at, `The addresses after ${ip} are left out. keepalived too reads one from each line.`),
     );
   else if (words.includes('peer'))
-    notes.push(changed(at, `${ip} has no peer. List a route to the peer in virtualRouting.`));
+    notes.push(changedNote(at, `${ip} has no peer. List a route to the peer in virtualRouting.`));
   else if (words.some((word) => word !== 'dev' && word !== device))
-    notes.push(remark(at, 'Directors add addresses without options such as label, scope or brd.'));
+    notes.push(infoNote(at, 'Directors add addresses without options such as label, scope or brd.'));
 }
 
 /** An address without a virtual server is a gateway if it is link-local, or in the network of NAT real servers. */
 function selectGateways(
   unserved: readonly VrrpAddress[],
   natServices: readonly TableService[],
-  all: readonly VrrpAddress[],
+  allAddresses: readonly VrrpAddress[],
 ): readonly IpAddress[] {
   const servers = natServices.flatMap((service) => service.servers.map(({ address }) => address));
   const isBesideServer = ({ line, ip }: VrrpAddress): boolean => {
-    const written = Number(/\/(\d+)$/.exec(line.keyword)?.[1] ?? Infinity);
+    const writtenPrefixLength = Number(/\/(\d+)$/.exec(line.keyword)?.[1] ?? Infinity);
     const family = ipFamily(ip);
-    const prefixLength = written < ipBits(family) ? written : family === 'IPv4' ? 24 : 64;
+    const prefixLength =
+      writtenPrefixLength < ipBits(family) ? writtenPrefixLength : family === 'IPv4' ? 24 : 64;
     return servers.some((server) =>
       isInCidr(server, { address: maskAddress(ip, prefixLength), prefixLength }),
     );
@@ -160,7 +168,7 @@ function selectGateways(
   const candidates = unserved.filter((address) => isInCidr(address.ip, linkLocal) || isBesideServer(address));
   // Gateway addresses move only together with a VIP.
   const gateways =
-    candidates.length === all.length ? [] : candidates.slice(0, maxGateways).map(({ ip }) => ip);
+    candidates.length === allAddresses.length ? [] : candidates.slice(0, maxGateways).map(({ ip }) => ip);
   for (const { line, ip } of unserved)
     if (isInCidr(ip, linkLocal) && !gateways.includes(ip))
       line.skip(
@@ -169,7 +177,10 @@ function selectGateways(
   return gateways;
 }
 
-/** Joins the instances of each sync group. The VIPs of NAT services join their gateway, without which they fail. */
+/**
+ * Joins the instances of each sync group. The VIPs of NAT services also join the instance that has the gateway address
+ * of their servers, because NAT fails if those are on different directors.
+ */
 function groupInstances(
   root: Statement,
   instances: readonly Instance[],
@@ -177,8 +188,8 @@ function groupInstances(
   natVips: readonly IpAddress[],
 ): readonly Group[] {
   let groups = instances.filter(({ addresses }) => addresses.length > 0).map((instance) => [instance]);
-  const has = (ips: readonly IpAddress[]) => (one: Instance) =>
-    one.addresses.some(({ ip }) => ips.includes(ip));
+  const hasAnyOf = (ips: readonly IpAddress[]) => (instance: Instance) =>
+    instance.addresses.some(({ ip }) => ips.includes(ip));
   const join = (isMember: (instance: Instance) => boolean): void => {
     const joined = groups.filter((group) => group.some(isMember));
     groups = [...groups.filter((group) => !joined.includes(group)), joined.flat()];
@@ -188,8 +199,8 @@ function groupInstances(
     join(({ block }) => names.includes(block.words[0] ?? ''));
   }
   const routable = gateways.filter((ip) => !isInCidr(ip, linkLocal));
-  if (groups.filter((group) => group.some(has(routable))).length === 1) {
-    const isMember = has([...routable, ...natVips]);
+  if (groups.filter((group) => group.some(hasAnyOf(routable))).length === 1) {
+    const isMember = hasAnyOf([...routable, ...natVips]);
     noteOverruled(groups.filter((group) => group.some(isMember)));
     join(isMember);
   }
@@ -201,7 +212,10 @@ function groupInstances(
     .toSorted(([a], [b]) => a.id - b.id);
 }
 
-/** Groups that are joined follow the instance with the lowest ID, which matters if they had other preferences. */
+/**
+ * Joined groups follow the instance with the lowest ID. Adds a note to each group that loses its own priority or
+ * preemption settings by that.
+ */
 function noteOverruled(groups: readonly (readonly Instance[])[]): void {
   const [first, ...others] = groups
     .flatMap((group) => group.toSorted((a, b) => a.id - b.id).slice(0, 1))
@@ -212,22 +226,27 @@ function noteOverruled(groups: readonly (readonly Instance[])[]): void {
       noteJoined(other.block, first, 'NAT needs a VIP and its gateway on one director.');
 }
 
-/** The old and the new keepalived run side by side during a migration, so they must not share an ID. */
+/**
+ * Chooses new virtual router IDs. The old keepalived and the director's run side by side during a migration, so they
+ * must not share an ID.
+ */
 function chooseRouterIds(instances: readonly Instance[], groups: number): readonly number[] {
   const taken = new Set(instances.map(({ id }) => id));
   const ids: number[] = [];
   const wanted = Math.min(Math.max(groups, 1), maxInstances + 1);
   for (let step = 0; step < 255 && ids.length < wanted; step++) {
     const id = ((defaultFailover().virtualRouterId - 1 + step) % 255) + 1;
+    // A director derives further IDs from each: one for the election by priority, and from the first one for routed
+    // VIPs.
     if (taken.has(id) || taken.has(preferenceId(id))) continue;
     if (ids.length === 0) taken.add(routedMasterId(id));
     taken.add(id).add(preferenceId(id));
     ids.push(id);
   }
-  for (const line of instances[0]?.block.all('virtual_router_id') ?? [])
+  for (const line of instances[0]?.block.readAll('virtual_router_id') ?? [])
     line.skip(
       `Directors use virtual router ID ${ids.join(', ')}, so that they can start while this keepalived runs.`,
-      remark,
+      infoNote,
     );
   return ids;
 }
@@ -236,20 +255,20 @@ function describeElections([main, ...others]: readonly Group[], ids: readonly nu
   if (main === undefined) return {};
   const [first] = main;
   const preempting = [main, ...others].map(([leader]) => leader).filter(({ preempts }) => preempts);
-  const delaySeconds = Math.max(...preempting.map((one) => one.delaySeconds));
-  for (const { block } of preempting.filter((one) => one.delaySeconds !== delaySeconds))
+  const delaySeconds = Math.max(...preempting.map((instance) => instance.delaySeconds));
+  for (const { block } of preempting.filter((instance) => instance.delaySeconds !== delaySeconds))
     block.notes.push(
-      changed(block.at, `This instance preempts after ${delaySeconds} s, because all have one delay.`),
+      changedNote(block.at, `This instance preempts after ${delaySeconds} s, because all have one delay.`),
     );
   for (const [{ block }] of others.slice(ids.length))
     noteJoined(block, first, 'No further instance is possible.');
   first.block.notes.push(
-    remark(first.block.at, "The priority is this host's. Import the file of each host for that host."),
+    infoNote(first.block.at, "The priority is this host's. Import the file of each host for that host."),
   );
   const instances = others.flatMap((group, index) => {
     const [{ priority, preempts }] = group;
     const virtualRouterId = ids[index];
-    const addresses = group.flatMap((one) => one.addresses.map(({ ip }) => ip));
+    const addresses = group.flatMap((instance) => instance.addresses.map(({ ip }) => ip));
     return virtualRouterId === undefined
       ? []
       : { virtualRouterId, priority, preempt: preempts === first.preempts ? undefined : preempts, addresses };
@@ -262,20 +281,25 @@ function describeElections([main, ...others]: readonly Group[], ids: readonly nu
   };
 }
 
-/** All directors of a cluster have one configuration, so a pool has to name the preferred ones. */
+/**
+ * Notes the elections that a cluster cannot import. All its directors have one configuration, so only a pool can name
+ * preferred directors.
+ */
 function noteCluster([main, ...others]: readonly Group[]): void {
   if (main === undefined) return;
   const [first] = main;
   const message =
     'A director that returns does not take the VIPs back. For that, set announce.l2.preferredNodes.';
-  if (first.preempts) first.block.notes.push(changed(first.block.at, message));
+  if (first.preempts) first.block.notes.push(changedNote(first.block.at, message));
   for (const [{ block }] of others)
     noteJoined(block, first, 'announce.l2.spread or preferredNodes divides them.');
 }
 
 function noteJoined({ at, notes }: Statement, { block }: Instance, advice: string): void {
   const name = quote(block.words[0] ?? '');
-  notes.push(changed(at, `The addresses of this instance move together with those of ${name}. ${advice}`));
+  notes.push(
+    changedNote(at, `The addresses of this instance move together with those of ${name}. ${advice}`),
+  );
 }
 
 /** The file does not say which subnets the host has, so every VIP is listed. */

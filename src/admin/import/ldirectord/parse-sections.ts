@@ -1,9 +1,9 @@
 import type { SourceFile } from '../importer.ts';
-import { dropped, quote, remark, sourceError, type Note, type Place } from '../notes.ts';
+import { droppedNote, quote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 import { rejectLongLine } from '../table/source-words.ts';
 
 export interface Directive {
-  readonly at: Place;
+  readonly at: SourceLocation;
   readonly keyword: string;
   /** Without its quotes, except for `real`. */
   readonly value: string;
@@ -26,12 +26,12 @@ export interface Sections {
 }
 
 /** The keywords that are read both at the top and in a virtual section. */
-const shared = new Set(
+const sharedKeywords = new Set(
   'checktimeout negotiatetimeout connecttimeout timeout checkinterval checkcount failurecount fallback fallback6 quiescent fork fallbackcommand'.split(
     ' ',
   ),
 );
-const ofVirtual = new Set(
+const virtualKeywords = new Set(
   (
     'real real6 checktype checkport checkcommand service request receive httpmethod virtualhost login scheduler ' +
     'schedflags persistent netmask protocol ops servicename'
@@ -40,13 +40,16 @@ const ofVirtual = new Set(
 
 const alerts = 'directors have metrics and alerts for Prometheus';
 const noLogin = 'health checks do not log in';
-/** What comes nearest to each keyword that is not imported. */
-const lost: Readonly<Record<string, string>> = {
+/** For each keyword that is not imported, the nearest replacement. */
+const droppedKeywords: Readonly<Record<string, string>> = {
   execute: 'Import that configuration too.',
   maintenancedir: 'Set "state: Drained" in the RealServer instead.',
 };
-/** Why a keyword is not needed. Its value may be a password, and is never shown. A weaker check has its own note. */
-const needless: Readonly<Record<string, string>> = {
+/**
+ * Why each keyword is not needed. Notes never show its value, which may be a password. Where a check gets weaker
+ * without a login, `readCheck` adds a note of its own.
+ */
+const needlessKeywords: Readonly<Record<string, string>> = {
   emailalert: alerts,
   emailalertfrom: alerts,
   emailalertfreq: alerts,
@@ -82,30 +85,34 @@ export function parseSections({ name, text }: SourceFile): Sections {
     if (!isIndented && /^virtual6?$/.test(keyword)) {
       section = { settings: new Map(), reals: [], notes: [] };
       virtuals.push({ head: directive, ...section });
-    } else if (section === top && ofVirtual.has(keyword)) {
+    } else if (section === top && virtualKeywords.has(keyword)) {
       const rule =
         'must follow its "virtual" line without an empty line between, indented by a tab or 4 spaces';
       throw sourceError(at, `${keyword} ${rule}`);
     } else if (/^real6?$/.test(keyword)) section.reals.push(directive);
-    else if (shared.has(keyword) || ofVirtual.has(keyword)) section.settings.set(keyword, directive);
+    else if (sharedKeywords.has(keyword) || virtualKeywords.has(keyword))
+      section.settings.set(keyword, directive);
     else section.notes.push(noteUnused(directive));
   }
   return { globals: top.settings, virtuals, notes: top.notes };
 }
 
-function parseDirective(line: string, at: Place): Directive {
+function parseDirective(line: string, at: SourceLocation): Directive {
   rejectLongLine(line, at);
   const text = line.trim();
   const [, keyword, rest = ''] = /^(\w+)\s*(?:=|$)(.*)/.exec(text) ?? [];
   if (keyword === undefined) throw sourceError(at, 'expected a line of the form keyword=value');
-  // In a section, ldirectord cuts at "#" even between quotes, and then rejects the line. Nothing is gained by that.
+  // In a section, ldirectord cuts a line at "#" even between quotes, and then rejects it. Copying that would gain
+  // nothing, so a quoted "#" is kept.
   const value = (/^(?:"[^"]*"|[^#])*/.exec(rest)?.[0] ?? '').trim();
   return { at, keyword, value: /^"(.*)"$/.exec(value)?.[1] ?? value };
 }
 
 function noteUnused({ at, keyword }: Directive): Note {
-  if (Object.hasOwn(lost, keyword)) return dropped(at, `${keyword}. ${lost[keyword]}`);
-  if (Object.hasOwn(needless, keyword)) return remark(at, `${keyword} is not needed: ${needless[keyword]}.`);
+  if (Object.hasOwn(droppedKeywords, keyword))
+    return droppedNote(at, `${keyword}. ${droppedKeywords[keyword]}`);
+  if (Object.hasOwn(needlessKeywords, keyword))
+    return infoNote(at, `${keyword} is not needed: ${needlessKeywords[keyword]}.`);
   const why = /^virtual6?$/.test(keyword) ? 'must not be indented' : 'is not a keyword of ldirectord';
   throw sourceError(at, `${quote(keyword)} ${why}`);
 }
@@ -117,7 +124,7 @@ export function readChoice<const Word extends string>(
 ): Word | undefined {
   if (directive === undefined) return undefined;
   const { at, keyword, value } = directive;
-  const word = words.find((one) => one.toLowerCase() === value.toLowerCase());
+  const word = words.find((choice) => choice.toLowerCase() === value.toLowerCase());
   if (word === undefined)
     throw sourceError(at, `${keyword} must be one of ${words.join(', ')}, not ${quote(value)}`);
   return word;

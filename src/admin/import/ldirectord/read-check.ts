@@ -1,13 +1,13 @@
 import type { HealthCheckSpec } from '#api';
 import { ipFamily, tryParseIpAddress, type IpAddress } from '#base';
-import type { Written } from '../importer.ts';
-import { changed, dropped, remark, type Note, type Place } from '../notes.ts';
-import type { Declared, ScriptList } from '../table/script-list.ts';
+import type { DeepPartial } from '../importer.ts';
+import { changedNote, droppedNote, infoNote, type Note, type SourceLocation } from '../notes.ts';
+import type { ScriptDeclaration, ScriptList } from '../table/script-list.ts';
 import { encodePath, readNumber, splitEndpoint } from '../table/source-words.ts';
 import type { TableCheck } from '../table/table.ts';
 import { readChoice, type Settings } from './parse-sections.ts';
 
-type Check = Written<HealthCheckSpec>;
+type Check = DeepPartial<HealthCheckSpec>;
 
 /** The values of `service`, each with the virtual port for which it is the default. */
 const servicePorts = {
@@ -38,11 +38,11 @@ type Service = keyof typeof servicePorts;
 const services = Object.keys(servicePorts) as Service[];
 const checkTypes = ['negotiate', 'connect', 'ping', 'on', 'off', 'external', 'external-perl'] as const;
 
-/** How a server greets a client, where that is all that ldirectord checks without a login. */
+/** The greeting with which a server of each protocol begins. Without a login, that is all that ldirectord checks. */
 const greetings: Partial<Record<Service, string>> = { ftp: '220', pop: '+OK', imap: '* OK', nntp: '20' };
 
 export interface CheckedService {
-  readonly at: Place;
+  readonly at: SourceLocation;
   readonly settings: Settings;
   readonly globals: Settings;
   readonly scripts: ScriptList;
@@ -83,7 +83,7 @@ export function readCheck(
   if (type === 'on' || (type === 'negotiate' && service === 'none')) return undefined;
   const at = (settings.get('checktype') ?? settings.get('service') ?? virtual).at;
   if (/^\d+$/.test(settings.get('checktype')?.value ?? ''))
-    notes.push(changed(at, 'Every probe negotiates, instead of only connecting in between.'));
+    notes.push(changedNote(at, 'Every probe negotiates, instead of only connecting in between.'));
   const probe =
     type === 'negotiate'
       ? readNegotiation(service, { ...virtual, at }, server, notes)
@@ -91,7 +91,7 @@ export function readCheck(
         ? { icmp: {} }
         : type.startsWith('external')
           ? readExternal(type === 'external', { ...virtual, at }, server, notes)
-          : reach(virtual);
+          : reachabilityCheck(virtual);
   const number = (keyword: string): number | undefined => readSetting([settings, globals], [keyword])?.value;
   const isPing = probe.icmp !== undefined;
   const port = number('checkport') ?? (server.port || servicePorts[service]);
@@ -106,11 +106,11 @@ export function readCheck(
   return { at, spec };
 }
 
-/** Returns the first of some numbers that is set. */
+/** Returns the number of the first keyword that is set, searching the settings in their order. */
 function readSetting(
   from: readonly Settings[],
   keywords: readonly string[],
-): { readonly at: Place; readonly value: number } | undefined {
+): { readonly at: SourceLocation; readonly value: number } | undefined {
   const [found] = from.flatMap((settings) => keywords.flatMap((keyword) => settings.get(keyword) ?? []));
   return found && { at: found.at, value: readNumber(found.value, found.keyword, found.at, 1) };
 }
@@ -119,9 +119,9 @@ function readTimes({ settings, globals }: CheckedService, negotiates: boolean, n
   const isForking = readChoice(globals.get('fork'), ['yes', 'no']) === 'yes';
   const ignored = isForking ? undefined : settings.get('checkinterval');
   if (ignored !== undefined)
-    notes.push(remark(ignored.at, 'ldirectord ignores this checkinterval without fork=yes.'));
+    notes.push(infoNote(ignored.at, 'ldirectord ignores this checkinterval without fork=yes.'));
   const interval = readSetting(isForking ? [settings, globals] : [globals], ['checkinterval']);
-  // Each timeout is the default of the other. The last two are their names in old releases.
+  // Each timeout is the default of the other. `connecttimeout` and `timeout` are their names in old releases.
   const keywords = negotiates ? ['negotiatetimeout', 'checktimeout'] : ['checktimeout', 'negotiatetimeout'];
   const timeout = readSetting([settings, globals], [...keywords, 'connecttimeout', 'timeout']);
   return { intervalSeconds: interval?.value ?? 10, timeoutSeconds: timeout?.value ?? (negotiates ? 30 : 5) };
@@ -136,21 +136,21 @@ function readExternal(
 ): Check {
   const { at = virtual.at, value = '/bin/true' } = virtual.settings.get('checkcommand') ?? {};
   const command = [value, virtual.host, String(virtual.port), '$(LVS_RIP)', String(server.port)];
-  const declared: Declared =
+  const declared: ScriptDeclaration =
     isProgram && !/\s/.test(value)
       ? virtual.scripts.declare({ at, command, user: 'root' })
       : { why: 'Only a program without arguments is imported. Declare it under scripts.' };
   if (declared.name !== undefined) return { script: { name: declared.name } };
   notes.push(
-    dropped(
+    droppedNote(
       at,
       `The check script, so the check only ${virtual.isUdp ? 'pings' : 'connects'}. ${declared.why}`,
     ),
   );
-  return reach(virtual);
+  return reachabilityCheck(virtual);
 }
 
-function reach({ isUdp }: CheckedService): Check {
+function reachabilityCheck({ isUdp }: CheckedService): Check {
   return isUdp ? { icmp: {} } : { tcp: {} };
 }
 
@@ -163,32 +163,32 @@ function readNegotiation(
   const { at, settings, isUdp } = virtual;
   const request = (server.request ?? settings.get('request')?.value ?? '').replace(/^\//, '');
   const receive = server.receive ?? settings.get('receive')?.value ?? '';
-  const say = (message: string): void => void notes.push(changed(at, message));
+  const noteChange = (message: string): void => void notes.push(changedNote(at, message));
   if (service === 'http' || service === 'https')
     return readHttp(service, virtual, { ...server, request, receive }, notes);
   if (service === 'smtp' || service === 'submission') return { smtp: {} };
   if (service === 'dns')
-    return { dns: { ...readQuestion(request, receive, say), transport: isUdp ? 'UDP' : 'TCP' } };
+    return { dns: { ...readDnsQuery(request, receive, noteChange), transport: isUdp ? 'UDP' : 'TCP' } };
   if (service === 'simpletcp' && /auth|login|pass/i.test(request)) {
-    say('The check sends nothing, because its request seems to hold a password, which is not copied.');
-    return reach(virtual);
+    noteChange('The check sends nothing, because its request seems to hold a password, which is not copied.');
+    return reachabilityCheck(virtual);
   }
   if (service === 'simpletcp') {
     const [sent, expected] = [request.replaceAll(String.raw`\n`, '\n'), toLiteral(receive)].map((text) =>
       text ? { text } : undefined,
     );
     if (expected === undefined)
-      say('The check does not read the response, because expect takes text and no pattern.');
+      noteChange('The check does not read the response, because expect takes text and no pattern.');
     return isUdp ? { udp: { payload: sent, expect: expected } } : { tcp: { send: sent, expect: expected } };
   }
   const text = greetings[service];
   if (text === undefined)
-    say(
+    noteChange(
       `The ${service} check only ${isUdp ? 'pings' : 'connects'}. A health endpoint and an http check can do more.`,
     );
   else if (service === 'ftp' || settings.has('login'))
-    say(`The ${service} check reads the greeting, and does not log in.`);
-  return text === undefined ? reach(virtual) : { tcp: { expect: { text } } };
+    noteChange(`The ${service} check reads the greeting, and does not log in.`);
+  return text === undefined ? reachabilityCheck(virtual) : { tcp: { expect: { text } } };
 }
 
 function readHttp(
@@ -201,7 +201,7 @@ function readHttp(
     /^https?:\/\/(?![^?:]*:[^?]*@)([^/@]*)(?:\/|$)(.*)/.exec(request) ?? [];
   const url = authority === undefined ? undefined : splitEndpoint(authority);
   if (url !== undefined && tryParseIpAddress(url.host) !== address)
-    notes.push(changed(at, `The check of ${address} asks that server, and not the host in its URL.`));
+    notes.push(changedNote(at, `The check of ${address} asks that server, and not the host in its URL.`));
   const contains = toLiteral(receive);
   const http = {
     method: readChoice(settings.get('httpmethod'), ['GET', 'HEAD']),
@@ -216,8 +216,11 @@ function readHttp(
   };
 }
 
-/** ldirectord looks an address up backwards. The dots of `receive` are nearly always meant as dots. */
-function readQuestion(request: string, receive: string, say: (message: string) => void): Check['dns'] {
+/**
+ * If the request is an IPv4 address, ldirectord makes a reverse lookup. `receive` is a pattern, but its dots are nearly
+ * always meant literally.
+ */
+function readDnsQuery(request: string, receive: string, noteChange: (message: string) => void): Check['dns'] {
   const ip = tryParseIpAddress(request);
   const isReverse = ip !== undefined && ipFamily(ip) === 'IPv4';
   const record = receive.replaceAll(/^\^|\$$|\\(?=\.)/g, '');
@@ -225,7 +228,7 @@ function readQuestion(request: string, receive: string, say: (message: string) =
     ? /^[\w-]+(?:\.[\w-]+)+\.?$/.test(record)
     : tryParseIpAddress(record) !== undefined;
   if (!isRecord)
-    say('The DNS check passes with any answer, because expect takes whole records and no pattern.');
+    noteChange('The DNS check passes with any answer, because expect takes whole records and no pattern.');
   const expect = isRecord ? [record] : undefined;
   if (isReverse) return { name: `${ip.split('.').toReversed().join('.')}.in-addr.arpa`, type: 'PTR', expect };
   return request === '' ? { name: '.', type: 'NS' } : { name: request, expect };

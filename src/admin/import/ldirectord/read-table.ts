@@ -1,8 +1,8 @@
 import { append, ipFamily, ipFromBigInt, ipToBigInt, type IpAddress, type IpFamily } from '#base';
 import type { ImportInput } from '../importer.ts';
-import { dropped, quote, remark, sourceError, type Note, type Place } from '../notes.ts';
+import { droppedNote, quote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 import { readFirewallMarks, type FirewallMarks } from '../table/firewall-marks.ts';
-import { failedServers } from '../table/running-host.ts';
+import { failedServersMessage } from '../table/running-host.ts';
 import { ScriptList } from '../table/script-list.ts';
 import {
   NameResolver,
@@ -12,7 +12,13 @@ import {
   readSchedulerFlags,
   splitEndpoint,
 } from '../table/source-words.ts';
-import type { Table, TableDestination, TableForwarding, TableServer, TableService } from '../table/table.ts';
+import type {
+  LvsTable,
+  TableDestination,
+  TableForwarding,
+  TableServer,
+  TableService,
+} from '../table/table.ts';
 import {
   parseSections,
   readChoice,
@@ -23,28 +29,28 @@ import {
 import { readCheck, readCheckType, type CheckedService } from './read-check.ts';
 
 const methods = { gate: 'DR', masq: 'NAT', ipip: 'TUN' } as const;
-/** One short line can name a whole network. */
+/** A limit is needed, because one short line can name a whole network. */
 const maxServers = 50_000;
 
 /** Returns the table that ldirectord 4 makes while all servers are up. @throws LvsError LVS_IMPORT_INVALID */
-export function readLdirectordTable(input: ImportInput): Table {
+export function readLdirectordTable(input: ImportInput): LvsTable {
   const { globals, virtuals, notes } = parseSections(input.file);
   const marks = readFirewallMarks(input);
   const scripts = new ScriptList(input.target);
   const reader = new VirtualReader(globals, new NameResolver(input.files), marks, scripts);
-  const others = [...notes];
-  const services = virtuals.flatMap((virtual) => reader.read(virtual, others) ?? []);
-  const reading = services
+  const tableNotes = [...notes];
+  const services = virtuals.flatMap((virtual) => reader.read(virtual, tableNotes) ?? []);
+  const serverWithBodyCheck = services
     .flatMap(({ servers }) => servers)
     .find(({ check }) => (check?.spec.http ?? check?.spec.https)?.body);
-  if (reading?.check !== undefined)
-    others.push(
-      remark(
-        reading.check.at,
+  if (serverWithBodyCheck?.check !== undefined)
+    tableNotes.push(
+      infoNote(
+        serverWithBodyCheck.check.at,
         'Checks do not follow redirects, so each request must return the expected text itself.',
       ),
     );
-  return scripts.addTo({ services, notes: others });
+  return scripts.addTo({ services, notes: tableNotes });
 }
 
 class VirtualReader {
@@ -52,7 +58,7 @@ class VirtualReader {
   readonly #names: NameResolver;
   readonly #marks: FirewallMarks;
   readonly #scripts: ScriptList;
-  readonly #seen = new Map<string, Place>();
+  readonly #seen = new Map<string, SourceLocation>();
   #serverCount = 0;
 
   constructor(globals: Settings, names: NameResolver, marks: FirewallMarks, scripts: ScriptList) {
@@ -62,8 +68,11 @@ class VirtualReader {
     this.#marks = marks;
   }
 
-  /** @param others gets the notes if the service is left out */
-  read(section: VirtualSection, others: Note[]): TableService | undefined {
+  /**
+   * Converts a virtual section, or returns undefined if its addresses are unknown.
+   * @param tableNotes gets the notes if the service is left out
+   */
+  read(section: VirtualSection, tableNotes: Note[]): TableService | undefined {
     const { head, settings, reals } = section;
     const { at } = head;
     const notes = [...section.notes];
@@ -73,7 +82,7 @@ class VirtualReader {
       ? this.#readMark(section, family, notes)
       : this.#readAddress(section, family, notes);
     if (traffic === undefined) {
-      append(others, notes);
+      append(tableNotes, notes);
       return undefined;
     }
     const id = isGrouped ? `${family} ${head.value}` : JSON.stringify(traffic);
@@ -93,14 +102,15 @@ class VirtualReader {
     };
     this.#readFallbackCommand(virtual, traffic.addresses[0], notes);
     const isOff = readCheckType(settings) === 'off';
-    if (isOff) notes.push(remark(at, 'The service has no real servers, because checktype=off enables none.'));
+    if (isOff)
+      notes.push(infoNote(at, 'The service has no real servers, because checktype=off enables none.'));
     const servers = isOff ? [] : reals.flatMap((real) => this.#readReal(real, virtual, family, notes));
     const fallback = family === 'IPv6' ? 'fallback6' : 'fallback';
     const sorry = settings.get(fallback) ?? (isGrouped ? undefined : this.#globals.get(fallback));
     // The manual says that quiescent is on by default, but the program has it off.
     const quiescent = readChoice(settings.get('quiescent') ?? this.#globals.get('quiescent'), ['yes', 'no']);
     const deletesFailedServers = quiescent !== 'yes' && servers.some(({ check }) => check);
-    if (deletesFailedServers) notes.push(remark(at, failedServers));
+    if (deletesFailedServers) notes.push(infoNote(at, failedServersMessage));
     return {
       at,
       name: settings.get('servicename')?.value,
@@ -113,7 +123,10 @@ class VirtualReader {
       // A later line for the same server replaces the earlier one.
       servers: [
         ...new Map(
-          servers.map((one) => [`${one.address} ${one.forwarding.method === 'NAT' && one.port}`, one]),
+          servers.map((server) => [
+            `${server.address} ${server.forwarding.method === 'NAT' && server.port}`,
+            server,
+          ]),
         ).values(),
       ],
       sorryServer: sorry && this.#readFallback(sorry, family, notes),
@@ -139,7 +152,7 @@ class VirtualReader {
       const line = `${value} ${word} ${host}:${port} ${/^\d+$/.test(host) ? 'fwm' : protocol.toLowerCase()}`;
       const command = /^[\w/.:,=@+ -]+$/.test(line) ? line.split(/ +/) : ['/bin/sh', '-c', line];
       const declared = this.#scripts.declare({ at, command, user: 'root' });
-      if (declared.name === undefined) notes.push(dropped(at, `fallbackcommand. ${declared.why}`));
+      if (declared.name === undefined) notes.push(droppedNote(at, `fallbackcommand. ${declared.why}`));
       else this.#scripts.hooks.push({ script: declared.name, events: [event], ...filter });
     }
   }
@@ -167,7 +180,7 @@ class VirtualReader {
     return ip && { addresses: [ip], ports: [{ protocol, port }] };
   }
 
-  #readHost(host: string, family: IpFamily, at: Place, notes: Note[]): IpAddress | undefined {
+  #readHost(host: string, family: IpFamily, at: SourceLocation, notes: Note[]): IpAddress | undefined {
     const ip = this.#names.address(host, family, at, notes);
     if (ip === undefined || ipFamily(ip) === family) return ip;
     throw sourceError(
@@ -222,7 +235,7 @@ class VirtualReader {
   }
 }
 
-function readMethod(value: string, at: Place): TableForwarding {
+function readMethod(value: string, at: SourceLocation): TableForwarding {
   return {
     method:
       methods[

@@ -1,4 +1,4 @@
-import { dropped, quote, type Note } from '../notes.ts';
+import { droppedNote, quote, type Note } from '../notes.ts';
 import type { Field } from './field.ts';
 
 /** Reads the BGP settings of both formats: the old ConfigMap writes `peerASN` as `peer-asn`. */
@@ -37,7 +37,7 @@ export class BgpFields {
    * @param advice by the name of a field
    * @param defaults the values that the API server fills in
    */
-  noteRest(
+  noteUnread(
     advice: Readonly<Record<string, string>>,
     defaults: Readonly<Record<string, unknown>> = {},
   ): readonly Note[] {
@@ -48,7 +48,7 @@ export class BgpFields {
       .filter(({ key, isSet, value }) => isSet && value !== false && value !== find(defaults, key))
       .filter(({ key }) => !this.#read.has(normalize(key)))
       .map(({ at, key }) =>
-        dropped(at, `The field ${quote(key)}. ${find(advice, key) ?? 'It has no equivalent.'}`),
+        droppedNote(at, `The field ${quote(key)}. ${find(advice, key) ?? 'It has no equivalent.'}`),
       );
   }
 }

@@ -2,14 +2,17 @@
 import { apiVersion, isLoopbackPeer } from '#api';
 import { tryParseIpAddress } from '#base';
 import type { ImportedObject, ImportResult } from '../importer.ts';
-import { changed, dropped, quote, type Note } from '../notes.ts';
+import { changedNote, droppedNote, quote, type Note } from '../notes.ts';
 import { BgpFields } from './bgp-fields.ts';
-import type { MetalConfiguration, NamedSpec } from './configuration.ts';
+import type { MetalLbConfiguration, NamedSpec } from './configuration.ts';
 import { readSelectors, selectsAll, uniteSelectors } from './selectors.ts';
 
 /** The namespace of MetalLB's manifests, for objects that name none. */
-const usualNamespace = 'metallb-system';
-/** The chart's default. MetalLB's own namespace is deleted with it. */
+const defaultMetalLbNamespace = 'metallb-system';
+/**
+ * The chart's default namespace of the directors. Secrets move there, because MetalLB's own namespace is deleted when
+ * MetalLB is uninstalled.
+ */
 const directorNamespace = 'lvs-directors';
 
 const peerAdvice = {
@@ -19,7 +22,7 @@ const peerAdvice = {
   dualStackAddressFamily: 'A session carries one IP family. Add a BGPPeer for the other one.',
 };
 
-export function convertPeers({ peers, bfdProfiles }: MetalConfiguration): ImportResult {
+export function convertPeers({ peers, bfdProfiles }: MetalLbConfiguration): ImportResult {
   const results = peers.map((peer) => convertPeer(peer, bfdProfiles));
   return {
     objects: results.flatMap((result) => ('manifest' in result ? result : [])),
@@ -31,12 +34,15 @@ function convertPeer(peer: NamedSpec, profiles: readonly NamedSpec[]): ImportedO
   const { name, at } = peer;
   const fields = new BgpFields(peer.spec);
   const [myAsn, dynamicAsn] = [fields.number('myASN'), fields.get('dynamicASN')];
-  const obstacle = [fields.get('interface'), fields.get('vrf'), dynamicAsn].find(
+  const unsupportedField = [fields.get('interface'), fields.get('vrf'), dynamicAsn].find(
     ({ isSet, value }) => isSet && !(value === 'internal' && value === dynamicAsn.value),
   );
-  if (obstacle !== undefined) {
+  if (unsupportedField !== undefined) {
     const advice = 'A BGPPeer needs the address and the AS number of a router in the default VRF.';
-    return dropped(obstacle.at, `The peer ${quote(name)}, because of ${quote(obstacle.key)}. ${advice}`);
+    return droppedNote(
+      unsupportedField.at,
+      `The peer ${quote(name)}, because of ${quote(unsupportedField.key)}. ${advice}`,
+    );
   }
   const notes: Note[] = [];
   const [port, source] = [fields.number('peerPort'), fields.get('sourceAddress')];
@@ -57,16 +63,16 @@ function convertPeer(peer: NamedSpec, profiles: readonly NamedSpec[]): ImportedO
   if (spec.bfd !== undefined && spec.asn === spec.localASN && spec.multihop === undefined) {
     const message =
       'With BFD, this iBGP router must be in a subnet of the directors. Otherwise, set multihop.';
-    notes.push(changed(fields.get('bfdProfile').at, message));
+    notes.push(changedNote(fields.get('bfdProfile').at, message));
   }
   const address = typeof spec.address === 'string' ? tryParseIpAddress(spec.address) : undefined;
   if (address !== undefined && isLoopbackPeer(address)) {
     const message =
       "This peer runs on each director's own host. It must accept the host's address as the next hop.";
-    notes.push(changed(fields.get('peerAddress').at, message));
+    notes.push(changedNote(fields.get('peerAddress').at, message));
   }
   // MetalLB ignores disableMP.
-  notes.push(...fields.noteRest(peerAdvice, { disableMP: true }));
+  notes.push(...fields.noteUnread(peerAdvice, { disableMP: true }));
   return { manifest: { apiVersion, kind: 'BGPPeer', metadata: { name }, spec }, at, notes };
 }
 
@@ -75,20 +81,23 @@ function convertPassword(peer: NamedSpec, fields: BgpFields, notes: Note[]): obj
   const [password, secret] = [fields.get('password'), fields.get('passwordSecret')];
   const isInSecret = secret.get('name').isSet;
   if (!isInSecret && !password.isSet) return undefined;
-  const written = secret.get('namespace');
-  const ofMetal = peer.namespace ?? usualNamespace;
-  const origin = written.isSet ? written.text() : ofMetal;
-  const namespace = [ofMetal, usualNamespace].includes(origin) ? directorNamespace : origin;
+  const secretNamespace = secret.get('namespace');
+  const metalLbNamespace = peer.namespace ?? defaultMetalLbNamespace;
+  const origin = secretNamespace.isSet ? secretNamespace.text() : metalLbNamespace;
+  const namespace = [metalLbNamespace, defaultMetalLbNamespace].includes(origin) ? directorNamespace : origin;
   const name = isInSecret ? secret.get('name').text() : `bgp-${peer.name}`;
-  const ofSecret =
+  const secretStep =
     namespace === origin
       ? `Keep the Secret ${origin}/${name}`
       : `Copy the Secret ${origin}/${name} to the namespace ${namespace}`;
   const step = isInSecret
-    ? ofSecret
+    ? secretStep
     : `The password is not copied. Put it into the key "password" of a Secret ${namespace}/${name}`;
   notes.push(
-    changed((isInSecret ? secret : password).at, `${step}, and let directors read it (docs/guides/bgp.md).`),
+    changedNote(
+      (isInSecret ? secret : password).at,
+      `${step}, and let directors read it (docs/guides/bgp.md).`,
+    ),
   );
   return { namespace, name };
 }
@@ -99,7 +108,7 @@ function convertBfd(peer: BgpFields, profiles: readonly NamedSpec[], notes: Note
   const profile = profiles.find(({ name }) => name === reference.text());
   if (profile === undefined) {
     const message = `The BFD profile ${quote(reference.text())} is not in this file, so BFD has its defaults.`;
-    notes.push(changed(reference.at, message));
+    notes.push(changedNote(reference.at, message));
     return {};
   }
   const fields = new BgpFields(profile.spec);
@@ -109,7 +118,7 @@ function convertBfd(peer: BgpFields, profiles: readonly NamedSpec[], notes: Note
     multiplier: fields.number('detectMultiplier'),
   };
   // The old ConfigMap has the name among the settings.
-  notes.push(...fields.noteRest({}, { name: profile.name, echoInterval: 50, minimumTtl: 254 }));
+  notes.push(...fields.noteUnread({}, { name: profile.name, echoInterval: 50, minimumTtl: 254 }));
   return bfd;
 }
 
@@ -119,6 +128,6 @@ function convertNodes(fields: BgpFields, notes: Note[]): object | undefined {
   const selector = uniteSelectors(readSelectors(field));
   if (selector !== undefined) return selectsAll(selector) ? undefined : selector;
   const advice = 'A BGPPeer has one selector. Give these nodes a common label, and set nodeSelector.';
-  notes.push(dropped(field.at, `nodeSelectors, so every director connects. ${advice}`));
+  notes.push(droppedNote(field.at, `nodeSelectors, so every director connects. ${advice}`));
   return undefined;
 }

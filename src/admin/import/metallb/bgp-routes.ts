@@ -1,14 +1,14 @@
 /** Converts the BGP advertisements of a pool into its `announce.routed`. */
 import { ipFamily, isEqualJson, tryParseIpAddress, type IpRange } from '#base';
-import { changed, dropped, quote, type Note } from '../notes.ts';
+import { changedNote, droppedNote, quote, type Note } from '../notes.ts';
 import { BgpFields } from './bgp-fields.ts';
-import type { Advertisement, MetalConfiguration, Route } from './configuration.ts';
+import type { Advertisement, MetalLbConfiguration, Route } from './configuration.ts';
 import type { Field } from './field.ts';
 
-const single = 'Directors announce each VIP by itself. Aggregate on the router.';
+const noAggregation = 'Directors announce each VIP by itself. Aggregate on the router.';
 const advice = {
-  aggregationLength: single,
-  aggregationLengthV6: single,
+  aggregationLength: noAggregation,
+  aggregationLengthV6: noAggregation,
   nodeSelectors: 'Every director announces the pool to its peers. Set nodeSelector of the BGPPeers.',
   serviceSelectors: 'All VIPs of a pool are announced. Give the other Services a pool of their own.',
 };
@@ -25,56 +25,60 @@ export function readRoute(
     communities: fields.get('communities').items(),
     localPreference: fields.number('localPref'),
   };
-  return { route, notes: fields.noteRest(advice, { aggregationLength: 32, aggregationLengthV6: 128 }) };
+  return { route, notes: fields.noteUnread(advice, { aggregationLength: 32, aggregationLengthV6: 128 }) };
 }
 
 /** @param ranges the addresses of the pool */
 export function convertRoutes(
   advertisements: readonly Advertisement[],
   ranges: readonly IpRange[],
-  { peers: known, communities: aliases }: MetalConfiguration,
+  { peers: allPeers, communities: aliases }: MetalLbConfiguration,
 ): { readonly routed: object; readonly notes: readonly Note[] } {
   const routes = advertisements.flatMap((advertisement) => advertisement.routes);
   const notes: Note[] = [];
   const resolve = (field: Field): readonly string[] => {
     const value = (aliases.get(field.text()) ?? field.text()).replace(/^large:/, '');
     if (/^\d+(?::\d+){1,2}$/.test(value)) return [value];
-    notes.push(dropped(field.at, `The community ${quote(value)} is not in this file. Import them together.`));
+    notes.push(
+      droppedNote(field.at, `The community ${quote(value)} is not in this file. Import them together.`),
+    );
     return [];
   };
   const attributes = routes.map(
     (route) => [route.communities.flatMap(resolve), route.localPreference] as const,
   );
-  const communities = [...new Set(attributes.flatMap(([own]) => own))];
+  const communities = [...new Set(attributes.flatMap(([routeCommunities]) => routeCommunities))];
   const preferences = [...new Set(routes.flatMap(({ localPreference }) => localPreference ?? []))];
   const isToAll = routes.length === 0 || routes.some(({ peers }) => peers.length === 0);
   const differ = (parts: readonly unknown[]): boolean => parts.some((part) => !isEqualJson(part, parts[0]));
-  const named = [...new Set(routes.flatMap(({ peers }) => peers))];
-  const carried = known
-    .filter(({ name }) => isToAll || named.includes(name))
+  const peerNames = [...new Set(routes.flatMap(({ peers }) => peers))];
+  const peerFamilies = allPeers
+    .filter(({ name }) => isToAll || peerNames.includes(name))
     .map(({ spec }) => tryParseIpAddress(String(new BgpFields(spec).get('peerAddress').value)))
     .flatMap((ip) => (ip === undefined ? [] : ipFamily(ip)));
-  // MetalLB's FRR mode can announce both families in one session.
-  const lost = ranges.map(({ first }) => ipFamily(first)).find((family) => !carried.includes(family));
+  // MetalLB's FRR mode can announce both IP families in one session. Directors need a peer of each family.
+  const missingFamily = ranges
+    .map(({ first }) => ipFamily(first))
+    .find((family) => !peerFamilies.includes(family));
   const messages = [
-    carried.length > 0 &&
-      lost !== undefined &&
-      `The ${lost} addresses of the pool are not announced, because a session carries one IP family. Add a BGPPeer with the router's ${lost} address.`,
-    known.length === 0 &&
+    peerFamilies.length > 0 &&
+      missingFamily !== undefined &&
+      `The ${missingFamily} addresses of the pool are not announced, because a session carries one IP family. Add a BGPPeer with the router's ${missingFamily} address.`,
+    allPeers.length === 0 &&
       'No peer is in this file. Create a BGPPeer, or run your own speaker (docs/guides/bgp.md).',
     (preferences.length > 1 || (differ(routes.map(({ peers }) => peers.toSorted())) && differ(attributes))) &&
       'All peers of a pool get the same communities and local preference, so its advertisements are merged.',
   ];
   return {
     routed: {
-      peers: isToAll ? undefined : named,
+      peers: isToAll ? undefined : peerNames,
       communities: communities.length > 0 ? communities : undefined,
       localPreference: preferences[0],
     },
     notes: [
       ...notes,
       ...messages.flatMap((message) =>
-        message === false ? [] : advertisements.map(({ at }) => changed(at, message)),
+        message === false ? [] : advertisements.map(({ at }) => changedNote(at, message)),
       ),
     ],
   };

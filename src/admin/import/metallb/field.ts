@@ -1,22 +1,25 @@
 import { formatFieldPath, type FieldPath } from '#api';
 import { isRecord } from '#base';
 import { readYamlDocuments } from '#manifests';
-import { dropped, quote, sourceError, type Note, type Place } from '../notes.ts';
+import { droppedNote, quote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 
-/** A value of a YAML document that knows its place. Reading it as another type than it has is an error with that place. */
+/**
+ * A value of a YAML document that knows its file and line. Reading it as the wrong type throws an error that names
+ * them.
+ */
 export class Field {
   readonly value: unknown;
   readonly #path: FieldPath;
-  readonly #locate: (path: FieldPath) => Place;
+  readonly #locate: (path: FieldPath) => SourceLocation;
 
-  constructor(value: unknown, path: FieldPath, locate: (path: FieldPath) => Place) {
+  constructor(value: unknown, path: FieldPath, locate: (path: FieldPath) => SourceLocation) {
     // Kubernetes reads null as a missing field.
     this.value = value ?? undefined;
     this.#path = path;
     this.#locate = locate;
   }
 
-  get at(): Place {
+  get at(): SourceLocation {
     return this.#locate(this.#path);
   }
 
@@ -59,16 +62,16 @@ export class Field {
     return Object.fromEntries(this.fields().map((field) => [field.key, field.isSet ? field.text() : '']));
   }
 
-  flag(missing: boolean): boolean {
-    const { value = missing } = this;
+  flag(fallback: boolean): boolean {
+    const { value = fallback } = this;
     if (typeof value === 'boolean') return value;
     // kubectl and MetalLB read YAML 1.1.
     if (typeof value === 'string' && /^(?:y|yes|on|n|no|off)$/i.test(value)) return /^(?:y|on)/i.test(value);
     throw this.error('must be true or false');
   }
 
-  number(missing: number): number {
-    const { value = missing } = this;
+  number(fallback: number): number {
+    const { value = fallback } = this;
     if (typeof value !== 'number') throw this.error('must be a number');
     return value;
   }
@@ -78,7 +81,7 @@ export class Field {
     return this.fields()
       .filter(({ key }) => !known.includes(key))
       .map(({ at, key }) =>
-        dropped(at, `The field ${quote(key)} is unknown here. Check its spelling and indentation.`),
+        droppedNote(at, `The field ${quote(key)} is unknown here. Check its spelling and indentation.`),
       );
   }
 
@@ -105,7 +108,7 @@ export class Field {
  * Returns the documents of a text.
  * @param place turns a line of the text into a place in its file
  */
-export function readFields(text: string, place: (line: number) => Place): readonly Field[] {
+export function readFields(text: string, place: (line: number) => SourceLocation): readonly Field[] {
   const read = readYamlDocuments(text);
   if (!read.ok) {
     // The parser quotes what it cannot read, such as a password that begins with "!" or "*".

@@ -1,9 +1,9 @@
 /** MetalLB announces on interfaces without an address too. Directors do so only for the VIPs of `failover.interfaces`. */
 import { ipFamily, ipFromBigInt, ipToBigInt, type IpAddress, type IpRange } from '#base';
-import { changed, dropped, quote, type Note, type Place } from '../notes.ts';
+import { changedNote, droppedNote, quote, type Note, type SourceLocation } from '../notes.ts';
 import type { Advertisement } from './configuration.ts';
 
-/** As many as an entry of `failover.interfaces` holds. */
+/** The limit of addresses in one entry of `failover.interfaces`. */
 const maxAddresses = 4096;
 
 export interface AdvertisedPool {
@@ -12,20 +12,23 @@ export interface AdvertisedPool {
   readonly advertisements: readonly Advertisement[];
 }
 
-/** Prints the setting for all pools at once, because it is one list in the chart's values. */
+/**
+ * Returns a note with the `failover.interfaces` that replaces the `interfaces` of L2 advertisements. One note covers
+ * all pools, because the setting is one list in the chart's values.
+ */
 export function noteInterfaces(pools: readonly AdvertisedPool[]): readonly Note[] {
   const notes: Note[] = [];
   const listed = new Map<string, readonly IpAddress[]>();
-  let firstAt: Place | undefined;
+  let firstAt: SourceLocation | undefined;
   for (const { name: pool, ranges, advertisements } of pools) {
     const interfaces = advertisements.flatMap((advertisement) => advertisement.interfaces ?? []);
     const [first] = interfaces;
     if (first === undefined) continue;
     const names = [...new Set(interfaces.map(({ name }) => quote(name)))];
-    const lose = (why: string): void =>
-      void notes.push(dropped(first.at, `interfaces of the pool ${quote(pool)}. ${why}`));
+    const noteDropped = (why: string): void =>
+      void notes.push(droppedNote(first.at, `interfaces of the pool ${quote(pool)}. ${why}`));
     if (names.length > 1) {
-      lose(
+      noteDropped(
         'A director announces a VIP only on the interface that has its subnet. If the nodes have no address in that ' +
           `subnet, list the VIPs for one of ${names.join(' and ')} in director.configuration.failover.interfaces.`,
       );
@@ -35,7 +38,7 @@ export function noteInterfaces(pools: readonly AdvertisedPool[]): readonly Note[
       const earlier = listed.get(first.name) ?? [];
       const addresses = listAddresses(range, maxAddresses - earlier.length);
       if (addresses === undefined)
-        lose(
+        noteDropped(
           `${range.first}-${range.last} is too large for failover.interfaces. If the nodes have no address in its ` +
             `subnet, add that to the cidrs of ${quote(first.name)} in director.configuration.uplinks.`,
         );
@@ -53,7 +56,7 @@ export function noteInterfaces(pools: readonly AdvertisedPool[]): readonly Note[
   const message =
     'interfaces. A director announces a VIP on the interface that has its subnet. If the nodes have no address in that ' +
     `subnet, put this into the Helm value director.configuration.failover.interfaces: [${entries.join(', ')}]`;
-  return [changed(firstAt, message), ...notes];
+  return [changedNote(firstAt, message), ...notes];
 }
 
 /** @returns undefined if the range has more than `max` */

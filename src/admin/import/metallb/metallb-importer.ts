@@ -1,10 +1,18 @@
 import { apiVersion } from '#api';
 import { isInIpRange, tryParseIpAddress, type IpRange } from '#base';
 import type { ImportResult, ImportedObject, Importer } from '../importer.ts';
-import { changed, dropped, formatPlace, quote, remark, sourceError, type Note } from '../notes.ts';
+import {
+  changedNote,
+  droppedNote,
+  formatLocation,
+  quote,
+  infoNote,
+  sourceError,
+  type Note,
+} from '../notes.ts';
 import { keepValidObjects } from '../valid-objects.ts';
 import { convertPeers } from './bgp-peers.ts';
-import type { MetalConfiguration, MetalPool, MetalService } from './configuration.ts';
+import type { MetalLbConfiguration, MetalLbPool, MetalLbService } from './configuration.ts';
 import { noteInterfaces, type AdvertisedPool } from './interfaces.ts';
 import { convertAddresses } from './pool-addresses.ts';
 import { convertAdmission, noteOrder } from './pool-admission.ts';
@@ -19,25 +27,30 @@ export const metallbImporter: Importer = {
   convert: ({ file }) => keepValidObjects(convertConfiguration(readConfiguration(file))),
 };
 
-function convertConfiguration(configuration: MetalConfiguration): ImportResult {
+function convertConfiguration(configuration: MetalLbConfiguration): ImportResult {
   const { pools, advertisements, services } = configuration;
   rejectDuplicates(pools);
   const admissions = pools.map(convertAdmission);
-  const unplaced = Map.groupBy(services.flatMap(holdingsOf), ({ address }) => address);
+  const addressesWithoutPool = Map.groupBy(services.flatMap(addressUsesOf), ({ address }) => address);
   const advertised: AdvertisedPool[] = [];
   const objects = admissions.map((admission): ImportedObject => {
     const { pool, namespaces, namespaceSelector, isDefault } = admission;
     const addresses = convertAddresses(pool);
-    const own = advertisements.filter((advertisement) => isAdvertisedBy(pool, advertisement));
-    const { announce, notes } = convertAnnouncement(pool, addresses.ranges, own, configuration);
-    advertised.push({ name: pool.name, ranges: addresses.ranges, advertisements: own });
-    const sharers = namespacesThatShare(takeHoldings(unplaced, addresses.ranges));
+    const poolAdvertisements = advertisements.filter((advertisement) => isAdvertisedBy(pool, advertisement));
+    const { announce, notes } = convertAnnouncement(
+      pool,
+      addresses.ranges,
+      poolAdvertisements,
+      configuration,
+    );
+    advertised.push({ name: pool.name, ranges: addresses.ranges, advertisements: poolAdvertisements });
+    const sharingNamespaces = namespacesThatShare(takeAddressUses(addressesWithoutPool, addresses.ranges));
     const spec = {
       addresses: addresses.texts,
       namespaces: namespaces.length > 0 ? namespaces : undefined,
       namespaceSelector,
       default: isDefault || undefined,
-      shareAddressesWith: sharers.length > 0 ? sharers : undefined,
+      shareAddressesWith: sharingNamespaces.length > 0 ? sharingNamespaces : undefined,
       announce,
     };
     return {
@@ -52,10 +65,10 @@ function convertConfiguration(configuration: MetalConfiguration): ImportResult {
       ],
     };
   });
-  const strays = [...unplaced.values()]
+  const noPoolNotes = [...addressesWithoutPool.values()]
     .flat()
     .map(({ address, service: { object, namespace, name } }) =>
-      changed(
+      changedNote(
         object.at,
         `No pool has the address ${quote(address)} of Service ${namespace}/${name}. Add it to one.`,
       ),
@@ -68,59 +81,69 @@ function convertConfiguration(configuration: MetalConfiguration): ImportResult {
       ...peers.notes,
       ...noteAdvertisements(configuration),
       ...noteInterfaces(advertised),
-      ...strays,
+      ...noPoolNotes,
     ],
   };
 }
 
-function rejectDuplicates(pools: readonly MetalPool[]): void {
+function rejectDuplicates(pools: readonly MetalLbPool[]): void {
   for (const [name, [first, second]] of Map.groupBy(pools, (pool) => pool.name))
     if (first !== undefined && second !== undefined)
-      throw sourceError(second.at, `the pool ${quote(name)} is already defined at ${formatPlace(first.at)}`);
+      throw sourceError(
+        second.at,
+        `the pool ${quote(name)} is already defined at ${formatLocation(first.at)}`,
+      );
 }
 
-function noteAdvertisements({ pools, advertisements }: MetalConfiguration): readonly Note[] {
+function noteAdvertisements({ pools, advertisements }: MetalLbConfiguration): readonly Note[] {
   const names = new Set(pools.map(({ name }) => name));
   const notes = advertisements.flatMap((advertisement) => {
     const missing = advertisement.pools
       .filter(({ name }) => !names.has(name))
       .map(({ name, at }) =>
-        dropped(at, `The pool ${quote(name)} is not in this file. Import them together.`),
+        droppedNote(at, `The pool ${quote(name)} is not in this file. Import them together.`),
       );
     const isUnused = missing.length === 0 && !pools.some((pool) => isAdvertisedBy(pool, advertisement));
     const unused = isUnused
-      ? [dropped(advertisement.at, 'This advertisement selects no pool of this file.')]
+      ? [droppedNote(advertisement.at, 'This advertisement selects no pool of this file.')]
       : [];
     return [...missing, ...unused, ...advertisement.notes];
   });
   const l2 = advertisements.find(({ protocol }) => protocol === 'layer2');
   const spread = 'One director holds all VIPs. Set announce.l2.spread to spread them, as MetalLB does.';
-  return l2 === undefined ? notes : [...notes, remark(l2.at, spread)];
+  return l2 === undefined ? notes : [...notes, infoNote(l2.at, spread)];
 }
 
-interface Holding {
+/** An address that a Service has now. */
+interface AddressUse {
   readonly address: string;
-  readonly service: MetalService;
+  readonly service: MetalLbService;
 }
 
-function holdingsOf(service: MetalService): readonly Holding[] {
+function addressUsesOf(service: MetalLbService): readonly AddressUse[] {
   return service.addresses.map((address) => ({ address, service }));
 }
 
-/** Removes the addresses of these ranges from the map, and returns the holders of each. */
-function takeHoldings(holdings: Map<string, Holding[]>, ranges: readonly IpRange[]): readonly Holding[][] {
-  const taken = [...holdings].filter(([address]) => {
+/** Removes the addresses of these ranges from the map, and returns the uses of each. */
+function takeAddressUses(
+  uses: Map<string, AddressUse[]>,
+  ranges: readonly IpRange[],
+): readonly AddressUse[][] {
+  const taken = [...uses].filter(([address]) => {
     const ip = tryParseIpAddress(address);
     return ip !== undefined && ranges.some((range) => isInIpRange(ip, range));
   });
-  for (const [address] of taken) holdings.delete(address);
+  for (const [address] of taken) uses.delete(address);
   return taken.map(([, holders]) => holders);
 }
 
-/** MetalLB lets any namespaces share an address. A pool of ours must name them, or only one would keep it. */
-function namespacesThatShare(holders: readonly Holding[][]): readonly string[] {
+/**
+ * Returns the namespaces whose Services share an address. MetalLB lets any namespaces do that. Our pool must list them
+ * in `shareAddressesWith`, or only one would keep the address.
+ */
+function namespacesThatShare(holders: readonly AddressUse[][]): readonly string[] {
   const shared = holders
-    .map((holdings) => [...new Set(holdings.map(({ service }) => service.namespace))])
+    .map((uses) => [...new Set(uses.map(({ service }) => service.namespace))])
     .filter((namespaces) => namespaces.length > 1);
   return [...new Set(shared.flat())].toSorted();
 }

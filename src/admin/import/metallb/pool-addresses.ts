@@ -10,12 +10,12 @@ import {
   tryParseIpAddress,
   type IpRange,
 } from '#base';
-import { dropped, quote, type Note } from '../notes.ts';
-import type { MetalPool } from './configuration.ts';
+import { droppedNote, quote, type Note } from '../notes.ts';
+import type { MetalLbPool } from './configuration.ts';
 import type { Field } from './field.ts';
 
-/** As many as an AddressPool holds. */
-const mostRanges = 256;
+/** The limit of ranges in an AddressPool. */
+const maxRanges = 256;
 
 export interface PoolAddresses {
   /** For `spec.addresses`. */
@@ -24,17 +24,17 @@ export interface PoolAddresses {
   readonly notes: readonly Note[];
 }
 
-export function convertAddresses({ addresses, avoidBuggyIPs }: MetalPool): PoolAddresses {
+export function convertAddresses({ addresses, avoidBuggyIPs }: MetalLbPool): PoolAddresses {
   if (!addresses.isSet) throw addresses.error('is missing or empty');
   const written = [...new Set(addresses.items().map(readRange))];
-  const avoiding = avoidBuggyIPs.flag(false) ? written.flatMap(avoidFirstAndLast) : written;
-  const fits = avoiding.length <= Math.max(mostRanges, written.length);
-  const texts = fits ? avoiding : written;
-  const advice = `Leaving out .0 and .255 takes more than ${mostRanges} ranges. List only those that you need.`;
+  const withoutBuggyIps = avoidBuggyIPs.flag(false) ? written.flatMap(avoidFirstAndLast) : written;
+  const fits = withoutBuggyIps.length <= Math.max(maxRanges, written.length);
+  const texts = fits ? withoutBuggyIps : written;
+  const advice = `Leaving out .0 and .255 takes more than ${maxRanges} ranges. List only those that you need.`;
   return {
     texts,
     ranges: texts.map(parseIpRange),
-    notes: fits ? [] : [dropped(avoidBuggyIPs.at, `${avoidBuggyIPs.key}. ${advice}`)],
+    notes: fits ? [] : [droppedNote(avoidBuggyIPs.at, `${avoidBuggyIPs.key}. ${advice}`)],
   };
 }
 
@@ -64,7 +64,7 @@ function avoidFirstAndLast(text: string): readonly string[] {
   const [first, last] = [Number(ipToBigInt(range.first)), Number(ipToBigInt(range.last))];
   const address = (value: number) => ipFromBigInt(BigInt(value), 'IPv4');
   const parts: string[] = [];
-  for (let block = first - (first % 256); block <= last && parts.length <= mostRanges; block += 256) {
+  for (let block = first - (first % 256); block <= last && parts.length <= maxRanges; block += 256) {
     const [from, to] = [Math.max(first, block + 1), Math.min(last, block + 254)];
     if (from === first && to === last) return [text];
     if (from <= to) parts.push(formatRange({ first: address(from), last: address(to) }));

@@ -1,11 +1,14 @@
-/** Converts `autoAssign` and `serviceAllocation`: who may use a pool, and who gets its addresses unasked. */
+/**
+ * Converts `autoAssign` and `serviceAllocation`: which namespaces may use a pool, and whether Services get its
+ * addresses without naming it.
+ */
 import type { LabelSelector } from '#api';
-import { changed, dropped, quote, type Note } from '../notes.ts';
-import type { MetalPool } from './configuration.ts';
+import { changedNote, droppedNote, quote, type Note } from '../notes.ts';
+import type { MetalLbPool } from './configuration.ts';
 import { readSelectors, selectsAll, uniteSelectors } from './selectors.ts';
 
 export interface Admission {
-  readonly pool: MetalPool;
+  readonly pool: MetalLbPool;
   readonly namespaces: readonly string[];
   readonly namespaceSelector: LabelSelector | undefined;
   readonly isDefault: boolean;
@@ -14,7 +17,7 @@ export interface Admission {
   readonly notes: readonly Note[];
 }
 
-export function convertAdmission(pool: MetalPool): Admission {
+export function convertAdmission(pool: MetalLbPool): Admission {
   const { allocation, autoAssign } = pool;
   if (allocation?.isSet !== true)
     return {
@@ -34,16 +37,16 @@ export function convertAdmission(pool: MetalPool): Admission {
   if (selectors.length > 1 && united === undefined) {
     const message =
       'All namespaceSelectors but the first. A pool has one selector; list the other namespaces by name.';
-    notes.push(dropped(allocation.get('namespaceSelectors').at, message));
+    notes.push(droppedNote(allocation.get('namespaceSelectors').at, message));
   }
   const serviceSelectors = readSelectors(allocation.get('serviceSelectors'));
-  // As a default pool, it would give addresses that were meant for a few Services to all.
-  const isForSome = serviceSelectors.length > 0 && !serviceSelectors.some(selectsAll);
-  if (isForSome) {
+  // A pool for selected Services cannot be a default pool, which would give its addresses to all Services.
+  const hasServiceSelector = serviceSelectors.length > 0 && !serviceSelectors.some(selectsAll);
+  if (hasServiceSelector) {
     const message =
       'serviceSelectors. Services keep their addresses. A new one gets an address of this pool only with the ' +
       `annotation networking.lvs-operator.io/address-pool: ${pool.name}, which any Service of its namespaces may set.`;
-    notes.push(dropped(allocation.get('serviceSelectors').at, message));
+    notes.push(droppedNote(allocation.get('serviceSelectors').at, message));
   }
   const isForAll = namespaces.length + selectors.length === 0 || selectors.some(selectsAll);
   const priority = allocation.get('priority').number(0);
@@ -51,24 +54,27 @@ export function convertAdmission(pool: MetalPool): Admission {
     pool,
     namespaces: isForAll ? ['*'] : namespaces,
     namespaceSelector: isForAll ? undefined : (united ?? selectors[0]),
-    isDefault: autoAssign && !isForSome,
+    isDefault: autoAssign && !hasServiceSelector,
     rank: priority > 0 ? priority : Number.MAX_SAFE_INTEGER,
     notes,
   };
 }
 
-/** We try default pools by name. Returns a note if that puts one before this pool that MetalLB tries later. */
+/**
+ * Default pools are tried in the order of their names. Returns a note if that puts another pool before this one,
+ * although MetalLB tries it later.
+ */
 export function noteOrder(admission: Admission, all: readonly Admission[]): readonly Note[] {
   const { pool, rank, isDefault } = admission;
-  const rival = all.find(
+  const earlierPool = all.find(
     (other) =>
       other.isDefault && other.rank > rank && other.pool.name < pool.name && mayOverlap(admission, other),
   );
-  if (!isDefault || rival === undefined) return [];
+  if (!isDefault || earlierPool === undefined) return [];
   const message =
-    `MetalLB prefers this pool to ${quote(rival.pool.name)}, but default pools are tried in the order of their ` +
+    `MetalLB prefers this pool to ${quote(earlierPool.pool.name)}, but default pools are tried in the order of their ` +
     'names. Rename one, or remove "default" from the other. Services keep their addresses.';
-  return [changed(pool.allocation?.at ?? pool.at, message)];
+  return [changedNote(pool.allocation?.at ?? pool.at, message)];
 }
 
 function mayOverlap(a: Admission, b: Admission): boolean {

@@ -1,13 +1,13 @@
 /** Converts the advertisements of a pool into its `announce`. */
 import { matchesLabels, type LabelSelector } from '#api';
 import type { IpRange } from '#base';
-import { changed, dropped, quote, remark, type Note } from '../notes.ts';
+import { changedNote, droppedNote, quote, infoNote, type Note } from '../notes.ts';
 import { convertRoutes } from './bgp-routes.ts';
-import type { Advertisement, MetalConfiguration, MetalPool } from './configuration.ts';
+import type { Advertisement, MetalLbConfiguration, MetalLbPool } from './configuration.ts';
 import { selectsAll, uniteSelectors } from './selectors.ts';
 
 export function isAdvertisedBy(
-  { name, labels }: MetalPool,
+  { name, labels }: MetalLbPool,
   { pools, poolSelectors }: Advertisement,
 ): boolean {
   return (
@@ -19,30 +19,34 @@ export function isAdvertisedBy(
 
 /** @param advertisements those of this pool */
 export function convertAnnouncement(
-  pool: MetalPool,
+  pool: MetalLbPool,
   ranges: readonly IpRange[],
   advertisements: readonly Advertisement[],
-  configuration: MetalConfiguration,
+  configuration: MetalLbConfiguration,
 ): { readonly announce: object; readonly notes: readonly Note[] } {
   const { layer2 = [], bgp = [] } = Object.groupBy(advertisements, ({ protocol }) => protocol);
   const name = quote(pool.name);
   if (layer2.length > 0) {
     const [allowed, preferred] = [convertAllowedNodes(layer2), convertPreferredNodes(layer2)];
-    const both = `BGP for the pool ${name}, which has L2 too. A pool has one of announce.l2 and announce.routed.`;
+    const bothProtocolsMessage = `BGP for the pool ${name}, which has L2 too. A pool has one of announce.l2 and announce.routed.`;
     return {
       announce: { l2: { allowedNodes: allowed.selector, preferredNodes: preferred.selector } },
-      notes: [...allowed.notes, ...preferred.notes, ...bgp.map(({ at }) => dropped(at, both))],
+      notes: [
+        ...allowed.notes,
+        ...preferred.notes,
+        ...bgp.map(({ at }) => droppedNote(at, bothProtocolsMessage)),
+      ],
     };
   }
   if (bgp.length > 0) {
     const { routed, notes } = convertRoutes(bgp, ranges, configuration);
     return { announce: { routed }, notes };
   }
-  // Such a pool often has a node's own address, which no other host may claim.
+  // A pool without an advertisement often has a node's own address, which no other host may announce.
   const message =
     `No advertisement in this file selects the pool ${name}, so it is served only where a director's host has the ` +
     'address already. If an advertisement is missing, import them together, or set announce.l2.';
-  return { announce: { none: {} }, notes: [changed(pool.at, message)] };
+  return { announce: { none: {} }, notes: [changedNote(pool.at, message)] };
 }
 
 interface Selection {
@@ -53,34 +57,34 @@ interface Selection {
 function convertAllowedNodes(advertisements: readonly Advertisement[]): Selection {
   if (advertisements.some(({ nodeSelectors }) => nodeSelectors.length === 0)) return { notes: [] };
   const selector = uniteSelectors(advertisements.flatMap(({ nodeSelectors }) => nodeSelectors));
-  const note = (kind: typeof remark, message: string) => advertisements.map(({ at }) => kind(at, message));
+  const note = (kind: typeof infoNote, message: string) => advertisements.map(({ at }) => kind(at, message));
   if (selector === undefined) {
     const advice =
       'A pool has one selector. Give these nodes a common label, and set announce.l2.allowedNodes.';
-    return { notes: note(dropped, `nodeSelectors, so every director may announce the pool. ${advice}`) };
+    return { notes: note(droppedNote, `nodeSelectors, so every director may announce the pool. ${advice}`) };
   }
   if (selectsAll(selector)) return { notes: [] };
   return {
     selector,
-    notes: note(remark, 'Only directors announce, so two of the selected nodes should be directors.'),
+    notes: note(infoNote, 'Only directors announce, so two of the selected nodes should be directors.'),
   };
 }
 
 function convertPreferredNodes(advertisements: readonly Advertisement[]): Selection {
-  const all = advertisements
+  const preferencesByWeight = advertisements
     .flatMap(({ preferences }) => preferences)
     .toSorted((a, b) => b.weight - a.weight);
-  const [first] = all;
+  const [first] = preferencesByWeight;
   if (first === undefined) return { notes: [] };
-  const heaviest = all.filter(({ weight }) => weight === first.weight);
+  const heaviest = preferencesByWeight.filter(({ weight }) => weight === first.weight);
   const united = uniteSelectors(heaviest.map(({ selector }) => selector));
-  const isWhole = united !== undefined && heaviest.length === all.length;
+  const isLossless = united !== undefined && heaviest.length === preferencesByWeight.length;
   const message =
     'Nodes are preferred or not, so only the preferredNodeSelectors with the highest weight count.';
   return {
     selector: united ?? first.selector,
     notes: advertisements.flatMap(({ at, preferences }) =>
-      isWhole || preferences.length === 0 ? [] : [changed(at, message)],
+      isLossless || preferences.length === 0 ? [] : [changedNote(at, message)],
     ),
   };
 }

@@ -2,9 +2,9 @@
 import { apiGroup } from '#api';
 import { formatCount, isRecord } from '#base';
 import type { SourceFile } from '../importer.ts';
-import { changed, dropped, quote, remark, type Note } from '../notes.ts';
+import { changedNote, droppedNote, quote, infoNote, type Note } from '../notes.ts';
 import { readRoute } from './bgp-routes.ts';
-import type { Advertisement, MetalConfiguration, MetalPool, NamedSpec } from './configuration.ts';
+import type { Advertisement, MetalLbConfiguration, MetalLbPool, NamedSpec } from './configuration.ts';
 import { readFields, type Field } from './field.ts';
 import {
   findOldConfiguration,
@@ -14,7 +14,7 @@ import {
 } from './read-old-formats.ts';
 import { readSelector, readSelectors } from './selectors.ts';
 
-type Reader = (object: Field, into: MetalConfiguration) => void;
+type Reader = (object: Field, into: MetalLbConfiguration) => void;
 
 const readers = new Map<string, Reader>([
   ['IPAddressPool', (object, { pools }) => void pools.push(readPool(object))],
@@ -29,11 +29,11 @@ const readers = new Map<string, Reader>([
   ['AddressPool', readOldAddressPool],
 ]);
 
-/** MetalLB writes these itself. */
+/** MetalLB writes objects of these kinds itself, to report its status. */
 const statusKinds = new Set(['ServiceL2Status', 'ServiceBGPStatus', 'ConfigurationState']);
 
-export function readConfiguration({ name: file, text }: SourceFile): MetalConfiguration {
-  const configuration: MetalConfiguration = {
+export function readConfiguration({ name: file, text }: SourceFile): MetalLbConfiguration {
+  const configuration: MetalLbConfiguration = {
     pools: [],
     advertisements: [],
     peers: [],
@@ -47,7 +47,7 @@ export function readConfiguration({ name: file, text }: SourceFile): MetalConfig
     if (!readObject(object, text, configuration)) others.push(object);
   for (const [kind, objects] of Map.groupBy(others, (object) => object.get('kind').text())) {
     const message = `${formatCount(objects.length, 'object')} of the kind ${quote(kind)}: no configuration of MetalLB.`;
-    configuration.notes.push(...objects.slice(0, 1).map(({ at }) => remark(at, `Skipped ${message}`)));
+    configuration.notes.push(...objects.slice(0, 1).map(({ at }) => infoNote(at, `Skipped ${message}`)));
   }
   return configuration;
 }
@@ -61,7 +61,7 @@ function unwrapList(document: Field): readonly Field[] {
 }
 
 /** @returns false if the object does not configure MetalLB */
-function readObject(object: Field, text: string, into: MetalConfiguration): boolean {
+function readObject(object: Field, text: string, into: MetalLbConfiguration): boolean {
   const old = findOldConfiguration(object);
   if (old !== undefined) {
     readOldConfiguration(old, into);
@@ -73,13 +73,13 @@ function readObject(object: Field, text: string, into: MetalConfiguration): bool
   if (group === 'v1' && kind === 'ConfigMap') return readOldConfigMap(object, text, into);
   if (group === 'frrk8s.metallb.io' && kind === 'FRRConfiguration') {
     const message = `${nameObject(object)} stays with frr-k8s. docs/guides/bgp.md has one that announces the VIPs.`;
-    into.notes.push(remark(object.at, message));
+    into.notes.push(infoNote(object.at, message));
     return true;
   }
   if (group !== 'metallb.io' || statusKinds.has(kind)) return false;
   const reader = readers.get(kind);
   if (reader === undefined)
-    into.notes.push(dropped(object.at, `${nameObject(object)}. This kind has no equivalent.`));
+    into.notes.push(droppedNote(object.at, `${nameObject(object)}. This kind has no equivalent.`));
   else {
     reader(object, into);
     into.notes.push(...object.noteUnknown(['apiVersion', 'kind', 'metadata', 'spec', 'status']));
@@ -91,7 +91,7 @@ function nameObject(object: Field): string {
   return `${object.get('kind').text()} ${quote(object.get('metadata').get('name').text())}`;
 }
 
-function readPool(object: Field): MetalPool {
+function readPool(object: Field): MetalLbPool {
   const [metadata, spec] = [object.get('metadata'), object.get('spec')];
   return {
     name: metadata.get('name').text(),
@@ -119,21 +119,21 @@ function readPoolSelection(object: Field): Pick<Advertisement, 'at' | 'pools' | 
   };
 }
 
-const l2Losses = {
+const droppedL2Fields = {
   serviceSelectors: 'All VIPs of a pool are announced. Give the other Services a pool of their own.',
 };
 
 function readL2Advertisement(object: Field): Advertisement {
   const spec = object.get('spec');
-  const losses = Object.entries(l2Losses).flatMap(([key, advice]): Note[] =>
-    spec.get(key).isSet ? [dropped(spec.get(key).at, `${key}. ${advice}`)] : [],
+  const losses = Object.entries(droppedL2Fields).flatMap(([key, advice]): Note[] =>
+    spec.get(key).isSet ? [droppedNote(spec.get(key).at, `${key}. ${advice}`)] : [],
   );
   const known = [
     ...poolFields,
     'interfaces',
     'nodeSelectors',
     'preferredNodeSelectors',
-    ...Object.keys(l2Losses),
+    ...Object.keys(droppedL2Fields),
   ];
   return {
     protocol: 'layer2',
@@ -173,12 +173,12 @@ function readNamedSpec(object: Field): NamedSpec {
   return { name: metadata.get('name').text(), namespace, at: object.at, spec: object.get('spec') };
 }
 
-function readCommunities(object: Field, { communities }: MetalConfiguration): void {
+function readCommunities(object: Field, { communities }: MetalLbConfiguration): void {
   for (const alias of object.get('spec').get('communities').items())
     communities.set(alias.get('name').text(), alias.get('value').text());
 }
 
-function readService(object: Field, { services, notes }: MetalConfiguration): boolean {
+function readService(object: Field, { services, notes }: MetalLbConfiguration): boolean {
   const [metadata, spec] = [object.get('metadata'), object.get('spec')];
   if (spec.get('type').value !== 'LoadBalancer') return false;
   const className = spec.get('loadBalancerClass');
@@ -193,7 +193,7 @@ function readService(object: Field, { services, notes }: MetalConfiguration): bo
   if (className.isSet) {
     const advice =
       'so services.withoutClass leaves it alone. Move it by itself, as docs/guides/migrate-from-metallb.md shows.';
-    notes.push(changed(className.at, `Service ${namespace}/${name} has a class, ${advice}`));
+    notes.push(changedNote(className.at, `Service ${namespace}/${name} has a class, ${advice}`));
   }
   return true;
 }

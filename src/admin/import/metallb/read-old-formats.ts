@@ -1,8 +1,8 @@
 /** Reads the ConfigMap of MetalLB up to 0.12, and its kind AddressPool up to 0.13. There, each pool has a protocol. */
-import { changed, quote } from '../notes.ts';
+import { changedNote, quote } from '../notes.ts';
 import { toLabel } from '../table/names.ts';
 import { readRoute } from './bgp-routes.ts';
-import type { MetalConfiguration } from './configuration.ts';
+import type { MetalLbConfiguration } from './configuration.ts';
 import { readFields, type Field } from './field.ts';
 
 const bgpSections = ['peers', 'bgp-communities', 'bfd-profiles'];
@@ -23,7 +23,7 @@ export function findOldConfiguration(document: Field): Field | undefined {
  * @param text of the whole file
  * @returns false for another ConfigMap
  */
-export function readOldConfigMap(object: Field, text: string, into: MetalConfiguration): boolean {
+export function readOldConfigMap(object: Field, text: string, into: MetalLbConfiguration): boolean {
   const config = object.get('data').get('config');
   if (typeof config.value !== 'string' || !/^[\s{,]*"?(?:address-pools|peers)"?\s*:/m.test(config.value))
     return false;
@@ -35,7 +35,7 @@ export function readOldConfigMap(object: Field, text: string, into: MetalConfigu
   return true;
 }
 
-export function readOldConfiguration(document: Field, into: MetalConfiguration): void {
+export function readOldConfiguration(document: Field, into: MetalLbConfiguration): void {
   for (const pool of document.get('address-pools').items())
     readOldPool({ name: pool.get('name'), spec: pool, object: pool }, spellings.configMap, into);
   // Peers have no names here.
@@ -47,7 +47,7 @@ export function readOldConfiguration(document: Field, into: MetalConfiguration):
   into.notes.push(...document.noteUnknown(['address-pools', ...bgpSections]));
 }
 
-export function readOldAddressPool(object: Field, into: MetalConfiguration): void {
+export function readOldAddressPool(object: Field, into: MetalLbConfiguration): void {
   readOldPool(
     { name: object.get('metadata').get('name'), spec: object.get('spec'), object },
     spellings.resource,
@@ -58,15 +58,15 @@ export function readOldAddressPool(object: Field, into: MetalConfiguration): voi
 function readOldPool(
   { name, spec, object: { at } }: Readonly<Record<'name' | 'spec' | 'object', Field>>,
   keys: typeof spellings.resource,
-  { pools, advertisements }: MetalConfiguration,
+  { pools, advertisements }: MetalLbConfiguration,
 ): void {
   const protocol = spec.get('protocol').text();
   if (protocol !== 'layer2' && protocol !== 'bgp') throw spec.get('protocol').error('must be layer2 or bgp');
   // The ConfigMap allows any text as a name.
-  const valid = /^[a-z0-9.-]+$/.test(name.text()) ? name.text() : toLabel(name.text());
-  const renamed = `The pool ${quote(name.text())} is now ${valid}. Change the annotations that name it.`;
+  const validName = /^[a-z0-9.-]+$/.test(name.text()) ? name.text() : toLabel(name.text());
+  const renameMessage = `The pool ${quote(name.text())} is now ${validName}. Change the annotations that name it.`;
   pools.push({
-    name: valid,
+    name: validName,
     at,
     labels: {},
     addresses: spec.get('addresses'),
@@ -74,7 +74,7 @@ function readOldPool(
     avoidBuggyIPs: spec.get(keys.avoidBuggyIPs),
     allocation: undefined,
     notes: [
-      ...(valid === name.text() ? [] : [changed(name.at, renamed)]),
+      ...(validName === name.text() ? [] : [changedNote(name.at, renameMessage)]),
       ...spec.noteUnknown(['name', 'protocol', 'addresses', ...Object.values(keys)]),
     ],
   });
@@ -85,7 +85,7 @@ function readOldPool(
   advertisements.push({
     protocol,
     at,
-    pools: [{ name: valid, at }],
+    pools: [{ name: validName, at }],
     poolSelectors: [],
     nodeSelectors: [],
     preferences: [],

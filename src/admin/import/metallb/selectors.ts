@@ -41,21 +41,23 @@ export function selectsAll(selector: LabelSelector): boolean {
 }
 
 /**
- * Returns the selector that matches whatever one of these matches. There is one if they differ only in the values of
- * one label, as a list of host names does.
+ * Returns one selector that matches whatever any of these matches, or undefined if there is none. It exists if they
+ * differ only in the values of one label, as a list of host names does.
  */
 export function uniteSelectors(selectors: readonly LabelSelector[]): LabelSelector | undefined {
   if (selectors.some(selectsAll)) return {};
-  const all = selectors.map(requirementsOf);
-  const [first = []] = all;
-  if (all.every((one) => isEqualJson(one, first))) return selectors[0];
-  const index = first.findIndex((requirement, at) => all.some((one) => !isEqualJson(one[at], requirement)));
+  const requirementLists = selectors.map(requirementsOf);
+  const [first = []] = requirementLists;
+  if (requirementLists.every((list) => isEqualJson(list, first))) return selectors[0];
+  const index = first.findIndex((requirement, at) =>
+    requirementLists.some((list) => !isEqualJson(list[at], requirement)),
+  );
   const key = first[index]?.key;
   const rest = first.toSpliced(index, 1);
-  const differsOnlyThere = (one: readonly Requirement[]): boolean =>
-    one[index]?.key === key && one[index]?.operator === 'In' && isEqualJson(one.toSpliced(index, 1), rest);
-  if (key === undefined || !all.every(differsOnlyThere)) return undefined;
-  const values = [...new Set(all.flatMap((one) => one[index]?.values ?? []))];
+  const differsOnlyAtIndex = (list: readonly Requirement[]): boolean =>
+    list[index]?.key === key && list[index]?.operator === 'In' && isEqualJson(list.toSpliced(index, 1), rest);
+  if (key === undefined || !requirementLists.every(differsOnlyAtIndex)) return undefined;
+  const values = [...new Set(requirementLists.flatMap((list) => list[index]?.values ?? []))];
   return { matchExpressions: first.with(index, { key, operator: 'In', values }) };
 }
 

@@ -3,24 +3,24 @@ import type { IpAddress } from '#base';
 import { groupResources } from '#manifests';
 import { computeDesiredState, type DesiredState, type DirectorFacts } from '#plan';
 import type { ImportInput, ImportResult, ImportedObject } from '../importer.ts';
-import { changed } from '../notes.ts';
-import { keepValidObjects, leaveOut, nameOf, withoutUndefined } from '../valid-objects.ts';
+import { changedNote } from '../notes.ts';
+import { keepValidObjects, leaveOutObjects, nameOf, withoutUndefined } from '../valid-objects.ts';
 import { noteLocalServers } from './local-servers.ts';
 import { fitService } from './fit-service.ts';
 import { mergeServices } from './merge-services.ts';
 import { createNamer } from './names.ts';
 import { makePoolObjects } from './pool-objects.ts';
-import { adaptToHost, findServedPlace } from './running-host.ts';
+import { adaptToHost, findServedLocation } from './running-host.ts';
 import { makeServiceObjects } from './service-objects.ts';
-import type { Table } from './table.ts';
+import type { LvsTable } from './table.ts';
 import type { FittedChecks } from './fit-check.ts';
 
 /**
  * Returns the objects that give the same IPVS table, and that `validate` accepts together.
  * @throws LvsError LVS_IMPORT_INVALID
  */
-export function convertTable(written: Table, input: ImportInput): ImportResult {
-  const table = adaptToHost(written, input);
+export function convertTable(sourceTable: LvsTable, input: ImportInput): ImportResult {
+  const table = adaptToHost(sourceTable, input);
   const vips = Map.groupBy(
     table.services.flatMap((service) => service.addresses.map((ip) => ({ ip, service }))),
     ({ ip }) => ip,
@@ -47,10 +47,10 @@ export function convertTable(written: Table, input: ImportInput): ImportResult {
     ...fitted.flatMap((service) => (service.addresses.length > 0 ? [] : service.notes)),
   ];
   const result = noteUnheldAddresses(keepServedObjects(keepValidObjects({ objects, notes })), directors);
-  return { ...result, isServedHere: findServedPlace(written, input) !== undefined };
+  return { ...result, isServedHere: findServedLocation(sourceTable, input) !== undefined };
 }
 
-function makeConfiguration({ director }: Table): readonly ImportedObject[] {
+function makeConfiguration({ director }: LvsTable): readonly ImportedObject[] {
   if (director === undefined) return [];
   const { at, notes, configuration } = director;
   return [{ at, notes, manifest: { apiVersion, kind: 'DirectorConfiguration', ...configuration } }];
@@ -62,7 +62,7 @@ function listProblems(
 ): DesiredState['rejections'] {
   const parsed = objects.map(({ manifest }) => parseResource(withoutUndefined(manifest)));
   return computeDesiredState({
-    ...groupResources(parsed.filter((one) => one.ok)),
+    ...groupResources(parsed.filter((result) => result.ok)),
     facts: {
       ownAddresses: [],
       uplinks: [],
@@ -75,22 +75,28 @@ function listProblems(
   }).rejections;
 }
 
-/** A director only warns of a floating address that it does not hold, but for its clients the address is gone. */
+/**
+ * Adds a note for each floating address that the directors would not hold. A director only warns of that, but the
+ * clients of the address lose it.
+ */
 function noteUnheldAddresses(
   { objects, notes }: ImportResult,
   directors: readonly IpAddress[],
 ): ImportResult {
-  const lost = objects
+  const unheldNotes = objects
     .filter(({ manifest }) => manifest.kind === 'AddressPool')
     .flatMap((pool) =>
       listProblems([pool], { directors, gatewayAddresses: [], isFromFiles: true })
         .filter(({ path }) => path[1] === 'floatingAddresses')
-        .map(({ message }) => changed(pool.at, message)),
+        .map(({ message }) => changedNote(pool.at, message)),
     );
-  return { objects, notes: [...notes, ...lost] };
+  return { objects, notes: [...notes, ...unheldNotes] };
 }
 
-/** Applies the rules that span several objects, such as that a port has one owner. */
+/**
+ * Leaves out the objects that a director would reject by the rules that span several objects, such as that a port has
+ * one owner.
+ */
 function keepServedObjects(result: ImportResult): ImportResult {
   const errors = new Map(
     listProblems(result.objects)
@@ -98,7 +104,7 @@ function keepServedObjects(result: ImportResult): ImportResult {
       .map(({ object, message }) => [nameOf({ kind: object.kind, metadata: object }), message]),
   );
   if (errors.size === 0) return result;
-  const rest = leaveOut(result, ({ manifest }) => errors.get(nameOf(manifest)));
+  const rest = leaveOutObjects(result, ({ manifest }) => errors.get(nameOf(manifest)));
   // The RealServers of a VirtualService that was left out are rejected in the next round.
   return rest.objects.length < result.objects.length ? keepServedObjects(rest) : rest;
 }

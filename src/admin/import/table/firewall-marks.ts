@@ -10,7 +10,15 @@ import {
   type IpFamily,
 } from '#base';
 import type { ImportInput, Importer, SourceFile } from '../importer.ts';
-import { changed, dropped, quote, remark, sourceError, type Note, type Place } from '../notes.ts';
+import {
+  changedNote,
+  droppedNote,
+  quote,
+  infoNote,
+  sourceError,
+  type Note,
+  type SourceLocation,
+} from '../notes.ts';
 import { hasMarkService, readPacketRules } from './running-host.ts';
 import { readNumber, splitWords } from './source-words.ts';
 import type { TablePort, TableService } from './table.ts';
@@ -25,14 +33,14 @@ export const iptablesFlag: Importer['flags'][number] = {
 type Traffic = Pick<TableService, 'addresses' | 'ports'>;
 
 interface MarkRule {
-  readonly at: Place;
+  readonly at: SourceLocation;
   readonly mark: number;
   readonly words: readonly string[];
 }
 
 export interface FirewallMarks {
   /** @returns the packets that get the mark, or undefined, with a note, if that is not known */
-  find(mark: number, family: IpFamily, at: Place, notes: Note[]): Traffic | undefined;
+  find(mark: number, family: IpFamily, at: SourceLocation, notes: Note[]): Traffic | undefined;
 }
 
 /** Reads the file of `iptablesFlag`, or the rules of a host that serves the mark. @throws LvsError LVS_IMPORT_INVALID */
@@ -41,10 +49,10 @@ export function readFirewallMarks(input: ImportInput): FirewallMarks {
     const file = readPacketRules(input);
     return file && Map.groupBy(listMarkRules(file), ({ mark }) => mark);
   };
-  const given = input.flags[iptablesFlag.name] === undefined ? undefined : read();
+  const rulesFromFlag = input.flags[iptablesFlag.name] === undefined ? undefined : read();
   return {
     find: (mark, family, at, notes) => {
-      const byMark = given ?? (hasMarkService(input, mark) ? read() : undefined);
+      const byMark = rulesFromFlag ?? (hasMarkService(input, mark) ? read() : undefined);
       const parts = (byMark?.get(mark) ?? [])
         .flatMap((rule) => readTraffic(rule, notes) ?? [])
         .filter(({ addresses }) => addresses.every((ip) => ipFamily(ip) === family));
@@ -53,7 +61,7 @@ export function readFirewallMarks(input: ImportInput): FirewallMarks {
         byMark === undefined
           ? 'its addresses and ports are in iptables. Pass the output of iptables-save with --iptables'
           : `no usable ${family} rule sets that mark. Write a VirtualService with portGrouping Together`;
-      notes.push(dropped(at, `The service of firewall mark ${mark} and its real servers: ${why}.`));
+      notes.push(droppedNote(at, `The service of firewall mark ${mark} and its real servers: ${why}.`));
       return undefined;
     },
   };
@@ -68,7 +76,7 @@ function listMarkRules({ name: file, text }: SourceFile): readonly MarkRule[] {
       throw sourceError(at, 'this is not a line that iptables-save prints');
     const value = words[words.findIndex((word) => /^--set-x?mark$/.test(word)) + 1] ?? '';
     const chain = words[words.indexOf('-A') + 1] ?? '';
-    // IPVS sees the packets of clients before these chains do.
+    // A mark that these chains set comes too late, because IPVS sees the packets of clients before they do.
     if (!words.includes('MARK') || /^(?:FORWARD|OUTPUT|POSTROUTING)$/.test(chain)) return [];
     return [{ at, mark: Number(value.replace(/\/.*/, '')), words }];
   });
@@ -84,7 +92,7 @@ function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | un
   const valueOf = (name: RegExp): string | undefined =>
     words.find((_word, index) => name.test(words[index - 1] ?? ''));
   const leaveOut = (why: string): undefined =>
-    void notes.push(dropped(at, `This rule for mark ${mark}: ${why}.`));
+    void notes.push(droppedNote(at, `This rule for mark ${mark}: ${why}.`));
   if (words.some((word, index) => word === '!' && knownOptions.test(words[index + 1] ?? '')))
     return leaveOut(
       'a VirtualService lists what it serves, and has no exceptions. For a transparent cache, list ' +
@@ -99,7 +107,7 @@ function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | un
     );
   }
   const protocol = valueOf(/^(?:-p|--protocol)$/)?.toUpperCase();
-  const protocols = (['TCP', 'UDP', 'SCTP'] as const).filter((one) => (protocol ?? one) === one);
+  const protocols = (['TCP', 'UDP', 'SCTP'] as const).filter((name) => (protocol ?? name) === name);
   if (protocols.length === 0) return leaveOut('IPVS balances only TCP, UDP and SCTP');
   const conditions = words.filter(
     (word, index) => word.startsWith('-') && !knownOptions.test(word) && words[index - 1] !== '--comment',
@@ -108,7 +116,7 @@ function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | un
     conditions.push('the rules that lead to its chain');
   if (conditions.length > 0)
     notes.push(
-      changed(
+      changedNote(
         at,
         `Mark ${mark} no longer depends on ${conditions.map(quote).join(', ')}. sourceRanges can limit the clients.`,
       ),
@@ -122,11 +130,14 @@ function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | un
   });
   return {
     addresses,
-    ports: protocols.flatMap((one) => ranges.map((range) => ({ protocol: one, ...range }))),
+    ports: protocols.flatMap((name) => ranges.map((range) => ({ protocol: name, ...range }))),
   };
 }
 
-/** Interception is not imported, because it takes an administrator's decision. */
+/**
+ * Explains how to write a service that intercepts the traffic to whole networks. It is not imported, because an
+ * administrator must allow that in a pool.
+ */
 function describeInterception(
   networks = '0.0.0.0/0 or ::/0',
   clients = 'your clients',
@@ -140,7 +151,7 @@ function describeInterception(
 }
 
 /** Reads an address, a CIDR or a range. @returns undefined if that is more than a VirtualService can have */
-function listAddresses(word: string, at: Place): readonly IpAddress[] | undefined {
+function listAddresses(word: string, at: SourceLocation): readonly IpAddress[] | undefined {
   const [, from = '', to = from, length] = /^([^/-]+)(?:-(.+)|\/(.+))?$/.exec(word) ?? [];
   const [start, end] = [tryParseIpAddress(from), tryParseIpAddress(to)];
   if (start === undefined || end === undefined)
@@ -155,20 +166,20 @@ function listAddresses(word: string, at: Place): readonly IpAddress[] | undefine
   );
 }
 
-function joinTraffic(parts: readonly Traffic[], mark: number, at: Place, notes: Note[]): Traffic {
+function joinTraffic(parts: readonly Traffic[], mark: number, at: SourceLocation, notes: Note[]): Traffic {
   const addresses = [...new Set(parts.flatMap((part) => part.addresses))];
   const ports = joinPorts(parts.flatMap((part) => part.ports));
   const portsOf = (ip: IpAddress): string =>
     JSON.stringify(joinPorts(parts.flatMap((part) => (part.addresses.includes(ip) ? part.ports : []))));
   if (addresses.length > maxAddresses || addresses.some((ip) => portsOf(ip) !== JSON.stringify(ports)))
     notes.push(
-      changed(
+      changedNote(
         at,
         `Mark ${mark} is served with all its ports on all its addresses, ${maxAddresses} at a time.`,
       ),
     );
   notes.push(
-    remark(
+    infoNote(
       at,
       `Directors choose their own marks. Remove mark ${mark} and its service once its connections have ended.`,
     ),
@@ -185,5 +196,8 @@ function joinPorts(ports: readonly TablePort[]): readonly TablePort[] {
     if (last?.protocol === protocol && port <= last.endPort) last.endPort = Math.max(last.endPort, endPort);
     else joined.push({ protocol, port, endPort });
   }
-  return joined.map((one) => ({ ...one, endPort: one.endPort > one.port ? one.endPort : undefined }));
+  return joined.map((range) => ({
+    ...range,
+    endPort: range.endPort > range.port ? range.endPort : undefined,
+  }));
 }

@@ -9,12 +9,12 @@ import {
 } from '#api';
 import { isEqualJson, isRecord } from '#base';
 import { checkProblem } from '#plan';
-import type { Written } from '../importer.ts';
-import { changed, type Note } from '../notes.ts';
+import type { DeepPartial } from '../importer.ts';
+import { changedNote, type Note } from '../notes.ts';
 import { withoutUndefined } from '../valid-objects.ts';
 import type { TableCheck } from './table.ts';
 
-type Check = Written<HealthCheckSpec>;
+type Check = DeepPartial<HealthCheckSpec>;
 
 /** A query parameter that probably holds a password. */
 const secretParameter =
@@ -25,31 +25,36 @@ const userInfo = /(?:\/\/[^/]*|^[^?:]*:[^?]*)@/;
 /**
  * Returns the nearest check that our API accepts, without the fields that have their default.
  * @param serverPort the port that is probed by default, if there is only one
+ * @param cache the checks that this import has already fitted
  */
 export function fitCheck(
   { at, spec }: TableCheck,
   serverPort: number | undefined,
   notes: Note[],
-  known: FittedChecks,
+  cache: FittedChecks,
 ): Check {
   const written = { ...spec, port: spec.port === serverPort ? undefined : spec.port };
   const key = JSON.stringify(written);
-  const found: Adjustment[] = [];
-  const fitted = known.get(key) ?? {
-    check: simplify({ ...written, ...fitNumbers(spec, found) }, found),
-    found,
+  const adjustments: Adjustment[] = [];
+  const fitted = cache.get(key) ?? {
+    check: simplify({ ...written, ...fitNumbers(spec, adjustments) }, adjustments),
+    adjustments,
   };
-  known.set(key, fitted);
-  for (const [makeNote, message] of fitted.found) notes.push(makeNote(at, message));
+  cache.set(key, fitted);
+  for (const [makeNote, message] of fitted.adjustments) notes.push(makeNote(at, message));
   return fitted.check;
 }
 
-type Adjustment = readonly [makeNote: typeof changed, message: string];
+type Adjustment = readonly [makeNote: typeof changedNote, message: string];
 
-/** The results of one import. Most servers have the same check, and parsing it for each would take most of the time. */
-export type FittedChecks = Map<string, { readonly check: Check; readonly found: readonly Adjustment[] }>;
+/** A cache for one import. Most servers have the same check, and parsing it for each would take most of the time. */
+export type FittedChecks = Map<
+  string,
+  { readonly check: Check; readonly adjustments: readonly Adjustment[] }
+>;
 
-function simplify(check: Check, found: Adjustment[]): Check {
+/** Drops the parts of a check that our API rejects, down to a plain TCP connection or a ping. */
+function simplify(check: Check, adjustments: Adjustment[]): Check {
   const type = healthCheckTypes.find((name) => check[name] !== undefined) ?? 'tcp';
   const http = check.http ?? check.https;
   const password = findPassword(check);
@@ -63,16 +68,16 @@ function simplify(check: Check, found: Adjustment[]): Check {
     http?.additionalRequests !== undefined &&
     errors.some(({ path }) => path.includes('additionalRequests'))
   ) {
-    found.push([changed, `The ${type} check sends only its first request, because ${problem}.`]);
-    return simplify({ ...check, [type]: { ...http, additionalRequests: undefined } }, found);
+    adjustments.push([changedNote, `The ${type} check sends only its first request, because ${problem}.`]);
+    return simplify({ ...check, [type]: { ...http, additionalRequests: undefined } }, adjustments);
   }
   if (http?.body !== undefined && errors.some(({ path }) => path.includes('body'))) {
-    found.push([changed, `The ${type} check does not test the content, because ${problem}.`]);
-    return simplify({ ...check, [type]: { ...http, body: undefined } }, found);
+    adjustments.push([changedNote, `The ${type} check does not test the content, because ${problem}.`]);
+    return simplify({ ...check, [type]: { ...http, body: undefined } }, adjustments);
   }
   const isDatagram = type === 'udp' || type === 'dns';
-  found.push([
-    changed,
+  adjustments.push([
+    changedNote,
     `The ${type} check ${isDatagram ? 'becomes a ping' : 'only connects'}, because ${problem}.`,
   ]);
   const simple = isDatagram ? 'icmp' : 'tcp';
@@ -82,7 +87,10 @@ function simplify(check: Check, found: Adjustment[]): Check {
   );
 }
 
-/** This comes before the parser, because its messages quote the values. */
+/**
+ * Says where a check seems to hold a password. It runs before the check is parsed, because the parser's messages quote
+ * the values.
+ */
 function findPassword({ http, https, smtp, dns }: Check): string | undefined {
   const first = http ?? https ?? {};
   const requests = [first, ...(first.additionalRequests ?? [])];
@@ -93,21 +101,22 @@ function findPassword({ http, https, smtp, dns }: Check): string | undefined {
   return names.some((name) => userInfo.test(name ?? '')) ? `its host name ${why}` : undefined;
 }
 
-function fitNumbers(spec: Check, found: Adjustment[]): Check {
-  const fit = (field: keyof Check, value: number, least: number, most: number): number => {
-    const fitted = Math.min(Math.max(Math.round(value), least), most);
+function fitNumbers(spec: Check, adjustments: Adjustment[]): Check {
+  const fit = (field: keyof Check, value: number, min: number, max: number): number => {
+    const fitted = Math.min(Math.max(Math.round(value), min), max);
     if (fitted !== value)
-      found.push([
-        changed,
-        `${field} is ${fitted} instead of ${value}: it takes whole numbers from ${least} to ${most}.`,
+      adjustments.push([
+        changedNote,
+        `${field} is ${fitted} instead of ${value}: it takes whole numbers from ${min} to ${max}.`,
       ]);
     return fitted;
   };
-  // A silent UDP server is found only by the ICMP error that follows three ARP requests.
-  const least = spec.udp !== undefined && spec.udp.expect === undefined ? 4 : 1;
+  // A UDP check without an expected reply detects a dead host only by the ICMP error that follows three ARP requests,
+  // so its timeout must be longer than those take.
+  const minTimeoutSeconds = spec.udp !== undefined && spec.udp.expect === undefined ? 4 : 1;
   return {
     intervalSeconds: fit('intervalSeconds', spec.intervalSeconds ?? 2, 1, 3600),
-    timeoutSeconds: fit('timeoutSeconds', spec.timeoutSeconds ?? least, least, 60),
+    timeoutSeconds: fit('timeoutSeconds', spec.timeoutSeconds ?? minTimeoutSeconds, minTimeoutSeconds, 60),
     retryDelaySeconds:
       spec.retryDelaySeconds === undefined
         ? undefined

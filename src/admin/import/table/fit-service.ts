@@ -1,8 +1,8 @@
 import { schedulerTraits, type HealthCheckSpec } from '#api';
 import { ipFamily, type IpAddress } from '#base';
 import { reservedReason } from '#plan';
-import type { ImportInput, Written } from '../importer.ts';
-import { changed, dropped, isLoss, remark, sourceError, type Note } from '../notes.ts';
+import type { ImportInput, DeepPartial } from '../importer.ts';
+import { changedNote, droppedNote, changesBehaviour, infoNote, sourceError, type Note } from '../notes.ts';
 import { fitCheck, type FittedChecks } from './fit-check.ts';
 import type { TableDestination, TableForwarding, TablePort, TableServer, TableService } from './table.ts';
 
@@ -18,7 +18,7 @@ export interface FittedService extends Omit<TableService, 'servers'> {
 }
 
 export interface FittedServer extends Omit<TableServer, 'check'> {
-  readonly healthCheck: Written<HealthCheckSpec> | undefined;
+  readonly healthCheck: DeepPartial<HealthCheckSpec> | undefined;
 }
 
 /**
@@ -37,20 +37,23 @@ export function fitService(
   const name = describeService(service);
   const addresses = service.addresses.filter((ip) => {
     const why = reservedReason(ip);
-    if (why !== undefined) notes.push(dropped(at, `${ip} ${why}, so it cannot be a VIP.`));
+    if (why !== undefined) notes.push(droppedNote(at, `${ip} ${why}, so it cannot be a VIP.`));
     return why === undefined;
   });
   const hasAllPorts = service.ports.some(({ port }) => port === 0);
   if (hasAllPorts)
     notes.push(
-      remark(at, `Port 0 of ${name} becomes a range of ports, which IPVS lists as a firewall mark.`),
+      infoNote(at, `Port 0 of ${name} becomes a range of ports, which IPVS lists as a firewall mark.`),
     );
-  const ports = service.ports.flatMap((one) =>
-    one.port === 0 ? listFreePorts(one, addresses, vips) : [one],
+  const ports = service.ports.flatMap((tablePort) =>
+    tablePort.port === 0 ? listFreePorts(tablePort, addresses, vips) : [tablePort],
   );
-  const canSplit = service.persistence === undefined && ports.every(({ protocol }) => protocol === 'UDP');
-  if (service.onePacket === true && !canSplit)
-    notes.push(dropped(at, `One-packet scheduling of ${name}: onePacket requires UDP without persistence.`));
+  const allowsOnePacket =
+    service.persistence === undefined && ports.every(({ protocol }) => protocol === 'UDP');
+  if (service.onePacket === true && !allowsOnePacket)
+    notes.push(
+      droppedNote(at, `One-packet scheduling of ${name}: onePacket requires UDP without persistence.`),
+    );
 
   const fitted = { ...service, addresses, ports };
   const seen = new Set<string>();
@@ -60,10 +63,11 @@ export function fitService(
       ? 'is already a real server of this service'
       : target === 'files' && isOnOwnVip(server, role, fitted)
         ? undefined
-        : rejectDestination(server, fitted, vips);
+        : findRejection(server, fitted, vips);
     seen.add(key);
-    if (why !== undefined) notes.push(dropped(server.at, `The ${role} ${server.address} ${why}.`));
-    // With persistence, the kernel ignores that port too (ip_vs_sched_persist).
+    if (why !== undefined) notes.push(droppedNote(server.at, `The ${role} ${server.address} ${why}.`));
+    // A range of ports cannot translate to the server's port. With persistence that changes nothing, because the kernel
+    // then ignores the server's port too (ip_vs_sched_persist).
     else if (
       hasRange(ports) &&
       server.forwarding.method === 'NAT' &&
@@ -71,7 +75,7 @@ export function fitService(
       service.persistence === undefined
     )
       notes.push(
-        changed(
+        changedNote(
           server.at,
           `${server.address} gets the port of the client instead of ${server.port}, because a range keeps its ports.`,
         ),
@@ -80,13 +84,13 @@ export function fitService(
   };
   const servers = service.servers.filter((server) => isUsable(server, 'real server'));
   if (servers.length === 0 && addresses.length > 0 && (service.servers.length > 0 || service.hasLostServers))
-    throw describeEmptied(fitted, notes);
+    throw noServersError(fitted, notes);
   const sorryServer = target === 'files' ? moveOffLoopback(fitted, notes) : service.sorryServer;
   const scale = findWeightScale({ ...service, servers }, notes);
   return {
     ...fitted,
     isGrouped: service.isGrouped === true || hasAllPorts,
-    onePacket: service.onePacket === true && canSplit,
+    onePacket: service.onePacket === true && allowsOnePacket,
     quorum: scaleQuorum(service.quorum, scale),
     servers: servers.map((server) => fitServer(server, fitted, { scale, checks }, notes)),
     sorryServer:
@@ -97,8 +101,8 @@ export function fitService(
   };
 }
 
-function describeEmptied(service: TableService, notes: readonly Note[]): Error {
-  const last = notes.findLast(isLoss);
+function noServersError(service: TableService, notes: readonly Note[]): Error {
+  const last = notes.findLast(changesBehaviour);
   const cause = last === undefined ? '' : ` Line ${last.at.line}: ${last.message}`;
   return sourceError(
     service.at,
@@ -106,7 +110,10 @@ function describeEmptied(service: TableService, notes: readonly Note[]): Error {
   );
 }
 
-/** With DR, the kernel delivers to any local address alike, and the VIP is the one that every master has. */
+/**
+ * Replaces a sorry server on loopback by the VIP. With DR, the kernel delivers to any local address alike, and the VIP
+ * is an address that every master has.
+ */
 function moveOffLoopback(
   { sorryServer, addresses: [vip, other] }: TableService,
   notes: Note[],
@@ -116,7 +123,7 @@ function moveOffLoopback(
     reservedReason(sorryServer.address) === 'is loopback' && sorryServer.forwarding.method !== 'NAT';
   if (!isLocal) return sorryServer;
   notes.push(
-    remark(
+    infoNote(
       sorryServer.at,
       `The sorry server ${sorryServer.address} becomes ${vip}, which reaches the same program.`,
     ),
@@ -132,7 +139,9 @@ function listFreePorts(
 ): readonly TablePort[] {
   const taken = addresses
     .flatMap((ip) => vips.get(ip) ?? [])
-    .flatMap(({ service }) => service.ports.filter((one) => one.protocol === protocol && one.port > 0))
+    .flatMap(({ service }) =>
+      service.ports.filter((tablePort) => tablePort.protocol === protocol && tablePort.port > 0),
+    )
     .toSorted((a, b) => a.port - b.port);
   const free: TablePort[] = [];
   let next = 1;
@@ -148,7 +157,10 @@ export function describeService({ addresses }: Pick<TableService, 'addresses'>):
   return addresses.length > 3 ? `${addresses[0]} to ${addresses.at(-1)}` : addresses.join(', ');
 }
 
-/** A program of the director may listen on the VIP: a real server on another port, and a sorry server behind DR. */
+/**
+ * Whether a server is a program on the director that listens on the service's own VIP. That is allowed for a real
+ * server on another port, and for a sorry server with DR.
+ */
 function isOnOwnVip(server: TableDestination, role: Role, service: TableService): boolean {
   if (!service.addresses.includes(server.address)) return false;
   return role === 'sorry server'
@@ -156,7 +168,7 @@ function isOnOwnVip(server: TableDestination, role: Role, service: TableService)
     : fitDestination(server, service).port !== undefined;
 }
 
-function rejectDestination(
+function findRejection(
   { address, forwarding }: TableDestination,
   { addresses }: TableService,
   vips: ServicesByVip,
@@ -176,7 +188,10 @@ function fitDestination(
   { ports }: TableService,
 ): TableDestination {
   const keepsPort =
-    forwarding.method !== 'NAT' || port === 0 || ports.every((one) => one.port === port) || hasRange(ports);
+    forwarding.method !== 'NAT' ||
+    port === 0 ||
+    ports.every((tablePort) => tablePort.port === port) ||
+    hasRange(ports);
   return { at, address, port: keepsPort ? undefined : port, forwarding: fitForwarding(forwarding) };
 }
 
@@ -200,14 +215,18 @@ function fitServer(
   const [first, second] = service.ports;
   const port =
     destination.port ?? (second === undefined && first?.endPort === undefined ? first?.port : undefined);
-  // A director warns of an HTTP check that only happens to have the port of a UDP service.
+  // An HTTP or SMTP check of a UDP service keeps its explicit port, because a director warns if it only inherits the
+  // UDP port.
   const isSameProtocol =
     first?.protocol !== 'UDP' || (server.check?.spec.http ?? server.check?.spec.smtp) === undefined;
   const upper = Math.min(server.upperThreshold ?? 0, maxThreshold);
   const lower = Math.min(server.lowerThreshold ?? 0, upper);
   if (upper !== (server.upperThreshold ?? 0) || lower !== (server.lowerThreshold ?? 0))
     notes.push(
-      changed(server.at, `The thresholds of ${server.address} are ${upper} (upper) and ${lower} (lower).`),
+      changedNote(
+        server.at,
+        `The thresholds of ${server.address} are ${upper} (upper) and ${lower} (lower).`,
+      ),
     );
   return {
     ...destination,
@@ -219,11 +238,11 @@ function fitServer(
 }
 
 function findWeightScale(service: TableService, notes: Note[]): number {
-  const highest = service.servers.reduce((most, { weight }) => Math.max(most, weight), 0);
+  const highest = service.servers.reduce((max, { weight }) => Math.max(max, weight), 0);
   const name = describeService(service);
   if (schedulerTraits(service.scheduler)?.tableSize !== undefined && highest > 1) {
     const message = `Directors scale the weights of ${name} to the hash table of sh, so some clients may move once.`;
-    notes.push(remark(service.at, message));
+    notes.push(infoNote(service.at, message));
   }
   if (highest <= maxWeight) return 1;
   const scale = maxWeight / highest;
@@ -234,7 +253,7 @@ function findWeightScale(service: TableService, notes: Note[]): number {
       check?.spec.script?.dynamicWeight !== true,
   );
   const message = `The weights of ${name} are scaled down, so that ${highest} becomes ${maxWeight}.`;
-  notes.push((keepsShares ? remark : changed)(service.at, message));
+  notes.push((keepsShares ? infoNote : changedNote)(service.at, message));
   return scale;
 }
 

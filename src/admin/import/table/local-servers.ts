@@ -1,6 +1,6 @@
 import { controlPorts } from '#api';
 import type { IpAddress } from '#base';
-import { remark } from '../notes.ts';
+import { infoNote } from '../notes.ts';
 import type { FittedService } from './fit-service.ts';
 import type { TablePort } from './table.ts';
 
@@ -13,10 +13,14 @@ export function noteLocalServers(service: FittedService, directors: readonly IpA
   );
   if (direct.length < 2) return service;
   const message = `The real servers ${direct.join(', ')} are directors. Keep the VIP on lo of each at all times. The master then balances, and the backups serve what it sends them.`;
-  return { ...service, notes: [...service.notes, remark(service.at, message)] };
+  return { ...service, notes: [...service.notes, infoNote(service.at, message)] };
 }
 
-/** Lists the control ports that servers or their checks use. Any server may be a director, under any of its addresses. */
+/**
+ * Lists the management ports of nodes (`controlPorts`, such as SSH and the API server) that servers or their checks
+ * use. A pool must allow these for a server on a director, and any server may be a director, under any of its
+ * addresses.
+ */
 export function listControlPorts(services: readonly FittedService[]): readonly number[] {
   const ranges = services.flatMap(({ servers, sorryServer, ports }) => [
     ...[...servers, ...(sorryServer === undefined ? [] : [sorryServer])].flatMap(
@@ -26,7 +30,7 @@ export function listControlPorts(services: readonly FittedService[]): readonly n
       healthCheck?.port === undefined ? [] : [{ port: healthCheck.port }],
     ),
   ]);
-  return controlPorts.filter((one) =>
-    ranges.some(({ port, endPort = port }) => port <= one && one <= endPort),
+  return controlPorts.filter((controlPort) =>
+    ranges.some(({ port, endPort = port }) => port <= controlPort && controlPort <= endPort),
   );
 }

@@ -2,7 +2,7 @@ import { maxAddresses } from '#api';
 import { splitIntoChunks, ipFamily } from '#base';
 import type { FittedService } from './fit-service.ts';
 
-/** The API server checks the ports of longer lists only in part. */
+/** The API server validates longer lists of ports only in part. */
 const maxMergedPorts = 64;
 
 /**
@@ -42,7 +42,7 @@ function merge(services: readonly FittedService[], field: 'addresses' | 'ports')
   );
 }
 
-/** Equal for values that differ only in where they were written. */
+/** Returns a key that is equal for values that differ only in their source locations and notes. */
 export function settingsKey(value: unknown): string {
   return JSON.stringify(value ?? null, (key, field: unknown) =>
     key === 'at' || key === 'notes' ? undefined : field,

@@ -31,13 +31,13 @@ export const portNames: Readonly<Record<number, string>> = {
 };
 
 /** `http`, `tcp-8080`, or `dns-udp` where the number occurs with several protocols. */
-export function namePort({ protocol, port, endPort }: TablePort, all: readonly TablePort[]): string {
-  const known = endPort === undefined ? portNames[port] : undefined;
+export function namePort({ protocol, port, endPort }: TablePort, servicePorts: readonly TablePort[]): string {
+  const wellKnownName = endPort === undefined ? portNames[port] : undefined;
   const transport = protocol.toLowerCase();
-  if (known === undefined) return `${transport}-${port}${endPort === undefined ? '' : `-${endPort}`}`;
-  return all.some((other) => other.port === port && other.protocol !== protocol)
-    ? `${known}-${transport}`
-    : known;
+  if (wellKnownName === undefined) return `${transport}-${port}${endPort === undefined ? '' : `-${endPort}`}`;
+  return servicePorts.some((other) => other.port === port && other.protocol !== protocol)
+    ? `${wellKnownName}-${transport}`
+    : wellKnownName;
 }
 
 /**

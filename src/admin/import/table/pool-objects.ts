@@ -10,49 +10,60 @@ import {
   type IpAddress,
 } from '#base';
 import type { ImportInput, ImportedObject } from '../importer.ts';
-import { changed, remark, type Note } from '../notes.ts';
+import { changedNote, infoNote, type Note } from '../notes.ts';
 import { describeService, type FittedService } from './fit-service.ts';
 import { listControlPorts } from './local-servers.ts';
 import { createNamer, toLabel } from './names.ts';
-import type { Table } from './table.ts';
+import type { LvsTable } from './table.ts';
 
-/** The most entries of each list of an AddressPool. */
+/** The limit of entries in each list of an AddressPool. */
 const maxEntries = 256;
-/** More real servers than this are allowed by network, to keep the pool readable. */
+/** With more real servers than this, the pool lists their networks instead of their addresses, to stay readable. */
 const maxListedServers = 16;
 
-/** Returns the AddressPools that allow the VIPs and real servers: for the VIPs that we bind, and for the others. */
+/**
+ * Returns the AddressPools that allow the VIPs and real servers. The VIPs that directors bind and those that another
+ * program puts on the host get separate pools.
+ */
 export function makePoolObjects(
   services: readonly FittedService[],
-  table: Table,
+  table: LvsTable,
   { target, namespace }: Pick<ImportInput, 'target' | 'namespace'>,
 ): readonly ImportedObject[] {
-  const elected = new Set(table.ownAddresses);
-  const grouped = new Set(
+  const vrrpVips = new Set(table.ownAddresses);
+  const groupedVips = new Set(
     services.flatMap(({ isGrouped, addresses }) => (isGrouped === true ? addresses : [])),
   );
-  const isOwn = (ip: IpAddress): boolean => elected.has(ip) || grouped.has(ip);
+  const isBoundByDirector = (ip: IpAddress): boolean => vrrpVips.has(ip) || groupedVips.has(ip);
   const nameUniquely = createNamer();
-  return [true, false].flatMap((own) => {
-    const members = services.filter(({ addresses }) => addresses.some((ip) => isOwn(ip) === own));
-    const floating = splitIntoChunks(own ? sorted(table.floatingAddresses ?? []) : [], maxEntries);
+  return [true, false].flatMap((isBound) => {
+    const members = services.filter(({ addresses }) =>
+      addresses.some((ip) => isBoundByDirector(ip) === isBound),
+    );
+    const floating = splitIntoChunks(isBound ? sorted(table.floatingAddresses ?? []) : [], maxEntries);
     const at = members[0]?.at ?? (floating.length > 0 ? table.director?.at : undefined);
     if (at === undefined) return [];
-    const vips = sorted(members.flatMap(({ addresses }) => addresses.filter((ip) => isOwn(ip) === own)));
+    const vips = sorted(
+      members.flatMap(({ addresses }) => addresses.filter((ip) => isBoundByDirector(ip) === isBound)),
+    );
     const ranges = splitIntoChunks(joinRanges(vips), maxEntries);
     const networks = splitIntoChunks(listServerNetworks(members), maxEntries);
     const hasFailover = table.director?.configuration.failover !== undefined;
-    // VRRP has also announced the VIPs outside the host's subnets.
+    // The source's VRRP also announces VIPs outside the host's subnets. `announce.l2` keeps it that way.
     const isByL2 = (target === 'cluster' && hasFailover) || table.loneDirector !== undefined;
-    const announce = own ? (isByL2 ? { l2: {} } : undefined) : { none: {} };
-    const notes = own
-      ? [...(vips.length > 0 ? [remark(at, open)] : []), ...noteTakenAddresses(members, elected)]
-      : [remark(at, leftAlone)];
-    const control = listControlPorts(members);
-    const ofControl = control.length === 0 ? [] : [remark(at, describeControlPorts(control, target))];
+    const announce = isBound ? (isByL2 ? { l2: {} } : undefined) : { none: {} };
+    const notes = isBound
+      ? [
+          ...(vips.length > 0 ? [infoNote(at, otherPortsMessage)] : []),
+          ...noteTakenAddresses(members, vrrpVips),
+        ]
+      : [infoNote(at, unboundVipsMessage)];
+    const controlPorts = listControlPorts(members);
+    const controlPortNotes =
+      controlPorts.length === 0 ? [] : [infoNote(at, describeControlPorts(controlPorts, target))];
     return Array.from({ length: Math.max(ranges.length, networks.length, floating.length) }, (_, index) => ({
       at,
-      notes: index === 0 ? [...notes, ...ofControl] : [],
+      notes: index === 0 ? [...notes, ...controlPortNotes] : [],
       manifest: {
         apiVersion,
         kind: 'AddressPool',
@@ -60,23 +71,26 @@ export function makePoolObjects(
         spec: {
           addresses: ranges[index],
           floatingAddresses: floating[index],
-          otherPorts: own && ranges[index] !== undefined ? 'Host' : undefined,
+          otherPorts: isBound && ranges[index] !== undefined ? 'Host' : undefined,
           namespaces: members.length > 0 ? [namespace] : undefined,
           announce,
           realServerCIDRs: networks[index],
-          allowedControlPorts: target === 'files' && control.length > 0 ? control : undefined,
+          allowedControlPorts: target === 'files' && controlPorts.length > 0 ? controlPorts : undefined,
         },
       },
     }));
   });
 }
 
-const open =
+const otherPortsMessage =
   'Programs on the host can still be reached on the other ports of these VIPs. To close those, remove otherPorts.';
-const leftAlone =
+const unboundVipsMessage =
   'The source does not put these VIPs on the host, so "announce: none" leaves that to the program that does it today.';
 
-/** In a cluster, the namespace may be a tenant's, so the administrator has to decide. */
+/**
+ * For a cluster, `allowedControlPorts` is only suggested: the namespace may be a tenant's, so the administrator has to
+ * decide.
+ */
 function describeControlPorts(ports: readonly number[], target: ImportInput['target']): string {
   return target === 'files'
     ? 'allowedControlPorts is needed only if a real server is a director.'
@@ -85,14 +99,14 @@ function describeControlPorts(ports: readonly number[], target: ImportInput['tar
 
 function noteTakenAddresses(
   services: readonly FittedService[],
-  elected: ReadonlySet<IpAddress>,
+  vrrpVips: ReadonlySet<IpAddress>,
 ): readonly Note[] {
   return services.flatMap(({ at, addresses, isGrouped }) => {
-    const taken = addresses.filter((ip) => !elected.has(ip));
+    const taken = addresses.filter((ip) => !vrrpVips.has(ip));
     if (isGrouped !== true || taken.length === 0) return [];
     const name = describeService({ addresses: taken });
     return [
-      changed(
+      changedNote(
         at,
         `portGrouping Together requires that directors bind ${name}. Remove it from the host first.`,
       ),

@@ -1,8 +1,10 @@
-/** What the file does not say, but the host that runs it does. */
+/**
+ * Reads what the source file does not say from the host that runs it: its IPVS table, sysctls, NAT rules and sockets.
+ */
 import { ipFamily, ipToBytes, tryParseIpAddress, type IpAddress } from '#base';
 import type { ImportInput, SourceFile } from '../importer.ts';
-import { changed, remark, sourceError, type Note, type Place } from '../notes.ts';
-import type { Table, TableService } from './table.ts';
+import { changedNote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
+import type { LvsTable, TableService } from './table.ts';
 
 type Host = Pick<ImportInput, 'files' | 'flags' | 'savePacketRules'>;
 
@@ -28,8 +30,8 @@ export function readPacketRules({ flags, files, savePacketRules }: Host): Source
   return { name, text: file.text };
 }
 
-/** Returns the place of something that this host serves now, if there is any. */
-export function findServedPlace(table: Table, host: Host): Place | undefined {
+/** Returns the source location of a service or floating address that this host serves now, if there is any. */
+export function findServedLocation(table: LvsTable, host: Host): SourceLocation | undefined {
   const kernel = readText(host, '/proc/net/ip_vs');
   const local = readText(host, '/proc/net/fib_trie');
   return (
@@ -39,8 +41,8 @@ export function findServedPlace(table: Table, host: Host): Place | undefined {
 }
 
 /** Adds what the sysctls, NAT rules and sockets of this host mean for the table, if this host serves it. */
-export function adaptToHost(table: Table, host: Host): Table {
-  const at = findServedPlace(table, host);
+export function adaptToHost(table: LvsTable, host: Host): LvsTable {
+  const at = findServedLocation(table, host);
   const rules = at === undefined && host.flags['iptables'] === undefined ? undefined : readPacketRules(host);
   const notes = [...table.notes, ...(rules === undefined ? [] : noteNatRules(rules, table))];
   const isOn = (sysctl: string): boolean =>
@@ -49,22 +51,28 @@ export function adaptToHost(table: Table, host: Host): Table {
   if (at === undefined) return { ...table, notes };
   notes.push(
     rules === undefined
-      ? changed(at, 'The NAT rules of this host cannot be read. Import as root, or pass --iptables.')
-      : remark(at, 'This host runs the configuration, so its sysctls, NAT rules and sockets were read too.'),
+      ? changedNote(at, 'The NAT rules of this host cannot be read. Import as root, or pass --iptables.')
+      : infoNote(
+          at,
+          'This host runs the configuration, so its sysctls, NAT rules and sockets were read too.',
+        ),
     ...noteListeners(at, table, host),
   );
-  const cuts = isOn('expire_nodest_conn');
+  const expiresConnections = isOn('expire_nodest_conn');
   const services = table.services.map((service) => {
-    if (!cuts || service.deletesFailedServers !== true) return service;
-    const others = service.notes.filter(({ message }) => message !== failedServers);
-    const note = remark(service.at, 'onFailure is Remove, because this host has expire_nodest_conn=1.');
+    if (!expiresConnections || service.deletesFailedServers !== true) return service;
+    const others = service.notes.filter(({ message }) => message !== failedServersMessage);
+    const note = infoNote(service.at, 'onFailure is Remove, because this host has expire_nodest_conn=1.');
     return { ...service, onFailure: 'Remove' as const, notes: [...others, note] };
   });
   return { ...table, services, notes };
 }
 
-/** Sources delete a failed server or give it weight 0. By default the kernel keeps its connections either way. */
-export const failedServers =
+/**
+ * The imported programs delete a failed server or give it weight 0. By default the kernel keeps its connections either
+ * way.
+ */
+export const failedServersMessage =
   'A failed server has weight 0 until its connections have drained, and then leaves the table. If the host has ' +
   'expire_nodest_conn=1 to cut them at once, set onFailure: Remove.';
 
@@ -74,7 +82,7 @@ function noteMovedClients({ at, persistence, deletesFailedServers, servers }: Ta
     return [];
   const message =
     'Directors send the persistent clients of a failed server to another. Today they stay with it, unless the host has expire_quiescent_template=1.';
-  return [changed(at, message)];
+  return [changedNote(at, message)];
 }
 
 function toHex(value: number, digits: number): string {
@@ -90,12 +98,15 @@ function isInKernel({ addresses, ports, isGrouped }: TableService, kernel: strin
   return kernel.includes(`\n${port.protocol}  ${address}:${toHex(port.port, 4)} `);
 }
 
-/** DNAT comes before IPVS today. Directors exempt the ports of their services from it. */
-function noteNatRules({ name, text }: SourceFile, { services }: Table): readonly Note[] {
+/**
+ * Notes the NAT rules that behave differently under a director. A DNAT rule takes packets before IPVS sees them, but a
+ * director exempts the ports of its services from DNAT.
+ */
+function noteNatRules({ name, text }: SourceFile, { services }: LvsTable): readonly Note[] {
   return text.split('\n').flatMap((line, index) => {
     const at = { file: name, line: index + 1 };
     if (/ -m ipvs .* -j (?:SNAT|MASQUERADE)\b|-m ipvs -j (?:SNAT|MASQUERADE)\b/.test(line))
-      return remark(at, 'This rule keeps working with conntrack=1. forwarding.sourceNAT can replace it.');
+      return infoNote(at, 'This rule keeps working with conntrack=1. forwarding.sourceNAT can replace it.');
     const ip = tryParseIpAddress(/(?<!!) -d ([^\s/]+)(?:\/(?:32|128))? /.exec(line)?.[1] ?? '');
     if (ip === undefined || !/ -j (?:DNAT|REDIRECT)\b/.test(line)) return [];
     const protocol = / -p (\w+)/.exec(line)?.[1]?.toUpperCase();
@@ -103,13 +114,14 @@ function noteNatRules({ name, text }: SourceFile, { services }: Table): readonly
     const isServed = ranges.some((range) => {
       const [first = 0, last = first] = range.split(':').map(Number);
       return listPorts(services, ip).some(
-        (one) =>
-          (protocol ?? one.protocol) === one.protocol &&
-          (one.port === 0 || (one.port <= last && first <= (one.endPort ?? one.port))),
+        (servicePort) =>
+          (protocol ?? servicePort.protocol) === servicePort.protocol &&
+          (servicePort.port === 0 ||
+            (servicePort.port <= last && first <= (servicePort.endPort ?? servicePort.port))),
       );
     });
     const message = `This rule takes packets for a service of ${ip} before IPVS. A director sends them to IPVS instead.`;
-    return isServed ? changed(at, message) : [];
+    return isServed ? changedNote(at, message) : [];
   });
 }
 
@@ -118,19 +130,19 @@ function listPorts(services: readonly TableService[], ip: IpAddress): TableServi
 }
 
 /** Names the TCP ports on which programs of the host are reached through the VIPs. */
-function noteListeners(at: Place, table: Table, host: Host): readonly Note[] {
+function noteListeners(at: SourceLocation, table: LvsTable, host: Host): readonly Note[] {
   const vips = [...(table.ownAddresses ?? []), ...(table.floatingAddresses ?? [])];
   // The kernel prints each 32-bit word of an address in the byte order of the host.
-  const printed = new Set(
+  const hexVips = new Set(
     vips.map((ip) => Buffer.from(ipToBytes(ip)).swap32().toString('hex').toUpperCase()),
   );
   const sockets = readText(host, '/proc/net/tcp') + readText(host, '/proc/net/tcp6');
   const ports = [...sockets.matchAll(/^ *\d+: (\w+):(\w{4}) \S+ 0A /gm)].flatMap(([, ip = '', port = '']) =>
-    /^0+$/.test(ip) || printed.has(ip) ? Number.parseInt(port, 16) : [],
+    /^0+$/.test(ip) || hexVips.has(ip) ? Number.parseInt(port, 16) : [],
   );
   if (vips.length === 0 || ports.length === 0) return [];
   const listed = [...new Set(ports)].toSorted((a, b) => a - b).join(', ');
   return [
-    remark(at, `Programs of this host listen on TCP port ${listed}, and stay reachable as they are today.`),
+    infoNote(at, `Programs of this host listen on TCP port ${listed}, and stay reachable as they are today.`),
   ];
 }

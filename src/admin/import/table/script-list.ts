@@ -2,18 +2,19 @@ import { basename } from 'node:path/posix';
 import { maxScripts, type HookSpec, type TrackedScriptSpec } from '#api';
 import type { IpAddress } from '#base';
 import { dropInFile, listDropInLines, type Script } from '#runtime';
-import type { ImportInput, Written } from '../importer.ts';
-import { remark, type Place } from '../notes.ts';
+import type { ImportInput, DeepPartial } from '../importer.ts';
+import { infoNote, type SourceLocation } from '../notes.ts';
 import { createNamer } from './names.ts';
-import type { Table } from './table.ts';
+import type { LvsTable } from './table.ts';
 
 /** A command of the source, and the account that runs it there. */
 export interface SourceScript extends Omit<Script, 'name'> {
-  readonly at: Place;
+  readonly at: SourceLocation;
 }
 
 /** Either the name of the declared script, or a sentence that says why there is none. */
-export type Declared = { readonly name: string } | { readonly name?: undefined; readonly why: string };
+export type ScriptDeclaration =
+  { readonly name: string } | { readonly name?: undefined; readonly why: string };
 
 const secretWord =
   /passw|secret|token|api.?key|(?:^|[-_])(?:pass|pwd?|auth)(?:=|$)|^[^/\s]*:[^/\s]*@|:\/\/[^/]*@/i;
@@ -22,18 +23,18 @@ const secretOption = /(?:^| )(?:-[pP] ?(?!\d{1,5}(?: |$)|[ /])\S|-u \S+:|\S*redi
 
 /** Collects the scripts, hooks and tracked scripts of an import. Equal commands share one script. */
 export class ScriptList {
-  readonly hooks: Written<HookSpec>[] = [];
-  readonly tracked: Written<TrackedScriptSpec>[] = [];
+  readonly hooks: DeepPartial<HookSpec>[] = [];
+  readonly tracked: DeepPartial<TrackedScriptSpec>[] = [];
   readonly #target: ImportInput['target'];
   readonly #scripts = new Map<string, Script>();
-  readonly #name = createNamer();
-  #at: Place | undefined;
+  readonly #uniqueName = createNamer();
+  #at: SourceLocation | undefined;
 
   constructor(target: ImportInput['target']) {
     this.#target = target;
   }
 
-  declare({ at, ...script }: SourceScript, wanted?: string): Declared {
+  declare({ at, ...script }: SourceScript, preferredName?: string): ScriptDeclaration {
     const { command } = script;
     const [program = '', ...args] = command;
     if (this.#target === 'cluster')
@@ -53,14 +54,14 @@ export class ScriptList {
     const known = this.#scripts.get(key);
     if (known !== undefined) return { name: known.name };
     if (this.#scripts.size >= maxScripts) return { why: `A director has at most ${maxScripts} scripts.` };
-    const name = this.#name(toName(wanted ?? basename(program).replace(/\.\w+$/, '')));
+    const name = this.#uniqueName(toName(preferredName ?? basename(program).replace(/\.\w+$/, '')));
     this.#scripts.set(key, { name, ...script });
     this.#at ??= at;
     return { name };
   }
 
   /** Returns the table with the scripts in its DirectorConfiguration. */
-  addTo(table: Table): Table {
+  addTo(table: LvsTable): LvsTable {
     if (this.#at === undefined) return table;
     const { at = this.#at, configuration, notes = [] } = table.director ?? {};
     const scripts = [...this.#scripts.values()];
@@ -78,7 +79,7 @@ export class ScriptList {
         configuration: Object.assign({}, configuration, settings),
         notes: [
           ...notes,
-          remark(this.#at, `Scripts need a systemd drop-in: ${dropIn} && systemctl daemon-reload`),
+          infoNote(this.#at, `Scripts need a systemd drop-in: ${dropIn} && systemctl daemon-reload`),
         ],
       },
     };
@@ -91,7 +92,10 @@ function toName(text: string): string {
 }
 
 /** Replaces the address of the checked server by its variable, so that all servers share one script. */
-export function generalize([program = '', ...args]: readonly string[], server: IpAddress): readonly string[] {
+export function replaceServerAddress(
+  [program = '', ...args]: readonly string[],
+  server: IpAddress,
+): readonly string[] {
   const address = new RegExp(`(?<![\\w.])${server.replaceAll('.', '\\.')}(?![\\w.])`, 'g');
   return [program, ...args.map((word) => word.replaceAll(address, () => '$(LVS_RIP)'))];
 }

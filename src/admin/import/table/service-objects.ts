@@ -24,7 +24,7 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
   const healthCheck = mostCommon(servers.map((server) => server.healthCheck));
   const ports = service.ports.map((port) => ({
     name: service.ports.length > 1 ? namePort(port, service.ports) : undefined,
-    protocol: unless(port.protocol, 'TCP'),
+    protocol: omitIfEqual(port.protocol, 'TCP'),
     port: port.port,
     endPort: port.endPort,
   }));
@@ -33,24 +33,26 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
     ports,
     portGrouping: service.isGrouped === true ? 'Together' : undefined,
     scheduler: service.scheduler,
-    schedulerFlags: unless(service.schedulerFlags, []),
-    // The source gives each server exactly its share, so the damper of wrr is turned off.
+    schedulerFlags: omitIfEqual(service.schedulerFlags, []),
+    // The source gives each server exactly its share. A slow start of 0 turns off the damper, which would lower weights
+    // under wrr.
     slowStart: service.scheduler === 'wrr' ? { durationSeconds: 0 } : undefined,
     forwarding: { ...forwarding, sourceNAT: service.sourceNat },
     persistence: persistence && {
       timeoutSeconds: persistence.timeoutSeconds,
-      ipv4PrefixLength: unless(persistence.ipv4PrefixLength, 32),
-      ipv6PrefixLength: unless(persistence.ipv6PrefixLength, 128),
+      ipv4PrefixLength: omitIfEqual(persistence.ipv4PrefixLength, 32),
+      ipv6PrefixLength: omitIfEqual(persistence.ipv6PrefixLength, 128),
     },
-    onePacket: unless(service.onePacket, false),
+    onePacket: omitIfEqual(service.onePacket, false),
     healthCheck,
     onFailure: service.onFailure,
     quorum: service.quorum,
     sorryServer: sorryServer && {
       addresses: [sorryServer.address],
       port: sorryServer.port,
-      forwarding: override(sorryServer.forwarding, forwarding),
-      // No source checks its sorry server, which would otherwise have to pass the check of the real servers.
+      forwarding: forwardingOverride(sorryServer.forwarding, forwarding),
+      // None of the imported programs checks its sorry server. Without `none`, it would have to pass the check of the
+      // real servers.
       healthCheck: healthCheck && { none: {} },
     },
   };
@@ -75,8 +77,8 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
         weight: first.weight,
         upperThreshold: first.upperThreshold,
         lowerThreshold: first.lowerThreshold,
-        forwarding: override(first.forwarding, forwarding),
-        healthCheck: unless(first.healthCheck ?? { none: {} }, healthCheck ?? { none: {} }),
+        forwarding: forwardingOverride(first.forwarding, forwarding),
+        healthCheck: omitIfEqual(first.healthCheck ?? { none: {} }, healthCheck ?? { none: {} }),
       },
     },
   });
@@ -94,14 +96,25 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
   ];
 }
 
-/** A server without a tunnel of its own inherits that of the VirtualService. */
-function override(own: TableForwarding, usual: TableForwarding): TableForwarding | undefined {
-  const needsTunnel = own.method === 'TUN' && own.tunnel === undefined && usual.tunnel !== undefined;
-  return needsTunnel ? { ...own, tunnel: { type: 'IPIP' } } : unless(own, usual);
+/**
+ * Returns a server's forwarding, or undefined if it equals that of the VirtualService. A server without a tunnel would
+ * inherit the tunnel of the VirtualService, so IPIP is then written out.
+ */
+function forwardingOverride(
+  serverForwarding: TableForwarding,
+  serviceForwarding: TableForwarding,
+): TableForwarding | undefined {
+  const needsTunnel =
+    serverForwarding.method === 'TUN' &&
+    serverForwarding.tunnel === undefined &&
+    serviceForwarding.tunnel !== undefined;
+  return needsTunnel
+    ? { ...serverForwarding, tunnel: { type: 'IPIP' } }
+    : omitIfEqual(serverForwarding, serviceForwarding);
 }
 
-function unless<Value>(value: Value, usual: unknown): Value | undefined {
-  return settingsKey(value) === settingsKey(usual) ? undefined : value;
+function omitIfEqual<Value>(value: Value, defaultValue: unknown): Value | undefined {
+  return settingsKey(value) === settingsKey(defaultValue) ? undefined : value;
 }
 
 function mostCommon<Value>(values: readonly Value[]): Value | undefined {

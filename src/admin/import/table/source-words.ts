@@ -1,28 +1,34 @@
 /** The values that ipvsadm and the programs around it write in the same way. */
 import { schedulerTraits, type Persistence, type SchedulerFlag, type SchedulerName } from '#api';
 import { ipFamily, ipToBigInt, tryParseIpAddress, type IpAddress, type IpFamily } from '#base';
-import type { SourceFiles, Written } from '../importer.ts';
-import { dropped, quote, remark, sourceError, type Note, type Place } from '../notes.ts';
+import type { SourceFiles, DeepPartial } from '../importer.ts';
+import { droppedNote, quote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 import { portNames } from './names.ts';
 
 /** @throws LvsError LVS_IMPORT_INVALID */
-export function readNumber(word: string, what: string, at: Place, least = 0, most = 2 ** 32 - 1): number {
+export function readNumber(
+  word: string,
+  label: string,
+  at: SourceLocation,
+  min = 0,
+  max = 2 ** 32 - 1,
+): number {
   const value = /^\d+$/.test(word) ? Number(word) : Number.NaN;
-  if (value >= least && value <= most) return value;
-  throw sourceError(at, `${what} must be a whole number from ${least} to ${most}, not ${quote(word)}`);
+  if (value >= min && value <= max) return value;
+  throw sourceError(at, `${label} must be a whole number from ${min} to ${max}, not ${quote(word)}`);
 }
 
 /** Far above any real line, and far below what overflows the stack of a regular expression. */
 const maxLineLength = 65_536;
 
 /** @throws LvsError LVS_IMPORT_INVALID */
-export function rejectLongLine(line: string, at: Place): void {
+export function rejectLongLine(line: string, at: SourceLocation): void {
   if (line.length > maxLineLength)
     throw sourceError(at, `the line is longer than ${maxLineLength} characters`);
 }
 
 /** Splits a line as a shell does, up to a comment. @throws LvsError LVS_IMPORT_INVALID */
-export function splitWords(line: string, at: Place): readonly string[] {
+export function splitWords(line: string, at: SourceLocation): readonly string[] {
   rejectLongLine(line, at);
   const words: string[] = [];
   let end = -1;
@@ -47,18 +53,19 @@ export function encodePath(path: string): string {
 }
 
 /** Reads a netmask of persistence: dotted for IPv4, a prefix length for IPv6. @throws LvsError LVS_IMPORT_INVALID */
-export function readNetmask(word: string, family: IpFamily, at: Place): Written<Persistence> {
+export function readNetmask(word: string, family: IpFamily, at: SourceLocation): DeepPartial<Persistence> {
   if (family === 'IPv6') return { ipv6PrefixLength: readNumber(word, 'an IPv6 netmask', at, 1, 128) };
   const mask = word.includes(':') ? undefined : tryParseIpAddress(word);
-  const [, ones] = (mask && /^(1+)0*$/.exec(ipToBigInt(mask).toString(2).padStart(32, '0'))) ?? [];
-  if (ones === undefined) throw sourceError(at, `${quote(word)} is not a netmask such as 255.255.255.0`);
-  return { ipv4PrefixLength: ones.length };
+  const [, prefixBits] = (mask && /^(1+)0*$/.exec(ipToBigInt(mask).toString(2).padStart(32, '0'))) ?? [];
+  if (prefixBits === undefined)
+    throw sourceError(at, `${quote(word)} is not a netmask such as 255.255.255.0`);
+  return { ipv4PrefixLength: prefixBits.length };
 }
 
 /** A scheduler that is not part of Linux becomes wlc. */
-export function readScheduler(word: string, at: Place, notes: Note[]): SchedulerName {
+export function readScheduler(word: string, at: SourceLocation, notes: Note[]): SchedulerName {
   if (schedulerTraits(word) !== undefined) return word as SchedulerName;
-  notes.push(dropped(at, `The scheduler ${quote(word)} is unknown, so the service uses wlc.`));
+  notes.push(droppedNote(at, `The scheduler ${quote(word)} is unknown, so the service uses wlc.`));
   return 'wlc';
 }
 
@@ -66,7 +73,7 @@ export function readScheduler(word: string, at: Place, notes: Note[]): Scheduler
 export function readSchedulerFlags(
   text: string,
   scheduler: SchedulerName,
-  at: Place,
+  at: SourceLocation,
   notes: Note[],
 ): readonly SchedulerFlag[] {
   const flags = text.split(',').flatMap((word): SchedulerFlag[] => {
@@ -74,7 +81,7 @@ export function readSchedulerFlags(
       throw sourceError(at, `${quote(word)} is not a scheduler flag such as sh-port or mh-fallback`);
     if ((scheduler === 'sh' || scheduler === 'mh') && word !== 'flag-3')
       return [`${scheduler}-${/-(?:1|fallback)$/.test(word) ? 'fallback' : 'port'}`];
-    notes.push(dropped(at, `The flag ${word}, which has no effect with ${scheduler}.`));
+    notes.push(droppedNote(at, `The flag ${word}, which has no effect with ${scheduler}.`));
     return [];
   });
   return [...new Set(flags)];
@@ -90,7 +97,7 @@ export class NameResolver {
   }
 
   /** @throws LvsError LVS_IMPORT_INVALID */
-  port(word: string, at: Place): number {
+  port(word: string, at: SourceLocation): number {
     if (/^\d+$/.test(word)) return readNumber(word, 'a port', at, 0, 65535);
     const [known] = this.#lookUp('/etc/services', 1, word);
     const port = known ?? Object.entries(portNames).find(([, name]) => name === word)?.[0];
@@ -100,18 +107,21 @@ export class NameResolver {
   }
 
   /** @returns undefined, with a note, for a name that is not in /etc/hosts @throws LvsError LVS_IMPORT_INVALID */
-  address(word: string, family: IpFamily, at: Place, notes: Note[]): IpAddress | undefined {
+  address(word: string, family: IpFamily, at: SourceLocation, notes: Note[]): IpAddress | undefined {
     const written = tryParseIpAddress(word);
     if (written !== undefined) return written;
     if (!/^[\w.-]+$/.test(word) || /^[\d.]+$/.test(word))
       throw sourceError(at, `${quote(word)} is neither an IP address nor a host name`);
     const ip = this.#lookUp('/etc/hosts', 0, word)
       .flatMap((text) => tryParseIpAddress(text) ?? [])
-      .find((one) => ipFamily(one) === family);
+      .find((candidate) => ipFamily(candidate) === family);
     notes.push(
       ip === undefined
-        ? dropped(at, `The entry for ${quote(word)}, a name that is not in /etc/hosts. Write its IP address.`)
-        : remark(at, `${quote(word)} is ${ip} in /etc/hosts.`),
+        ? droppedNote(
+            at,
+            `The entry for ${quote(word)}, a name that is not in /etc/hosts. Write its IP address.`,
+          )
+        : infoNote(at, `${quote(word)} is ${ip} in /etc/hosts.`),
     );
     return ip;
   }
@@ -125,7 +135,7 @@ export class NameResolver {
       for (const line of file.ok ? file.text.split('\n') : []) {
         const names = line.replace(/#.*/, '').trim().split(/\s+/);
         const value = names.splice(column, 1);
-        for (const one of names) values.set(one, [...(values.get(one) ?? []), ...value]);
+        for (const alias of names) values.set(alias, [...(values.get(alias) ?? []), ...value]);
       }
       table = values;
       this.#tables.set(path, table);

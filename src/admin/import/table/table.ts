@@ -8,14 +8,14 @@ import type {
   SchedulerName,
 } from '#api';
 import type { IpAddress } from '#base';
-import type { Written } from '../importer.ts';
-import type { Note, Place } from '../notes.ts';
+import type { DeepPartial } from '../importer.ts';
+import type { Note, SourceLocation } from '../notes.ts';
 
 /**
  * An LVS configuration, whichever program it was written for. It holds what that program would do, with its defaults
  * applied. `convertTable` omits our defaults, merges equal entries, and writes notes for what our API cannot express.
  */
-export interface Table {
+export interface LvsTable {
   readonly services: readonly TableService[];
   /**
    * The VIPs that the directors take over, by VRRP if the configuration has `failover`. Another program keeps all other
@@ -31,14 +31,14 @@ export interface Table {
 }
 
 export interface TableDirector {
-  readonly at: Place;
-  readonly configuration: Written<DirectorConfiguration>;
+  readonly at: SourceLocation;
+  readonly configuration: DeepPartial<DirectorConfiguration>;
   readonly notes: readonly Note[];
 }
 
-/** Every port on every address, with the same real servers. */
+/** A service of the source. It serves every port on every address, with the same real servers. */
 export interface TableService {
-  readonly at: Place;
+  readonly at: SourceLocation;
   /** Any text that the source names it by. @default made of port and address */
   readonly name?: string | undefined;
   readonly addresses: readonly IpAddress[];
@@ -47,15 +47,18 @@ export interface TableService {
   readonly isGrouped?: boolean | undefined;
   readonly scheduler: SchedulerName;
   readonly schedulerFlags?: readonly SchedulerFlag[] | undefined;
-  readonly persistence?: Written<Persistence> | undefined;
+  readonly persistence?: DeepPartial<Persistence> | undefined;
   readonly onePacket?: boolean | undefined;
   readonly sourceNat?: true | undefined;
   /** Whether the source deletes a failed server from the table, instead of giving it weight 0. */
   readonly deletesFailedServers?: boolean | undefined;
   readonly onFailure?: 'Remove' | undefined;
-  /** Whether the source has real servers that `servers` lacks. */
+  /**
+   * Whether the source has real servers that are missing from `servers`, for example because their names cannot be
+   * resolved.
+   */
   readonly hasLostServers?: boolean | undefined;
-  readonly quorum?: Written<QuorumSpec> | undefined;
+  readonly quorum?: DeepPartial<QuorumSpec> | undefined;
   readonly servers: readonly TableServer[];
   readonly sorryServer?: TableDestination | undefined;
   readonly notes: readonly Note[];
@@ -70,7 +73,7 @@ export interface TablePort {
 }
 
 export interface TableDestination {
-  readonly at: Place;
+  readonly at: SourceLocation;
   readonly address: IpAddress;
   /** Undefined or 0 keeps the virtual port. DR and TUN always do. */
   readonly port?: number | undefined;
@@ -84,10 +87,10 @@ export interface TableServer extends TableDestination {
   readonly check?: TableCheck | undefined;
 }
 
-export type TableForwarding = Written<ForwardingOverride> & Pick<ForwardingOverride, 'method'>;
+export type TableForwarding = DeepPartial<ForwardingOverride> & Pick<ForwardingOverride, 'method'>;
 
 export interface TableCheck {
-  readonly at: Place;
+  readonly at: SourceLocation;
   /** Its times may be fractions or beyond our limits. */
-  readonly spec: Written<HealthCheckSpec>;
+  readonly spec: DeepPartial<HealthCheckSpec>;
 }

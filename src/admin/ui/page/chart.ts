@@ -14,41 +14,42 @@ export interface ChartProps {
   readonly isStepped?: boolean;
 }
 
-/** As many as style.css has colours. */
-export const mostLines = 10;
+/** The limit of lines in a chart, which is the number of colours in style.css. */
+export const maxLines = 10;
 const dashes = [[], [7, 3], [2, 3]];
 const height = 170;
 
 /** A chart over the history. Its legend shows the values under the pointer, or else the newest. */
 export function Chart(props: ChartProps): ComponentChildren {
   const { title, view, lines } = props;
-  const holder = useRef<HTMLDivElement>(null);
+  const container = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   useLayoutEffect(() => {
-    const element = holder.current;
+    const element = container.current;
     if (element === null) return undefined;
-    const made = new uPlot(makeOptions(props, element), [[], ...lines.map(() => [])], element);
-    const observer = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height }));
+    const chart = new uPlot(makeOptions(props, element), [[], ...lines.map(() => [])], element);
+    const observer = new ResizeObserver(() => chart.setSize({ width: element.clientWidth, height }));
     observer.observe(element);
-    plot.current = made;
+    plot.current = chart;
     return () => {
       observer.disconnect();
-      made.destroy();
+      chart.destroy();
     };
   }, [lines.map(({ label }) => label).join('\n')]);
   // Every rendering draws again, which also applies a new theme.
   useLayoutEffect(() => {
-    plot.current?.batch((made: uPlot) => {
-      made.setData([[...view.times], ...lines.map(({ series }) => [...series])], false);
-      made.setScale('x', { min: view.nowMs - spanMsOf(view), max: view.nowMs });
+    plot.current?.batch((chart: uPlot) => {
+      chart.setData([[...view.times], ...lines.map(({ series }) => [...series])], false);
+      chart.setScale('x', { min: view.nowMs - spanMsOf(view), max: view.nowMs });
     });
     plot.current?.setLegend({}, false);
   });
-  return el('figure.card.chart', el('figcaption', title), h('div', { ref: holder }));
+  return el('figure.card.chart', el('figcaption', title), h('div', { ref: container }));
 }
 
 function makeOptions({ lines, format, isStepped }: ChartProps, element: HTMLElement): uPlot.Options {
-  // A canvas does not resolve light-dark(), but a computed colour has.
+  // A canvas cannot resolve the CSS function light-dark(). So the colour is set on the element, and read back in its
+  // computed form.
   const colour = (name: string) => (): string => {
     element.style.outlineColor = `var(--${name})`;
     return getComputedStyle(element).outlineColor;
@@ -88,7 +89,8 @@ function makeOptions({ lines, format, isStepped }: ChartProps, element: HTMLElem
         width: 1.75,
         dash: dashes[index % dashes.length] ?? [],
         points: { show: false },
-        value: (made, value, own, at) => format(at === null ? (made.data[own]?.at(-1) ?? null) : value),
+        value: (chart, value, seriesIndex, at) =>
+          format(at === null ? (chart.data[seriesIndex]?.at(-1) ?? null) : value),
         ...(isStepped === true && uPlot.paths.stepped && { paths: uPlot.paths.stepped({ align: 1 }) }),
       })),
     ],

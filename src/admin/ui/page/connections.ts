@@ -7,34 +7,38 @@ import { joinParts } from './format.ts';
 import { fetchJson } from './poll.ts';
 
 /** Each search costs the directors time, so it waits for the end of typing and is repeated only on request. */
-const typingMs = 500;
+const debounceMs = 500;
 const timeoutMs = 30_000;
 
 export function ClientConnections({ client }: { readonly client: string }): ComponentChildren {
   const [result, setResult] = useState<ConnectionList | string>('');
   const [round, setRound] = useState(0);
   useEffect(() => {
-    const left = new AbortController();
+    const abort = new AbortController();
     const search = async (): Promise<void> => {
       const found = await fetchJson<ConnectionList>(
         `connections.json?client=${encodeURIComponent(client)}`,
-        left.signal,
+        abort.signal,
         timeoutMs,
       );
-      if (!left.signal.aborted) setResult(found);
+      if (!abort.signal.aborted) setResult(found);
     };
     setResult('Searching…');
-    const timer = setTimeout(() => void search(), typingMs);
+    const timer = setTimeout(() => void search(), debounceMs);
     return () => {
       clearTimeout(timer);
-      left.abort();
+      abort.abort();
     };
   }, [client, round]);
-  const again = h('button', { class: 'button', onClick: () => setRound(round + 1) }, 'Search again');
+  const searchAgainButton = h(
+    'button',
+    { class: 'button', onClick: () => setRound(round + 1) },
+    'Search again',
+  );
   return section(
     `Connections from ${client}`,
     typeof result === 'string' ? el('p.muted', result) : connectionTable(result),
-    el('p', again),
+    el('p', searchAgainButton),
   );
 }
 

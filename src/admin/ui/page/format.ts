@@ -53,7 +53,7 @@ export function joinParts(...parts: readonly (string | false | undefined)[]): st
 }
 
 /** The first few of a list that may be long. */
-export function formatSome(items: readonly string[], most: number): string {
-  const rest = items.length - most;
-  return items.slice(0, most).join(', ') + (rest > 0 ? ` and ${exact.format(rest)} more` : '');
+export function formatSome(items: readonly string[], max: number): string {
+  const rest = items.length - max;
+  return items.slice(0, max).join(', ') + (rest > 0 ? ` and ${exact.format(rest)} more` : '');
 }

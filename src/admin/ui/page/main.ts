@@ -13,7 +13,7 @@ import { serviceScreen } from './service-screen.ts';
 import { servicesScreen } from './services-screen.ts';
 import { useTheme } from './theme.ts';
 
-const mostGaps = 3;
+const maxGaps = 3;
 
 function App(): ComponentChildren {
   const [route, setRoute] = useState(() => parseRoute(location.hash));
@@ -24,7 +24,7 @@ function App(): ComponentChildren {
     addEventListener('hashchange', () => setRoute(parseRoute(location.hash)));
     addEventListener('keydown', handleKey);
   }, []);
-  // The link that led here is gone, so the keyboard continues at the top of the new screen.
+  // After navigation, the link that had the focus is gone, so the focus moves to the top of the new screen.
   useLayoutEffect(() => {
     if (document.activeElement?.tagName === 'INPUT' || last === undefined) return;
     main.current?.focus({ preventScroll: true });
@@ -82,11 +82,11 @@ function App(): ComponentChildren {
     ),
     el(
       'footer',
-      shortcuts.map(([keys, what]) =>
+      shortcuts.map(([keys, description]) =>
         el(
           'span',
           keys.split(' ').map((key) => el('kbd', key)),
-          what,
+          description,
         ),
       ),
     ),
@@ -142,9 +142,9 @@ function staleNotice(view: View | undefined, cause: string): ComponentChildren {
 }
 
 function gapNotices({ gaps }: View): ComponentChildren {
-  const messages = gaps.slice(0, mostGaps).map(({ message }) => message);
-  if (gaps.length > mostGaps)
-    messages.push(`"lvs-operator status" names ${gaps.length - mostGaps} more missing parts.`);
+  const messages = gaps.slice(0, maxGaps).map(({ message }) => message);
+  if (gaps.length > maxGaps)
+    messages.push(`"lvs-operator status" names ${gaps.length - maxGaps} more missing parts.`);
   return messages.map((message) => el('p.notice.warn', badge('warning', 'Incomplete'), el('span', message)));
 }
 

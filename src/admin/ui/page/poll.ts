@@ -16,18 +16,18 @@ export function usePolledView(route: Route): Polled {
   const [polled, setPolled] = useState<Polled>({});
   const query = linkTo(route).slice(1);
   useEffect(() => {
-    const left = new AbortController();
+    const abort = new AbortController();
     const poll = async (): Promise<void> => {
-      const result = await fetchJson<View>(`view.json?${query}`, left.signal, pollTimeoutMs);
-      if (left.signal.aborted) return;
+      const result = await fetchJson<View>(`view.json?${query}`, abort.signal, pollTimeoutMs);
+      if (abort.signal.aborted) return;
       setPolled((old) =>
         typeof result === 'string' ? { ...old, failure: result } : { last: { view: result, route } },
       );
-      // Browsers give a hidden tab no frames.
+      // Browsers give a hidden tab no animation frames, so polling pauses there.
       setTimeout(() => requestAnimationFrame(() => void poll()), pollMs);
     };
     void poll();
-    return () => left.abort();
+    return () => abort.abort();
   }, [query]);
   return polled;
 }

@@ -7,11 +7,15 @@ import { linkTo, type Route } from './route.ts';
 /** The most urgent problems, or else the last events. It always has two lines, so that no change moves the services. */
 export function problemStrip(view: View, route: Route): ComponentChildren {
   const { items, total } = view.problems;
-  const all = linkTo({ tab: 'problems', search: route.search });
+  const problemsLink = linkTo({ tab: 'problems', search: route.search });
   const head =
     total === 0
       ? badge('Ready', route.search ? 'No problem matches the search' : 'No problems')
-      : h('a', { href: all }, total === 1 ? 'Show the problem' : `Show all ${formatCount(total, 'problem')}`);
+      : h(
+          'a',
+          { href: problemsLink },
+          total === 1 ? 'Show the problem' : `Show all ${formatCount(total, 'problem')}`,
+        );
   const events = view.events
     .slice(0, 2)
     .map(({ at, object, message }) =>
@@ -38,10 +42,11 @@ export function problemStrip(view: View, route: Route): ComponentChildren {
 export function problemsOnTop(view: View, route: Route): ComponentChildren {
   const { items, total } = view.problems;
   if (total === 0) return null;
-  const all = linkTo({ tab: 'problems', search: route.search });
+  const problemsLink = linkTo({ tab: 'problems', search: route.search });
   return problemList(
     view,
-    total > items.length && h('a', { class: 'more', href: all }, `Show all ${formatCount(total, 'problem')}`),
+    total > items.length &&
+      h('a', { class: 'more', href: problemsLink }, `Show all ${formatCount(total, 'problem')}`),
   );
 }
 

@@ -6,15 +6,15 @@ import { formatAge, formatDuration, formatFigure, joinParts } from './format.ts'
 import { highestOf, spanMsOf, sparkline, stateTimeline } from './sparklines.ts';
 
 /** @returns a function that tells the rows of one address apart: by their IPVS service, or their backend of the L7 switch */
-export function namePlaces({
+export function createRowLabeller({
   servers,
   addresses,
   ports,
 }: ServiceView): (server: ServerView) => string | undefined {
-  const isSeveral =
+  const hasSeveralServices =
     addresses.length * ports.length > 1 ||
     new Set(servers.items.map(({ ipvsService }) => ipvsService)).size > 1;
-  return ({ backend, ipvsService }) => backend ?? (isSeveral ? ipvsService : undefined);
+  return ({ backend, ipvsService }) => backend ?? (hasSeveralServices ? ipvsService : undefined);
 }
 
 export function serverTable(view: View, service: ServiceView, isDetailed: boolean): ComponentChildren {
@@ -29,7 +29,7 @@ export function serverTable(view: View, service: ServiceView, isDetailed: boolea
     );
   }
   const highest = highestOf(...items.map(({ history }) => history.rate));
-  const placeOf = namePlaces(service);
+  const rowLabelOf = createRowLabeller(service);
   const inDetail = (column: Column<ServerView>): Column<ServerView>[] => (isDetailed ? [column] : []);
   return table(items, [
     [
@@ -40,7 +40,7 @@ export function serverTable(view: View, service: ServiceView, isDetailed: boolea
         el(
           'small',
           joinParts(
-            placeOf(server),
+            rowLabelOf(server),
             server.isSwitch && 'L7 switch',
             server.podName,
             isDetailed && joinParts(server.nodeName, server.forwarding),
@@ -70,7 +70,7 @@ export function serverTable(view: View, service: ServiceView, isDetailed: boolea
   ]);
 }
 
-/** A server that gets clients and does not serve them must not look well. */
+/** A server whose clients fail is shown as failing, even if it passes its health check. */
 function stateBadge({ state, isFailingClients }: ServerView): ComponentChildren {
   return isFailingClients === true ? badge('Failing', 'Clients fail') : badge(state);
 }

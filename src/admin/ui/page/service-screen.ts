@@ -2,13 +2,13 @@
 import { h, type ComponentChildren } from 'preact';
 import type { ExplainedState } from '#overview';
 import type { ServiceView, View } from '../view.ts';
-import { Chart, mostLines } from './chart.ts';
+import { Chart, maxLines } from './chart.ts';
 import { eventSection, stateColumn } from './directors-screen.ts';
 import { badge, el, pager, section, tableSection } from './elements.ts';
 import { formatAge, formatBitRate, formatFigure, formatName, formatSome, joinParts } from './format.ts';
 import { problemsOnTop } from './problems.ts';
 import type { Route } from './route.ts';
-import { namePlaces, serverTable } from './servers.ts';
+import { createRowLabeller, serverTable } from './servers.ts';
 
 export function serviceScreen(view: View, route: Route): ComponentChildren {
   const [service] = view.services.items;
@@ -107,8 +107,8 @@ function facts({
 function charts(view: View, service: ServiceView): ComponentChildren {
   const { history, servers } = service;
   if (history.active.every((value) => value === null)) return null;
-  const shown = servers.items.slice(0, mostLines);
-  const placeOf = namePlaces(service);
+  const shown = servers.items.slice(0, maxLines);
+  const rowLabelOf = createRowLabeller(service);
   const byServer = (title: string, key: 'rate' | 'active' | 'weight'): ComponentChildren =>
     h(Chart, {
       title,
@@ -116,7 +116,7 @@ function charts(view: View, service: ServiceView): ComponentChildren {
       format: formatFigure,
       isStepped: key !== 'rate',
       lines: shown.map((server) => ({
-        label: joinParts(server.address, placeOf(server)),
+        label: joinParts(server.address, rowLabelOf(server)),
         series: server.history[key],
       })),
     });

@@ -11,12 +11,12 @@ import { serverTable } from './servers.ts';
 import { serviceLink, serviceTable } from './service-table.ts';
 import { sparkline } from './sparklines.ts';
 
-const mostDirectors = 3;
-const mostAddresses = 4;
+const maxDirectors = 3;
+const maxAddresses = 4;
 
 export function servicesScreen(view: View, route: Route): ComponentChildren {
   const { items, total } = view.services;
-  const nothing = route.search
+  const emptyMessage = route.search
     ? 'No service matches the search.'
     : 'There are no services yet. Those that you add will appear here.';
   return [
@@ -25,7 +25,7 @@ export function servicesScreen(view: View, route: Route): ComponentChildren {
       ? h('p', { class: 'muted', role: 'status' }, `${formatCount(total, 'service')} found`)
       : tiles(view),
     view.client !== undefined && h(ClientConnections, { client: view.client }),
-    total === 0 ? el('div.card.empty', nothing) : layoutSwitch(view, route),
+    total === 0 ? el('div.card.empty', emptyMessage) : layoutSwitch(view, route),
     el(
       'div.services',
       view.layout === 'table' && total > 0
@@ -55,11 +55,11 @@ function tile(
   );
 }
 
-function share(part: number, total: number, word: string): readonly [string, string] {
+function formatShare(part: number, total: number, word: string): readonly [string, string] {
   return total === 0 ? ['–', 'none listed'] : [formatFigure(part), `of ${formatFigure(total)} ${word}`];
 }
 
-function trouble(count: number | undefined, state: AnyState, word: string): ComponentChildren {
+function countBadge(count: number | undefined, state: AnyState, word: string): ComponentChildren {
   return Boolean(count) && badge(state, `${formatFigure(count)} ${word}`);
 }
 
@@ -73,27 +73,27 @@ function tiles(view: View): ComponentChildren {
     bytesInPerSecond: bytesIn,
     bytesOutPerSecond = 0,
   } = traffic ?? {};
-  const bytes = history.bytesIn.map((each, at) =>
-    each === null ? null : each + (history.bytesOut[at] ?? 0),
+  const bytes = history.bytesIn.map((value, at) =>
+    value === null ? null : value + (history.bytesOut[at] ?? 0),
   );
   return el(
     'dl.tiles',
-    tile('Services', share(Ready + Degraded, Ready + Degraded + NotReady + Unknown, 'serving'), [
-      trouble(NotReady, 'NotReady', 'not ready'),
-      trouble(Degraded, 'Degraded', 'degraded'),
-      trouble(Unknown, 'Unknown', 'unknown'),
+    tile('Services', formatShare(Ready + Degraded, Ready + Degraded + NotReady + Unknown, 'serving'), [
+      countBadge(NotReady, 'NotReady', 'not ready'),
+      countBadge(Degraded, 'Degraded', 'degraded'),
+      countBadge(Unknown, 'Unknown', 'unknown'),
     ]),
-    tile('Directors', share(view.directors.length - silent, view.directors.length, 'responding'), [
-      trouble(silent, 'NotReady', 'silent'),
-      trouble(
+    tile('Directors', formatShare(view.directors.length - silent, view.directors.length, 'responding'), [
+      countBadge(silent, 'NotReady', 'silent'),
+      countBadge(
         view.directors.filter(({ isInMaintenance }) => isInMaintenance).length,
         'Draining',
         'in maintenance',
       ),
     ]),
-    tile('Real servers', share(servers.serving, servers.total, 'serving'), [
-      trouble(servers.failing, 'Failing', 'failing'),
-      trouble(servers.draining, 'Draining', 'draining'),
+    tile('Real servers', formatShare(servers.serving, servers.total, 'serving'), [
+      countBadge(servers.failing, 'Failing', 'failing'),
+      countBadge(servers.draining, 'Draining', 'draining'),
     ]),
     tile(
       'Connections',
@@ -126,11 +126,12 @@ function serviceCard(view: View, service: ServiceView): ComponentChildren {
   } = service;
   const finding = state === 'Ready' ? '' : service.message || service.reason;
   const href = linkTo({ service: id });
-  // Those that carry the traffic or have trouble are shown, in their usual order.
+  // Directors that carry traffic or are not ready are chosen before those that stand by. They are shown in their usual
+  // order.
   const shown = directors
     .toSorted((a, b) => Number(isStandby(a)) - Number(isStandby(b)))
-    .slice(0, mostDirectors);
-  const more = (count: number, noun: string): ComponentChildren =>
+    .slice(0, maxDirectors);
+  const moreLink = (count: number, noun: string): ComponentChildren =>
     count > 0 && h('a', { class: 'more', href, tabIndex: -1 }, formatCount(count, `more ${noun}`));
   return h(
     'article',
@@ -138,8 +139,8 @@ function serviceCard(view: View, service: ServiceView): ComponentChildren {
     el(
       'div.vip',
       el('div.title', el('h2', serviceLink(service)), badge(state)),
-      addresses.slice(0, mostAddresses).map(({ ip }) => el('code.address', ip)),
-      more(addresses.length - mostAddresses, 'VIP'),
+      addresses.slice(0, maxAddresses).map(({ ip }) => el('code.address', ip)),
+      moreLink(addresses.length - maxAddresses, 'VIP'),
       addresses.length === 0 && el('p.muted', 'No VIP'),
       el('small', joinParts(formatSome(ports, 4), scheduler, object.kind)),
       routes.length > 0 &&
@@ -161,14 +162,14 @@ function serviceCard(view: View, service: ServiceView): ComponentChildren {
     el(
       'div.via',
       el('h3', 'Directors'),
-      el('ul', directors.filter((one) => shown.includes(one)).map(directorNode)),
+      el('ul', directors.filter((director) => shown.includes(director)).map(directorNode)),
       directors.length === 0 && el('p.note', 'None'),
-      more(directors.length - mostDirectors, 'director'),
+      moreLink(directors.length - maxDirectors, 'director'),
     ),
     el(
       'div.servers',
       serverTable(view, service, false),
-      more(servers.total - servers.items.length, 'real server'),
+      moreLink(servers.total - servers.items.length, 'real server'),
     ),
   );
 }
@@ -184,10 +185,10 @@ function directorNode(director: ServiceOnDirector): ComponentChildren {
     ? 'holds no VIP'
     : joinParts(state !== 'Ready' && reason, rate !== undefined && `${formatFigure(rate)} conn/s`);
   const isIdle = isStandby(director) || state === 'Unknown';
-  const holds = Boolean(director.addresses?.length);
+  const holdsVip = Boolean(director.addresses?.length);
   return el(
     isIdle ? 'li.standby' : 'li',
     badge(state, name),
-    el('small', text || (holds ? 'holds the VIP' : state)),
+    el('small', text || (holdsVip ? 'holds the VIP' : state)),
   );
 }

@@ -17,7 +17,7 @@ function positionsOf(view: View): number[] {
   return view.times.map((atMs) => Math.round(10 * width * (1 - (view.nowMs - atMs) / spanMs)) / 10);
 }
 
-/** Stretches of equal keys, as the first index and the one after the last. */
+/** Returns the stretches of equal keys, each with its first index and the index after its last. A null key is a gap. */
 function listRuns<Key>(keys: readonly (Key | null)[]): { key: Key; from: number; to: number }[] {
   const runs: { key: Key; from: number; to: number }[] = [];
   for (const [index, key] of keys.entries()) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { advice } from '../../../../src/admin/import/keepalived/unread.ts';
-import { remark } from '../../../../src/admin/import/notes.ts';
+import { infoNote } from '../../../../src/admin/import/notes.ts';
 import { inertLines } from './behaviour/inert-keywords.ts';
 
 it('each pattern of keywords that import only notes has a line in the behaviour test', () => {
@@ -21,7 +21,7 @@ it('each pattern of keywords that import only notes has a line in the behaviour 
     ),
   ];
   const unproven = advice
-    .filter(({ note }) => note === remark)
+    .filter(({ note }) => note === infoNote)
     .flatMap(({ keywords }) => keywords.source.slice('^(?:'.length, -')$'.length).split(/\|(?![^(]*\))/))
     .filter((pattern) => ![...played, ...exempt].some((keyword) => new RegExp(`^${pattern}$`).test(keyword)));
   assert.deepEqual(unproven, []);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import fc from 'fast-check';
 import { ipvsadmImporter } from '../../../../src/admin/import/ipvsadm/ipvsadm-importer.ts';
-import { isLoss } from '#import';
+import { changesBehaviour } from '#import';
 import { pool, randomObjects, savedTableOf } from './random-tables.ts';
 
 it('any table of ours without firewall marks comes back from its import', () => {
@@ -27,7 +27,7 @@ it('any table of ours without firewall marks comes back from its import', () => 
         notes.some(({ message }) => message.includes('are scaled down')),
         isScaled,
       );
-      for (const { message } of notes.filter(isLoss)) assert.match(message, /are scaled down/);
+      for (const { message } of notes.filter(changesBehaviour)) assert.match(message, /are scaled down/);
     }),
     { numRuns: 100 },
   );

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { formatImport, formatNotes, importers, isLoss } from '#import';
+import { formatImport, formatNotes, importers, changesBehaviour } from '#import';
 
 const conf = (
   head = '192.0.2.10 80',
@@ -27,7 +27,10 @@ function convert(text: string, host: Record<string, string>, rules: string | und
     flags: { directors: '192.0.2.1,192.0.2.2' },
   });
   const notes = [...result.notes, ...result.objects.flatMap((object) => object.notes)];
-  return { output: formatImport(result, 'files'), losses: formatNotes(notes.filter(isLoss)).join('\n') };
+  return {
+    output: formatImport(result, 'files'),
+    losses: formatNotes(notes.filter(changesBehaviour)).join('\n'),
+  };
 }
 
 it('a host that cuts the connections of a deleted server goes on doing so', () => {

@@ -16,7 +16,7 @@ export async function serveSource(
   const server = await servePage({
     ports: [0],
     files,
-    answer: (query) => selectView(live.state, query),
+    getView: (query) => selectView(live.state, query),
     findClient: (query) => findClient(source, undefined, query),
   });
   const stopped = new AbortController();

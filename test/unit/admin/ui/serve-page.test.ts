@@ -8,7 +8,7 @@ import { servePage, type PageServer } from '../../../../src/admin/ui/serve-page.
 
 const options = {
   files: new Map([['', textResponse(200, 'page')]]),
-  answer: (query: URLSearchParams) => {
+  getView: (query: URLSearchParams) => {
     if (query.has('bug')) throw new Error('a bug');
     return { secret: query.get('search') };
   },
